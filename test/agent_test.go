@@ -28,8 +28,8 @@ func newAgent(t *testing.T, name string, args ...string) *agent {
 	return &agent{Agent: program.NewAgent(t, name, args...), t: t}
 }
 
-// alone starts the only agent of a cluster, a1.
-func alone(t *testing.T, args ...string) *agent {
+// startAlone starts the only agent of a cluster, a1.
+func startAlone(t *testing.T, args ...string) *agent {
 	t.Helper()
 	return newCluster(t, 1, args...).agents[0]
 }
@@ -65,34 +65,34 @@ func (a *agent) read(line string) string {
 	return fmt.Sprintf("%s%sexit %d", r.Out, r.Errors, r.Code)
 }
 
-// says calls read once, and fails the test unless the output matches the patterns.
-func (a *agent) says(line string, patterns ...string) {
+// wantOutput calls read once, and fails the test unless the output matches the patterns.
+func (a *agent) wantOutput(line string, patterns ...string) {
 	a.t.Helper()
 	if err := mismatch(a.read(line), patterns...); err != nil {
 		a.t.Fatalf("%s: %v", line, err)
 	}
 }
 
-// does runs an awa-agent command, which must succeed.
-func (a *agent) does(command string, patterns ...string) {
+// mustRun runs an awa-agent command, which must succeed.
+func (a *agent) mustRun(command string, patterns ...string) {
 	a.t.Helper()
-	a.says("awa-agent "+command, append(patterns, "exit 0$")...)
+	a.wantOutput("awa-agent "+command, append(patterns, "exit 0$")...)
 }
 
-// sees calls read until the output matches the patterns.
-func (a *agent) sees(line string, patterns ...string) {
+// awaitOutput calls read until the output matches the patterns.
+func (a *agent) awaitOutput(line string, patterns ...string) {
 	a.t.Helper()
 	awaitText(a.t, func() string { return a.read(line) }, patterns...)
 }
 
-// logs waits until the agent's log contains text.
-func (a *agent) logs(text string) {
+// awaitLog waits until the agent's log contains text.
+func (a *agent) awaitLog(text string) {
 	a.t.Helper()
 	awaitText(a.t, a.Log.String, regexp.QuoteMeta(text))
 }
 
-// logged waits for the first log line with the given message, and returns it.
-func (a *agent) logged(msg string) program.LogLine {
+// awaitLogLine waits for the first log line with the given message, and returns it.
+func (a *agent) awaitLogLine(msg string) program.LogLine {
 	a.t.Helper()
 	line := a.Log.Wait(a.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == msg }, a.Ended)
 	if line.Msg == "" {
@@ -101,11 +101,11 @@ func (a *agent) logged(msg string) program.LogLine {
 	return line
 }
 
-// listening waits until a spawned agent listens.
-func (a *agent) listening() { a.SetAddr(a.logged("listening").Addr) }
+// awaitListening waits until a spawned agent listens.
+func (a *agent) awaitListening() { a.SetAddr(a.awaitLogLine("listening").Addr) }
 
-// terminates sends SIGTERM and expects a clean exit.
-func (a *agent) terminates() {
+// mustTerminate sends SIGTERM and expects a clean exit.
+func (a *agent) mustTerminate() {
 	a.t.Helper()
 	if code := a.Stop(syscall.SIGTERM); code != 0 {
 		a.t.Errorf("exit code %d", code)
@@ -116,7 +116,7 @@ func (a *agent) terminates() {
 func (a *agent) setConfig(text string) { write(a.t, filepath.Join(a.Dir, "cluster_info.json"), text) }
 
 // web returns the URL of the --web port.
-func (a *agent) web() string { return "http://" + a.logged("web port open").Addr }
+func (a *agent) web() string { return "http://" + a.awaitLogLine("web port open").Addr }
 
 // get asks the agent over plain HTTP.
 func (a *agent) get(path string) ([]byte, error) {

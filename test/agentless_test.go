@@ -26,43 +26,43 @@ func TestAgentless(t *testing.T) {
 	open, silent := web.Listener.Addr().(*net.TCPAddr).Port, hole.Addr.Port
 	_, closed, _ := net.SplitHostPort(testaid.FreeAddr(t))
 	told, file := newNotices(t), filepath.Join(t.TempDir(), "servers")
-	a := alone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
+	a := startAlone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
 	well := fmt.Sprintf("[all:vars]\nansible_host=127.0.0.1\nansible_port=%d\n[web]\na1\nweb[01:26]\n", open)
 
 	write(t, file, well+"two words\n")
-	a.sees("awa-agent node import --yes "+file, "line 7: ", "exit 2")
+	a.awaitOutput("awa-agent node import --yes "+file, "line 7: ", "exit 2")
 	// No resolver asks a name server about .onion (RFC 7686).
 	write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
-	a.sees("awa-agent node import "+file, `keep: has an agent +a1`, "add --yes to make 29 changes", "exit 2")
-	a.sees("awa-agent node import --yes "+file, "Made 29 changes", "exit 0")
-	a.sees("awa-agent node import "+file, "like that already", "exit 0")
-	a.sees(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
-	a.sees(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open), "like that already")
+	a.awaitOutput("awa-agent node import "+file, `keep: has an agent +a1`, "add --yes to make 29 changes", "exit 2")
+	a.awaitOutput("awa-agent node import --yes "+file, "Made 29 changes", "exit 0")
+	a.awaitOutput("awa-agent node import "+file, "like that already", "exit 0")
+	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
+	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open), "like that already")
 
 	const line = `AWA CRITICAL - silent is offline: no answer. closed is offline: server up, port closed. ` +
 		`lost is offline: name unknown \(28 of 31 online\) \|`
-	a.sees("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
-	a.sees("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
-	a.sees("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
-	a.sees("/check", line)
-	a.sees("/", "3 of 31 nodes are offline")
-	a.sees("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
-	a.sees("/sd", "a1", "!web01")
-	a.sees("awa-agent events --node silent", "offline .*no answer")
+	a.awaitOutput("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
+	a.awaitOutput("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
+	a.awaitOutput("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
+	a.awaitOutput("/check", line)
+	a.awaitOutput("/", "3 of 31 nodes are offline")
+	a.awaitOutput("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
+	a.awaitOutput("/sd", "a1", "!web01")
+	a.awaitOutput("awa-agent events --node silent", "offline .*no answer")
 	told.awaitDead("closed", "lost", "silent")
 
-	a.sees("awa-agent node maintain closed --until-online", "exit 0")
-	a.sees(fmt.Sprint("awa-agent node set closed --port ", open), "exit 0")
+	a.awaitOutput("awa-agent node maintain closed --until-online", "exit 0")
+	a.awaitOutput(fmt.Sprint("awa-agent node set closed --port ", open), "exit 0")
 	program.NewAgent(t, "web01", "--key-file", "", "--join", a.Addr()).Start()
-	a.sees("check_awa --node lost --node web01 -o json", `"asked":1`, `"version"`)
-	a.sees("awa-agent node list", "!maintenance", `web02 .*\(no agent, from servers\)`, "!web01 .*no agent")
+	a.awaitOutput("check_awa --node lost --node web01 -o json", `"asked":1`, `"version"`)
+	a.awaitOutput("awa-agent node list", "!maintenance", `web02 .*\(no agent, from servers\)`, "!web01 .*no agent")
 
 	write(t, file, strings.Replace(well, "01:", "02:", 1))
-	a.sees("awa-agent node import --prune --source other "+file, "like that already")
-	a.sees("awa-agent node import --prune --yes "+file, "Made 3 changes")
-	a.sees("check_awa", "OK - 28 nodes online")
+	a.awaitOutput("awa-agent node import --prune --source other "+file, "like that already")
+	a.awaitOutput("awa-agent node import --prune --yes "+file, "Made 3 changes")
+	a.awaitOutput("check_awa", "OK - 28 nodes online")
 	told.awaitDead()
-	a.sees("awa-agent node add localhost --tcp "+closed, "at localhost:"+closed)
+	a.awaitOutput("awa-agent node add localhost --tcp "+closed, "at localhost:"+closed)
 }
 
 // Each command that gives a node port 3306 warns once, and still makes the change.
@@ -70,13 +70,13 @@ func TestAgentless_port3306(t *testing.T) {
 	t.Parallel()
 	const warning = "Warning: MariaDB .* port 3306"
 	const host = "db.onion" // never resolves, so no real database is probed
-	a := alone(t)
+	a := startAlone(t)
 	once := func(line string, patterns ...string) {
 		t.Helper()
 		out := a.read(line)
 		awaitText(t, func() string { return out }, append(patterns, "exit 0", "!(?s)Warning.*Warning")...)
 	}
-	a.sees("awa-agent node list", "a1")
+	a.awaitOutput("awa-agent node list", "a1")
 	once("awa-agent node add db1 "+host+" 3306 --tcp", warning, "give db1 another")
 	once("awa-agent node set db1 --label role=db", "!Warning")
 	once("awa-agent node set db1 --port 22", "!Warning")

@@ -87,8 +87,8 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 	fires(first, leader)
 	s[leader].Start()
 	fires(first)
-	lives.does("node set --label ticket=1 " + first)
-	lives.does("cluster name prod")
+	lives.mustRun("node set --label ticket=1 " + first)
+	lives.mustRun("cluster name prod")
 	fires(first)
 	s[first].Start()
 	fires()
@@ -96,9 +96,9 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 	fires(first)
 	s[second].Kill()
 	fires(first, second)
-	lives.does("node remove " + first)
+	lives.mustRun("node remove " + first)
 	fires(second)
-	lives.does("node maintain --for 1h " + second)
+	lives.mustRun("node maintain --for 1h " + second)
 	fires()
 	s[second].Start()
 	fires()
@@ -126,19 +126,19 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 	if !maps.Equal(raised.Annotations, want) {
 		t.Errorf("the annotations are %q, want %q", raised.Annotations, want)
 	}
-	s["web1"].does("node set cache1 --name cache9")
+	s["web1"].mustRun("node set cache1 --name cache9")
 	if renamed := awaitAlerts(t, labels, "cache9 cache")[0]; renamed.StartsAt.Before(raised.StartsAt) {
 		t.Errorf("the alert began at %s, and under the new name at %s", raised.StartsAt, renamed.StartsAt)
 	}
-	s["web1"].does("node set cache9 --label role=spare")
+	s["web1"].mustRun("node set cache9 --label role=spare")
 	s["web2"].Kill() // its alert is sent after the label change
 	awaitAlerts(t, labels, "cache9 cache", "web2 web")
 	s["cache1"].Start()
 	awaitAlerts(t, labels, "web2 web")
 	s["cache1"].Kill()
 	awaitAlerts(t, labels, "cache9 spare", "web2 web")
-	s["web1"].does("node remove cache9")
-	s["web1"].does("node set web2 --name web9 --label role=proxy")
+	s["web1"].mustRun("node remove cache9")
+	s["web1"].mustRun("node set web2 --name web9 --label role=proxy")
 	awaitAlerts(t, labels, "web9 proxy")
 	s["web2"].Start()
 	awaitAlerts(t, labels)
@@ -161,7 +161,7 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	name := func(a alert) string { return a.Labels["node"] + " " + a.Labels["awa_role"] + a.Labels["code"] }
 	s["cache1"].Kill()
 	awaitAlerts(t, name, "cache1 cache")
-	s["web1"].does("node set cache1 --label role=spare")
+	s["web1"].mustRun("node set cache1 --label role=spare")
 	s["cache1"].Start()
 	awaitAlerts(t, name)
 }
@@ -182,7 +182,7 @@ func TestHandlers_alertmanager_severity(t *testing.T) {
 	}
 	tell := func(node, severity string) {
 		e := nodeEvent(node, "offline", severity, "", object{"labels": object{"role": "db"}})
-		handled(t, "alertmanager", told(nil, e))
+		mustHandle(t, "alertmanager", newMessage(nil, e))
 	}
 	for range 2 {
 		raiseAsReleased("db1")
@@ -216,7 +216,7 @@ func TestHandlers_alertmanager_words(t *testing.T) {
 		`"code":"CHECK:raid","node":"db2","severity":"warning"}`
 	wantAlert := func(e object, annotations string) {
 		t.Helper()
-		out := handle(t, "root", "alertmanager", told([]object{e}, e))
+		out := handle(t, "root", "alertmanager", newMessage([]object{e}, e))
 		wantText(t, out, exactly(labels+"\n"+annotations+"\nexit 0"))
 	}
 	e := flappingCheck()
@@ -237,5 +237,5 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 	installHandlers(t, "")
 	fakeProgram(t, "curl", withoutAlerts+"exec jq length")
 	all := deaths(notify.MaxEvents, "connect: no answer within 1s")
-	wantText(t, handle(t, "root", "alertmanager", told(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
+	wantText(t, handle(t, "root", "alertmanager", newMessage(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
 }

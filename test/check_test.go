@@ -46,7 +46,7 @@ func TestCheck(t *testing.T) {
 	check(2, one+perfdata, "-H", a3.Addr()+","+a1.Addr())
 	check(1, `AWA WARNING - a3 is offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
 	check(0, `AWA OK - .*`+"\n", "-H", a1.Addr(), "-c", "34%")
-	check(2, one+perfdata+startIt("a3")+tableHead+row(a3, "Offline", "server up, agent not running")+
+	check(2, one+perfdata+startAdvice("a3")+tableHead+row(a3, "Offline", "server up, agent not running")+
 		row(a1, "Online", "")+row(a2, "Online", "")+tableFacts, "-v", "-H", a1.Addr())
 	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.Addr())
 	var shown struct {
@@ -91,8 +91,8 @@ func TestCheck(t *testing.T) {
 	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a3.Addr())
 }
 
-// startIt returns the table's advice for a node whose agent is not running.
-func startIt(name string) string {
+// startAdvice returns the table's advice for a node whose agent is not running.
+func startAdvice(name string) string {
 	return "On " + name + ", run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
 }
 

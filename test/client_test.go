@@ -13,7 +13,7 @@ import (
 // through the environment, and through a workstation's configuration file.
 func TestClient_agents(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
+	a := startAlone(t)
 	server, workstation, dead := t.TempDir(), t.TempDir(), "127.0.0.1:1"
 	write(t, filepath.Join(server, "cluster_info.json"), `{"listen": "`+a.Addr()+`"}`)
 	write(t, filepath.Join(workstation, "are-we-alive", "check.json"), `{"agents": ["`+dead+`", "`+a.Addr()+`"]}`)

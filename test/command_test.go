@@ -19,9 +19,9 @@ import (
 // TestNode edits one node and several at once. Repeating an edit changes nothing.
 func TestNode(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
+	a := startAlone(t)
 	tr := transcript{run: a.run}
-	tr.types("awa-agent ", `
+	tr.runLines("awa-agent ", `
 node add db1 127.0.0.3
 node add db2 ::1 7 --label role=database --label=rack=a,b=c
 node list
@@ -41,9 +41,9 @@ changes --since 999
 `)
 	for _, line := range []string{"node add db1 127.0.0.3 --label role=db --label a=b", "node set db1 --port 7",
 		"node set db1 --label rack=1 --label a= --ephemeral 3d", "cluster name prod"} {
-		tr.types("awa-agent ", line+"\n"+line)
+		tr.runLines("awa-agent ", line+"\n"+line)
 	}
-	tr.types("awa-agent node ", `
+	tr.runLines("awa-agent node ", `
 maintain db1 --off -o json
 add db4 127.0.0.4 1 --label role=db
 maintain db1 DB2 nosuch db4 other --for 2h
@@ -56,49 +56,49 @@ remove db2 db1
 remove --label role=db -o json
 remove a1
 `)
-	tr.compare(t, "node", a.varying()...)
+	tr.compare(t, "node", a.masks()...)
 }
 
 // TestNode_removeAlive removes a node whose agent is running. The agent learns of it, and returns
 // only after an explicit join.
 func TestNode_removeAlive(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
-	a.does("node remove a1")
+	a := startAlone(t)
+	a.mustRun("node remove a1")
 	removed := " was removed from the list by " + editorHere(t) + " from 127.0.0.1 at 20"
-	a.logs(removed)
+	a.awaitLog(removed)
 	a.Kill()
 	a.Start() // with a new log
-	a.logs(removed)
+	a.awaitLog(removed)
 	a.Kill()
 	a.Args = []string{"--join", "127.0.0.1:1"}
 	a.Start()
-	a.logged("registered")
-	a.does("node list", "a1")
+	a.awaitLogLine("registered")
+	a.mustRun("node list", "a1")
 }
 
 // TestNode_putBack re-adds a node by name only. Its agent supplies the address.
 func TestNode_putBack(t *testing.T) {
 	t.Parallel()
 	const name = "127.0.0.77" // also the host, so no other address is contacted
-	a := alone(t, "--my-name", name)
-	a.does("node remove " + name)
-	a.does("node add "+name, "is node 2 at "+name+`:25483 \(change 3\)`)
-	a.sees("awa-agent node list", name+" +127.0.0.1 +"+a.Port())
+	a := startAlone(t, "--my-name", name)
+	a.mustRun("node remove " + name)
+	a.mustRun("node add "+name, "is node 2 at "+name+`:25483 \(change 3\)`)
+	a.awaitOutput("awa-agent node list", name+" +127.0.0.1 +"+a.Port())
 }
 
 // TestNode_maintain checks that a dead node isn't a problem until its maintenance is ended or
 // expires.
 func TestNode_maintain(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
-	a.does("node add db1 127.0.0.3 1")
-	a.does("node maintain db1 --for 2h --reason kernel")
-	a.says("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance", `db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
-	a.does("node maintain db1 --off")
-	a.says("check_awa", "^AWA CRITICAL - db1 is offline: ")
-	a.does("node maintain db1 --for 1s")
-	a.sees("check_awa", "exit 2")
+	a := startAlone(t)
+	a.mustRun("node add db1 127.0.0.3 1")
+	a.mustRun("node maintain db1 --for 2h --reason kernel")
+	a.wantOutput("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance", `db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
+	a.mustRun("node maintain db1 --off")
+	a.wantOutput("check_awa", "^AWA CRITICAL - db1 is offline: ")
+	a.mustRun("node maintain db1 --for 1s")
+	a.awaitOutput("check_awa", "exit 2")
 }
 
 // editorHere returns the author recorded for edits made by commands on this machine.
@@ -114,16 +114,16 @@ func editorHere(t *testing.T) string {
 // TestChanges_follow shows changes as they are made, until it is interrupted.
 func TestChanges_follow(t *testing.T) {
 	t.Parallel()
-	a, f := alone(t), newAgent(t, "follower")
+	a, f := startAlone(t), newAgent(t, "follower")
 	lines := &testaid.Log{}
 	f.Spawn([]string{"changes", "--follow", "-o", "json", "--agent", a.Addr()}, func(cmd *exec.Cmd) { cmd.Stdout = lines })
 	awaitText(t, lines.String, a.Addr())
-	a.does("node add n2 127.0.0.2 1")
+	a.mustRun("node add n2 127.0.0.2 1")
 	awaitText(t, lines.String, `"addr":"127.0.0.2:1"`)
 	a.Kill() // as for an upgrade
-	f.logs(". Asking again until it answers.\n")
+	f.awaitLog(". Asking again until it answers.\n")
 	a.Start()
-	a.sees("awa-agent node add n3 127.0.0.3 1", "exit 0")
+	a.awaitOutput("awa-agent node add n3 127.0.0.3 1", "exit 0")
 	awaitText(t, lines.String, `"addr":"127.0.0.3:1"`)
 	if code := f.Stop(syscall.SIGINT); code != 0 || strings.Count(f.Log.String(), "\n") != 1 {
 		t.Errorf("exit code %d\n%s", code, f.Log)
@@ -160,7 +160,7 @@ func TestCommand_wrong(t *testing.T) {
 	write(t, filepath.Join(dir, "other.json"), `{"format":2,"cluster":"c","changes":[]}`)
 	write(t, filepath.Join(dir, "lies.json"), `{"format":1,"cluster":"c","history":"1-ab","state":7,"changes":[]}`)
 	tr := transcript{run: func(line string) program.Result { return runLine(t, dir, line, "AWA_AGENT=127.0.0.1:1") }}
-	tr.types("awa-agent ", `
+	tr.runLines("awa-agent ", `
 nonsense
 
 node

@@ -64,8 +64,8 @@ var offers = []offer{
 	{line: "check_awa ", none: []string{"a.key", "db9"}},
 }
 
-// holds compares a shell's completions with the expected ones.
-func (o offer) holds(t *testing.T, offered []string) {
+// check compares a shell's completions with the expected ones.
+func (o offer) check(t *testing.T, offered []string) {
 	t.Helper()
 	for i := range offered { // strip --flag= and a directory's slash, which not every shell shows
 		_, value, ok := strings.Cut(offered[i], "=")
@@ -95,8 +95,8 @@ func (o offer) holds(t *testing.T, offered []string) {
 // which the shells find it.
 func completionAgent(t *testing.T) []string {
 	t.Helper()
-	a := alone(t, "--my-name", "n1")
-	a.does("node add spare7 127.0.0.7")
+	a := startAlone(t, "--my-name", "n1")
+	a.mustRun("node add spare7 127.0.0.7")
 	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
 
@@ -163,7 +163,7 @@ func TestCompletion_zsh(t *testing.T) {
 func typeOffers(t *testing.T, cmd *exec.Cmd, here, own string) {
 	t.Helper()
 	term := newTerminal(t)
-	term.sit(cmd)
+	term.attach(cmd)
 	cmd.Dir, cmd.Stderr = here, term.far
 	cmd.Env = append(cmd.Environ(), "TERM=xterm", "HOME="+own, "HISTFILE=", "HOSTFILE="+filepath.Join(own, "hosts"),
 		"LC_ALL=C.UTF-8")
@@ -171,9 +171,9 @@ func typeOffers(t *testing.T, cmd *exec.Cmd, here, own string) {
 	testaid.NoError(t, cmd.Start())
 	term.far.Close()
 	for _, o := range offers {
-		term.sees("READY> ")
-		term.says(o.line + "\x1b*")
-		term.sees("OFFERED")
+		term.awaitText("READY> ")
+		term.typeLine(o.line + "\x1b*")
+		term.awaitText("OFFERED")
 		b, err := os.ReadFile(filepath.Join(own, "offered"))
 		testaid.NoError(t, err)
 		words := strings.Fields(o.line)[1:]
@@ -184,10 +184,10 @@ func typeOffers(t *testing.T, cmd *exec.Cmd, here, own string) {
 		if len(args) < len(words) || !slices.Equal(args[:len(words)], words) {
 			t.Fatalf("%q became %q", o.line, args)
 		}
-		o.holds(t, args[len(words):])
+		o.check(t, args[len(words):])
 	}
-	term.sees("READY> ")
-	term.says("exit")
+	term.awaitText("READY> ")
+	term.typeLine("exit")
 	if err := cmd.Wait(); err != nil {
 		t.Error(err)
 	}
@@ -213,6 +213,6 @@ func TestCompletion_fish(t *testing.T) {
 			word, _, _ := strings.Cut(strings.TrimSpace(line), "\t")
 			offered = append(offered, word)
 		}
-		o.holds(t, offered)
+		o.check(t, offered)
 	}
 }

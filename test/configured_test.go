@@ -12,41 +12,42 @@ import (
 // labels set by command stay.
 func TestConfigured_labels(t *testing.T) {
 	t.Parallel()
-	asked := alone(t)
+	asked := startAlone(t)
 	a := newAgent(t, "db1", "--join", asked.Addr())
 	configured := func(text, listed string) {
 		t.Helper()
 		a.Kill()
 		a.setConfig(text)
 		a.Start()
-		asked.sees("awa-agent node list", regexp.QuoteMeta("  "+listed+"\n"))
+		asked.awaitOutput("awa-agent node list", regexp.QuoteMeta("  "+listed+"\n"))
 	}
 	configured(`{"labels": {"role": "db", "rack": "1"}, "ephemeral": "3d"}`, "rack=1* role=db* (ephemeral: 72h0m0s*)")
-	asked.does("node set db1 --label owner=ops")
-	asked.does("node list", `owner=ops rack=1\* role=db\* \(ephemeral: 72h0m0s\*\)`)
-	asked.says("awa-agent node set db1 --label owner=dev --label role=web", "the label role of db1 is set in the", "exit 1")
-	asked.says("awa-agent node set db1 --ephemeral never", `ephemeral of db1 is set in the .* \(ephemeral\)`, "exit 1")
+	asked.mustRun("node set db1 --label owner=ops")
+	asked.mustRun("node list", `owner=ops rack=1\* role=db\* \(ephemeral: 72h0m0s\*\)`)
+	asked.wantOutput("awa-agent node set db1 --label owner=dev --label role=web",
+		"the label role of db1 is set in the", "exit 1")
+	asked.wantOutput("awa-agent node set db1 --ephemeral never", `ephemeral of db1 is set in the .* \(ephemeral\)`, "exit 1")
 	configured(`{"labels": {"role": "web"}}`, "owner=ops role=web*")
-	asked.does("node set db1 --ephemeral 2d")
+	asked.mustRun("node set db1 --ephemeral 2d")
 	configured(`{"labels": {"owner": "dba"}}`, "owner=dba* (ephemeral: 48h)")
 	configured(`{}`, "(ephemeral: 48h)")
-	asked.does("node set db1 --ephemeral never --label a=b")
+	asked.mustRun("node set db1 --ephemeral never --label a=b")
 	before := asked.read("awa-agent changes")
 	configured(`{}`, "a=b")
-	asked.does("changes", exactly(before)) // a start with the same configuration changes nothing
+	asked.mustRun("changes", exactly(before)) // a start with the same configuration changes nothing
 }
 
 // A reload refuses the values that a start refuses.
 func TestConfigured_reload(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
+	a := startAlone(t)
 	a.Errors = []string{"stays as it was"}
 	a.setConfig(`{"on_event_repeat": "1s"}`)
 	a.Signal(syscall.SIGHUP)
-	a.logs("on_event_repeat: use 10s to 24h")
+	a.awaitLog("on_event_repeat: use 10s to 24h")
 	a.setConfig(`{"heartbeat_url": "ntfy://127.0.0.1/awa"}`)
 	a.Signal(syscall.SIGHUP)
-	a.logs(`"error":"heartbeat_url`)
+	a.awaitLog(`"error":"heartbeat_url`)
 }
 
 // TestConfigured_name checks that an agent whose node has a different name on the list reports that
@@ -55,12 +56,12 @@ func TestConfigured_name(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	asked, a := c.agents[0], c.agents[1]
-	asked.does("node set a2 --name web2")
+	asked.mustRun("node set a2 --name web2")
 	a.Kill()
 	// If a sweep in progress still saw the agent, the restarted agent would mistake itself for a clone.
-	asked.sees("check_awa --node web2", "exit 2")
+	asked.awaitOutput("check_awa --node web2", "exit 2")
 	a.SetAddr(testaid.FreeAddr(t)) // at another port
 	a.Args = append(a.Args, "--take-over")
 	a.Start()
-	a.logs(`"msg":"registered","name":"web2"`)
+	a.awaitLog(`"msg":"registered","name":"web2"`)
 }

@@ -45,11 +45,11 @@ func (p server) configure() {
 	write(p.t, filepath.Join(p.Dir, "cluster_info.json"), string(text))
 }
 
-// begin starts the agent with its file.
-func (p server) begin() {
+// startFromFile starts the agent with its file.
+func (p server) startFromFile() {
 	p.t.Helper()
 	p.Spawn([]string{"run"}, nil)
-	p.listening()
+	p.awaitListening()
 }
 
 // reload makes the agent reread its file.
@@ -66,16 +66,16 @@ func newServers(t *testing.T) []server {
 			start = map[string]any{"join": all[0].Addr(), "key_file": key}
 		}
 		all[i] = newServer(t, fmt.Sprintf("web%d", i+1), start)
-		all[i].begin()
+		all[i].startFromFile()
 	}
 	for _, p := range all {
-		p.sees("awa-agent doctor", "3 of 3 agents answer", "exit 0")
+		p.awaitOutput("awa-agent doctor", "3 of 3 agents answer", "exit 0")
 	}
 	return all
 }
 
-// general masks the parts of text that vary between runs.
-func general(text string, all ...server) string {
+// maskVarying masks the parts of text that vary between runs.
+func maskVarying(text string, all ...server) string {
 	for i, p := range all {
 		text = strings.ReplaceAll(text, p.Dir, "/srv/"+p.Name)
 		text = strings.ReplaceAll(text, p.Port(), fmt.Sprint(25483+i))
@@ -100,7 +100,7 @@ func TestDoctor_golden(t *testing.T) {
 	p.configure()
 	p.reload()
 	healthy := awaitText(t, func() string { return p.read("awa-agent doctor") }, "exit 0")
-	testaid.Golden(t, "testdata/doctor-healthy.golden", general(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
+	testaid.Golden(t, "testdata/doctor-healthy.golden", maskVarying(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
 
 	p.Kill()
 	all[2].Kill()
@@ -109,7 +109,7 @@ func TestDoctor_golden(t *testing.T) {
 	delete(p.settings, "watch")
 	p.configure()
 	r := p.run("awa-agent doctor")
-	testaid.Golden(t, "testdata/doctor-broken.golden", general(r.Out+r.Errors, all...), *update)
+	testaid.Golden(t, "testdata/doctor-broken.golden", maskVarying(r.Out+r.Errors, all...), *update)
 	if r.Code != 1 {
 		t.Errorf("exit code %d", r.Code)
 	}
@@ -124,8 +124,8 @@ func TestDoctor_golden(t *testing.T) {
 func TestDoctor_notify(t *testing.T) {
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
-	p.begin()
-	p.sees("/metrics", `awa_node_online\{.*\} 1`) // the message has the last background check
+	p.startFromFile()
+	p.awaitOutput("/metrics", `awa_node_online\{.*\} 1`) // the message has the last background check
 	closed := testaid.FreeAddr(t)
 	prog := filepath.Join(p.Dir, "notify")
 	p.settings["on_event"] = prog
@@ -133,7 +133,7 @@ func TestDoctor_notify(t *testing.T) {
 	testaid.NoError(t, os.Chmod(prog, 0o755))
 	p.configure()
 	p.reload()
-	p.sees("awa-agent doctor", "exit 0")
+	p.awaitOutput("awa-agent doctor", "exit 0")
 	for _, test := range []struct {
 		script string
 		code   int
@@ -185,11 +185,11 @@ func TestDoctor_channels(t *testing.T) {
 
 	addURL(web2)
 	for _, command := range commands {
-		web2.sees(command, `The running agent of web2 doesn't have generic://`, `systemctl\s+reload\s+awa-agent`, "exit 1")
+		web2.awaitOutput(command, `The running agent of web2 doesn't have generic://`, `systemctl\s+reload\s+awa-agent`, "exit 1")
 	}
 	web2.reload()
 	for _, command := range commands {
-		web2.sees(command, `(!|WARN) No other agent is known to have generic://`, `second\s+server`, "exit 0")
+		web2.awaitOutput(command, `(!|WARN) No other agent is known to have generic://`, `second\s+server`, "exit 0")
 	}
 	addURL(web3)
 	web3.reload()
@@ -201,17 +201,17 @@ func TestDoctor_channels(t *testing.T) {
 	})
 	delete(web2.settings, "notify")
 	web2.configure()
-	web2.sees("awa-agent doctor", "The running agent of web2 has 1 notification channel", "exit 1")
+	web2.awaitOutput("awa-agent doctor", "The running agent of web2 has 1 notification channel", "exit 1")
 }
 
 // TestDoctor_majority loses two of three voters. Doctor names the cause first, and then what it means.
 func TestDoctor_majority(t *testing.T) {
 	t.Parallel()
 	all := newServers(t)
-	all[0].sees("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)
+	all[0].awaitOutput("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)
 	all[1].Kill()
 	all[2].Kill()
-	all[0].sees("awa-agent doctor", `(?s)web2 and web3 are offline: server up, agent not running.*`+
+	all[0].awaitOutput("awa-agent doctor", `(?s)web2 and web3 are offline: server up, agent not running.*`+
 		`Node list is read-only \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
 }
 
@@ -220,11 +220,11 @@ func TestDoctor_majority(t *testing.T) {
 func TestDoctor_wrongValues(t *testing.T) {
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true})
-	p.begin()
+	p.startFromFile()
 	for value, want := range map[any]string{5: "watch in cluster_info.json must be a string", "5": `"5" is not a time`,
 		"1ms": "watch: use 100ms to 1h"} {
 		p.settings["watch"] = value
 		p.configure()
-		p.sees("AWA_MY_NAME=db7 awa-agent doctor", want, "only programs on db7", "web1 answers on port "+p.Port(), "exit 1")
+		p.awaitOutput("AWA_MY_NAME=db7 awa-agent doctor", want, "only programs on db7", "web1 answers on port "+p.Port(), "exit 1")
 	}
 }

@@ -89,14 +89,14 @@ func (n *notices) awaitDead(names ...string) {
 	n.t.Helper()
 	slices.Sort(names)
 	awaitText(n.t, func() string {
-		dead, _ := n.known()
+		dead, _ := n.deadNodes()
 		slices.Sort(dead)
 		return fmt.Sprint(dead)
 	}, exactly(fmt.Sprint(names)))
 }
 
-// known returns the nodes that the notifications show as dead, and the number of duplicate notifications.
-func (n *notices) known() (dead []string, twice int) {
+// deadNodes returns the nodes that the notifications show as dead, and the number of duplicate notifications.
+func (n *notices) deadNodes() (dead []string, twice int) {
 	n.t.Helper()
 	for _, m := range n.all() {
 		for _, e := range m.Events {
@@ -158,11 +158,11 @@ func (c *cluster) witnesses(victim *agent) *witnesses {
 // want waits until each witness has recorded exactly these new events.
 func (w *witnesses) want(lines ...string) {
 	w.t.Helper()
-	w.wantBut("", lines...)
+	w.wantAllowing("", lines...)
 }
 
-// wantBut is like want, but also allows an event that starts with words.
-func (w *witnesses) wantBut(words string, lines ...string) {
+// wantAllowing is like want, but also allows an event that starts with words.
+func (w *witnesses) wantAllowing(words string, lines ...string) {
 	w.t.Helper()
 	allowed := func(line string) bool { return words != "" && strings.HasPrefix(line, words) }
 	said := map[*agent]int{}
@@ -209,8 +209,8 @@ func TestEvents(t *testing.T) {
 	victim.Wait(20 * time.Second)
 	w.want("stopped: by a signal", "offline: its agent was stopped (by a signal), 1 other does not see it either")
 	told.await(victim.Name + " is offline [offline]")
-	others[0].says("check_awa --stopped-state ok", victim.Name+" is offline: agent stopped ", "exit 0")
-	others[0].says("check_awa", victim.Name+" is offline: agent stopped ", "exit 2")
+	others[0].wantOutput("check_awa --stopped-state ok", victim.Name+" is offline: agent stopped ", "exit 0")
+	others[0].wantOutput("check_awa", victim.Name+" is offline: agent stopped ", "exit 2")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
 	told.await(victim.Name + " is back [restarted]")
@@ -221,21 +221,21 @@ func TestEvents(t *testing.T) {
 	w.want("offline: reply: no answer within 1s, 1 other does not see it either")
 	told.await(victim.Name + " is offline [offline]")
 	victim.Signal(syscall.SIGCONT)
-	w.wantBut("unreachable: ", "online") // it may answer one of them before the other
+	w.wantAllowing("unreachable: ", "online") // it may answer one of them before the other
 	told.await(victim.Name + " is back [online]")
 
-	w.all[0].does("node maintain --for 1h " + victim.Name)
+	w.all[0].mustRun("node maintain --for 1h " + victim.Name)
 	w.want("maintenance")
 	victim.Kill()
 	w.want(refused)
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	w.all[0].does("node maintain --off " + victim.Name)
+	w.all[0].mustRun("node maintain --off " + victim.Name)
 	w.want("maintenance_ended")
 	told.await() // no notification was sent
 
 	other := c.add("a4")
-	c.agents[0].does("node remove a4")
+	c.agents[0].mustRun("node remove a4")
 	other.Kill()
 	// A sweep may see the node before its join event is written.
 	awaitText(t, func() string { return strings.Join(w.all[0].eventsOf("a4"), ", ") },
@@ -289,6 +289,6 @@ func (a *agent) addFake(name string) *http.Server {
 	})}
 	go s.Serve(ln)
 	a.t.Cleanup(func() { s.Close() })
-	a.does("node add " + name + " 127.0.0.1 " + port)
+	a.mustRun("node add " + name + " 127.0.0.1 " + port)
 	return s
 }

@@ -65,21 +65,21 @@ for (n in range(%d)) {
 		state   int
 		output  string
 	}{
-		{told(nil, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
-		{told(nil, nodeEvent("cache1", "unreachable", "warning", "unreachable", object{"why": "web2 sees it"})), 0,
+		{newMessage(nil, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
+		{newMessage(nil, nodeEvent("cache1", "unreachable", "warning", "unreachable", object{"why": "web2 sees it"})), 0,
 			`AWA WARNING - cache1 is unreachable: web2 sees it`},
-		{told([]object{dead}), 1, `AWA CRITICAL - cache1 is offline: no answer`}, // again
-		{told([]object{}, nodeEvent("cache1", "removed", "ok", "", nil)), 0, `AWA OK - cache1 is not on the list any more`},
-		{told([]object{dead}, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
-		{told([]object{}, nodeEvent("cache1", "maintenance", "ok", "", nil)), 0, `AWA OK - cache1 is under maintenance`},
+		{newMessage([]object{dead}), 1, `AWA CRITICAL - cache1 is offline: no answer`}, // again
+		{newMessage([]object{}, nodeEvent("cache1", "removed", "ok", "", nil)), 0, `AWA OK - cache1 is not on the list any more`},
+		{newMessage([]object{dead}, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
+		{newMessage([]object{}, nodeEvent("cache1", "maintenance", "ok", "", nil)), 0, `AWA OK - cache1 is under maintenance`},
 	} {
-		handled(t, "icinga2", c.message)
+		mustHandle(t, "icinga2", c.message)
 		i.awaitPassive("cache1", c.state, c.output)
 	}
 
 	all := deaths(icingaMany, "no answer")
 	began := time.Now()
-	handled(t, "icinga2", told(all, all...))
+	mustHandle(t, "icinga2", newMessage(all, all...))
 	took := time.Since(began)
 	t.Logf("%d results took %s", icingaMany, took)
 	if took > testaid.Stretch(notify.ProgramTimeout/2) {
@@ -88,11 +88,11 @@ for (n in range(%d)) {
 	i.awaitPassive(fmt.Sprint("many", icingaMany-1), 1, `AWA CRITICAL - .*`)
 
 	unknown := nodeEvent("nobody1", "offline", "critical", "offline", nil)
-	wantText(t, handle(t, "root", "icinga2", told(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
+	wantText(t, handle(t, "root", "icinga2", newMessage(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
 	configure(t, settings)
-	wantText(t, handle(t, "root", "icinga2", told(nil, dead)), "set tls_name in ", "!exit 0")
+	wantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "set tls_name in ", "!exit 0")
 	configure(t, settings+"tls_name="+icingaName+"\nca=/etc/ssl/certs/nothing.pem\n")
-	wantText(t, handle(t, "root", "icinga2", told(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
+	wantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
 }
 
 // awaitPassive waits for a passive check result for a host.
@@ -148,7 +148,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	} {
 		status = c.status
 		configure(t, "url="+server.URL+"\ntls_name=example.com\n"+c.user+"\n")
-		out := handle(t, "root", "icinga2", told(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
+		out := handle(t, "root", "icinga2", newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
 		if !matches(c.out, out) {
 			t.Errorf("%s: %s", name, out)
 		}
@@ -163,6 +163,6 @@ func TestHandlers_icinga_silent(t *testing.T) {
 	}
 	installHandlers(t, "user=awa\npassword=x\nca=/etc/passwd\n")
 	fakeProgram(t, "curl", "echo call >>/etc/calls; exit 28")
-	wantText(t, handle(t, "root", "icinga2", told(nil, deaths(2, "no answer")...)), "exit 75$")
+	wantText(t, handle(t, "root", "icinga2", newMessage(nil, deaths(2, "no answer")...)), "exit 75$")
 	wantText(t, fileText(t, "/etc/calls"), "^call\n$")
 }

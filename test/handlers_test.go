@@ -66,8 +66,8 @@ func fakeProgram(t *testing.T, name, script string) {
 	testaid.NoError(t, testaid.WriteProgram(handlerFolder+"/"+name, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 }
 
-// handled is like handle, but the run must succeed without output.
-func handled(t *testing.T, name string, message any) {
+// mustHandle is like handle, but the run must succeed without output.
+func mustHandle(t *testing.T, name string, message any) {
 	t.Helper()
 	wantText(t, handle(t, "root", name, message), "^exit 0$")
 }
@@ -83,8 +83,8 @@ func deaths(n int, why string) (all []object) {
 // object is a JSON object in a message. The tests build messages as awa-agent(8) describes them.
 type object = map[string]any
 
-// told returns a message with the given events and, if there are any, open problems.
-func told(open []object, events ...object) object {
+// newMessage returns a message with the given events and, if there are any, open problems.
+func newMessage(open []object, events ...object) object {
 	m := object{"cluster": "7d0c1fe2a95b4c6d8e3f00112233aabb", "agent": "web1", "text": "something happened", "nodes": 3,
 		"online": 2, "events": append([]object{}, events...)}
 	if open != nil {
@@ -120,7 +120,7 @@ func handlerSite(t *testing.T, name, settings string, flags ...string) site {
 func tryHandler(s site, name string) {
 	s["cache1"].setConfig(fmt.Sprintf(`{"my_name": "cache1", "my_host": "10.0.0.3", "listen": "10.0.0.3", "data_dir": "data",
 		"on_event": %q}`, filepath.Join(handlerFolder, name)))
-	s["cache1"].says("awa-agent doctor --notify", name+` \(on_event\) has taken a test message:\s+see`)
+	s["cache1"].wantOutput("awa-agent doctor --notify", name+` \(on_event\) has taken a test message:\s+see`)
 }
 
 // settingCases maps settings lines for KEY to the expected value. Text that a shell would treat as a command is
@@ -164,7 +164,7 @@ func TestHandlers_settings(t *testing.T) {
 	fakeProgram(t, "sendmail", "cat")
 	for lines, want := range settingCases {
 		configure(t, "sendmail = /etc/awa-handlers/sendmail\n"+strings.ReplaceAll(lines, "KEY", "to"))
-		unfolded := strings.ReplaceAll(handle(t, "root", "mail", told(nil)), ",\n ", ", ")
+		unfolded := strings.ReplaceAll(handle(t, "root", "mail", newMessage(nil)), ",\n ", ", ")
 		wantText(t, unfolded, "^To: "+regexp.QuoteMeta(cmp.Or(want, "root"))+`\n\S`, "exit 0$")
 		write(t, "/etc/default/are-we-alive-checkmk", strings.ReplaceAll(lines, "KEY", "AWA_SERVICE"))
 		service := regexp.QuoteMeta(cmp.Or(want, "are-we-alive"))
@@ -190,7 +190,7 @@ func TestHandlers_private(t *testing.T) {
 		t.Helper()
 		pattern, out := "^"+complaint+".*as root, run  (.*)\n"+rest+"$", ""
 		for _, name := range names {
-			out = handle(t, "nobody", name, told(nil))
+			out = handle(t, "nobody", name, newMessage(nil))
 			wantText(t, out, pattern)
 		}
 		must(t, "sh", "-c", regexp.MustCompile(pattern).FindStringSubmatch(out)[1])
@@ -200,7 +200,7 @@ func TestHandlers_private(t *testing.T) {
 	fix("nobody can't read /etc/are-we-alive: ", "exit 1", all...)
 	fix("nobody can't read "+handlerConf+": ", "exit 1", all...)
 	const refused = `curl: \(7\) (?s:.*)exit 75`
-	wantText(t, handle(t, "nobody", "webhook", told(nil)), "^"+refused)
+	wantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
 	must(t, "chmod", "644", handlerConf)
 	fix("every user can read the secret in ", refused, "webhook")
 	for _, path := range []string{"/etc/are-we-alive", handlerConf} {
@@ -210,7 +210,7 @@ func TestHandlers_private(t *testing.T) {
 			must(t, "chmod", "o=", path)
 		}
 	}
-	wantText(t, handle(t, "nobody", "webhook", told(nil)), "^"+refused)
+	wantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
 }
 
 // TestHandlers_nagios checks that Nagios reads host results from its command file.
@@ -246,16 +246,16 @@ define service {
 	tryHandler(s, "nagios")
 	want("0", "AWA OK - cache1 is online: test message")
 	dead := nodeEvent("cache1", "offline", "critical", "offline", object{"why": "a|b\n$(c); `d` & \"'\\e"})
-	handled(t, "nagios", told([]object{dead}, dead))
+	mustHandle(t, "nagios", newMessage([]object{dead}, dead))
 	want("1", "AWA CRITICAL - cache1 is offline: a/b _(c), d + /e")
-	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable", nil)))
+	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable", nil)))
 	want("0", "AWA WARNING - cache1 is unreachable")
-	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable",
+	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable",
 		object{"headline": "web1 can't reach cache1", "detail": "a|b\n$(c)", "why": "other words"})))
 	want("0", "AWA WARNING - web1 cannot reach cache1: a/b _(c)")
-	handled(t, "nagios", told([]object{dead}))
+	mustHandle(t, "nagios", newMessage([]object{dead}))
 	want("1", "AWA CRITICAL - cache1 is offline: a/b _(c), d + /e")
-	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "renamed", "ok", "", nil)))
+	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "renamed", "ok", "", nil)))
 	want("0", "AWA OK - cache1 is on the list with another name")
 }
 
@@ -361,15 +361,15 @@ func TestHandlers_mail(t *testing.T) {
 	long := strings.TrimSpace(strings.Repeat("d\u00e9j\u00e0 vu ", 300)) + strings.Repeat("\U0001f525", 1000)
 	dead := nodeEvent("db1", "offline", "critical", "offline", object{"why": fromOutside + long})
 	last := nodeEvent("db2", "unreachable", "warning", "unreachable", nil)
-	m := told([]object{dead, last}, dead)
+	m := newMessage([]object{dead, last}, dead)
 	m["text"] = "db1 offline: M\u00fcller\nBcc: all@example.org"
-	handled(t, "mail", m)
+	mustHandle(t, "mail", m)
 	mail("Subject: are-we-alive: db1 offline: M?ller?Bcc: all@example.org\nAuto-Submitted: ",
 		"\n    tls: issuer <!channel> <https://example.org/|log in> & [here](https://example.org/) Bcc: all@example.org @all",
 		"\n\nStill open:\n"+last["at"].(time.Time).Format(time.RFC3339)+"  db2: unreachable\n")
-	m = told([]object{last})
+	m = newMessage([]object{last})
 	m["text"] = "still db2 unreachable"
-	handled(t, "mail", m)
+	mustHandle(t, "mail", m)
 	mail("Subject: are-we-alive: still db2 unreachable\n", "\n\n2 of 3 nodes are online, as web1 sees it.\n",
 		"\n\nStill open:\n")
 }
@@ -394,7 +394,7 @@ func TestHandlers_mail_words(t *testing.T) {
 			"headline": name + " is offline", "detail": detail, "advice": "Check " + name + "."})
 	}
 	first, second := dead("db1", "no answer"), dead("db3", "a\nb")
-	m := told([]object{first, second, flappingCheck()}, first, second)
+	m := newMessage([]object{first, second, flappingCheck()}, first, second)
 	m["title"] = "db1 is offline\nBcc: all@example.org"
 	m["body"] = "No\u001b answer.\nCheck db1.\n1 of 3 online."
 	wantText(t, handle(t, "root", "mail", m),
@@ -503,7 +503,7 @@ func TestHandlers_webhook_forms(t *testing.T) {
 	defer service.Close()
 	installHandlers(t, "")
 	dead := nodeEvent("db1", "offline", "critical", "offline", object{"why": fromOutside})
-	m := told([]object{dead, dead}, dead, nodeEvent("db2", "removed", "ok", "", nil))
+	m := newMessage([]object{dead, dead}, dead, nodeEvent("db2", "removed", "ok", "", nil))
 	m["text"] = "1 offline: db1; 1 removed: db2"
 	plain := strings.ReplaceAll(fromOutside, "\n", " ")
 	titled := maps.Clone(m)
@@ -513,7 +513,7 @@ func TestHandlers_webhook_forms(t *testing.T) {
 		configure(t, "url="+service.URL+path)
 		shows := func(message object, want string) {
 			t.Helper()
-			handled(t, "webhook", message)
+			mustHandle(t, "webhook", message)
 			if strings.TrimSpace(text) != want {
 				t.Errorf("%s shows\n%s\nwant\n%s", path, text, want)
 			}
@@ -524,6 +524,6 @@ func TestHandlers_webhook_forms(t *testing.T) {
 	}
 	many := deaths(100, strings.Repeat("long ", 5000))
 	must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")
-	handled(t, "../notify", told(many, many...))
+	mustHandle(t, "../notify", newMessage(many, many...))
 	wantText(t, handle(t, "root", "common.sh", m), "is not a handler", "exit 1$")
 }

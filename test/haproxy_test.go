@@ -62,7 +62,7 @@ frontend all
 		"?critical=ten":                  `400 {"error":"critical: \"ten\" is not a range`,
 		"?nodes=web1":                    `400 {"error":"\"nodes\" is not a parameter: use one of these check_awa flags`,
 	} {
-		s["web1"].says("/check"+query, "^"+regexp.QuoteMeta(line))
+		s["web1"].wantOutput("/check"+query, "^"+regexp.QuoteMeta(line))
 	}
 	s["web1"].Signal(syscall.SIGSTOP)
 	awaitText(t, haproxyServers, "DOWN", "!UP")

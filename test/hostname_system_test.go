@@ -26,7 +26,7 @@ func TestHostname(t *testing.T) {
 			name + ") & exec " + agent}
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUTS
 	})
-	b.logged("this server has no host name yet, and joins when it has one")
+	b.awaitLogLine("this server has no host name yet, and joins when it has one")
 	write(t, b.Dir+"/named", "\n")
-	b.logged("registered")
+	b.awaitLogLine("registered")
 }

@@ -148,7 +148,7 @@ func (d *documentCluster) send(text string) string {
 	if method == http.MethodGet {
 		answer = firstOnly(answer)
 	}
-	return d.shown(answer)
+	return d.withDocumentAddresses(answer)
 }
 
 // indented returns JSON with one value on each line, and any other text as it is.
@@ -192,8 +192,8 @@ func firstOnly(answer string) string {
 
 var hostAndPort = regexp.MustCompile(`("host\\?": ?\\?")([^"\\]*)(\\?",\s*\\?"port\\?": ?\\?")(\d+)`)
 
-// shown replaces the addresses in a response with the document's.
-func (d *documentCluster) shown(text string) string {
+// withDocumentAddresses replaces the addresses in a response with the document's.
+func (d *documentCluster) withDocumentAddresses(text string) string {
 	text = hostAndPort.ReplaceAllStringFunc(text, func(s string) string {
 		m := hostAndPort.FindStringSubmatch(s)
 		host, port, _ := strings.Cut(d.addresses.Replace(m[2]+":"+m[4]), ":")

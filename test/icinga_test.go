@@ -222,7 +222,7 @@ type icingaWant struct {
 func icingaTable(status, why string, all bool) string {
 	table := "\n"
 	if status != "Online" {
-		table += startIt("db1")
+		table += startAdvice("db1")
 	}
 	table += tableHead + tableRow("db1", status, "10.0.0.3:25483", why)
 	if all {

@@ -23,7 +23,7 @@ func TestInstall(t *testing.T) {
 	must(t, "git", "clone", "--quiet", "..", clone)
 	wantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")
 	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
-	alone(t).says("check_awa", "^AWA OK - 1 node online", "exit 0")
+	startAlone(t).wantOutput("check_awa", "^AWA OK - 1 node online", "exit 0")
 	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ")
 	wantText(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
 	wantText(t, runMake("uninstall", "PREFIX="+prefix), "exit 0$")

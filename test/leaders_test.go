@@ -55,14 +55,14 @@ func TestEvents_leaderAndNode(t *testing.T) {
 			}
 			leader.Start()
 			told.awaitDead()
-			_, all := told.known()
+			_, all := told.deadNodes()
 			t.Logf("round %d: the leader died %v after the node had changed; people heard %d times what they knew", round+1,
 				pause.Round(time.Millisecond), twice+all)
 		}
 		for _, a := range c.agents {
 			a.Kill()
 		}
-		_, all := told.known()
+		_, all := told.deadNodes()
 		twice += all
 	}
 }
@@ -86,7 +86,7 @@ func TestEvents_broken(t *testing.T) {
 	c.awaitVoters(3)
 	_, others := c.awaitLeader()
 	others[0].Kill()
-	others[1].sees("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" is offline")
+	others[1].awaitOutput("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" is offline")
 	told.await()
 	told.write(strings.TrimPrefix(works, "#!/bin/sh\n"))
 	told.awaitDead(others[0].Name)

@@ -18,7 +18,7 @@ import (
 func TestLocalChecks(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	a1 := alone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
+	a1 := startAlone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
 	a := program.NewAgent(t, "web3", "--key-file", "", "--join", a1.Addr())
 	config := filepath.Join(a.Dir, "cluster_info.json")
 	set := func(code int) {
@@ -41,41 +41,42 @@ func TestLocalChecks(t *testing.T) {
 	}
 	set(1)
 	a.Start()
-	a1.sees("check_awa", `^AWA WARNING - The disk check on web3 has a warning: .*4 % free \(2 nodes online\) \|`,
+	a1.awaitOutput("check_awa", `^AWA WARNING - The disk check on web3 has a warning: .*4 % free \(2 nodes online\) \|`,
 		"!a=1", "exit 1")
 	awaitTold("warning")
 
 	set(2)
 	a.Signal(syscall.SIGHUP)
-	a1.sees("check_awa -v", "CRITICAL - The disk check on web3", `web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
+	a1.awaitOutput("check_awa -v", "CRITICAL - The disk check on web3", `web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
 	for args, code := range map[string]string{"--checks ok": "0", "--checks warning": "1", "--node web3": "1", "--node a1": "0",
 		"--node web3 --checks critical": "2", "--checks never": "3"} {
-		a1.sees("check_awa "+args, "exit "+code)
+		a1.awaitOutput("check_awa "+args, "exit "+code)
 	}
-	a1.sees("check_awa -o json",
+	a1.awaitOutput("check_awa -o json",
 		`"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"[^}]*},{"name":"fine"`)
-	a1.sees("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
-	a1.sees("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
-	a1.sees("/", "<h2>The disk check on web3 is critical</h2><p>CRITICAL: 4 % free",
+	a1.awaitOutput("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
+	a1.awaitOutput("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
+	a1.awaitOutput("/", "<h2>The disk check on web3 is critical</h2><p>CRITICAL: 4 % free",
 		"<span>The disk check on web3 is ", `<tr[^>]* class="cut"`, `!<tr[^>]* class="off"`)
 	awaitTold("warning critical")
 
 	a.Kill()
 	a.Start()
-	a1.sees("check_awa", "CRITICAL - The disk check on web3")
-	a1.sees("awa-agent events --node web3", "raised.*CHECK:disk.*warning", "raised.*CHECK:disk.*critical", "!cleared.*CHECK")
-	a1.sees("awa-agent node maintain web3 --for 1h", "exit 0")
-	a1.sees("check_awa", "exit 0")
+	a1.awaitOutput("check_awa", "CRITICAL - The disk check on web3")
+	a1.awaitOutput("awa-agent events --node web3",
+		"raised.*CHECK:disk.*warning", "raised.*CHECK:disk.*critical", "!cleared.*CHECK")
+	a1.awaitOutput("awa-agent node maintain web3 --for 1h", "exit 0")
+	a1.awaitOutput("check_awa", "exit 0")
 	awaitTold("warning critical ok")
-	a1.sees("awa-agent node maintain web3 --off", "exit 0")
+	a1.awaitOutput("awa-agent node maintain web3 --off", "exit 0")
 	awaitTold("warning critical ok critical")
 
 	set(0)
 	a.Signal(syscall.SIGHUP)
-	a1.sees("check_awa", `OK - 2 nodes online \|`)
-	a1.sees("awa-agent events --node web3", "cleared.*CHECK:disk")
+	a1.awaitOutput("check_awa", `OK - 2 nodes online \|`)
+	a1.awaitOutput("awa-agent events --node web3", "cleared.*CHECK:disk")
 	awaitTold("warning critical ok critical ok")
 
 	testaid.NoError(t, os.Chmod(config, 0o666))
-	a1.says("awa-agent doctor --config "+config, "go-w", "exit 1")
+	a1.wantOutput("awa-agent doctor --config "+config, "go-w", "exit 1")
 }

@@ -54,7 +54,7 @@ func TestNagios(t *testing.T) {
 	const offline = `web2 is offline: ` + why
 	const critical = `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
 	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
-		table(startIt("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
+		table(startAdvice("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
 	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
 		nagiosValues(1, 1, "0;1", 1))
 	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, noTable, nagiosValues(0, 1, ";0", 2))

@@ -33,7 +33,7 @@ func TestNRPE(t *testing.T) {
 
 	// Add more dead nodes than one packet can name.
 	for i := range 40 {
-		s["web1"].does(fmt.Sprintf("node add a-server-with-a-long-name-that-does-not-answer-%03d 127.0.0.1 1", 2*i))
+		s["web1"].mustRun(fmt.Sprintf("node add a-server-with-a-long-name-that-does-not-answer-%03d 127.0.0.1 1", 2*i))
 	}
 	awaitNRPE(t, s, 2, `AWA CRITICAL - a-server-with-a-long-name.* and \d+ more are offline: .* \(3 of 43 online\)`)
 

@@ -34,10 +34,10 @@ func TestOriginal(t *testing.T) {
 
 	// Later, the same client fetches only the changes that it lacks. Its ids still match, although the
 	// newest node was removed in between.
-	a2.does("node add gone 127.0.0.1 1")
-	a2.does("node remove gone")
-	a2.does("node add dead 127.0.0.1 2")
-	a2.does("node set dead --name down --port 1 --label role=database")
+	a2.mustRun("node add gone 127.0.0.1 1")
+	a2.mustRun("node remove gone")
+	a2.mustRun("node add dead 127.0.0.1 2")
+	a2.mustRun("node set dead --name down --port 1 --label role=database")
 	a3.Kill()
 	for _, database := range []string{"a1", "again"} {
 		shows(a2, database, fmt.Sprintf(row+row, "a3", a3.Port(), "Offline", "down", "1", "Offline"))
@@ -52,10 +52,10 @@ func TestOriginal_server(t *testing.T) {
 	a, port := c.agents[0], freePort(t)
 	_, stop := startServer(t, exec.Command("ruby", "original/server.rb", "old1", port, c.agents[1].Addr()))
 	for state := 3; state <= 5; state++ {
-		a.sees("check_awa -o table", "old1.*original program", "exit 0")
+		a.awaitOutput("check_awa -o table", "old1.*original program", "exit 0")
 		awaitText(t, func() string { return readPage("http://127.0.0.1:" + port + "/ping") }, fmt.Sprint(`"db_state":`, state))
-		a.does(fmt.Sprint("node set old1 --label seen=", state))
+		a.mustRun(fmt.Sprint("node set old1 --label seen=", state))
 	}
 	stop()
-	a.says("check_awa", "old1 is offline: server up, agent not running", "exit 2")
+	a.wantOutput("check_awa", "old1 is offline: server up, agent not running", "exit 2")
 }

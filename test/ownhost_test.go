@@ -158,11 +158,11 @@ func newSite(t *testing.T, network, names string, flags ...string) site {
 		a := newAgent(t, name, append(flags, how, "--key-file", key, "--my-host", host, "--listen", host, "--web", host)...)
 		s[name], a.key, how = a, key, "--join="+network+".1"
 		a.Start()
-		a.logged("registered") // one at a time, so that the ids follow this order
-		a.does("node set " + name + " --label role=" + strings.TrimRight(name, "0123456789"))
+		a.awaitLogLine("registered") // one at a time, so that the ids follow this order
+		a.mustRun("node set " + name + " --label role=" + strings.TrimRight(name, "0123456789"))
 	}
 	for _, a := range s {
-		a.sees("check_awa", fmt.Sprintf("^AWA OK - %d node", len(s)))
+		a.awaitOutput("check_awa", fmt.Sprintf("^AWA OK - %d node", len(s)))
 	}
 	return s
 }
@@ -172,6 +172,6 @@ func (s site) installPlugin(t *testing.T) {
 	t.Helper()
 	ownFolder(t, nagiosPlugins)
 	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
-	s["web1"].does("key check " + awa.CheckKeyFile)
+	s["web1"].mustRun("key check " + awa.CheckKeyFile)
 	must(t, "chown", "nagios:", awa.CheckKeyFile)
 }

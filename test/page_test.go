@@ -58,9 +58,9 @@ func evaluate[T any](b *browser, script string) T {
 	return v
 }
 
-// shows waits until the page contains all texts. It doesn't reload the page, which must refresh
+// awaitText waits until the page contains all texts. It doesn't reload the page, which must refresh
 // itself.
-func (b *browser) shows(texts ...string) {
+func (b *browser) awaitText(texts ...string) {
 	b.t.Helper()
 	awaitText(b.t, func() string {
 		// It fails while the page is loading.
@@ -68,8 +68,8 @@ func (b *browser) shows(texts ...string) {
 	}, texts...)
 }
 
-// looksLike sets the window width and the preferred color scheme.
-func (b *browser) looksLike(width int64, scheme string) {
+// emulate sets the window width and the preferred color scheme.
+func (b *browser) emulate(width int64, scheme string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(width, 900))
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
@@ -116,8 +116,8 @@ func npmFile(t *testing.T, path string) string {
 	return path
 }
 
-// fits checks that the page is no wider than the window.
-func (b *browser) fits(width int64) {
+// checkFits checks that the page fits the window's width.
+func (b *browser) checkFits(width int64) {
 	b.t.Helper()
 	over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth")
 	if over > 0 {
@@ -125,8 +125,8 @@ func (b *browser) fits(width int64) {
 	}
 }
 
-// accessible checks the current page with axe-core.
-func (b *browser) accessible(axe string) {
+// checkAccessible checks the current page with axe-core.
+func (b *browser) checkAccessible(axe string) {
 	b.t.Helper()
 	evaluate[any](b, axe+"; true")
 	found := evaluate[string](b, `axe.run().then(r => r.violations.map(v => v.id + ": " + v.help + " " +
@@ -136,8 +136,8 @@ func (b *browser) accessible(axe string) {
 	}
 }
 
-// valid checks files with the W3C validator.
-func valid(t *testing.T, files ...string) {
+// checkValidHTML checks files with the W3C validator.
+func checkValidHTML(t *testing.T, files ...string) {
 	t.Helper()
 	jar := npmFile(t, "vnu-jar/build/dist/vnu.jar")
 	must(t, testaid.Tool(t, "java"), append([]string{"-jar", jar, "--Werror"}, files...)...)
@@ -163,10 +163,10 @@ func TestPage_browser(t *testing.T) {
 	b := openBrowser(t)
 	requests := b.requests()
 	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address)) // wide enough for the labels
-	b.shows("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
+	b.awaitText("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
 
 	a3.Kill()
-	b.shows("a3 is offline", "server up, agent not running", "a3 is offline after")
+	b.awaitText("a3 is offline", "server up, agent not running", "a3 is offline after")
 	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
 		t.Errorf("the title is %s", title)
 	}
@@ -177,23 +177,23 @@ func TestPage_browser(t *testing.T) {
 	b.do(chromedp.Navigate(address + "?refresh=off")) // it must not change under the checker
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{320, 800, 1280, 2560} {
-			b.looksLike(width, scheme)
-			b.fits(width)
-			b.accessible(axe)
+			b.emulate(width, scheme)
+			b.checkFits(width)
+			b.checkAccessible(axe)
 			b.picture(fmt.Sprintf("%s-%d.png", scheme, width))
 		}
 	}
 
 	// The first control in tab order pauses the refresh.
 	b.do(chromedp.Navigate(address), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
-	b.shows("refresh again")
+	b.awaitText("refresh again")
 	a3.Start()
 	b.do(chromedp.Navigate(address))
-	b.shows("2 nodes online, 1 in maintenance")
+	b.awaitText("2 nodes online, 1 in maintenance")
 
 	// The page of another agent is a click away.
 	b.do(chromedp.Click("//a[text()='a2']"))
-	b.shows("seen by a2 ")
+	b.awaitText("seen by a2 ")
 	for _, address := range requests() {
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "data" && (u.Hostname() != "127.0.0.1" || u.Path != "/") {
@@ -206,13 +206,13 @@ func TestPage_browser(t *testing.T) {
 const envPictures = "AWA_TEST_PICTURES"
 
 // picture saves a screenshot of the whole page.
-func (b *browser) picture(name string) { b.keep(name, chromedp.FullScreenshot(100)) }
+func (b *browser) picture(name string) { b.saveScreenshot(name, chromedp.FullScreenshot(100)) }
 
 // window saves a screenshot of the visible area.
-func (b *browser) window(name string) { b.keep(name, chromedp.CaptureScreenshot()) }
+func (b *browser) window(name string) { b.saveScreenshot(name, chromedp.CaptureScreenshot()) }
 
-// keep saves a screenshot if envPictures is set.
-func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
+// saveScreenshot saves a screenshot if envPictures is set.
+func (b *browser) saveScreenshot(name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
 	dir := os.Getenv(envPictures)
 	if dir == "" {
@@ -232,9 +232,9 @@ func TestPage_text(t *testing.T) {
 	c := newCluster(t, 2, "--web", "127.0.0.1:0")
 	a := c.agents[0]
 	c.agents[1].Kill()
-	a.sees("/", "a2 is offline")
+	a.awaitOutput("/", "a2 is offline")
 	write(t, a.Dir+"/page.html", a.read("/"))
-	valid(t, a.Dir+"/page.html")
+	checkValidHTML(t, a.Dir+"/page.html")
 	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "agent not running",
 		"journalctl -u awa-agent", "All nodes", "What happened")
 }
@@ -255,14 +255,14 @@ func TestPage_scenes(t *testing.T) {
 		b.do(chromedp.Navigate("file://" + file))
 		for _, scheme := range []string{"light", "dark"} {
 			for _, width := range []int64{380, 1280, 1920} {
-				b.looksLike(width, scheme)
-				b.fits(width)
+				b.emulate(width, scheme)
+				b.checkFits(width)
 				if scheme == "light" && width == 380 || scheme == "dark" && width == 1280 {
-					b.accessible(axe)
+					b.checkAccessible(axe)
 				}
 				b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 			}
 		}
 	}
-	valid(t, files...)
+	checkValidHTML(t, files...)
 }

@@ -86,9 +86,9 @@ func askPerl(t *testing.T, questions []perlQuestion) []perlAnswer {
 // pick returns a random argument.
 func pick[T any](r *rand.Rand, some ...T) T { return some[r.IntN(len(some))] }
 
-// bound generates a range bound as a user might write it, with at most six decimals, the precision
+// generatedBound generates a range bound as a user might write it, with at most six decimals, the precision
 // of our ranges.
-func bound(r *rand.Rand) string {
+func generatedBound(r *rand.Rand) string {
 	n := r.IntN(pick(r, 3, 30, 2000))
 	s := strconv.Itoa(n)
 	switch r.IntN(6) {
@@ -100,21 +100,21 @@ func bound(r *rand.Rand) string {
 	return pick(r, "", "", "", "-", "+") + s
 }
 
-// spec generates a range in any form that the guidelines allow, or occasionally an invalid one.
-func spec(r *rand.Rand) string {
+// generatedRange generates a range in any form that the guidelines allow, or occasionally an invalid one.
+func generatedRange(r *rand.Rand) string {
 	number := func() string {
 		if r.IntN(40) == 0 {
 			return pick(r, "", "~", "x", "-", "+-1", "1e3", "1.2.3", "..1", "5-3", "0x10", "1_000", "inf", "nan", "1,5",
 				"1000000001")
 		}
-		return bound(r)
+		return generatedBound(r)
 	}
 	at := pick(r, "", "", "@")
 	if r.IntN(100) == 0 {
 		at = "@@"
 	}
 	lo, hi := number(), number()
-	if r.IntN(3) > 0 && number0(lo) > number0(hi) {
+	if r.IntN(3) > 0 && parseOrZero(lo) > parseOrZero(hi) {
 		lo, hi = hi, lo // most are in order
 	}
 	s := at + pick(r, hi, lo+":", ":"+hi, "~:"+hi, lo+":"+hi, lo+":"+hi)
@@ -125,8 +125,8 @@ func spec(r *rand.Rand) string {
 	return s
 }
 
-// number0 parses a number, and returns 0 if it is invalid.
-func number0(s string) float64 {
+// parseOrZero parses a number, and returns 0 if it is invalid.
+func parseOrZero(s string) float64 {
 	v, err := strconv.ParseFloat(s, 64)
 	if err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
 		return 0
@@ -134,11 +134,11 @@ func number0(s string) float64 {
 	return v
 }
 
-// around generates values to test a range with: its bounds, their neighbors, and some others.
-func around(r *rand.Rand, spec string) []float64 {
+// valuesAround generates values to test a range with: its bounds, their neighbors, and some others.
+func valuesAround(r *rand.Rand, spec string) []float64 {
 	values := []float64{0, 1, -1, float64(r.IntN(2000)), r.Float64() * 100, -r.Float64() * 100, 1e9, -1e9}
 	for s := range strings.SplitSeq(strings.TrimPrefix(spec, "@"), ":") {
-		b := number0(strings.TrimSpace(s))
+		b := parseOrZero(strings.TrimSpace(s))
 		values = append(values, b, b-1e-6, b+1e-6, b-1, b+1, -b)
 	}
 	return values
@@ -169,7 +169,7 @@ func strictReason(s string) string {
 		if strings.Count(n, ".") > 1 || strings.Trim(n, "+-.") == "" {
 			return "it takes any digits and points for a number, and 1.2.3 for 1.2"
 		}
-		if math.Abs(number0(n)) > 1e9 {
+		if math.Abs(parseOrZero(n)) > 1e9 {
 			return "it knows no largest number; ours keep six digits behind the point up to 1e9"
 		}
 	}
@@ -185,8 +185,8 @@ func TestPerl_ranges(t *testing.T) {
 	values := make([][]float64, perlCases)
 	questions := make([]perlQuestion, perlCases)
 	for i := range specs {
-		specs[i] = spec(r)
-		values[i] = around(r, specs[i])
+		specs[i] = generatedRange(r)
+		values[i] = valuesAround(r, specs[i])
 		questions[i] = perlQuestion{Range: &specs[i], Values: texts(values[i])}
 	}
 	taken, refused, stricter := 0, 0, 0
@@ -226,7 +226,7 @@ func generatedThreshold(r *rand.Rand) report.Threshold {
 		return report.Threshold{}
 	}
 	for {
-		if th, err := report.ParseThreshold(spec(r)); err == nil {
+		if th, err := report.ParseThreshold(generatedRange(r)); err == nil {
 			return th
 		}
 	}
@@ -254,8 +254,8 @@ func TestPerl_perfdata(t *testing.T) {
 		st := generatedStatus(r)
 		result := report.Evaluate(st, report.Selection{}, rules, time.Now())
 		result.Took = time.Duration(1+r.IntN(10_000_000)) * time.Microsecond
-		add(report.Nagios, result, meantPerfdata(st, rules, result))
-		add(report.NodePerfdata, result, meantNodePerfdata(st))
+		add(report.Nagios, result, expectedPerfdata(st, rules, result))
+		add(report.NodePerfdata, result, expectedNodePerfdata(st))
 	}
 	for i, perl := range askPerl(t, questions) {
 		want := meant[i]
@@ -293,8 +293,8 @@ func generatedStatus(r *rand.Rand) awa.ClusterStatus {
 	return st
 }
 
-// meantPerfdata returns the expected perfdata of a result.
-func meantPerfdata(st awa.ClusterStatus, rules report.Rules, result report.Result) []perfValue {
+// expectedPerfdata returns the expected perfdata of a result.
+func expectedPerfdata(st awa.ClusterStatus, rules report.Rules, result report.Result) []perfValue {
 	counts := map[awa.Verdict]int{}
 	var rtt, skew time.Duration
 	var behind uint64
@@ -340,9 +340,9 @@ func meantPerfdata(st awa.ClusterStatus, rules report.Rules, result report.Resul
 		perfValue{Label: "state", Value: strconv.Itoa(result.State.ExitCode()), Min: "0", Max: "3"})
 }
 
-// meantNodePerfdata returns the expected per-node perfdata: the round trip of each online node. No
+// expectedNodePerfdata returns the expected per-node perfdata: the round trip of each online node. No
 // name here is too long for a label.
-func meantNodePerfdata(st awa.ClusterStatus) []perfValue {
+func expectedNodePerfdata(st awa.ClusterStatus) []perfValue {
 	all := []perfValue{} // as Perl's answer has it
 	for _, n := range st.Nodes {
 		if n.Verdict == awa.Online {

@@ -37,10 +37,10 @@ func TestPrometheus(t *testing.T) {
 	}
 	s := newSite(t, "10.0.0", "web1 web2 db1")
 	// A node that never answers, under maintenance, at an IPv6 address.
-	s["web2"].does("node add spare ::1 1")
-	s["web2"].does("node maintain spare --for 1h")
+	s["web2"].mustRun("node add spare ::1 1")
+	s["web2"].mustRun("node maintain spare --for 1h")
 	for _, a := range s {
-		a.sees("/sd", "spare") // if Prometheus misses it at startup, it asks again only after 30 s
+		a.awaitOutput("/sd", "spare") // if Prometheus misses it at startup, it asks again only after 30 s
 		cmd := exec.Command("promtool", "check", "metrics")
 		cmd.Stdin = strings.NewReader(a.read("/metrics"))
 		wantText(t, outputOf(t, cmd), "exit 0$")

@@ -19,34 +19,34 @@ import (
 // under maintenance. `make screenshots` saves them.
 func TestScreenshots(t *testing.T) {
 	t.Parallel()
-	c, address := pictured(t)
+	c, address := startScreenshotCluster(t)
 	w := newWindow(t, 100, 24)
-	w.types(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].Addr()), "Enter")
-	w.shows(`^AWA OK - 6 nodes online`)
-	c.agents[0].does(`node maintain mail1 --for 2h --reason "new disk"`)
+	w.sendKeys(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].Addr()), "Enter")
+	w.awaitScreen(`^AWA OK - 6 nodes online`)
+	c.agents[0].mustRun(`node maintain mail1 --for 2h --reason "new disk"`)
 	c.agents[3].Kill() // db1
 	c.agents[5].Kill() // mail1
 	b := openBrowser(t)
 	b.do(chromedp.EmulateViewport(1200, 760), chromedp.Navigate(address))
-	b.shows("db1 is offline", "agent not running", "new disk", "db1 and mail1 are offline")
+	b.awaitText("db1 is offline", "agent not running", "new disk", "db1 and mail1 are offline")
 	b.window("page.png")
 
-	w.shows(`^\d\d:\d\d:\d\d db1 is offline after`)
-	w.shows(`^[* ] db1 +Offline`)
+	w.awaitScreen(`^\d\d:\d\d:\d\d db1 is offline after`)
+	w.awaitScreen(`^[* ] db1 +Offline`)
 	file := filepath.Join(t.TempDir(), "watch.html")
 	write(t, file, terminalPage(w.tmux("capture-pane", "-e", "-p")))
 	b.do(chromedp.EmulateViewport(900, 420), chromedp.Navigate("file://"+file))
 	b.window("watch.png")
 }
 
-// pictured starts a realistic cluster that appears to be at least a minute old.
-func pictured(t *testing.T) (c *cluster, address string) {
+// startScreenshotCluster starts a realistic cluster that appears to be at least a minute old.
+func startScreenshotCluster(t *testing.T) (c *cluster, address string) {
 	t.Helper()
 	c = &cluster{t: t}
 	for i, name := range []string{"web1", "web2", "web3", "db1", "db2", "mail1"} {
 		host := fmt.Sprintf("127.10.0.%d", i+1)
 		a := c.add(name, "--my-host", host, "--listen", host+":0", "--web", host+":0")
-		a.does(fmt.Sprintf("node set %s --label role=%s --label rack=r%d", name, strings.TrimRight(name, "0123456789"), i%3+1))
+		a.mustRun(fmt.Sprintf("node set %s --label role=%s --label rack=r%d", name, strings.TrimRight(name, "0123456789"), i%3+1))
 	}
 	c.awaitVoters(5)
 	return c, c.agents[1].web()

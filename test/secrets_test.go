@@ -61,24 +61,24 @@ func TestSecrets(t *testing.T) {
 		}
 		all = append(all, newServer(t, fmt.Sprint("a", i+1), settings))
 		testaid.NoError(t, os.Chmod(filepath.Join(all[i].Dir, "cluster_info.json"), 0o600))
-		all[i].begin()
+		all[i].startFromFile()
 	}
 	(&cluster{t: t, agents: []*agent{all[0].agent, all[1].agent, all[2].agent}}).awaitVoters(3)
 	c := &cluster{t: t, agents: []*agent{all[0].agent, all[1].agent}}
 	all[2].Kill()
 	leader, _ := c.awaitLeader()
 
-	leader.logs("webhook failed")
-	leader.logs("heartbeat_url")
+	leader.awaitLog("webhook failed")
+	leader.awaitLog("heartbeat_url")
 	for _, at := range services {
 		for _, scheme := range []string{"ntfy", "gotify", "generic", "mattermost", "smtp"} {
-			leader.logs(scheme + "://" + at + "/…")
+			leader.awaitLog(scheme + "://" + at + "/…")
 		}
 	}
 	alone := newServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
-	alone.begin()
+	alone.startFromFile()
 	awaitText(t, alone.Log.String, `"msg":"[^"]*heartbeat_url`)
-	leader.sees("check_awa -vv", "cannot send notifications")
+	leader.awaitOutput("check_awa -vv", "cannot send notifications")
 
 	texts := map[string]string{"log of b1": alone.Log.String()}
 	document, err := os.ReadFile("../docs/http-api.md")
@@ -109,7 +109,7 @@ func TestSecrets(t *testing.T) {
 		for _, at := range services {
 			configure(t, "url=http://awa:"+secretWord+"@"+at+"/"+secretWord+"\nuser=awa\npassword="+secretWord+
 				"\nca=/etc/hosts\n")
-			texts[name+" to "+at] = handle(t, "root", name, told(nil, deaths(1, "no answer")...))
+			texts[name+" to "+at] = handle(t, "root", name, newMessage(nil, deaths(1, "no answer")...))
 			wantText(t, texts[name+" to "+at], "!^exit|exit 0$") // it fails, and says why
 		}
 	}

@@ -28,8 +28,8 @@ func TestStart_refused(t *testing.T) {
 		}
 		return runLine(t, dir, line)
 	}}
-	tr.types(usual, "") // no list, and nobody to ask
-	tr.types(usual+"--first ", `
+	tr.runLines(usual, "") // no list, and nobody to ask
+	tr.runLines(usual+"--first ", `
 --listen 0.0.0.0
 --listen [::]:0
 --listen "" --my-host 192.0.2.1
@@ -51,7 +51,7 @@ now
 --my-name
 `)
 	for _, env := range []string{"AWA_CONFIG=other.json", "AWA_MY_PORT=http", "AWA_WEB=127.0.0.1:http", "AWA_FIRST=maybe"} {
-		tr.types(env+" ", usual)
+		tr.runLines(env+" ", usual)
 	}
 
 	file = "cluster_info.json"
@@ -68,13 +68,13 @@ now
 		`{"ping_timeout":"0s"}`, `{"web":"a b"}`,
 	} {
 		fmt.Fprintf(&tr, "# %s is %#q\n", file, text)
-		tr.types(usual, "")
+		tr.runLines(usual, "")
 	}
 
 	file = "data/awa.db"
 	for _, text = range []string{"", strings.Repeat("damaged\n", 4096)} {
 		fmt.Fprintf(&tr, "# %s has %d bytes\n", file, len(text))
-		tr.types(usual, "--first")
+		tr.runLines(usual, "--first")
 		if fileText(t, filepath.Join(dir, file)) != text {
 			t.Error("awa.db was changed")
 		}
@@ -85,8 +85,8 @@ now
 // TestStart_damagedPages starts an agent whose file crashes bbolt: only the two meta pages are intact.
 func TestStart_damagedPages(t *testing.T) {
 	t.Parallel()
-	a := alone(t)
-	a.terminates()
+	a := startAlone(t)
+	a.mustTerminate()
 	file := filepath.Join(a.Data(), "awa.db")
 	good, head := fileText(t, file), 2*os.Getpagesize()
 	for _, text := range []string{good[:head], good[:head] + strings.Repeat("\x01", len(good)-head)} {
@@ -107,7 +107,7 @@ func TestStart_configuration(t *testing.T) {
 	a.Env = []string{"AWA_FIRST=", "AWA_WATCH=", "AWA_LOG_LEVEL=", "AWA_JOIN=", "AWA_MY_PORT="}
 	a.setConfig("\ufeff" + `{"log_level": "debug", "# my_hosts": "a comment", "my_hots": "127.0.0.1", "quorum": 3}`)
 	a.Start()
-	a.logs(`is not known, and is ignored","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
+	a.awaitLog(`is not known, and is ignored","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
 	awaitText(t, a.Log.String, `"level":"DEBUG"`, `!"nearest":""`, `!"key":"#`)
 }
 
@@ -115,8 +115,8 @@ func TestStart_configuration(t *testing.T) {
 func TestStart_inUse(t *testing.T) {
 	t.Parallel()
 	const more = "node add more 127.0.0.1 1" // a founder that lists only itself would join another cluster
-	a := alone(t)
-	a.does(more)
+	a := startAlone(t)
+	a.mustRun(more)
 	r := a.run("awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data")
 	const inUse = "awa-agent: data/awa.db is in use by another process: stop the other agent, or use another data directory\n"
 	if r.Code != 1 || r.Errors != inUse || r.Took > testaid.Stretch(5*time.Second) {
@@ -125,40 +125,41 @@ func TestStart_inUse(t *testing.T) {
 
 	b := newAgent(t, "A1", "--join", a.Addr())
 	b.Start()
-	b.logs(fmt.Sprintf(`"code":"DUPLICATE","why":"two agents claim node a1: %s (on the list) and %s: stop one, `+
+	b.awaitLog(fmt.Sprintf(`"code":"DUPLICATE","why":"two agents claim node a1: %s (on the list) and %s: stop one, `+
 		`give the second another my_name and my_host, or start it with --take-over"`, a.Addr(), b.Addr()))
 	b.Kill()
 
 	b = (&cluster{t: t}).add("n2")
-	b.does(more)
+	b.mustRun(more)
 	b.Kill()
 	b.Args = []string{"--join", a.Addr()}
 	b.Start()
 	if code := b.Wait(30 * time.Second); code != 1 {
 		t.Errorf("exit code %d", code)
 	}
-	b.logs(": to move it, start it with an empty data directory\n")
-	a.logs("an agent of another cluster calls")
-	a.says("check_awa", `more is offline.*\(1 of 2 online\)`)
+	b.awaitLog(": to move it, start it with an empty data directory\n")
+	a.awaitLog("an agent of another cluster calls")
+	a.wantOutput("check_awa", `more is offline.*\(1 of 2 online\)`)
 }
 
 // TestStart_portTaken checks that an agent waits for its main port, but works while it waits for its --web port.
 func TestStart_portTaken(t *testing.T) {
 	t.Parallel()
-	hasPort, hasWeb, a := alone(t), alone(t), newAgent(t, "n8")
+	hasPort, hasWeb, a := startAlone(t), startAlone(t), newAgent(t, "n8")
 	a.Spawn([]string{"run", "--first", "--my-name", "n8", "--my-host", "127.0.0.1", "--listen", hasPort.Addr(),
 		"--web", hasWeb.Addr(), "--data-dir", a.Data(), "--log-format", "json"}, nil)
 	const taken = `%s","error":"open %s: awa-agent (process %d) uses port %s. Stop it, or choose another port with %s. ` +
 		`See: sudo ss -tanp sport = :%[4]s"`
-	a.logs(fmt.Sprintf(taken, program.PortTaken, "the port", hasPort.PID(), hasPort.Port(), "--listen"))
+	a.awaitLog(fmt.Sprintf(taken, program.PortTaken, "the port", hasPort.PID(), hasPort.Port(), "--listen"))
 	hasPort.Kill()
-	if l := a.logged("listening"); l.Addr != hasPort.Addr() {
+	if l := a.awaitLogLine("listening"); l.Addr != hasPort.Addr() {
 		t.Errorf("it listens at %q", l.Addr)
 	}
-	a.logs(fmt.Sprintf(taken, "the --web port is taken, trying again", "the --web port", hasWeb.PID(), hasWeb.Port(), "--web"))
-	a.logged("registered")
+	a.awaitLog(fmt.Sprintf(taken, "the --web port is taken, trying again", "the --web port",
+		hasWeb.PID(), hasWeb.Port(), "--web"))
+	a.awaitLogLine("registered")
 	hasWeb.Kill()
-	a.logged("the --web port is open now")
+	a.awaitLogLine("the --web port is open now")
 	_, err := bodyOf(client.Get("http://" + hasWeb.Addr() + "/healthz"))
 	testaid.NoError(t, err)
 }
@@ -169,20 +170,20 @@ func TestStart_join(t *testing.T) {
 	const waits = `"WARN","msg":"not joined yet, trying again: is an agent to join running, and is its address right?"`
 	b := newAgent(t, "n2", "--join", "127.0.0.1:1")
 	b.Start()
-	b.logs(waits)
-	b.says("awa-agent node list",
+	b.awaitLog(waits)
+	b.wantOutput("awa-agent node list",
 		exactly("awa-agent: agent n2 has no node list yet: ask another agent, or wait until it has joined\nexit 1"))
-	b.says("check_awa", "n2 has no node list yet, because it cannot join: 127.0.0.1:1 "+
+	b.wantOutput("check_awa", "n2 has no node list yet, because it cannot join: 127.0.0.1:1 "+
 		`\(connect: connection refused\)`, "exit 2")
-	b.terminates()
+	b.mustTerminate()
 
 	late := testaid.FreeAddr(t)
 	b.Args[1] += ",nosuch.onion," + late // no resolver asks a name server about .onion (RFC 7686)
 	b.Start()
-	b.logs("127.0.0.1:1 (connect: connection refused)")
-	b.logs(late + " (connect: connection refused)")
+	b.awaitLog("127.0.0.1:1 (connect: connection refused)")
+	b.awaitLog(late + " (connect: connection refused)")
 	newAgent(t, "n1", "--first").Launch(late)
-	b.logged("registered")
+	b.awaitLogLine("registered")
 }
 
 // TestStart_order checks the precedence: flag, environment, file, default.
@@ -215,9 +216,9 @@ func TestStart_order(t *testing.T) {
 			a.Env = test.env
 			a.Spawn(append([]string{"run", "--first", "--listen", "127.0.0.1:0", "--data-dir", "data", "--log-format", "json"},
 				test.args...), nil)
-			a.listening()
+			a.awaitListening()
 			testaid.NoError(t, mismatch(readPage("http://"+a.Addr()+"/ping"), `"name":"`+test.want+`"`))
-			a.terminates()
+			a.mustTerminate()
 		})
 	}
 }
@@ -240,7 +241,7 @@ func TestStart_originalsFile(t *testing.T) {
 			a := newAgent(t, "")
 			write(t, filepath.Join(a.Dir, "cluster_info.json"), strings.ReplaceAll(file, "PORT", port))
 			a.Spawn([]string{"run"}, nil)
-			a.listening()
+			a.awaitListening()
 			if want := "127.0.0.1:" + port; a.Addr() != want {
 				t.Errorf("it listens on %s, want %s", a.Addr(), want)
 			}

@@ -231,7 +231,7 @@ func compareInflux(recorded []point, printed string) error {
 		if !maps.Equal(got.tags, want.tags) {
 			return fmt.Errorf("the record has the tags %v, want %v", got.tags, want.tags)
 		}
-		if !maps.EqualFunc(got.fields, want.fields, sameButMeasured) {
+		if !maps.EqualFunc(got.fields, want.fields, equalIgnoringFloats) {
 			return fmt.Errorf("the record has of %v\n%v, want\n%v", want.tags, got.fields, want.fields)
 		}
 	}
@@ -241,8 +241,8 @@ func compareInflux(recorded []point, printed string) error {
 	return nil
 }
 
-// sameButMeasured reports whether two fields are equal. Any two floats count as equal.
-func sameButMeasured(a, b any) bool {
+// equalIgnoringFloats reports whether two fields are equal. Any two floats count as equal.
+func equalIgnoringFloats(a, b any) bool {
 	_, measured := a.(float64)
 	_, both := b.(float64)
 	return measured && both || a == b

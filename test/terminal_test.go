@@ -52,21 +52,21 @@ func newTerminal(t *testing.T) *terminal {
 	return term
 }
 
-// sit makes the terminal cmd's controlling terminal.
-func (term *terminal) sit(cmd *exec.Cmd) {
+// attach makes the terminal cmd's controlling terminal.
+func (term *terminal) attach(cmd *exec.Cmd) {
 	cmd.Stdin, cmd.Stdout = term.far, term.far
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0, Pdeathsig: syscall.SIGKILL}
 }
 
-// sees waits until the terminal shows text after the previous match.
-func (term *terminal) sees(text string) {
+// awaitText waits until the terminal shows text after the previous match.
+func (term *terminal) awaitText(text string) {
 	term.t.Helper()
 	fresh := awaitText(term.t, func() string { return term.shown.String()[term.seen:] }, regexp.QuoteMeta(text))
 	term.seen += strings.Index(fresh, text) + len(text)
 }
 
-// says types a line.
-func (term *terminal) says(line string) {
+// typeLine types a line.
+func (term *terminal) typeLine(line string) {
 	term.t.Helper()
 	if _, err := io.WriteString(term.near, line+"\r"); err != nil {
 		term.t.Fatal(err)
@@ -103,12 +103,12 @@ func TestTerminal_question(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, term := sitDown(t)
+			a, term := startOnTerminal(t)
 			for _, l := range test.talk {
-				term.sees(l.sees)
-				term.says(strings.ReplaceAll(l.says, "PORT", other.Port()))
+				term.awaitText(l.sees)
+				term.typeLine(strings.ReplaceAll(l.says, "PORT", other.Port()))
 			}
-			a.listening()
+			a.awaitListening()
 			testaid.Await(t, 20*time.Second, func() error {
 				st, err := a.status(true)
 				if err == nil && test.join != (len(st.Nodes) > 1 && st.Nodes[0].Name == "n1") {
@@ -116,18 +116,18 @@ func TestTerminal_question(t *testing.T) {
 				}
 				return err
 			})
-			a.terminates()
+			a.mustTerminate()
 		})
 	}
 }
 
-// sitDown starts an agent without a list on a terminal.
-func sitDown(t *testing.T, more ...string) (*agent, *terminal) {
+// startOnTerminal starts an agent without a list on a terminal.
+func startOnTerminal(t *testing.T, more ...string) (*agent, *terminal) {
 	t.Helper()
 	a, term := newAgent(t, "seated"), newTerminal(t)
 	name := fmt.Sprintf("seated-%d", time.Now().UnixNano()) // the others join the same cluster
 	a.Spawn(append([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
-		a.Data(), "--log-format", "json"}, more...), term.sit)
+		a.Data(), "--log-format", "json"}, more...), term.attach)
 	term.far.Close()
 	return a, term
 }
@@ -140,8 +140,8 @@ func TestTerminal_noAnswer(t *testing.T) {
 		"Ctrl-D":  func(_ *agent, term *terminal) { io.WriteString(term.near, "\x04") },
 		"SIGTERM": func(a *agent, _ *terminal) { a.Signal(syscall.SIGTERM) },
 	} {
-		a, term := sitDown(t)
-		term.sees(question)
+		a, term := startOnTerminal(t)
+		term.awaitText(question)
 		leave(a, term)
 		const want = "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"
 		if code := a.Wait(3 * time.Second); code != 2 || a.Log.String() != want {
@@ -153,8 +153,8 @@ func TestTerminal_noAnswer(t *testing.T) {
 // TestTerminal_told checks that the agent doesn't prompt if it already has the answer.
 func TestTerminal_told(t *testing.T) {
 	t.Parallel()
-	a, term := sitDown(t, "--first")
-	a.listening()
+	a, term := startOnTerminal(t, "--first")
+	a.awaitListening()
 	if shown := term.shown.String(); shown != "" {
 		t.Errorf("the terminal shows %q", shown)
 	}

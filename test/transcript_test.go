@@ -21,8 +21,8 @@ type transcript struct {
 	run func(line string) program.Result
 }
 
-// types runs each line with a prefix.
-func (tr *transcript) types(prefix, lines string) {
+// runLines runs each line with a prefix.
+func (tr *transcript) runLines(prefix, lines string) {
 	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
 		line = strings.TrimSpace(prefix + line)
 		r := tr.run(line)
@@ -46,8 +46,8 @@ func (tr *transcript) compare(t *testing.T, name string, masks ...string) {
 	testaid.Golden(t, filepath.Join("testdata", name+".golden"), text, *update)
 }
 
-// varying returns the masks for what differs from run to run.
-func (a *agent) varying() []string {
+// masks returns the masks for what differs from run to run.
+func (a *agent) masks() []string {
 	return []string{
 		`\b` + a.Port() + `\b`, "APORT",
 		regexp.QuoteMeta(editorHere(a.t)), "WHO",
@@ -64,9 +64,9 @@ func (a *agent) varying() []string {
 // TestTranscript pins the output of both programs at each step of a maintenance.
 func TestTranscript(t *testing.T) {
 	t.Parallel()
-	a := alone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")
+	a := startAlone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")
 	tr := transcript{run: a.run}
-	tr.types("", `
+	tr.runLines("", `
 awa-agent cluster name
 awa-agent node add db1 127.0.0.3 1 --label role=db
 awa-agent node add db2 127.0.0.4 1 --label role=db
@@ -96,5 +96,5 @@ check_awa -H 127.0.0.1:1
 awa-agent node list --agent 127.0.0.1:1
 awa-agent node list --agent 127.0.0.1:1,127.0.0.1:2
 `)
-	tr.compare(t, "transcript", append(a.varying(), ` {2,}`, "  ")...) // the width of columns varies too
+	tr.compare(t, "transcript", append(a.masks(), ` {2,}`, "  ")...) // the width of columns varies too
 }

@@ -27,7 +27,7 @@ func TestUser(t *testing.T) {
 	wantText(t, by("root", "awa-agent key new"), "exit 0")
 	a := newAgent(t, "n1", "--first", "--key-file", key)
 	a.Start()
-	a.logged("registered")
+	a.awaitLogLine("registered")
 	testaid.NoError(t, os.WriteFile(dir+"/cluster_info.json", []byte(`{"listen": "`+a.Addr()+`"}`), 0o644))
 	why := "key file " + key + ": permission denied: "
 	advice := why + "run it with sudo, or make a check key for daemon: sudo awa-agent key check --for daemon\n"
@@ -64,7 +64,7 @@ func TestUser_protectedConfiguration(t *testing.T) {
 	}
 	a := newAgent(t, "n1", "--first")
 	a.Start()
-	a.logged("registered")
+	a.awaitLogLine("registered")
 
 	configure(a.Addr(), 0o640)
 	const unknown = "no agent answers at 127.0.0.1:25483, and its real address is unknown because this user can"

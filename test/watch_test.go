@@ -31,7 +31,7 @@ func newWindow(t *testing.T, columns, lines int) *window {
 	w.tmux("-f", "/dev/null", "new-session", "-d", "-x", strconv.Itoa(columns), "-y", strconv.Itoa(lines),
 		"env PS1='$ ' LANG=C.UTF-8 TERM=xterm sh")
 	t.Cleanup(func() { exec.Command("tmux", "-S", w.socket, "kill-server").Run() }) // it may have ended
-	w.shows(`^\$`)
+	w.awaitScreen(`^\$`)
 	return w
 }
 
@@ -41,20 +41,20 @@ func (w *window) tmux(args ...string) string {
 	return must(w.t, "tmux", append([]string{"-S", w.socket, "-u"}, args...)...)
 }
 
-// types sends keys.
-func (w *window) types(keys ...string) { w.tmux(append([]string{"send-keys"}, keys...)...) }
+// sendKeys sends keys.
+func (w *window) sendKeys(keys ...string) { w.tmux(append([]string{"send-keys"}, keys...)...) }
 
 // screen returns what is on the screen.
 func (w *window) screen() string { return w.tmux("capture-pane", "-p") }
 
-// shows waits until the screen matches a regular expression, and returns the screen.
-func (w *window) shows(want string) (screen string) {
+// awaitScreen waits until the screen matches a regular expression, and returns the screen.
+func (w *window) awaitScreen(want string) (screen string) {
 	w.t.Helper()
 	return awaitText(w.t, w.screen, `(?m)`+want)
 }
 
-// narrow fails the test if the screen exceeds the given size.
-func (w *window) narrow(screen string, columns, lines int) {
+// checkSize fails the test if the screen exceeds the given size.
+func (w *window) checkSize(screen string, columns, lines int) {
 	w.t.Helper()
 	all := strings.Split(strings.TrimRight(screen, "\n"), "\n")
 	if len(all) > lines {
@@ -73,61 +73,62 @@ func TestWatch(t *testing.T) {
 	c := newCluster(t, 3)
 	a1, a2, a3 := c.agents[0], c.agents[1], c.agents[2]
 	w := newWindow(t, 80, 24)
-	w.types(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr(), a2.Addr()),
-		"Enter")
+	w.sendKeys(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?",
+		program.Path("check_awa"), a1.Addr(), a2.Addr()), "Enter")
 
-	screen := w.shows(`^AWA OK - 3 nodes online$`)
+	screen := w.awaitScreen(`^AWA OK - 3 nodes online$`)
 	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
 		`(?m)^  a3 +Online +`, `(?m) asked a1(?:, \d+ s ago)?$`)
-	w.narrow(screen, 80, 24)
+	w.checkSize(screen, 80, 24)
 
 	a3.Kill()
-	screen = w.shows(`^\* a3 +Offline +\d+ s +- +127`)
-	w.shows(`^AWA CRITICAL - a3 is offline: .*2 of 3`)
-	w.shows(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: server up`) // the event of the agent asked
-	w.shows(`^  a3 +Offline `)                                                     // the mark is gone after a while
-	w.narrow(screen, 80, 24)
+	screen = w.awaitScreen(`^\* a3 +Offline +\d+ s +- +127`)
+	w.awaitScreen(`^AWA CRITICAL - a3 is offline: .*2 of 3`)
+	w.awaitScreen(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: server up`) // the event of the agent asked
+	w.awaitScreen(`^  a3 +Offline `)                                                     // the mark is gone after a while
+	w.checkSize(screen, 80, 24)
 
 	w.tmux("resize-window", "-x", "120", "-y", "12")
-	w.shows(`^leader .* · asked a1`)
-	w.shows(`agent not running`)
-	w.narrow(w.screen(), 120, 12)
+	w.awaitScreen(`^leader .* · asked a1`)
+	w.awaitScreen(`agent not running`)
+	w.checkSize(w.screen(), 120, 12)
 	w.tmux("resize-window", "-x", "40", "-y", "14")
-	w.shows(`^  a3 +Offline `)
-	w.narrow(w.screen(), 40, 14)
+	w.awaitScreen(`^  a3 +Offline `)
+	w.checkSize(w.screen(), 40, 14)
 	w.tmux("resize-window", "-x", "80", "-y", "24")
 
 	a1.Signal(syscall.SIGSTOP) // it hangs, so the next -H is asked in parallel
-	w.shows(`leader .* asked a2(?:, \d+ s ago)?$`)
+	w.awaitScreen(`leader .* asked a2(?:, \d+ s ago)?$`)
 	a1.Signal(syscall.SIGCONT)
-	w.shows(`leader .* asked a1(?:, \d+ s ago)?$`)
+	w.awaitScreen(`leader .* asked a1(?:, \d+ s ago)?$`)
 	a1.Kill() // the next -H is asked at once
-	w.shows(`^AWA CRITICAL - a1 and a3 are offline: `)
-	w.shows(` asked a2(?:, \d+ s ago)?$`)
+	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
+	w.awaitScreen(` asked a2(?:, \d+ s ago)?$`)
 	a2.Kill() // no agent is left: the last view stays, with its age
-	w.shows(`^AWA CRITICAL - no status: agent `)
-	w.shows(`^the last answer:$`)
-	w.shows(` asked a2, \d+ s ago$`)
+	w.awaitScreen(`^AWA CRITICAL - no status: agent `)
+	w.awaitScreen(`^the last answer:$`)
+	w.awaitScreen(` asked a2, \d+ s ago$`)
 	a2.Start()
-	w.shows(`^AWA CRITICAL - a1 and a3 are offline: `)
+	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
 	a1.Start()
 	a3.Start()
-	w.shows(`^\* a[13] +Online`)
-	w.shows(`^AWA OK - `)
+	w.awaitScreen(`^\* a[13] +Online`)
+	w.awaitScreen(`^AWA OK - `)
 
-	w.types("q")
-	wantText(t, w.shows(`^exit code 0$`), "!Online")         // the terminal is restored
-	w.types("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
-	w.shows(`^\$ clear; stty|^typed$`)
+	w.sendKeys("q")
+	wantText(t, w.awaitScreen(`^exit code 0$`), "!Online")      // the terminal is restored
+	w.sendKeys("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
+	w.awaitScreen(`^\$ clear; stty|^typed$`)
 
-	w.types(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
-	w.shows(`^AWA OK - 3 nodes online`)
+	w.sendKeys(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?",
+		program.Path("check_awa"), a1.Addr()), "Enter")
+	w.awaitScreen(`^AWA OK - 3 nodes online`)
 	wantText(t, w.tmux("capture-pane", "-e", "-p"), `!\x1b\[3`) // no colors
-	w.types("C-c")
-	w.shows(`^exit code 0$`)
+	w.sendKeys("C-c")
+	w.awaitScreen(`^exit code 0$`)
 
-	w.types(fmt.Sprintf("clear; exec %s --watch -H %s", program.Path("check_awa"), a1.Addr()), "Enter")
-	w.shows(`^AWA OK - 3 nodes online`)
+	w.sendKeys(fmt.Sprintf("clear; exec %s --watch -H %s", program.Path("check_awa"), a1.Addr()), "Enter")
+	w.awaitScreen(`^AWA OK - 3 nodes online`)
 	pid := strings.TrimSpace(w.tmux("list-panes", "-F", "#{pane_pid}"))
 	w.tmux("kill-server") // the terminal ends, as when a connection breaks
 	testaid.Await(t, 10*time.Second, func() error {
@@ -145,8 +146,8 @@ func TestWait(t *testing.T) {
 	a1, a3 := c.agents[0], c.agents[2]
 	a3.Kill()
 	w := newWindow(t, 80, 24)
-	w.types(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
-	w.narrow(w.shows(`^waiting, [45] min left: AWA CRITICAL - a3 is offline: `), 80, 24)
+	w.sendKeys(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
+	w.checkSize(w.awaitScreen(`^waiting, [45] min left: AWA CRITICAL - a3 is offline: `), 80, 24)
 	a3.Start()
-	wantText(t, w.shows(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
+	wantText(t, w.awaitScreen(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
 }

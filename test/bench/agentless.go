@@ -96,7 +96,7 @@ func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what st
 
 // awaitOwnNode waits until a new agent has started its cluster.
 func awaitOwnNode(ctx context.Context, client *api.Client, a *agentProcess) error {
-	return until(ctx, time.Minute, "the agent's own node", func() bool {
+	return waitUntil(ctx, time.Minute, "the agent's own node", func() bool {
 		set, _ := client.Nodes(ctx, a.addr)
 		return len(set.Nodes) > 0
 	})

@@ -25,12 +25,12 @@ func background(ctx context.Context, b *bench) error {
 		}
 	}
 	b.note("(over %v each; bytes are what TCP carries, both ways; the agent is not a voter, see -only idle for "+
-		"what that costs)", b.watched())
+		"what that costs)", b.watchTime())
 	return nil
 }
 
-// watched returns how long to measure an agent: long enough for several sweeps.
-func (b *bench) watched() time.Duration { return 3 * b.idle }
+// watchTime returns how long to measure an agent: long enough for several sweeps.
+func (b *bench) watchTime() time.Duration { return 3 * b.idle }
 
 func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	dir := filepath.Join(b.dir, fmt.Sprint(n))
@@ -62,7 +62,7 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 		return err
 	}
 	defer client.Close()
-	err = until(ctx, time.Minute, "the first sweep", func() bool {
+	err = waitUntil(ctx, time.Minute, "the first sweep", func() bool {
 		s, err := client.ClusterStatus(ctx, a.addr, true)
 		return err == nil && len(s.Nodes) >= min(n, awa.WatchShareSize/2) // on a long list it watches only a subset
 	})
@@ -70,11 +70,11 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 		return err
 	}
 	before := bytes.Load()
-	cpu, err := cpuOf(ctx, []*agentProcess{a}, b.watched())
+	cpu, err := cpuOf(ctx, []*agentProcess{a}, b.watchTime())
 	if err != nil {
 		return err
 	}
-	perMinute := float64(bytes.Load()-before) / b.watched().Minutes()
+	perMinute := float64(bytes.Load()-before) / b.watchTime().Minutes()
 	what, aim := fmt.Sprintf("%d nodes, share of one core", n), 1.5
 	if n <= 100 {
 		aim = 0.5

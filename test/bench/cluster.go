@@ -84,14 +84,14 @@ func startVoters(ctx context.Context, dir string, client *api.Client) (c *cluste
 			return c, err
 		}
 	}
-	return c, until(ctx, 30*time.Second, "three voters", func() bool {
+	return c, waitUntil(ctx, 30*time.Second, "three voters", func() bool {
 		s, err := client.ClusterStatus(ctx, c.daemons[0].Addr(), true)
 		return err == nil && len(s.Voters) == 3 && s.Leader != ""
 	})
 }
 
-// until waits until ok returns true.
-func until(ctx context.Context, limit time.Duration, what string, ok func() bool) error {
+// waitUntil waits until ok returns true.
+func waitUntil(ctx context.Context, limit time.Duration, what string, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !ok() {
@@ -117,7 +117,7 @@ type listed struct {
 
 // start makes the cluster in a directory.
 func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
-	if err := roomFor(l.agents); err != nil {
+	if err := checkRoomFor(l.agents); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -169,7 +169,7 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 		return c, err
 	}
 	begun, since := int64(0), time.Now()
-	err = until(ctx, time.Minute, "the first sweeps", func() bool {
+	err = waitUntil(ctx, time.Minute, "the first sweeps", func() bool {
 		if n := dials.Load(); n != begun {
 			begun, since = n, time.Now()
 		}

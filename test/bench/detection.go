@@ -67,9 +67,9 @@ func detection(ctx context.Context, b *bench) (err error) {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
 	for _, n := range c.nodes {
-		err := until(ctx, 12*b.watch, n.Name+" to see all others", func() bool {
+		err := waitUntil(ctx, 12*b.watch, n.Name+" to see all others", func() bool {
 			st, err := client.ClusterStatus(ctx, n.Addr(), true)
-			return err == nil && seen(st.Nodes, b.processes) == nil
+			return err == nil && checkOnline(st.Nodes, b.processes) == nil
 		})
 		if err != nil {
 			return err

@@ -74,17 +74,17 @@ type editFigures struct {
 
 // round measures everything once, for d each.
 func (f *editFigures) round(ctx context.Context, d time.Duration, e *editors, disk *yardstick) error {
-	some, err := e.alone(ctx, d, e.leader, disk)
+	some, err := e.runOneWriter(ctx, d, e.leader, disk)
 	if err != nil {
 		return err
 	}
 	f.took, f.alone = append(f.took, some...), append(f.alone, rate(some))
 	perSecond, each, err := allAtOnce(d, func(writer, i int) error { return e.update(ctx, e.leader, writer, i) })
-	if err = errors.Join(err, e.quiet(ctx)); err != nil {
+	if err = errors.Join(err, e.awaitSameState(ctx)); err != nil {
 		return err
 	}
 	f.together, f.cpu = append(f.together, perSecond), append(f.cpu, ms(each))
-	some, err = e.alone(ctx, d/3, e.other, disk)
+	some, err = e.runOneWriter(ctx, d/3, e.other, disk)
 	f.passedOn = append(f.passedOn, some...)
 	return err
 }
@@ -147,8 +147,8 @@ func (e *editors) update(ctx context.Context, addr string, writer, i int) error 
 		`{"id":%d,"name":"writer%d","host":"10.0.0.1","port":"25483","labels":{"round":"%d"}}`, writer+4, writer, i))
 }
 
-// alone runs one writer against addr, alternating with syncs of the disk.
-func (e *editors) alone(ctx context.Context, d time.Duration, addr string,
+// runOneWriter runs one writer against addr, alternating with syncs of the disk.
+func (e *editors) runOneWriter(ctx context.Context, d time.Duration, addr string,
 	disk *yardstick) (took []time.Duration, err error) {
 	for begin := time.Now(); time.Since(begin) < d; {
 		for i := range block {
@@ -158,7 +158,7 @@ func (e *editors) alone(ctx context.Context, d time.Duration, addr string,
 			}
 			took = append(took, time.Since(at))
 		}
-		if err := e.quiet(ctx); err != nil { // otherwise their syncs are slowed down
+		if err := e.awaitSameState(ctx); err != nil { // otherwise their syncs are slowed down
 			return nil, err
 		}
 		if err := disk.measure(block); err != nil {
@@ -208,9 +208,9 @@ func cpuUsed() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// quiet waits until all voters hold the same state.
-func (e *editors) quiet(ctx context.Context) error {
-	return until(ctx, 10*time.Second, "the same state at all voters", func() bool {
+// awaitSameState waits until all voters hold the same state.
+func (e *editors) awaitSameState(ctx context.Context) error {
+	return waitUntil(ctx, 10*time.Second, "the same state at all voters", func() bool {
 		states := map[uint64]bool{}
 		for _, addr := range e.all {
 			if self, err := e.client.Ping(ctx, addr, false); err == nil {

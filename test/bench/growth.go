@@ -39,7 +39,7 @@ func growth(ctx context.Context, b *bench) (err error) {
 			began := time.Now()
 			for range pings / n {
 				st, err := client.ClusterStatus(ctx, agents[i].addr, false)
-				if err := errors.Join(err, seen(st.Nodes, n)); err != nil {
+				if err := errors.Join(err, checkOnline(st.Nodes, n)); err != nil {
 					return err
 				}
 			}

@@ -48,7 +48,7 @@ func idle(ctx context.Context, b *bench) (err error) {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
 	var s awa.ClusterStatus
-	err = until(ctx, 90*time.Second, "three voters", func() bool {
+	err = waitUntil(ctx, 90*time.Second, "three voters", func() bool {
 		s, err = client.ClusterStatus(ctx, all[0].addr, true)
 		return err == nil && len(s.Voters) == 3
 	})
@@ -93,8 +93,8 @@ func startAgent(ctx context.Context, b *bench, name string, args ...string) (*ag
 	if err := a.cmd.Start(); err != nil {
 		return nil, err
 	}
-	err = until(ctx, time.Minute, "agent "+name, func() bool { // the others may take all processors
-		a.addr = listensAt(log.Name())
+	err = waitUntil(ctx, time.Minute, "agent "+name, func() bool { // the others may take all processors
+		a.addr = loggedAddr(log.Name())
 		return a.addr != ""
 	})
 	if err != nil {
@@ -104,8 +104,8 @@ func startAgent(ctx context.Context, b *bench, name string, args ...string) (*ag
 	return a, nil
 }
 
-// listensAt returns an agent's address from its log, or "" if it isn't listening yet.
-func listensAt(path string) string {
+// loggedAddr returns an agent's address from its log, or "" if it isn't listening yet.
+func loggedAddr(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
 		return ""

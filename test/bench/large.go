@@ -94,7 +94,7 @@ func (b *bench) startLarge(ctx context.Context, n int, of nodesOf, f *fakes, fla
 	if err != nil {
 		return nil, nil, err
 	}
-	if err = f.be(c); err == nil {
+	if err = f.impersonate(c); err == nil {
 		a, err = startAgent(ctx, b, "large", append(flags, "--listen", c.first(), "--data-dir", folder(dir, 0), "--key-file",
 			"")...)
 	}
@@ -111,7 +111,7 @@ func (b *bench) watchOf(ctx context.Context, n int, of nodesOf, f *fakes) (err e
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	cpu, err := cpuOf(ctx, []*agentProcess{a}, b.watched())
+	cpu, err := cpuOf(ctx, []*agentProcess{a}, b.watchTime())
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (b *bench) statusOf(ctx context.Context, n int, of nodesOf, f *fakes) (err 
 		began := time.Now()
 		st, err := client.ClusterStatus(ctx, a.addr, false)
 		if err == nil {
-			err = seen(st.Nodes, online)
+			err = checkOnline(st.Nodes, online)
 		}
 		if err != nil {
 			return err
@@ -251,8 +251,8 @@ func (f *fakes) listen() (net.Listener, error) {
 	return ln, nil
 }
 
-// be makes the fakes answer as the nodes of a cluster, all of which see each other.
-func (f *fakes) be(c *cluster) error {
+// impersonate makes the fakes answer as the nodes of a cluster, all of which see each other.
+func (f *fakes) impersonate(c *cluster) error {
 	clear(f.answers)
 	for _, n := range c.nodes[1:] {
 		at, err := netip.ParseAddr(n.Host)

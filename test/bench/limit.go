@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// roomFor returns an error if this process can't hold n agents. Each needs a port, a database, up
+// checkRoomFor returns an error if this process can't hold n agents. Each needs a port, a database, up
 // to five sockets, and about 3 KB per listed node, including garbage.
-func roomFor(n int) error {
+func checkRoomFor(n int) error {
 	need := uint64(7*n + 200)
 	var has syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &has); err != nil {

@@ -89,7 +89,7 @@ func main() {
 	flag.DurationVar(&cfg.each, "each", 3*time.Second, "length of a run of edits")
 	flag.IntVar(&cfg.sweeps, "sweeps", cfg.sweeps, "sweeps whose median counts")
 	flag.Func("agents", "sizes of the clusters that are swept (10,100,1000)", func(s string) (err error) {
-		cfg.agents, err = numbers(s)
+		cfg.agents, err = parseNumbers(s)
 		return err
 	})
 	flag.IntVar(&cfg.processes, "processes", 100, "agents of which some die")
@@ -109,8 +109,8 @@ func main() {
 	}
 }
 
-// numbers reads numbers separated by commas.
-func numbers(s string) (all []int, err error) {
+// parseNumbers reads numbers separated by commas.
+func parseNumbers(s string) (all []int, err error) {
 	for text := range strings.SplitSeq(s, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
@@ -144,7 +144,7 @@ func run(ctx context.Context, cfg config, out io.Writer) (err error) {
 			continue
 		}
 		b.section(p.title, "go run ./test/bench -only "+p.name)
-		if err := b.one(ctx, p); err != nil {
+		if err := b.runPart(ctx, p); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
 			b.note("FAILED: %v", err)
 		}
@@ -156,8 +156,8 @@ func run(ctx context.Context, cfg config, out io.Writer) (err error) {
 	return errors.Join(errs...)
 }
 
-// one measures a part in a directory of its own.
-func (b *bench) one(ctx context.Context, p part) (err error) {
+// runPart measures a part in a directory of its own.
+func (b *bench) runPart(ctx context.Context, p part) (err error) {
 	if b.dir, err = os.MkdirTemp(b.scratch, "awa-bench-"); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func page(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, a.stop()) }()
-	err = until(ctx, time.Minute, "the first sweep", func() bool {
+	err = waitUntil(ctx, time.Minute, "the first sweep", func() bool {
 		_, _, err := get(ctx, "http://"+web+"/sd")
 		return err == nil
 	})

@@ -97,7 +97,7 @@ func liveCheck(ctx context.Context, client *api.Client, a *agentProcess, online 
 	began := time.Now()
 	status, err := client.ClusterStatus(ctx, a.addr, false)
 	took := time.Since(began)
-	if err := cmp.Or(err, seen(status.Nodes, online)); err != nil {
+	if err := cmp.Or(err, checkOnline(status.Nodes, online)); err != nil {
 		return cost{}, err
 	}
 	after, err := threadsTime(a.cmd.Process.Pid)

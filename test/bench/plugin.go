@@ -87,18 +87,18 @@ func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
 	if err := b.inTurns(ctx, ours, theirs); err != nil {
 		return err
 	}
-	b.atMost("check_awa / check_http", ours.beside(theirs), aim, "%.2f")
+	b.atMost("check_awa / check_http", ours.ratioTo(theirs), aim, "%.2f")
 	b.note("(the URL is served by %s)", web.by)
 	b.note("(%s)", strings.Join(theirs.command, " "))
 	if k != nil {
 		return nil
 	}
-	return b.starts(ctx, ours, c.first())
+	return b.compareStartup(ctx, ours, c.first())
 }
 
-// starts compares check_awa with an empty Go program. A third program, which only links the same
+// compareStartup compares check_awa with an empty Go program. A third program, which only links the same
 // libraries and queries the same agent, gives the lower bound.
-func (b *bench) starts(ctx context.Context, ours *timed, agent string) error {
+func (b *bench) compareStartup(ctx context.Context, ours *timed, agent string) error {
 	nothing, err := b.build(ctx, "nothing")
 	if err != nil {
 		return err
@@ -113,9 +113,9 @@ func (b *bench) starts(ctx context.Context, ours *timed, agent string) error {
 	if err := b.inTurns(ctx, ours, empty, linked, asking); err != nil {
 		return err
 	}
-	b.atMost("check_awa / a Go program that does nothing", ours.beside(empty), 6, "%.2f")
-	b.figure("one that links them / one that does nothing", fmt.Sprintf("%.2f", linked.beside(empty)))
-	b.figure("one that links them and asks / one that does nothing", fmt.Sprintf("%.2f", asking.beside(empty)))
+	b.atMost("check_awa / a Go program that does nothing", ours.ratioTo(empty), 6, "%.2f")
+	b.figure("one that links them / one that does nothing", fmt.Sprintf("%.2f", linked.ratioTo(empty)))
+	b.figure("one that links them and asks / one that does nothing", fmt.Sprintf("%.2f", asking.ratioTo(empty)))
 	return nil
 }
 
@@ -159,7 +159,7 @@ func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	for turn := range b.pairs + cold {
 		for _, i := range rand.Perm(len(programs)) {
 			p := programs[i]
-			took, err := process(ctx, p.command)
+			took, err := timeProcess(ctx, p.command)
 			if err != nil {
 				return err
 			}
@@ -175,8 +175,8 @@ func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	return nil
 }
 
-// beside returns the ratio of p's time to that of a program that it alternated with.
-func (p *timed) beside(other *timed) float64 {
+// ratioTo returns the ratio of p's time to that of a program that it alternated with.
+func (p *timed) ratioTo(other *timed) float64 {
 	ratios := make([]float64, len(p.took))
 	for i := range ratios {
 		ratios[i] = float64(p.took[i]) / float64(other.took[i])
@@ -184,8 +184,8 @@ func (p *timed) beside(other *timed) float64 {
 	return median(ratios)
 }
 
-// process runs a program, which must report OK, and returns its run time.
-func process(ctx context.Context, command []string) (time.Duration, error) {
+// timeProcess runs a program, which must report OK, and returns its run time.
+func timeProcess(ctx context.Context, command []string) (time.Duration, error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	begin := time.Now()
 	out, err := cmd.CombinedOutput()
@@ -240,7 +240,7 @@ func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {
 		cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
 		return cmd.Wait()
 	}
-	err = until(ctx, 5*time.Second, "nginx", func() bool {
+	err = waitUntil(ctx, 5*time.Second, "nginx", func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()

@@ -99,7 +99,7 @@ func (nobody) Remember([]awa.Sighting, []uint64) error { return nil }
 func (s *sweeper) sweep(ctx context.Context, online int) (time.Duration, error) {
 	begin := time.Now()
 	out := s.watch.Sweep(ctx)
-	return time.Since(begin), seen(out, online)
+	return time.Since(begin), checkOnline(out, online)
 }
 
 // times measures several sweeps after one warm-up. Each must see the given number of agents online.
@@ -120,8 +120,8 @@ func (s *sweeper) times(ctx context.Context, sweeps, online int, cold bool) ([]t
 	return took, nil
 }
 
-// seen returns an error unless a sweep saw the given number of agents online.
-func seen(nodes []awa.NodeStatus, online int) error {
+// checkOnline returns an error unless a sweep saw the given number of agents online.
+func checkOnline(nodes []awa.NodeStatus, online int) error {
 	why := ""
 	for _, n := range nodes {
 		if n.Verdict == awa.Online {
@@ -148,7 +148,7 @@ func statusTimes(ctx context.Context, c *cluster, times, online int) ([]time.Dur
 			took = append(took, time.Since(begin))
 		}
 		if err == nil {
-			err = seen(s.Nodes, online)
+			err = checkOnline(s.Nodes, online)
 		}
 		if err != nil {
 			return nil, err

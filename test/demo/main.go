@@ -80,7 +80,7 @@ func run(ctx context.Context, bin string, keep bool) (err error) {
 	}
 	d.say("db1 dies:")
 	victim := d.agents[2]
-	if err := errors.Join(victim.cmd.Process.Kill(), d.gone(victim)); err != nil {
+	if err := errors.Join(victim.cmd.Process.Kill(), d.awaitExit(victim)); err != nil {
 		return err
 	}
 	if err := d.show(2, "-o", "table"); err != nil {
@@ -198,8 +198,8 @@ func (d *demo) await(n int) error {
 	}
 }
 
-// gone waits for a stopping agent to exit.
-func (d *demo) gone(a *agent) error {
+// awaitExit waits for a stopping agent to exit.
+func (d *demo) awaitExit(a *agent) error {
 	err := a.cmd.Wait()
 	a.cmd = nil
 	var exit *exec.ExitError
@@ -214,7 +214,7 @@ func (d *demo) end() error {
 	var errs []error
 	for _, a := range d.agents {
 		if a.cmd != nil {
-			errs = append(errs, a.cmd.Process.Signal(syscall.SIGTERM), d.gone(a))
+			errs = append(errs, a.cmd.Process.Signal(syscall.SIGTERM), d.awaitExit(a))
 		}
 	}
 	return errors.Join(append(errs, os.RemoveAll(d.dir))...)

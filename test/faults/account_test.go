@@ -37,7 +37,7 @@ func (c *chaos) collectSetAside(agents ...*agent) {
 			testaid.NoError(c.t, err)
 			testaid.NoError(c.t, json.Unmarshal(text, &file))
 			testaid.NoError(c.t, os.Remove(path))
-			c.tell("%s has %d changes: %s", file.name, len(file.Changes), file.Why)
+			c.logStep("%s has %d changes: %s", file.name, len(file.Changes), file.Why)
 			c.files = append(c.files, file)
 		}
 	}

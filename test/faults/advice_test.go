@@ -25,24 +25,24 @@ import (
 const webPort = "8484"
 
 // newNamedCluster prepares web1, web2, web3 and db1, whose names are only in /etc/hosts and not in DNS.
-// Each serves a page and sends notifications (see told).
+// Each serves a page and sends notifications (see cluster.notifications).
 func newNamedCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newSmallCluster(t, 4)
-	c.notifies(`, "web": ":` + webPort + `"`)
+	c.notifyToFile(`, "web": ":` + webPort + `"`)
 	c.names = newNameServer(c.net.bridge)
 	for i, name := range []string{"web1", "web2", "web3", "db1"} {
 		a := c.agents[i]
 		a.name, a.at = name, name+".awa.test"
 	}
 	for _, a := range c.agents {
-		a.host.knows(c.agents...)
+		a.host.writeHosts(c.agents...)
 	}
 	return c
 }
 
-// knows writes the host's /etc/hosts, with its own name and the given agents'.
-func (h *host) knows(agents ...*agent) {
+// writeHosts writes the host's /etc/hosts, with its own name and the given agents'.
+func (h *host) writeHosts(agents ...*agent) {
 	h.t.Helper()
 	lines := "127.0.0.1 localhost\n"
 	for _, a := range agents {
@@ -51,8 +51,8 @@ func (h *host) knows(agents ...*agent) {
 	testaid.NoError(h.t, os.WriteFile(filepath.Join(confDir, h.ns, "hosts"), []byte(lines), 0o644))
 }
 
-// notifies configures all agents to write their notifications to one file. more holds extra settings.
-func (c *cluster) notifies(more string) {
+// notifyToFile configures all agents to write their notifications to one file. more holds extra settings.
+func (c *cluster) notifyToFile(more string) {
 	c.t.Helper()
 	script := filepath.Join(c.dir, "script")
 	testaid.NoError(c.t, testaid.WriteProgram(script, []byte("#!/bin/sh\ncat >>"+c.dir+"/told\n"), 0o755))
@@ -62,8 +62,8 @@ func (c *cluster) notifies(more string) {
 	}
 }
 
-// told returns the notifications sent so far.
-func (c *cluster) told() string {
+// notifications returns the notifications sent so far.
+func (c *cluster) notifications() string {
 	c.t.Helper()
 	told, err := os.ReadFile(filepath.Join(c.dir, "told"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -72,8 +72,8 @@ func (c *cluster) told() string {
 	return string(told)
 }
 
-// everything returns all of an agent's outputs, as seen on its own host.
-func (a *agent) everything() string {
+// allOutputs returns all of an agent's outputs, as seen on its own host.
+func (a *agent) allOutputs() string {
 	a.c.t.Helper()
 	var all strings.Builder
 	for _, args := range [][]string{{"check_awa", "-v"}, {"check_awa", "-vv"}, {"check_awa", "-o", "table"},
@@ -121,9 +121,9 @@ func (a *agent) page() string {
 	return string(text)
 }
 
-// redoes reapplies the changes in a set-aside file, as check_awa advises, and removes the file. One of the changes adds
-// node.
-func (a *agent) redoes(file, node string) {
+// redoSetAside reapplies the changes in a set-aside file, as check_awa advises, and removes the file.
+// One of the changes adds node.
+func (a *agent) redoSetAside(file, node string) {
 	a.c.t.Helper()
 	says := func(want bool) {
 		a.c.t.Helper()
@@ -149,14 +149,14 @@ func (a *agent) redoes(file, node string) {
 	if out, err := again.CombinedOutput(); err != nil {
 		a.c.t.Errorf("%v: %s", err, out)
 	}
-	if err := errors.Join(a.c.holds(a.c.n(1), node), os.Remove(file)); err != nil {
+	if err := errors.Join(a.c.checkListed(a.c.n(1), node), os.Remove(file)); err != nil {
 		a.c.t.Error(err)
 	}
 	says(false)
 }
 
-// refuses runs awa-agent on the agent's host with its key, expects it to fail, and returns its output.
-func (a *agent) refuses(args ...string) string {
+// mustFail runs awa-agent on the agent's host with its key, expects it to fail, and returns its output.
+func (a *agent) mustFail(args ...string) string {
 	a.c.t.Helper()
 	out, err := a.host.command(program.Path("awa-agent"), append(args, "--key-file", a.key)...).CombinedOutput()
 	if err == nil {
@@ -192,7 +192,7 @@ func (c *cluster) startFourth() (led time.Time) {
 	c.awaitVoters(3, voterMost)
 	c.agents = all
 	c.n(4).start("--join", c.n(1).host.addr)
-	testaid.Await(c.t, waitMost, func() error { return c.holds(c.n(1), c.n(4).name) })
+	testaid.Await(c.t, waitMost, func() error { return c.checkListed(c.n(1), c.n(4).name) })
 	return led
 }
 
@@ -209,7 +209,7 @@ func TestAdvice_ownFault(t *testing.T) {
 		force         bool   // force the recovery
 	}{
 		"it can't resolve their names": {
-			before:   func(db1 *agent) { db1.host.knows(db1) },
+			before:   func(db1 *agent) { db1.host.writeHosts(db1) },
 			headline: "db1 cannot resolve web1-web3",
 			advice:   "fix DNS, or add their names to /etc/hosts",
 			refuses:  "db1 can't resolve web1, web2 and web3",
@@ -242,7 +242,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			c.edit(c.n(1), "node", "add", "printer", c.n(1).host.addr, "1")
 			c.edit(c.n(1), "node", "maintain", "printer", "--for", "1h")
 
-			testaid.Await(t, known, func() error {
+			testaid.Await(t, knownWithin, func() error {
 				got := c.ask(db1)
 				if !strings.HasPrefix(got.Text, test.headline+": ") || got.State != 1 {
 					return fmt.Errorf("db1 says %d, %s", got.State, got.Text)
@@ -257,14 +257,14 @@ func TestAdvice_ownFault(t *testing.T) {
 				}
 				return nil
 			})
-			testaid.Await(t, known, func() error { // the page shows the last background sweep
+			testaid.Await(t, knownWithin, func() error { // the page shows the last background sweep
 				if page := db1.page(); !strings.Contains(page, "<h1>"+test.headline) {
 					return fmt.Errorf("the page says\n%s", page)
 				}
 				return nil
 			})
 			for _, a := range c.agents {
-				all, log := a.everything()+a.page(), a.log.String()
+				all, log := a.allOutputs()+a.page(), a.log.String()
 				readOnly := strings.Contains(all, "t be changed") || strings.Contains(all, "read-only")
 				if readOnly || strings.Contains(all+log, "recover") || strings.Contains(all+log, "for good") {
 					t.Errorf("%s says\n%s\nand logs\n%s", a.name, all, log)
@@ -273,12 +273,12 @@ func TestAdvice_ownFault(t *testing.T) {
 
 			db1.stop()
 			recover := []string{"recover", "--data-dir", db1.data()}
-			said := db1.refuses(recover...)
+			said := db1.mustFail(recover...)
 			if !strings.Contains(said, test.refuses) || !strings.Contains(said, "nothing was changed") {
 				t.Errorf("recover says %s", said)
 			}
 			if test.restore != "" {
-				said := db1.refuses("restore", saved, "--data-dir", filepath.Join(t.TempDir(), "data"))
+				said := db1.mustFail("restore", saved, "--data-dir", filepath.Join(t.TempDir(), "data"))
 				if !strings.Contains(said, test.restore) || !strings.Contains(said, "nothing was changed") {
 					t.Errorf("restore says %s", said)
 				}
@@ -299,8 +299,8 @@ func TestAdvice_ownFault(t *testing.T) {
 				c.edit(c.n(2), "node", "maintain", "scanner", "--for", "1h")
 				db1.stop()
 			}
-			db1.host.open()
-			db1.host.knows(c.agents...)
+			db1.host.clearFirewall()
+			db1.host.writeHosts(c.agents...)
 			db1.start()
 			testaid.Await(t, waitMost, func() error {
 				got := c.ask(db1)
@@ -308,7 +308,7 @@ func TestAdvice_ownFault(t *testing.T) {
 				if got.State != 0 && !hasSaved {
 					return errors.New(got.Text)
 				}
-				return c.holds(db1, "printer")
+				return c.checkListed(db1, "printer")
 			})
 			for _, a := range c.agents {
 				if got := c.historyOf(a); got != history {
@@ -316,12 +316,12 @@ func TestAdvice_ownFault(t *testing.T) {
 				}
 				files, _ := filepath.Glob(filepath.Join(a.data(), "set-aside-*"))
 				if test.force && a == db1 && len(files) == 1 {
-					db1.redoes(files[0], "db1-alone")
+					db1.redoSetAside(files[0], "db1-alone")
 				} else if len(files) > 0 {
 					t.Errorf("%s has set aside %v", a.name, files)
 				}
 			}
-			if told := c.told(); strings.Contains(told, "recover") || strings.Contains(told, "for good") {
+			if told := c.notifications(); strings.Contains(told, "recover") || strings.Contains(told, "for good") {
 				t.Errorf("people were told:\n%s", told)
 			}
 		})
@@ -349,14 +349,14 @@ func TestAdvice_moved(t *testing.T) {
 					advice = "set my_host and my_port to an address that they can reach, because " + moved.name +
 						" doesn't have that address"
 				}
-				testaid.Await(t, known, func() error {
+				testaid.Await(t, knownWithin, func() error {
 					got := c.ask(a)
 					if got.State == 0 || !strings.Contains(got.Text, cause) || !strings.Contains(got.codes(), advice) {
 						return fmt.Errorf("%s says %s, %s", a.name, got.Text, got.codes())
 					}
 					return nil
 				})
-				if all := a.everything(); strings.Contains(all, "power and network") {
+				if all := a.allOutputs(); strings.Contains(all, "power and network") {
 					t.Errorf("%s says\n%s", a.name, all)
 				}
 			}

@@ -33,7 +33,7 @@ func TestAgentless_from(t *testing.T) {
 	bmc.cutOff()
 	c.awaitVerdict("bmc7", "offline", c.agents...)
 	r.awaitOnly("bmc7 is offline")
-	bmc.open()
+	bmc.clearFirewall()
 	c.awaitVerdict("bmc7", "online", c.agents...)
 	r.awaitOnly("bmc7 is offline", "bmc7 is back")
 
@@ -175,7 +175,7 @@ func (c *cluster) addAppliance(name string, dropped ...*agent) *host {
 		return err
 	})
 	for _, a := range dropped {
-		h.deafTo(a.host)
+		h.dropFrom(a.host)
 	}
 	return h
 }

@@ -43,7 +43,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	t.Parallel()
 	c, r := newAlarmCluster(t, 3)
 	c.awaitVoters(3, voterMost)
-	c.followers(3)
+	c.ensureFollowers(3)
 	c.n(1).powerOff()
 	c.n(2).powerOff()
 	r.awaitAlarm(c.n(1), c.n(2))
@@ -83,7 +83,7 @@ func TestAlarm_uplinkLost(t *testing.T) {
 			over := time.After(uplinkLoss)
 			r.awaitAlarm(cut)
 			<-over
-			cut.host.open()
+			cut.host.clearFirewall()
 			over = time.After(afterUplink)
 			r.awaitAllClear()
 			<-over

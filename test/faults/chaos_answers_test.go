@@ -25,7 +25,7 @@ func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
 	for _, w := range answers {
 		for _, n := range w.Nodes {
 			agents := slices.ContainsFunc(c.agents, func(a *agent) bool { return a.name == n.Name })
-			if agents && n.Verdict == "offline" && !c.happened(w, n.Name) {
+			if agents && n.Verdict == "offline" && !c.wasAffected(w, n.Name) {
 				c.t.Errorf("%s, asked from %s to %s, said that %s is offline: %s", w.asked, w.began.Format(clockFormat),
 					w.ended.Format(clockFormat), n.Name, w.Text)
 			}
@@ -67,8 +67,8 @@ func (c *chaos) judgeAlarms(r *receiver) {
 	r.awaitAllClear(dead...)
 }
 
-// happened reports whether anything happened to an agent, or to the one that was asked, during an answer.
-func (c *chaos) happened(w witnessed, name string) bool {
+// wasAffected reports whether anything happened to an agent, or to the one that was asked, during an answer.
+func (c *chaos) wasAffected(w witnessed, name string) bool {
 	return slices.ContainsFunc(c.events, func(e event) bool {
 		concerned := e.victim == nil || e.victim.name == name || e.victim.name == w.asked
 		return concerned && w.ended.After(e.from) && w.began.Before(e.to)

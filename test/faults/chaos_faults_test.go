@@ -67,7 +67,7 @@ func (c *chaos) freeze(a *agent) {
 	a.signal(syscall.SIGCONT)
 }
 
-func (c *chaos) part(*agent) {
+func (c *chaos) partition(*agent) {
 	order := c.rand.Perm(len(c.agents))
 	for i := range order {
 		order[i]++
@@ -76,7 +76,7 @@ func (c *chaos) part(*agent) {
 	c.cut(order[:at], order[at:])
 	c.pause(12 * time.Second)
 	for _, h := range c.hosts() {
-		h.open()
+		h.clearFirewall()
 	}
 }
 
@@ -104,7 +104,7 @@ func (c *chaos) reinstall(a *agent) {
 	} else {
 		a.start("--join", other.host.addr)
 	}
-	c.settled()
+	c.awaitFiveVoters()
 }
 
 // fillDisk fills an agent's disk for a while, and may kill the agent meanwhile.
@@ -133,7 +133,7 @@ func (c *chaos) restore(a *agent) {
 	defer c.unlist(c.agents...)() // the backup can be older than a reinstall
 	a.host.powerOn()
 	c.wipe(a)
-	if out, err := a.insist("restore", c.saved); err != nil {
+	if out, err := a.runOrForce("restore", c.saved); err != nil {
 		c.t.Fatalf("restore on %s: %v: %s", a.name, err, out)
 	}
 	list, err := backup.Read(c.saved)
@@ -142,7 +142,7 @@ func (c *chaos) restore(a *agent) {
 	for _, i := range c.rand.Perm(len(c.agents)) {
 		c.agents[i].start()
 	}
-	c.settled()
+	c.awaitFiveVoters()
 	c.rescues = append(c.rescues, rescue{command: byRestore, fork: list.State, over: time.Now()})
 }
 
@@ -150,7 +150,7 @@ func (c *chaos) restore(a *agent) {
 // with their old data. If the first survivor has missed the last edits, it must leave the recovery
 // to the other.
 func (c *chaos) recover(*agent) {
-	c.settled() // with only three voters, the two that are left may be a majority
+	c.awaitFiveVoters() // with only three voters, the two that are left may be a majority
 	order := c.rand.Perm(len(c.agents))
 	behind := c.rand.IntN(2) == 0
 	if behind {
@@ -169,7 +169,7 @@ func (c *chaos) recover(*agent) {
 	for _, i := range order[3:] {
 		a := c.agents[i]
 		a.stop()
-		out, err := a.insist("recover")
+		out, err := a.runOrForce("recover")
 		a.start()
 		if err == nil {
 			fork = *cmp.Or(c.awaitPing(a).Fork, &fork)
@@ -186,13 +186,13 @@ func (c *chaos) recover(*agent) {
 	for _, i := range order[:3] {
 		c.agents[i].start()
 	}
-	c.settled()
+	c.awaitFiveVoters()
 	c.rescues = append(c.rescues, rescue{command: byRecover, fork: fork.State, over: time.Now()})
 }
 
-// insist runs restore or recover on the agent's data. If the command can't tell whether the other agents are lost,
+// runOrForce runs restore or recover on the agent's data. If the command can't tell whether the other agents are lost,
 // insist repeats it with --force, as an administrator who knows that they are.
-func (a *agent) insist(args ...string) ([]byte, error) {
+func (a *agent) runOrForce(args ...string) ([]byte, error) {
 	args = append(args, "--data-dir", a.data(), "--key-file", a.key)
 	out, err := a.host.command(program.Path("awa-agent"), args...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "if they are lost for good") {
@@ -201,8 +201,8 @@ func (a *agent) insist(args ...string) ([]byte, error) {
 	return a.host.command(program.Path("awa-agent"), append(args, "--force")...).CombinedOutput()
 }
 
-// settled waits until check_awa reports five voters, as an administrator would before continuing.
-func (c *chaos) settled() {
+// awaitFiveVoters waits until check_awa reports five voters, as an administrator would before continuing.
+func (c *chaos) awaitFiveVoters() {
 	c.t.Helper()
 	testaid.Await(c.t, 2*time.Minute, func() error {
 		c.neverOKWhileDifferent()

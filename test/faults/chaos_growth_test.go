@@ -41,10 +41,10 @@ func TestChaosGrowth(t *testing.T) {
 	defer func() {                     // also if the agents never agree again
 		g.endWriters(g.servers...)
 		g.judgeAdvice(pollers.end(), g.servers)
-		g.account(g.listOf(g.witness()))
+		g.account(g.listOf(g.referenceAgent()))
 		g.summarize()
 	}()
-	g.found()
+	g.startFounder()
 	g.cycle()
 	for !g.isOver() {
 		g.cycle()
@@ -69,21 +69,21 @@ func (g *growth) cycle() {
 		if len(g.agents) <= 2 {
 			g.takeSnapshot(founder)
 		}
-		g.live()
+		g.runForAWhile()
 		g.join()
 	}
 	if !isCutShort() {
 		g.restoreFounder(founder)
 	}
 	for len(g.agents) > 1 && !isCutShort() {
-		g.live()
+		g.runForAWhile()
 		g.leave(g.randomAgent())
 	}
 }
 
-// live lets the cluster work for a few seconds, takes snapshots, and sometimes restores some.
+// runForAWhile lets the cluster work for a few seconds, takes snapshots, and sometimes restores some.
 // It always does so with two servers, where a single disk has the only vote.
-func (g *growth) live() {
+func (g *growth) runForAWhile() {
 	g.pause(3 * time.Second)
 	g.takeRandomSnapshots()
 	if g.oneIn(2) { // otherwise the next step can come while the voters change
@@ -101,8 +101,8 @@ func (g *growth) live() {
 	}
 }
 
-// found starts the first agent, and adds the target: a port of the monitor, so that check_awa can say OK.
-func (g *growth) found() {
+// startFounder starts the first agent, and adds the target: a port of the monitor, so that check_awa can say OK.
+func (g *growth) startFounder() {
 	g.t.Helper()
 	var ln net.Listener
 	g.monitor.inside(func() (err error) {
@@ -135,7 +135,7 @@ func (g *growth) join() {
 	isFree := func(a *agent) bool { return !slices.Contains(g.agents, a) }
 	a := g.servers[slices.IndexFunc(g.servers, isFree)]
 	g.happens["join"]++
-	g.tell("%s joins as server %d", a.name, len(g.agents)+1)
+	g.logStep("%s joins as server %d", a.name, len(g.agents)+1)
 	defer g.unlist(a)()
 	a.start("--join", g.randomAgent().host.addr)
 	g.startWriter(a)
@@ -147,7 +147,7 @@ func (g *growth) join() {
 func (g *growth) leave(a *agent) {
 	g.t.Helper()
 	g.happens["leave"]++
-	g.tell("%s leaves %d servers", a.name, len(g.agents)-1)
+	g.logStep("%s leaves %d servers", a.name, len(g.agents)-1)
 	defer g.unlist(a)()
 	g.endWriters(a)
 	g.agents = g.except(a)
@@ -269,8 +269,8 @@ func (g *growth) leaderIn(answers map[*agent]awa.Self) (leader *agent) {
 	return leader
 }
 
-// witness returns the agent whose list counts as the cluster's: the leader, or else the oldest member.
-func (g *growth) witness() *agent {
+// referenceAgent returns the agent whose list counts as the cluster's: the leader, or else the oldest member.
+func (g *growth) referenceAgent() *agent {
 	if leader := g.leaderIn(g.ping(g.agents...)); leader != nil {
 		return leader
 	}

@@ -57,7 +57,7 @@ func (g *growth) restoreRandom() {
 // restoreOnlyVoter rolls back the one of two agents that has the vote, after it was dead long enough for refusals.
 func (g *growth) restoreOnlyVoter() {
 	g.awaitSteady()
-	voter := g.witness()
+	voter := g.referenceAgent()
 	g.takeSnapshot(voter)
 	g.pause(2 * time.Second)
 	choices := g.snapshots[voter]
@@ -125,7 +125,7 @@ func (g *growth) restoreFounder(founder *agent) {
 func (g *growth) untilVotesMove(plan restorePlan) func() {
 	return func() {
 		g.happens["restore after the votes moved"]++
-		g.tell("waiting until the dead agents have no vote")
+		g.logStep("waiting until the dead agents have no vote")
 		testaid.Await(g.t, voteMovesWithin, func() error {
 			answers := g.ping(g.agents...)
 			voters := votersOf(answers[g.leaderIn(answers)])
@@ -149,11 +149,11 @@ func (g *growth) restoreAndSettle(plan restorePlan) {
 		defer g.noteUnlisted(r.unaware.from, g.agents...)
 	}
 	g.awaitSteady()
-	g.tell("the cluster is steady")
+	g.logStep("the cluster is steady")
 	g.collectSetAside(g.agents...)
 
 	// A snapshot with dropped changes would bring back a conflict that the ledger doesn't know.
-	leader := g.witness()
+	leader := g.referenceAgent()
 	for _, a := range g.agents {
 		g.dropSnapshotsIf(a, func(s snapshot) bool { return !g.extends(leader, positionOf(s.self)) })
 	}

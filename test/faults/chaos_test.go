@@ -47,7 +47,7 @@ func newChaos(t *testing.T, servers int) *chaos {
 	}
 	c := &chaos{
 		cluster:   newSmallCluster(t, servers),
-		lasts:     lasting(t, envChaos, 4*time.Minute),
+		lasts:     envDuration(t, envChaos, 4*time.Minute),
 		rand:      rand.New(rand.NewPCG(seed, 15)),
 		writers:   map[*agent]*writer{},
 		snapshots: map[*agent][]snapshot{},
@@ -87,17 +87,17 @@ func TestChaos(t *testing.T) {
 	listed := c.unlist(c.agents...)
 	c.startAll()
 	listed()
-	c.settled()
+	c.awaitFiveVoters()
 	for _, a := range c.agents {
 		c.writers[a] = startWriter(t, a)
 		c.takeSnapshot(a)
 	}
 	pollers := c.poll(2 * time.Second)
 	for end := time.Now().Add(c.lasts); time.Now().Before(end) && !t.Failed(); {
-		c.happen(len(c.events)%longEvery == longFirst)
+		c.injectFault(len(c.events)%longEvery == longFirst)
 	}
 	if c.happens["long outage"] == 0 && !t.Failed() { // a busy machine has time for few events
-		c.happen(true)
+		c.injectFault(true)
 	}
 	answers := pollers.end()
 	c.heal()
@@ -134,8 +134,8 @@ func (c *chaos) endWriters(agents ...*agent) {
 	}
 }
 
-// tell logs a step of the test with its time.
-func (c *chaos) tell(format string, args ...any) {
+// logStep logs a step of the test with its time.
+func (c *chaos) logStep(format string, args ...any) {
 	c.t.Helper()
 	c.t.Logf(time.Now().Format(clockFormat)+": "+format, args...)
 }
@@ -157,8 +157,8 @@ func (c *chaos) oneIn(n int) bool { return c.rand.IntN(n) == 0 }
 // Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
 const longFirst, longEvery = 6, 25
 
-// happen injects one fault, and waits until it is over. If long is set, the fault is a long outage.
-func (c *chaos) happen(long bool) {
+// injectFault injects one fault, and waits until it is over. If long is set, the fault is a long outage.
+func (c *chaos) injectFault(long bool) {
 	victim := c.randomAgent()
 	type action struct {
 		name string
@@ -167,7 +167,7 @@ func (c *chaos) happen(long bool) {
 	}
 	events := []action{
 		{"death", c.oneDies, false}, {"death", c.oneDies, false}, {"death of two", c.twoDie, true},
-		{"SIGSTOP", c.freeze, false}, {"partition", c.part, true}, {"partition", c.part, true},
+		{"SIGSTOP", c.freeze, false}, {"partition", c.partition, true}, {"partition", c.partition, true},
 		{"rolled back", c.rollBack, false}, {"reinstalled", c.reinstall, false}, {"its disk is full", c.fillDisk, false},
 		{"restored", c.restore, true}, {"recovered", c.recover, true},
 	}
@@ -176,7 +176,7 @@ func (c *chaos) happen(long bool) {
 		e = action{"long outage", c.longOutage, true}
 	}
 	c.happens[e.name]++
-	c.tell("%s %s", e.name, victim.name)
+	c.logStep("%s %s", e.name, victim.name)
 	began := time.Now()
 	e.do(victim)
 	if e.all {
@@ -214,7 +214,7 @@ func (c *chaos) lieDead(most time.Duration) {
 // heal ends all active faults.
 func (c *chaos) heal() {
 	for _, h := range c.hosts() {
-		h.open()
+		h.clearFirewall()
 	}
 	for _, a := range c.agents {
 		a.signal(syscall.SIGCONT)

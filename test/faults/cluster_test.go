@@ -184,7 +184,7 @@ func (a *agent) spawn(args ...string) {
 	}()
 	testaid.Await(a.c.t, waitMost, func() error {
 		if !a.log.listens(from) {
-			return fmt.Errorf("agent %s does not listen:\n%s", a.name, a.log.end())
+			return fmt.Errorf("agent %s does not listen:\n%s", a.name, a.log.tail())
 		}
 		return nil
 	})
@@ -231,7 +231,7 @@ func (a *agent) stop() {
 	select {
 	case <-a.ended:
 	case <-time.After(waitMost):
-		a.c.t.Fatalf("agent %s has not ended after %v:\n%s", a.name, waitMost, a.log.end())
+		a.c.t.Fatalf("agent %s has not ended after %v:\n%s", a.name, waitMost, a.log.tail())
 	}
 }
 
@@ -239,14 +239,14 @@ func (a *agent) stop() {
 func (c *cluster) cut(some, others []int) {
 	for _, a := range some {
 		for _, b := range others {
-			c.n(a).host.deafTo(c.n(b).host)
-			c.n(b).host.deafTo(c.n(a).host)
+			c.n(a).host.dropFrom(c.n(b).host)
+			c.n(b).host.dropFrom(c.n(a).host)
 		}
 	}
 }
 
-// followers makes sure that none of the given agents is the leader.
-func (c *cluster) followers(numbers ...int) {
+// ensureFollowers makes sure that none of the given agents is the leader.
+func (c *cluster) ensureFollowers(numbers ...int) {
 	c.t.Helper()
 	testaid.Await(c.t, waitMost, func() error {
 		leader := c.ask(c.n(1)).Leader
@@ -381,8 +381,8 @@ type logBook struct {
 
 func (l *logBook) len() int { return len(l.String()) }
 
-// end returns the last lines.
-func (l *logBook) end() string {
+// tail returns the last lines.
+func (l *logBook) tail() string {
 	lines := strings.SplitAfter(l.String(), "\n")
 	return strings.Join(lines[max(0, len(lines)-6):], "")
 }

@@ -47,7 +47,7 @@ func TestDetection(t *testing.T) {
 		},
 		inAll,
 	}, {
-		"cut off", func() { c.n(3).host.cutOff() }, func() { c.n(3).host.open() }, inAll,
+		"cut off", func() { c.n(3).host.cutOff() }, func() { c.n(3).host.clearFirewall() }, inAll,
 	}} {
 		var onDemand, background, serf []time.Duration
 		mend := func() {

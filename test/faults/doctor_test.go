@@ -36,7 +36,7 @@ func newServers(t *testing.T) (*cluster, []server) {
 	var all []server
 	for i := 1; i <= 3; i++ {
 		all = append(all, c.newServer(fmt.Sprintf("web%d", i), i, "web1.awa.test"))
-		all[i-1].begin()
+		all[i-1].startFromFile()
 	}
 	for _, s := range all {
 		s.awaitHealthy()
@@ -66,8 +66,8 @@ func (s server) configure() {
 	testaid.NoError(s.c.t, err)
 }
 
-// begin starts or restarts the agent with its configuration file, and waits until it listens.
-func (s server) begin() {
+// startFromFile starts or restarts the agent with its configuration file, and waits until it listens.
+func (s server) startFromFile() {
 	s.c.t.Helper()
 	from := s.log.len()
 	s.launch()
@@ -79,13 +79,13 @@ func (s server) awaitLog(from int, text string) {
 	s.c.t.Helper()
 	testaid.Await(s.c.t, waitMost, func() error {
 		if !strings.Contains(s.log.String()[from:], text) {
-			return fmt.Errorf("the log of %s has no %s:\n%s", s.name, text, s.log.end())
+			return fmt.Errorf("the log of %s has no %s:\n%s", s.name, text, s.log.tail())
 		}
 		return nil
 	})
 }
 
-// launch is like begin, but doesn't wait.
+// launch is like startFromFile, but doesn't wait.
 func (s server) launch() {
 	s.c.t.Helper()
 	s.kill()
@@ -212,19 +212,19 @@ func TestDoctor(t *testing.T) {
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 		web2.awaitAlarm(t, "AWA WARNING - Other agents cannot reach web2", "web2 at web2.awa.test:25483 (connect: no answer")
-		web2.begin()                  // it must not mistake itself for a clone
+		web2.startFromFile()          // it must not mistake itself for a clone
 		<-time.After(5 * time.Second) // long enough for two clone checks
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "run awa-agent doctor and open the port in the firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way. To keep it open after a "+
 			"reboot, add ")
 		web2.awaitHealthy()
-		web2.host.open()
+		web2.host.clearFirewall()
 	}}, {"a port that is refused", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "REJECT")
 		web2.awaitFault(t, true, "a firewall blocks the port")
 		web2.awaitHealthy()
-		web2.host.open()
+		web2.host.clearFirewall()
 	}}, {"two tables of nftables with other names", func(t *testing.T) {
 		web2.nft(t, `table inet wall { chain incoming { type filter hook input priority 0; policy drop;
 				iif lo accept; ct state established accept; }; }
@@ -237,7 +237,7 @@ func TestDoctor(t *testing.T) {
 		web1.host.iptables("-A", "OUTPUT", "-d", web2.host.addr, "-p", "tcp", "--dport", port, "-j", "REJECT")
 		web2.awaitFault(t, false, "No rule on web2 blocks TCP port 25483. Open it in firewalls on the way, and in the "+
 			"outbound rules of web1.")
-		web1.host.open()
+		web1.host.clearFirewall()
 		web2.awaitHealthy()
 	}}, {"no DNS for the others' names", func(t *testing.T) {
 		c.names.forget("web3.awa.test")
@@ -251,7 +251,7 @@ func TestDoctor(t *testing.T) {
 	}}, {"no DNS on a new server", func(t *testing.T) {
 		db1 := c.newServer("db1", 4, web1.host.addr)
 		db1.host.resolveBy(subnet + "99")
-		db1.begin()
+		db1.startFromFile()
 		const remedy = "On db1, fix DNS, or add their names to /etc/hosts"
 		db1.awaitAlarm(t, "AWA WARNING - db1 cannot resolve web1-web3", remedy)
 		db1.awaitFault(t, true, "✗ db1 can't resolve web1-web3: ")
@@ -262,7 +262,7 @@ func TestDoctor(t *testing.T) {
 	}}, {"a wrong key", func(t *testing.T) {
 		web2.settings["key_file"] = c.newKey("web2.key")
 		web2.configure()
-		web2.begin()
+		web2.startFromFile()
 		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1 and web3",
 			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
 		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: "+
@@ -275,15 +275,15 @@ func TestDoctor(t *testing.T) {
 		web2.host.cutOff()
 		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
-		web2.begin() // it then knows the others only by name
+		web2.startFromFile() // it then knows the others only by name
 		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
-		web2.host.open()
+		web2.host.clearFirewall()
 		web2.awaitHealthy()
 	}}, {"a way that is closed", func(t *testing.T) {
-		web2.host.deafTo(web3.host)
+		web2.host.dropFrom(web3.host)
 		web2.awaitFault(t, false, "✗ web2 can't reach web3: web1 reaches it")
-		web2.host.open()
+		web2.host.clearFirewall()
 		web2.awaitHealthy()
 	}}, {"a changed address", func(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
@@ -293,7 +293,7 @@ func TestDoctor(t *testing.T) {
 		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has another address than "+subnet+"12")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
-		web2.begin()
+		web2.startFromFile()
 		web2.awaitFault(t, true, "✗ The node list still has web2 at web2.awa.test:25483, not at "+subnet+"12:25483")
 		web2.awaitHealthy()
 	}}, {"clocks", func(t *testing.T) {
@@ -310,7 +310,7 @@ func TestDoctor(t *testing.T) {
 			"and web3 is 2m0s ahead On web2, run timedatectl set-ntp true")
 		for _, s := range []server{web1, web3} {
 			s.ahead = 0
-			s.begin()
+			s.startFromFile()
 		}
 		web2.awaitHealthy()
 	}}, {"a full disk", func(t *testing.T) {
@@ -318,7 +318,7 @@ func TestDoctor(t *testing.T) {
 		testaid.NoError(t, os.RemoveAll(web3.data()))
 		web3.onTmpfs(8 << 20)
 		web3.log.expected = true
-		web3.begin()
+		web3.startFromFile()
 		web3.awaitHealthy()
 		filler := filepath.Join(web3.data(), "filler")
 		fill(t, filler)
@@ -334,7 +334,7 @@ func TestDoctor(t *testing.T) {
 		web3.awaitFault(t, false, "✗ The disk of "+web3.data()+" is read-only If dmesg shows no error of this disk, allow "+
 			"writing again: mount -o remount,rw "+web3.data())
 		must(t, "mount", "-o", "remount,rw", web3.data()) // each host has its own mounts
-		web3.begin()
+		web3.startFromFile()
 		web3.awaitHealthy()
 	}}} {
 		ok := t.Run(step.name, func(t *testing.T) {

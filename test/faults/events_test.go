@@ -84,7 +84,7 @@ func TestEvents(t *testing.T) {
 		return nil
 	})
 	for _, a := range c.agents {
-		a.host.open()
+		a.host.clearFirewall()
 	}
 	await(func(a *agent, lines []string) error {
 		if a == c.n(1) && (len(lines) != 2 || lines[1] != back) || a != c.n(1) && len(lines) != 0 {
@@ -99,7 +99,7 @@ func TestEvents(t *testing.T) {
 	for range 6 {
 		c.n(5).host.cutOff()
 		<-tick.C
-		c.n(5).host.open()
+		c.n(5).host.clearFirewall()
 		<-tick.C
 	}
 	c.awaitAll(c.n(1))

@@ -41,7 +41,7 @@ func TestFailover(t *testing.T) {
 		{"the leader loses power", (*agent).powerOff, func(a *agent) { a.start() }, 3 * time.Second},
 		{"the leader hangs", func(a *agent) { a.signal(syscall.SIGSTOP) }, func(a *agent) { a.signal(syscall.SIGCONT) },
 			3 * time.Second},
-		{"the leader is cut off", func(a *agent) { a.host.cutOff() }, func(a *agent) { a.host.open() }, 3 * time.Second},
+		{"the leader is cut off", func(a *agent) { a.host.cutOff() }, func(a *agent) { a.host.clearFirewall() }, 3 * time.Second},
 	} {
 		var times []time.Duration
 		for i := range failures {
@@ -88,7 +88,7 @@ func (c *cluster) electionIsNoAlarm() {
 	others := c.except(old)
 	testaid.Await(c.t, waitMost, func() error {
 		got := c.ask(others...)
-		if got.says("NO_LEADER", "") || got.says("NO_LEADER", others[0].name) {
+		if got.hasCodeFor("NO_LEADER", "") || got.hasCodeFor("NO_LEADER", others[0].name) {
 			c.t.Errorf("check_awa says of an election: %v", got.Health)
 		}
 		if got.Leader == "" || got.Leader == old.name {

@@ -55,8 +55,8 @@ func runTests(m *testing.M) int {
 	return program.Main(m)
 }
 
-// lasting returns the duration in an environment variable, or usual if it is unset.
-func lasting(t *testing.T, variable string, usual time.Duration) time.Duration {
+// envDuration returns the duration in an environment variable, or usual if it is unset.
+func envDuration(t *testing.T, variable string, usual time.Duration) time.Duration {
 	t.Helper()
 	text := os.Getenv(variable)
 	if text == "" {

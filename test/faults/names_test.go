@@ -15,24 +15,24 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// known is how long an agent's condition may take to show everywhere. That takes two sweeps: its
+// knownWithin is how long an agent's condition may take to show everywhere. That takes two sweeps: its
 // own and the queried agent's. An unlisted agent is reported after 15 s.
-const known = 30 * time.Second
+const knownWithin = 30 * time.Second
 
 // TestNames covers servers that are replaced, cloned and renamed. It queries every agent.
 func TestNames(t *testing.T) {
 	t.Parallel()
-	playAll(t, "Names", claims())
+	playAll(t, "Names", claimRows())
 }
 
 // TestAddresses covers names and addresses that lead nowhere, and partial views of the cluster.
 func TestAddresses(t *testing.T) {
 	t.Parallel()
-	playAll(t, "Addresses and views", slices.Concat(unreached(), addresses(), views()))
+	playAll(t, "Addresses and views", slices.Concat(unreachedRows(), addressRows(), viewRows()))
 }
 
-// everyone returns the same expectation for each of the agents.
-func everyone(e expect, numbers ...int) []expect {
+// expectAtEach returns the same expectation for each of the agents.
+func expectAtEach(e expect, numbers ...int) []expect {
 	all := make([]expect, len(numbers))
 	for i, number := range numbers {
 		all[i] = e
@@ -44,8 +44,8 @@ func everyone(e expect, numbers ...int) []expect {
 	return all
 }
 
-// claims returns the rows in which agents claim a node.
-func claims() []row {
+// claimRows returns the rows in which agents claim a node.
+func claimRows() []row {
 	begin := func(c *cluster, a *agent, args ...string) {
 		c.extra = a
 		a.log.expected = true
@@ -70,8 +70,8 @@ func claims() []row {
 		breaks: func(c *cluster) {
 			begin(c, c.newAgent("n3", c.spare, c.spare.addr), "--join", c.n(1).host.addr)
 		},
-		expect: everyone(duplicate, 1, 2, 3, 4, 5, 6),
-		within: known, mend: stop,
+		expect: expectAtEach(duplicate, 1, 2, 3, 4, 5, 6),
+		within: knownWithin, mend: stop,
 	}, {
 		name: "a copy of a node's data directory on a second machine",
 		breaks: func(c *cluster) {
@@ -81,8 +81,8 @@ func claims() []row {
 			c.n(3).start()
 			begin(c, a)
 		},
-		expect: everyone(duplicate, 1, 2, 3, 4, 5, 6),
-		within: known, mend: stop,
+		expect: expectAtEach(duplicate, 1, 2, 3, 4, 5, 6),
+		within: knownWithin, mend: stop,
 	}, {
 		name: "a server rebuilt at its address",
 		breaks: func(c *cluster) {
@@ -90,7 +90,7 @@ func claims() []row {
 			c.n(3).empty()
 			c.n(3).start("--join", c.n(1).host.addr)
 		},
-		expect: everyone(expect{alarm: 0}, 1, 2, 3, 4, 5),
+		expect: expectAtEach(expect{alarm: 0}, 1, 2, 3, 4, 5),
 		within: waitMost, mend: func(*cluster) {},
 	}, {
 		name: "a node that runs is removed, and started again",
@@ -99,8 +99,8 @@ func claims() []row {
 			c.n(3).stop()
 			c.n(3).start()
 		},
-		expect: append(everyone(removed, 1, 2, 4, 5), append(everyone(gone, 3), better)...),
-		within: known,
+		expect: append(expectAtEach(removed, 1, 2, 4, 5), append(expectAtEach(gone, 3), better)...),
+		within: knownWithin,
 		mend: func(c *cluster) {
 			c.n(3).stop()
 			c.n(3).start("--join", c.n(1).host.addr)
@@ -108,8 +108,8 @@ func claims() []row {
 	}}
 }
 
-// unreached returns the rows in which the others can't reach a new agent, n6.
-func unreached() []row {
+// unreachedRows returns the rows in which the others can't reach a new agent, n6.
+func unreachedRows() []row {
 	newcomer := func(at string, before func(*cluster)) func(*cluster) {
 		return func(c *cluster) {
 			if before != nil {
@@ -121,7 +121,7 @@ func unreached() []row {
 	}
 	mend := func(c *cluster) {
 		c.extra.kill()
-		c.spare.open()
+		c.spare.clearFirewall()
 		c.edit(c.n(1), "node", "remove", "n6")
 		c.names.forget("n6.awa.test")
 	}
@@ -129,13 +129,13 @@ func unreached() []row {
 		there := expect{alarm: 2, count: 6, nodes: []node{{name: "n6", verdict: verdict, stage: stage}}}
 		itself := expect{alarm: 1, count: 6, view: "n6", health: []string{"NOT_REACHED"},
 			also: []string{" can't reach n6 at " + addr + " (" + stage + ": ", advice}}
-		return append(everyone(there, 1, 2, 3, 4, 5), everyone(itself, 6)...)
+		return append(expectAtEach(there, 1, 2, 3, 4, 5), expectAtEach(itself, 6)...)
 	}
 	return []row{{
 		name:   "a newcomer whose name the others can't resolve",
 		breaks: newcomer("n6.nowhere.test", nil),
 		expect: says("offline", "resolve", "n6.nowhere.test:25483", "set my_host to a name that their name servers know"),
-		within: known, mend: mend,
+		within: knownWithin, mend: mend,
 	}, {
 		name: "a newcomer whose port is blocked",
 		breaks: newcomer("", func(c *cluster) {
@@ -143,25 +143,25 @@ func unreached() []row {
 				"DROP")
 		}),
 		expect: says("offline", "connect", subnet+"6:25483", "open the port in the firewall"),
-		within: known, mend: mend,
+		within: knownWithin, mend: mend,
 	}, {
 		name:   "a newcomer whose name stands for 127.0.1.1",
 		breaks: newcomer("n6.awa.test", func(c *cluster) { c.names.set("n6.awa.test", "127.0.1.1") }),
 		expect: says("mismatch", "reply", "n6.awa.test:25483", "something else answers there"),
-		within: known, mend: mend,
+		within: knownWithin, mend: mend,
 	}, {
 		name:   "a newcomer that registers an address behind a NAT",
 		breaks: newcomer(subnet+"222", nil),
 		expect: says("offline", "connect", subnet+"222:25483", "set my_host and my_port to an address that they can reach"),
-		within: known, mend: mend,
+		within: knownWithin, mend: mend,
 	}}
 }
 
-// addresses returns the rows with addresses and names that work only after a delay, or only for
+// addressRows returns the rows with addresses and names that work only after a delay, or only for
 // some agents.
-func addresses() []row {
+func addressRows() []row {
 	var stop func()
-	all := func(e expect) []expect { return everyone(e, 1, 2, 3, 4, 5) }
+	all := func(e expect) []expect { return expectAtEach(e, 1, 2, 3, 4, 5) }
 	planned := func(error string) []expect {
 		return all(expect{alarm: 2, count: 6, nodes: []node{{name: "n9", verdict: "offline", stage: "resolve", error: error}},
 			says: "n9 is offline: "})
@@ -200,7 +200,7 @@ func addresses() []row {
 		},
 		expect: all(expect{alarm: 0}),
 		within: inAll,
-		mend:   func(c *cluster) { c.n(5).host.open() },
+		mend:   func(c *cluster) { c.n(5).host.clearFirewall() },
 	}, {
 		name:   "a planned node with a name that nobody knows",
 		breaks: func(c *cluster) { c.edit(c.n(1), "node", "add", "n9", "n9.nowhere.test") },
@@ -213,7 +213,7 @@ func addresses() []row {
 			c.edit(c.n(1), "node", "add", "n9", "n9.silent.test")
 		},
 		expect: planned("name server " + dnsAddr + ": "),
-		within: known, mend: unplan, // the lookup of a name that never had an address takes 10 s
+		within: knownWithin, mend: unplan, // the lookup of a name that never had an address takes 10 s
 	}, {
 		name: "check_awa -H NAME, and the name server falls silent",
 		breaks: func(c *cluster) {
@@ -243,12 +243,12 @@ func addresses() []row {
 	}}
 }
 
-// views returns the rows in which an agent's answer must be short, fast, or combined with the other
+// viewRows returns the rows in which an agent's answer must be short, fast, or combined with the other
 // agents' views.
-func views() []row {
+func viewRows() []row {
 	open := func(c *cluster) {
 		for _, h := range c.hosts() {
-			h.open()
+			h.clearFirewall()
 		}
 	}
 	rack := func(c *cluster, action func(name, addr string) []string) {
@@ -283,7 +283,7 @@ func views() []row {
 		breaks: func(c *cluster) {
 			rack(c, func(name, addr string) []string { return []string{"node", "add", name, addr, "--label", "rack=r7"} })
 		},
-		expect: everyone(expect{alarm: 2, count: 9, nodes: dead, says: "All 4 nodes of rack=r7 are offline: no answer"},
+		expect: expectAtEach(expect{alarm: 2, count: 9, nodes: dead, says: "All 4 nodes of rack=r7 are offline: no answer"},
 			1, 2, 3, 4, 5),
 		within: inAll,
 		mend: func(c *cluster) {
@@ -292,7 +292,7 @@ func views() []row {
 	}, {
 		name:   "a host check beside a host that is cut off",
 		breaks: func(c *cluster) { c.n(3).host.cutOff() },
-		expect: everyone(quick, 1, 2, 4, 5),
+		expect: expectAtEach(quick, 1, 2, 4, 5),
 		within: waitMost, mend: open,
 	}, {
 		name:   "one path cut, and the mesh",
@@ -332,7 +332,7 @@ func TestNoLeader(t *testing.T) {
 	c.edit(c.n(1), "node", "add", "planned", subnet+"99")
 	c.edit(c.n(1), "node", "maintain", "planned", "--for", "1h")
 	count := expect{ask: []int{6}, alarm: 0, count: 8, nodes: []node{offline("planned")}}
-	if _, err := c.until(count, time.Now(), waitMost); err != nil {
+	if _, err := c.awaitExpected(count, time.Now(), waitMost); err != nil {
 		t.Fatal(err)
 	}
 	for i := 1; i <= 5; i++ {
@@ -349,14 +349,14 @@ func TestNoLeader(t *testing.T) {
 				}
 				return nil
 			}}
-		if _, err := c.until(e, began, known); err != nil {
+		if _, err := c.awaitExpected(e, began, knownWithin); err != nil {
 			t.Errorf("n%d after %v: %v", number, time.Since(began).Round(time.Millisecond), err)
 		}
 	}
 	for _, h := range c.hosts() {
-		h.open()
+		h.clearFirewall()
 	}
-	if _, err := c.until(count, time.Now(), waitMost); err != nil {
+	if _, err := c.awaitExpected(count, time.Now(), waitMost); err != nil {
 		t.Error(err)
 	}
 }

@@ -170,7 +170,7 @@ func (h *host) command(name string, args ...string) *exec.Cmd {
 func (h *host) inside(f func() error) {
 	h.t.Helper()
 	done := make(chan error)
-	go func() { done <- within(filepath.Join(netnsDir, h.ns), f) }()
+	go func() { done <- inNamespace(filepath.Join(netnsDir, h.ns), f) }()
 	if err := <-done; err != nil {
 		h.t.Fatalf("on host %s: %v", h.name, err)
 	}
@@ -180,7 +180,7 @@ func (h *host) inside(f func() error) {
 func (h *host) dial(_ context.Context, network, addr string) (conn net.Conn, err error) {
 	done := make(chan error)
 	go func() {
-		done <- within(filepath.Join(netnsDir, h.ns), func() (err error) {
+		done <- inNamespace(filepath.Join(netnsDir, h.ns), func() (err error) {
 			conn, err = net.DialTimeout(network, addr, time.Second)
 			return err
 		})
@@ -188,9 +188,9 @@ func (h *host) dial(_ context.Context, network, addr string) (conn net.Conn, err
 	return conn, <-done
 }
 
-// within calls f in another network namespace. If the thread can't switch back, it exits with its
+// inNamespace calls f in another network namespace. If the thread can't switch back, it exits with its
 // goroutine.
-func within(netns string, f func() error) error {
+func inNamespace(netns string, f func() error) error {
 	runtime.LockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
@@ -220,21 +220,21 @@ func (h *host) cutOff() {
 	h.iptables("-A", "OUTPUT", "!", "-o", "lo", "-j", "DROP")
 }
 
-// deafTo drops incoming packets from the given hosts.
-func (h *host) deafTo(others ...*host) {
+// dropFrom drops incoming packets from the given hosts.
+func (h *host) dropFrom(others ...*host) {
 	for _, o := range others {
 		h.truth.begin(linkCut, h, o)
 		h.iptables("-A", "INPUT", "-s", o.addr, "-j", "DROP")
 	}
 }
 
-// open lets all packets pass again.
-func (h *host) open() {
+// clearFirewall lets all packets pass again.
+func (h *host) clearFirewall() {
 	h.iptables("-F")
 	h.truth.end(linkCut, h)
 }
 
-// readdress gives the host a new address, and makes the others forget the old one.
+// readdress moves the host to a new address, and makes the others forget the old one.
 func (h *host) readdress(addr string, others ...*host) {
 	h.ip("addr", "flush", "dev", "eth0", "scope", "global")
 	h.ip("addr", "add", addr+"/24", "dev", "eth0")

@@ -24,7 +24,7 @@ func TestNotify(t *testing.T) {
 	}
 	leader := c.awaitLeader()
 	others := c.except(leader)
-	r.deafTo(leader.host)
+	r.dropFrom(leader.host)
 	others[0].powerOff()
 	t.Logf("%v after the death, people hear of it by another agent", r.awaitOnly(others[0].name+" is offline"))
 	r.cutOff()
@@ -35,8 +35,8 @@ func TestNotify(t *testing.T) {
 		}
 		return nil
 	})
-	r.open()
-	r.deafTo(leader.host)
+	r.clearFirewall()
+	r.dropFrom(leader.host)
 	r.awaitOnly(others[0].name+" is offline", others[1].name+" is offline")
 	others[0].start()
 	r.awaitOnly(others[0].name+" is offline", others[1].name+" is offline", others[0].name+" is back")

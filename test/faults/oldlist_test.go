@@ -57,10 +57,10 @@ func TestOldList(t *testing.T) {
 
 // missWhileDown kills a voter, adds a dead node while it is down, and starts it again.
 func (c *cluster) missWhileDown(round int) (dead span) {
-	victim, other := c.someTwo()
+	victim, other := c.twoRandomAgents()
 	victim.kill()
 	killed := time.Now()
-	linger(time.Second, 25*time.Second)
+	sleepBetween(time.Second, 25*time.Second)
 	name := fmt.Sprint("db", round)
 	c.awaitEdit(other, name)
 	victim.start()
@@ -70,9 +70,9 @@ func (c *cluster) missWhileDown(round int) (dead span) {
 		c.t.Errorf("%s had the edit %v after it had listened again", victim.name, took)
 	}
 	c.edit(victim, "node", "set", name, "--label", "seen=here")
-	linger(0, time.Second)
+	sleepBetween(0, time.Second)
 	dead = span{killed, time.Now()}
-	c.bury(name)
+	c.removeDeadNode(name)
 	return dead
 }
 
@@ -84,7 +84,7 @@ func (c *cluster) missBehindCut(round int) (dead span) {
 		out = c.agents[rand.IntN(len(c.agents))]
 	}
 	c.cut([]int{slices.Index(c.agents, leader) + 1}, []int{slices.Index(c.agents, out) + 1})
-	linger(0, 5*time.Second)
+	sleepBetween(0, 5*time.Second)
 	name := fmt.Sprint("db", round)
 	c.awaitEdit(c.agents[rand.IntN(len(c.agents))], name)
 	added := time.Now()
@@ -97,21 +97,22 @@ func (c *cluster) missBehindCut(round int) (dead span) {
 	for i, a := range c.agents { // each accepts edits, which all agents show at once
 		label := fmt.Sprintf("at%d=%s", i, a.name)
 		c.edit(a, "node", "set", name, "--label", label)
-		if got := c.ask(a); got.says("NO_LEADER", "") || got.says("NO_LEADER", a.name) || len(got.Voters) != len(c.agents) {
+		got := c.ask(a)
+		if got.hasCodeFor("NO_LEADER", "") || got.hasCodeFor("NO_LEADER", a.name) || len(got.Voters) != len(c.agents) {
 			c.t.Errorf("%s takes edits and says: %v, voters %v", a.name, got.Health, got.Voters)
 		}
 	}
-	linger(0, 5*time.Second)
+	sleepBetween(0, 5*time.Second)
 	dead = span{added, time.Now()}
 	for _, h := range c.hosts() {
-		h.open()
+		h.clearFirewall()
 	}
-	c.bury(name)
+	c.removeDeadNode(name)
 	return dead
 }
 
-// someTwo returns two random agents.
-func (c *cluster) someTwo() (a, b *agent) {
+// twoRandomAgents returns two random agents.
+func (c *cluster) twoRandomAgents() (a, b *agent) {
 	order := rand.Perm(len(c.agents))
 	return c.agents[order[0]], c.agents[order[1]]
 }
@@ -119,11 +120,11 @@ func (c *cluster) someTwo() (a, b *agent) {
 // awaitHeld waits until an agent's list has a node.
 func (c *cluster) awaitHeld(a *agent, name string) {
 	c.t.Helper()
-	testaid.Await(c.t, voterMost, func() error { return c.holds(a, name) })
+	testaid.Await(c.t, voterMost, func() error { return c.checkListed(a, name) })
 }
 
-// bury removes a dead node, and waits until every agent reports OK.
-func (c *cluster) bury(name string) {
+// removeDeadNode removes a dead node, and waits until every agent reports OK.
+func (c *cluster) removeDeadNode(name string) {
 	c.t.Helper()
 	c.edit(c.n(1), "node", "remove", name)
 	for _, a := range c.agents {
@@ -136,5 +137,5 @@ func (c *cluster) bury(name string) {
 	}
 }
 
-// linger sleeps for a random time.
-func linger(least, most time.Duration) { <-time.After(least + rand.N(most-least)) }
+// sleepBetween sleeps for a random time.
+func sleepBetween(least, most time.Duration) { <-time.After(least + rand.N(most-least)) }

@@ -39,7 +39,7 @@ type watched struct {
 // Seven agents behind one address watch real servers, all with default settings, while people run check_awa and log
 // in from that address. The servers notice nothing. Then they die, and the cluster notices in time.
 func TestQuiet(t *testing.T) {
-	duration := lasting(t, envQuiet, 5*time.Minute)
+	duration := envDuration(t, envQuiet, 5*time.Minute)
 	c := newSmallCluster(t, 7)
 	c.putBehindNAT()
 	servers := startWatchedServers(c)

@@ -23,11 +23,11 @@ const (
 
 // rows returns the truth table: each fault, and what must be reported for it.
 func rows() []row {
-	return slices.Concat(deaths(), cuts(), impostors(), resolving(), delays(), edits())
+	return slices.Concat(deathRows(), cutRows(), impostorRows(), dnsRows(), delayRows(), editRows())
 }
 
-// asked returns the expectation for one agent.
-func asked(number, alarm int, nodes ...node) expect {
+// expectAt returns the expectation for one agent.
+func expectAt(number, alarm int, nodes ...node) expect {
 	return expect{ask: []int{number}, alarm: alarm, nodes: nodes}
 }
 
@@ -38,8 +38,8 @@ func mismatch(name, reason string) node {
 	return node{name: name, verdict: "mismatch", error: reason}
 }
 
-// deaths returns the rows in which servers and processes die or hang.
-func deaths() []row {
+// deathRows returns the rows in which servers and processes die or hang.
+func deathRows() []row {
 	refused := node{name: "n3", verdict: "offline", stage: "connect", error: "connection refused"}
 	silent := node{name: "n3", verdict: "offline", stage: "connect", more: func(n nodeAnswer) error {
 		if strings.Contains(n.Error, "refused") {
@@ -47,7 +47,7 @@ func deaths() []row {
 		}
 		return nil
 	}}
-	killed := asked(1, 2, refused)
+	killed := expectAt(1, 2, refused)
 	killed.says = "n3 is offline: server up, agent not running"
 	return []row{{
 		name:   "process killed (-9)",
@@ -58,13 +58,13 @@ func deaths() []row {
 	}, {
 		name:   "server loses power",
 		breaks: func(c *cluster) { c.n(3).powerOff() },
-		expect: []expect{asked(1, 2, silent), asked(2, 2, silent)},
+		expect: []expect{expectAt(1, 2, silent), expectAt(2, 2, silent)},
 		within: inAll,
 		mend:   func(c *cluster) { c.n(3).revive() },
 	}, {
 		name:   "process stopped (SIGSTOP)",
 		breaks: func(c *cluster) { c.n(3).signal(syscall.SIGSTOP) },
-		expect: []expect{asked(1, 2, node{name: "n3", verdict: "offline", more: func(n nodeAnswer) error {
+		expect: []expect{expectAt(1, 2, node{name: "n3", verdict: "offline", more: func(n nodeAnswer) error {
 			if n.Stage == "connect" {
 				return errors.New("it takes connections")
 			}
@@ -78,7 +78,7 @@ func deaths() []row {
 			c.n(3).stop()
 			c.n(3).start()
 		},
-		expect: []expect{asked(1, 0), asked(2, 0)},
+		expect: []expect{expectAt(1, 0), expectAt(2, 0)},
 		within: atOnce,
 		mend:   func(*cluster) {},
 	}, {
@@ -88,22 +88,22 @@ func deaths() []row {
 			<-time.After(10 * time.Second)
 			c.n(1).signal(syscall.SIGCONT)
 		},
-		expect: []expect{asked(1, 0)},
+		expect: []expect{expectAt(1, 0)},
 		within: inAll,
 		quiet:  []int{1},
 		mend:   func(*cluster) {},
 	}}
 }
 
-// cuts returns the rows in which hosts and paths lose all packets.
-func cuts() []row {
+// cutRows returns the rows in which hosts and paths lose all packets.
+func cutRows() []row {
 	mend := func(c *cluster) {
 		for _, h := range c.hosts() {
-			h.open()
+			h.clearFirewall()
 		}
 	}
 	silent := node{name: "n3", verdict: "offline", stage: "connect"}
-	smaller := asked(1, 2, offline("n3"), offline("n4"), offline("n5"))
+	smaller := expectAt(1, 2, offline("n3"), offline("n4"), offline("n5"))
 	smaller.more = func(got answer) error { // the others may be running, so nothing may start a second cluster
 		const advice = "First check whether the network between n1 and them is cut. If not, bring one of them back. "
 		for _, h := range got.Health {
@@ -116,19 +116,19 @@ func cuts() []row {
 	return []row{{
 		name:   "host cut off (all packets dropped)",
 		breaks: func(c *cluster) { c.n(3).host.cutOff() },
-		expect: []expect{asked(1, 2, silent), asked(2, 2, silent)},
+		expect: []expect{expectAt(1, 2, silent), expectAt(2, 2, silent)},
 		within: inAll,
 		mend:   mend,
 	}, {
 		name:   "path cut between the asked agent and one node",
 		breaks: func(c *cluster) { c.cut([]int{1}, []int{3}) },
-		expect: []expect{asked(1, 1, unreachable("n3")), asked(3, 1, unreachable("n1")), asked(2, 0)},
+		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 0)},
 		within: inAll,
 		mend:   mend,
 	}, {
 		name:   "path cut in one direction (n1 to n3)",
-		breaks: func(c *cluster) { c.n(3).host.deafTo(c.n(1).host) },
-		expect: []expect{asked(1, 1, unreachable("n3")), asked(3, 1, unreachable("n1")), asked(2, 0)},
+		breaks: func(c *cluster) { c.n(3).host.dropFrom(c.n(1).host) },
+		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 0)},
 		within: inAll,
 		mend:   mend,
 	}, {
@@ -143,14 +143,14 @@ func cuts() []row {
 	}, {
 		name:   "two halves (2 | 3)",
 		breaks: func(c *cluster) { c.cut([]int{1, 2}, []int{3, 4, 5}) },
-		expect: []expect{smaller, asked(3, 2, offline("n1"), offline("n2"))},
+		expect: []expect{smaller, expectAt(3, 2, offline("n1"), offline("n2"))},
 		within: inAll,
 		mend:   mend,
 	}}
 }
 
-// impostors returns the rows in which something else answers at a node's address.
-func impostors() []row {
+// impostorRows returns the rows in which something else answers at a node's address.
+func impostorRows() []row {
 	var stop func()
 	var other *agent
 	instead := func(secure bool) func(*cluster) {
@@ -184,45 +184,45 @@ func impostors() []row {
 	return []row{{
 		name:   "another program on the node's port (HTTP)",
 		breaks: instead(false),
-		expect: []expect{asked(1, 2, mismatch("n3", "plain HTTP"))},
+		expect: []expect{expectAt(1, 2, mismatch("n3", "plain HTTP"))},
 		within: atOnce,
 		mend:   stopProgram,
 	}, {
 		name:   "another program on the node's port (TLS)",
 		breaks: instead(true),
-		expect: []expect{asked(1, 2, mismatch("n3", "not an agent"))},
+		expect: []expect{expectAt(1, 2, mismatch("n3", "not an agent"))},
 		within: atOnce,
 		mend:   stopProgram,
 	}, {
 		name:   "another node's agent on its address (swapped)",
 		breaks: func(c *cluster) { swap(c, c.n(3).host.addr, c.n(5).host.addr) },
-		expect: []expect{asked(1, 2, mismatch("n3", "n5"), mismatch("n5", "n3"))},
+		expect: []expect{expectAt(1, 2, mismatch("n3", "n5"), mismatch("n5", "n3"))},
 		within: inAll,
 		mend:   func(c *cluster) { swap(c, c.n(5).host.addr, c.n(3).host.addr) },
 	}, {
 		name:   "an agent of another cluster there, with our key",
 		breaks: otherCluster(true),
-		expect: []expect{asked(1, 2, mismatch("n3", "cluster"))},
+		expect: []expect{expectAt(1, 2, mismatch("n3", "cluster"))},
 		within: atOnce,
 		mend:   stopAgent,
 	}, {
 		name:   "an agent of another cluster there, with its own key",
 		breaks: otherCluster(false),
-		expect: []expect{asked(1, 2, mismatch("n3", "another key"))},
+		expect: []expect{expectAt(1, 2, mismatch("n3", "another key"))},
 		within: atOnce,
 		mend:   stopAgent,
 	}}
 }
 
-// resolving returns the rows that break DNS for n4, which is listed by name. n4 is restarted,
+// dnsRows returns the rows that break DNS for n4, which is listed by name. n4 is restarted,
 // because names are resolved only for new connections. n4 itself is healthy, so no agent may report
 // it dead.
-func resolving() []row {
+func dnsRows() []row {
 	again := func(c *cluster) {
 		c.n(4).stop()
 		c.n(4).start()
 	}
-	all := []expect{asked(1, 0), asked(2, 0), asked(3, 0), asked(5, 0)}
+	all := []expect{expectAt(1, 0), expectAt(2, 0), expectAt(3, 0), expectAt(5, 0)}
 	quiet := []int{1, 2, 3, 5}
 	return []row{{
 		name: "name that doesn't resolve any more",
@@ -250,7 +250,7 @@ func resolving() []row {
 			c.n(2).stop()
 			c.n(2).start()
 		},
-		expect: []expect{asked(2, 0), asked(1, 0)}, quiet: []int{1, 2, 3, 5},
+		expect: []expect{expectAt(2, 0), expectAt(1, 0)}, quiet: []int{1, 2, 3, 5},
 		within: inAll,
 		mend:   func(c *cluster) { c.names.silence(false) },
 	}, {
@@ -263,7 +263,7 @@ func resolving() []row {
 			}
 			again(c)
 		},
-		expect: []expect{asked(1, 0), asked(2, 0), asked(3, 0), asked(5, 0)}, quiet: quiet,
+		expect: []expect{expectAt(1, 0), expectAt(2, 0), expectAt(3, 0), expectAt(5, 0)}, quiet: quiet,
 		within: inAll,
 		mend: func(c *cluster) {
 			c.n(1).host.resolveBy(dnsAddr)
@@ -281,8 +281,8 @@ func resolving() []row {
 	}}
 }
 
-// delays returns the rows in which healthy agents look unhealthy.
-func delays() []row {
+// delayRows returns the rows in which healthy agents look unhealthy.
+func delayRows() []row {
 	var stop func()
 	clock := func(c *cluster, ahead time.Duration) {
 		c.n(3).stop()
@@ -292,26 +292,26 @@ func delays() []row {
 	return []row{{
 		name: "one SYN lost",
 		breaks: func(c *cluster) {
-			c.followers(2, 3) // so that no Raft stream opens the next connection
+			c.ensureFollowers(2, 3) // so that no Raft stream opens the next connection
 			c.n(3).stop()
 			c.n(3).host.iptables("-A", "INPUT", "-p", "tcp", "--syn", "-s", c.n(2).host.addr, "-m", "limit", "--limit",
 				"1/hour", "--limit-burst", "1", "-j", "DROP")
 			c.n(3).start()
 		},
-		expect: []expect{asked(2, 0)},
+		expect: []expect{expectAt(2, 0)},
 		within: inAll,
 		quiet:  []int{2},
 		mend: func(c *cluster) {
 			if rules := c.n(3).host.iptables("-nvxL", "INPUT"); !strings.Contains(rules, " 1       60 DROP") {
 				c.t.Errorf("not just one SYN was lost:\n%s", rules)
 			}
-			c.n(3).host.open()
+			c.n(3).host.clearFirewall()
 		},
 	}, {
 		// An answer takes one round trip only on an open connection.
 		name:   "replies delayed by 900 ms",
 		breaks: func(c *cluster) { stop = c.net.slow(c.n(3).host, 900*time.Millisecond) },
-		expect: []expect{asked(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
+		expect: []expect{expectAt(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
 			if n.RTT < 0.9 || n.RTT > 1 {
 				return fmt.Errorf("the round trip to %s took %v s", n.Name, n.RTT)
 			}
@@ -322,7 +322,7 @@ func delays() []row {
 	}, {
 		name:   "clock one hour off",
 		breaks: func(c *cluster) { clock(c, time.Hour) },
-		expect: []expect{asked(1, 1, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
+		expect: []expect{expectAt(1, 1, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
 			if math.Abs(n.Skew-3600) > 1 {
 				return fmt.Errorf("the clock of %s is said to be ahead by %v s", n.Name, n.Skew)
 			}
@@ -341,20 +341,20 @@ func move(c *cluster, addr string, args ...string) {
 	c.n(3).start(args...)
 }
 
-// edits returns the rows in which the node list is edited.
-func edits() []row {
+// editRows returns the rows in which the node list is edited.
+func editRows() []row {
 	return []row{{
 		name:   "node renamed",
 		breaks: func(c *cluster) { c.edit(c.n(2), "node", "set", "n3", "--name", "renamed") },
-		expect: []expect{asked(1, 0, node{name: "renamed", verdict: "online"}),
-			asked(2, 0, node{name: "renamed", verdict: "online"})},
+		expect: []expect{expectAt(1, 0, node{name: "renamed", verdict: "online"}),
+			expectAt(2, 0, node{name: "renamed", verdict: "online"})},
 		within: inAll,
 		quiet:  []int{1, 2, 4, 5},
 		mend:   func(c *cluster) { c.edit(c.n(2), "node", "set", "renamed", "--name", "n3") },
 	}, {
 		name:   "address changed",
 		breaks: func(c *cluster) { move(c, subnet+"33") },
-		expect: []expect{asked(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
+		expect: []expect{expectAt(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
 			if n.Host != subnet+"33" {
 				return fmt.Errorf("%s is still known at %s", n.Name, n.Host)
 			}
@@ -368,7 +368,7 @@ func edits() []row {
 			c.edit(c.n(2), "node", "maintain", "n3", "--for", "5m")
 			c.n(3).powerOff()
 		},
-		expect: []expect{asked(1, 0, node{name: "n3", verdict: "offline", more: func(n nodeAnswer) error {
+		expect: []expect{expectAt(1, 0, node{name: "n3", verdict: "offline", more: func(n nodeAnswer) error {
 			if n.Problem || n.Maintenance == "" {
 				return fmt.Errorf("%s is a problem (%v), under maintenance until %q", n.Name, n.Problem, n.Maintenance)
 			}

@@ -30,8 +30,8 @@ func (n *network) slow(h *host, delay time.Duration) (stop func()) {
 		return err
 	})
 	var all sync.WaitGroup
-	all.Go(func() { carry(far, near, 0) })
-	all.Go(func() { carry(near, far, delay) })
+	all.Go(func() { forwardFrames(far, near, 0) })
+	all.Go(func() { forwardFrames(near, far, delay) })
 	return func() {
 		near.Close()
 		far.Close()
@@ -65,8 +65,8 @@ func tap(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// carry forwards each frame after a delay, until from is closed.
-func carry(from, to *os.File, delay time.Duration) {
+// forwardFrames forwards each frame after a delay, until from is closed.
+func forwardFrames(from, to *os.File, delay time.Duration) {
 	type frame struct {
 		due  time.Time
 		data []byte

@@ -130,7 +130,7 @@ func (c *chaos) restoreSnapshots(plan restorePlan) rollback {
 		}
 		story = append(story, s.String())
 	}
-	c.tell("restoring %s; the others have change %d; majority lost: %t, link delay: %v, writers paused: %t",
+	c.logStep("restoring %s; the others have change %d; majority lost: %t, link delay: %v, writers paused: %t",
 		strings.Join(story, " and "), r.kept, r.majorityLost, plan.linkDelay.Round(time.Millisecond), plan.quiet)
 
 	r.undone.to = time.Now()
@@ -155,11 +155,11 @@ func (c *chaos) startWithLateLinks(agents []*agent, delay time.Duration) {
 		a.host.linkDown()
 		a.spawn()
 	}
-	rest(context.Background(), delay)
+	sleep(context.Background(), delay)
 	for _, a := range agents {
 		a.host.powerOn()
 		a.host.truth.end(linkCut, a.host)
-		c.tell("the link of %s is up", a.name)
+		c.logStep("the link of %s is up", a.name)
 	}
 }
 

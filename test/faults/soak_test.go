@@ -26,7 +26,7 @@ func TestSoak(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	for range runtime.NumCPU() {
-		burn(c.monitor)
+		burnCPU(c.monitor)
 	}
 	for _, h := range c.hosts() {
 		h.iptables("-A", "INPUT", "!", "-i", "lo", "-m", "statistic", "--mode", "random", "--probability", "0.02", "-j",
@@ -37,7 +37,7 @@ func TestSoak(t *testing.T) {
 		from = append(from, a.log.len())
 	}
 
-	lasts := lasting(t, envSoak, 2*time.Minute)
+	lasts := envDuration(t, envSoak, 2*time.Minute)
 	checks, alarms, wrong, slowest := 0, 0, map[string]int{}, time.Duration(0)
 	tick := time.NewTicker(pace)
 	defer tick.Stop()
@@ -64,20 +64,20 @@ func TestSoak(t *testing.T) {
 		"%d, unreachable %d, mismatch %d. False alarms of check_awa: %d. Wrong lines in the agents' logs: %d.\nPackets "+
 		"lost at n1: %s\n",
 		lasts, checks, slowest.Seconds(), wrong["offline"], wrong["unreachable"], wrong["mismatch"], alarms, logged,
-		lostAt(lost))
+		droppedPackets(lost))
 	if wrong["offline"] > 0 || alarms > 0 {
 		t.Errorf("%d times offline and %d false alarms, of which there may be none", wrong["offline"], alarms)
 	}
 	if least := int(soakLeast * lasts / soakWhole); checks < least {
 		t.Errorf("only %d live checks were made, not %d", checks, least)
 	}
-	if lostAt(lost) == "0" {
+	if droppedPackets(lost) == "0" {
 		t.Error("no packet was lost")
 	}
 }
 
-// burn keeps a core busy at low priority.
-func burn(on *host) {
+// burnCPU keeps a core busy at low priority.
+func burnCPU(on *host) {
 	on.t.Helper()
 	cmd := on.command("nice", "-n", "10", "sh", "-c", "while :; do :; done")
 	testaid.NoError(on.t, cmd.Start())
@@ -87,8 +87,8 @@ func burn(on *host) {
 	})
 }
 
-// lostAt returns the packet count of the first DROP rule.
-func lostAt(rules string) string {
+// droppedPackets returns the packet count of the first DROP rule.
+func droppedPackets(rules string) string {
 	for line := range strings.Lines(rules) {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[2] == "DROP" {
 			return fields[0]
@@ -122,7 +122,7 @@ func TestSoakWithoutDeaths(t *testing.T) {
 			for _, a := range c.agents {
 				a.host.cutOff()
 				<-time.After(100 * time.Millisecond)
-				a.host.open()
+				a.host.clearFirewall()
 			}
 		}},
 		{name: "a node is renamed", do: func() { c.edit(c.n(2), "node", "set", "n5", "--name", "renamed") }},

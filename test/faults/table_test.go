@@ -78,8 +78,8 @@ func playAll(t *testing.T, title string, rows []row) {
 // from the repair until all nodes are online everywhere.
 func (c *cluster) play(t *testing.T, r row) string {
 	whole := c.t
-	c.on(t)
-	defer c.on(whole)
+	c.reportTo(t)
+	defer c.reportTo(whole)
 	for _, a := range c.agents {
 		c.awaitAll(a) // even if the previous row failed
 	}
@@ -104,7 +104,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 		if i > 0 {
 			broken = time.Now() // each queried agent gets its own deadline
 		}
-		took, err := c.until(e, broken, r.within)
+		took, err := c.awaitExpected(e, broken, r.within)
 		known := time.Since(broken)
 		if err != nil {
 			t.Errorf("%s: after %.3f s: %v", r.name, known.Seconds(), err)
@@ -141,17 +141,17 @@ func (c *cluster) play(t *testing.T, r row) string {
 	return out.String()
 }
 
-// on directs failures to the given test.
-func (c *cluster) on(t *testing.T) {
+// reportTo directs failures to the given test.
+func (c *cluster) reportTo(t *testing.T) {
 	c.t, c.net.t = t, t
 	for _, h := range append(c.hosts(), c.net.bridge) {
 		h.t = t
 	}
 }
 
-// until polls check_awa until it meets the expectation or the deadline passes. It returns how long
+// awaitExpected polls check_awa until it meets the expectation or the deadline passes. It returns how long
 // the last check took.
-func (c *cluster) until(e expect, since time.Time, within time.Duration) (time.Duration, error) {
+func (c *cluster) awaitExpected(e expect, since time.Time, within time.Duration) (time.Duration, error) {
 	asked := make([]*agent, len(e.ask))
 	for i, number := range e.ask {
 		asked[i] = c.n(number)

@@ -94,7 +94,7 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 	over := time.NewTimer(25 * time.Second) // the duration of the fault
 	defer over.Stop()
 	<-over.C
-	first.open()
+	first.clearFirewall()
 	healed := time.Now()
 	for i, a := range c.agents {
 		c.awaitEdit(a, fmt.Sprint("x", i))
@@ -131,7 +131,7 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	fill(t, filler)
 	w := startWriter(t, c.n(1)) // the file still has free pages for a while
 	testaid.Await(t, waitMost, func() error {
-		if got := c.ask(c.n(1)); got.State != 2 || !got.says("DISK_FULL", full.name) {
+		if got := c.ask(c.n(1)); got.State != 2 || !got.hasCodeFor("DISK_FULL", full.name) {
 			return fmt.Errorf("check_awa says %d, %v", got.State, got.Health)
 		}
 		return nil
@@ -145,10 +145,10 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	testaid.NoError(t, os.Remove(filler))
 	began := time.Now()
 	testaid.Await(t, waitMost, func() error {
-		if got := c.ask(full); got.says("DISK_FULL", full.name) {
+		if got := c.ask(full); got.hasCodeFor("DISK_FULL", full.name) {
 			return fmt.Errorf("check_awa says %v", got.Health)
 		}
-		return c.holds(full, "still-full")
+		return c.checkListed(full, "still-full")
 	})
 	if took := time.Since(began); took > testaid.Stretch(10*time.Second) {
 		t.Errorf("it was level after %v", took)
@@ -172,14 +172,14 @@ func TestDiskFull_snapshot(t *testing.T) {
 	full.log.expected = true // it logs the full disk
 	full.onTmpfs(3 << 20)
 	first.start("--first")
-	testaid.Await(t, waitMost, func() error { return c.holds(first, first.name) })
+	testaid.Await(t, waitMost, func() error { return c.checkListed(first, first.name) })
 	first.stop()
 	must(t, program.Path("awa-agent"), "recover", "--data-dir", first.data(), "--key-file", first.key)
 	c.startAll()
 	filler := filepath.Join(full.data(), "filler")
 	fill(t, filler)
 	testaid.Await(t, voterMost, func() error {
-		if got := c.ask(first); got.State != 2 || !got.says("DISK_FULL", full.name) {
+		if got := c.ask(first); got.State != 2 || !got.hasCodeFor("DISK_FULL", full.name) {
 			return fmt.Errorf("check_awa says %d, %v", got.State, got.Health)
 		}
 		return nil
@@ -216,8 +216,8 @@ func fill(t *testing.T, path string) {
 	}
 }
 
-// says reports whether a health code is active for an agent.
-func (a answer) says(code, agent string) bool {
+// hasCodeFor reports whether a health code is active for an agent.
+func (a answer) hasCodeFor(code, agent string) bool {
 	for _, h := range a.Health {
 		if h.Code == code && h.Agent == agent {
 			return true
@@ -226,8 +226,8 @@ func (a answer) says(code, agent string) bool {
 	return false
 }
 
-// holds returns an error unless a node is on an agent's list.
-func (c *cluster) holds(a *agent, name string) error {
+// checkListed returns an error unless a node is on an agent's list.
+func (c *cluster) checkListed(a *agent, name string) error {
 	got := c.ask(a)
 	if got.Agent != a.name || !slices.ContainsFunc(got.Nodes, func(n nodeAnswer) bool { return n.Name == name }) {
 		return fmt.Errorf("%s does not hold %s", a.name, name)

@@ -128,18 +128,18 @@ func (e editor) addAndRemove(ctx context.Context, key string, n int) {
 	added := e.send(ctx, awa.Edit{Action: awa.Create, Data: data, Key: key}, n%insistEach != 0)
 	if added.ID != 0 {
 		if n%keepEach == 0 {
-			linger(0, 2*time.Second)
+			sleepBetween(0, 2*time.Second)
 		}
 		data = fmt.Appendf(nil, `{"id":%d}`, added.ID)
 		e.send(ctx, awa.Edit{Action: awa.Delete, Data: data, Key: key + removalSuffix}, false)
 	}
-	rest(ctx, 100*time.Millisecond)
+	sleep(ctx, 100*time.Millisecond)
 }
 
 // relabel sets the writer's nth label on the target.
 func (e editor) relabel(ctx context.Context, key string, n int) {
 	e.send(ctx, e.labelEdit(key), n%insistEach != 0)
-	rest(ctx, 200*time.Millisecond)
+	sleep(ctx, 200*time.Millisecond)
 }
 
 // relabelHastily sends an edit every second without waiting for earlier ones, until ctx ends. A writer that waits
@@ -153,7 +153,7 @@ func (e editor) relabelHastily(ctx context.Context, prefix string) {
 			defer cancel()
 			e.send(patience, e.labelEdit(fmt.Sprintf("%s-%d", prefix, n)), true)
 		})
-		rest(ctx, time.Second)
+		sleep(ctx, time.Second)
 	}
 }
 
@@ -190,7 +190,7 @@ func (e editor) send(ctx context.Context, edit awa.Edit, abandon bool) awa.Node 
 		case !neverSent(err):
 			abandon = false
 		}
-		rest(ctx, 200*time.Millisecond)
+		sleep(ctx, 200*time.Millisecond)
 	}
 	return awa.Node{}
 }
@@ -207,8 +207,8 @@ func neverSent(err error) bool {
 	return ok && failure.Stage == awa.StageConnect
 }
 
-// rest waits for a time, or until ctx ends.
-func rest(ctx context.Context, lasts time.Duration) {
+// sleep waits for a time, or until ctx ends.
+func sleep(ctx context.Context, lasts time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(lasts):

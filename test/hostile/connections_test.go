@@ -82,9 +82,9 @@ func (d *dialer) client(t *testing.T) *api.Client {
 	return c
 }
 
-// hold opens connections from the dialers in turn, sends a ping on each, and keeps them until the agent closes them or
-// the test ends. It returns a counter of the open ones.
-func hold(t *testing.T, n int, addr string, from ...*dialer) *atomic.Int32 {
+// holdConnections opens connections from the dialers in turn, sends a ping on each, and keeps them
+// until the agent closes them or the test ends. It returns a counter of the open ones.
+func holdConnections(t *testing.T, n int, addr string, from ...*dialer) *atomic.Int32 {
 	var open atomic.Int32
 	var readers sync.WaitGroup
 	t.Cleanup(readers.Wait)
@@ -94,7 +94,7 @@ func hold(t *testing.T, n int, addr string, from ...*dialer) *atomic.Int32 {
 			return
 		}
 		t.Cleanup(func() { conn.Close() })
-		io.WriteString(conn, call("GET", "/ping", ""))
+		io.WriteString(conn, rawRequest("GET", "/ping", ""))
 		conn.Read(make([]byte, 1))
 		conn.SetDeadline(time.Time{})
 		open.Add(1)
@@ -121,8 +121,8 @@ func inParallel(n int, f func(i int)) {
 	all.Wait()
 }
 
-// enoughFiles skips the test if the open-file limit is below n.
-func enoughFiles(t *testing.T, n uint64) {
+// requireFileLimit skips the test if the open-file limit is below n.
+func requireFileLimit(t *testing.T, n uint64) {
 	t.Helper()
 	var limit syscall.Rlimit
 	err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit)
@@ -139,7 +139,7 @@ func enoughFiles(t *testing.T, n uint64) {
 // its quota. The other agents, which must reconnect, and a caller from a third address still get
 // in.
 func TestConnections(t *testing.T) {
-	enoughFiles(t, manyConns+1000)
+	requireFileLimit(t, manyConns+1000)
 	keys := program.NewKey(t)
 	check, agents := checkKey(t, keys), program.Cluster(t, keys, 3)
 	a := agents[0]
@@ -151,14 +151,14 @@ func TestConnections(t *testing.T) {
 	end := a.Witness(check, max(time.Second, 10*quiet))
 	before := a.RSS()
 
-	open := hold(t, manyConns, a.Addr(), newDialer(t, "127.0.0.2", check), newDialer(t, "127.0.0.3", check))
+	open := holdConnections(t, manyConns, a.Addr(), newDialer(t, "127.0.0.2", check), newDialer(t, "127.0.0.3", check))
 	testaid.Await(t, 20*time.Second, func() error {
 		if n := open.Load(); n == 0 || n > 1024 {
 			return fmt.Errorf("two callers hold %d connections, and 1024 are their share", n)
 		}
 		return nil
 	})
-	grown(t, a, before, 80<<20, "two callers")
+	checkGrowth(t, a, before, 80<<20, "two callers")
 
 	for _, other := range agents[1:] { // they close their idle connections
 		other.Signal(syscall.SIGHUP)
@@ -208,6 +208,6 @@ func TestConnections_status(t *testing.T) {
 			})
 		}
 		callers.Wait()
-		grown(t, a, before, 40<<20, "600 answers")
+		checkGrowth(t, a, before, 40<<20, "600 answers")
 	})
 }

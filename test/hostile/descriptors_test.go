@@ -33,8 +33,8 @@ func fileLimit(n int) func(*exec.Cmd) {
 	}
 }
 
-// lowered lowers the soft open-file limit of a running process.
-func lowered(t *testing.T, pid int, n uint64) (restore func()) {
+// lowerFileLimit lowers the soft open-file limit of a running process.
+func lowerFileLimit(t *testing.T, pid int, n uint64) (restore func()) {
 	t.Helper()
 	var before unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &before); err != nil {
@@ -72,8 +72,8 @@ func fakeAgents(t *testing.T, keys string, n int) []awa.Node {
 	return all
 }
 
-// add puts nodes on a cluster's list.
-func add(t *testing.T, c *api.Client, addr string, nodes []awa.Node) {
+// addNodes puts nodes on a cluster's list.
+func addNodes(t *testing.T, c *api.Client, addr string, nodes []awa.Node) {
 	t.Helper()
 	for _, n := range nodes {
 		data := fmt.Sprintf(`{"name":%q,"host":%q,"port":%d}`, n.Name, n.Host, n.Port)
@@ -90,12 +90,12 @@ func TestDescriptors(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		agents := program.Cluster(t, keys, 2)
 		c := newDialer(t, "127.0.0.1", keys).client(t)
-		add(t, c, agents[0].Addr(), fakeAgents(t, keys, fakes))
+		addNodes(t, c, agents[0].Addr(), fakeAgents(t, keys, fakes))
 		dead := make([]awa.Node, listed-3-fakes)
 		for i := range dead {
 			dead[i] = awa.Node{Name: fmt.Sprintf("dead%d", i), Host: "127.0.0.9", Port: awa.Port(1 + i)}
 		}
-		add(t, c, agents[0].Addr(), dead)
+		addNodes(t, c, agents[0].Addr(), dead)
 		small := program.NewAgent(t, "small", "--key-file", keys, "--join", agents[0].Addr())
 		small.Change = fileLimit(limit)
 		small.Start()
@@ -152,9 +152,9 @@ func TestDescriptors_shortage(t *testing.T) {
 		agents := program.Cluster(t, keys, 3)
 		a := agents[0]
 		c := newDialer(t, "127.0.0.1", keys).client(t)
-		add(t, c, a.Addr(), []awa.Node{{Name: "dead", Host: "127.0.0.9", Port: 1}})
+		addNodes(t, c, a.Addr(), []awa.Node{{Name: "dead", Host: "127.0.0.9", Port: 1}})
 		before := status(t, c, a)
-		restore := lowered(t, a.PID(), 4)
+		restore := lowerFileLimit(t, a.PID(), 4)
 		testaid.Await(t, 20*time.Second, func() error {
 			_, err := c.ClusterStatus(t.Context(), a.Addr(), false) // over the connection that is open
 			if !errors.Is(err, awa.ErrShortage) {

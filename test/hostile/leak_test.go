@@ -32,7 +32,7 @@ const (
 	leakSpare = 48
 )
 
-func call(method, target, body string, headers ...string) string {
+func rawRequest(method, target, body string, headers ...string) string {
 	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: 127.0.0.1\r\n", method, target)
 	for _, h := range headers {
 		head += h + "\r\n"
@@ -46,13 +46,17 @@ func call(method, target, body string, headers ...string) string {
 // leakGood returns a valid request for each route.
 func leakGood() []string {
 	return []string{
-		call("GET", "/ping", ""), call("GET", "/status", ""), call("GET", "/sync?state=-1", ""), call("GET", "/v1/status",
-			""),
-		call("GET", "/v1/status?cached=1", ""), call("GET", "/v1/changes?since=0", ""), call("GET", "/v1/view",
-			""), call("HEAD", "/ping", ""),
-		call("POST", "/v1/probe", `{"nodes":[1,2],"within_ms":50}`),
+		rawRequest("GET", "/ping", ""),
+		rawRequest("GET", "/status", ""),
+		rawRequest("GET", "/sync?state=-1", ""),
+		rawRequest("GET", "/v1/status", ""),
+		rawRequest("GET", "/v1/status?cached=1", ""),
+		rawRequest("GET", "/v1/changes?since=0", ""),
+		rawRequest("GET", "/v1/view", ""),
+		rawRequest("HEAD", "/ping", ""),
+		rawRequest("POST", "/v1/probe", `{"nodes":[1,2],"within_ms":50}`),
 		// The same edit again and again, which makes one change.
-		call("POST", "/v1/changes", `{"action":"UPDATE","data":{"id":1,"name":"a1","host":"127.0.0.1","port":1}}`,
+		rawRequest("POST", "/v1/changes", `{"action":"UPDATE","data":{"id":1,"name":"a1","host":"127.0.0.1","port":1}}`,
 			"Idempotency-Key: leak", "Awa-Hops: 0"),
 	}
 }
@@ -60,20 +64,28 @@ func leakGood() []string {
 // leakBad returns requests with invalid parameters or bodies.
 func leakBad() []string {
 	return []string{
-		call("GET", "/sync?state=x", ""), call("GET", "/v1/status?cached=7", ""), call("GET", "/v1/changes?limit=-1", ""),
-		call("POST", "/push", `{"id":"x"`), call("POST", "/v1/probe", `{"nodes":[]}`), call("POST", "/v1/raft", `{}`),
-		call("POST", "/v1/changes", `{"action":"CREATE","data":{"name":"`+strings.Repeat("x", 3000)+`"}}`),
-		call("POST", "/v1/changes", strings.Repeat("[", 3000)),
+		rawRequest("GET", "/sync?state=x", ""),
+		rawRequest("GET", "/v1/status?cached=7", ""),
+		rawRequest("GET", "/v1/changes?limit=-1", ""),
+		rawRequest("POST", "/push", `{"id":"x"`),
+		rawRequest("POST", "/v1/probe", `{"nodes":[]}`),
+		rawRequest("POST", "/v1/raft", `{}`),
+		rawRequest("POST", "/v1/changes", `{"action":"CREATE","data":{"name":"`+strings.Repeat("x", 3000)+`"}}`),
+		rawRequest("POST", "/v1/changes", strings.Repeat("[", 3000)),
 	}
 }
 
-// leakRefused returns requests for things that don't exist.
+// leakRefused returns requests for paths and methods that don't exist.
 func leakRefused() []string {
 	return []string{
-		call("DELETE", "/ping", ""), call("GET", "/push", ""), call("POST", "/status", "{}"), call("GET",
-			"/"+strings.Repeat("x", 2000), ""),
-		call("GET", "/v1/raft", ""), call("PUT", "/v1/changes", "{}"), call("POST", "/v1/view", "{}"), call("BREW",
-			"/v1/probe", "{}"),
+		rawRequest("DELETE", "/ping", ""),
+		rawRequest("GET", "/push", ""),
+		rawRequest("POST", "/status", "{}"),
+		rawRequest("GET", "/"+strings.Repeat("x", 2000), ""),
+		rawRequest("GET", "/v1/raft", ""),
+		rawRequest("PUT", "/v1/changes", "{}"),
+		rawRequest("POST", "/v1/view", "{}"),
+		rawRequest("BREW", "/v1/probe", "{}"),
 	}
 }
 
@@ -129,7 +141,7 @@ func TestLeak_requests(t *testing.T) {
 	t.Parallel()
 	eachKey(t, func(t *testing.T, keys string) {
 		t.Parallel()
-		a := alone(t, keys)
+		a := startAlone(t, keys)
 		member, stranger := newDialer(t, "127.0.0.1", keys), newDialer(t, "127.0.0.1", "")
 		send := func(d *dialer, conns int, use func(conn net.Conn, n int) error) {
 			inParallel(conns, func(n int) {
@@ -162,7 +174,7 @@ func TestLeak_requests(t *testing.T) {
 
 // leakStranger connects without TLS, and then without a certificate.
 func leakStranger(conn net.Conn, _ int) error {
-	io.WriteString(conn, call("GET", "/ping", ""))
+	io.WriteString(conn, rawRequest("GET", "/ping", ""))
 	if c, err := tls.Dial("tcp", conn.RemoteAddr().String(), &tls.Config{InsecureSkipVerify: true}); err == nil {
 		c.Read(make([]byte, 1)) // in TLS 1.3 the refusal comes after the handshake
 		c.Close()
@@ -190,7 +202,7 @@ func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
 	})
 	t.Logf("after %v: descriptors %d, before %d; memory %d KiB, before %d", took.Round(time.Millisecond),
 		a.Descriptors(), descriptors, a.RSS()>>10, memory>>10)
-	before, after := leakGoroutines(t, alone(t, "")), leakGoroutines(t, a)
+	before, after := leakGoroutines(t, startAlone(t, "")), leakGoroutines(t, a)
 	if t.Logf("goroutines %d, without requests %d", after, before); after > before+leakSpare {
 		t.Errorf("%d goroutines are left, an agent that nobody asks has %d:\n%s", after, before, a.Log)
 	}

@@ -23,8 +23,8 @@ func eachKey(t *testing.T, test func(t *testing.T, keys string)) {
 	t.Run("tls", func(t *testing.T) { test(t, program.NewKey(t)) })
 }
 
-// alone starts a one-agent cluster, which has little background work.
-func alone(t *testing.T, keys string, args ...string) *program.Agent {
+// startAlone starts a one-agent cluster, which has little background work.
+func startAlone(t *testing.T, keys string, args ...string) *program.Agent {
 	t.Helper()
 	return program.Cluster(t, keys, 1, args...)[0]
 }
@@ -39,10 +39,10 @@ func command(t *testing.T, a *program.Agent, keys string, args ...string) progra
 	return r
 }
 
-// saved returns the path of a fresh backup.
-func saved(t *testing.T) string {
+// newBackup returns the path of a fresh backup.
+func newBackup(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "list.json")
-	command(t, alone(t, ""), "", "backup", file)
+	command(t, startAlone(t, ""), "", "backup", file)
 	return file
 }

@@ -66,8 +66,8 @@ func (p *logPipe) resume(to io.Writer) {
 	}()
 }
 
-// rest stops reading; the pipe stays open.
-func (p *logPipe) rest() {
+// pause stops reading; the pipe stays open.
+func (p *logPipe) pause() {
 	close(p.stop)
 	<-p.read
 }
@@ -117,7 +117,7 @@ func TestLog_readerGone(t *testing.T) {
 				pipe(cmd)
 			}
 			a.Start()
-			p.rest()
+			p.pause()
 			p.r.Close()
 			a.Signal(syscall.SIGHUP) // makes it log a line
 			b := program.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
@@ -173,7 +173,7 @@ func TestLog_full(t *testing.T) {
 	b := program.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
 	b.Start()
 	checkSays(t, a.Addr(), "2 nodes online")
-	p.rest()
+	p.pause()
 	p.fill()
 	a.Signal(syscall.SIGHUP)
 	end := a.Witness("", testaid.Stretch(time.Second))
@@ -199,7 +199,7 @@ func TestLog_full(t *testing.T) {
 	if strings.Contains(a.Log.String(), "lost log lines") {
 		t.Errorf("lines were lost:\n%s", a.Log)
 	}
-	p.rest()
+	p.pause()
 	p.fill()
 	a.Signal(syscall.SIGHUP)
 	a.Signal(syscall.SIGTERM)
@@ -280,7 +280,7 @@ func TestConfig_notAFile(t *testing.T) {
 // TestSignal_early signals programs that hang, for example before they serve. A lease (fcntl(2))
 // makes opening a file block, as a hung disk does.
 func TestSignal_early(t *testing.T) {
-	backup := saved(t)
+	backup := newBackup(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	testaid.NoError(t, os.Mkdir(dir, 0o700))
 	// This listener never answers.
@@ -306,9 +306,9 @@ func TestSignal_early(t *testing.T) {
 	} {
 		for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 			t.Run(fmt.Sprintf("%s/%v", name, sig), func(t *testing.T) {
-				hangs := accepted(t, silent)
+				hangs := watchAccepts(t, silent)
 				if test.leased {
-					hangs = lease(t, filepath.Join(dir, "awa.db"))
+					hangs = blockOpens(t, filepath.Join(dir, "awa.db"))
 				}
 				b := program.NewAgent(t, "b")
 				b.Spawn(test.args, nil)
@@ -334,9 +334,9 @@ func TestSignal_early(t *testing.T) {
 	}
 }
 
-// accepted returns a function that reports whether a client has connected. The client gets no
+// watchAccepts returns a function that reports whether a client has connected. The client gets no
 // answer.
-func accepted(t *testing.T, ln *net.TCPListener) func() bool {
+func watchAccepts(t *testing.T, ln *net.TCPListener) func() bool {
 	return func() bool {
 		ln.SetDeadline(time.Now().Add(10 * time.Millisecond))
 		conn, err := ln.Accept()
@@ -347,9 +347,9 @@ func accepted(t *testing.T, ln *net.TCPListener) func() bool {
 	}
 }
 
-// lease creates a file that blocks any open until the test ends. The returned function reports
+// blockOpens creates a file that blocks any open until the test ends. The returned function reports
 // whether an open is blocked.
-func lease(t *testing.T, path string) (waits func() bool) {
+func blockOpens(t *testing.T, path string) (waits func() bool) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	testaid.NoError(t, err)
@@ -371,7 +371,7 @@ func TestSignal_again(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	defer silent.Close()
-	a := alone(t, "", "--ping-timeout", "10s")
+	a := startAlone(t, "", "--ping-timeout", "10s")
 	_, port, _ := net.SplitHostPort(silent.Addr().String())
 	command(t, a, "", "node", "add", "silent", "127.0.0.1", port)
 	conn := connect(t, a, "")

@@ -84,8 +84,8 @@ func ask(t *testing.T, conn net.Conn, addr, target string) *bufio.Reader {
 	return r
 }
 
-// whole reads a response to its end.
-func whole(t *testing.T, r *bufio.Reader) []byte {
+// readBody reads a response to its end.
+func readBody(t *testing.T, r *bufio.Reader) []byte {
 	t.Helper()
 	resp, err := http.ReadResponse(r, nil)
 	testaid.NoError(t, err)
@@ -96,17 +96,17 @@ func whole(t *testing.T, r *bufio.Reader) []byte {
 	return body
 }
 
-// grown fails the test when an agent's memory has grown by more than most.
-func grown(t *testing.T, a *program.Agent, before, most int, by string) {
+// checkGrowth fails the test when an agent's memory has grown by more than most.
+func checkGrowth(t *testing.T, a *program.Agent, before, most int, by string) {
 	t.Helper()
 	if now := a.PeakRSS(); now-before > most {
 		t.Fatalf("%s: the agent grew from %d to %d MiB, at most %d more are allowed", by, before>>20, now>>20, most>>20)
 	}
 }
 
-// patience returns how long a check may take: a second, or on a busy machine a multiple of its time
+// checkDeadline returns how long a check may take: a second, or on a busy machine a multiple of its time
 // without readers.
-func patience(a *program.Agent, keys string) time.Duration {
+func checkDeadline(a *program.Agent, keys string) time.Duration {
 	most := time.Second
 	for range 5 {
 		most = max(most, 8*a.Check(keys).Took)
@@ -134,7 +134,7 @@ func TestLongList(t *testing.T) {
 		a := startOn(t, folder, keys)
 		short := startOn(t, none, keys)
 		t.Run("the command line", func(t *testing.T) { commandLine(t, a, short, keys) })
-		t.Run("readers who don't read", func(t *testing.T) { idle(t, a, keys) })
+		t.Run("readers who don't read", func(t *testing.T) { stallReaders(t, a, keys) })
 	})
 }
 
@@ -154,9 +154,9 @@ func commandLine(t *testing.T, a, short *program.Agent, keys string) {
 	}
 }
 
-// idle requests the whole list from clients that never read the response.
-func idle(t *testing.T, a *program.Agent, keys string) {
-	end := a.Witness(keys, patience(a, keys))
+// stallReaders requests the whole list from clients that never read the response.
+func stallReaders(t *testing.T, a *program.Agent, keys string) {
+	end := a.Witness(keys, checkDeadline(a, keys))
 	before, open := a.RSS(), a.Descriptors()
 	a.ResetPeak()
 	var many []net.Conn
@@ -164,18 +164,18 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 		conn := connect(t, a, keys)
 		ask(t, conn, a.Addr(), []string{"/sync?state=-1", "/v1/changes"}[i%2])
 		many = append(many, conn)
-		grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", i+1))
+		checkGrowth(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", i+1))
 	}
 	// They must not block an edit or an active reader.
 	command(t, a, keys, "node", "set", "a1", "--label", "x=z")
 	<-time.After(time.Second)
-	grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(many)))
+	checkGrowth(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(many)))
 	t.Logf("%d readers who don't read: the agent grew from %d to %d MiB", len(many), before>>20, a.PeakRSS()>>20)
 	if end() == 0 {
 		t.Error("nobody asked")
 	}
 	var all []json.RawMessage
-	if body := whole(t, ask(t, connect(t, a, keys), a.Addr(), "/sync?state=0")); json.Unmarshal(body, &all) != nil ||
+	if body := readBody(t, ask(t, connect(t, a, keys), a.Addr(), "/sync?state=0")); json.Unmarshal(body, &all) != nil ||
 		len(all) <= longList {
 		t.Errorf("one who reads gets %d changes in %d bytes", len(all), len(body))
 	}
@@ -205,17 +205,17 @@ func TestLongStatus(t *testing.T) {
 	}
 	a := startOn(t, folderWith(t, changes), "", "--web", "127.0.0.1:0")
 	for range 3 { // include the sweeps' own memory in the baseline
-		whole(t, ask(t, connect(t, a, ""), a.Addr(), "/v1/status"))
+		readBody(t, ask(t, connect(t, a, ""), a.Addr(), "/v1/status"))
 	}
 	before := a.RSS()
 	a.ResetPeak()
 	for i := range statusReads {
 		ask(t, connect(t, a, ""), a.Addr(), []string{"/v1/status", "/status"}[i%2])
-		grown(t, a, before, statusesGrow, fmt.Sprintf("%d readers who don't read", i+1))
+		checkGrowth(t, a, before, statusesGrow, fmt.Sprintf("%d readers who don't read", i+1))
 	}
 	t.Logf("%d readers who don't read: the agent grew from %d to %d MiB", statusReads, before>>20, a.PeakRSS()>>20)
 	var st struct{ Nodes []json.RawMessage }
-	if body := whole(t, ask(t, connect(t, a, ""), a.Addr(), "/v1/status")); json.Unmarshal(body, &st) != nil ||
+	if body := readBody(t, ask(t, connect(t, a, ""), a.Addr(), "/v1/status")); json.Unmarshal(body, &st) != nil ||
 		len(st.Nodes) != listedNodes+1 {
 		t.Errorf("one who reads gets %d nodes in %d bytes", len(st.Nodes), len(body))
 	}

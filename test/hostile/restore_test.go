@@ -98,7 +98,7 @@ func (s *stage) restore(dir string) program.Result {
 
 // TestRestore_led restores as root into a directory that its owner has booby-trapped.
 func TestRestore_led(t *testing.T) {
-	backup := saved(t)
+	backup := newBackup(t)
 	for name, test := range map[string]struct {
 		prepare func(s *stage, dir string)
 		code    int
@@ -143,14 +143,14 @@ func TestRestore_led(t *testing.T) {
 				t.Errorf("it ended with %d, want %d and … %s: %s%s", r.Code, test.code, test.says, r.Out, r.Errors)
 			}
 			if r.Code == 0 {
-				s.belongs(dir)
+				s.checkOwner(dir)
 			}
 		})
 	}
 }
 
-// belongs checks that the service's user owns every restored file.
-func (s *stage) belongs(dir string) {
+// checkOwner checks that the service's user owns every restored file.
+func (s *stage) checkOwner(dir string) {
 	s.t.Helper()
 	found := false
 	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
@@ -171,7 +171,7 @@ func (s *stage) belongs(dir string) {
 // TestRestore_swapped keeps swapping a directory on the path with a symbolic link, as its owner
 // could, while root restores.
 func TestRestore_swapped(t *testing.T) {
-	backup := saved(t)
+	backup := newBackup(t)
 	for name, test := range map[string]struct{ swapped, to string }{
 		"the parent":    {"parent", ""},
 		"the directory": {"parent/data", "data"},
@@ -186,7 +186,7 @@ func TestRestore_swapped(t *testing.T) {
 				s.folder(filepath.Join(home, "parent"), serviceUser)
 				link := filepath.Join(home, "link")
 				s.link(filepath.Join(s.victim, test.to), link)
-				stop := swapping(link, filepath.Join(home, test.swapped))
+				stop := keepSwapping(link, filepath.Join(home, test.swapped))
 				r := s.restore(filepath.Join(home, "parent", "data"))
 				stop()
 				if r.Code == 0 {
@@ -198,9 +198,9 @@ func TestRestore_swapped(t *testing.T) {
 	}
 }
 
-// swapping exchanges two names over and over, until the returned function is
+// keepSwapping exchanges two names over and over, until the returned function is
 // called.
-func swapping(a, b string) (end func()) {
+func keepSwapping(a, b string) (end func()) {
 	stop, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)

@@ -35,13 +35,13 @@ const (
 	mostRead  = 16 << 10
 )
 
-// allowed is the processor time that a handshake may cost.
-func allowed(ordinary time.Duration) time.Duration { return max(mostTime, mostTimes*ordinary) }
+// cpuBudget is the processor time that a handshake may cost.
+func cpuBudget(ordinary time.Duration) time.Duration { return max(mostTime, mostTimes*ordinary) }
 
-// dearChain returns a 139 KB chain of 100 intermediates with 8192-bit RSA keys and the largest
+// expensiveChain returns a 139 KB chain of 100 intermediates with 8192-bit RSA keys and the largest
 // exponent, named like an agent's CA. Rejecting it by verifying signatures takes a quarter of a
 // second.
-func dearChain(t *testing.T) tls.Certificate {
+func expensiveChain(t *testing.T) tls.Certificate {
 	const intermediates, bytes = 100, 1024
 	pub, priv, err := ed25519.GenerateKey(nil)
 	testaid.NoError(t, err)
@@ -86,8 +86,8 @@ func dearChain(t *testing.T) tls.Certificate {
 	return tls.Certificate{Certificate: chain, PrivateKey: priv}
 }
 
-// ordinary returns a stranger's self-signed certificate.
-func ordinary(t *testing.T) tls.Certificate {
+// selfSigned returns a stranger's self-signed certificate.
+func selfSigned(t *testing.T) tls.Certificate {
 	t.Helper()
 	pub, priv, err := ed25519.GenerateKey(nil)
 	testaid.NoError(t, err)
@@ -101,17 +101,17 @@ func ordinary(t *testing.T) tls.Certificate {
 // errLetIn means that an agent completed a stranger's handshake.
 var errLetIn = errors.New("a stranger was let in")
 
-// knock attempts a handshake with an agent. It returns nil if the agent refuses.
-func knock(addr string, cert tls.Certificate, protocols ...string) error {
+// tryHandshake attempts a handshake with an agent. It returns nil if the agent refuses.
+func tryHandshake(addr string, cert tls.Certificate, protocols ...string) error {
 	raw, err := net.DialTimeout("tcp", addr, 10*time.Second)
 	if err != nil {
 		return err
 	}
 	defer raw.Close()
-	return shake(raw, cert, protocols...)
+	return clientHandshake(raw, cert, protocols...)
 }
 
-func shake(raw net.Conn, cert tls.Certificate, protocols ...string) error {
+func clientHandshake(raw net.Conn, cert tls.Certificate, protocols ...string) error {
 	raw.SetDeadline(time.Now().Add(20 * time.Second))
 	c := tls.Client(raw, &tls.Config{
 		InsecureSkipVerify: true, MinVersion: tls.VersionTLS13, CurvePreferences: []tls.CurveID{tls.X25519},
@@ -126,9 +126,9 @@ func shake(raw net.Conn, cert tls.Certificate, protocols ...string) error {
 	return nil
 }
 
-// askAlways polls an agent with check_awa in the background. Every answer must be OK. The returned
+// keepChecking polls an agent with check_awa in the background. Every answer must be OK. The returned
 // function stops the polling and returns the slowest check's time.
-func askAlways(t *testing.T, a *program.Agent, keys string) (end func() time.Duration) {
+func keepChecking(t *testing.T, a *program.Agent, keys string) (end func() time.Duration) {
 	stop, dir := make(chan struct{}), t.TempDir()
 	var asking sync.WaitGroup
 	count, slowest := 0, time.Duration(0)
@@ -170,8 +170,8 @@ func readSoFar(t *testing.T, a *program.Agent) int {
 	return n
 }
 
-// each returns an otherwise idle agent's average cost per handshake.
-func each(t *testing.T, a *program.Agent, times int, handshake func() error) (cpu time.Duration, read int) {
+// costPerHandshake returns an otherwise idle agent's average cost per handshake.
+func costPerHandshake(t *testing.T, a *program.Agent, times int, handshake func() error) (cpu time.Duration, read int) {
 	t.Helper()
 	time0, read0 := a.CPU(), readSoFar(t, a)
 	for range times {
@@ -183,28 +183,28 @@ func each(t *testing.T, a *program.Agent, times int, handshake func() error) (cp
 // A stranger's certificate is refused before any expensive computation.
 func TestTLS_strangerCosts(t *testing.T) {
 	keys := program.NewKey(t)
-	a := alone(t, keys)
-	plain, chain := ordinary(t), dearChain(t)
-	each(t, a, 20, func() error { return knock(a.Addr(), plain) }) // to warm up
-	yard, read := each(t, a, 100, func() error { return knock(a.Addr(), plain) })
+	a := startAlone(t, keys)
+	plain, chain := selfSigned(t), expensiveChain(t)
+	costPerHandshake(t, a, 20, func() error { return tryHandshake(a.Addr(), plain) }) // to warm up
+	yard, read := costPerHandshake(t, a, 100, func() error { return tryHandshake(a.Addr(), plain) })
 	t.Logf("an ordinary stranger costs %v and %d bytes read", yard, read)
 	for name, handshake := range map[string]func() error{
-		"100 RSA-8192 intermediates": func() error { return knock(a.Addr(), chain) },
+		"100 RSA-8192 intermediates": func() error { return tryHandshake(a.Addr(), chain) },
 		"3 of them": func() error {
-			return knock(a.Addr(), tls.Certificate{Certificate: chain.Certificate[:4], PrivateKey: chain.PrivateKey})
+			return tryHandshake(a.Addr(), tls.Certificate{Certificate: chain.Certificate[:4], PrivateKey: chain.PrivateKey})
 		},
 		"100 copies of a leaf": func() error {
-			return knock(a.Addr(), tls.Certificate{Certificate: slices.Repeat(plain.Certificate, 100),
+			return tryHandshake(a.Addr(), tls.Certificate{Certificate: slices.Repeat(plain.Certificate, 100),
 				PrivateKey: plain.PrivateKey})
 		},
-		"a hello of 30 KB": func() error { return knock(a.Addr(), plain, slices.Repeat([]string{"x"}, 15000)...) },
+		"a hello of 30 KB": func() error { return tryHandshake(a.Addr(), plain, slices.Repeat([]string{"x"}, 15000)...) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			cpu, read := each(t, a, 30, handshake)
+			cpu, read := costPerHandshake(t, a, 30, handshake)
 			t.Logf("it costs %v and %d bytes read", cpu, read)
-			if cpu > allowed(yard) || read > mostRead {
+			if cpu > cpuBudget(yard) || read > mostRead {
 				t.Errorf("a handshake costs %v of processor time and %d bytes read, allowed are %v and %d; an ordinary "+
-					"stranger costs %v", cpu, read, allowed(yard), mostRead, yard)
+					"stranger costs %v", cpu, read, cpuBudget(yard), mostRead, yard)
 			}
 		})
 	}
@@ -216,10 +216,12 @@ func TestTLS_manyStrangers(t *testing.T) {
 	const many, rounds, mostMemory = 300, 3, 64 << 20
 	keys := program.NewKey(t)
 	all := program.Cluster(t, keys, 2)
-	chain := dearChain(t)
+	chain := expensiveChain(t)
 	before := all[0].RSS()
 	all[0].ResetPeak()
-	asked, seen, yard := askAlways(t, all[0], keys), askAlways(t, all[1], keys), askAlways(t, alone(t, keys), keys)
+	asked := keepChecking(t, all[0], keys)
+	seen := keepChecking(t, all[1], keys)
+	yard := keepChecking(t, startAlone(t, keys), keys)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	cpu := all[0].CPU()
@@ -235,7 +237,7 @@ func TestTLS_manyStrangers(t *testing.T) {
 				defer raw.Close()
 				// Stagger the strangers, so that they overlap but this process doesn't take all cores.
 				<-time.After(time.Duration(i) * 2 * time.Millisecond)
-				if shake(raw, chain) != nil {
+				if clientHandshake(raw, chain) != nil {
 					letIn.Add(1)
 				}
 			})
@@ -263,9 +265,9 @@ func TestTLS_manyStrangers(t *testing.T) {
 // any stranger's, and the node is a mismatch.
 func TestTLS_strangeServer(t *testing.T) {
 	keys := program.NewKey(t)
-	a := alone(t, keys)
+	a := startAlone(t, keys)
 	shown, count := strangeServer(t)
-	plain, chain := ordinary(t), dearChain(t)
+	plain, chain := selfSigned(t), expensiveChain(t)
 	_, port, _ := net.SplitHostPort(shown.addr)
 	command(t, a, keys, "node", "add", "ghost", "127.0.0.1", port)
 	// cost returns the agent's CPU time per connection, including its work between connections.
@@ -289,7 +291,7 @@ func TestTLS_strangeServer(t *testing.T) {
 	yard := cost(plain, 10)
 	got := cost(chain, 10)
 	t.Logf("an ordinary server costs %v for each visit with all else, this one %v", yard, got)
-	if got > yard+allowed(0)+mostTimes*yard/2 {
+	if got > yard+cpuBudget(0)+mostTimes*yard/2 {
 		t.Errorf("a visit costs %v of processor time, and to an ordinary server %v", got, yard)
 	}
 	r := a.Check(keys)
@@ -310,7 +312,7 @@ func strangeServer(t *testing.T) (s *strange, count *atomic.Int64) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	s, count = &strange{addr: ln.Addr().String()}, &atomic.Int64{}
-	first := ordinary(t)
+	first := selfSigned(t)
 	s.cert.Store(&first)
 	config := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {

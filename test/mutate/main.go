@@ -25,9 +25,9 @@ const (
 )
 
 func main() {
-	run := unleash
+	run := runGremlins
 	if filepath.Base(os.Args[0]) == "go" {
-		run = standIn
+		run = wrapGo
 	}
 	err := run(os.Args[1:])
 	var exit *exec.ExitError
@@ -40,8 +40,8 @@ func main() {
 	}
 }
 
-// unleash runs gremlins on each package, and continues if one misses the thresholds.
-func unleash(packages []string) error {
+// runGremlins runs gremlins on each package, and continues if one misses the thresholds.
+func runGremlins(packages []string) error {
 	golang, err := exec.LookPath("go")
 	if err != nil {
 		return err
@@ -76,8 +76,8 @@ func unleash(packages []string) error {
 	return failed
 }
 
-// standIn wraps the go command, and completes the coverage profile that it writes.
-func standIn(args []string) error {
+// wrapGo wraps the go command, and completes the coverage profile that it writes.
+func wrapGo(args []string) error {
 	golang := os.Getenv(realGo)
 	i := slices.Index(args, "-coverprofile")
 	if i < 0 {

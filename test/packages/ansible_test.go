@@ -56,15 +56,15 @@ exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME
 // play runs the playbook, and returns Ansible's output.
 func (f *fleet) play(args ...string) string {
 	f.t.Helper()
-	out, err := f.try(args...)
+	out, err := f.tryPlay(args...)
 	if err != nil {
 		f.t.Fatalf("ansible-playbook %q: %v\n%s", args, err, out)
 	}
 	return out
 }
 
-// try is like play, but returns an error instead of failing the test.
-func (f *fleet) try(args ...string) (string, error) {
+// tryPlay is like play, but returns an error instead of failing the test.
+func (f *fleet) tryPlay(args ...string) (string, error) {
 	cmd := exec.CommandContext(f.t.Context(), "ansible-playbook", append([]string{"-i", f.inventory,
 		"../../packaging/ansible/are-we-alive.yml"}, args...)...)
 	cmd.Env = append(os.Environ(), "HOME="+f.dir, "ANSIBLE_PIPELINING=true", "ANSIBLE_NOCOLOR=true")
@@ -89,7 +89,8 @@ func TestRelease_ansible(t *testing.T) {
 	}
 	// Simulate a reinstall of the first server in the inventory.
 	first.sh("systemctl stop awa-agent && rm -r /var/lib/are-we-alive/* /etc/are-we-alive/cluster*")
-	if out, err := f.try("-e", "package="+old, "--limit", "web1"); err == nil || !strings.Contains(out, "Leave out --limit") {
+	if out, err := f.tryPlay("-e", "package="+old, "--limit", "web1"); err == nil ||
+		!strings.Contains(out, "Leave out --limit") {
 		t.Errorf("a server that is set up alone begins a cluster of its own: %v\n%s", err, out)
 	}
 	f.play("-e", "package="+old)

@@ -147,9 +147,9 @@ func TestBuild_architectures(t *testing.T) {
 	}
 }
 
-// on returns the command prefix that runs a program of the given architecture, using QEMU if
+// emulatorFor returns the command prefix that runs a program of the given architecture, using QEMU if
 // necessary.
-func on(t *testing.T, machine elf.Machine) []string {
+func emulatorFor(t *testing.T, machine elf.Machine) []string {
 	t.Helper()
 	if machine != elf.EM_AARCH64 {
 		return nil
@@ -161,8 +161,8 @@ func on(t *testing.T, machine elf.Machine) []string {
 	return []string{qemu}
 }
 
-// start returns a command that dies with the test process.
-func start(t *testing.T, line ...string) *exec.Cmd {
+// childCommand returns a command that dies with the test process.
+func childCommand(t *testing.T, line ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
@@ -172,8 +172,8 @@ func start(t *testing.T, line ...string) *exec.Cmd {
 func runPair(t *testing.T, dir string, machine elf.Machine) {
 	t.Helper()
 	var log testaid.Log
-	agent := start(t, append(on(t, machine), filepath.Join(dir, "usr/bin/awa-agent"), "run", "--first", "--my-name",
-		"n1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir())...)
+	agent := childCommand(t, append(emulatorFor(t, machine), filepath.Join(dir, "usr/bin/awa-agent"),
+		"run", "--first", "--my-name", "n1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir())...)
 	agent.Stderr = &log
 	testaid.NoError(t, agent.Start())
 	listening := regexp.MustCompile(`msg=listening addr=([0-9.:]+)`)
@@ -182,7 +182,8 @@ func runPair(t *testing.T, dir string, machine elf.Machine) {
 		if found == nil {
 			return errors.New("the agent does not listen: " + log.String())
 		}
-		out, err := start(t, append(on(t, machine), filepath.Join(dir, "usr/bin/check_awa"), "-H", found[1])...).Output()
+		out, err := childCommand(t, append(emulatorFor(t, machine), filepath.Join(dir, "usr/bin/check_awa"),
+			"-H", found[1])...).Output()
 		if err != nil || !strings.HasPrefix(string(out), "AWA OK - 1 node online") {
 			return fmt.Errorf("check_awa (%w) says %s", err, out)
 		}

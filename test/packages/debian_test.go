@@ -23,11 +23,21 @@ func TestDebian_life(t *testing.T) {
 		name string
 		step func(*testing.T, *machine)
 	}{
-		{"install", installed}, {"wrong configuration", misconfigured}, {"set up", setUp}, {"the key's owner", keyOwner},
-		{"monitoring host", monitored}, {"without IPv6", withoutIPv6}, {"restart and reload", restarted}, {"killed",
-			killed}, {"watchdog", watched},
-		{"restore", restored}, {"upgrade", upgraded}, {"upgrade of a stopped one", upgradedStopped},
-		{"upgrade of the directory", upgradedFolder}, {"remove", removed}, {"purge", purged},
+		{"install", checkInstalled},
+		{"wrong configuration", checkMisconfigured},
+		{"set up", setUp},
+		{"the key's owner", checkKeyOwner},
+		{"monitoring host", checkMonitoringUser},
+		{"without IPv6", checkWithoutIPv6},
+		{"restart and reload", checkRestart},
+		{"killed", checkKill},
+		{"watchdog", checkWatchdog},
+		{"restore", checkRestore},
+		{"upgrade", checkUpgrade},
+		{"upgrade of a stopped one", checkUpgradeWhileStopped},
+		{"upgrade of the directory", checkUpgradeDirectoryMode},
+		{"remove", checkRemove},
+		{"purge", checkPurge},
 	}
 	for _, s := range steps {
 		ok := t.Run(s.name, func(t *testing.T) {
@@ -96,8 +106,8 @@ func wantText(t *testing.T, what, text string, want ...string) {
 	}
 }
 
-// installed checks that the service exists but waits, and that every output says what it is waiting for.
-func installed(t *testing.T, m *machine) {
+// checkInstalled checks that the service exists but waits, and that every output says what it is waiting for.
+func checkInstalled(t *testing.T, m *machine) {
 	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST TOKEN ")
 	const waits = "ConditionPathExists=/etc/are-we-alive/cluster_info.json was not met"
 	wantText(t, "systemctl status", m.status(), "inactive (dead)", "enabled", waits, "man:awa-agent(8)")
@@ -115,8 +125,8 @@ func installed(t *testing.T, m *machine) {
 	wantText(t, "the user", m.sh("getent passwd _awa-agent"), ":/usr/sbin/nologin\n")
 }
 
-// misconfigured checks that a bad configuration stops the service with a one-sentence error and no restart.
-func misconfigured(t *testing.T, m *machine) {
+// checkMisconfigured checks that a bad configuration stops the service with a one-sentence error and no restart.
+func checkMisconfigured(t *testing.T, m *machine) {
 	m.sh("awa-agent key new /etc/are-we-alive/other.key") // the unit chowns only the default key file
 	for text, want := range map[string]string{
 		`my_name = web1`: "/etc/are-we-alive/cluster_info.json:1:1 is not JSON",
@@ -182,9 +192,9 @@ func setUp(t *testing.T, m *machine) {
 		"The agent web1 answers on port 25483", "The service awa-agent starts at boot", "1 of 1 agent answers")
 }
 
-// keyOwner checks that the service takes ownership of a key that root copied in, on start and on
+// checkKeyOwner checks that the service takes ownership of a key that root copied in, on start and on
 // reload. A key that others can read is still refused.
-func keyOwner(t *testing.T, m *machine) {
+func checkKeyOwner(t *testing.T, m *machine) {
 	const key = "/etc/are-we-alive/cluster.key"
 	m.sh("systemctl stop awa-agent; chown root:root " + key)
 	m.must("systemctl", "start", "awa-agent")
@@ -216,8 +226,8 @@ func (m *machine) awaitJournal(text string) {
 	})
 }
 
-// monitored checks that the plugin's user can read a check key, but not the cluster key.
-func monitored(t *testing.T, m *machine) {
+// checkMonitoringUser checks that the plugin's user can read a check key, but not the cluster key.
+func checkMonitoringUser(t *testing.T, m *machine) {
 	m.sh("useradd --system --create-home nagios")
 	m.sh("awa-agent key check /etc/are-we-alive/check.key && chown nagios /etc/are-we-alive/check.key")
 	if r := m.run("runuser", "-u", "nagios", "--", "/usr/lib/nagios/plugins/check_awa"); r.code != 0 ||
@@ -230,9 +240,9 @@ func monitored(t *testing.T, m *machine) {
 	m.sh("userdel -r nagios 2>&1 || true")
 }
 
-// withoutIPv6 disables IPv6, as many sites do. IPv6 sockets can then listen but not be reached. The
+// checkWithoutIPv6 disables IPv6, as many sites do. IPv6 sockets can then listen but not be reached. The
 // agent listens on one, and its self-check must still pass.
-func withoutIPv6(t *testing.T, m *machine) {
+func checkWithoutIPv6(t *testing.T, m *machine) {
 	turn := func(off string) {
 		m.sh("for link in all lo; do f=/proc/sys/net/ipv6/conf/$link/disable_ipv6; [ ! -e $f ] || echo " + off + " >$f; done")
 	}
@@ -243,7 +253,7 @@ func withoutIPv6(t *testing.T, m *machine) {
 	turn("0")
 }
 
-func restarted(t *testing.T, m *machine) {
+func checkRestart(t *testing.T, m *machine) {
 	before := m.property("MainPID")
 	m.must("systemctl", "restart", "awa-agent")
 	pid := m.awaitRestart(before)
@@ -255,16 +265,16 @@ func restarted(t *testing.T, m *machine) {
 	}
 }
 
-func killed(_ *testing.T, m *machine) {
+func checkKill(_ *testing.T, m *machine) {
 	pid := m.property("MainPID")
 	m.sh("kill -9 " + pid)
 	m.awaitRestart(pid)
 	m.awaitOK(1)
 }
 
-// watched checks that the watchdog restarts a hung agent, although an aborted Go program normally
+// checkWatchdog checks that the watchdog restarts a hung agent, although an aborted Go program normally
 // exits with the code for a bad configuration.
-func watched(t *testing.T, m *machine) {
+func checkWatchdog(t *testing.T, m *machine) {
 	m.write("/etc/systemd/system/awa-agent.service.d/quick.conf", "[Service]\nWatchdogSec=2\n")
 	m.sh("systemctl daemon-reload && systemctl restart awa-agent")
 	m.awaitOK(1)
@@ -277,8 +287,8 @@ func watched(t *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-// restored checks that the service can read its data after root restores a backup.
-func restored(t *testing.T, m *machine) {
+// checkRestore checks that the service can read its data after root restores a backup.
+func checkRestore(t *testing.T, m *machine) {
 	before := m.must("awa-agent", "node", "list")
 	m.sh("awa-agent backup /root/list.json && systemctl stop awa-agent && rm -r /var/lib/are-we-alive/*")
 	m.sh("awa-agent restore /root/list.json && systemctl start awa-agent")
@@ -288,9 +298,9 @@ func restored(t *testing.T, m *machine) {
 	}
 }
 
-// upgraded checks that an upgrade keeps the data, configuration and edits, and runs the new
+// checkUpgrade checks that an upgrade keeps the data, configuration and edits, and runs the new
 // program.
-func upgraded(t *testing.T, m *machine) {
+func checkUpgrade(t *testing.T, m *machine) {
 	m.sh("echo '# mine' >>/etc/are-we-alive/cluster_info.json.example")
 	kept := func() string {
 		return m.sh("cat /etc/are-we-alive/cluster_info.json /etc/are-we-alive/cluster_info.json.example " +
@@ -313,8 +323,8 @@ func upgraded(t *testing.T, m *machine) {
 	}
 }
 
-// upgradedStopped checks that a stopped agent stays stopped, whether or not it is enabled.
-func upgradedStopped(t *testing.T, m *machine) {
+// checkUpgradeWhileStopped checks that a stopped agent stays stopped, whether or not it is enabled.
+func checkUpgradeWhileStopped(t *testing.T, m *machine) {
 	for before, want := range map[string]string{
 		"disable --now awa-agent": "inactive disabled",
 		"stop awa-agent":          "inactive enabled",
@@ -329,9 +339,9 @@ func upgradedStopped(t *testing.T, m *machine) {
 	}
 }
 
-// upgradedFolder checks that an upgrade opens the first package's directory to monitoring users, unless an
+// checkUpgradeDirectoryMode checks that an upgrade opens the first package's directory to monitoring users, unless an
 // administrator has changed it.
-func upgradedFolder(t *testing.T, m *machine) {
+func checkUpgradeDirectoryMode(t *testing.T, m *machine) {
 	const folder, first = "/etc/are-we-alive", "root:_awa-agent 750"
 	for _, c := range []struct{ before, override, want string }{
 		{first, "", "root:root 755"},
@@ -356,9 +366,9 @@ func upgradedFolder(t *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-// removed checks that removal stops the agent and deletes the programs, but keeps the data and
+// checkRemove checks that removal stops the agent and deletes the programs, but keeps the data and
 // configuration. Reinstalling restores everything.
-func removed(t *testing.T, m *machine) {
+func checkRemove(t *testing.T, m *machine) {
 	m.sh("apt-get remove -y are-we-alive 2>&1")
 	if running := m.programs(); strings.Contains(running, "awa-agent") || !strings.Contains(running,
 		"systemd") {
@@ -377,7 +387,7 @@ func removed(t *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-func purged(t *testing.T, m *machine) {
+func checkPurge(t *testing.T, m *machine) {
 	m.write("/etc/are-we-alive/note", "an administrator's own file\n")
 	m.sh("apt-get purge -y are-we-alive 2>&1")
 	for _, name := range []string{"/etc/are-we-alive", "/var/lib/are-we-alive"} {

@@ -23,8 +23,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// ail is a fault to inject on web2 or around it.
-type ail struct {
+// breakage is a fault to inject on web2 or around it.
+type breakage struct {
 	name   string
 	breaks string // shell lines for web2, or for the server named at the start
 	// person is the manual fix for a remedy whose command only shows something or opens an editor.
@@ -33,8 +33,8 @@ type ail struct {
 	args   string // doctor's arguments
 }
 
-// words is the shell prelude for the lines of an ail.
-const words = `set -e
+// shellPrelude is the shell prelude for the lines of a breakage.
+const shellPrelude = `set -e
 K=/etc/are-we-alive/cluster.key C=/etc/are-we-alive/cluster_info.json D=/var/lib/are-we-alive N=/usr/local/bin/notify
 restart() { systemctl restart awa-agent 2>/dev/null || true; }
 usual() { echo '{"join": ["web1"]}' >$C; }
@@ -54,8 +54,8 @@ ahead() { systemctl stop awa-agent; systemd-run -q --unit=ahead --uid=_awa-agent
 pid() { systemctl show --value -p MainPID awa-agent; }
 `
 
-// ails lists the faults in the order in which doctor checks for them.
-var ails = []ail{
+// breakages lists the faults in the order in which doctor checks for them.
+var breakages = []breakage{
 	{name: "the configuration is gone", breaks: "rm $C; restart"},
 	{name: "no JSON", breaks: `echo '{"join": ["web1"],}' >$C; restart`, person: "usual"},
 	{name: "a value of a wrong type", breaks: `setting '"first": "yes"'; restart`, person: "usual"},
@@ -147,8 +147,8 @@ var ails = []ail{
 web1: kill -STOP $(pid)`, person: `usual; script '#!/bin/sh\n'`},
 }
 
-// differs matches the values that vary between runs, by the text before them: pids, disk space and versions.
-var differs = regexp.MustCompile(`(systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
+// varyingValues matches the values that vary between runs, by the text before them: pids, disk space and versions.
+var varyingValues = regexp.MustCompile(`(systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
 
 // clinic is a group of servers that the test breaks on purpose.
 type clinic struct {
@@ -156,14 +156,14 @@ type clinic struct {
 	servers map[string]*machine
 }
 
-// do runs the lines of an ail.
-func (c *clinic) do(lines string) {
+// runScript runs the lines of a breakage.
+func (c *clinic) runScript(lines string) {
 	c.Helper()
-	at, script := c.servers["web2"], words
+	at, script := c.servers["web2"], shellPrelude
 	for line := range strings.Lines(lines) {
 		if name, rest, ok := strings.Cut(line, ": "); ok && c.servers[name] != nil {
 			at.sh(script)
-			at, script, line = c.servers[name], words, rest
+			at, script, line = c.servers[name], shellPrelude, rest
 		}
 		script += line
 	}
@@ -194,15 +194,15 @@ func (c *clinic) doctor(user, args string) (code int, faults string) {
 	return r.code, faults
 }
 
-// shows matches commands that fix nothing, at least in a container.
-var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|getent|` +
+// manualCommands matches commands that fix nothing, at least in a container.
+var manualCommands = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|getent|` +
 	`systemctl status|awa-agent doctor|check_awa|timedatectl) ?`)
 
-// mend follows doctor's advice by running the commands below the faults.
-func (c *clinic) mend(faults string, a *ail) {
+// applyAdvice follows doctor's advice by running the commands below the faults.
+func (c *clinic) applyAdvice(faults string, a *breakage) {
 	c.Helper()
 	person := func() {
-		c.do(a.person)
+		c.runScript(a.person)
 		a.person = ""
 	}
 	for line := range strings.Lines(faults) {
@@ -222,7 +222,7 @@ func (c *clinic) mend(faults string, a *ail) {
 			at, command = c.servers[words[1]], strings.Join(words[2:], " ")
 		}
 		switch {
-		case shows.MatchString(command):
+		case manualCommands.MatchString(command):
 			person()
 		case words[0] == "scp":
 			must(c.T, "cp", path(words[1]), path(words[2]))
@@ -243,21 +243,21 @@ func testDoctor(t *testing.T, all []*machine) {
 		m.t = t
 		c.servers[m.name] = m
 		must(t, "cp", own, m.path("/usr/local/bin/ahead"))
-		m.sh(words + `nft -f /etc/nftables.conf; usual; cp -p $K /root/key; echo nameserver 127.0.0.1 >/etc/resolv.conf`)
+		m.sh(shellPrelude + `nft -f /etc/nftables.conf; usual; cp -p $K /root/key; echo nameserver 127.0.0.1 >/etc/resolv.conf`)
 	}
 	// cure follows doctor's advice until it finds no more faults.
-	cure := func(a *ail) {
+	cure := func(a *breakage) {
 		t.Helper()
 		testaid.Await(t, bootMost, func() error {
 			code, faults := c.doctor("", a.args)
 			if code == 0 { // wait until dead voters are replaced: the next fault may kill another
-				return c.voteAgain()
+				return c.checkVoters()
 			}
-			c.mend(faults, a)
+			c.applyAdvice(faults, a)
 			return fmt.Errorf("with %s doctor still finds\n%s", a.name, faults)
 		})
 	}
-	cure(&ail{name: "nothing"})
+	cure(&breakage{name: "nothing"})
 	s := &transcript{began: time.Now()}
 	s.run(c.servers["web2"], "awa-agent doctor")
 	s.run(c.servers["web2"], "runuser -u daemon -- awa-agent doctor")
@@ -266,9 +266,9 @@ func testDoctor(t *testing.T, all []*machine) {
 	const file = "testdata/doctor-broken.golden"
 	golden, _ := os.ReadFile(file) // Golden reports a missing file
 	var found strings.Builder
-	for _, a := range ails {
+	for _, a := range breakages {
 		began := time.Now()
-		c.do(a.breaks)
+		c.runScript(a.breaks)
 		section, faults := c.section(&a)
 		for settles := time.Now(); !strings.Contains(string(golden), section) && time.Since(settles) < settleMost; {
 			section, faults = c.section(&a)
@@ -279,13 +279,13 @@ func testDoctor(t *testing.T, all []*machine) {
 			want, _, _ = strings.Cut(want, "\n\n")
 			t.Errorf("doctor says\n%swant\n%s", section, want)
 		}
-		c.mend(faults, &a)
+		c.applyAdvice(faults, &a)
 		cure(&a)
 		if a.undo != "" {
-			c.do(a.undo)
-			cure(&ail{name: a.name + " undone"})
+			c.runScript(a.undo)
+			cure(&breakage{name: a.name + " undone"})
 		}
-		c.do("usual")
+		c.runScript("usual")
 		t.Logf("%.1f s: %s", time.Since(began).Seconds(), a.name)
 	}
 	testaid.Golden(t, file, found.String(), *update)
@@ -298,7 +298,7 @@ const settleMost = 35 * time.Second
 
 // section returns doctor's output for root and for a user, in the golden file's format, and the faults that it shows
 // root.
-func (c *clinic) section(a *ail) (text, faults string) {
+func (c *clinic) section(a *breakage) (text, faults string) {
 	c.Helper()
 	user := ""
 	var both sync.WaitGroup
@@ -309,11 +309,11 @@ func (c *clinic) section(a *ail) (text, faults string) {
 	if user != "" && user != faults {
 		text += "-- as a user\n" + user
 	}
-	return differs.ReplaceAllString(text, "${1}1") + "\n", faults
+	return varyingValues.ReplaceAllString(text, "${1}1") + "\n", faults
 }
 
-// voteAgain returns an error unless exactly the three servers vote.
-func (c *clinic) voteAgain() error {
+// checkVoters returns an error unless exactly the three servers vote.
+func (c *clinic) checkVoters() error {
 	var found struct{ Voters []string }
 	out := c.servers["web1"].run("check_awa", "-H", "web1", "-o", "json").out
 	if err := json.Unmarshal([]byte(out), &found); err != nil {

@@ -46,13 +46,13 @@ func setUpBlocks(t *testing.T) (first, other string) {
 func newServer(t *testing.T, name string, n int, beside *machine) *machine {
 	t.Helper()
 	m := boot(t, name, beside)
-	m.bring(file(t, theStage.first, debs[0]))
+	m.copyIn(file(t, theStage.first, debs[0]))
 	m.write("/etc/are-we-alive/cluster_info.json", fmt.Sprintf(`{"listen": "127.0.0.1%d"}`, n))
 	return m
 }
 
-// founder sets up the first server of a cluster, following the README.
-func founder(t *testing.T, name string) *machine {
+// setUpFounder sets up the first server of a cluster, following the README.
+func setUpFounder(t *testing.T, name string) *machine {
 	t.Helper()
 	m := newServer(t, name, 1, nil)
 	block, _ := setUpBlocks(t)
@@ -60,8 +60,8 @@ func founder(t *testing.T, name string) *machine {
 	return m
 }
 
-// joined sets up the nth server of a cluster, following the README.
-func joined(t *testing.T, first *machine, name string, n int) *machine {
+// setUpJoiner sets up the nth server of a cluster, following the README.
+func setUpJoiner(t *testing.T, first *machine, name string, n int) *machine {
 	t.Helper()
 	m := newServer(t, name, n, first)
 	_, block := setUpBlocks(t)
@@ -91,8 +91,8 @@ func (m *machine) awaitHealthy(nodes int) {
 // TestDebian_lost does what docs/when-servers-are-lost.md says.
 func TestDebian_lost(t *testing.T) {
 	t.Parallel()
-	first := founder(t, "web1")
-	second, third := joined(t, first, "web2", 2), joined(t, first, "web3", 3)
+	first := setUpFounder(t, "web1")
+	second, third := setUpJoiner(t, first, "web2", 2), setUpJoiner(t, first, "web3", 3)
 	follow := func(m *machine, section string, names ...string) string {
 		t.Helper()
 		return m.follow(codeOf(t, "docs/when-servers-are-lost.md", section)[0], names...)

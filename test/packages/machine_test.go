@@ -108,7 +108,7 @@ func (m *machine) start() {
 		close(ended)
 	}()
 	t.Cleanup(m.stop)
-	testaid.Await(t, bootMost, m.up)
+	testaid.Await(t, bootMost, m.checkBooted)
 }
 
 // reboot reboots the machine. systemd-nspawn doesn't run as a service here (--keep-unit), so it
@@ -124,8 +124,8 @@ func (m *machine) reboot() {
 	m.start()
 }
 
-// up returns an error unless the machine has finished booting.
-func (m *machine) up() error {
+// checkBooted returns an error unless the machine has finished booting.
+func (m *machine) checkBooted() error {
 	select {
 	case <-m.ended:
 		m.t.Fatalf("the machine has ended:\n%s", &m.screen)
@@ -215,8 +215,8 @@ func (m *machine) write(name, text string) {
 	testaid.NoError(m.t, os.WriteFile(m.path(name), []byte(text), 0o644))
 }
 
-// bring copies a file from outside to /root, and returns its name there.
-func (m *machine) bring(path string) string {
+// copyIn copies a file from outside to /root, and returns its name there.
+func (m *machine) copyIn(path string) string {
 	m.t.Helper()
 	name := "/root/" + filepath.Base(path)
 	must(m.t, "cp", path, m.path(name))
@@ -226,7 +226,7 @@ func (m *machine) bring(path string) string {
 // install installs a package file from outside with apt.
 func (m *machine) install(path string) string {
 	m.t.Helper()
-	name := m.bring(path)
+	name := m.copyIn(path)
 	defer os.Remove(m.path(name))
 	return m.sh("apt-get -o APT::Sandbox::User=root install -y --reinstall " + name + " 2>&1")
 }

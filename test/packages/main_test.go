@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 }
 
 func runTests(m *testing.M) int {
-	if why := lacking(); why != "" {
+	if why := skipReason(); why != "" {
 		fmt.Fprintln(os.Stderr, "*** NOT TESTED, no package at all: "+why)
 		if os.Getenv(envNoSkip) != "" {
 			return 1
@@ -68,8 +68,8 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// lacking returns the reason that the tests can't run, or "".
-func lacking() string {
+// skipReason returns the reason that the tests can't run, or "".
+func skipReason() string {
 	if os.Getuid() != 0 {
 		return "that takes root"
 	}

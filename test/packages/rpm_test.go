@@ -66,9 +66,9 @@ func TestRPM_service(t *testing.T) {
 	t.Parallel()
 	m := bootTree(t, "web1", treeWith(t, "web1", "dnf"), nil)
 	dnf := func(what string) string { t.Helper(); return m.sh("dnf --releasever=1 -y " + what + " 2>&1") }
-	dnf("install " + m.bring(shellRPM(t)))
+	dnf("install " + m.copyIn(shellRPM(t)))
 
-	wantText(t, "dnf", dnf("install "+m.bring(file(t, theStage.first, rpms[0]))), "awa-agent is installed and waits "+
+	wantText(t, "dnf", dnf("install "+m.copyIn(file(t, theStage.first, rpms[0]))), "awa-agent is installed and waits "+
 		"to be set up")
 	wantText(t, "systemctl status", m.status(), "inactive (dead)")
 	m.must("awa-agent", "init")
@@ -76,7 +76,7 @@ func TestRPM_service(t *testing.T) {
 	m.must("awa-agent", "node", "set", "web1", "--label", "rack=7")
 	list, pid := m.must("awa-agent", "node", "list"), m.property("MainPID")
 
-	newer := m.bring(file(t, theStage.newer, rpms[0]))
+	newer := m.copyIn(file(t, theStage.newer, rpms[0]))
 	dnf("install " + newer)
 	m.awaitRestart(pid)
 	m.awaitOK(1)

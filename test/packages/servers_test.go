@@ -20,20 +20,20 @@ import (
 // upgraded, and servers are stopped.
 func TestDebian_servers(t *testing.T) {
 	t.Parallel()
-	first := founder(t, "web1")
-	second := joined(t, first, "web2", 2)
-	lateJoin(t, first, second)
-	workstation(t, first, second)
-	third := joined(t, first, "web3", 3)
-	upgradedLeader(t, []*machine{first, second, third})
-	told := notified(t, []*machine{first, second, third})
-	stopped(t, first, second)
+	first := setUpFounder(t, "web1")
+	second := setUpJoiner(t, first, "web2", 2)
+	checkLateJoin(t, first, second)
+	checkWorkstation(t, first, second)
+	third := setUpJoiner(t, first, "web3", 3)
+	checkLeaderUpgrade(t, []*machine{first, second, third})
+	told := configureScript(t, []*machine{first, second, third})
+	checkStopReasons(t, first, second)
 	told()
 }
 
-// notified configures the agents to run a program under the unit's restrictions. The returned
+// configureScript configures the agents to run a program under the unit's restrictions. The returned
 // function checks that it ran.
-func notified(t *testing.T, servers []*machine) (told func()) {
+func configureScript(t *testing.T, servers []*machine) (told func()) {
 	t.Helper()
 	for _, m := range servers {
 		m.sh(`printf '#!/bin/sh\nexec cat >>/var/lib/are-we-alive/told\n' >/usr/local/bin/told && chmod 755 /usr/local/bin/told`)
@@ -142,9 +142,9 @@ func (m *machine) eventsOf(node string) (lines []string) {
 	return lines
 }
 
-// stopped stops an agent in every way that systemd offers, and reboots its machine. Another agent
+// checkStopReasons stops an agent in every way that systemd offers, and reboots its machine. Another agent
 // must report each cause with the expected wording.
-func stopped(t *testing.T, watcher, victim *machine) {
+func checkStopReasons(t *testing.T, watcher, victim *machine) {
 	before := len(watcher.eventsOf(victim.name))
 	want := func(lines ...string) {
 		t.Helper()
@@ -199,9 +199,9 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	})
 }
 
-// lateJoin checks that an agent starts while its cluster is unreachable, says so in its status, and
+// checkLateJoin checks that an agent starts while its cluster is unreachable, says so in its status, and
 // joins later.
-func lateJoin(t *testing.T, first, second *machine) {
+func checkLateJoin(t *testing.T, first, second *machine) {
 	first.must("systemctl", "stop", "awa-agent")
 	second.must("systemctl", "stop", "awa-agent")
 	second.sh("rm -r /var/lib/are-we-alive/*")
@@ -216,9 +216,9 @@ func lateJoin(t *testing.T, first, second *machine) {
 	})
 }
 
-// workstation checks that a file in /etc/are-we-alive selects the agent that check_awa and
+// checkWorkstation checks that a file in /etc/are-we-alive selects the agent that check_awa and
 // awa-agent query, for all users.
-func workstation(t *testing.T, first, second *machine) {
+func checkWorkstation(t *testing.T, first, second *machine) {
 	t.Helper()
 	const file = "/etc/are-we-alive/check.json"
 	first.sh("awa-agent key check /etc/are-we-alive/check.key")
@@ -233,9 +233,9 @@ func workstation(t *testing.T, first, second *machine) {
 	first.sh("rm " + file)
 }
 
-// upgradedLeader checks that the leader hands over before it is upgraded, so that the list can be
+// checkLeaderUpgrade checks that the leader hands over before it is upgraded, so that the list can be
 // edited at once.
-func upgradedLeader(t *testing.T, servers []*machine) {
+func checkLeaderUpgrade(t *testing.T, servers []*machine) {
 	led := regexp.MustCompile(`"leader":"(\w+)","voters":\["web\d","web\d","web\d"\]`)
 	var found []string
 	testaid.Await(t, bootMost, func() error { // an agent becomes a voter only after a while

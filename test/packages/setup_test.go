@@ -53,7 +53,7 @@ func TestDebian_setUp(t *testing.T) {
 	var all []*machine
 	for _, name := range []string{"web1", "web2", "web3"} {
 		m := boot(t, name, nil)
-		m.bring(file(t, theStage.first, debs[0]))
+		m.copyIn(file(t, theStage.first, debs[0]))
 		all = append(all, m)
 	}
 	connect(t, all)

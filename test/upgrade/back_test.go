@@ -22,17 +22,17 @@ func TestBack(t *testing.T) {
 		for _, restart := range []func(*program.Agent){c.upgrade, c.downgrade, c.upgrade} {
 			for _, a := range c.agents {
 				restart(a)
-				c.awaitWell(a)
+				c.awaitHealthy(a)
 				nodes++
 				c.run(c.agent, a, "node", "add", fmt.Sprint("x", nodes), "127.0.0.1", c.port)
-				c.awaitLevel(c.agents...)
+				c.awaitSameLength(c.agents...)
 			}
 			want := c.read(c.agent, c.agents[0])
 			if len(want.nodes) != nodes {
 				t.Fatalf("the list has %d nodes, want %d: %v", len(want.nodes), nodes, want.nodes)
 			}
 			for _, a := range c.agents[1:] {
-				equal(t, "the list of "+a.Name, c.read(c.agent, a), want)
+				wantSameList(t, "the list of "+a.Name, c.read(c.agent, a), want)
 			}
 		}
 	})
@@ -55,6 +55,6 @@ func TestBack_backup(t *testing.T) {
 		c.start(1)
 		got := c.read(c.agent, a)
 		// The agent has registered itself again, because it has another data directory.
-		equal(t, "the restored nodes", list{nodes: got.nodes[1:]}, list{nodes: want.nodes[1:]})
+		wantSameList(t, "the restored nodes", list{nodes: got.nodes[1:]}, list{nodes: want.nodes[1:]})
 	})
 }

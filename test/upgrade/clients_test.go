@@ -27,8 +27,8 @@ func programs(t *testing.T, version string) (agent, check string) {
 	return released(t, version)
 }
 
-// begin starts a one-agent cluster of the given version. keys is the key file, or "".
-func begin(t *testing.T, version, keys string) *program.Agent {
+// startAlone starts a one-agent cluster of the given version. keys is the key file, or "".
+func startAlone(t *testing.T, version, keys string) *program.Agent {
 	t.Helper()
 	agent, _ := programs(t, version)
 	a := program.NewAgent(t, "a1", "--key-file", keys, "--first")
@@ -55,14 +55,14 @@ func TestClients_edits(t *testing.T) {
 	for name, keys := range map[string]string{"plain": "", "with a key": program.NewKey(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := begin(t, "d12ac39", keys)
+			a := startAlone(t, "d12ac39", keys)
 			ask := func(command string) program.Result {
 				return program.Run(t, "awa-agent", append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
 			}
 			awaitList(t, func() program.Result { return ask("node list") })
 			old := "the agent at " + a.Addr() + " is release d12ac39, which has no "
-			host, port := nobody(t)
-			_, other := nobody(t)
+			host, port := unusedAddr(t)
+			_, other := unusedAddr(t)
 			for _, c := range []struct {
 				command string
 				code    int
@@ -100,13 +100,13 @@ func TestClients_old_edits(t *testing.T) {
 	keys := program.NewKey(t)
 	everyCommit(t, func(t *testing.T, commit string) {
 		agent, _ := released(t, commit)
-		a := begin(t, today, keys)
+		a := startAlone(t, today, keys)
 		ask := func(agent, command string) program.Result {
 			return run(t, agent, append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
 		}
 		awaitList(t, func() program.Result { return ask(agent, "node list") })
-		host, port := nobody(t)
-		_, other := nobody(t)
+		host, port := unusedAddr(t)
+		_, other := unusedAddr(t)
 		for _, command := range []string{
 			"node add x1 " + host + " " + port, "node set x1 --label role=db --port " + other, "node maintain x1 --for 1h",
 			"changes", "backup list.json", "node add x2 " + host + " " + port, "node remove x2",
@@ -136,12 +136,12 @@ func TestClients_commands(t *testing.T) {
 func runCommands(t *testing.T, client, server string) {
 	keys := program.NewKey(t)
 	agent, _ := programs(t, client)
-	a := begin(t, server, keys)
+	a := startAlone(t, server, keys)
 	ask := func(command string) program.Result {
 		return run(t, agent, append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
 	}
 	awaitList(t, func() program.Result { return ask("node list") })
-	host, port := nobody(t)
+	host, port := unusedAddr(t)
 	type step struct{ command, says string }
 	steps := []step{
 		{"node add x1 " + host + " " + port, "x1"},
@@ -194,7 +194,7 @@ func TestClients_checks(t *testing.T) {
 		t.Run(pair.check+" asks "+pair.agent, func(t *testing.T) {
 			t.Parallel()
 			_, check := programs(t, pair.check)
-			plain, secure := begin(t, pair.agent, ""), begin(t, pair.agent, keys)
+			plain, secure := startAlone(t, pair.agent, ""), startAlone(t, pair.agent, keys)
 			refused := 3 // it can tell that the key is wrong
 			if pair.check == "d12ac39" {
 				refused = 2
@@ -213,7 +213,7 @@ func TestClients_checks(t *testing.T) {
 			judge(secure, checkKey, 0, "1 node online")
 			judge(secure, "", refused, "key")
 			judge(secure, other, refused, "key")
-			host, port := nobody(t)
+			host, port := unusedAddr(t)
 			for a, keys := range map[*program.Agent]string{plain: "", secure: keys} {
 				r := program.Run(t, "awa-agent", "node", "add", "x1", host, port, "--agent", a.Addr(), "--key-file", keys)
 				if r.Code != 0 {

@@ -33,7 +33,7 @@ func newCluster(t testing.TB, commit, key string, size int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, key: key, ignored: []string{"cluster_name"}} // compared on its own
 	c.agent, c.check = released(t, commit)
-	_, c.port = nobody(t)
+	_, c.port = unusedAddr(t)
 	for i := range size {
 		// On a busy machine, agents need longer timeouts and fewer sweeps.
 		a := program.NewAgent(t, fmt.Sprintf("a%d", i+1), "--key-file", key, "--watch", "1s", "--ping-timeout", "4s")
@@ -81,9 +81,9 @@ func (c *cluster) awaitOK(check string, voters int) {
 	}
 }
 
-// awaitLevel waits until the agents have the same number of changes. If one of them leads, that is
+// awaitSameLength waits until the agents have the same number of changes. If one of them leads, that is
 // all changes.
-func (c *cluster) awaitLevel(agents ...*program.Agent) {
+func (c *cluster) awaitSameLength(agents ...*program.Agent) {
 	c.t.Helper()
 	testaid.Await(c.t, time.Minute, func() error {
 		first := c.ask(c.check, agents[0]).Changes
@@ -183,8 +183,8 @@ func run(t testing.TB, path string, args ...string) program.Result {
 	return program.Run(t, name, args...)
 }
 
-// nobody returns the host and port of an unused address that is reserved for this test.
-func nobody(t testing.TB) (host, port string) {
+// unusedAddr returns the host and port of an unused address that is reserved for this test.
+func unusedAddr(t testing.TB) (host, port string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(testaid.FreeAddr(t))
 	testaid.NoError(t, err)

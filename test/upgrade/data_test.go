@@ -17,31 +17,31 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// opens starts today's program on every agent's data directory, and checks that each has the
+// checkUpgradedData starts today's program on every agent's data directory, and checks that each has the
 // released agent's whole list.
-func (c *cluster) opens(want list) {
+func (c *cluster) checkUpgradedData(want list) {
 	c.t.Helper()
 	today := program.Path("awa-agent")
 	for _, a := range c.agents {
 		c.upgrade(a)
 	}
 	c.awaitOK(program.Path("check_awa"), len(c.agents))
-	c.awaitLevel(c.agents...)
+	c.awaitSameLength(c.agents...)
 	for _, a := range c.agents {
-		equal(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
-		equal(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
+		wantSameList(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
+		wantSameList(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
 	}
 	// Today's program must also reopen the data that it wrote.
 	last := c.agents[len(c.agents)-1]
 	c.run(today, last, "node", "set", "a1", "--label", "after=upgrade")
-	c.awaitLevel(c.agents...)
+	c.awaitSameLength(c.agents...)
 	want = c.read(today, last)
 	for _, a := range c.agents {
 		c.upgrade(a)
 	}
 	c.awaitOK(program.Path("check_awa"), len(c.agents))
 	for _, a := range c.agents {
-		equal(c.t, "the second start of "+a.Name, c.read(today, a), want)
+		wantSameList(c.t, "the second start of "+a.Name, c.read(today, a), want)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestData_one_agent(t *testing.T) {
 		c := newCluster(t, commit, "", 1)
 		c.start(1)
 		c.fill(c.agents[0])
-		c.opens(c.read(c.agent, c.agents[0]))
+		c.checkUpgradedData(c.read(c.agent, c.agents[0]))
 	})
 }
 
@@ -80,9 +80,9 @@ func TestData_three_agents(t *testing.T) {
 		c.start(3)
 		c.agents[2].Kill()
 		c.run(c.agent, c.agents[1], "node", "set", "x4", "--label", "rack=8")
-		c.awaitLevel(c.agents[:2]...)
+		c.awaitSameLength(c.agents[:2]...)
 		c.agents[1].Kill()
-		c.opens(c.read(c.agent, c.agents[0]))
+		c.checkUpgradedData(c.read(c.agent, c.agents[0]))
 	})
 }
 
@@ -102,7 +102,7 @@ func TestData_backup(t *testing.T) {
 		// The agent has registered itself again, because it has another data directory.
 		got.Digest, got.Changes = "", got.Changes[:len(want.Changes)]
 		got.nodes, want.nodes = got.nodes[1:], want.nodes[1:]
-		equal(t, "the restored list", got, want)
+		wantSameList(t, "the restored list", got, want)
 	})
 }
 
@@ -144,7 +144,7 @@ func TestData_key(t *testing.T) {
 			})
 		}
 		c.run(c.agent, a, "node", "set", "x4", "--label", "rack=8")
-		c.opens(c.read(c.agent, a))
+		c.checkUpgradedData(c.read(c.agent, a))
 	})
 }
 
@@ -182,6 +182,6 @@ func TestData_many(t *testing.T) {
 		write(t, backup, string(text))
 		c.restore(c.agent, backup)
 		c.start(1)
-		c.opens(c.read(c.agent, c.agents[0]))
+		c.checkUpgradedData(c.read(c.agent, c.agents[0]))
 	})
 }

@@ -84,5 +84,5 @@ func (c *cluster) store(fields string) {
 			c.t.Fatalf("%s: %d %s", edit, code, answer)
 		}
 	}
-	c.opens(c.read(c.agent, c.agents[0]))
+	c.checkUpgradedData(c.read(c.agent, c.agents[0]))
 }

@@ -35,7 +35,7 @@ func TestFormat(t *testing.T) {
 		if a.Launch(a.Addr()) {
 			got := c.read(today, a)
 			got.Changes = got.Changes[:min(len(got.Changes), len(want.Changes))] // it may update its own node
-			equal(t, "the changes that the release reads", list{Changes: got.Changes}, list{Changes: want.Changes})
+			wantSameList(t, "the changes that the release reads", list{Changes: got.Changes}, list{Changes: want.Changes})
 			c.run(c.agent, a, "node", "set", "x4", "--label", "rack=9")
 			if said := a.Log.String(); strings.Contains(said, "damaged") {
 				t.Errorf("the release takes the file for damaged:\n%s", said)

@@ -47,22 +47,22 @@ func (c *cluster) read(agent string, a *program.Agent) (l list) {
 		c.t.Fatal(err)
 	}
 	for _, n := range l.nodes {
-		c.plain(n)
+		c.normalize(n)
 	}
 	for _, ch := range l.Changes { // a JSON string, formatted by the program that read it last
 		var data map[string]any
 		if err := json.Unmarshal([]byte(fmt.Sprint(ch["data"])), &data); err != nil {
 			c.t.Fatalf("change %v: %v", ch, err)
 		}
-		c.plain(data)
+		c.normalize(data)
 		ch["data"] = data
 	}
 	return l
 }
 
-// plain removes a node's ignored keys and empty values. d12ac39 keeps empty values for keys that it
+// normalize removes a node's ignored keys and empty values. d12ac39 keeps empty values for keys that it
 // doesn't know.
-func (c *cluster) plain(node map[string]any) {
+func (c *cluster) normalize(node map[string]any) {
 	for key, value := range node {
 		if slices.Contains(c.ignored, key) || value == nil || value == "" ||
 			reflect.DeepEqual(value, map[string]any{}) || reflect.DeepEqual(value, []any{}) {
@@ -71,8 +71,8 @@ func (c *cluster) plain(node map[string]any) {
 	}
 }
 
-// equal fails the test unless two lists are the same.
-func equal(t testing.TB, what string, got, want list) {
+// wantSameList fails the test unless two lists are the same.
+func wantSameList(t testing.TB, what string, got, want list) {
 	t.Helper()
 	if got.Cluster != want.Cluster || len(got.Changes) != len(want.Changes) || len(got.nodes) != len(want.nodes) {
 		t.Fatalf("%s: cluster %s with %d changes and %d nodes, want %s with %d and %d", what, got.Cluster,

@@ -27,7 +27,7 @@ func TestNotify_one_agent(t *testing.T) {
 				c, in := newNotifyingCluster(t, commit, 1)
 				c.start(1)
 				a := c.agents[0]
-				host, port := nobody(t)
+				host, port := unusedAddr(t)
 				device := listen(t, host, port)
 				c.run(c.agent, a, "node", "add", "switch1", host, port, "--tcp")
 				c.awaitVerdict(a, "switch1", "online")
@@ -94,7 +94,7 @@ func TestNotify_mixed(t *testing.T) {
 					in.expectOpen(a.Name)
 					a.Start()
 					in.await(a.Name, recovery())
-					c.awaitWell(a)
+					c.awaitHealthy(a)
 				}
 			})
 		})

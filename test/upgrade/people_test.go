@@ -134,8 +134,8 @@ func (w *witness) run(check string) {
 	}
 }
 
-// calm lists the health codes that are allowed while an agent restarts.
-var calm = []string{"NO_KEY", "NO_LEADER", "NO_MAJORITY", "LAST_MAJORITY", "BEHIND", "ISOLATED"}
+// allowedDuringRestart lists the health codes that are allowed while an agent restarts.
+var allowedDuringRestart = []string{"NO_KEY", "NO_LEADER", "NO_MAJORITY", "LAST_MAJORITY", "BEHIND", "ISOLATED"}
 
 // falseAlarm describes what is wrong with a view, or returns "". before and after are the agents
 // that were restarting when the check started and ended, or nil.
@@ -150,7 +150,7 @@ func (v view) falseAlarm(before, after *program.Agent) string {
 	}
 	for _, h := range v.Health {
 		catchesUp := h.Code == "OLD_LIST" && restarts(h.Agent) // it forwards edits before it has applied them
-		if !slices.Contains(calm, h.Code) && !catchesUp {
+		if !slices.Contains(allowedDuringRestart, h.Code) && !catchesUp {
 			return h.Code + " can't be"
 		}
 	}

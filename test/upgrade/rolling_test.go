@@ -38,7 +38,7 @@ func TestRolling(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			forCommits(t, commits, func(t *testing.T, commit string) {
-				roll(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0)
+				rollingUpgrade(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0)
 			})
 		})
 	}
@@ -47,20 +47,20 @@ func TestRolling(t *testing.T) {
 // TestRolling_again repeats TestRolling in random orders, with pauses of up to 3 s.
 func TestRolling_again(t *testing.T) {
 	t.Parallel()
-	times, seed := number(t, envUpgrades, 0), number(t, envSeed, rand.Uint64N(1_000_000))
+	times, seed := envNumber(t, envUpgrades, 0), envNumber(t, envSeed, rand.Uint64N(1_000_000))
 	for last := seed + times; seed < last; seed++ {
 		t.Run(fmt.Sprint(envSeed, "=", seed), func(t *testing.T) {
 			t.Parallel()
 			everyCommit(t, func(t *testing.T, commit string) {
 				random := rand.New(rand.NewPCG(seed, 0))
-				roll(t, commit, random.IntN(3), random, 3*time.Second)
+				rollingUpgrade(t, commit, random.IntN(3), random, 3*time.Second)
 			})
 		})
 	}
 }
 
-// number returns the value of an environment variable, or usual if it is unset.
-func number(t *testing.T, variable string, usual uint64) uint64 {
+// envNumber returns the value of an environment variable, or usual if it is unset.
+func envNumber(t *testing.T, variable string, usual uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(variable)
 	if text == "" {
@@ -73,10 +73,10 @@ func number(t *testing.T, variable string, usual uint64) uint64 {
 	return n
 }
 
-// roll upgrades a cluster's agents, the leader after leaderAt others, while all agents take edits
+// rollingUpgrade upgrades a cluster's agents, the leader after leaderAt others, while all agents take edits
 // and both versions of check_awa poll them. It waits up to pause before stopping each agent. One
 // cluster in three has a key.
-func roll(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause time.Duration) {
+func rollingUpgrade(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause time.Duration) {
 	key := ""
 	if leaderAt == 1 {
 		key = program.NewKey(t)
@@ -103,7 +103,7 @@ func roll(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause ti
 		w.excuse(a)
 		write(c.t, filepath.Join(a.Dir, "cluster_info.json"), `{"labels":{"rack":"`+a.Name+`"}}`)
 		editWhile(editors, a, func() { c.upgrade(a) })
-		c.awaitWell(a)
+		c.awaitHealthy(a)
 		w.excuse(nil)
 		if step == 0 {
 			c.run(program.Path("awa-agent"), a, "cluster", "name", "prod")
@@ -113,11 +113,11 @@ func roll(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause ti
 		e.edit()
 	}
 	w.end()
-	c.agree(editors)
+	c.checkAgreement(editors)
 }
 
-// awaitWell waits after upgrading an agent, as docs/install.md describes.
-func (c *cluster) awaitWell(a *program.Agent) {
+// awaitHealthy waits after upgrading an agent, as docs/install.md describes.
+func (c *cluster) awaitHealthy(a *program.Agent) {
 	c.t.Helper()
 	r := run(c.t, program.Path("check_awa"), "-H", a.Addr(), "-k", c.key, "-t", "20", "--exclude", "x*",
 		"--wait", "50s", "--health", "LAST_MAJORITY=warning")
@@ -126,18 +126,18 @@ func (c *cluster) awaitWell(a *program.Agent) {
 	}
 }
 
-// agree checks that all agents have the same list, with all of the editors' edits, and know the
+// checkAgreement checks that all agents have the same list, with all of the editors' edits, and know the
 // cluster name.
-func (c *cluster) agree(editors []*editor) {
+func (c *cluster) checkAgreement(editors []*editor) {
 	c.t.Helper()
 	today := program.Path("awa-agent")
 	c.awaitOK(program.Path("check_awa"), 3)
 	c.awaitOK(c.check, 3)
-	c.awaitLevel(c.agents...)
+	c.awaitSameLength(c.agents...)
 	want := c.read(today, c.agents[0])
 	for _, a := range c.agents {
-		equal(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
-		equal(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
+		wantSameList(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
+		wantSameList(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
 		if name := c.ask(program.Path("check_awa"), a).Name; name != "prod" {
 			c.t.Errorf("the cluster is %q for %s", name, a.Name)
 		}

@@ -68,7 +68,7 @@ func KeepVoters() Option {
 // AnyVoters makes New return without waiting for the voters.
 func AnyVoters() Option { return func(o *options) { o.anyVoters = true } }
 
-// WithKey gives the cluster a key file, so that agents and clients use TLS.
+// WithKey creates a cluster key file, so that agents and clients use TLS.
 func WithKey(keys ...trust.Key) Option { return func(o *options) { o.keys = keys } }
 
 // Cluster is a group of agents, identified by index. The first agent founds the cluster, and the
@@ -116,8 +116,8 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	}
 	c.outcomes.keys = map[string]*account{}
 	folder := t.TempDir() // is removed after the clean-up below
-	c.takeKey(folder)
-	c.client = api.NewClient(c.asks())
+	c.setUpKey(folder)
+	c.client = api.NewClient(c.clientConfig())
 	t.Cleanup(c.finish)
 	for i := range n {
 		c.add(filepath.Join(folder, fmt.Sprintf("n%d", i)))
@@ -211,7 +211,7 @@ func (c *Cluster) Client() *api.Client { return c.client }
 
 // Stranger returns a client that identifies itself as the given agent.
 func (c *Cluster) Stranger(who awa.Caller) *api.Client {
-	cfg := c.asks()
+	cfg := c.clientConfig()
 	cfg.Caller = func() awa.Caller { return who }
 	s := api.NewClient(cfg)
 	c.t.Cleanup(s.Close)
@@ -249,7 +249,7 @@ func (c *Cluster) Start(agents ...int) {
 // TryStart is Start for an agent that daemon.Open may refuse.
 func (c *Cluster) TryStart(i int) error {
 	a := c.agent(i)
-	if err := c.over(i); err != nil {
+	if err := c.waitStopped(i); err != nil {
 		return err
 	}
 	ln := c.net.attach(i)
@@ -301,7 +301,7 @@ func (c *Cluster) Stop(agents ...int) {
 		c.cancel(i)
 	}
 	for _, i := range agents {
-		if err := c.over(i); err != nil {
+		if err := c.waitStopped(i); err != nil {
 			c.t.Errorf("agent %d ended with an error: %v", i, err)
 		}
 	}
@@ -334,9 +334,9 @@ func (c *Cluster) cancel(i int) {
 	a.cancel = nil
 }
 
-// over waits until a canceled agent has stopped, if it was running, and returns the error that it
+// waitStopped waits until a canceled agent has stopped, if it was running, and returns the error that it
 // ended with.
-func (c *Cluster) over(i int) error {
+func (c *Cluster) waitStopped(i int) error {
 	a := c.agent(i)
 	if a.done == nil {
 		return nil
@@ -353,7 +353,7 @@ func (c *Cluster) over(i int) error {
 // cluster until Return is called.
 func (c *Cluster) Ended(i int) error {
 	c.t.Helper()
-	err := c.over(i)
+	err := c.waitStopped(i)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.agents[i].left, c.agents[i].died, c.agents[i].err = true, false, nil
@@ -375,13 +375,13 @@ func (c *Cluster) Return(i int) {
 	c.agents[i].left = false
 }
 
-// Move gives a stopped agent a new port.
+// Move assigns a new port to a stopped agent.
 func (c *Cluster) Move(i int) {
 	c.t.Helper()
 	if c.Up(i) {
 		c.t.Fatalf("agent %d must be down to get another port", i)
 	}
-	if err := errors.Join(c.over(i), c.net.move(i)); err != nil {
+	if err := errors.Join(c.waitStopped(i), c.net.move(i)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -392,7 +392,7 @@ func (c *Cluster) Wipe(i int) {
 	if c.Up(i) {
 		c.t.Fatalf("agent %d must be down to lose its data", i)
 	}
-	if err := errors.Join(c.over(i), os.RemoveAll(c.Dir(i))); err != nil {
+	if err := errors.Join(c.waitStopped(i), os.RemoveAll(c.Dir(i))); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -35,7 +35,7 @@ func (c *Cluster) finish() {
 	}
 	c.Stop(c.Running()...)
 	for i := range c.Len() { // those that were killed and not started again
-		if err := c.over(i); err != nil {
+		if err := c.waitStopped(i); err != nil {
 			c.t.Errorf("agent %d ended with an error: %v", i, err)
 		}
 	}
@@ -50,7 +50,7 @@ func (c *Cluster) finish() {
 		return
 	}
 	for i := range c.Len() {
-		c.t.Logf("agent %d, uid %s:\n%s", i, c.UID(i), c.agent(i).log.end())
+		c.t.Logf("agent %d, uid %s:\n%s", i, c.UID(i), c.agent(i).log.tail())
 	}
 }
 
@@ -61,16 +61,16 @@ func Main(m *testing.M) int {
 		return code
 	}
 	// A request that was interrupted by killing its agent ends only when it times out.
-	if err := eventually(func() error { return goleak.Find(leftovers()...) }); err != nil {
+	if err := eventually(func() error { return goleak.Find(ignoredGoroutines()...) }); err != nil {
 		fmt.Fprintln(os.Stderr, "after all tests:", err)
 		return 1
 	}
 	return 0
 }
 
-// leftovers lists the goroutines to ignore: they end on their own, or are shared by the whole
+// ignoredGoroutines lists the goroutines to ignore: they end on their own, or are shared by the whole
 // process.
-func leftovers() []goleak.Option {
+func ignoredGoroutines() []goleak.Option {
 	return []goleak.Option{
 		// Checks only every ten seconds whether its server has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
@@ -105,7 +105,7 @@ func (c *Cluster) settle() error {
 			}
 		}
 	}
-	if err := eventually(func() error { return c.registered(members) }); err != nil {
+	if err := eventually(func() error { return c.checkRegistered(members) }); err != nil {
 		return err
 	}
 	// This edit is ordered after all edits with an unknown outcome, so none of those can still commit
@@ -120,15 +120,15 @@ func (c *Cluster) settle() error {
 	if err != nil {
 		return fmt.Errorf("the whole cluster takes no edit: %w", err)
 	}
-	changes, err := c.same()
+	changes, err := c.waitSameChanges()
 	if err != nil {
 		return err
 	}
 	return c.outcomes.check(changes)
 }
 
-// registered returns an error unless each agent's own list has an up-to-date entry for it.
-func (c *Cluster) registered(agents []int) error {
+// checkRegistered returns an error unless each agent's own list has an up-to-date entry for it.
+func (c *Cluster) checkRegistered(agents []int) error {
 	for _, i := range agents {
 		changes, err := c.Changes(i)
 		if err != nil {
@@ -149,14 +149,14 @@ func (c *Cluster) registered(agents []int) error {
 // while edits are in progress.
 func (c *Cluster) WaitSame() []awa.Change {
 	c.t.Helper()
-	changes, err := c.same()
+	changes, err := c.waitSameChanges()
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return changes
 }
 
-func (c *Cluster) same() ([]awa.Change, error) {
+func (c *Cluster) waitSameChanges() ([]awa.Change, error) {
 	var changes []awa.Change
 	err := eventually(func() error {
 		running := c.running()
@@ -295,7 +295,7 @@ func checkFolder(dir string) (changes []awa.Change, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if want, have := text(l.Nodes()), text(st.Nodes()); want != have {
+	if want, have := toJSON(l.Nodes()), toJSON(st.Nodes()); want != have {
 		return nil, fmt.Errorf("the changes make %s, and the nodes are %s", want, have)
 	}
 	return changes, nil

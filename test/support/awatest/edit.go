@@ -33,7 +33,7 @@ func (c *Cluster) Edit(ctx context.Context, i int, e awa.Edit) (uint64, awa.Node
 		e.Key = awa.NewUID()
 	}
 	id, node, err := c.client.Edit(ctx, c.Addr(i), e, 0)
-	if problem := c.outcomes.note(e.Key, id, node, err); problem != nil {
+	if problem := c.outcomes.record(e.Key, id, node, err); problem != nil {
 		c.t.Errorf("edit %s at agent %d: %v", e.Data, i, problem)
 	}
 	return id, node, err
@@ -52,8 +52,8 @@ func (c *Cluster) Acknowledged() int {
 	return n
 }
 
-// note records a reply, and returns an error if it contradicts an earlier one.
-func (l *outcomes) note(key string, id uint64, node awa.Node, err error) error {
+// record records a reply, and returns an error if it contradicts an earlier one.
+func (l *outcomes) record(key string, id uint64, node awa.Node, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := l.keys[key]
@@ -110,15 +110,15 @@ func (l *outcomes) check(changes []awa.Change) error {
 		if err != nil {
 			return err
 		}
-		if was, told := text(n), text(a.node); was != told {
+		if was, told := toJSON(n), toJSON(a.node); was != told {
 			return fmt.Errorf("change %d made %s, and its client was answered %s", c.ID, was, told)
 		}
 	}
 	return nil
 }
 
-// text returns v as JSON, for comparisons.
-func text(v any) string {
+// toJSON returns v as JSON, for comparisons.
+func toJSON(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err.Error()
@@ -138,7 +138,7 @@ func UpdateEdit(n awa.Node) awa.Edit { return edit(awa.Update, n) }
 func DeleteEdit(id uint64) awa.Edit { return edit(awa.Delete, map[string]any{"id": id}) }
 
 func edit(a awa.Action, data any) awa.Edit {
-	return awa.Edit{Action: a, Data: []byte(text(data)), Key: awa.NewUID()}
+	return awa.Edit{Action: a, Data: []byte(toJSON(data)), Key: awa.NewUID()}
 }
 
 // Insist is like Edit, but retries while there is no majority or the outcome is unknown, as during

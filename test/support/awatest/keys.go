@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// takeKey writes the cluster's key file, if it has a key, and creates the client's keyring.
-func (c *Cluster) takeKey(folder string) {
+// setUpKey writes the cluster's key file, if it has a key, and creates the client's keyring.
+func (c *Cluster) setUpKey(folder string) {
 	c.t.Helper()
 	if len(c.opts.keys) == 0 {
 		return
@@ -34,8 +34,8 @@ func (c *Cluster) writeKeys(keys []trust.Key) {
 	}
 }
 
-// asks returns the configuration of a client that is not an agent.
-func (c *Cluster) asks() api.ClientConfig {
+// clientConfig returns the configuration of a client that is not an agent.
+func (c *Cluster) clientConfig() api.ClientConfig {
 	cfg := api.ClientConfig{Dial: c.net.dialer(outside)}
 	if c.keys != nil {
 		cfg.Secure = c.keys.Secure

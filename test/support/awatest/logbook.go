@@ -45,8 +45,8 @@ func (l *logbook) lines() []string {
 	return strings.Split(strings.TrimSuffix(l.text.String(), "\n"), "\n")
 }
 
-// end returns the last lines that an administrator would see.
-func (l *logbook) end() string {
+// tail returns the last lines that an administrator would see.
+func (l *logbook) tail() string {
 	const most = 80
 	var kept []string
 	for _, line := range l.lines() {

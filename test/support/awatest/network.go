@@ -63,7 +63,7 @@ func (n *network) addr(host int) string {
 	return n.ports[host].tcp.Addr().String()
 }
 
-// move gives a stopped agent a new port.
+// move assigns a new port to a stopped agent.
 func (n *network) move(host int) error {
 	tcp, err := listenLoopback()
 	if err != nil {
@@ -93,7 +93,7 @@ func (n *network) kill(host int, stop func()) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.ports[host].up, n.ports[host].dies = false, dies
-		n.touch()
+		n.wakeDialers()
 	}
 	dies(true)
 	n.drop(func(c *conn) bool { return c.from == host || c.to == host })
@@ -112,9 +112,9 @@ func (n *network) cut(silent bool, hosts []int) {
 	for _, h := range hosts {
 		n.side[h] = next + 1
 	}
-	n.touch()
+	n.wakeDialers()
 	n.mu.Unlock()
-	n.drop(func(c *conn) bool { return n.parted(c.from, c.to) })
+	n.drop(func(c *conn) bool { return n.isPartitioned(c.from, c.to) })
 }
 
 // heal undoes all cuts.
@@ -122,17 +122,17 @@ func (n *network) heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.side)
-	n.touch()
+	n.wakeDialers()
 }
 
-// touch wakes the calls that hang; the caller holds mu.
-func (n *network) touch() {
+// wakeDialers wakes the calls that hang; the caller holds mu.
+func (n *network) wakeDialers() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 }
 
-// parted reports whether a cut separates two agents; the caller holds mu.
-func (n *network) parted(from, to int) bool {
+// isPartitioned reports whether a cut separates two agents; the caller holds mu.
+func (n *network) isPartitioned(from, to int) bool {
 	return from != outside && to != outside && n.side[from] != n.side[to]
 }
 
@@ -164,7 +164,7 @@ func (n *network) close() {
 // dialer returns the dial function for an agent, or for the test (outside).
 func (n *network) dialer(from int) api.Dial {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		to, err := n.way(ctx, from, addr)
+		to, err := n.route(ctx, from, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -176,15 +176,15 @@ func (n *network) dialer(from int) api.Dial {
 	}
 }
 
-// way returns the agent at an address. It blocks while a silent cut separates that agent from the
+// route returns the agent at an address. It blocks while a silent cut separates that agent from the
 // caller.
-func (n *network) way(ctx context.Context, from int, addr string) (int, error) {
+func (n *network) route(ctx context.Context, from int, addr string) (int, error) {
 	for {
 		n.mu.Lock()
 		to := n.find(addr)
 		dies := from != outside && n.ports[from].dies
 		refused := to < 0 || !n.ports[to].up || from != outside && !n.ports[from].up
-		parted := !refused && n.parted(from, to)
+		parted := !refused && n.isPartitioned(from, to)
 		silent, changed := n.silent, n.changed
 		n.mu.Unlock()
 		switch {
@@ -229,7 +229,7 @@ func (n *network) track(tcp net.Conn, from, to int) (net.Conn, error) {
 	c := &conn{tcp.(*net.TCPConn), n, from, to}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.parted(from, to) || !n.ports[to].up || from != outside && !n.ports[from].up {
+	if n.isPartitioned(from, to) || !n.ports[to].up || from != outside && !n.ports[from].up {
 		c.TCPConn.Close()
 		return nil, refusal()
 	}

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/test/support/awatest"
 )
 
-func TestPromise_NineAgentsComeAndGo(t *testing.T) { comeAndGo(t, 9, 1) }
+func TestPromise_NineAgentsComeAndGo(t *testing.T) { restartUnderLoad(t, 9, 1) }
 
 func TestPromise_AllAgentsWithKeyFallAtOnce(t *testing.T) {
 	t.Parallel()

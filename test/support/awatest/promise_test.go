@@ -20,11 +20,11 @@ import (
 // sequence of changes, and it contains every acknowledged edit.
 
 func TestPromise_AgentsComeAndGo(t *testing.T) {
-	comeAndGo(t, 3, 2)
+	restartUnderLoad(t, 3, 2)
 }
 
-// comeAndGo kills, stops and restarts agents one at a time while others write.
-func comeAndGo(t *testing.T, agents, rounds int) {
+// restartUnderLoad kills, stops and restarts agents one at a time while others write.
+func restartUnderLoad(t *testing.T, agents, rounds int) {
 	t.Parallel()
 	// The next agent goes down as soon as the previous one is back. A replaced voter wouldn't regain
 	// its vote that quickly.
@@ -67,7 +67,7 @@ func TestPromise_Partition(t *testing.T) {
 			var all sync.WaitGroup
 			for _, i := range few {
 				all.Go(func() {
-					err := refused(c, i)
+					err := editUntilRefused(c, i)
 					for _, j := range many {
 						if !errors.Is(err, awa.ErrNoMajority) || !strings.Contains(err.Error(), c.Name(j)) {
 							t.Errorf("agent %d does not say that voter %s is missing: %v", i, c.Name(j), err)
@@ -88,9 +88,9 @@ func TestPromise_Partition(t *testing.T) {
 	}
 }
 
-// refused sends edits to an agent without a majority until one is definitely refused. At first the
+// editUntilRefused sends edits to an agent without a majority until one is definitely refused. At first the
 // agent may still think it leads, and an edit that it starts to replicate has an unknown outcome.
-func refused(c *awatest.Cluster, i int) error {
+func editUntilRefused(c *awatest.Cluster, i int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), awatest.Patience)
 	defer cancel()
 	for n := 0; ; n++ {

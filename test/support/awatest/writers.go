@@ -28,7 +28,7 @@ func (c *Cluster) Write(perAgent int) *Writers {
 		for j := range perAgent {
 			w.all.Go(func() {
 				for n := 0; ctx.Err() == nil; n++ {
-					w.life(ctx, i, fmt.Sprintf("w%d-%d-%d", i, j, n))
+					w.cycleNode(ctx, i, fmt.Sprintf("w%d-%d-%d", i, j, n))
 				}
 			})
 		}
@@ -55,8 +55,8 @@ func (w *Writers) WaitProgress(edits int) {
 	})
 }
 
-// life creates, updates and removes one node, as far as its edits succeed.
-func (w *Writers) life(ctx context.Context, home int, name string) {
+// cycleNode creates, updates and removes one node, as far as its edits succeed.
+func (w *Writers) cycleNode(ctx context.Context, home int, name string) {
 	n, err := w.edit(ctx, home, CreateEdit(name))
 	for i := 0; err == nil && ctx.Err() == nil && i < 3; i++ {
 		n.Labels = map[string]string{"round": fmt.Sprint(i)}
