@@ -124,8 +124,13 @@ func prepare(list List, log *slog.Logger) error {
 	historyChanged := b.History != m.History && b.History != (awa.History{})
 	if historyChanged { // places and terms of two histories can't be compared
 		next.Dropped = place{}
-		if err := errors.Join(list.DeleteLog(0, math.MaxUint64), list.SetStable(termKey, bigEndian(0)),
-			list.SetStable(voteTermKey, bigEndian(0))); err != nil {
+		if err := list.DeleteLog(0, math.MaxUint64); err != nil {
+			return err
+		}
+		if err := list.SetStable(termKey, bigEndian(0)); err != nil {
+			return err
+		}
+		if err := list.SetStable(voteTermKey, bigEndian(0)); err != nil {
 			return err
 		}
 	}
@@ -151,7 +156,10 @@ func continueLog(list List, b base) error {
 	if !hasBaseEntry {
 		lastStale = b.At.Index // a crash after a snapshot left the log that it replaced
 	}
-	return errors.Join(list.DeleteLog(1, lastStale), list.SetVoters(b.voters()))
+	if err := list.DeleteLog(1, lastStale); err != nil {
+		return err
+	}
+	return list.SetVoters(b.voters())
 }
 
 // startLog makes this agent the sole voter of an empty log, whose entries come after all that the list
@@ -171,7 +179,10 @@ func startLog(list List, b base) error {
 	b.Servers = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}
 	b.ServersIndex = b.At.Index
 	b.VotersSince = m.Voters.Mark().Since
-	if err := errors.Join(list.SetStable(termKey, bigEndian(b.At.Term)), b.save(list)); err != nil {
+	if err := list.SetStable(termKey, bigEndian(b.At.Term)); err != nil {
+		return err
+	}
+	if err := b.save(list); err != nil {
 		return err
 	}
 	return list.SetPlace(b.At.Index, b.At.Term, b.voters())

@@ -3,7 +3,6 @@ package consensus
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -78,7 +77,10 @@ func dropOutdatedLog(list List) error {
 	if err := list.SetPlace(0, 0, m.Voters); err != nil {
 		return err
 	}
-	return errors.Join(list.DeleteLog(0, math.MaxUint64), base{History: b.History, Dropped: b.Dropped}.save(list))
+	if err := list.DeleteLog(0, math.MaxUint64); err != nil {
+		return err
+	}
+	return base{History: b.History, Dropped: b.Dropped}.save(list)
 }
 
 func (c *Consensus) names(v awa.VoterSet) (names []string) {

@@ -62,7 +62,10 @@ func Upgrade(list List, dataDir string) error {
 	if len(floor) == 16 {
 		b.Dropped = place{binary.BigEndian.Uint64(floor), binary.BigEndian.Uint64(floor[8:])}
 	}
-	if err := errors.Join(list.SetPlace(m.Index, m.Term, m.Voters), b.save(list)); err != nil {
+	if err := list.SetPlace(m.Index, m.Term, m.Voters); err != nil {
+		return err
+	}
+	if err := b.save(list); err != nil {
 		return err
 	}
 	if err := errors.Join(os.RemoveAll(dir+".old"), os.Rename(dir, dir+".old")); err != nil { // all of it or nothing
