@@ -20,10 +20,11 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	var differing []awa.NodeStatus
 	for _, n := range st.Nodes {
 		skew, known := diagnosis.CertainSkew(n)
-		if known {
-			compared++
+		if !known || n.Node.Name == st.Agent { // a clone has this server's name, and its own finding
+			continue
 		}
-		if known && skew > awa.DefaultMaxSkew {
+		compared++
+		if skew > awa.DefaultMaxSkew {
 			differing = append(differing, n)
 		}
 	}

@@ -99,7 +99,9 @@ func (s Server) Set(key, value string) string {
 }
 
 // Edit returns the command that opens the configuration at a key.
-func (s Server) Edit(key string) string { return "vi +/" + key + " " + command.Quote(s.ConfigFile) }
+func (s Server) Edit(key string) string {
+	return "vi +/" + key + " " + command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile))
+}
 
 // Open returns the command that opens the configuration.
 func (s Server) Open() string { return "vi " + command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile)) }
