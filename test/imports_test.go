@@ -26,10 +26,14 @@ var allowed = map[string][]string{
 	},
 	"agent/checks": {"agent/host/command", "pkg/awa"},
 	"agent/cli": {
-		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/checks", "agent/daemon",
+		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/config", "agent/daemon",
 		"agent/events", "agent/host", "agent/host/command", "agent/list/backoff", "agent/list/backup",
 		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
 		"pkg/diagnosis", "pkg/trust",
+	},
+	"agent/config": {
+		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
+		"pkg/conf",
 	},
 	"agent/daemon": {
 		"agent/checks", "agent/events", "agent/host", "agent/list/consensus",
@@ -82,10 +86,10 @@ const forAll = "pkg/words"
 // owner is the one package that may name a library, or several where the
 // library is a language of its own: command lines and JSON.
 var owner = map[string][]string{
-	"github.com/alecthomas/kong":       {"agent/cli", "check", "packaging/manual"},
+	"github.com/alecthomas/kong":       {"agent/cli", "agent/config", "check", "packaging/manual"},
 	"github.com/coreos/go-systemd/v22": {"agent/cli"},
 	"github.com/goccy/go-json": {
-		"agent/cli", "agent/list/consensus", "agent/list/replica", "agent/notify", "agent/web/metrics",
+		"agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica", "agent/notify", "agent/web/metrics",
 		"check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
 	},
 	"github.com/hashicorp/go-hclog":          {"agent/list/consensus"},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -38,7 +39,7 @@ func (f askFlags) open(role awa.Role) (*api.Client, conf.Client, error) {
 	if err != nil {
 		return nil, usual, usageError{fmt.Errorf("--agent: %w", err)}
 	}
-	path := keyPath(usual.KeyFile, usual.AgentKeyFile)
+	path := config.KeyPath(usual.KeyFile, usual.AgentKeyFile)
 	if role == awa.RoleCheck {
 		path, err = conf.FindKey(usual.KeyFile, append([]string{usual.AgentKeyFile}, conf.CheckKeyFiles()...)...)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/conf"
 )
@@ -171,11 +172,11 @@ func fail(stderr io.Writer, err error) int {
 
 // newParser returns the command-line parser.
 func newParser(options ...kong.Option) *kong.Kong {
+	options = append(options, config.Options()...)
 	parser, err := kong.New(&cli{}, append(options,
 		kong.Name("awa-agent"),
 		kong.Description("The are-we-alive agent keeps a cluster's node list and reports which nodes are alive."),
 		kong.UsageOnError(),
-		kong.NamedMapper("span", kong.MapperFunc(readSpan)),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		vars(),
 	)...)

@@ -3,48 +3,15 @@ package cli
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
-
-func TestReadConfig_files(t *testing.T) {
-	dir := t.TempDir()
-	at := func(name string) string { return filepath.Join(dir, name) }
-	filled := func(size int) []byte {
-		const fields = `{"my_name":"n1"}`
-		return []byte(fields + strings.Repeat(" ", size-len(fields)))
-	}
-	for name, size := range map[string]int{"full": conf.MaxSize, "large": conf.MaxSize + 1} {
-		testaid.NoError(t, os.WriteFile(at(name), filled(size), 0o600))
-	}
-	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
-	for name, want := range map[string]string{
-		"full":  "",
-		"large": "the configuration can't be read: DIR/large is larger than 1 MiB",
-		"pipe": "the configuration can't be read: DIR/pipe is a pipe: write what comes out of it to a file, and " +
-			"name that file",
-	} {
-		t.Run(name, func(t *testing.T) {
-			_, fields, err := readConfig(at(name))
-			if want == "" {
-				if err != nil || string(fields["my_name"]) != `"n1"` {
-					t.Errorf("%s, %v", fields, err)
-				}
-				return
-			}
-			if err == nil || strings.ReplaceAll(err.Error(), dir, "DIR") != want {
-				t.Errorf("%v, want %s", err, want)
-			}
-		})
-	}
-}
 
 // The commands for a stopped agent and those for its key find both where the agent does.
 func TestAgentFiles(t *testing.T) {
@@ -84,22 +51,22 @@ func TestCheckKeyFiles(t *testing.T) {
 
 // A user who can write a configuration with programs could run any program with the cluster key.
 func TestConfig_writableByOthers(t *testing.T) {
-	for config, want := range map[string]string{
+	for keys, want := range map[string]string{
 		`"checks": {"up": "true"}`: "the configuration has checks, and other users may change",
 		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users may change",
 		`"on_event": ""`:           "",
 	} {
 		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {
 			t.Chdir(t.TempDir())
-			write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+config+`}`, 0o600)
+			write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 			testaid.NoError(t, os.Chmod(name, mode))
-			_, err := parseRun([]string{"run"}) // as at a start and at a reload
+			_, err := config.Parse([]string{"run"}) // as at a start and at a reload
 			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%s with %s of mode %o: %v, want %q", config, name, mode, err, want)
+				t.Errorf("%s with %s of mode %o: %v, want %q", keys, name, mode, err, want)
 			}
 			got := doctorSays(t)
 			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
-				t.Errorf("%s with %s of mode %o: doctor says %s", config, name, mode, got)
+				t.Errorf("%s with %s of mode %o: doctor says %s", keys, name, mode, got)
 			}
 		}
 	}
@@ -114,7 +81,9 @@ func TestRefusal_agentOwnsFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "on_event": "/bin/true"}`, 0o600)
 	testaid.NoError(t, os.Chown(awa.ConfigName, nobody, nobody))
-	if own, other := refusal(awa.ConfigName, nobody), refusal(awa.ConfigName, 1); own != nil || other == nil {
+	file, err := config.ReadFile(awa.ConfigName)
+	testaid.NoError(t, err)
+	if own, other := refusal(file, nobody), refusal(file, 1); own != nil || other == nil {
 		t.Errorf("the findings are %v for its owner, and %v for another user", own, other)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"os/user"
@@ -20,10 +19,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/goccy/go-json"
-
 	"are-we-alive/agent/admin/doctor"
-	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/store"
@@ -74,19 +71,20 @@ func (c *doctorCmd) examine(ctx context.Context, tried chan<- []doctor.Finding) 
 	if syscall.Access(".", 1) != nil {
 		os.Chdir("/") // this user can't access the working directory, for example after su
 	}
-	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
-	if path == "" && hasSystemd() && hasUnit() {
+	loaded, err := config.Load(c.Config)
+	if loaded.File.Path == "" && hasSystemd() && hasUnit() {
 		tried <- nil
 		return notSetUp(), false
 	}
-	cfg := usable(fields).config(nil)
-	s := describe(path, fields, cfg)
+	cfg := loaded.Daemon()
+	s := describe(loaded)
 	s.Began = began
 	if err != nil {
-		found, s.Broken = unreadable(path, err), true
+		found = unreadable(loaded.File.Path, err)
+		s.Broken = true
 		s.Denied = errors.Is(err, fs.ErrPermission)
 	} else {
-		found, s.Broken = c.checkConfig(s, cfg)
+		found, s.Broken = c.checkConfig(s, loaded)
 	}
 	if !c.Notify {
 		cfg.Notify = nil
@@ -106,31 +104,27 @@ func (c *doctorCmd) examine(ctx context.Context, tried chan<- []doctor.Finding) 
 }
 
 // checkConfig returns the findings about a configuration that could be read. broken means that the agent refuses it.
-func (c *doctorCmd) checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, broken bool) {
-	known := byKey(runFlags(newParser()))
-	for _, key := range slices.Sorted(maps.Keys(known)) {
-		if value, set := s.Settings[key]; set {
-			if _, err := configValue(known[key], value); err != nil {
-				found = append(found, doctor.Fault(fmt.Sprintf("%s in %s %v", key, s.ConfigFile, err), "Correct the value",
-					s.Edit(key))...)
-			}
-		}
+func (c *doctorCmd) checkConfig(s doctor.Server, loaded *config.Config) (found []doctor.Finding, broken bool) {
+	for _, m := range loaded.File.Wrong {
+		text := fmt.Sprintf("%s in %s %s", m.Key, s.ConfigFile, m.Cause)
+		found = append(found, doctor.Fault(text, "Correct the value", s.Edit(m.Key))...)
 	}
 	if found == nil {
 		uid := s.User.UID
 		if c.Config != "" && os.Geteuid() != 0 { // a user's own draft
 			uid = os.Geteuid()
 		}
-		found = refusal(s.ConfigFile, uid)
+		found = refusal(loaded.File, uid)
 	}
 	broken = found != nil && found[0].Fault
-	for _, k := range usable(s.Settings).ignored {
-		text := fmt.Sprintf("The agent ignores %s in %s, which %s", k.key, s.ConfigFile, k.cause)
-		found = append(found, doctor.Fault(text, "Correct the value", s.Edit(k.key))...)
+	for _, m := range loaded.File.Ignored {
+		text := fmt.Sprintf("The agent ignores %s in %s, which %s", m.Key, s.ConfigFile, m.Cause)
+		found = append(found, doctor.Fault(text, "Correct the value", s.Edit(m.Key))...)
 	}
-	for _, k := range unknownKeys(s.ConfigFile, s.Settings, known) {
-		found = append(found, k.finding(s)...)
+	for _, k := range loaded.File.Unknown {
+		found = append(found, unknownKey(s, k)...)
 	}
+	cfg := loaded.Daemon()
 	if fix := openSecrets(s.ConfigFile, cfg); fix != "" {
 		found = append(found, doctor.Fault("All users can read the URLs of notify in "+s.ConfigFile,
 			"Let only root and the agent read it", fix)...)
@@ -150,17 +144,9 @@ const validateWithin = 2 * time.Second
 
 // refusal validates a configuration as awa-agent run does for user uid, and returns nil if it is valid. It ignores a
 // missing key file, which has its own finding.
-func refusal(path string, uid int) []doctor.Finding {
+func refusal(file *config.File, uid int) []doctor.Finding {
 	refused := make(chan error, 1)
-	go func() {
-		cmd, err := parseRunAs([]string{"run", "--config=" + path}, uid)
-		if err == nil {
-			cfg := cmd.config(nil)
-			cfg.KeyFile, cfg.KeySought, cfg.Insecure = "", "", true
-			err = cmd.validate(cfg)
-		}
-		refused <- err
-	}()
+	go func() { refused <- file.CheckAs(uid) }()
 	select {
 	case err := <-refused:
 		if err == nil {
@@ -170,7 +156,7 @@ func refusal(path string, uid int) []doctor.Finding {
 		if f, ok := errors.AsType[*command.Fault](err); ok && f.On != "" {
 			return doctor.Fault(text, "Correct that", f.Remedy+" "+command.Quote(f.On))
 		}
-		return doctor.Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(path, awa.ConfigFile)))
+		return doctor.Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(file.Path, awa.ConfigFile)))
 	case <-time.After(validateWithin):
 		return doctor.Fine("The configuration was not checked completely, because that took over " + validateWithin.String())
 	}
@@ -218,27 +204,28 @@ func unreadable(path string, err error) []doctor.Finding {
 	return doctor.Fault(text, "If it has no passwords, let all users read it", "chmod 644 "+command.Quote(path))
 }
 
-// finding returns the fault of a key that the agent ignores.
-func (k unknownKey) finding(s doctor.Server) []doctor.Finding {
-	text := fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.key, k.file)
-	if s.Settings[k.nearest] != nil && k.nearest != "" {
-		return doctor.Fault(text, "Move its value into "+k.nearest+", delete it, then restart the agent", s.Open())
+// unknownKey returns the fault of a key that the agent ignores.
+func unknownKey(s doctor.Server, k config.UnknownKey) []doctor.Finding {
+	text := fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.Key, s.ConfigFile)
+	if s.Settings[k.Nearest] != nil && k.Nearest != "" {
+		return doctor.Fault(text, "Move its value into "+k.Nearest+", delete it, then restart the agent", s.Open())
 	}
-	remedy, to := "Turn it into a comment", "#"+k.key
-	if k.nearest != "" {
-		remedy, to = "Write "+k.nearest+", then restart the agent", k.nearest
+	remedy, to := "Turn it into a comment", "#"+k.Key
+	if k.Nearest != "" {
+		remedy, to = "Write "+k.Nearest+", then restart the agent", k.Nearest
 	}
 	editor := "vi"
-	if awa.CheckName(k.key) == nil {
-		editor = fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/'`, k.key, to)
+	if awa.CheckName(k.Key) == nil {
+		editor = fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/'`, k.Key, to)
 	}
-	return doctor.Fault(text, remedy, editor+" "+command.Quote(k.file))
+	return doctor.Fault(text, remedy, editor+" "+command.Quote(s.ConfigFile))
 }
 
-// describe returns the server whose agent has the configuration c, from the file at path.
-func describe(path string, fields map[string]json.RawMessage, c daemon.Config) doctor.Server {
-	s := doctor.Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: path,
-		Settings: fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
+// describe returns the server whose agent has this configuration.
+func describe(loaded *config.Config) doctor.Server {
+	c := loaded.Daemon()
+	s := doctor.Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: loaded.File.Path,
+		Settings: loaded.File.Fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
 		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
 		Callers: host.Callers, Firewall: runTool}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
@@ -253,7 +240,7 @@ func describe(path string, fields map[string]json.RawMessage, c daemon.Config) d
 
 // agentUser returns the user that runs the agent: the service user, or the owner of the data directory.
 func agentUser(s doctor.Server) doctor.User {
-	u, err := user.Lookup(serviceUser)
+	u, err := user.Lookup(config.ServiceUser)
 	if err != nil || s.Run == nil || s.ConfigFile != "" && s.ConfigFile != awa.ConfigFile {
 		uid := os.Geteuid()
 		if info, err := os.Stat(s.DataDir); err == nil {

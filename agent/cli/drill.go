@@ -21,7 +21,7 @@ type notifyDrillCmd struct {
 
 // Run sends the notifications for a simulated outage and recovery.
 func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
-	targets, name, err := readTargets(c.Config)
+	loaded, targets, err := loadTargets(c.Config)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	if i < 0 {
 		return notListed(c.Node)
 	}
-	st.Agent = name
+	st.Agent = loaded.Daemon().Name
 	node := st.Nodes[i].Node
 	targets = slices.DeleteFunc(targets, func(t notify.Target) bool { return !t.Routes.Select(&node, awa.SeverityCritical) })
 	if len(targets) == 0 {

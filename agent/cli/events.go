@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
@@ -55,20 +56,13 @@ func parseSince(s string, now time.Time) (time.Time, error) {
 	if at, err := time.ParseInLocation(time.DateOnly, s, now.Location()); err == nil {
 		return at, nil
 	}
-	if n, ok := wholeDays(s); ok {
+	if n, ok := config.WholeDays(s); ok {
 		return now.AddDate(0, 0, -n), nil
 	}
 	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
 	return time.Time{}, fmt.Errorf("--since: %q is not a time: use 24h, 7d, 2026-11-25 or 2026-11-25T18:00:00Z", s)
-}
-
-// wholeDays reads a number of days such as 7d.
-func wholeDays(s string) (n int, ok bool) {
-	digits, ok := strings.CutSuffix(s, "d")
-	days, err := strconv.ParseUint(digits, 10, 16)
-	return int(days), ok && err == nil
 }
 
 // events prints events, oldest first, and with --follow waits for new ones. It sorts them because an agent stores them

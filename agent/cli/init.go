@@ -48,7 +48,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 		keys = []trust.Key{trust.NewKey()}
 	}
 	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
-		if s.fields["join"] != nil && s.fields["first"] == nil { // would start a second cluster if those agents are down
+		if s.file.Has("join") && !s.file.Has("first") { // would start a second cluster if those agents are down
 			return usageError{fmt.Errorf("%s makes this server join a cluster: to start a new cluster, remove join from it",
 				s.configFile)}
 		}

@@ -17,7 +17,9 @@ import (
 
 func TestJournalHandler(t *testing.T) {
 	var out bytes.Buffer
-	log := slog.New((&runCmd{LogLevel: "debug"}).logHandler(&out, true))
+	var cmd runCmd
+	cmd.LogLevel = "debug"
+	log := slog.New(cmd.logHandler(&out, true))
 	log.Debug("a")
 	log.Info("b")
 	log.Warn("level=DEBUG\nc")

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -24,19 +25,7 @@ type keyFlag struct {
 }
 
 // path returns the key file, or "" if there is none.
-func (f keyFlag) path() string { return keyPath(f.KeyFile, awa.ClusterKeyFile) }
-
-// keyPath returns *named if it is set, otherwise usual if that file exists, otherwise "". An unreadable file counts as
-// existing, because a server that has a key is meant to use it.
-func keyPath(named *string, usual string) string {
-	if named != nil {
-		return *named
-	}
-	if _, err := os.Lstat(usual); errors.Is(err, fs.ErrNotExist) {
-		return ""
-	}
-	return usual
-}
+func (f keyFlag) path() string { return config.KeyPath(f.KeyFile, awa.ClusterKeyFile) }
 
 // keys reads the key file. It returns nil if there is none.
 func (f keyFlag) keys() ([]trust.Key, error) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
@@ -293,7 +294,7 @@ func TestKeyPath(t *testing.T) {
 		"the usual one leads nowhere":         {nil, link(t, none, filepath.Join(dir, "link")), filepath.Join(dir, "link")},
 		"the usual one is below a non-folder": {nil, filepath.Join(there, "x"), filepath.Join(there, "x")},
 	} {
-		if got := keyPath(test.named, test.usual); got != test.want {
+		if got := config.KeyPath(test.named, test.usual); got != test.want {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}

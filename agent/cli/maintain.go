@@ -4,11 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"reflect"
 	"time"
-
-	"github.com/alecthomas/kong"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -26,23 +22,6 @@ type nodeMaintainCmd struct {
 	Off    bool          `help:"End it now."`
 
 	UntilOnline bool `help:"${help_until_online}"`
-}
-
-// readSpan reads a flag of type span: a duration, or whole days such as 7d.
-func readSpan(ctx *kong.DecodeContext, target reflect.Value) error {
-	var text string
-	if err := ctx.Scan.PopValueInto("time", &text); err != nil {
-		return err
-	}
-	d, err := time.ParseDuration(text)
-	if n, ok := wholeDays(text); ok {
-		d, err = time.Duration(n)*24*time.Hour, nil
-	}
-	if err != nil {
-		return fmt.Errorf("%q is not a time: use one such as 30m, 2h or 7d", text)
-	}
-	target.SetInt(int64(d))
-	return nil
 }
 
 // Run sets or removes the time at which the nodes' maintenance ends.

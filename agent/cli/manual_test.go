@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
@@ -27,7 +28,7 @@ var update = flag.Bool("update", false, "write the man pages and completions aga
 // TestManual keeps the man pages and the completions as the command line is.
 func TestManual(t *testing.T) {
 	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, holds string) {
-		return configKey(f), keyType(f)
+		return config.Key(f), config.KeyType(f)
 	}}
 	if err := manual.Files(p, filepath.Join("..", "..", "packaging"), *update, "awa-agent.8",
 		"cluster_info.json.5", "awa-http.7"); err != nil {

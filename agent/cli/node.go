@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
@@ -211,7 +212,7 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 	if err := how.check(ctx, c.askFlags); err != nil {
 		return err
 	}
-	if days, ok := wholeDays(c.Ephemeral); ok {
+	if days, ok := config.WholeDays(c.Ephemeral); ok {
 		c.Ephemeral = fmt.Sprintf("%dh", 24*days)
 	}
 	if c.Ephemeral != "" {

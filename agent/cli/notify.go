@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
@@ -33,18 +31,14 @@ type notifyTestCmd struct {
 
 // Run sends a test message from this server, as its agent would.
 func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
-	targets, name, err := readTargets(c.Config)
+	loaded, targets, err := loadTargets(c.Config)
 	if err != nil {
 		return err
 	}
-	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
-	if err != nil {
-		return err
-	}
-	s := describe(path, fields, usable(fields).config(nil))
+	s := describe(loaded)
 	disconnect, _ := connect(&s) // without a key, the findings say that the agent can't be asked
 	defer disconnect()
-	textFor := func(notify.Target) delivery.Text { return delivery.Test(name) }
+	textFor := func(notify.Target) delivery.Text { return delivery.Test(s.Name) }
 	answers := send(ctx, targets, textFor)
 	nodes := localNodes(ctx, s)
 	failed := printAnswers(std, targets, answers, textFor, func(t notify.Target) []string { return coverage(t, nodes) })
@@ -86,30 +80,24 @@ func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
 	return nil
 }
 
-// readTargets returns the notification targets and this server's name from a configuration file.
-func readTargets(file string) ([]notify.Target, string, error) {
-	path, fields, err := readConfig(cmp.Or(file, os.Getenv("AWA_CONFIG")))
+// loadTargets loads a configuration that must have notification targets, and returns those too.
+func loadTargets(named string) (*config.Config, []notify.Target, error) {
+	loaded, err := config.Load(named)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, "", usageError{errors.New("this user can't read the agent's configuration: run this command with sudo")}
+		err = errors.New("this user can't read the agent's configuration: run this command with sudo")
 	}
 	if err != nil {
-		return nil, "", usageError{err}
+		return nil, nil, usageError{err}
 	}
-	known := byKey(runFlags(newParser()))
-	combined, ignored := combineSpellings(fields, map[string]*kong.Flag{"notify": known["notify"]})
-	if len(ignored) > 0 {
-		return nil, "", usageError{fmt.Errorf("%s: %s %s", path, ignored[0].key, ignored[0].cause)}
+	targets, err := loaded.File.NotifyTargets()
+	if err != nil {
+		return nil, nil, usageError{err}
 	}
-	var c notify.Config
-	value := []byte(cmp.Or(os.Getenv("AWA_NOTIFY"), string(combined["notify"])))
-	if err := c.UnmarshalText(value); err != nil {
-		return nil, "", usageError{fmt.Errorf("%s: notify %w", path, err)}
+	if len(targets) == 0 {
+		return nil, nil, usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
+			cmp.Or(loaded.File.Path, awa.ConfigFile))}
 	}
-	if len(c.Targets) == 0 {
-		return nil, "", usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
-			cmp.Or(path, awa.ConfigFile))}
-	}
-	return c.Targets, usable(fields).config(nil).Name, nil
+	return loaded, targets, nil
 }
 
 // send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.

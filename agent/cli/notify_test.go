@@ -46,7 +46,7 @@ func TestNotify_configuration(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := parser.Model.Target.Interface().(cli).Run
-	if text := fmt.Sprintf("%v %+v", c.settings, c); len(c.Notify.Targets) != 1 || strings.Contains(text, "geheim") {
+	if text := fmt.Sprintf("%+v %+v", c, c.File); len(c.Notify.Targets) != 1 || strings.Contains(text, "geheim") {
 		t.Errorf("the configuration is %s", text)
 	}
 }

@@ -4,14 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"maps"
-	"os"
-	"slices"
 	"strings"
-
-	"github.com/alecthomas/kong"
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
@@ -43,23 +37,19 @@ func (r reloading) Reload() error {
 	if errors.Is(err, errRestart) {
 		return err
 	}
-	now, wrong := parseRun(r.cmd.args)
+	now, wrong := r.cmd.Reload()
 	if wrong == nil {
-		wrong = r.cmd.newMistake(now)
-	}
-	if wrong == nil {
-		wrong = r.Reconfigure(daemon.Config{Checks: now.Checks.Checks, OnEvent: now.OnEvent, OnEventRepeat: now.OnEventRepeat,
-			Notify: now.Notify.Targets, Heartbeat: now.HeartbeatURL})
+		wrong = r.Reconfigure(now.Daemon())
 	}
 	if wrong != nil {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
 		return fmt.Errorf("not reloaded: %w", errors.Join(err, wrong))
 	}
-	now.warnOfKeys(r.log)
+	now.File.LogIgnored(r.log)
 	if err != nil {
 		err = fmt.Errorf("not reloaded: %w", err)
 	}
-	if changed := r.cmd.changedIn(now); changed != "" {
+	if changed := strings.Join(r.cmd.NeedsRestart(now), ", "); changed != "" {
 		r.log.Warn("the configuration has changed and needs a restart", "changed", changed,
 			"remedy", "systemctl restart awa-agent")
 		err = errors.Join(err, errors.New("changed, needs a restart: "+changed))
@@ -67,46 +57,9 @@ func (r reloading) Reload() error {
 	return err
 }
 
-// parseRun parses a command line of awa-agent run, with the current configuration file.
-func parseRun(args []string) (*runCmd, error) { return parseRunAs(args, os.Geteuid()) }
-
-// parseRunAs is like parseRun, for an agent that runs as user uid.
-func parseRunAs(args []string, uid int) (*runCmd, error) {
-	parser := newParser(kong.Writers(io.Discard, io.Discard))
-	now := &parser.Model.Target.Addr().Interface().(*cli).Run
-	now.uid = &uid
-	if _, err := parser.Parse(args); err != nil {
-		return nil, err
-	}
-	return now, nil
-}
-
-// newMistake returns an error if now ignores a key for a mistake that the agent didn't start with. Otherwise a typo in
-// notify_url would take a working URL away.
-func (c *runCmd) newMistake(now *runCmd) error {
-	for _, k := range now.ignored {
-		if !slices.Contains(c.ignored, k) {
-			return fmt.Errorf("%s: %s %s", now.file, k.key, k.cause)
-		}
-	}
-	return nil
-}
-
-// changedIn returns the changed configuration keys that need a restart.
-func (c *runCmd) changedIn(now *runCmd) string {
-	var keys []string
-	reloaded := []string{"on_event", "on_event_repeat", "notify", "heartbeat_url", "checks"}
-	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
-		if !slices.Contains(reloaded, key) && now.settings[key] != c.settings[key] {
-			keys = append(keys, key)
-		}
-	}
-	return strings.Join(keys, ", ")
-}
-
 // findKeys restarts an agent without a key if a key file has appeared.
 func (r reloading) findKeys() error {
-	path := r.cmd.path()
+	path := r.cmd.KeyPath()
 	if path == "" {
 		r.log.Warn("no key file found", "looked_for", awa.ClusterKeyFile)
 		return nil

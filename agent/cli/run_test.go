@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
@@ -62,29 +61,5 @@ func TestRun_keyGone(t *testing.T) {
 		if code, log := runUntil(t, up, args...); code != 0 || !strings.Contains(log, up) {
 			t.Errorf("%q: exit code %d with\n%s", args, code, log)
 		}
-	}
-}
-
-// TestReload_changed changes the configuration of an agent that runs.
-func TestReload_changed(t *testing.T) {
-	t.Chdir(t.TempDir())
-	write(t, ".", awa.ConfigName, `{"labels": {"role": "db"}, "watch": "5s", "on_event": "/a", "join": ["b", "c"]}`, 0o600)
-	first, err := parseRun([]string{"run", "--ping-timeout", "1s"})
-	testaid.NoError(t, err)
-	for file, want := range map[string]string{
-		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`:                "",
-		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "labels, web",
-		`{"watch": "1s", "join": "b"}`: "join, labels, watch",
-	} {
-		write(t, ".", awa.ConfigName, file, 0o600)
-		now, err := parseRun(first.args)
-		testaid.NoError(t, err)
-		if keys := first.changedIn(now); keys != want {
-			t.Errorf("%s: %v, want %q", file, keys, want)
-		}
-	}
-	write(t, ".", awa.ConfigName, `{"watch": 1}`, 0o600)
-	if _, err := parseRun(first.args); err == nil || !strings.Contains(err.Error(), "watch must be a string") {
-		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os/user"
 
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
@@ -23,8 +24,8 @@ func openSecrets(path string, c daemon.Config) string {
 	}
 	file := command.Quote(path)
 	fix := "chmod 640 " + file
-	if _, err := user.LookupGroup(serviceUser); err == nil {
-		fix = "chgrp " + serviceUser + " " + file + " && " + fix
+	if _, err := user.LookupGroup(config.ServiceUser); err == nil {
+		fix = "chgrp " + config.ServiceUser + " " + file + " && " + fix
 	}
 	if publish := publishAddr(awa.CheckConfigFile, localAddr(c)); publish != "" && path == awa.ConfigFile {
 		fix = publish + " && " + fix

@@ -17,8 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/goccy/go-json"
-
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
@@ -39,9 +38,9 @@ type setup struct {
 	check  func(ctx context.Context, std streams, args ...string) error
 	doctor func(ctx context.Context, std streams) error
 
-	fields map[string]json.RawMessage // nil if the configuration file doesn't exist
-	keys   []trust.Key                // nil if the key file doesn't exist
-	host   string                     // name or address at which other servers reach this server
+	file   *config.File // without variables, because the service doesn't get those of this shell
+	keys   []trust.Key  // nil if the key file doesn't exist
+	host   string       // name or address at which other servers reach this server
 	port   awa.Port
 	own    string    // local address of the agent, HOST:PORT
 	wanted []setting // what write adds, unless the configuration has the key
@@ -62,15 +61,15 @@ func thisServer() *setup {
 
 // read reads the existing configuration and key files. myHost is the value of --my-host, or "".
 func (s *setup) read(myHost string) (err error) {
-	_, s.fields, err = readConfig(s.configFile)
+	s.file, err = config.ReadFile(s.configFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if path, ok := s.text("key_file"); ok {
-		s.keyFile = path
+	if s.file.Has("key_file") {
+		s.keyFile = s.file.Text("key_file")
 	}
-	if path, ok := s.text("data_dir"); ok {
-		s.dataDir = path
+	if s.file.Has("data_dir") {
+		s.dataDir = s.file.Text("data_dir")
 	}
 	if s.keyFile == "" {
 		return fmt.Errorf("%s turns the cluster key off: remove key_file from it", s.configFile)
@@ -86,15 +85,10 @@ func (s *setup) read(myHost string) (err error) {
 	return s.readHost(myHost)
 }
 
-// text returns a string or number from the configuration, and reports whether key is set.
-func (s *setup) text(key string) (string, bool) {
-	value, ok := s.fields[key]
-	return strings.Trim(string(value), `"`), ok
-}
-
 // readHost determines the agent's external and local addresses.
 func (s *setup) readHost(myHost string) (err error) {
-	host, named := s.text("my_host")
+	host := s.file.Text("my_host")
+	named := s.file.Has("my_host")
 	switch {
 	case named && myHost != "" && myHost != host:
 		return fmt.Errorf("%s has another my_host, %s: change it there", s.configFile, host)
@@ -107,13 +101,13 @@ func (s *setup) readHost(myHost string) (err error) {
 		if host, err = s.hostname(); err != nil {
 			return fmt.Errorf("the host name can't be read: %w", err)
 		}
-		if !isName(host) {
-			return fmt.Errorf("the host name is %s, which other servers can't reach: %s", host, setName)
+		if !config.IsHostName(host) {
+			return fmt.Errorf("the host name is %s, which other servers can't reach: %s", host, config.SetName)
 		}
 	}
 	s.host = host
-	listen, _ := s.text("listen")
-	myPort, _ := s.text("my_port")
+	listen := s.file.Text("listen")
+	myPort := s.file.Text("my_port")
 	own, port, err := awa.ParseAddr(conf.ListenAddr(listen, myPort), awa.DefaultPort)
 	if err != nil {
 		return fmt.Errorf("%s: listen: %w", s.configFile, err)
@@ -174,7 +168,7 @@ func (s *setup) write(out io.Writer, keys []trust.Key) (changed bool, err error)
 	}
 	didKey, didConfig := "Kept", "Kept"
 	if s.keys == nil {
-		owner, _ := user.Lookup(serviceUser) // nil without the package
+		owner, _ := user.Lookup(config.ServiceUser) // nil without the package
 		// Unlike Rename, Link never overwrites.
 		if err := installKey(s.keyFile, keys, owner, os.Link); err != nil {
 			return false, err
@@ -182,8 +176,8 @@ func (s *setup) write(out io.Writer, keys []trust.Key) (changed bool, err error)
 		s.keys, didKey, changed = keys, "Wrote", true
 	}
 	text, err := os.ReadFile(s.configFile)
-	missing := slices.DeleteFunc(s.wanted, func(want setting) bool { return s.fields[want.key] != nil })
-	if s.fields == nil {
+	missing := slices.DeleteFunc(s.wanted, func(want setting) bool { return s.file.Has(want.key) })
+	if s.file.Fields == nil {
 		text, didConfig, err = []byte("{}\n"), "Wrote", nil
 	} else if len(missing) > 0 {
 		didConfig = "Added " + missing[len(missing)-1].key + " to"
@@ -221,9 +215,6 @@ func insert(object []byte, line string) []byte {
 	}
 	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, cmp.Or(blank, " "), body)
 }
-
-// serviceUser is the user of the service, which owns the cluster key.
-const serviceUser = "_awa-agent"
 
 // installKey writes a key file for owner, or for this user if owner is nil. place moves the file to path once it is
 // complete. That is safe in a directory that only root can write to.

@@ -1,4 +1,4 @@
-package cli
+package config
 
 import (
 	"bytes"
@@ -24,32 +24,26 @@ func spellings() []spelling {
 	return []spelling{{"label", "labels", combineLabels}, {"notify_url", "notify", combineNotify}}
 }
 
-// ignoredKey is a second spelling whose value can't be used. That doesn't stop the agent, because released versions
-// start with any value in these keys.
-type ignoredKey struct {
-	key   string
-	cause string // a sentence without its subject, and without secrets
-}
-
-// combineSpellings returns fields with the value of each second spelling added to its main key.
-func combineSpellings(fields map[string]json.RawMessage, known map[string]*kong.Flag) (
-	combined map[string]json.RawMessage, ignored []ignoredKey) {
+// combineSpellings returns fields with the value of each second spelling added to its main key. A wrong value
+// in a second spelling doesn't stop the agent, because released versions start with any value in these keys.
+func combineSpellings(fields map[string]json.RawMessage, flags map[string]*kong.Flag) (
+	combined map[string]json.RawMessage, ignored []Mistake) {
 	combined = maps.Clone(fields)
 	for _, s := range spellings() {
-		flag, main, second := known[s.main], fields[s.main], fields[s.key]
-		if flag == nil || second == nil {
+		flag, main, second := flags[s.main], fields[s.main], fields[s.key]
+		if second == nil {
 			continue
 		}
-		if _, err := configValue(flag, main); main != nil && err != nil {
+		if _, err := flagValue(flag, main); main != nil && err != nil {
 			continue // the caller reports it
 		}
-		_, err := configValue(flag, second)
+		_, err := flagValue(flag, second)
 		var both json.RawMessage
 		if err == nil {
 			both, err = s.combine(main, second)
 		}
 		if err != nil {
-			ignored = append(ignored, ignoredKey{s.key, err.Error()})
+			ignored = append(ignored, Mistake{s.key, err.Error()})
 			continue
 		}
 		combined[s.main] = both
