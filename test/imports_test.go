@@ -18,18 +18,21 @@ const module = "are-we-alive"
 var allowed = map[string][]string{
 	"agent": {"agent/cli"},
 	"agent/admin/doctor": {
-		"agent/checks", "agent/host/command", "agent/notify", "pkg/awa", "pkg/diagnosis", "pkg/trust",
+		"agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
+		"pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/inventory": {"pkg/awa"},
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
-	"agent/checks": {"agent/host/command", "pkg/awa"},
+	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/trust"},
+	"agent/checks":       {"agent/host/command", "pkg/awa"},
 	"agent/cli": {
-		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/config", "agent/daemon",
-		"agent/events", "agent/host", "agent/host/command", "agent/list/backoff", "agent/list/backup",
-		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
-		"pkg/diagnosis", "pkg/trust",
+		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/system",
+		"agent/config", "agent/daemon", "agent/host", "agent/host/command", "agent/list/backoff",
+		"agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa",
+		"pkg/conf", "pkg/diagnosis", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/trust"
 )
 
 // askFlags select the agents that a command asks, and its key.
@@ -56,23 +56,11 @@ func (f keyFlag) client(role awa.Role) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := clientOf(keys, role)
+	client, err := system.NewClient(keys, role)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("key file %s: %w", f.path(), err)}
 	}
 	return client, nil
-}
-
-// clientOf returns a client with the given role and keys. If keys is nil, the client uses plain HTTP.
-func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
-	if keys == nil {
-		return api.NewClient(api.ClientConfig{}), nil
-	}
-	ring, err := trust.NewClient(keys, role)
-	if err != nil {
-		return nil, err
-	}
-	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
 }
 
 // request is the work that a command does against one agent.

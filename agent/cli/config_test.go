@@ -8,7 +8,6 @@ import (
 
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
@@ -40,15 +39,6 @@ func TestAgentFiles(t *testing.T) {
 	}
 }
 
-// TestCheckKeyFiles has doctor try the key that awa-agent key check --for writes, before the shared one.
-func TestCheckKeyFiles(t *testing.T) {
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
-	want := conf.UserKeyFile(os.Geteuid()) + " " + awa.CheckKeyFile
-	if got := strings.Join(checkKeyFiles(), " "); !strings.HasSuffix(got, want) {
-		t.Errorf("doctor tries %s, want %s", got, want)
-	}
-}
-
 // A user who can write a configuration with programs could run any program with the cluster key.
 func TestConfig_writableByOthers(t *testing.T) {
 	for keys, want := range map[string]string{
@@ -69,21 +59,5 @@ func TestConfig_writableByOthers(t *testing.T) {
 				t.Errorf("%s with %s of mode %o: doctor says %s", keys, name, mode, got)
 			}
 		}
-	}
-}
-
-// Root's doctor accepts a configuration that belongs to the agent's user, as the agent does.
-func TestRefusal_agentOwnsFile(t *testing.T) {
-	if os.Geteuid() != 0 {
-		testaid.Skip(t, "only root can give a file to another user")
-	}
-	const nobody = 65534
-	t.Chdir(t.TempDir())
-	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "on_event": "/bin/true"}`, 0o600)
-	testaid.NoError(t, os.Chown(awa.ConfigName, nobody, nobody))
-	file, err := config.ReadFile(awa.ConfigName)
-	testaid.NoError(t, err)
-	if own, other := refusal(file, nobody), refusal(file, 1); own != nil || other == nil {
-		t.Errorf("the findings are %v for its owner, and %v for another user", own, other)
 	}
 }

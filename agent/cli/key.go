@@ -8,9 +8,9 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"strconv"
 	"time"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
@@ -94,7 +94,7 @@ func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" && c.File != "" {
 		return usageError{errors.New("--for names the file by itself: leave out " + c.File)}
 	}
-	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && exists(file) { // a monitoring host
+	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && system.Exists(file) { // a monitoring host
 		c.KeyFile = &file
 	}
 	keys, err := c.someKeys()
@@ -133,7 +133,7 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	if err != nil {
 		return usageError{fmt.Errorf("--for: this server has no user %s", c.For)}
 	}
-	uid, _ := idsOf(u)
+	uid, _ := system.IDs(u)
 	path := conf.UserKeyFile(uid)
 	if err := installKey(path, keys, u, os.Rename); err != nil {
 		return writing(err)
@@ -196,11 +196,4 @@ func writing(err error) error {
 		return fmt.Errorf("%w: make the directory first, or name another place", err)
 	}
 	return err
-}
-
-// idsOf returns the ids of a user, which are numeric on all supported systems.
-func idsOf(u *user.User) (uid, gid int) {
-	uid, _ = strconv.Atoi(u.Uid)
-	gid, _ = strconv.Atoi(u.Gid)
-	return uid, gid
 }

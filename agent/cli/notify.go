@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"sync"
 	"time"
 
 	"are-we-alive/agent/admin/doctor"
@@ -35,11 +34,11 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	s := describe(loaded)
-	disconnect, _ := connect(&s) // without a key, the findings say that the agent can't be asked
+	s := doctor.Describe(loaded)
+	disconnect, _ := s.Connect() // without a key, the findings say that the agent can't be asked
 	defer disconnect()
 	textFor := func(notify.Target) delivery.Text { return delivery.Test(s.Name) }
-	answers := send(ctx, targets, textFor)
+	answers := doctor.SendEach(ctx, targets, textFor)
 	nodes := localNodes(ctx, s)
 	failed := printAnswers(std, targets, answers, textFor, func(t notify.Target) []string { return coverage(t, nodes) })
 	return cmp.Or(failed, compareChannels(ctx, std, s))
@@ -100,38 +99,13 @@ func loadTargets(named string) (*config.Config, []notify.Target, error) {
 	return loaded, targets, nil
 }
 
-// send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
-func send(ctx context.Context, targets []notify.Target, textFor func(notify.Target) delivery.Text) []error {
-	answers := make([]error, len(targets))
-	var all sync.WaitGroup
-	for i, t := range targets {
-		if text := textFor(t); text != (delivery.Text{}) {
-			all.Go(func() { answers[i] = notify.NewReceiver(t).Send(ctx, text) })
-		}
-	}
-	all.Wait()
-	return answers
-}
-
-// tryTargets sends a test message from the named server to each target, for awa-agent doctor.
-func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []doctor.Finding) {
-	for i, err := range send(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
-		f := doctor.Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
-		if err != nil {
-			f = doctor.Fault("A test message through notify failed: "+err.Error(),
-				"Correct the URL, or the way to the service, and try again", "awa-agent notify test")
-		}
-		found = append(found, f...)
-	}
-	return found
-}
-
-// sendAll is like send, and prints the results.
+// sendAll sends each target its text, and prints the results.
 func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) delivery.Text) error {
-	return printAnswers(std, targets, send(ctx, targets, textFor), textFor, func(notify.Target) []string { return nil })
+	answers := doctor.SendEach(ctx, targets, textFor)
+	return printAnswers(std, targets, answers, textFor, func(notify.Target) []string { return nil })
 }
 
-// printAnswers prints each result of send, followed by the lines of details. It returns an error if a message failed.
+// printAnswers prints the result for each target, followed by the lines of details. It returns an error if a message failed.
 func printAnswers(std streams, targets []notify.Target, answers []error, textFor func(notify.Target) delivery.Text,
 	details func(notify.Target) []string) error {
 	failed := 0

@@ -17,6 +17,7 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/term"
 
+	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host"
@@ -60,7 +61,7 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	defer lines.close()
 	log := slog.New(c.logHandler(lines, isJournal(std.err)))
 	c.File.LogIgnored(log)
-	if fix := openSecrets(c.File.Path, c.Daemon()); fix != "" {
+	if fix := doctor.OpenSecrets(c.File.Path, c.Daemon()); fix != "" {
 		log.Warn("all users can read the URLs of notify in the configuration", "file", c.File.Path, "remedy", fix)
 	}
 	d, err := c.awaitOpen(ctx, std, log)

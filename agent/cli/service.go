@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
@@ -85,7 +86,7 @@ func (s *setup) seenFrom(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	client, err := clientOf(s.keys, awa.RoleMember)
+	client, err := system.NewClient(s.keys, awa.RoleMember)
 	if err != nil {
 		return err
 	}

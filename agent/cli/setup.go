@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/store"
@@ -53,7 +54,7 @@ type setting struct{ key, value string }
 func thisServer() *setup {
 	s := &setup{configFile: awa.ConfigFile, keyFile: awa.ClusterKeyFile, dataDir: awa.DataDir, root: os.Geteuid() == 0,
 		hostname: os.Hostname, check: runCheck, doctor: (&doctorCmd{}).Run}
-	if hasSystemd() {
+	if system.HasSystemd() {
 		s.start = startUnit
 	}
 	return s
@@ -146,7 +147,7 @@ func (s *setup) ping(ctx context.Context) (awa.Self, error) {
 func pingOnce(ctx context.Context, keys []trust.Key, addr string, within time.Duration) (awa.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	client, err := clientOf(keys, awa.RoleMember)
+	client, err := system.NewClient(keys, awa.RoleMember)
 	if err != nil {
 		return awa.Self{}, err
 	}
@@ -226,7 +227,7 @@ func installKey(path string, keys []trust.Key, owner *user.User, place func(from
 	}
 	defer os.Remove(temp)
 	if owner != nil {
-		uid, gid := idsOf(owner)
+		uid, gid := system.IDs(owner)
 		if err := os.Chown(temp, uid, gid); err != nil {
 			return err
 		}

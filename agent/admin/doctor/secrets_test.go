@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"os"
@@ -21,7 +21,8 @@ func TestPublishAddr(t *testing.T) {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "check.json")
 			if test.before != "" {
-				write(t, dir, "check.json", test.before, 0o644)
+				testaid.NoError(t, os.WriteFile(path, []byte(test.before), 0o600))
+				testaid.NoError(t, os.Chmod(path, 0o644))
 			}
 			testaid.NoError(t, exec.Command("sh", "-c", "umask 077; "+publishAddr(path, test.addr)).Run())
 			got, err := os.ReadFile(path)

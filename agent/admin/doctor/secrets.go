@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 	"os"
 	"os/user"
 
-	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host/command"
@@ -15,9 +15,9 @@ import (
 	"are-we-alive/pkg/conf"
 )
 
-// openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
+// OpenSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
 // heartbeat URLs. Otherwise it returns "".
-func openSecrets(path string, c daemon.Config) string {
+func OpenSecrets(path string, c daemon.Config) string {
 	hasURLs := len(c.Notify) > 0 || !c.Heartbeat.IsZero()
 	if !hasURLs || !allCanRead(path) {
 		return ""
@@ -34,14 +34,14 @@ func openSecrets(path string, c daemon.Config) string {
 }
 
 // hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address.
-func hiddenAddr(path string, c daemon.Config) []doctor.Finding {
+func hiddenAddr(path string, c daemon.Config) []Finding {
 	addr := localAddr(c)
 	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
 	publish := publishAddr(awa.CheckConfigFile, addr)
 	if path != awa.ConfigFile || allCanRead(path) || isDefault || publish == "" {
 		return nil
 	}
-	return doctor.Warning("Other users can't read the agent's address in "+path+", so their check_awa needs -H",
+	return Warning("Other users can't read the agent's address in "+path+", so their check_awa needs -H",
 		"Write the address where they can read it", publish)
 }
 
@@ -68,10 +68,11 @@ func publishAddr(path, addr string) string {
 	if port == awa.DefaultPort {
 		addr = host // so that check_awa -p still selects the port
 	}
-	agents, file := fmt.Sprintf(`"agents": [%q]`, addr), command.Quote(path)
+	agents := fmt.Sprintf(`"agents": [%q]`, addr)
+	file := command.Quote(path)
 	fields, err := conf.Read(path, "")
 	switch {
-	case fields["agents"] != nil, err != nil && exists(path):
+	case fields["agents"] != nil, err != nil && system.Exists(path):
 		return ""
 	case len(fields) > 0:
 		return "sed -i " + command.Quote("0,/{/s||{"+agents+", |") + " " + file

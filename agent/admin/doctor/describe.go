@@ -1,0 +1,139 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/config"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/list/store"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/trust"
+)
+
+// Describe returns the server whose agent has this configuration.
+func Describe(loaded *config.Config) Server {
+	c := loaded.Daemon()
+	s := Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: loaded.File.Path,
+		Settings: loaded.File.Fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
+		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
+		Callers: host.Callers, Firewall: runTool}
+	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
+	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusalFindings reports errors
+	s.Addr = localAddr(c)
+	if system.HasSystemd() {
+		s.Run = runTool
+		s.LacksNetRaw = initLacksNetRaw()
+	}
+	s.User = agentUser(s)
+	return s
+}
+
+// agentUser returns the user that runs the agent: the service user, or the owner of the data directory.
+func agentUser(s Server) User {
+	u, err := user.Lookup(config.ServiceUser)
+	hasOtherFile := s.ConfigFile != "" && s.ConfigFile != awa.ConfigFile
+	if err != nil || s.Run == nil || hasOtherFile {
+		uid := os.Geteuid()
+		if info, err := os.Stat(s.DataDir); err == nil {
+			uid = int(info.Sys().(*syscall.Stat_t).Uid)
+		}
+		u, err = user.LookupId(strconv.Itoa(uid))
+		if err != nil {
+			return User{Name: strconv.Itoa(uid), UID: uid, GID: uid}
+		}
+	}
+	uid, gid := system.IDs(u)
+	return User{Name: u.Username, UID: uid, GID: gid}
+}
+
+// Connect gives s the clients that this user's keys allow, and returns the function that closes them. The error
+// says why there are none.
+func (s *Server) Connect() (disconnect func(), err error) {
+	var clients []*api.Client
+	disconnect = func() {
+		for _, c := range clients {
+			c.Close()
+		}
+	}
+	keys, checkKeyFile, err := usableKeys(s.KeyFile)
+	if err != nil {
+		return disconnect, err
+	}
+	client, err := system.NewClient(keys, awa.RoleCheck)
+	if err != nil {
+		return disconnect, err
+	}
+	keyless := api.NewClient(api.ClientConfig{})
+	clients = append(clients, client, keyless)
+	s.Ask = client
+	s.Keyless = keyless
+	s.CheckKeyFile = checkKeyFile
+	if member, err := system.NewClient(keys, awa.RoleMember); err == nil { // a check key doesn't have that role
+		clients = append(clients, member)
+		s.Member = member
+	}
+	return disconnect, nil
+}
+
+// usableKeys returns the keys in keyFile. If this user may not read that file, it returns the first usable check key,
+// and its file too. The error is always about keyFile.
+func usableKeys(keyFile string) (keys []trust.Key, checkKeyFile string, err error) {
+	if keyFile != "" {
+		keys, err = trust.ReadFile(keyFile, true) // loose permissions are a separate fault
+	}
+	if !errors.Is(err, fs.ErrPermission) {
+		return keys, "", err
+	}
+	for _, file := range checkKeyFiles() {
+		if found, unusable := trust.ReadFile(file, true); unusable == nil {
+			return found, file, nil
+		}
+	}
+	return keys, "", err
+}
+
+// checkKeyFiles returns the files that may have a check key for this user, in search order.
+func checkKeyFiles() (files []string) {
+	if usual, err := conf.FindClient(nil, nil); err == nil && usual.KeyFile != nil {
+		files = append(files, *usual.KeyFile)
+	}
+	return append(files, conf.CheckKeyFiles()...)
+}
+
+// runTool runs one of the system's tools and returns its output.
+func runTool(ctx context.Context, name string, args ...string) string {
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C")
+	cmd.WaitDelay = 100 * time.Millisecond
+	out, _ := cmd.Output() // on error, what the tool shows is unknown
+	return string(out)
+}
+
+// channelsOf returns the notification channels of a configuration.
+func channelsOf(c daemon.Config) (all []Channel) {
+	for _, t := range c.Notify {
+		all = append(all, Channel{ID: t.URL.ID(), Key: NotifyKey, Name: t.URL.String()})
+	}
+	if c.OnEvent != "" {
+		all = append(all, Channel{ID: delivery.ScriptID(c.OnEvent), Key: OnEventKey, Name: c.OnEvent})
+	}
+	if !c.Heartbeat.IsZero() {
+		all = append(all, Channel{ID: c.Heartbeat.ID(), Key: HeartbeatKey, Name: c.Heartbeat.String()})
+	}
+	return all
+}

@@ -1,0 +1,102 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/config"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+)
+
+// Options select what Examine does.
+type Options struct {
+	// ConfigFile limits the examination to this configuration and the files that it names. "" means the whole server.
+	ConfigFile string
+	// Notify sends a test message through the on_event script and the URLs of notify.
+	Notify bool
+}
+
+// Report is the result of Examine.
+type Report struct {
+	Findings []Finding
+	// KeyDenied is set if this user can read no key, and so couldn't ask any agent.
+	KeyDenied bool
+	// TestMessages delivers the findings about the URLs of notify, once. They come later, because a service can be slow.
+	TestMessages <-chan []Finding
+}
+
+// Examine examines the server that this process runs on. If this user can't access the working directory, it changes
+// to the root directory.
+func Examine(ctx context.Context, opts Options) Report {
+	began := time.Now()
+	if syscall.Access(".", 1) != nil {
+		os.Chdir("/") // for example after su
+	}
+	testMessages := make(chan []Finding, 1)
+	report := Report{TestMessages: testMessages}
+	loaded, readErr := config.Load(opts.ConfigFile)
+	if loaded.File.Path == "" && system.HasSystemd() && hasUnit() {
+		testMessages <- nil
+		report.Findings = notSetUp()
+		return report
+	}
+	s := Describe(loaded)
+	s.Began = began
+	if readErr != nil {
+		report.Findings = unreadableConfig(loaded.File.Path, readErr)
+		s.Broken = true
+		s.Denied = errors.Is(readErr, fs.ErrPermission)
+	} else {
+		report.Findings, s.Broken = configFindings(s, loaded, opts)
+	}
+	var targets []notify.Target
+	if opts.Notify {
+		targets = s.Targets
+		s.Notify = s.OnEvent != "" || len(targets) == 0
+	}
+	name := s.Name
+	go func() { testMessages <- tryTargets(ctx, targets, name) }() // concurrently, because the checks are slow too
+	switch {
+	case opts.ConfigFile == "":
+		disconnect, err := s.Connect()
+		defer disconnect()
+		report.KeyDenied = errors.Is(err, fs.ErrPermission)
+		report.Findings = append(report.Findings, Look(ctx, s)...)
+	case readErr == nil:
+		report.Findings = append(report.Findings, LookAtFiles(ctx, s)...)
+	}
+	return report
+}
+
+// tryTargets sends a test message from the named server to each target, for awa-agent doctor.
+func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []Finding) {
+	for i, err := range SendEach(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
+		f := Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
+		if err != nil {
+			f = Fault("A test message through notify failed: "+err.Error(),
+				"Correct the URL, or the way to the service, and try again", "awa-agent notify test")
+		}
+		found = append(found, f...)
+	}
+	return found
+}
+
+// SendEach sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
+func SendEach(ctx context.Context, targets []notify.Target, textFor func(notify.Target) delivery.Text) []error {
+	answers := make([]error, len(targets))
+	var all sync.WaitGroup
+	for i, t := range targets {
+		if text := textFor(t); text != (delivery.Text{}) {
+			all.Go(func() { answers[i] = notify.NewReceiver(t).Send(ctx, text) })
+		}
+	}
+	all.Wait()
+	return answers
+}

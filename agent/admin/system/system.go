@@ -1,0 +1,41 @@
+// Package system has what set-up, doctor and the other commands all need on this server: whether systemd runs, the ids
+// of a user, and a client for the keys that they have found.
+package system
+
+import (
+	"os"
+	"os/user"
+	"strconv"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// HasSystemd reports whether systemd runs, as sd_booted(3) does.
+func HasSystemd() bool { return Exists("/run/systemd/system") }
+
+// Exists reports whether this user can see a file at path.
+func Exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// IDs returns the ids of a user, which are numeric on all supported systems.
+func IDs(u *user.User) (uid, gid int) {
+	uid, _ = strconv.Atoi(u.Uid)
+	gid, _ = strconv.Atoi(u.Gid)
+	return uid, gid
+}
+
+// NewClient returns a client with the given role and keys. If keys is nil, the client uses plain HTTP.
+func NewClient(keys []trust.Key, role awa.Role) (*api.Client, error) {
+	if keys == nil {
+		return api.NewClient(api.ClientConfig{}), nil
+	}
+	ring, err := trust.NewClient(keys, role)
+	if err != nil {
+		return nil, err
+	}
+	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
+}
