@@ -26,13 +26,17 @@ var allowed = map[string][]string{
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
+	"agent/admin/setup": {
+		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/host/command", "agent/list/backoff",
+		"agent/list/store", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
+	},
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa"},
 	"agent/cli": {
-		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/system",
-		"agent/config", "agent/daemon", "agent/host", "agent/host/command", "agent/list/backoff",
-		"agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa",
-		"pkg/conf", "pkg/diagnosis", "pkg/trust",
+		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
+		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
+		"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",

@@ -3,11 +3,8 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
-	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/trust"
+	"are-we-alive/agent/admin/setup"
 )
 
 // initCmd is awa-agent init.
@@ -24,49 +21,35 @@ func (c *initCmd) Help() string {
 }
 
 // Run sets up the first server.
-func (c *initCmd) Run(ctx context.Context, std streams) error { return c.run(ctx, std, thisServer()) }
+func (c *initCmd) Run(ctx context.Context, std streams) error {
+	return c.run(ctx, std, thisServer(std))
+}
 
-func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
-	if !s.root {
+func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
+	if !s.Root {
 		return usageError{errors.New("awa-agent init needs root: run it with sudo: sudo awa-agent init")}
 	}
-	if err := s.read(c.MyHost); err != nil {
+	if err := s.Read(c.MyHost); err != nil {
 		return usageError{err}
 	}
 	if c.ShowJoin {
-		if s.keys == nil {
-			return usageError{fmt.Errorf("%s has no cluster key yet: set it up with awa-agent init", s.host)}
+		line, err := s.JoinLine()
+		if err != nil {
+			return usageError{err}
 		}
-		return printf(std.out, "%s\n", s.joinLine())
+		return printf(std.out, "%s\n", line)
 	}
-	cluster, err := s.cluster(ctx)
-	if err != nil {
-		return err
+	err := s.Init(ctx)
+	if errors.Is(err, setup.ErrJoins) {
+		return usageError{err}
 	}
-	keys := s.keys
-	if keys == nil {
-		keys = []trust.Key{trust.NewKey()}
-	}
-	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
-		if s.file.Has("join") && !s.file.Has("first") { // would start a second cluster if those agents are down
-			return usageError{fmt.Errorf("%s makes this server join a cluster: to start a new cluster, remove join from it",
-				s.configFile)}
-		}
-		s.wanted = append(s.wanted, setting{"first", "true"})
-	}
-	changed, err := s.write(std.out, keys)
-	if err != nil {
-		return err
-	}
-	return s.bringUp(ctx, std, changed, s.own,
-		"\nOn every other server, install the package and run as root:\n"+s.joinLine()+"\n")
+	return err
 }
 
-// joinLine returns the command that other servers run to join. It contains the cluster key.
-func (s *setup) joinLine() string {
-	at := s.host
-	if s.port != awa.DefaultPort {
-		at = awa.Addr(s.host, s.port)
-	}
-	return strings.Join([]string{"awa-agent join", at, tokenOf(s.keys)}, " ")
+// thisServer returns the server that init and join set up.
+func thisServer(std streams) *setup.Server {
+	s := setup.ThisServer(std.out, std.err)
+	s.Doctor = func(ctx context.Context) error { return new(doctorCmd).Run(ctx, std) }
+	s.Printf = printf
+	return s
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/agent/admin/setup"
 	"are-we-alive/pkg/awa"
 )
 
@@ -16,7 +17,7 @@ func TestInit(t *testing.T) {
 	line := "awa-agent join ADDR "
 	out := b.must("", &initCmd{})
 	keys := readKeys(t, filepath.Join(b.dir, "cluster.key"))
-	end := "\n\nOn every other server, install the package and run as root:\n" + line + tokenOf(keys) + "\n\ncheck_awa -o " +
+	end := "\n\nOn every other server, install the package and run as root:\n" + line + setup.Token(keys) + "\n\ncheck_awa -o " +
 		"table -H ADDR -k DIR/cluster.key\n"
 	if want := "Wrote the cluster key: DIR/cluster.key\nAdded first to the configuration: DIR/cluster_info.json\n" +
 		"Started the service: awa-agent" + end; out != want || keys[0].Role() != awa.RoleMember {
@@ -29,7 +30,7 @@ func TestInit(t *testing.T) {
 		"The service runs already: awa-agent"+end, b.must("", &initCmd{}); out != want {
 		t.Errorf("run twice, it prints\n%s\nwant\n%s", out, want)
 	}
-	if out := b.must("", &initCmd{ShowJoin: true}); out != line+tokenOf(keys)+"\n" {
+	if out := b.must("", &initCmd{ShowJoin: true}); out != line+setup.Token(keys)+"\n" {
 		t.Errorf("--show-join prints %s", out)
 	}
 }

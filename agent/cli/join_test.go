@@ -5,14 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/trust"
+	"are-we-alive/agent/admin/setup"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -66,23 +66,31 @@ func (b *box) start(_ context.Context, changed bool) (bool, error) {
 
 // settingUp is initCmd or joinCmd.
 type settingUp interface {
-	run(context.Context, streams, *setup) error
+	run(context.Context, streams, *setup.Server) error
 }
 
-// setup is what a command gets to know of this server.
-func (b *box) setup() *setup {
-	s := &setup{configFile: b.dir + "/cluster_info.json", keyFile: b.dir + "/cluster.key", dataDir: b.dir + "/data",
-		root: !b.user, hostname: func() (string, error) { return b.host, nil }, start: b.start,
-		doctor: func(_ context.Context, std streams) error {
-			_, err := fmt.Fprintln(std.out, "(awa-agent doctor)")
+// server returns the box as a command sees it. All output goes to out.
+func (b *box) server(out io.Writer) *setup.Server {
+	s := &setup.Server{
+		ConfigFile: b.dir + "/cluster_info.json",
+		KeyFile:    b.dir + "/cluster.key",
+		DataDir:    b.dir + "/data",
+		Root:       !b.user,
+		Hostname:   func() (string, error) { return b.host, nil },
+		Start:      b.start,
+		Doctor: func(context.Context) error {
+			_, err := fmt.Fprintln(out, "(awa-agent doctor)")
 			return err
 		},
-		check: func(_ context.Context, std streams, args ...string) error {
-			_, err := fmt.Fprintln(std.out, "check_awa", strings.Join(args, " "))
+		Check: func(_ context.Context, args ...string) error {
+			_, err := fmt.Fprintln(out, "check_awa", strings.Join(args, " "))
 			return err
-		}}
+		},
+		Out:    out,
+		Printf: printf,
+	}
 	if b.bare {
-		s.start = nil
+		s.Start = nil
 	}
 	return s
 }
@@ -91,7 +99,7 @@ func (b *box) setup() *setup {
 func (b *box) do(stdin string, cmd settingUp) (string, error) {
 	b.t.Helper()
 	var out bytes.Buffer
-	err := cmd.run(b.t.Context(), streams{strings.NewReader(stdin), &out, &out}, b.setup())
+	err := cmd.run(b.t.Context(), streams{strings.NewReader(stdin), &out, &out}, b.server(&out))
 	named := strings.NewReplacer(b.dir, "DIR", b.addr, "ADDR")
 	if err != nil {
 		err = errors.New(named.Replace(err.Error()))
@@ -154,13 +162,14 @@ func TestSetup_seenFrom(t *testing.T) {
 	testaid.NoError(t, err)
 	write(t, b.dir, "cluster_info.json", strings.NewReplacer(`"my_host": "127.0.0.1"`, `"my_host": "`+unknownHost+`"`,
 		"{", `{"join": "`+first.addr+`",`).Replace(string(text)), 0o644)
-	write(t, b.dir, "cluster.key", parseToken(token)[0].FileText(), 0o600)
+	write(t, b.dir, "cluster.key", setup.ParseToken(token)[0].FileText(), 0o600)
 	b.start(t.Context(), true)
-	s := b.setup()
-	testaid.NoError(t, s.read(""))
-	want := "web1 can't resolve web2: name lookup fails on web1 (at " + awa.Addr(unknownHost, s.port) + ")"
+	s := b.server(io.Discard)
+	testaid.NoError(t, s.Read(""))
+	_, port, _ := net.SplitHostPort(b.addr)
+	want := "web1 can't resolve web2: name lookup fails on web1 (at " + net.JoinHostPort(unknownHost, port) + ")"
 	testaid.Await(t, 20*time.Second, func() error {
-		if err := s.seenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
+		if err := s.SeenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
 			return fmt.Errorf("it says\n%v\nwant\n%s", err, want)
 		}
 		return nil
@@ -207,9 +216,9 @@ func TestJoin_refused(t *testing.T) {
 		}, want: "the host name is localhost.localdomain, which other servers can't reach: choose a name, " +
 			"and set it with hostnamectl"},
 		"another key": {token: token, change: func(b *box) {
-			write(t, b.dir, "cluster.key", parseToken(otherToken)[0].FileText(), 0o600)
-		}, want: "127.0.0.1 belongs to another cluster: its key is " + parseToken(otherToken)[0].ID() +
-			", the token's is " + parseToken(token)[0].ID() + "." + move},
+			write(t, b.dir, "cluster.key", setup.ParseToken(otherToken)[0].FileText(), 0o600)
+		}, want: "127.0.0.1 belongs to another cluster: its key is " + setup.ParseToken(otherToken)[0].ID() +
+			", the token's is " + setup.ParseToken(token)[0].ID() + "." + move},
 		"another node list": {token: token, change: func(b *box) {
 			member.stop()
 			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
@@ -257,38 +266,4 @@ func swapped(letter string) string {
 		return "c"
 	}
 	return "b"
-}
-
-func TestToken(t *testing.T) {
-	keys := []trust.Key{trust.NewKey(), trust.NewKey()} // as while the key is changed
-	for n := 1; n <= len(keys); n++ {
-		token := tokenOf(keys[:n])
-		for name, text := range map[string]string{
-			"as it is":         token,
-			"with line breaks": "\n " + token[:20] + "\r\n  " + token[20:30] + "\t" + token[30:] + "\n",
-			"in its line":      "awa-agent join awa12 " + token + "\n",
-		} {
-			if got := parseToken(text); len(got) != n || !got[0].Equal(keys[0]) || !got[n-1].Equal(keys[n-1]) {
-				t.Errorf("%s, a token of %d keys has %v", name, n, got)
-			}
-		}
-	}
-	for _, text := range []string{"", "awa1", "-", keys[0].Line(), tokenOf(nil)} {
-		if got := parseToken(text); got != nil {
-			t.Errorf("%q has %v", text, got)
-		}
-	}
-}
-
-func TestInsert(t *testing.T) {
-	for before, want := range map[string]string{
-		"{}\n":                   `{"first": true}` + "\n",
-		"{ }":                    `{"first": true}`,
-		`{"a": 1}`:               `{"first": true, "a": 1}`,
-		"\ufeff{\n  \"a\": 1\n}": "\ufeff{\n  \"first\": true,\n  \"a\": 1\n}",
-	} {
-		if got := string(insert([]byte(before), `"first": true`)); got != want {
-			t.Errorf("%q becomes %q, want %q", before, got, want)
-		}
-	}
 }

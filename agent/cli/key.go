@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"are-we-alive/agent/admin/setup"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/host/command"
@@ -135,7 +136,7 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	}
 	uid, _ := system.IDs(u)
 	path := conf.UserKeyFile(uid)
-	if err := installKey(path, keys, u, os.Rename); err != nil {
+	if err := setup.InstallKey(path, keys, u, os.Rename); err != nil {
 		return writing(err)
 	}
 	return printf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",

@@ -1,4 +1,4 @@
-package cli
+package setup
 
 import (
 	"bytes"
@@ -19,17 +19,23 @@ const (
 	tokenPrefix = "awa1"
 	keySize     = 32
 	sumSize     = 4
-	minToken    = 40      // a longer host name with tokenPrefix is taken for a token
-	maxToken    = 4 << 10 // bytes to read; enough for 16 keys
+	minToken    = 40 // a longer host name with tokenPrefix is taken for a token
+
 )
+
+// MaxTokenSize is the number of bytes to read for a token. It is enough for 16 keys.
+const MaxTokenSize = 4 << 10
+
+// IsToken reports whether a word that should be a host name is a token, even a damaged one.
+func IsToken(word string) bool { return strings.HasPrefix(word, tokenPrefix) && len(word) > minToken }
 
 // tokenCode returns an encoding with only letters and digits, so that a double click selects a whole token.
 func tokenCode() *base32.Encoding {
 	return base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 }
 
-// tokenOf returns the token with these cluster keys.
-func tokenOf(keys []trust.Key) string {
+// Token returns the token with these cluster keys.
+func Token(keys []trust.Key) string {
 	var all []byte
 	for _, k := range keys {
 		words := strings.Fields(k.Line())
@@ -43,19 +49,21 @@ func tokenOf(keys []trust.Key) string {
 	return tokenPrefix + tokenCode().EncodeToString(append(all, sum[:sumSize]...))
 }
 
-// parseToken returns the keys in a token, or nil if it is damaged. text may contain spaces and line breaks, and may be
+// ParseToken returns the keys in a token, or nil if it is damaged. text may contain spaces and line breaks, and may be
 // the whole command that awa-agent init prints.
-func parseToken(text string) []trust.Key {
+func ParseToken(text string) []trust.Key {
 	words := strings.Fields(text)
 	if len(words) > 3 && words[0] == "awa-agent" { // join HOST
 		words = words[3:]
 	}
 	code, found := strings.CutPrefix(strings.Join(words, ""), tokenPrefix)
 	b, err := tokenCode().DecodeString(code)
-	if !found || err != nil || len(b) < keySize+sumSize || len(b)%keySize != sumSize {
+	hasWholeKeys := len(b) >= keySize+sumSize && len(b)%keySize == sumSize
+	if !found || err != nil || !hasWholeKeys {
 		return nil
 	}
-	b, given := b[:len(b)-sumSize], b[len(b)-sumSize:]
+	given := b[len(b)-sumSize:]
+	b = b[:len(b)-sumSize]
 	if sum := sha256.Sum256(b); !bytes.Equal(sum[:sumSize], given) {
 		return nil
 	}

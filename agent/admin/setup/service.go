@@ -1,4 +1,4 @@
-package cli
+package setup
 
 import (
 	"bytes"
@@ -29,59 +29,63 @@ const (
 
 // bringUp starts the agent and waits until the agent at addr sees it online. It then prints next and the cluster's
 // table. If the agent does not come up, it prints the findings of awa-agent doctor instead.
-func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr, next string) error {
-	if s.start == nil {
+func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) error {
+	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
-			_, err = fmt.Fprintf(std.out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
-				command.Quote(s.configFile), next)
+			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
+				command.Quote(s.ConfigFile), next)
 			return err
 		}
 	}
-	err := s.awaitOnline(ctx, std.out, changed, addr)
+	err := s.awaitOnline(ctx, changed, addr)
 	if err != nil {
-		fmt.Fprintln(std.out)
-		s.doctor(ctx, std) // its error only counts the faults that it printed
+		fmt.Fprintln(s.Out)
+		s.Doctor(ctx) // its error only counts the faults that it printed
 		return err
 	}
-	if _, err := fmt.Fprintln(std.out, next); err != nil {
+	if _, err := fmt.Fprintln(s.Out, next); err != nil {
 		return err
 	}
-	return s.check(ctx, std, "-o", "table", "-H", addr, "-k", s.keyFile)
+	return s.Check(ctx, "-o", "table", "-H", addr, "-k", s.KeyFile)
 }
 
 // awaitOnline starts the service, if there is one, and waits until the agent at addr sees the local agent online.
-func (s *setup) awaitOnline(ctx context.Context, out io.Writer, changed bool, addr string) error {
+func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, upWithin)
 	defer cancel()
-	if s.start != nil {
-		switch started, err := s.start(ctx, changed); {
+	if s.Start != nil {
+		started, err := s.Start(ctx, changed)
+		switch {
 		case err != nil:
 			return err
 		case started:
-			fmt.Fprintln(out, "Started the service: awa-agent")
+			fmt.Fprintln(s.Out, "Started the service: awa-agent")
 		default:
-			fmt.Fprintln(out, "The service runs already: awa-agent")
+			fmt.Fprintln(s.Out, "The service runs already: awa-agent")
 		}
 	}
 	var last error
-	began, said := time.Now(), false
-	for pauses := backoff.New(50*time.Millisecond, 500*time.Millisecond); ; {
-		err := s.seenFrom(ctx, addr)
+	began := time.Now()
+	printed := false
+	pauses := backoff.New(50*time.Millisecond, 500*time.Millisecond)
+	for {
+		err := s.SeenFrom(ctx, addr)
 		if err == nil {
 			return nil
 		}
 		if pauses.Wait(ctx) != nil { // err may only say that the time is up
 			return fmt.Errorf("%s isn't online after %s: %w", s.host, upWithin, cmp.Or(last, err))
 		}
-		if last = err; !said && time.Since(began) > quietFor {
-			said = true
-			printf(out, "Waiting for %s to be online: %s\n", s.host, err.Error())
+		last = err
+		if !printed && time.Since(began) > quietFor {
+			printed = true
+			s.Printf(s.Out, "Waiting for %s to be online: %s\n", s.host, err.Error())
 		}
 	}
 }
 
-// seenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees.
-func (s *setup) seenFrom(ctx context.Context, addr string) error {
+// SeenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees.
+func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	self, err := s.ping(ctx)
 	if err != nil {
 		return err
@@ -123,7 +127,7 @@ func startUnit(ctx context.Context, changed bool) (started bool, err error) {
 
 // runCheck runs check_awa from this program's directory, or otherwise from PATH. It ignores the exit code, which
 // describes the cluster.
-func runCheck(ctx context.Context, std streams, args ...string) error {
+func runCheck(ctx context.Context, stdout, stderr io.Writer, args []string) error {
 	program := "check_awa"
 	if own, err := os.Executable(); err == nil {
 		if beside, err := exec.LookPath(filepath.Join(filepath.Dir(own), program)); err == nil {
@@ -131,7 +135,8 @@ func runCheck(ctx context.Context, std streams, args ...string) error {
 		}
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdout, cmd.Stderr = std.out, std.err
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
 	err := cmd.Run()
 	if _, ended := errors.AsType[*exec.ExitError](err); ended {
 		return nil

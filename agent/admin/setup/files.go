@@ -1,0 +1,125 @@
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/config"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// write adds the missing key file and settings, prints what it did, and reports whether anything changed. If it fails
+// halfway, the same command does the rest.
+func (s *Server) write(keys []trust.Key) (changed bool, err error) {
+	if err := os.MkdirAll(filepath.Dir(s.ConfigFile), 0o755); err != nil {
+		return false, err
+	}
+	didKey := "Kept"
+	if s.keys == nil {
+		owner, _ := user.Lookup(config.ServiceUser) // nil without the package
+		// Unlike Rename, Link never overwrites.
+		if err := InstallKey(s.KeyFile, keys, owner, os.Link); err != nil {
+			return false, err
+		}
+		s.keys = keys
+		didKey = "Wrote"
+		changed = true
+	}
+	text, err := os.ReadFile(s.ConfigFile)
+	missing := slices.DeleteFunc(s.wanted, func(want setting) bool { return s.file.Has(want.key) })
+	didConfig := "Kept"
+	switch {
+	case s.file.Fields == nil:
+		text = []byte("{}\n")
+		didConfig = "Wrote"
+	case err != nil:
+		return changed, err
+	case len(missing) > 0:
+		didConfig = "Added " + missing[len(missing)-1].key + " to"
+	}
+	if didConfig != "Kept" {
+		for _, want := range missing {
+			text = insert(text, fmt.Sprintf("%q: %s", want.key, want.value))
+		}
+		changed = true
+		if err := replaceConfig(s.ConfigFile, text); err != nil {
+			return changed, err
+		}
+	}
+	return changed, s.Printf(s.Out, "%s the cluster key: %s\n%s the configuration: %s\n", didKey, s.KeyFile, didConfig,
+		s.ConfigFile)
+}
+
+// insert adds line as the first member of a JSON object, and keeps the rest of the text unchanged.
+func insert(object []byte, line string) []byte {
+	head, rest, _ := bytes.Cut(object, []byte("{"))
+	body := bytes.TrimLeft(rest, " \t\r\n")
+	blank := string(rest[:len(rest)-len(body)])
+	if body[0] == '}' {
+		return fmt.Appendf(nil, "%s{%s%s", head, line, body)
+	}
+	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, cmp.Or(blank, " "), body)
+}
+
+// InstallKey writes a key file for owner, or for this user if owner is nil. place moves the file to path once it is
+// complete. That is safe in a directory that only root can write to.
+func InstallKey(path string, keys []trust.Key, owner *user.User, place func(from, to string) error) error {
+	temp := path + ".new"
+	os.Remove(temp) // left over from a killed run
+	if err := trust.WriteFile(temp, keys[0], keys[1:]...); err != nil {
+		return err
+	}
+	defer os.Remove(temp)
+	if owner != nil {
+		uid, gid := system.IDs(owner)
+		if err := os.Chown(temp, uid, gid); err != nil {
+			return err
+		}
+	}
+	return errors.Join(place(temp, path), syncDirOf(path))
+}
+
+// replaceConfig atomically replaces a configuration file, keeping its owner and mode.
+func replaceConfig(path string, text []byte) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(temp.Name())
+	mode := fs.FileMode(0o644)
+	if info, err := os.Stat(path); err == nil {
+		mode = info.Mode().Perm()
+		owner := info.Sys().(*syscall.Stat_t)
+		if err := temp.Chown(int(owner.Uid), int(owner.Gid)); err != nil {
+			return errors.Join(err, temp.Close())
+		}
+	}
+	_, err = temp.Write(text)
+	if err = errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(temp.Name(), path), syncDirOf(path))
+}
+
+// syncDirOf syncs the directory of path, so that the file's name survives a power failure.
+func syncDirOf(path string) error {
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return awa.SyncFolder(dir)
+}

@@ -1,0 +1,56 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// ErrJoins means that the configuration is that of a server which joins a cluster. Init would start a second cluster if
+// the agents to join were down.
+var ErrJoins = errors.New("makes this server join a cluster: to start a new cluster, remove join from it")
+
+// Init sets up the first server of a cluster, and prints the command for the other servers.
+func (s *Server) Init(ctx context.Context) error {
+	cluster, err := s.cluster(ctx)
+	if err != nil {
+		return err
+	}
+	keys := s.keys
+	if keys == nil {
+		keys = []trust.Key{trust.NewKey()}
+	}
+	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
+		if s.file.Has("join") && !s.file.Has("first") {
+			return fmt.Errorf("%s %w", s.ConfigFile, ErrJoins)
+		}
+		s.wanted = append(s.wanted, setting{"first", "true"})
+	}
+	changed, err := s.write(keys)
+	if err != nil {
+		return err
+	}
+	return s.bringUp(ctx, changed, s.localAddr,
+		"\nOn every other server, install the package and run as root:\n"+s.joinLine()+"\n")
+}
+
+// JoinLine returns the command that other servers run to join. It fails if this server has no cluster key.
+func (s *Server) JoinLine() (string, error) {
+	if s.keys == nil {
+		return "", fmt.Errorf("%s has no cluster key yet: set it up with awa-agent init", s.host)
+	}
+	return s.joinLine(), nil
+}
+
+// joinLine returns the command that other servers run to join. It contains the cluster key.
+func (s *Server) joinLine() string {
+	at := s.host
+	if s.port != awa.DefaultPort {
+		at = awa.Addr(s.host, s.port)
+	}
+	return strings.Join([]string{"awa-agent join", at, Token(s.keys)}, " ")
+}
