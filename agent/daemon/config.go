@@ -125,13 +125,13 @@ func (c Config) Validate() error {
 		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
 			c.Host, strings.Join(c.Join, ", "))
 	}
-	if c.Watch < 0 || c.Watch > 0 && c.Watch < 100*time.Millisecond || c.Watch > time.Hour {
+	if !isZeroOrBetween(c.Watch, 100*time.Millisecond, time.Hour) {
 		return bad("watch: use 100ms to 1h, not %s", c.Watch)
 	}
-	if c.PingTimeout < 0 || c.PingTimeout > 0 && c.PingTimeout < 10*time.Millisecond || c.PingTimeout > 10*time.Second {
+	if !isZeroOrBetween(c.PingTimeout, 10*time.Millisecond, 10*time.Second) {
 		return bad("ping_timeout: use 10ms to 10s, not %s", c.PingTimeout)
 	}
-	if isUsable := c.TCPInterval >= 100*time.Millisecond && c.TCPInterval <= time.Hour; c.TCPInterval != 0 && !isUsable {
+	if !isZeroOrBetween(c.TCPInterval, 100*time.Millisecond, time.Hour) {
 		return bad("tcp_interval: use 100ms to 1h, not %s", c.TCPInterval)
 	}
 	if err := c.validateNotifications(); err != nil {
@@ -151,11 +151,16 @@ func (c Config) Validate() error {
 
 // validateNotifications is the part of Validate that a reload needs too.
 func (c Config) validateNotifications() error {
-	if c.OnEventRepeat < 0 || c.OnEventRepeat > 0 && c.OnEventRepeat < 10*time.Second || c.OnEventRepeat > 24*time.Hour {
+	if !isZeroOrBetween(c.OnEventRepeat, 10*time.Second, 24*time.Hour) {
 		return awa.Faultf(awa.ErrBadInput, "on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
 	}
 	if err := c.Heartbeat.CheckHTTP(); err != nil {
 		return awa.Faultf(awa.ErrBadInput, "heartbeat_url %v", err)
 	}
 	return nil
+}
+
+// isZeroOrBetween reports whether d is unset, or within the limits, which are inclusive.
+func isZeroOrBetween(d, least, most time.Duration) bool {
+	return d == 0 || (least <= d && d <= most)
 }

@@ -22,14 +22,14 @@ func UserKeyFile(uid int) string {
 // CheckKeyFiles returns the default check key paths: this user's file, then the system-wide file.
 func CheckKeyFiles() []string { return []string{UserKeyFile(os.Geteuid()), awa.CheckKeyFile} }
 
-// FindKey returns *named if that is set, and otherwise the first usual key file that exists. It returns "" for no key.
+// FindKey returns *named if that is set, and otherwise the first default key file that exists. It returns "" for no key.
 // It skips a file that this user may not read, because a monitoring host that is also a server has both kinds of key.
 // If no other file is left it fails, because agents with a key only answer clients with a key.
-func FindKey(named *string, usual ...string) (path string, denied error) {
+func FindKey(named *string, defaults ...string) (path string, denied error) {
 	if named != nil {
 		return *named, nil
 	}
-	for _, path := range usual {
+	for _, path := range defaults {
 		file, _, err := awa.OpenFile(path, MaxSize)
 		file.Close() // does nothing for nil
 		switch dir := closedDir(path); {

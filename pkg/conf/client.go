@@ -37,15 +37,23 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 		if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {
 			path = filepath.Join(dir, userClientFile)
 		}
-		if c = localAgent(); exists(path) {
+		c = localAgent()
+		if exists(path) {
 			err = c.read(path)
 		}
 	}
 	if len(agents) > 0 {
-		c.Agents, c.Local, c.Guess = agents, false, nil
+		c.setAgents(agents)
 	}
 	c.KeyFile = cmp.Or(keyFile, c.KeyFile)
 	return c, err
+}
+
+// setAgents replaces the local agent with agents that the user has named.
+func (c *Client) setAgents(agents []string) {
+	c.Agents = agents
+	c.Local = false
+	c.Guess = nil
 }
 
 // userClientFile is check.json in the user's configuration directory.
@@ -69,9 +77,10 @@ func (c *Client) read(path string) error {
 		value := fields[key]
 		switch key {
 		case "agents":
-			c.Agents, c.Local, c.Guess = []string{""}, false, nil
+			c.setAgents([]string{""})
 			isText := json.Unmarshal(value, &c.Agents[0]) == nil && c.Agents[0] != "" // comma-separated, like join
-			if !isText && (json.Unmarshal(value, &c.Agents) != nil || len(c.Agents) == 0) {
+			isList := !isText && json.Unmarshal(value, &c.Agents) == nil && len(c.Agents) > 0
+			if !isText && !isList {
 				return fmt.Errorf("%s: agents must be a string or an array of strings, such as "+
 					"[\"web1\", \"web2:25483\"], not %s", path, value)
 			}
@@ -160,11 +169,12 @@ func isPlanted(path string) bool {
 
 // ListenAddr returns the local HOST[:PORT] of an agent with the given listen and my_port settings.
 func ListenAddr(listen, myPort string) string {
-	host, port := strings.Trim(listen, "[]"), myPort
+	host := strings.Trim(listen, "[]")
+	port := myPort
 	if h, p, err := net.SplitHostPort(listen); err == nil {
 		host, port = h, p
 	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = awa.DefaultAgent
 	}
 	if port == "" {

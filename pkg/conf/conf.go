@@ -50,18 +50,19 @@ func parse(path string, b []byte, example string) (map[string]json.RawMessage, e
 	if err == nil && fields != nil {
 		return fields, nil
 	}
-	at, cause := len(b)-len(bytes.TrimLeft(b, " \t\r\n")), "the file must contain an object"
+	at := len(b) - len(bytes.TrimLeft(b, " \t\r\n"))
+	cause := "the file must contain an object"
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		at, cause = faultOf(b, int(syntax.Offset), syntax)
+		at, cause = locateError(b, int(syntax.Offset), syntax)
 	}
 	line := b[bytes.LastIndexByte(b[:at], '\n')+1 : at]
 	return nil, &SyntaxError{Path: path, Line: 1 + bytes.Count(b[:at], []byte("\n")), Column: 1 + utf8.RuneCount(line),
 		Cause: cause, Example: example}
 }
 
-// faultOf returns the byte offset of an encoding/json error and a plain explanation. read is the number of bytes that
-// the decoder had read.
-func faultOf(b []byte, read int, err error) (at int, cause string) {
+// locateError returns the byte offset of an encoding/json error and a plain explanation. read is the number of bytes
+// that the decoder had read.
+func locateError(b []byte, read int, err error) (at int, cause string) {
 	if strings.Contains(err.Error(), "unexpected end") {
 		return len(bytes.TrimRight(b, " \t\r\n")), "the file ends too early"
 	}
@@ -93,8 +94,8 @@ func UnsetEmpty() {
 
 // Nearest returns the word in known of which key is probably a misspelling, or "".
 func Nearest(key string, known []string) string {
-	const most = 2 // with more typos it is a different word
-	for typos := range most + 1 {
+	const maxTypos = 2 // with more typos it is a different word
+	for typos := range maxTypos + 1 {
 		for _, word := range known {
 			if isNear(strings.ToLower(key), word, typos) {
 				return word
@@ -112,7 +113,9 @@ func isNear(a, b string, typos int) bool {
 	case a[0] == b[0]:
 		return isNear(a[1:], b[1:], typos)
 	}
-	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
-	return isNear(a[1:], b, typos-1) || isNear(a, b[1:], typos-1) || isNear(a[1:], b[1:], typos-1) ||
-		swapped && isNear(a[2:], b[2:], typos-1)
+	isSwapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
+	if isSwapped && isNear(a[2:], b[2:], typos-1) {
+		return true
+	}
+	return isNear(a[1:], b, typos-1) || isNear(a, b[1:], typos-1) || isNear(a[1:], b[1:], typos-1)
 }

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestRead_permission has the service read what root has written with a strict umask.
+// The service can't read a file that root wrote with a strict umask. The error says how to fix that.
 func TestRead_permission(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can become another user")
@@ -20,7 +20,7 @@ func TestRead_permission(t *testing.T) {
 	testaid.NoError(t, os.WriteFile(path, []byte("{}"), 0o600))
 	failed := make(chan error)
 	go func() {
-		runtime.LockOSThread() // for good, so that the thread ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so that the thread ends with the goroutine
 		err := syscall.Setfsuid(65534)
 		if err == nil {
 			_, err = Read(path, "")
@@ -33,7 +33,7 @@ func TestRead_permission(t *testing.T) {
 	}
 }
 
-// TestFindKey searches as a user who may read some of the files.
+// FindKey is run as a user who can read only some of the key files.
 func TestFindKey(t *testing.T) {
 	dir := t.TempDir()
 	testaid.NoError(t, errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755)))
@@ -43,7 +43,7 @@ func TestFindKey(t *testing.T) {
 		return path
 	}
 	first, second, denied, none := file("first", 0o644), file("second", 0o644), file("denied", 0), dir+"/none"
-	runtime.LockOSThread()  // for good, so that the thread ends with the test
+	runtime.LockOSThread()  // never unlocked, so that the thread ends with the test
 	syscall.Setfsuid(65534) // root can read every file
 	defer syscall.Setfsuid(os.Geteuid())
 	for name, test := range map[string]struct {

@@ -23,7 +23,7 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// TestReadAgent has root work in a directory like /tmp, where another user has left a configuration.
+// Root ignores a configuration that another user has left in a directory like /tmp.
 func TestReadAgent(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can give a file to another user")
@@ -45,11 +45,11 @@ func TestReadAgent(t *testing.T) {
 	}
 }
 
-// TestFindClient has the files of a user, in a directory with an agent's configuration.
+// FindClient combines the flags, the user's check.json, and the agent's configuration in the working directory.
 func TestFindClient(t *testing.T) {
 	file := "/keys/check.key"
 	for name, test := range map[string]struct {
-		agent, check string // files, none when ""
+		agent, check string // file contents; "" means no file
 		want         Client
 		fault        string
 	}{
