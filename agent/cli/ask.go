@@ -31,23 +31,23 @@ const callTimeout = 15 * time.Second
 
 // open returns a client with the given role, and the agents to ask, each as host:port.
 func (f askFlags) open(role awa.Role) (*api.Client, conf.Client, error) {
-	usual, err := conf.FindClient(f.Agent, f.KeyFile)
+	found, err := conf.FindClient(f.Agent, f.KeyFile)
 	if err != nil {
-		return nil, usual, usageError{err}
+		return nil, found, usageError{err}
 	}
-	usual.Agents, err = conf.ParseAgents(usual.Agents, awa.DefaultPort)
+	found.Agents, err = conf.ParseAgents(found.Agents, awa.DefaultPort)
 	if err != nil {
-		return nil, usual, usageError{fmt.Errorf("--agent: %w", err)}
+		return nil, found, usageError{fmt.Errorf("--agent: %w", err)}
 	}
-	path := config.KeyPath(usual.KeyFile, usual.AgentKeyFile)
+	path := config.KeyPath(found.KeyFile, found.AgentKeyFile)
 	if role == awa.RoleCheck {
-		path, err = conf.FindKey(usual.KeyFile, append([]string{usual.AgentKeyFile}, conf.CheckKeyFiles()...)...)
+		path, err = conf.FindKey(found.KeyFile, append([]string{found.AgentKeyFile}, conf.CheckKeyFiles()...)...)
 		if err != nil {
-			return nil, usual, usageError{err}
+			return nil, found, usageError{err}
 		}
 	}
 	client, err := keyFlag{&path}.client(role)
-	return client, usual, err
+	return client, found, err
 }
 
 // client returns a client with the given role. It uses the key file, if there is one.
@@ -69,27 +69,28 @@ type request[T any] = func(ctx context.Context, c *api.Client, addr string) (T, 
 // ask runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
 // agent after its answer was lost, because nodeEdit.send then returns no *awa.PingError.
 func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (none T, err error) {
-	c, usual, err := f.open(role)
+	c, found, err := f.open(role)
 	if err != nil {
 		return none, err
 	}
 	defer c.Close()
 	var failed []string
-	for _, addr := range usual.Agents {
+	for _, addr := range found.Agents {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
 		answer, err := do(bounded, c, addr)
 		cancel()
-		switch ping, unreached := errors.AsType[*awa.PingError](err); {
+		ping, unreached := errors.AsType[*awa.PingError](err)
+		switch {
 		case err != nil && ctx.Err() != nil:
 			return none, interrupted(role, err)
 		case !unreached:
 			return answer, err
-		case len(usual.Agents) > 1:
+		case len(found.Agents) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
 			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
-		case usual.Guess != nil:
-			return none, errors.New(usual.Guess.Explain(addr, "--agent"))
+		case found.Guess != nil:
+			return none, errors.New(found.Guess.Explain(addr, "--agent"))
 		default:
 			return none, fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?",
 				addr, err)

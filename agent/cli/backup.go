@@ -15,52 +15,57 @@ type backupCmd struct {
 	File string `arg:"" help:"File to write; it must not exist. - is standard output."`
 }
 
-// standard is the file name for standard input or standard output.
-const standard = "-"
+// stdioName is the file name for standard input or standard output.
+const stdioName = "-"
 
 // Run saves the list.
 func (c *backupCmd) Run(ctx context.Context, std streams) error {
-	var at uint64 // the last change that was fetched
+	var lastID uint64 // the last change that was fetched
 	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.ChangeSet, error) {
-		return client.Sync(ctx, addr, awa.Position{State: at}, 0)
+		return client.Sync(ctx, addr, awa.Position{State: lastID}, 0)
 	}
-	of, err := ask(ctx, c.askFlags, awa.RoleCheck, fetch)
+	first, err := ask(ctx, c.askFlags, awa.RoleCheck, fetch)
 	if err != nil {
 		return err
 	}
-	if of.OldList {
+	if first.OldList {
 		warnOfOldList(std)
 	}
-	cluster := of.Cluster
+	cluster := first.Cluster
 	next := func() ([]awa.Change, error) { // each page has its own timeout, so a list of any length can be saved
-		page, err := of, error(nil)
-		if at > 0 {
+		page := first
+		var err error
+		if lastID > 0 {
 			page, err = ask(ctx, c.askFlags, awa.RoleCheck, fetch)
 		}
 		switch {
 		case err != nil:
 			return nil, err
-		case page.Cluster != of.Cluster || page.History != of.History:
+		case page.Cluster != first.Cluster || page.History != first.History:
 			return nil, fmt.Errorf("the node list was replaced during the backup (now %s, before %s): try again",
-				page.History, of.History)
+				page.History, first.History)
 		case len(page.Changes) == 0:
-			return nil, fmt.Errorf("the agent says its state is %d and returns fewer changes", of.State)
+			return nil, fmt.Errorf("the agent says its state is %d and returns fewer changes", first.State)
 		}
 		for _, change := range page.Changes {
-			if at = change.ID; change.ClusterName() != "" {
-				cluster = change.ClusterName() + " (" + of.Cluster + ")"
+			lastID = change.ID
+			if change.ClusterName() != "" {
+				cluster = change.ClusterName() + " (" + first.Cluster + ")"
 			}
 		}
 		return page.Changes, nil
 	}
-	says, to := std.out, c.File
-	if c.File == standard {
-		says, to, err = std.err, "standard output", backup.Stream(std.out, of, next)
+	messages := std.out
+	destination := c.File
+	if c.File == stdioName {
+		messages = std.err
+		destination = "standard output"
+		err = backup.Stream(std.out, first, next)
 	} else {
-		err = backup.Create(c.File, of, next)
+		err = backup.Create(c.File, first, next)
 	}
 	if err != nil {
 		return err
 	}
-	return printf(says, "Saved the list of cluster %s at state %d to %s.\n", cluster, of.State, to)
+	return printf(messages, "Saved the list of cluster %s at state %d to %s.\n", cluster, first.State, destination)
 }

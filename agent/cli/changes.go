@@ -28,24 +28,31 @@ const followEvery = time.Second
 // errors from an agent that has answered before, because that agent may just be restarting.
 func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetch request[T],
 	show func(T) (more bool, err error)) error {
-	for answered, away := false, false; ; {
+	hasAnswered := false
+	isAway := false
+	for {
 		more := false
 		page, err := ask(ctx, f, awa.RoleCheck, fetch)
 		switch {
 		case follow && ctx.Err() != nil:
 			return nil
 		case err == nil:
-			answered, away = true, false
-			if more, err = show(page); err != nil {
+			hasAnswered = true
+			isAway = false
+			more, err = show(page)
+			if err != nil {
 				return err
 			}
-		case !follow || !answered:
+		case !follow || !hasAnswered:
 			return err
-		case !away:
-			away = true
+		case !isAway:
+			isAway = true
 			printf(std.err, "%s. Asking again until it answers.\n", err.Error())
 		}
-		if !more && (!follow || backoff.Wait(ctx, followEvery) != nil) {
+		if more {
+			continue
+		}
+		if !follow || backoff.Wait(ctx, followEvery) != nil {
 			return nil
 		}
 	}
@@ -85,7 +92,8 @@ func (c *changesCmd) replay(ctx context.Context, std streams, last uint64,
 		if set.OldList && !wasOld {
 			warnOfOldList(std)
 		}
-		list.cluster, wasOld = set.Cluster, set.OldList
+		list.cluster = set.Cluster
+		wasOld = set.OldList
 		for _, ch := range set.Changes[:min(uint64(len(set.Changes)), last-list.state)] {
 			d, err := list.apply(ch)
 			if err == nil {
@@ -132,17 +140,21 @@ func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	}
 	d := doneChange{ID: ch.ID, Action: ch.Action, Node: n.ID, By: by, At: at, ClusterName: ch.ClusterName(),
 		nameBefore: l.clusterName}
-	l.state, l.clusterName = ch.ID, cmp.Or(d.ClusterName, l.clusterName)
+	l.state = ch.ID
+	l.clusterName = cmp.Or(d.ClusterName, l.clusterName)
 	if before, ok := l.nodes[n.ID]; ok {
 		d.Before = &before
-		d.Name, d.Addr = before.Name, before.ShownAddr()
+		d.Name = before.Name
+		d.Addr = before.ShownAddr()
 	}
 	if ch.Action == awa.Delete {
 		delete(l.nodes, n.ID)
 		return d, nil
 	}
-	l.nodes[n.ID], d.After = n, &n
-	d.Name, d.Addr = n.Name, n.ShownAddr()
+	l.nodes[n.ID] = n
+	d.After = &n
+	d.Name = n.Name
+	d.Addr = n.ShownAddr()
 	return d, nil
 }
 
@@ -174,7 +186,8 @@ func (d doneChange) nodeText() string {
 		return text + fromNote(*d.After)
 	}
 	before, after := *d.Before, *d.After
-	before.Maintenance, after.Maintenance = localTime(before.Maintenance), localTime(after.Maintenance)
+	before.Maintenance = localTime(before.Maintenance)
+	after.Maintenance = localTime(after.Maintenance)
 	return before.Name + ": " + awa.DifferencesText(before, after)
 }
 

@@ -130,10 +130,14 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 		// The signal is caught, because checks and scripts would inherit an ignored one.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	}
-	code, exited := exitOK, false
+	code := exitOK
+	exited := false
 	parsed, err := newParser(
 		kong.Writers(std.out, std.err),
-		kong.Exit(func(n int) { code, exited = n, true }),
+		kong.Exit(func(n int) {
+			code = n
+			exited = true
+		}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std, end),
 	).Parse(args)

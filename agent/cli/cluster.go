@@ -42,19 +42,19 @@ func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
 }
 
 // rename sets the name, unless the cluster has it already.
-func (c *clusterNameCmd) rename(ctx context.Context, client *api.Client, addr string) (made, error) {
+func (c *clusterNameCmd) rename(ctx context.Context, client *api.Client, addr string) (editResult, error) {
 	if err := client.CheckFeature(ctx, addr, "cluster names"); err != nil {
-		return made{}, err
+		return editResult{}, err
 	}
 	set, err := client.Nodes(ctx, addr)
 	if err != nil {
-		return made{}, err
+		return editResult{}, err
 	}
 	if len(set.Nodes) == 0 {
-		return made{}, errors.New("the list has no node yet: start the first agent, then name the cluster")
+		return editResult{}, errors.New("the list has no node yet: start the first agent, then name the cluster")
 	}
 	if st, err := client.ClusterStatus(ctx, addr, true); err == nil && st.ClusterName == c.NewName {
-		return made{}, nil
+		return editResult{}, nil
 	}
 	// The cluster name travels in a node update, so update any node without changing it.
 	return editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {

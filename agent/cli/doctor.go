@@ -40,7 +40,8 @@ func (c *doctorCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	found = append(found, answers...)
-	switch faults := len(slices.DeleteFunc(found, func(f doctor.Finding) bool { return !f.Fault })); {
+	faults := len(slices.DeleteFunc(found, func(f doctor.Finding) bool { return !f.Fault }))
+	switch {
 	case faults == 1:
 		return errors.New("1 fault was found")
 	case faults > 1:

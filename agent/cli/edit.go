@@ -30,8 +30,8 @@ type nodeEdit struct {
 	ifChanged uint64
 }
 
-// made is the result of a successful edit.
-type made struct {
+// editResult is the result of a successful edit.
+type editResult struct {
 	change uint64   // 0 if the node needed no change
 	node   awa.Node // as it is now, or as it was before a DELETE
 }
@@ -51,7 +51,7 @@ func (e nodeEdit) parse() (awa.ParsedEdit, error) {
 }
 
 // print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
-func (t target) print(std streams, m made, sentence string) error {
+func (t target) print(std streams, m editResult, sentence string) error {
 	if t.Output == "json" {
 		answer := map[string]any{}
 		if m.change > 0 {
@@ -68,41 +68,52 @@ func (t target) print(std streams, m made, sentence string) error {
 	return printf(std.out, "%s (change %d).\n", sentence, m.change)
 }
 
-// isAt describes a node that was added or changed.
-func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.ShownAddr()) }
+// locationText describes a node that was added or changed.
+func locationText(n awa.Node) string {
+	return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.ShownAddr())
+}
 
 // send sends the edit until its outcome is known, at most editTries times. After an answer is lost, a later error
 // does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may
 // still be in flight. Only success and awa.ErrBadInput, which every agent returns alike, are conclusive. Any other
 // result becomes awa.ErrUnknownOutcome.
-func (e nodeEdit) send(ctx context.Context, client *api.Client, addr string) (made, error) {
+func (e nodeEdit) send(ctx context.Context, client *api.Client, addr string) (editResult, error) {
 	p, err := e.parse()
 	if err != nil {
-		return made{}, err
+		return editResult{}, err
 	}
 	var lost error // from the first try whose answer was lost
-	for try, pauses := 1, newPauses(); ; try++ {
+	pauses := newPauses()
+	for try := 1; ; try++ {
 		id, node, err := client.Edit(ctx, addr, p.Edit(), 0)
-		switch {
-		case err == nil, errors.Is(err, awa.ErrBadInput), lost == nil && !isLost(err):
-			return made{id, node}, err
-		case lost == nil:
+		isConclusive := err == nil || errors.Is(err, awa.ErrBadInput)
+		noAnswerWasLost := lost == nil && !isLost(err)
+		if isConclusive || noAnswerWasLost {
+			return editResult{id, node}, err
+		}
+		if lost == nil {
 			lost = err
 		}
-		if definite(err) || try == editTries || pauses.Wait(ctx) != nil {
-			return made{}, unknownOutcome(addr, lost)
+		if isDefinite(err) || try == editTries {
+			return editResult{}, unknownOutcome(addr, lost)
+		}
+		if pauses.Wait(ctx) != nil {
+			return editResult{}, unknownOutcome(addr, lost)
 		}
 	}
 }
 
 // isLost reports whether an edit was sent but its outcome is unknown.
 func isLost(err error) bool {
-	var ping *awa.PingError
-	return errors.Is(err, awa.ErrUnknownOutcome) || errors.As(err, &ping) && ping.Stage == awa.StageReply
+	if errors.Is(err, awa.ErrUnknownOutcome) {
+		return true
+	}
+	ping, ok := errors.AsType[*awa.PingError](err)
+	return ok && ping.Stage == awa.StageReply
 }
 
-// definite reports whether a retry would get the same answer: an agent refused, or the peer is not an agent.
-func definite(err error) bool {
+// isDefinite reports whether a retry would get the same answer: an agent refused, or the peer is not an agent.
+func isDefinite(err error) bool {
 	var fault *awa.Fault
 	return errors.As(err, &fault) && !errors.Is(err, awa.ErrUnknownOutcome) && !errors.Is(err, awa.ErrNoMajority) &&
 		!errors.Is(err, awa.ErrStopping)

@@ -26,9 +26,8 @@ type eventsCmd struct {
 
 // Run prints the events, or the availability.
 func (c *eventsCmd) Run(ctx context.Context, std streams) error {
-	q := awa.EventQuery{Nodes: c.Node}
-	var err error
-	if q.Since, err = parseSince(c.Since, time.Now()); err != nil {
+	since, err := parseSince(c.Since, time.Now())
+	if err != nil {
 		return usageError{err}
 	}
 	for _, name := range c.Node {
@@ -42,7 +41,7 @@ func (c *eventsCmd) Run(ctx context.Context, std streams) error {
 	case c.Availability:
 		return c.availability(ctx, std)
 	}
-	return c.events(ctx, std, q)
+	return c.events(ctx, std, awa.EventQuery{Nodes: c.Node, Since: since})
 }
 
 // parseSince parses an age or a point in time. It returns the zero time for "".
@@ -72,31 +71,38 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.EventSet, error) {
 		return client.Events(ctx, addr, q)
 	}
-	none, head := true, c.Output != "json"
+	isEmpty := true
+	needsHeader := c.Output != "json"
 	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
-		if found = append(found, set.Events...); set.Through > q.After {
+		found = append(found, set.Events...)
+		if set.Through > q.After {
 			q.After = set.Through
 			return true, nil
 		}
-		if head {
+		if needsHeader {
 			err = printf(std.out, eventRow, "When", "Node", "Event", "After", "Why")
 		}
 		slices.SortStableFunc(found, func(a, b awa.Event) int { return a.At.Compare(b.At) })
 		for _, e := range found {
 			err = cmp.Or(err, c.print(std, e))
 		}
-		none, head, found = len(found) == 0, false, nil
+		isEmpty = len(found) == 0
+		needsHeader = false
+		found = nil
 		return false, err
 	})
-	if err != nil || !none || c.Follow || len(c.Node) == 0 {
+	if err != nil || !isEmpty || c.Follow || len(c.Node) == 0 {
 		return err
 	}
 	// A misspelled name must not look like a node without events.
 	list, err := c.nodes(ctx, awa.RoleCheck)
-	if _, unknown := named(list, c.Node, func(n awa.Node) string { return n.Name }); err == nil && unknown != "" {
+	if err != nil {
+		return err
+	}
+	if _, unknown := named(list, c.Node, func(n awa.Node) string { return n.Name }); unknown != "" {
 		return notListed(unknown)
 	}
-	return err
+	return nil
 }
 
 // eventRow is the format of a table row: time, node, event, duration, reason.
@@ -107,7 +113,8 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	if c.Output == "json" {
 		return printJSONLine(std.out, e)
 	}
-	what, why := strings.ReplaceAll(string(e.Kind), "_", " "), e.Explanation()
+	what := strings.ReplaceAll(string(e.Kind), "_", " ")
+	why := e.Explanation()
 	if state := e.CheckState(); state != "" {
 		why = strings.TrimSuffix(string(state)+": "+why, ": ")
 	}
@@ -143,8 +150,8 @@ func spanText(d time.Duration) string {
 	return fmt.Sprintf("%dd%dh", int(d/day), int(d%day/time.Hour))
 }
 
-// shareJSON is a node in --availability -o json.
-type shareJSON struct {
+// availabilityJSON is a node in --availability -o json.
+type availabilityJSON struct {
 	ID     uint64               `json:"id"`
 	Name   string               `json:"name"`
 	Shares map[string]awa.Share `json:"shares"` // by span
@@ -167,9 +174,9 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	}
 	spans := [len(awa.ShareSpans)]string{"24h", "7d", "30d"}
 	if c.Output == "json" {
-		nodes := make([]shareJSON, len(all))
+		nodes := make([]availabilityJSON, len(all))
 		for i, n := range all {
-			nodes[i] = shareJSON{n.ID, n.Name, map[string]awa.Share{}}
+			nodes[i] = availabilityJSON{n.ID, n.Name, map[string]awa.Share{}}
 			for j, span := range spans {
 				nodes[i].Shares[span] = n.Shares[j]
 			}

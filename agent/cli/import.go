@@ -72,14 +72,16 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 
 // readFile reads the list, and prints why it can't be read.
 func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
-	from, name := std.in, standardInput
+	from := std.in
+	name := standardInput
 	if c.File != "-" {
 		file, err := os.Open(c.File)
 		if err != nil {
 			return nil, err
 		}
 		defer file.Close()
-		from, name = file, c.File
+		from = file
+		name = c.File
 	}
 	read := inventory.Read
 	if c.SkipInvalid {

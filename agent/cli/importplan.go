@@ -33,21 +33,21 @@ type importStep struct {
 
 // importPlan decides what importing a list does to the node list.
 type importPlan struct {
-	flags  *nodeImportCmd
-	list   *inventory.List
-	source importSource
-	usual  []awa.Port   // for servers for which the list names none
-	steps  []importStep // removals first
-	notes  []string     // about the source
+	flags        *nodeImportCmd
+	list         *inventory.List
+	source       importSource
+	defaultPorts []awa.Port   // for servers for which the list names none
+	steps        []importStep // removals first
+	notes        []string     // about the source
 }
 
 // newImportPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
 func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node) (*importPlan, error) {
-	usual, err := awa.ParsePorts(cmp.Or(flags.Port, defaultTCPPort))
+	ports, err := awa.ParsePorts(cmp.Or(flags.Port, defaultTCPPort))
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
-	p := &importPlan{flags: flags, list: list, usual: usual}
+	p := &importPlan{flags: flags, list: list, defaultPorts: ports}
 	if err := p.findSource(nodes); err != nil {
 		return nil, err
 	}
@@ -97,14 +97,15 @@ func (p *importPlan) prune(unlisted map[string]awa.Node) (steps []importStep) {
 	keepsAll := p.unknownSkipped() != nil
 	byID := func(a, b awa.Node) int { return cmp.Compare(a.ID, b.ID) }
 	for _, n := range slices.SortedFunc(maps.Values(unlisted), byID) {
-		switch {
-		case !p.source.owns(n):
-		case keepsAll, skipped[n.Key()], skipped[awa.NameKey(n.Host)]:
-			steps = append(steps, importStep{what: keepSkipped, node: n})
-		default:
-			edit := nodeEdit{awa.Delete, map[string]any{"id": n.ID}, n.Changed}
-			steps = append(steps, importStep{what: importRemove, node: n, edit: edit})
+		if !p.source.owns(n) {
+			continue
 		}
+		if keepsAll || skipped[n.Key()] || skipped[awa.NameKey(n.Host)] {
+			steps = append(steps, importStep{what: keepSkipped, node: n})
+			continue
+		}
+		edit := nodeEdit{awa.Delete, map[string]any{"id": n.ID}, n.Changed}
+		steps = append(steps, importStep{what: importRemove, node: n, edit: edit})
 	}
 	return steps
 }
@@ -129,12 +130,14 @@ func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, erro
 	}
 	step := importStep{what: importAdd, server: s, edit: nodeEdit{awa.Create, p.fieldsFor(s, old), old.Changed}}
 	if old.ID != 0 {
-		step.what, step.edit.action = importChange, awa.Update
+		step.what = importChange
+		step.edit.action = awa.Update
 		step.edit.fields["id"] = old.ID
 	}
 	parsed, err := step.edit.parse()
 	if err == nil && !parsed.Changes(old) {
-		step.what, step.edit = importKeep, nodeEdit{}
+		step.what = importKeep
+		step.edit = nodeEdit{}
 	}
 	step.node = parsed.Node()
 	return step, err
@@ -176,7 +179,7 @@ func (p *importPlan) portsFor(s inventory.Server, old awa.Node, last importRecor
 	case keeps && old.Kind() == awa.KindTCP && !slices.Equal(old.TCP(), last.Ports):
 		return old.TCP()
 	}
-	return p.usual
+	return p.defaultPorts
 }
 
 // count returns how many steps have this action.

@@ -95,7 +95,7 @@ func (p *importPlan) addressNotes() (notes []string) {
 		notes = append(notes, "left out "+someNodes(elsewhere)+": the node list has the same name at another address")
 	}
 	keptPorts := p.names(func(s importStep) bool {
-		hasOwnPorts := s.node.Kind() == awa.KindTCP && !slices.Equal(s.node.TCP(), p.usual)
+		hasOwnPorts := s.node.Kind() == awa.KindTCP && !slices.Equal(s.node.TCP(), p.defaultPorts)
 		return s.isImported() && s.server.Ports == nil && hasOwnPorts
 	})
 	if len(keptPorts) > 0 {

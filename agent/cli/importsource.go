@@ -27,7 +27,8 @@ func (s importSource) owns(n awa.Node) bool { return n.Imported() == s.name }
 
 // mayChange reports whether the source may change n, which its list has.
 func (s importSource) mayChange(n awa.Node) bool {
-	return s.owns(n) || s.adopts != "" && n.Imported() == s.adopts
+	isAdopted := s.adopts != "" && n.Imported() == s.adopts
+	return s.owns(n) || isAdopted
 }
 
 // knownSource is a source of nodes on the node list, compared with the list that is being imported.
@@ -132,7 +133,7 @@ func (f *sourceFinder) find() (importSource, error) {
 	case len(doubtful) > 0:
 		return importSource{}, f.ambiguous(doubtful[0])
 	case unplaced != nil:
-		return f.succeed(unplaced)
+		return f.successorOf(unplaced)
 	}
 	return importSource{name: f.freeName(), file: &f.file}, nil
 }
@@ -154,7 +155,10 @@ func (f *sourceFinder) namesakes() (sources []*knownSource) {
 
 // isBaseName reports whether name is that of the file, or of the symlink to it.
 func (f *sourceFinder) isBaseName(name string) bool {
-	return name == f.baseName || !f.file.isPipe() && name == sourceName(path.Base(f.file.Path))
+	if name == f.baseName {
+		return true
+	}
+	return !f.file.isPipe() && name == sourceName(path.Base(f.file.Path))
 }
 
 // resembles reports whether the list and k have more servers in common than not. A tie counts only if the list has just
@@ -176,9 +180,9 @@ func (f *sourceFinder) mightBe(k *knownSource) bool {
 	return f.resembles(k)
 }
 
-// succeed returns the source that takes the list's nodes from k, which is known by its base name only. The other nodes
-// of k may be those of another file with that name.
-func (f *sourceFinder) succeed(k *knownSource) (importSource, error) {
+// successorOf returns the source that takes the list's nodes from k, which is known by its base name only. The other
+// nodes of k may be those of another file with that name.
+func (f *sourceFinder) successorOf(k *knownSource) (importSource, error) {
 	keepsAnAddress := k.same > 0
 	switch {
 	case len(k.missing) == 0 && keepsAnAddress:

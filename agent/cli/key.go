@@ -69,11 +69,11 @@ type keyNewCmd struct {
 // Run makes a key.
 func (c *keyNewCmd) Run(std streams) error {
 	key := trust.NewKey()
-	if c.File == standard {
+	if c.File == stdioName {
 		_, err := io.WriteString(std.out, key.FileText())
 		return err
 	}
-	if err := writing(trust.WriteFile(c.File, key)); err != nil {
+	if err := withWriteRemedy(trust.WriteFile(c.File, key)); err != nil {
 		return err
 	}
 	return printf(std.out, `Made cluster key %s in %s, which only its owner can read.
@@ -112,11 +112,11 @@ func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" {
 		return c.writeFor(std, keys)
 	}
-	if c.File == "" || c.File == standard {
+	if c.File == "" || c.File == stdioName {
 		_, err := io.WriteString(std.out, keys[0].FileText(keys[1:]...))
 		return err
 	}
-	if err := writing(trust.WriteFile(c.File, keys[0], keys[1:]...)); err != nil {
+	if err := withWriteRemedy(trust.WriteFile(c.File, keys[0], keys[1:]...)); err != nil {
 		return err
 	}
 	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
@@ -137,7 +137,7 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	uid, _ := system.IDs(u)
 	path := conf.UserKeyFile(uid)
 	if err := setup.InstallKey(path, keys, u, os.Rename); err != nil {
-		return writing(err)
+		return withWriteRemedy(err)
 	}
 	return printf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",
 		keys[0].ID(), path, u.Username)
@@ -177,19 +177,19 @@ func (c *keyCertCmd) Run(std streams) error {
 		}
 		until = time.Now().AddDate(0, 0, *c.Days)
 	}
-	if err := writing(trust.ExportUntil(c.Out, keys, role, until)); err != nil {
+	if err := withWriteRemedy(trust.ExportUntil(c.Out, keys, role, until)); err != nil {
 		return err
 	}
-	in := func(name string) string { return command.Quote(filepath.Join(c.Out, name)) }
+	quoted := func(name string) string { return command.Quote(filepath.Join(c.Out, name)) }
 	return printf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
 Next: try it with an agent's address for HOST. The TLS server name is always %s:
 curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
 `, role, keys[0].ID(), c.Out, trust.CertFile, trust.KeyFile, trust.CAFile, trust.AnyAgent,
-		in(trust.CAFile), in(trust.CertFile), in(trust.KeyFile), awa.DefaultPort, trust.AnyAgent)
+		quoted(trust.CAFile), quoted(trust.CertFile), quoted(trust.KeyFile), awa.DefaultPort, trust.AnyAgent)
 }
 
-// writing adds a remedy to an error from writing a file.
-func writing(err error) error {
+// withWriteRemedy adds a remedy to an error from writing a file.
+func withWriteRemedy(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run it as root, or name another place", err)

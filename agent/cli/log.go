@@ -36,8 +36,11 @@ func newLogLines(out io.Writer, note func(out io.Writer, lost int) error) *logLi
 		defer close(l.ended)
 		lost := 0
 		for line := range l.queue {
-			if lost += int(line.lost); lost > 0 && note != nil && note(out, lost) == nil {
-				lost = 0
+			lost += int(line.lost)
+			if lost > 0 && note != nil {
+				if err := note(out, lost); err == nil {
+					lost = 0
+				}
 			}
 			if line.text == nil {
 				return

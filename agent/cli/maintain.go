@@ -27,10 +27,10 @@ type nodeMaintainCmd struct {
 // Run sets or removes the time at which the nodes' maintenance ends.
 func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	end, err := c.end(time.Now())
-	if err = cmp.Or(err, c.check()); err != nil {
+	if err := cmp.Or(err, c.check()); err != nil {
 		return usageError{err}
 	}
-	endThere := func(ctx context.Context, client *api.Client, addr string) (string, error) {
+	endByAgentClock := func(ctx context.Context, client *api.Client, addr string) (string, error) {
 		self, err := client.Ping(ctx, addr, true)
 		if err != nil {
 			return "", err
@@ -38,15 +38,17 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 		return c.end(time.UnixMilli(self.TimeMS))
 	}
 	if !c.Off { // use the agent's clock: a laptop's may be hours off after a pause
-		if end, err = ask(ctx, c.askFlags, awa.RoleCheck, endThere); err != nil {
+		end, err = ask(ctx, c.askFlags, awa.RoleCheck, endByAgentClock)
+		if err != nil {
 			return err
 		}
 	}
 	set := func(_ awa.Node, fields map[string]any) error {
-		fields["maintenance"], fields["reason"] = end, c.Reason
+		fields["maintenance"] = end
+		fields["reason"] = c.Reason
 		return nil
 	}
-	return c.editNodes(ctx, c.selection, awa.Update, set, func(m made) error {
+	return c.editNodes(ctx, c.selection, awa.Update, set, func(m editResult) error {
 		sentence := "The maintenance of " + m.node.Name + " has ended"
 		if !c.Off {
 			sentence = m.node.Name + " is under maintenance " + m.node.UntilAndWhy(localTime(end))

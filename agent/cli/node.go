@@ -117,7 +117,8 @@ type nodeAddCmd struct {
 func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	hasNoAgent := c.TCP.set || c.Ping
 	if _, err := awa.ParsePorts(c.Host); err == nil && hasNoAgent && c.Port == "" { // NAME --tcp 22
-		c.Host, c.Port = "", c.Host
+		c.Port = c.Host
+		c.Host = ""
 	}
 	c.Host = cmp.Or(c.Host, c.Name)
 	if err := awa.CheckReachable(c.Host); err != nil {
@@ -143,7 +144,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	}
 	warnOfMySQLPort(std, m.node)
 	c.From.warn(ctx, c.askFlags, std, m.node)
-	return c.print(std, m, isAt(m.node))
+	return c.print(std, m, locationText(m.node))
 }
 
 // fields returns the fields of the edit that adds the node.
@@ -163,24 +164,24 @@ func (c *nodeAddCmd) fields() (map[string]any, error) {
 }
 
 // create sends the edit. It also succeeds if the list already has the same node, perhaps with more labels.
-func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (made, error) {
+func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (editResult, error) {
 	m, refusal := ask(ctx, c.askFlags, awa.RoleMember, edit.send)
 	if !errors.Is(refusal, awa.ErrNameTaken) {
 		return m, refusal
 	}
 	parsed, err := edit.parse()
 	if err != nil {
-		return made{}, err
+		return editResult{}, err
 	}
 	want := parsed.Node()
 	all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
 	for _, n := range all {
-		isWatchedAlike := n.Kind() == want.Kind() && portsOf(n) == portsOf(want) && maps.Equal(n.From(), want.From())
-		if n.Key() == want.Key() && n.Host == want.Host && n.HasLabels(want.Labels) && isWatchedAlike {
-			return made{node: n}, nil
+		isWatchedTheSame := n.Kind() == want.Kind() && portsOf(n) == portsOf(want) && maps.Equal(n.From(), want.From())
+		if n.Key() == want.Key() && n.Host == want.Host && n.HasLabels(want.Labels) && isWatchedTheSame {
+			return editResult{node: n}, nil
 		}
 	}
-	return made{}, refusal
+	return editResult{}, refusal
 }
 
 // nodeSetCmd is awa-agent node set.
@@ -223,12 +224,12 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 			return err
 		}
 	}
-	return c.editNodes(ctx, selection{Name: []string{c.Node}}, awa.Update, c.fields, func(m made) error {
+	return c.editNodes(ctx, selection{Name: []string{c.Node}}, awa.Update, c.fields, func(m editResult) error {
 		if c.TCP.set || c.Port != "" {
 			warnOfMySQLPort(std, m.node)
 		}
 		c.From.warn(ctx, c.askFlags, std, m.node)
-		return c.print(std, m, isAt(m.node))
+		return c.print(std, m, locationText(m.node))
 	})
 }
 
@@ -256,7 +257,8 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 		if n.LabelConfigured(k) {
 			return fmt.Errorf(configured, "the label "+k, n.Name, "labels")
 		}
-		if labels[k] = v; v == "" {
+		labels[k] = v
+		if v == "" {
 			delete(labels, k)
 		}
 		fields["labels"] = labels
@@ -301,7 +303,7 @@ type nodeRemoveCmd struct {
 // Run removes the nodes.
 func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 	nothing := func(awa.Node, map[string]any) error { return nil }
-	return c.editNodes(ctx, c.selection, awa.Delete, nothing, func(m made) error {
+	return c.editNodes(ctx, c.selection, awa.Delete, nothing, func(m editResult) error {
 		if err := c.print(std, m, "Removed "+m.node.Name); err != nil || m.node.UID == "" {
 			return err
 		}

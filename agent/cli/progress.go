@@ -25,7 +25,8 @@ func (p *progressLine) update(done int) {
 	}
 	text := fmt.Sprintf("%d of %d changes made (%d%%)", done, p.total, 100*done/p.total)
 	fmt.Fprint(p.out, "\r", text)
-	p.shownAt, p.width = time.Now(), len(text)
+	p.shownAt = time.Now()
+	p.width = len(text)
 }
 
 // clear erases the line.

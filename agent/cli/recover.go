@@ -44,10 +44,12 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	others, next := "", "Next"
+	others := ""
+	next := "Next"
 	switch {
 	case len(done.Answered) > 0:
-		others = "These agents answer, and follow it as soon as it runs: " + printable(strings.Join(done.Answered, ", ")) + ".\n"
+		answered := printable(strings.Join(done.Answered, ", "))
+		others = "These agents answer, and follow it as soon as it runs: " + answered + ".\n"
 		if len(done.Silent) > 0 {
 			others += "These don't: " + printable(strings.Join(done.Silent, ", ")) + ".\n"
 		}

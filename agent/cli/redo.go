@@ -86,7 +86,10 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 			words = append(words, portsOf(n))
 		}
 		add(append(words, sharedFlags(awa.Node{}, n)...)...)
-		n.Ephemeral, n.Maintenance, n.Reason = "", "", "" // node add can't set these
+		// node add can't set these.
+		n.Ephemeral = ""
+		n.Maintenance = ""
+		n.Reason = ""
 		d.Before = &n
 	}
 	if flags := setFlags(*d.Before, *d.After); flags != nil {
@@ -118,12 +121,13 @@ func setFlags(before, after awa.Node) (flags []string) {
 
 // sharedFlags returns the flags of both node add and node set that turn before into after. It omits configured labels.
 func sharedFlags(before, after awa.Node) (flags []string) {
-	switch after.Kind() {
-	case before.Kind():
-	case awa.KindTCP:
-		flags = append(flags, "--tcp")
-	case awa.KindPing:
-		flags = append(flags, "--ping")
+	if after.Kind() != before.Kind() {
+		switch after.Kind() {
+		case awa.KindTCP:
+			flags = append(flags, "--tcp")
+		case awa.KindPing:
+			flags = append(flags, "--ping")
+		}
 	}
 	for _, label := range labelChanges(before.From(), after.From()) {
 		flags = append(flags, "--from", label)

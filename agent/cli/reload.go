@@ -37,13 +37,13 @@ func (r reloading) Reload() error {
 	if errors.Is(err, errRestart) {
 		return err
 	}
-	now, wrong := r.cmd.Reload()
-	if wrong == nil {
-		wrong = r.Reconfigure(now.Daemon())
+	now, configErr := r.cmd.Reload()
+	if configErr == nil {
+		configErr = r.Reconfigure(now.Daemon())
 	}
-	if wrong != nil {
-		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
-		return fmt.Errorf("not reloaded: %w", errors.Join(err, wrong))
+	if configErr != nil {
+		r.log.Error("the configuration can't be read again, and stays as it was", "error", configErr)
+		return fmt.Errorf("not reloaded: %w", errors.Join(err, configErr))
 	}
 	now.File.LogIgnored(r.log)
 	if err != nil {

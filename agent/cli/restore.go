@@ -59,7 +59,7 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 
 // readBackup reads a backup from file, or from stdin if file is "-".
 func readBackup(file string, stdin io.Reader) (awa.ChangeSet, error) {
-	if file == standard {
+	if file == stdioName {
 		return backup.ReadFrom(stdin, "standard input")
 	}
 	return backup.Read(file)

@@ -69,7 +69,8 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 		return err
 	}
 	end.serving.Store(true)
-	defer supervise(ctx, reloading{d, c, log, restart}, log, hangups)()
+	stopSupervisor := supervise(ctx, reloading{d, c, log, restart}, log, hangups)
+	defer stopSupervisor()
 	return errors.Join(d.Run(ctx), d.Close())
 }
 
@@ -77,19 +78,23 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 // short-lived connection or an agent started by hand. Meanwhile it reports the agent as started, so that systemd does
 // not kill it. It returns nil, nil if ctx ends first.
 func (c *runCmd) awaitOpen(ctx context.Context, std streams, log *slog.Logger) (*daemon.Daemon, error) {
-	for said, pauses := "", backoff.New(time.Second, 10*time.Second); ; {
+	pauses := backoff.New(time.Second, 10*time.Second)
+	logged := "" // the last error, which is not logged again
+	for {
 		d, err := c.open(ctx, std, log)
-		switch {
-		case !errors.Is(err, config.ErrNoName) && !errors.Is(err, syscall.EADDRINUSE):
+		hasNoName := errors.Is(err, config.ErrNoName)
+		if !hasNoName && !errors.Is(err, syscall.EADDRINUSE) {
 			return d, err
-		case err.Error() == said:
-		case errors.Is(err, config.ErrNoName):
-			log.Warn("this server has no host name yet, and joins when it has one", "remedy", config.SetName)
-		default:
-			log.Warn("the agent's port is taken, trying again", "error", err)
 		}
-		said = err.Error()
-		systemd.SdNotify(false, systemd.SdNotifyReady+"\n"+systemd.SdNotifyWatchdog+"\nSTATUS="+said)
+		if err.Error() != logged {
+			logged = err.Error()
+			if hasNoName {
+				log.Warn("this server has no host name yet, and joins when it has one", "remedy", config.SetName)
+			} else {
+				log.Warn("the agent's port is taken, trying again", "error", err)
+			}
+		}
+		systemd.SdNotify(false, systemd.SdNotifyReady+"\n"+systemd.SdNotifyWatchdog+"\nSTATUS="+logged)
 		if pauses.Wait(ctx) != nil {
 			return nil, nil
 		}
@@ -162,7 +167,8 @@ func askFirst(ctx context.Context, std streams) (first bool, join string, err er
 	}
 	for {
 		answer := strings.ToLower(ask("Is this the first node in the cluster? (yes/no)"))
-		if first = answer == "y" || answer == "yes"; first || err != nil {
+		first = answer == "y" || answer == "yes"
+		if first || err != nil {
 			return first, "", err
 		}
 		if answer == "n" || answer == "no" {
@@ -172,8 +178,10 @@ func askFirst(ctx context.Context, std streams) (first bool, join string, err er
 	}
 	for {
 		host := ask("Host name or address of a node that runs:")
-		port, wrong := awa.ParsePort(cmp.Or(ask(fmt.Sprintf("Its port (%s):", awa.DefaultPort)), awa.DefaultPort.String()))
-		if wrong = cmp.Or(wrong, awa.CheckHost(host)); wrong == nil || err != nil {
+		answer := ask(fmt.Sprintf("Its port (%s):", awa.DefaultPort))
+		port, wrong := awa.ParsePort(cmp.Or(answer, awa.DefaultPort.String()))
+		wrong = cmp.Or(wrong, awa.CheckHost(host))
+		if wrong == nil || err != nil {
 			return false, awa.Addr(host, port), err
 		}
 		fmt.Fprintf(std.out, "%v.\n", wrong)

@@ -54,17 +54,18 @@ func named[T any](all []T, names []string, nameOf func(T) string) (found []T, un
 	if len(names) == 0 {
 		return all, ""
 	}
-	var lacking []string
+	var missing []string
 	taken := map[int]bool{}
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(item T) bool { return awa.NameKey(nameOf(item)) == awa.NameKey(name) })
 		if i < 0 {
-			lacking = append(lacking, cmp.Or(name, `""`))
+			missing = append(missing, cmp.Or(name, `""`))
 		} else if !taken[i] {
-			found, taken[i] = append(found, all[i]), true
+			found = append(found, all[i])
+			taken[i] = true
 		}
 	}
-	return found, strings.Join(lacking, ", ")
+	return found, strings.Join(missing, ", ")
 }
 
 // notListed returns the error for names that are not on the list.
@@ -88,7 +89,8 @@ type fieldsOf func(n awa.Node, fields map[string]any) error
 
 // editNodes edits each selected node and calls done with the result. If a name is unknown, it edits nothing. If it
 // fails partway, the error says how many nodes were changed.
-func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf, done func(made) error) error {
+func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf,
+	done func(editResult) error) error {
 	if err := s.check(); err != nil {
 		return usageError{err}
 	}
@@ -106,7 +108,7 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 			}
 			return fields(now, f)
 		}
-		edit := func(ctx context.Context, client *api.Client, addr string) (made, error) {
+		edit := func(ctx context.Context, client *api.Client, addr string) (editResult, error) {
 			return editNode(ctx, client, addr, n, a, fields)
 		}
 		m, err := ask(ctx, t.askFlags, awa.RoleMember, edit)
@@ -126,33 +128,41 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 // editNode edits n, unless the edit would change nothing. If someone else changed n first, it rereads the node and
 // retries, so that their edit is not silently overwritten.
 func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
-	fields fieldsOf) (made, error) {
-	for try, pauses := 1, newPauses(); ; try++ {
+	fields fieldsOf) (editResult, error) {
+	pauses := newPauses()
+	for try := 1; ; try++ {
 		f := map[string]any{"id": n.ID}
 		if a == awa.Update {
-			f["name"], f["host"], f["port"] = n.Name, n.Host, n.Port
+			f["name"] = n.Name
+			f["host"] = n.Host
+			f["port"] = n.Port
 		}
 		if err := fields(n, f); err != nil {
-			return made{}, err
+			return editResult{}, err
 		}
 		edit := nodeEdit{action: a, fields: f, ifChanged: n.Changed}
-		if p, err := edit.parse(); err == nil && a == awa.Update && !p.Changes(n) && isNewest(ctx, client, addr, n) {
-			return made{node: n}, nil
+		parsed, err := edit.parse()
+		changesNothing := err == nil && a == awa.Update && !parsed.Changes(n)
+		if changesNothing && isNewest(ctx, client, addr, n) {
+			return editResult{node: n}, nil
 		}
 		m, err := edit.send(ctx, client, addr)
 		if a == awa.Delete {
 			m.node = n
 		}
-		if !errors.Is(err, awa.ErrConflict) || try == editConflicts || pauses.Wait(ctx) != nil {
+		if !errors.Is(err, awa.ErrConflict) || try == editConflicts {
+			return m, err
+		}
+		if pauses.Wait(ctx) != nil {
 			return m, err
 		}
 		set, err := client.Nodes(ctx, addr)
 		if err != nil {
-			return made{}, err
+			return editResult{}, err
 		}
 		i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.ID == n.ID })
 		if i < 0 {
-			return made{}, fmt.Errorf("node %s was just removed", n.Name)
+			return editResult{}, fmt.Errorf("node %s was just removed", n.Name)
 		}
 		n = set.Nodes[i]
 	}

@@ -45,16 +45,19 @@ const ownUnit = "awa-agent"
 
 // reasonOf derives the stop reason from systemd's jobs, one per line: number, unit, type, state.
 func reasonOf(jobs string) awa.StopReason {
+	rebootTargets := []string{"reboot.target", "kexec.target", "soft-reboot.target"}
+	shutdownTargets := []string{"shutdown.target", "poweroff.target", "halt.target", "exit.target"}
 	reason := awa.StopService
 	for line := range strings.Lines(jobs) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 {
 			continue
 		}
-		switch unit, job := fields[1], fields[2]; {
-		case job == "start" && slices.Contains([]string{"reboot.target", "kexec.target", "soft-reboot.target"}, unit):
+		unit, job := fields[1], fields[2]
+		switch {
+		case job == "start" && slices.Contains(rebootTargets, unit):
 			return awa.StopReboot
-		case job == "start" && slices.Contains([]string{"shutdown.target", "poweroff.target", "halt.target", "exit.target"}, unit):
+		case job == "start" && slices.Contains(shutdownTargets, unit):
 			reason = awa.StopShutdown
 		case strings.HasPrefix(unit, ownUnit) && strings.Contains(job, "restart") && reason == awa.StopService:
 			reason = awa.StopRestart

@@ -44,10 +44,10 @@ type supervisor struct {
 	// hangups delivers reload requests.
 	hangups <-chan os.Signal
 
-	started bool   // READY=1 was sent
-	status  string // last status sent
-	trouble string // error of the last self-check
-	reload  error  // of the last reload
+	started   bool   // READY=1 was sent
+	status    string // last status sent
+	checkErr  string // error of the last self-check
+	reloadErr error  // of the last reload
 }
 
 // supervise runs a supervisor until ctx ends or stop is called. It reports the shutdown to systemd.
@@ -76,13 +76,17 @@ func supervise(ctx context.Context, d supervised, log *slog.Logger, hangups <-ch
 
 // run supervises until ctx ends.
 func (s *supervisor) run(ctx context.Context) {
-	var look, status, patience <-chan time.Time
-	ready, waiting := s.agent.Ready(), s.agent.Waiting()
+	var checkDue, statusDue, joinTimeout <-chan time.Time // nil without systemd
+	ready := s.agent.Ready()
+	waiting := s.agent.Waiting()
 	if s.send != nil {
-		looks, statuses := time.NewTicker(s.every), time.NewTicker(statusEvery)
-		defer looks.Stop()
-		defer statuses.Stop()
-		look, status, patience = looks.C, statuses.C, time.After(joinPatience)
+		checkTicker := time.NewTicker(s.every)
+		defer checkTicker.Stop()
+		statusTicker := time.NewTicker(statusEvery)
+		defer statusTicker.Stop()
+		checkDue = checkTicker.C
+		statusDue = statusTicker.C
+		joinTimeout = time.After(joinPatience)
 	}
 	mayStart := false
 	for {
@@ -95,16 +99,19 @@ func (s *supervisor) run(ctx context.Context) {
 		case <-s.hangups:
 			s.hangUp()
 			continue
-		case <-status:
+		case <-statusDue:
 			s.notify()
 			continue
 		case <-ready:
-			ready, patience, mayStart = nil, nil, true
-		case <-waiting:
-			waiting, mayStart = nil, true
-		case <-patience:
+			ready = nil
+			joinTimeout = nil
 			mayStart = true
-		case <-look:
+		case <-waiting:
+			waiting = nil
+			mayStart = true
+		case <-joinTimeout:
+			mayStart = true
+		case <-checkDue: // only the self-check below
 		}
 		s.check(ctx, mayStart)
 	}
@@ -118,19 +125,23 @@ func (s *supervisor) check(ctx context.Context, mayStart bool) {
 	}
 	within, cancel := context.WithTimeout(ctx, s.every)
 	defer cancel()
-	switch err := s.agent.Check(within); {
-	case ctx.Err() != nil:
+	err := s.agent.Check(within)
+	if ctx.Err() != nil {
+		return
+	}
+	switch {
 	case err != nil:
-		if err.Error() != s.trouble {
+		if err.Error() != s.checkErr {
 			s.log.Warn("self-check failed: systemd restarts the agent if this lasts", "error", err.Error())
 		}
-		s.trouble = err.Error()
+		s.checkErr = err.Error()
 		s.notify()
 	case mayStart && !s.started:
-		s.trouble, s.started = "", true
+		s.checkErr = ""
+		s.started = true
 		s.notify(systemd.SdNotifyWatchdog, systemd.SdNotifyReady)
 	default:
-		s.trouble = ""
+		s.checkErr = ""
 		s.notify(systemd.SdNotifyWatchdog)
 	}
 }
@@ -140,8 +151,9 @@ func (s *supervisor) hangUp() {
 	if s.started {
 		s.notify(systemd.SdNotifyReloading)
 	}
+	s.reloadErr = s.agent.Reload()
 	// After errRestart, the new agent reports that it is ready.
-	if s.reload = s.agent.Reload(); s.started && !errors.Is(s.reload, errRestart) {
+	if s.started && !errors.Is(s.reloadErr, errRestart) {
 		s.notify(systemd.SdNotifyReady)
 	}
 }
@@ -149,11 +161,11 @@ func (s *supervisor) hangUp() {
 // notify sends state to systemd, and the status line if it has changed.
 func (s *supervisor) notify(state ...string) {
 	status := s.agent.Summary()
-	if s.trouble != "" {
-		status = "not well: " + s.trouble
+	if s.checkErr != "" {
+		status = "not well: " + s.checkErr
 	}
-	if s.reload != nil {
-		status += "; " + s.reload.Error()
+	if s.reloadErr != nil {
+		status += "; " + s.reloadErr.Error()
 	}
 	if status != s.status {
 		s.status = status

@@ -67,15 +67,15 @@ func (w watching) olderAgents(ctx context.Context, client *api.Client, addr stri
 	}
 	status, err := client.ClusterStatus(ctx, addr, false, agents...)
 	for _, n := range status.Nodes {
-		if n.Verdict == awa.Online && n.Self != nil && !w.isKnownTo(n.Self) {
+		if n.Verdict == awa.Online && n.Self != nil && !w.isSupportedBy(n.Self) {
 			old = append(old, n.Node.Name)
 		}
 	}
 	return old, err
 }
 
-// isKnownTo reports whether an agent's version supports the flags.
-func (w watching) isKnownTo(agent *awa.Self) bool {
+// isSupportedBy reports whether an agent's version supports the flags.
+func (w watching) isSupportedBy(agent *awa.Self) bool {
 	if w.ping || w.from.setsLabel() {
 		return agent.Ping
 	}
@@ -105,13 +105,15 @@ func setPorts(fields map[string]any, old awa.Node, text string) error {
 
 // setTCP sets the edit fields that make old a node that is watched by ports. old is zero for a new node.
 func setTCP(fields map[string]any, old awa.Node, ports []awa.Port) {
-	fields["port"], fields[awa.KeyTCP] = ports[0], ports
+	fields["port"] = ports[0]
+	fields[awa.KeyTCP] = ports
 	removeKey(fields, old, awa.KeyICMP)
 }
 
 // setPing sets the edit fields that make old a ping node. Its port is unused, but every node must have one.
 func setPing(fields map[string]any, old awa.Node) {
-	fields["port"], fields[awa.KeyICMP] = awa.DefaultPort, true
+	fields["port"] = awa.DefaultPort
+	fields[awa.KeyICMP] = true
 	removeKey(fields, old, awa.KeyTCP)
 }
 
