@@ -23,8 +23,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// growing is an agent whose list gets a further change with every request.
-type growing struct {
+// growingAgent is an agent whose list gains a change with every request.
+type growingAgent struct {
 	server.Agent
 	mu      sync.Mutex
 	host    string // of its nodes
@@ -32,7 +32,7 @@ type growing struct {
 	changes []awa.Change
 }
 
-func (g *growing) grow(n int) {
+func (g *growingAgent) grow(n int) {
 	for range n {
 		id := uint64(len(g.changes)) + 1
 		g.changes = append(g.changes, awa.Change{ID: id, Action: awa.Create,
@@ -40,7 +40,7 @@ func (g *growing) grow(n int) {
 	}
 }
 
-func (g *growing) Self() awa.Self {
+func (g *growingAgent) Self() awa.Self {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	self := awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, State: uint64(len(g.changes))}
@@ -48,14 +48,14 @@ func (g *growing) Self() awa.Self {
 	return self
 }
 
-func (g *growing) Changes(since uint64, limit int) ([]awa.Change, error) {
+func (g *growingAgent) Changes(since uint64, limit int) ([]awa.Change, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all := g.changes[min(since, uint64(len(g.changes))):]
 	return all[:min(limit, len(all))], nil
 }
 
-func (g *growing) Nodes() (awa.NodeSet, error) {
+func (g *growingAgent) Nodes() (awa.NodeSet, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	l, err := awa.Replay(g.changes)
@@ -65,12 +65,11 @@ func (g *growing) Nodes() (awa.NodeSet, error) {
 	return awa.NodeSet{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, State: l.State(), Nodes: l.Nodes()}, nil
 }
 
-// TestBackup saves a list that is edited meanwhile, in one piece and in more:
-// the file must agree with itself, or it could not be restored.
+// A backup is consistent even if the list is edited while it is saved, in one page or in several.
 func TestBackup(t *testing.T) {
 	for _, n := range []int{0, 1, api.MaxChanges - 1, api.MaxChanges, 3*api.MaxChanges + 7} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			agent := &growing{}
+			agent := &growingAgent{}
 			agent.grow(n)
 			addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 			file := filepath.Join(t.TempDir(), "list.json")
@@ -89,11 +88,11 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// TestBackup_standard sends a backup through a pipe, as awa-agent backup - | ssh … awa-agent restore - does, and has
-// other programs save it in their own ways.
+// A backup can go through a pipe, as in awa-agent backup - | ssh … awa-agent restore -. The test also restores it in
+// the forms in which other programs save it.
 func TestBackup_standard(t *testing.T) {
-	host, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // restore looks whether the cluster runs
-	agent := &growing{host: host, port: port}
+	host, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // restore checks whether the cluster runs
+	agent := &growingAgent{host: host, port: port}
 	agent.grow(3)
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 	t.Chdir(t.TempDir())
@@ -140,7 +139,7 @@ func TestBackup_standard(t *testing.T) {
 	}
 }
 
-// TestKey_standard has a key written to a pipe, and not to a file of that name.
+// With - as the file name, a key goes to standard output, not to a file named -.
 func TestKey_standard(t *testing.T) {
 	t.Chdir(t.TempDir())
 	code, out, errs := runCommand(t, "DIR", "key", "new", "-")

@@ -15,23 +15,23 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// notifying is one of two agents, and has the given channels.
-type notifying struct {
-	still
+// agentWithChannels is one of two agents, and has the given notification channels.
+type agentWithChannels struct {
+	staticAgent
 	channels []awa.Channel
 }
 
-func (n notifying) Self() awa.Self {
-	self := n.still.Self()
+func (n agentWithChannels) Self() awa.Self {
+	self := n.staticAgent.Self()
 	self.Name, self.Version = "web1", awa.Version
 	self.UID, self.Instance = awa.NewUID(), awa.NewUID()
 	self.Channels = n.channels
 	return self
 }
 
-func (n notifying) Nodes() (awa.NodeSet, error) {
+func (n agentWithChannels) Nodes() (awa.NodeSet, error) {
 	other := awa.Node{ID: 2, Name: "web2", Host: "127.0.0.1", Port: 1, UID: awa.NewUID()}
-	self := n.still.Self()
+	self := n.staticAgent.Self()
 	return awa.NodeSet{Cluster: self.Cluster, History: self.History, State: 2, Nodes: []awa.Node{other}}, nil
 }
 
@@ -55,11 +55,11 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("LC_ALL", "C.UTF-8")
-			agent := notifying{still{&growing{}}, test.channels}
+			agent := agentWithChannels{staticAgent{&growingAgent{}}, test.channels}
 			addr := testaid.Serve(t, server.NewServer(server.Config{Log: slog.New(slog.DiscardHandler),
 				Secure: trust.PlainListener, Agent: agent}))
 			dir := t.TempDir()
-			file := write(t, dir, awa.ConfigName,
+			file := writeFile(t, dir, awa.ConfigName,
 				fmt.Sprintf(`{"my_name": "web1", "key_file": "", "listen": %q, "notify": %q}`, addr, secretURL), 0o600)
 			code, out, errs := runCommand(t, dir, "notify", "test", "--config", file)
 			text := strings.Join(strings.Fields(out+errs), " ")

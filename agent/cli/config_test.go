@@ -12,13 +12,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The commands for a stopped agent and those for its key find both where the agent does.
+// The recover and key commands find the data directory and the key file in the agent's configuration.
 func TestAgentFiles(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	key := trust.NewKey()
-	write(t, dir, "own.key", key.FileText(), 0o600)
-	write(t, dir, awa.ConfigName, strings.ReplaceAll(
+	writeFile(t, dir, "own.key", key.FileText(), 0o600)
+	writeFile(t, dir, awa.ConfigName, strings.ReplaceAll(
 		`{"my_name": "n1", "role": "x", "force": true, "data_dir": "DIR/data", "key_file": "DIR/own.key"}`, "DIR", dir), 0o600)
 	if code, out, errs := runCommand(t, dir, "key", "check"); code != 0 || out != key.Check().FileText() || errs != "" {
 		t.Errorf("key check: exit code %d with %q and %q", code, out, errs)
@@ -32,7 +32,7 @@ func TestAgentFiles(t *testing.T) {
 			t.Errorf("%s: exit code %d with %q and %q, want %q", args, code, out, errs, want)
 		}
 	}
-	write(t, dir, awa.ConfigName, `{"data_dir": 1}`, 0o600)
+	writeFile(t, dir, awa.ConfigName, `{"data_dir": 1}`, 0o600)
 	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent --help)\n"
 	if code, out, errs := runCommand(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
 		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
@@ -48,13 +48,13 @@ func TestConfig_writableByOthers(t *testing.T) {
 	} {
 		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {
 			t.Chdir(t.TempDir())
-			write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
+			writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 			testaid.NoError(t, os.Chmod(name, mode))
 			_, err := config.Parse([]string{"run"}) // as at a start and at a reload
 			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s with %s of mode %o: %v, want %q", keys, name, mode, err, want)
 			}
-			got := doctorSays(t)
+			got := doctorOutput(t)
 			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
 				t.Errorf("%s with %s of mode %o: doctor says %s", keys, name, mode, got)
 			}

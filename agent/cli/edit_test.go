@@ -13,10 +13,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// answers is a server that answers each edit with one of these, the last one over
-// and over. "" is a connection that ends without an answer, a text that begins
-// with { an answer with 200, CODE a refusal. Its list has one node, n1.
-func answers(t *testing.T, edits *atomic.Int64, all ...string) (addr string) {
+// serveAnswers starts a fake agent whose list has one node, n1. It answers edits with all in order, and repeats the
+// last one. "" drops the connection, a JSON object is a success, and any other text is the code of a refusal.
+func serveAnswers(t *testing.T, edits *atomic.Int64, all ...string) (addr string) {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -39,7 +38,7 @@ func answers(t *testing.T, edits *atomic.Int64, all ...string) (addr string) {
 	return strings.TrimPrefix(s.URL, "http://")
 }
 
-// TestEdit_outcome checks that a command says what is true after each course of things.
+// A command reports the true outcome of an edit after each sequence of answers.
 func TestEdit_outcome(t *testing.T) {
 	const (
 		made    = `{"id":6,"node":{"id":1,"name":"n1","host":"h","port":"2","changed":6}}`
@@ -51,7 +50,7 @@ func TestEdit_outcome(t *testing.T) {
 		answers []string
 		tries   int64
 		code    int
-		errs    string // the beginning of it, or all when it ends a line
+		errs    string // a prefix of stderr, or all of it if it ends with a newline
 	}{
 		"made":                              {[]string{made}, 1, 0, ""},
 		"lost, then made":                   {[]string{"", made}, 2, 0, ""},
@@ -80,7 +79,7 @@ func TestEdit_outcome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var edits atomic.Int64
-			addr := answers(t, &edits, c.answers...)
+			addr := serveAnswers(t, &edits, c.answers...)
 			out, errs := &bytes.Buffer{}, &bytes.Buffer{}
 			code := run(t.Context(), []string{"node", "set", "n1", "--port", "2", "--key-file=", "--agent", addr}, nil, out,
 				errs)
@@ -101,8 +100,7 @@ func TestEdit_outcome(t *testing.T) {
 	}
 }
 
-// TestEdit_gone has the agent go away after it has lost an answer: what was
-// sent may have been done, so that "not reached" would not be true.
+// If the agent stops after an answer was lost, the edit may have been applied. The command must not say "not reached".
 func TestEdit_gone(t *testing.T) {
 	var addr string
 	var s *httptest.Server
@@ -120,11 +118,11 @@ func TestEdit_gone(t *testing.T) {
 	}
 }
 
-// TestEdit_conflicts stops at a node that changes under every try.
+// A command gives up if someone else changes the node before every try.
 func TestEdit_conflicts(t *testing.T) {
 	t.Parallel()
 	var edits atomic.Int64
-	addr := answers(t, &edits, string(awa.ErrConflict))
+	addr := serveAnswers(t, &edits, string(awa.ErrConflict))
 	errs := &bytes.Buffer{}
 	code := run(t.Context(), []string{"node", "remove", "n1", "--key-file=", "--agent", addr}, nil, errs, errs)
 	if code != 1 || edits.Load() != editConflicts || errs.String() != "awa-agent: so says conflict\n" {
@@ -132,12 +130,11 @@ func TestEdit_conflicts(t *testing.T) {
 	}
 }
 
-// TestEdit_needless leaves an edit out that changes nothing, unless the leader knows more than the
-// agent asked, or does not answer.
+// An edit that changes nothing is not sent, unless the leader has a newer version of the node or doesn't answer.
 func TestEdit_needless(t *testing.T) {
 	const uid = "d2280b8e4ec769cec6fbdfb560cdafe1"
 	for name, c := range map[string]struct {
-		changed int // n1, for the leader; 0 is a leader that is gone
+		changed int // the leader's version of n1; 0 means that the leader is down
 		edits   int64
 		out     string
 	}{
@@ -182,8 +179,7 @@ func TestEdit_needless(t *testing.T) {
 	}
 }
 
-// TestEdit_otherNode has somebody change a node, just before it is edited, so that it is not one of
-// those which the command names.
+// Someone changes a node just before the edit, so that it no longer matches the command's selection.
 func TestEdit_otherNode(t *testing.T) {
 	for args, now := range map[string]string{
 		"node remove --label role=old": `"name":"n1","labels":{"role":"db"}`,
@@ -219,7 +215,7 @@ func TestEdit_otherNode(t *testing.T) {
 	}
 }
 
-// TestEdit_interrupted has nothing sent, and says so.
+// A command that is interrupted before it sends the edit says that nothing was sent.
 func TestEdit_interrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -236,7 +232,7 @@ func TestEdit_interrupted(t *testing.T) {
 	}
 }
 
-// TestPrintable writes what a terminal would act on as its number.
+// Characters that a terminal would act on are printed as escapes.
 func TestPrintable(t *testing.T) {
 	for in, want := range map[string]string{
 		"web1 ü 日本 €": "web1 ü 日本 €", "\x1b[2J": `\u001b[2J`, "a\nb\tc\r": `a\u000ab\u0009c\u000d`,

@@ -81,21 +81,21 @@ func TestEventsCmd_print(t *testing.T) {
 	}
 }
 
-// learned is an agent that learned of its events in another order than they happened.
-type learned struct {
+// unorderedAgent is an agent that recorded its events in a different order than they happened.
+type unorderedAgent struct {
 	server.Agent
 	events []awa.Event
 }
 
-func (l learned) Self() awa.Self { return awa.Self{Cluster: "c"} }
+func (l unorderedAgent) Self() awa.Self { return awa.Self{Cluster: "c"} }
 
-func (l learned) Events(q awa.EventQuery) (awa.EventSet, error) {
+func (l unorderedAgent) Events(q awa.EventQuery) (awa.EventSet, error) {
 	through := min(q.After+1, uint64(len(l.events)))
 	return awa.EventSet{Agent: "web1", Through: through, Newest: uint64(len(l.events)), Events: l.events[q.After:through]}, nil
 }
 
 func TestEvents_order(t *testing.T) {
-	agent := learned{}
+	agent := unorderedAgent{}
 	for i, minutes := range []int{3, 1, 2} {
 		agent.events = append(agent.events, awa.Event{ID: uint64(i + 1), Kind: awa.EventOnline, NodeID: 1,
 			Node: fmt.Sprint("after", minutes), At: time.Now().Add(time.Duration(minutes) * time.Minute)})

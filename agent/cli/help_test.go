@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestHelp_golden keeps what each command says of itself.
+// Each command's help matches its golden file.
 func TestHelp_golden(t *testing.T) {
 	t.Setenv("COLUMNS", "80")
 	var commands [][]string

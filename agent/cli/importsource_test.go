@@ -16,7 +16,7 @@ const importing = "node import --yes DIR/"
 func (k *listKeeper) save(name, lines string) {
 	k.t.Helper()
 	testaid.NoError(k.t, os.MkdirAll(filepath.Dir(filepath.Join(k.dir, name)), 0o700))
-	write(k.t, k.dir, name, strings.ReplaceAll(lines, " ", "\n"), 0o600)
+	writeFile(k.t, k.dir, name, strings.ReplaceAll(lines, " ", "\n"), 0o600)
 }
 
 // importedByName adds nodes as bbdfedb imported them.

@@ -11,14 +11,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// TestInit sets up a first server from nothing but a directory, and once more.
+// Init sets up a first server. A second run changes nothing.
 func TestInit(t *testing.T) {
-	b := newBox(t, "web1")
+	b := newTestServer(t, "web1")
 	line := "awa-agent join ADDR "
-	out := b.must("", &initCmd{})
+	out := b.mustRun("", &initCmd{})
 	keys := readKeys(t, filepath.Join(b.dir, "cluster.key"))
-	end := "\n\nOn every other server, install the package and run as root:\n" + line + setup.Token(keys) + "\n\ncheck_awa -o " +
-		"table -H ADDR -k DIR/cluster.key\n"
+	end := "\n\nOn every other server, install the package and run as root:\n" + line + setup.Token(keys) +
+		"\n\ncheck_awa -o table -H ADDR -k DIR/cluster.key\n"
 	if want := "Wrote the cluster key: DIR/cluster.key\nAdded first to the configuration: DIR/cluster_info.json\n" +
 		"Started the service: awa-agent" + end; out != want || keys[0].Role() != awa.RoleMember {
 		t.Errorf("it prints\n%s\nwant\n%s", out, want)
@@ -27,25 +27,25 @@ func TestInit(t *testing.T) {
 		t.Errorf("the configuration has the mode %v (%v)", info.Mode(), err)
 	}
 	if want, out := "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n"+
-		"The service runs already: awa-agent"+end, b.must("", &initCmd{}); out != want {
+		"The service runs already: awa-agent"+end, b.mustRun("", &initCmd{}); out != want {
 		t.Errorf("run twice, it prints\n%s\nwant\n%s", out, want)
 	}
-	if out := b.must("", &initCmd{ShowJoin: true}); out != line+setup.Token(keys)+"\n" {
+	if out := b.mustRun("", &initCmd{ShowJoin: true}); out != line+setup.Token(keys)+"\n" {
 		t.Errorf("--show-join prints %s", out)
 	}
 }
 
-// TestInit_bare has no systemd, as in a container.
+// Without systemd, as in a container, init prints how to start the agent.
 func TestInit_bare(t *testing.T) {
-	b := newBox(t, "web1")
-	b.bare, b.host = true, "web1"
-	write(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
-	if _, err := b.do("", &initCmd{ShowJoin: true}); err == nil || err.Error() != "web1 has no cluster key yet: set it "+
+	b := newTestServer(t, "web1")
+	b.noSystemd, b.host = true, "web1"
+	writeFile(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	if _, err := b.run("", &initCmd{ShowJoin: true}); err == nil || err.Error() != "web1 has no cluster key yet: set it "+
 		"up with awa-agent init" {
 		t.Errorf("before that, --show-join says %v", err)
 	}
 	_, port, _ := net.SplitHostPort(b.addr)
-	out := b.must("", &initCmd{MyHost: "web1.example"})
+	out := b.mustRun("", &initCmd{MyHost: "web1.example"})
 	wants := []string{"Added first to the configuration: DIR/cluster_info.json\nNo systemd runs here, so start the agent " +
 		"yourself: awa-agent run --config DIR/cluster_info.json\n", "\nawa-agent join web1.example:" + port + " awa1"}
 	for _, want := range wants {
@@ -58,7 +58,7 @@ func TestInit_bare(t *testing.T) {
 		t.Errorf("the configuration is %s, want %s (%v)", text, want, err)
 	}
 	b.user = true
-	if _, err := b.do("", &initCmd{}); err == nil || !strings.HasSuffix(err.Error(), ": sudo awa-agent init") {
+	if _, err := b.run("", &initCmd{}); err == nil || !strings.HasSuffix(err.Error(), ": sudo awa-agent init") {
 		t.Errorf("a normal user gets %v", err)
 	}
 }

@@ -16,23 +16,23 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// box is a server on loopback, whose service is an agent in this process.
-type box struct {
+// testServer is a server on loopback, whose service is an agent in this process.
+type testServer struct {
 	t         *testing.T
 	dir, addr string
-	host      string // its host name, where the configuration has no my_host
-	user      bool   // a command runs as a normal user
-	bare      bool   // no systemd runs
+	host      string // its host name, used if the configuration has no my_host
+	user      bool   // commands run as a normal user
+	noSystemd bool   // no systemd runs
 	stop      func()
 }
 
-// newBox returns a server whose configuration only says where it stands.
-func newBox(t *testing.T, name string) *box {
+// newTestServer returns a server whose configuration has only its name, address and data directory.
+func newTestServer(t *testing.T, name string) *testServer {
 	t.Helper()
-	b := &box{t: t, dir: t.TempDir(), addr: testaid.FreeAddr(t), stop: func() {}}
+	b := &testServer{t: t, dir: t.TempDir(), addr: testaid.FreeAddr(t), stop: func() {}}
 	t.Cleanup(func() { b.stop() })
 	_, port, _ := net.SplitHostPort(b.addr)
-	write(t, b.dir, "cluster_info.json", fmt.Sprintf(`{
+	writeFile(t, b.dir, "cluster_info.json", fmt.Sprintf(`{
   "my_name": %q, "my_host": "127.0.0.1", "my_port": %s, "listen": "127.0.0.1",
   "data_dir": %q
 }
@@ -40,8 +40,8 @@ func newBox(t *testing.T, name string) *box {
 	return b
 }
 
-// start starts the agent, again if it runs and something has changed.
-func (b *box) start(_ context.Context, changed bool) (bool, error) {
+// start starts or restarts the agent if its files have changed.
+func (b *testServer) start(_ context.Context, changed bool) (bool, error) {
 	if !changed {
 		return false, nil
 	}
@@ -64,13 +64,13 @@ func (b *box) start(_ context.Context, changed bool) (bool, error) {
 	return true, nil
 }
 
-// settingUp is initCmd or joinCmd.
-type settingUp interface {
+// setupCommand is initCmd or joinCmd.
+type setupCommand interface {
 	run(context.Context, streams, *setup.Server) error
 }
 
-// server returns the box as a command sees it. All output goes to out.
-func (b *box) server(out io.Writer) *setup.Server {
+// server returns b as a command sees it. All output goes to out.
+func (b *testServer) server(out io.Writer) *setup.Server {
 	s := &setup.Server{
 		ConfigFile: b.dir + "/cluster_info.json",
 		KeyFile:    b.dir + "/cluster.key",
@@ -89,14 +89,14 @@ func (b *box) server(out io.Writer) *setup.Server {
 		Out:    out,
 		Printf: printf,
 	}
-	if b.bare {
+	if b.noSystemd {
 		s.Start = nil
 	}
 	return s
 }
 
-// do runs a command, and returns what it prints, with DIR and ADDR for this server's.
-func (b *box) do(stdin string, cmd settingUp) (string, error) {
+// run runs a command and returns its output, with DIR and ADDR in place of this server's directory and address.
+func (b *testServer) run(stdin string, cmd setupCommand) (string, error) {
 	b.t.Helper()
 	var out bytes.Buffer
 	err := cmd.run(b.t.Context(), streams{strings.NewReader(stdin), &out, &out}, b.server(&out))
@@ -107,46 +107,47 @@ func (b *box) do(stdin string, cmd settingUp) (string, error) {
 	return named.Replace(out.String()), err
 }
 
-// must is do of what must succeed.
-func (b *box) must(stdin string, cmd settingUp) string {
+// mustRun is like run, and fails the test on an error.
+func (b *testServer) mustRun(stdin string, cmd setupCommand) string {
 	b.t.Helper()
-	out, err := b.do(stdin, cmd)
+	out, err := b.run(stdin, cmd)
 	if err != nil {
 		b.t.Fatalf("%v\n%s", err, out)
 	}
 	return out
 }
 
-// begun returns the first server of a cluster, and its token.
-func begun(t *testing.T, name string) (b *box, token string) {
+// startCluster sets up the first server of a cluster, and returns it with its token.
+func startCluster(t *testing.T, name string) (b *testServer, token string) {
 	t.Helper()
-	b = newBox(t, name)
-	b.must("", &initCmd{})
-	words := strings.Fields(b.must("", &initCmd{ShowJoin: true}))
+	b = newTestServer(t, name)
+	b.mustRun("", &initCmd{})
+	words := strings.Fields(b.mustRun("", &initCmd{ShowJoin: true}))
 	return b, words[len(words)-1]
 }
 
-// TestJoin has a server join twice, and once more while the others are down.
+// A server joins. Joining again changes nothing, even while the first server is down.
 func TestJoin(t *testing.T) {
-	first, token := begun(t, "web1")
-	second := newBox(t, "web2")
-	line := first.must("", &initCmd{ShowJoin: true})
-	out := second.must(strings.ReplaceAll(line, "ADDR", first.addr), &joinCmd{Host: first.addr, Token: []string{"-"}})
+	first, token := startCluster(t, "web1")
+	second := newTestServer(t, "web2")
+	line := first.mustRun("", &initCmd{ShowJoin: true})
+	out := second.mustRun(strings.ReplaceAll(line, "ADDR", first.addr), &joinCmd{Host: first.addr, Token: []string{"-"}})
 	if want := "Wrote the cluster key: DIR/cluster.key\nAdded join to the configuration: DIR/cluster_info.json\n" +
 		"Started the service: awa-agent\n\ncheck_awa -o table -H " + first.addr + " -k DIR/cluster.key\n"; out != want {
 		t.Errorf("it prints\n%s\nwant\n%s", out, want)
 	}
 	const again = "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n" +
 		"The service runs already: awa-agent\n\ncheck_awa -o table -H "
-	before := tree(t, second.dir+"/cluster_info.json")
-	if out := second.must("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.HasPrefix(out, again+first.addr) {
+	before := dumpFiles(t, second.dir+"/cluster_info.json")
+	join := &joinCmd{Host: first.addr, Token: []string{token}}
+	if out := second.mustRun("", join); !strings.HasPrefix(out, again+first.addr) {
 		t.Errorf("run twice, it prints\n%s", out)
 	}
 	first.stop()
-	if out := second.must("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.HasPrefix(out, again+"ADDR") {
+	if out := second.mustRun("", join); !strings.HasPrefix(out, again+"ADDR") {
 		t.Errorf("while the first server is down, it prints\n%s", out)
 	}
-	if after := tree(t, second.dir+"/cluster_info.json"); after != before {
+	if after := dumpFiles(t, second.dir+"/cluster_info.json"); after != before {
 		t.Errorf("run again, it has changed the configuration to\n%s", after)
 	}
 }
@@ -154,15 +155,15 @@ func TestJoin(t *testing.T) {
 // unknownHost is a name that Go asks no name server for, because no DNS name has a dash before a dot.
 const unknownHost = "nosuch-.test"
 
-// TestSetup_seenFrom has a server whose name the others can't look up.
+// While join waits, it explains that the other agents can't resolve the new server's name.
 func TestSetup_seenFrom(t *testing.T) {
-	first, token := begun(t, "web1")
-	b := newBox(t, "web2")
+	first, token := startCluster(t, "web1")
+	b := newTestServer(t, "web2")
 	text, err := os.ReadFile(b.dir + "/cluster_info.json")
 	testaid.NoError(t, err)
-	write(t, b.dir, "cluster_info.json", strings.NewReplacer(`"my_host": "127.0.0.1"`, `"my_host": "`+unknownHost+`"`,
+	writeFile(t, b.dir, "cluster_info.json", strings.NewReplacer(`"my_host": "127.0.0.1"`, `"my_host": "`+unknownHost+`"`,
 		"{", `{"join": "`+first.addr+`",`).Replace(string(text)), 0o644)
-	write(t, b.dir, "cluster.key", setup.ParseToken(token)[0].FileText(), 0o600)
+	writeFile(t, b.dir, "cluster.key", setup.ParseToken(token)[0].FileText(), 0o600)
 	b.start(t.Context(), true)
 	s := b.server(io.Discard)
 	testaid.NoError(t, s.Read(""))
@@ -176,11 +177,10 @@ func TestSetup_seenFrom(t *testing.T) {
 	})
 }
 
-// TestJoin_refused has everything that keeps a server from joining: one sentence, which never has the token, and
-// nothing is written.
+// A refused join fails with a message that never contains the token, and writes nothing.
 func TestJoin_refused(t *testing.T) {
-	first, token := begun(t, "web1")
-	member, otherToken := begun(t, "db1")
+	first, token := startCluster(t, "web1")
+	member, otherToken := startCluster(t, "db1")
 	closed := testaid.FreeAddr(t)
 	const copyAgain = ": copy the line again that FIRST prints with awa-agent init --show-join"
 	const cut = "the token isn't whole" + copyAgain
@@ -189,7 +189,7 @@ func TestJoin_refused(t *testing.T) {
 		"DIR/data DIR/data.old"
 	for name, c := range map[string]struct {
 		host, token, stdin string
-		change             func(*box)
+		change             func(*testServer)
 		want               string
 	}{
 		"no token":           {want: "the token is missing" + copyAgain},
@@ -197,7 +197,7 @@ func TestJoin_refused(t *testing.T) {
 		"cut at the end":     {token: token[:len(token)-3], want: cut},
 		"cut at the front":   {token: token[3:], want: cut},
 		"a letter too many":  {token: token + "a", want: cut},
-		"a letter exchanged": {token: token[:9] + swapped(token[9:10]) + token[10:], want: cut},
+		"a letter exchanged": {token: token[:9] + otherLetter(token[9:10]) + token[10:], want: cut},
 		"of another cluster": {token: otherToken, want: "the token doesn't match the cluster of FIRST: on FIRST, run " +
 			"awa-agent init --show-join"},
 		"no server":         {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
@@ -208,43 +208,43 @@ func TestJoin_refused(t *testing.T) {
 			" to /etc/hosts."},
 		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
 			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
-		"a normal user": {token: token, change: func(b *box) { b.user = true }, want: "awa-agent join needs root: " +
+		"a normal user": {token: token, change: func(b *testServer) { b.user = true }, want: "awa-agent join needs root: " +
 			"run this and enter the token: sudo awa-agent join FIRST -"},
-		"localhost": {token: token, change: func(b *box) {
+		"localhost": {token: token, change: func(b *testServer) {
 			b.host = "localhost.localdomain"
-			write(t, b.dir, "cluster_info.json", "{}", 0o644)
+			writeFile(t, b.dir, "cluster_info.json", "{}", 0o644)
 		}, want: "the host name is localhost.localdomain, which other servers can't reach: choose a name, " +
 			"and set it with hostnamectl"},
-		"another key": {token: token, change: func(b *box) {
-			write(t, b.dir, "cluster.key", setup.ParseToken(otherToken)[0].FileText(), 0o600)
+		"another key": {token: token, change: func(b *testServer) {
+			writeFile(t, b.dir, "cluster.key", setup.ParseToken(otherToken)[0].FileText(), 0o600)
 		}, want: "127.0.0.1 belongs to another cluster: its key is " + setup.ParseToken(otherToken)[0].ID() +
 			", the token's is " + setup.ParseToken(token)[0].ID() + "." + move},
-		"another node list": {token: token, change: func(b *box) {
+		"another node list": {token: token, change: func(b *testServer) {
 			member.stop()
 			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
 		}, want: "127.0.0.1 has a node list of another cluster than FIRST." + move},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBox(t, "web2")
+			b := newTestServer(t, "web2")
 			if c.change != nil {
 				c.change(b)
 			}
 			if c.host == "" {
 				c.host = first.addr
 			}
-			before := tree(t, b.dir)
-			out, err := b.do(c.stdin, &joinCmd{Host: c.host, Token: strings.Fields(c.token)})
+			before := dumpFiles(t, b.dir)
+			out, err := b.run(c.stdin, &joinCmd{Host: c.host, Token: strings.Fields(c.token)})
 			if want := strings.ReplaceAll(c.want, "FIRST", first.addr); err == nil || err.Error() != want || out != "" {
 				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
 			}
-			if after := tree(t, b.dir); after != before {
+			if after := dumpFiles(t, b.dir); after != before {
 				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
 			}
 		})
 	}
 }
 
-// TestJoin_bare has a person type the command alone, or with a flag.
+// Without a host and a token, join says where to get them.
 func TestJoin_bare(t *testing.T) {
 	const want = "awa-agent: type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first " +
 		"server (see awa-agent --help)\n"
@@ -260,8 +260,8 @@ func TestJoin_bare(t *testing.T) {
 	}
 }
 
-// swapped returns another letter.
-func swapped(letter string) string {
+// otherLetter returns a different letter.
+func otherLetter(letter string) string {
 	if letter == "b" {
 		return "c"
 	}

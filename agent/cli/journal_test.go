@@ -34,8 +34,7 @@ func TestJournalHandler(t *testing.T) {
 	}
 }
 
-// What stops the agent is an error for the journal, and has no priority
-// elsewhere.
+// A fatal error has a priority prefix in the journal, and none elsewhere.
 func TestRun_journal(t *testing.T) {
 	for name, journal := range map[string]bool{"the journal": true, "a file": false} {
 		t.Run(name, func(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// runCommand runs awa-agent and returns its exit code and what it printed, with DIR
-// for the directory; without a cluster's key on this machine.
+// runCommand runs awa-agent and returns its exit code and output, with DIR in place of dir. It assumes that this
+// machine has no cluster key.
 func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs string) {
 	t.Helper()
 	for i := range args {
@@ -30,8 +30,8 @@ func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs s
 	return code, strings.ReplaceAll(o.String(), dir, "DIR"), strings.ReplaceAll(e.String(), dir, "DIR")
 }
 
-// write writes a file into a directory and returns its path.
-func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
+// writeFile writes a file into a directory and returns its path.
+func writeFile(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	testaid.NoError(t, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)))
@@ -61,7 +61,7 @@ func TestKey_new(t *testing.T) {
 func TestKey_check(t *testing.T) {
 	dir := t.TempDir()
 	old, next := trust.NewKey(), trust.NewKey()
-	write(t, dir, "cluster.key", old.FileText(next), 0o600)
+	writeFile(t, dir, "cluster.key", old.FileText(next), 0o600)
 	want := old.Check().FileText(next.Check())
 	if code, out, errs := runCommand(t, dir, "key", "check", "--key-file", "DIR/cluster.key"); code != 0 || out != want ||
 		errs != "" {
@@ -78,19 +78,18 @@ func TestKey_check(t *testing.T) {
 	}
 }
 
-// TestKey_wrong has wrong usage (2) and what fails (1), each with one sentence
-// on stderr; nothing is printed and nothing written.
+// Wrong usage exits with 2 and a failure with 1. Each prints one sentence on stderr, nothing on stdout, and writes no file.
 func TestKey_wrong(t *testing.T) {
 	dir := t.TempDir()
 	key := trust.NewKey()
-	write(t, dir, "cluster", key.FileText(), 0o600)
-	write(t, dir, "check", key.Check().FileText(), 0o600)
-	write(t, dir, "empty", "", 0o600)
-	write(t, dir, "open", key.FileText(), 0o640)
+	writeFile(t, dir, "cluster", key.FileText(), 0o600)
+	writeFile(t, dir, "check", key.Check().FileText(), 0o600)
+	writeFile(t, dir, "empty", "", 0o600)
+	writeFile(t, dir, "open", key.FileText(), 0o640)
 	const readOnly = "key file DIR/check: check key KEY can only read: this needs the cluster key"
 	const never = " exists already and is never overwritten: "
 	const noFolder = "no such file or directory: make the directory first, or name another place"
-	before := tree(t, dir)
+	before := dumpFiles(t, dir)
 	for args, want := range map[string]struct {
 		code int
 		text string
@@ -142,13 +141,13 @@ func TestKey_wrong(t *testing.T) {
 			}
 		})
 	}
-	if after := tree(t, dir); after != before {
+	if after := dumpFiles(t, dir); after != before {
 		t.Errorf("the directory holds\n%sand held\n%s", after, before)
 	}
 }
 
-// tree returns every file below a directory with its mode and text.
-func tree(t *testing.T, dir string) string {
+// dumpFiles returns every file below a directory with its mode and text.
+func dumpFiles(t *testing.T, dir string) string {
 	t.Helper()
 	var b strings.Builder
 	err := filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {
@@ -170,15 +169,15 @@ func tree(t *testing.T, dir string) string {
 	return b.String()
 }
 
-// still is an agent whose list stays as it is.
-type still struct{ *growing }
+// staticAgent is an agent whose list doesn't change.
+type staticAgent struct{ *growingAgent }
 
-func (s still) Self() awa.Self {
+func (s staticAgent) Self() awa.Self {
 	return awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, State: uint64(len(s.changes))}
 }
 
-// keyed starts a server that has keys, or none; its list holds two nodes.
-func keyed(t *testing.T, keys ...trust.Key) string {
+// serveWithKeys starts a fake agent with the given keys, if any. Its list has two nodes.
+func serveWithKeys(t *testing.T, keys ...trust.Key) string {
 	t.Helper()
 	cfg := server.Config{Log: slog.New(slog.DiscardHandler), Secure: trust.PlainListener}
 	if len(keys) > 0 {
@@ -186,7 +185,7 @@ func keyed(t *testing.T, keys ...trust.Key) string {
 		testaid.NoError(t, err)
 		cfg.Secure, cfg.Role = ring.Listener, ring.RoleOf
 	}
-	agent := still{&growing{}}
+	agent := staticAgent{&growingAgent{}}
 	agent.grow(2)
 	cfg.Agent = agent
 	return testaid.Serve(t, server.NewServer(cfg))
@@ -196,11 +195,11 @@ func keyed(t *testing.T, keys ...trust.Key) string {
 func TestKeyFile(t *testing.T) {
 	dir := t.TempDir()
 	key, other := trust.NewKey(), trust.NewKey()
-	write(t, dir, "cluster", key.FileText(), 0o600)
-	write(t, dir, "check", key.Check().FileText(), 0o600)
-	write(t, dir, "other", other.FileText(), 0o600)
-	with, without := keyed(t, key), keyed(t)
-	// By command line: stderr, after "the agent at … was not reached (tls: "; "" when all is well.
+	writeFile(t, dir, "cluster", key.FileText(), 0o600)
+	writeFile(t, dir, "check", key.Check().FileText(), 0o600)
+	writeFile(t, dir, "other", other.FileText(), 0o600)
+	with, without := serveWithKeys(t, key), serveWithKeys(t)
+	// By command line: stderr, after "the agent at … was not reached (tls: "; "" for success.
 	for args, want := range map[string]string{
 		"--key-file DIR/cluster --agent WITH": "",
 		"--key-file DIR/check --agent WITH":   "",
@@ -248,12 +247,12 @@ func TestKeyFile(t *testing.T) {
 
 // TestKey_cert runs the line that key cert prints.
 func TestKey_cert(t *testing.T) {
-	testaid.Tool(t, "curl") // which the line calls
+	testaid.Tool(t, "curl") // the printed line runs curl
 	dir := t.TempDir()
 	key := trust.NewKey()
-	write(t, dir, "cluster", key.FileText(), 0o600)
-	write(t, dir, "check", key.Check().FileText(), 0o600)
-	addr := keyed(t, key)
+	writeFile(t, dir, "cluster", key.FileText(), 0o600)
+	writeFile(t, dir, "check", key.Check().FileText(), 0o600)
+	addr := serveWithKeys(t, key)
 	made := 0
 	for args, role := range map[string]string{
 		"--role check --key-file DIR/cluster":  "check",
@@ -270,7 +269,7 @@ func TestKey_cert(t *testing.T) {
 			}
 			_, line, _ := strings.Cut(out, "\ncurl ")
 			line = "curl -sS " + strings.NewReplacer("HOST:25483", addr, "DIR", dir).Replace(strings.TrimSpace(line))
-			line = strings.Replace(line, "/v1/status", "/v1/changes?since=1", 1) // what this agent can answer
+			line = strings.Replace(line, "/v1/status", "/v1/changes?since=1", 1) // a path that the fake agent serves
 			answer, err := exec.CommandContext(t.Context(), "sh", "-c", line).CombinedOutput()
 			if err != nil || !strings.Contains(string(answer), `{"cluster":"c","history":"1-ab","state":2,`) {
 				t.Errorf("%s: %v\n%s", line, err, answer)
@@ -281,7 +280,7 @@ func TestKey_cert(t *testing.T) {
 
 func TestKeyPath(t *testing.T) {
 	dir := t.TempDir()
-	there, none, empty := write(t, dir, "there", "", 0), filepath.Join(dir, "none"), ""
+	there, none, empty := writeFile(t, dir, "there", "", 0), filepath.Join(dir, "none"), ""
 	for name, test := range map[string]struct {
 		named *string
 		usual string

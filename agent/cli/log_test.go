@@ -13,7 +13,7 @@ import (
 type pipe struct {
 	text strings.Builder
 	gone bool
-	hold chan struct{} // when not nil, a line is only read once this is closed
+	hold chan struct{} // if not nil, writes block until this is closed
 }
 
 func (p *pipe) Write(line []byte) (int, error) {

@@ -40,7 +40,7 @@ func TestNodeMaintain_end(t *testing.T) {
 	}
 }
 
-// TestNodeMaintain_clock has an agent whose clock is years ahead of that of this machine.
+// A maintenance ends by the agent's clock, even if that is years ahead of this machine's.
 func TestNodeMaintain_clock(t *testing.T) {
 	now := time.Now().AddDate(9, 0, 0)
 	var sent struct {

@@ -25,7 +25,7 @@ import (
 
 var update = flag.Bool("update", false, "write the man pages and completions again")
 
-// TestManual keeps the man pages and the completions as the command line is.
+// The man pages and the completions match the command line.
 func TestManual(t *testing.T) {
 	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, holds string) {
 		return config.Key(f), config.KeyType(f)
@@ -39,7 +39,7 @@ func TestManual(t *testing.T) {
 // word is an argument of a command, which may be quoted.
 var word = regexp.MustCompile(`"[^"]*"|\S+`)
 
-// TestManual_examples parses what the man pages show.
+// The commands and configurations in the man pages are valid.
 func TestManual_examples(t *testing.T) {
 	commands, files := 0, 0
 	for _, name := range []string{"awa-agent.8", "check_awa.8", "cluster_info.json.5"} {
@@ -84,10 +84,10 @@ func TestManual_examples(t *testing.T) {
 	}
 }
 
-// isSchema reports whether an example is the schema of a handler's message.
+// isSchema reports whether an example is the schema of a script's message.
 func isSchema(example string) bool { return strings.Contains(example, `"properties"`) }
 
-// TestManual_schema holds the schema of a handler's message to the message.
+// The documented schema of a script's message matches the real message.
 func TestManual_schema(t *testing.T) {
 	page, err := os.ReadFile("../../packaging/man/awa-agent.8")
 	testaid.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Whatever is wrong with notify is said in one sentence, without the secrets of its URLs.
+// A mistake in notify is reported in one sentence, without the secrets of its URLs.
 func TestNotify_configuration(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -28,7 +28,7 @@ func TestNotify_configuration(t *testing.T) {
 		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
 		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
 	} {
-		write(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
+		writeFile(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
 		for _, args := range [][]string{{"run", "--data-dir", dir + "/data"}, {"doctor", "--config", awa.ConfigName}} {
 			code, out, errs := runCommand(t, dir, args...)
 			text := strings.Join(strings.Fields(out+errs), " ")
@@ -40,7 +40,8 @@ func TestNotify_configuration(t *testing.T) {
 			}
 		}
 	}
-	write(t, dir, awa.ConfigName, `{"notify": ["ntfy://a.example/geheim"], "heartbeat_url": "https://a.example/geheim"}`, 0o600)
+	writeFile(t, dir, awa.ConfigName,
+		`{"notify": ["ntfy://a.example/geheim"], "heartbeat_url": "https://a.example/geheim"}`, 0o600)
 	parser := newParser()
 	if _, err := parser.Parse([]string{"run"}); err != nil {
 		t.Fatal(err)
@@ -87,7 +88,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	const all = "  Covers all nodes\n"
 	const noAgent = "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
 		"    awa-agent run --config " + awa.ConfigName + "\n"
-	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
+	writeFile(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
 	want := func(code int, args, out, errs string, messages ...string) {
 		t.Helper()
 		gotCode, gotOut, gotErrs := runCommand(t, dir, strings.Fields(args)...)
@@ -109,11 +110,12 @@ func TestNotify_test_and_drill(t *testing.T) {
 			"0 of 1 online.\nThis is a drill: nothing is wrong.",
 		"DRILL: prod: web1 is back after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
-	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
+	writeFile(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
 	want(1, "notify test", "FAILED: "+shown+" answers 403 Forbidden: forbidden\n"+
 		all+noAgent,
 		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
-	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
+	writeFile(t, dir, awa.ConfigName,
+		`{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
 	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",
 		"chmod 640 " + awa.ConfigName} {
 		_, out, _ := runCommand(t, dir, "doctor", "--notify", "--config", awa.ConfigName)
@@ -121,7 +123,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 			t.Errorf("doctor does not say %q in %s", text, out)
 		}
 	}
-	write(t, dir, awa.ConfigName, `{"key_file": "", "listen": "`+d.Addr()+`", "notify_url": [
+	writeFile(t, dir, awa.ConfigName, `{"key_file": "", "listen": "`+d.Addr()+`", "notify_url": [
 		{"url": "`+url+`/a?disabletls=yes", "label": "env=prod", "severity": "critical"},
 		{"url": "`+url+`/a?disabletls=yes", "label": "env=prd"}]}`, 0o600)
 	_, out, _ := runCommand(t, dir, "notify", "test")
@@ -130,7 +132,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 		t.Errorf("notify test prints\n%s", out)
 	}
 	got = nil
-	write(t, dir, awa.ConfigName, `{}`, 0o600)
+	writeFile(t, dir, awa.ConfigName, `{}`, 0o600)
 	want(2, "notify test", "", "awa-agent: notify is not set in "+awa.ConfigName+
 		`: add "notify": "ntfy://ntfy.sh/TOPIC", for example`+"\n")
 }
@@ -145,8 +147,8 @@ func TestDoctor_slowService(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "generic+`+server.URL+`/a"}`, 0o600)
-	if got := doctorSays(t, "--notify"); !strings.Contains(got, "(notify) has taken a test message") {
+	writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "generic+`+server.URL+`/a"}`, 0o600)
+	if got := doctorOutput(t, "--notify"); !strings.Contains(got, "(notify) has taken a test message") {
 		t.Errorf("doctor says %s", got)
 	}
 }

@@ -10,20 +10,21 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// ailing is an agent with some health codes, whose list doesn't grow.
-type ailing struct {
-	*growing
+// unhealthyAgent is an agent with some health codes, whose list doesn't grow.
+type unhealthyAgent struct {
+	*growingAgent
 	health []awa.HealthCode
 }
 
-func (a ailing) Self() awa.Self {
+func (a unhealthyAgent) Self() awa.Self {
 	return awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, State: uint64(len(a.changes)), Health: a.health}
 }
 
 func TestReads_warnOfOldList(t *testing.T) {
-	list := &growing{}
+	list := &growingAgent{}
 	list.grow(3)
-	for warnings, agent := range []ailing{{growing: list}, {growing: list, health: []awa.HealthCode{awa.OldList}}} {
+	agents := []unhealthyAgent{{growingAgent: list}, {growingAgent: list, health: []awa.HealthCode{awa.OldList}}}
+	for warnings, agent := range agents {
 		addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 		for _, command := range []string{"node list", "changes", "backup -"} {
 			args := append(strings.Fields(command), "--agent", addr, "--key-file", "")

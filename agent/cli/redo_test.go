@@ -12,10 +12,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestChanges_file has an agent save changes that the cluster lacks, and prints how to make them again.
+// changes --file prints the commands that repeat the changes which only one agent had.
 func TestChanges_file(t *testing.T) {
 	dir := t.TempDir()
-	agent := &growing{}
+	agent := &growingAgent{}
 	agent.grow(3)
 	history := awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
 	changes := agent.changes[:2:2]

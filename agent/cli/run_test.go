@@ -11,8 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// runUntil runs an agent in the working directory until its log has a text, and returns its exit code and its log. It
-// also returns when the agent ends before.
+// runUntil runs an agent in the working directory until its log contains text or the agent ends. It returns the exit
+// code and the log.
 func runUntil(t *testing.T, text string, args ...string) (code int, log string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testaid.Stretch(20*time.Second))
@@ -36,11 +36,11 @@ func runUntil(t *testing.T, text string, args ...string) (code int, log string) 
 	}
 }
 
-// TestRun_keyGone starts an agent again after its key file was lost.
+// An agent that had a key refuses to start without it, unless the key is turned off explicitly.
 func TestRun_keyGone(t *testing.T) {
 	t.Chdir(t.TempDir())
 	key := trust.NewKey()
-	file := write(t, ".", "cluster.key", key.FileText(), 0o600)
+	file := writeFile(t, ".", "cluster.key", key.FileText(), 0o600)
 	const up = "msg=listening"
 	if code, log := runUntil(t, up, "--first", "--key-file", file); code != 0 || !strings.Contains(log, up) {
 		t.Fatalf("exit code %d with\n%s", code, log)

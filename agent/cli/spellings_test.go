@@ -11,8 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// doctorSays returns the output of doctor about the configuration in the working directory, on one line.
-func doctorSays(t *testing.T, flags ...string) string {
+// doctorOutput returns the output of doctor about the configuration in the working directory, on one line.
+func doctorOutput(t *testing.T, flags ...string) string {
 	t.Helper()
 	_, out, _ := runCommand(t, t.TempDir(), append([]string{"doctor", "--config", awa.ConfigName}, flags...)...)
 	return strings.Join(strings.Fields(out), " ")
@@ -47,7 +47,7 @@ func TestConfig_spellings(t *testing.T) {
 		`"notify_url": ` + a + `, "notify": {"after": "1m", "url": ` + a + `}`: {targets: 1,
 			ignored: "can't be combined with notify"},
 	} {
-		write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
+		writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 		cmd, err := config.Parse([]string{"run"})
 		testaid.NoError(t, err)
 		if fmt.Sprint(cmd.Label) != "map["+want.labels+"]" || len(cmd.Notify.Targets) != want.targets {
@@ -58,7 +58,7 @@ func TestConfig_spellings(t *testing.T) {
 		if (log.Len() > 0) != (want.ignored != "") {
 			t.Errorf("%s: it logs %q", keys, log.String())
 		}
-		for _, text := range []string{log.String(), doctorSays(t)} {
+		for _, text := range []string{log.String(), doctorOutput(t)} {
 			if !strings.Contains(text, want.ignored) || strings.Contains(text, "geheim") {
 				t.Errorf("%s: %s, want %q", keys, text, want.ignored)
 			}
@@ -77,8 +77,8 @@ func TestDoctor_keys(t *testing.T) {
 		`"heartbeat": "https://a.example/geheim"`:        "Write heartbeat_url,",
 		`"lables": {"a": "b"}, "labels": {"role": "db"}`: "Move its value into labels,",
 	} {
-		write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o644)
-		if got := doctorSays(t); !strings.Contains(got, want) || strings.Contains(got, "geheim") {
+		writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o644)
+		if got := doctorOutput(t); !strings.Contains(got, want) || strings.Contains(got, "geheim") {
 			t.Errorf("%s: %s, want %q", keys, got, want)
 		}
 	}

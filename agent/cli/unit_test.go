@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// systemd starts an agent again that found no memory to start, and leaves one alone whose configuration is wrong.
+// systemd restarts an agent that ran out of memory at its start, but not one whose configuration is wrong.
 func TestUnit_restart(t *testing.T) {
 	unit, err := os.ReadFile("../../packaging/systemd/awa-agent.service")
 	testaid.NoError(t, err)

@@ -169,7 +169,7 @@ func TestNode_refusesContradictions(t *testing.T) {
 	k := newListKeeper(t)
 	k.run("node add ups1 192.0.2.9 --ping")
 	k.run("node add planned 192.0.2.4")
-	write(t, k.dir, "list", "sw1\n", 0o600)
+	writeFile(t, k.dir, "list", "sw1\n", 0o600)
 	for line, want := range map[string]string{
 		"node add x h --ping --tcp":                       "--ping and --tcp exclude each other",
 		"node add x h 22 --ping":                          "--ping uses no port",
@@ -195,7 +195,7 @@ func TestNode_refusesContradictions(t *testing.T) {
 func TestNode_olderAgent(t *testing.T) {
 	k := newListKeeper(t)
 	k.run("node add bmc7 192.0.2.7 --tcp --from site=b")
-	write(t, k.dir, "list", "sw1\n", 0o600)
+	writeFile(t, k.dir, "list", "sw1\n", 0o600)
 	k.mu.Lock()
 	k.self.Ping = false
 	k.mu.Unlock()
@@ -210,7 +210,7 @@ func TestNode_olderAgent(t *testing.T) {
 func TestNodeImport_ping(t *testing.T) {
 	k := newListKeeper(t)
 	const again = "node import --yes DIR/list"
-	write(t, k.dir, "list", "sw1,192.0.2.1,3306\nsw2,192.0.2.2\n", 0o600)
+	writeFile(t, k.dir, "list", "sw1,192.0.2.1,3306\nsw2,192.0.2.2\n", 0o600)
 	k.run(again+" --ping", `add +sw1 +192.0.2.1 +ping`, "Ignored the ports of 1 server: ping uses none", "!Warning")
 	k.run(again+" --ping", "like that already")
 	k.run(again, "like that already", "2 ping nodes", "add --port")
@@ -220,7 +220,7 @@ func TestNodeImport_ping(t *testing.T) {
 		`Warning: no agent has the label site=c, so 2 nodes \(sw1 and sw2\) `)
 	k.run("node list -o json", `!"tcp"`)
 
-	write(t, k.dir, "list", "sw2,192.0.2.22\nsw3,192.0.2.3\n", 0o600)
+	writeFile(t, k.dir, "list", "sw2,192.0.2.22\nsw3,192.0.2.3\n", 0o600)
 	k.run(again+" --prune", `remove +sw1`, `change +sw2 +192.0.2.22 +ping +\(watched from site=c\)`,
 		`add +sw3 +192.0.2.3 +22 *\n`)
 	k.run(again+" --from site=", "Made 1 change")
