@@ -39,7 +39,8 @@ func TestAgentless(t *testing.T) {
 	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
 	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open), "like that already")
 
-	const line = `AWA CRITICAL - silent is offline: no answer. closed is offline: server up, port closed. ` +
+	const silence = `(no answer|answers ping, but not on port \d+)` // depending on whether the test's user may ping
+	const line = `AWA CRITICAL - silent is offline: ` + silence + `. closed is offline: server up, port closed. ` +
 		`lost is offline: name unknown \(28 of 31 online\) \|`
 	a.awaitOutput("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
 	a.awaitOutput("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
@@ -48,7 +49,7 @@ func TestAgentless(t *testing.T) {
 	a.awaitOutput("/", "3 of 31 nodes are offline")
 	a.awaitOutput("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
 	a.awaitOutput("/sd", "a1", "!web01")
-	a.awaitOutput("awa-agent events --node silent", "offline .*no answer")
+	a.awaitOutput("awa-agent events --node silent", "offline .*"+silence)
 	told.awaitDead("closed", "lost", "silent")
 
 	a.awaitOutput("awa-agent node maintain closed --until-online", "exit 0")

@@ -119,8 +119,9 @@ func bootstrap(tree string) error {
 	for line := range strings.Lines(targets) {
 		mirror, codename, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if codename == strings.TrimSpace(release) {
-			_, err := command("", "debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,nftables", codename,
-				tree, mirror)
+			// The machines have no network, so they need what the package recommends from the start.
+			const include = "--include=systemd,systemd-sysv,dbus,nftables,ca-certificates"
+			_, err := command("", "debootstrap", "--variant=minbase", include, codename, tree, mirror)
 			return err
 		}
 	}
