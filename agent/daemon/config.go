@@ -134,7 +134,7 @@ func (c Config) Validate() error {
 	if !isZeroOrBetween(c.TCPInterval, 100*time.Millisecond, time.Hour) {
 		return bad("tcp_interval: use 100ms to 1h, not %s", c.TCPInterval)
 	}
-	if err := c.validateNotifications(); err != nil {
+	if err := c.validateReloadable(); err != nil {
 		return err
 	}
 	if err := c.requireOldKey(); err != nil {
@@ -149,8 +149,8 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// validateNotifications is the part of Validate that a reload needs too.
-func (c Config) validateNotifications() error {
+// validateReloadable is the part of Validate that a reload needs too.
+func (c Config) validateReloadable() error {
 	if !isZeroOrBetween(c.OnEventRepeat, 10*time.Second, 24*time.Hour) {
 		return awa.Faultf(awa.ErrBadInput, "on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
 	}
@@ -163,4 +163,19 @@ func (c Config) validateNotifications() error {
 // isZeroOrBetween reports whether d is unset, or within the limits, which are inclusive.
 func isZeroOrBetween(d, least, most time.Duration) bool {
 	return d == 0 || (least <= d && d <= most)
+}
+
+// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If
+// one of them is invalid, it changes nothing and returns an awa.ErrBadInput.
+func (d *Daemon) Reconfigure(cfg Config) error {
+	if err := cfg.validateReloadable(); err != nil {
+		return err
+	}
+	d.configure(cfg)
+	return nil
+}
+
+func (d *Daemon) configure(cfg Config) {
+	d.checks.Set(cfg.Checks)
+	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
 }

@@ -247,21 +247,6 @@ func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
 	return replica.Seen(s), ok
 }
 
-// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If
-// one of them is invalid, it changes nothing and returns an awa.ErrBadInput.
-func (d *Daemon) Reconfigure(cfg Config) error {
-	if err := cfg.validateNotifications(); err != nil {
-		return err
-	}
-	d.configure(cfg)
-	return nil
-}
-
-func (d *Daemon) configure(cfg Config) {
-	d.checks.Set(cfg.Checks)
-	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
-}
-
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }
 
