@@ -133,8 +133,17 @@ func (f *File) String() string { return f.Path }
 // Has reports whether the file sets key.
 func (f *File) Has(key string) bool { return f.Fields[key] != nil }
 
-// Text returns a string or number as it is written in the file, without quotes. It returns "" if key is not set.
-func (f *File) Text(key string) string { return strings.Trim(string(f.Fields[key]), `"`) }
+// Text returns a string or number of the file. It returns "" if key is not set.
+func (f *File) Text(key string) string { return unquoted(f.Fields[key]) }
+
+// unquoted returns the content of a JSON string, and any other value as it is written.
+func unquoted(value json.RawMessage) string {
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return string(value)
+	}
+	return text
+}
 
 // NotifyTargets returns the targets of notify, from its variable or the file. Unlike the agent, it also fails for a
 // wrong notify_url, so that a test of the notifications can't miss one.
@@ -143,7 +152,7 @@ func (f *File) NotifyTargets() ([]notify.Target, error) {
 		return nil, f.errorFor(f.Ignored[i])
 	}
 	var c notify.Config
-	value := cmp.Or(os.Getenv("AWA_NOTIFY"), string(f.combined["notify"]))
+	value := cmp.Or(os.Getenv("AWA_NOTIFY"), unquoted(f.combined["notify"]))
 	if err := c.UnmarshalText([]byte(value)); err != nil {
 		return nil, fmt.Errorf("%s: notify %w", f.Path, err)
 	}
