@@ -173,7 +173,7 @@ func bestOf(poor []answer, cfg config) answer {
 // over the network, and got no answer from another agent either. errs has one error per agent.
 func confirmsSilence(addr string, errs []error) bool {
 	host, _, _ := net.SplitHostPort(addr)
-	if diagnosis.SaysLoopback(host) || slices.Contains(errs, report.ErrIsolated) {
+	if diagnosis.IsLoopbackHost(host) || slices.Contains(errs, report.ErrIsolated) {
 		return false
 	}
 	return slices.ContainsFunc(errs, func(err error) bool {

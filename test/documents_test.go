@@ -296,7 +296,7 @@ func TestHealth_everywhere(t *testing.T) {
 	for _, code := range awa.HealthCodes() {
 		state := strings.ToUpper(string(code.Severity())) + ". "
 		if code == awa.SetAside {
-			state = fmt.Sprintf("WARNING for %.0f hours, then OK.", diagnosis.SetAsideWarns.Hours())
+			state = fmt.Sprintf("WARNING for %.0f hours, then OK.", diagnosis.SetAsideWarningPeriod.Hours())
 		}
 		want := "\n## " + string(code) + "\n\n" + state
 		if !strings.Contains(document, want) {

@@ -92,7 +92,7 @@ func (c Check) execute(ctx context.Context, as *syscall.Credential) ([]string, e
 		args = append([]string{shell}, args...)
 	}
 	run := command.Command{Args: args, Env: environment(uid), Timeout: c.Timeout, User: as,
-		Apart: true, Discard: true, Linger: true, NetRaw: as == nil}
+		SeparateStderr: true, Discard: true, Linger: true, NetRaw: as == nil}
 	return run.Run(ctx)
 }
 

@@ -69,7 +69,7 @@ func coverage(t notify.Target, nodes []awa.Node) (lines []string) {
 // compareChannels prints what would keep alarms from taking the way of the test message. It returns an error if the
 // running agent has other channels than the configuration.
 func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
-	found := doctor.LookAtChannels(ctx, s)
+	found := doctor.InspectChannels(ctx, s)
 	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil {
 		return err
 	}

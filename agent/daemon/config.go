@@ -121,7 +121,7 @@ func (c Config) Validate() error {
 			return bad("join: %v", err)
 		}
 	}
-	if diagnosis.SaysLoopback(c.Host) && c.JoinsOthers() {
+	if diagnosis.IsLoopbackHost(c.Host) && c.JoinsOthers() {
 		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
 			c.Host, strings.Join(c.Join, ", "))
 	}

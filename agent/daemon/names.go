@@ -31,7 +31,7 @@ func (d *Daemon) saveAddresses(ctx context.Context) error {
 		case <-tick.C:
 		case <-ctx.Done():
 		}
-		if err := d.store.KeepAddresses(d.addresses()); err != nil {
+		if err := d.store.SaveAddresses(d.addresses()); err != nil {
 			d.log.Info("can't save the last known addresses", "error", err)
 		}
 	}

@@ -64,7 +64,7 @@ func (d *Daemon) pagePort() awa.Port {
 		return 0
 	}
 	at := d.web.Addr().(*net.TCPAddr)
-	if at.IP.IsLoopback() && !diagnosis.SaysLoopback(d.cfg.Host) {
+	if at.IP.IsLoopback() && !diagnosis.IsLoopbackHost(d.cfg.Host) {
 		return 0
 	}
 	return awa.Port(at.Port)

@@ -34,8 +34,8 @@ type Store interface {
 	AppendEvents(all []awa.Event, most int, oldest time.Time) error
 	// Events returns one page of the events that match a query; see awa.EventSet.Through.
 	Events(awa.EventQuery) (awa.EventSet, error)
-	// KeepWatched stores the time until which this agent has watched. Watched returns it.
-	KeepWatched(until time.Time) error
+	// SaveWatched stores the time until which this agent has watched. Watched returns it.
+	SaveWatched(until time.Time) error
 	Watched() (time.Time, error)
 }
 
@@ -95,7 +95,7 @@ func (l *Log) Run(ctx context.Context) error {
 		err := l.flush()
 		mustMark := stopping || time.Since(marked) >= markEvery
 		if err == nil && mustMark {
-			err = l.store.KeepWatched(l.clock())
+			err = l.store.SaveWatched(l.clock())
 			if err == nil {
 				marked = time.Now()
 			}

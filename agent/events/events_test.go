@@ -58,7 +58,7 @@ func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
 	return set, nil
 }
 
-func (s *fakeStore) KeepWatched(until time.Time) error {
+func (s *fakeStore) SaveWatched(until time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err == nil {
@@ -73,7 +73,7 @@ func (s *fakeStore) Watched() (time.Time, error) {
 	return s.until, nil
 }
 
-// sinceWatched returns the age of the time that KeepWatched last stored.
+// sinceWatched returns the age of the time that SaveWatched last stored.
 func (s *fakeStore) sinceWatched() time.Duration {
 	until, _ := s.Watched()
 	return time.Since(until)

@@ -11,7 +11,7 @@ import (
 // Memory stores each channel's ledger across restarts.
 type Memory interface {
 	Notified(key string) ([]byte, error)
-	KeepNotified(key string, b []byte) error
+	SaveNotified(key string, b []byte) error
 }
 
 // ledgerKey precedes a channel's id in the key of its ledger.
@@ -32,8 +32,8 @@ func (n *notifier) load(releasedKey string) error {
 	if err == nil && len(released) > len("[]\n") {
 		n.ledger, err = decodeReleased(released)
 		if err == nil {
-			storeErr := store.KeepNotified(ledgerKey+n.id, n.ledger.encode())
-			emptyErr := store.KeepNotified(releasedKey, []byte("[]\n"))
+			storeErr := store.SaveNotified(ledgerKey+n.id, n.ledger.encode())
+			emptyErr := store.SaveNotified(releasedKey, []byte("[]\n"))
 			return errors.Join(storeErr, emptyErr)
 		}
 	}
@@ -52,7 +52,7 @@ func (n *notifier) update(change func(ledger) ledger) {
 	n.ledger = l
 	n.digest = digest
 	n.mu.Unlock()
-	if err := n.agent.Store.KeepNotified(ledgerKey+n.id, l.encode()); err != nil {
+	if err := n.agent.Store.SaveNotified(ledgerKey+n.id, l.encode()); err != nil {
 		n.agent.Log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}
 }

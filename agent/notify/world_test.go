@@ -457,8 +457,8 @@ func (d *disk) Notified(key string) ([]byte, error) {
 	return d.values[key], nil
 }
 
-// KeepNotified implements Memory.
-func (d *disk) KeepNotified(key string, b []byte) error {
+// SaveNotified implements Memory.
+func (d *disk) SaveNotified(key string, b []byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.values == nil {

@@ -76,7 +76,7 @@ func (tr *truth) judge(a *siteAgent, st awa.NodeStatus) {
 	}
 	if fault != "" && !s.Failed() {
 		s.Errorf("%s says %q (word of %v, age %v) after the host was %s for %v, but %s",
-			a.node.Name, statusText(st), st.WordOf, st.Age, tr.state, lasted, fault)
+			a.node.Name, statusText(st), st.ReportedBy, st.Age, tr.state, lasted, fault)
 	}
 }
 
@@ -187,7 +187,7 @@ func withSite(t *testing.T, agents int, test func(s *site)) {
 func (s *site) wantCheck(a *siteAgent, want string) awa.NodeStatus {
 	s.Helper()
 	st := a.check()
-	if got := fmt.Sprint(st.Verdict, " ", st.Cause().Name(), " ", st.WordOf); got != want {
+	if got := fmt.Sprint(st.Verdict, " ", st.Cause().Name(), " ", st.ReportedBy); got != want {
 		s.Errorf("%s says %q, want %q", a.node.Name, got, want)
 	}
 	return st

@@ -65,7 +65,7 @@ func (g *sighting) record(st *awa.NodeStatus, ping time.Time, o opinion) {
 	g.symptom = st.Symptom
 	g.calls = st.Calls
 	g.callsFrom = st.CallsFrom
-	g.wordOf = st.WordOf
+	g.reportedBy = st.ReportedBy
 	if st.Verdict == awa.Online {
 		g.firstMiss = time.Time{}
 	} else if g.firstMiss.IsZero() {

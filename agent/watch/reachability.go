@@ -134,7 +134,7 @@ func (r *reachability) reachedStatus(e evidence, o agentOpinion) awa.NodeStatus 
 		return st
 	}
 	seenBy := []string{o.agent}
-	return awa.NodeStatus{Verdict: awa.Online, RTT: o.RTT, Age: o.Age, WordOf: seenBy, SeenBy: seenBy}
+	return awa.NodeStatus{Verdict: awa.Online, RTT: o.RTT, Age: o.Age, ReportedBy: seenBy, SeenBy: seenBy}
 }
 
 // countTurn records that spares have failed too.
@@ -199,7 +199,7 @@ func (r *reachability) offlineStatus(e evidence) awa.NodeStatus {
 		o := failures[0]
 		st = awa.NodeStatus{Verdict: awa.Offline, Stage: o.Stage, Error: o.Error, Symptom: o.Symptom, Age: o.Age}
 		if o.agent != e.self {
-			st.WordOf = others
+			st.ReportedBy = others
 		}
 	}
 	st.Asked = len(others)

@@ -27,7 +27,7 @@ type sighting struct {
 	timedOut    bool // the ping ran out of time while it waited for the node
 	calls       bool // see awa.NodeStatus, as for callsFrom
 	callsFrom   string
-	wordOf      []string      // see awa.NodeStatus
+	reportedBy  []string      // see awa.NodeStatus
 	probedAt    time.Time     // when the result for a node without an agent was new; zero for other nodes
 	answeredAt  time.Time     // when it last answered in this run
 	self        *awa.Self     // its last answer to this agent; nil if none
@@ -51,7 +51,7 @@ func (w *Watcher) sightingOf(n awa.Node) *sighting {
 func (g *sighting) last() awa.NodeStatus {
 	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.errorText, Since: g.Since, Told: g.reporters,
 		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy, Symptom: g.symptom, Calls: g.calls, CallsFrom: g.callsFrom,
-		WordOf: g.wordOf}
+		ReportedBy: g.reportedBy}
 	if !g.probedAt.IsZero() {
 		st.Age = min(time.Since(g.probedAt).Round(time.Millisecond), awa.MaxAge)
 	}

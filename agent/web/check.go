@@ -49,7 +49,7 @@ func (p *pages) check(query []server.Param) (server.Content, error) {
 	}
 	var line bytes.Buffer
 	err = report.Nagios(&line, result)
-	return server.Content{Body: line.Bytes(), Unwell: result.State != report.OK}, err
+	return server.Content{Body: line.Bytes(), Unhealthy: result.State != report.OK}, err
 }
 
 // shortNames maps check_awa's short flags to their long names.
@@ -82,7 +82,7 @@ const selfCheckTimeout = 2 * time.Second
 func (p *pages) healthz([]server.Param) (server.Content, error) {
 	return p.health.get(checkTTL, func() (server.Content, error) {
 		if err := p.selfCheck(); err != nil {
-			return server.Content{Body: []byte(awa.CleanText(err.Error()) + "\n"), Unwell: true}, nil
+			return server.Content{Body: []byte(awa.CleanText(err.Error()) + "\n"), Unhealthy: true}, nil
 		}
 		return server.Content{Body: []byte("ok\n")}, nil
 	})

@@ -93,7 +93,7 @@ func scenes() map[string]*scene {
 	ping, bmc := &agentless.Nodes[2], &agentless.Nodes[3]
 	ping.Node.UID, ping.Node.Port, ping.Self = "", 7, nil
 	ping.Node = ping.Node.WithPing()
-	bmc.Node.UID, bmc.Self, bmc.Age, bmc.WordOf = "", nil, 10*time.Second, []string{"app002"}
+	bmc.Node.UID, bmc.Self, bmc.Age, bmc.ReportedBy = "", nil, 10*time.Second, []string{"app002"}
 	bmc.Node = bmc.Node.WithTCP([]awa.Port{443}).WithFrom(map[string]string{"role": "db"})
 	return map[string]*scene{
 		"agentless":  agentless,

@@ -54,7 +54,7 @@ func TestHealthz_hangs(t *testing.T) {
 		expect := func(text string, want int32) {
 			t.Helper()
 			c, err := healthz(nil)
-			if err != nil || !strings.Contains(string(c.Body), text) || c.Unwell == (text == "ok\n") || selfChecks.Load() != want {
+			if err != nil || !strings.Contains(string(c.Body), text) || c.Unhealthy == (text == "ok\n") || selfChecks.Load() != want {
 				t.Errorf("%q, %v after %d checks, want %q after %d", c.Body, err, selfChecks.Load(), text, want)
 			}
 			<-time.After(time.Minute)

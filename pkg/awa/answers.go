@@ -79,7 +79,7 @@ func (n NodeStatus) check() error {
 		checkWord("verdict", string(n.Verdict), false), // newer versions may have more verdicts
 		checkWord("stage", string(n.Stage), true),
 		checkEach("seen_by", n.SeenBy, CheckName),
-		checkEach("word_of", n.WordOf, CheckName),
+		checkEach("reported_by", n.ReportedBy, CheckName),
 		checkRange("age_ms", n.Age, MaxAge),
 		checkWord("calls_from", n.CallsFrom, true),
 		checkResults(n.Checks),

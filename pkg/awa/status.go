@@ -198,9 +198,9 @@ type NodeStatus struct {
 	Age time.Duration
 	// AnswersPing is set if the node's server answered ICMP echo in this sweep, however old the result is. It is not sent.
 	AnswersPing bool
-	// WordOf names the agents whose result this is, if the queried agent has none of its own for a node without an
+	// ReportedBy names the agents whose result this is, if the queried agent has none of its own for a node without an
 	// agent. An online node has one name, which is also in SeenBy. An offline node has those that don't reach it.
-	WordOf []string
+	ReportedBy []string
 
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.
 	Asked  int

@@ -79,8 +79,8 @@ func (n NodeStatus) ReasonOf(agent, failure string) string {
 		why = string(n.Verdict) + ", " + why
 	}
 	switch {
-	case len(n.WordOf) > 0:
-		why += ", reported by " + Series(n.WordOf, "and")
+	case len(n.ReportedBy) > 0:
+		why += ", reported by " + Series(n.ReportedBy, "and")
 	case n.Asked == 1:
 		why += ", 1 other does not see it either"
 	case n.Asked > 1:

@@ -41,7 +41,7 @@ func (f Finding) advice() wording {
 		w.do = "check the firewalls between {observer} and {nodes}"
 	}
 	isSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
-	if isSilent && len(f.WordOf) > 0 && f.CutOff == "" { // the observer may have no route
+	if isSilent && len(f.ReportedBy) > 0 && f.CutOff == "" { // the observer may have no route
 		w.do += ". Test [it|them] from {prober}"
 	}
 	if f.MaybeDistant {

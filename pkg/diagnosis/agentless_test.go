@@ -31,7 +31,7 @@ func aged(n awa.NodeStatus) awa.NodeStatus {
 }
 
 func reportedBy(n awa.NodeStatus, agents ...string) awa.NodeStatus {
-	n.WordOf, n.Asked = agents, len(agents)
+	n.ReportedBy, n.Asked = agents, len(agents)
 	return n
 }
 

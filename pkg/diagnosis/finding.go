@@ -46,8 +46,8 @@ type Finding struct {
 	Witnesses int
 	// SeenBy are the agents that reach an unreachable node.
 	SeenBy []string
-	// WordOf are the agents that don't reach an offline node, if the observer didn't probe it.
-	WordOf []string
+	// ReportedBy are the agents that don't reach an offline node, if the observer didn't probe it.
+	ReportedBy []string
 	// AnswersPing is set if the subjects answer ICMP echo, but not on their ports.
 	AnswersPing bool
 	// WatchFrom are labels of agents, such as "site=b": those that a node without a watcher requires, or one that would

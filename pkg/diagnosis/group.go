@@ -95,8 +95,8 @@ func (f *Finding) add(other Finding) {
 	f.Text = ""
 	f.AnswersPing = f.AnswersPing && other.AnswersPing
 	f.Note = cmp.Or(f.Note, other.Note)
-	isNotShared := func(agent string) bool { return !slices.Contains(other.WordOf, agent) }
-	f.WordOf = slices.DeleteFunc(slices.Clone(f.WordOf), isNotShared)
+	isNotShared := func(agent string) bool { return !slices.Contains(other.ReportedBy, agent) }
+	f.ReportedBy = slices.DeleteFunc(slices.Clone(f.ReportedBy), isNotShared)
 	if f.WatchFrom != other.WatchFrom {
 		f.WatchFrom = ""
 	}

@@ -63,12 +63,12 @@ func Answered(st awa.ClusterStatus) bool {
 			ownHost = st.Nodes[i].Node.Host
 		}
 	}
-	onOneServer := ownHost == "" || SaysLoopback(ownHost) // such as a demo, which needs no network
+	onOneServer := ownHost == "" || IsLoopbackHost(ownHost) // such as a demo, which needs no network
 	maxAge := recent + sinceLastSilence(st)
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		isCurrent := n.Age <= maxAge || n.AnswersPing
-		local := !onOneServer && (n.Node.Host == ownHost || SaysLoopback(n.Node.Host))
+		local := !onOneServer && (n.Node.Host == ownHost || IsLoopbackHost(n.Node.Host))
 		if n.Node.Name != st.Agent && !local && isCurrent && showsAnswer(n) {
 			return true
 		}
@@ -147,9 +147,9 @@ func isUnresolved(n *awa.NodeStatus) bool {
 	return n.Verdict == awa.Offline && n.Stage == awa.StageResolve && n.Asked+n.Told == 0
 }
 
-// SaysLoopback reports whether host is a loopback address or "localhost". It does not resolve names, because a
+// IsLoopbackHost reports whether host is a loopback address or "localhost". It does not resolve names, because a
 // server's own name often resolves to loopback only on that server.
-func SaysLoopback(host string) bool {
+func IsLoopbackHost(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return ip.IsLoopback()
 	}

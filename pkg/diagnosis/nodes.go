@@ -27,7 +27,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	f.MaybeDistant = n.MaybeDistant && n.Goodbye == nil && !f.AnswersPing
 	if IsDead(n.Verdict) {
 		f.Severity = awa.SeverityCritical
-		f.WordOf = n.WordOf
+		f.ReportedBy = n.ReportedBy
 	}
 	switch f.Cause {
 	case NoAnswer, NoNetwork, NoNameServer:

@@ -43,7 +43,7 @@ func (a Agent) unreached() awa.Condition {
 func reachAdvice(own string, n NotReached, missesItself bool) string {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
-	case SaysLoopback(host):
+	case IsLoopbackHost(host):
 		return "that is a loopback address, so set my_host to the name or address of the server"
 	case n.Verdict == awa.Mismatch:
 		return "something else answers there, so correct my_host and my_port"

@@ -6,8 +6,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// SetAsideWarns is how long awa.SetAside is a warning after the agent wrote its newest file.
-const SetAsideWarns = 24 * time.Hour
+// SetAsideWarningPeriod is how long awa.SetAside is a warning after the agent wrote its newest file.
+const SetAsideWarningPeriod = 24 * time.Hour
 
 // SeverityOf returns how serious a condition of a status is. It judges by the time of the sweep, which is from the same
 // clock as the condition, and uses now only if there was no sweep.
@@ -15,7 +15,7 @@ func SeverityOf(c awa.Condition, st awa.ClusterStatus, now time.Time) awa.Severi
 	if !st.SweptAt.IsZero() {
 		now = st.SweptAt
 	}
-	isRecent := c.Since != 0 && now.Sub(time.Unix(c.Since, 0)) < SetAsideWarns
+	isRecent := c.Since != 0 && now.Sub(time.Unix(c.Since, 0)) < SetAsideWarningPeriod
 	if c.Code == awa.SetAside && isRecent {
 		return awa.SeverityWarning
 	}

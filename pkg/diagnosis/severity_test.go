@@ -17,10 +17,10 @@ func TestSetAside_severityAtAnotherAgent(t *testing.T) {
 		node awa.NodeStatus
 		want awa.Severity
 	}{
-		"almost a day":        {pinged(SetAsideWarns-time.Second, 0), awa.SeverityWarning},
-		"a day":               {pinged(SetAsideWarns, 0), awa.SeverityOK},
+		"almost a day":        {pinged(SetAsideWarningPeriod-time.Second, 0), awa.SeverityWarning},
+		"a day":               {pinged(SetAsideWarningPeriod, 0), awa.SeverityOK},
 		"its clock is behind": {pinged(time.Hour, -48*time.Hour), awa.SeverityWarning},
-		"its clock is ahead":  {pinged(SetAsideWarns, 48*time.Hour), awa.SeverityOK},
+		"its clock is ahead":  {pinged(SetAsideWarningPeriod, 48*time.Hour), awa.SeverityOK},
 		"not pinged":          {awa.NodeStatus{Ails: codes, SavedAt: now.Unix()}, awa.SeverityWarning},
 		"a released agent":    {awa.NodeStatus{Self: &awa.Self{UID: "db1", Health: codes}}, awa.SeverityOK},
 	} {

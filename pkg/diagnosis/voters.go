@@ -14,8 +14,8 @@ import (
 // Majority returns how many of all voters must agree on an edit.
 func Majority(voters int) int { return voters/2 + 1 }
 
-// ElectionMost is the longest time without a leader that a normal election explains.
-const ElectionMost = 10 * time.Second
+// MaxElectionTime is the longest time without a leader that a normal election explains.
+const MaxElectionTime = 10 * time.Second
 
 // Voters groups the voters of a status by whether they are alive. Each group keeps the order of the status.
 type Voters struct {
@@ -124,7 +124,7 @@ func (a Agent) votersCondition() awa.Condition {
 	}
 	st.Voters = slices.Sorted(slices.Values(st.Voters))
 	voters := VotersOf(st)
-	leaderless := a.Leaderless > ElectionMost && a.NotReached.Of == 0 // an agent that nobody reaches hears of no leader
+	leaderless := a.Leaderless > MaxElectionTime && a.NotReached.Of == 0 // an agent that nobody reaches hears of no leader
 	switch {
 	case voters.Count() == 0 && !leaderless: // it may learn of them soon
 		return awa.Condition{}

@@ -66,8 +66,8 @@ func (f Finding) Why() string {
 	switch {
 	case f.CutOff != "":
 		why += ", though " + f.CutOff + " itself may be cut off"
-	case len(f.WordOf) > 0:
-		why += ", reported by " + words.Some(f.WordOf)
+	case len(f.ReportedBy) > 0:
+		why += ", reported by " + words.Some(f.ReportedBy)
 	case f.Witnesses > 0:
 		why += ", confirmed by " + words.Count(f.Witnesses, "other agent")
 	}
@@ -279,8 +279,8 @@ func (f Finding) subjects(all, an string) string {
 
 // prober returns the agent whose probe failed.
 func (f Finding) prober() string {
-	if len(f.WordOf) > 0 {
-		return f.WordOf[0]
+	if len(f.ReportedBy) > 0 {
+		return f.ReportedBy[0]
 	}
 	return f.field("observer")
 }

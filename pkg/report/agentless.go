@@ -51,8 +51,8 @@ func probedCell(row Row) string {
 // queried agent probed the node and any agent may.
 func watchedText(n awa.NodeStatus) string {
 	var seenBy, from string
-	if n.Verdict == awa.Online && len(n.WordOf) > 0 {
-		seenBy = "seen by " + words.Some(n.WordOf)
+	if n.Verdict == awa.Online && len(n.ReportedBy) > 0 {
+		seenBy = "seen by " + words.Some(n.ReportedBy)
 	}
 	if labels := n.Node.From(); labels != nil && n.Cause() != awa.CauseNoWatcher { // that cause names the labels
 		from = "watched from " + diagnosis.LabelsText(labels)
@@ -61,7 +61,7 @@ func watchedText(n awa.NodeStatus) string {
 }
 
 // hasRTT reports whether the round trip of an online node is known.
-func hasRTT(n awa.NodeStatus) bool { return n.RTT > 0 || len(n.WordOf) == 0 }
+func hasRTT(n awa.NodeStatus) bool { return n.RTT > 0 || len(n.ReportedBy) == 0 }
 
 // joinNotes joins the notes that are not empty.
 func joinNotes(notes ...string) string {

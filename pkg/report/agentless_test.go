@@ -32,7 +32,7 @@ func agentless() status {
 	}
 	symptom := func(cause awa.Cause) func(*node) { return func(n *node) { n.Symptom = cause } }
 	st = st.with(registered, 1, 2, 3).with(pinged, 4, 7, 10).with(probed(22, 443), 5, 9).with(probed(443), 6, 8)
-	st = st.with(watchedFrom("b"), 6, 7).with(func(n *node) { n.WordOf = []string{"db3"} }, 6, 7)
+	st = st.with(watchedFrom("b"), 6, 7).with(func(n *node) { n.ReportedBy = []string{"db3"} }, 6, 7)
 	st.Nodes[5].SeenBy = []string{"db3"}
 	st = st.with(both(silent, asked(1)), 7).with(offline(awa.StageConnect, awa.PortClosed), 8)
 	st = st.with(both(silent, symptom(awa.CauseOnlyPing)), 9)

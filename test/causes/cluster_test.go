@@ -330,10 +330,10 @@ type noDisk struct{}
 func (noDisk) Sightings() ([]awa.Sighting, error)             { return nil, nil }
 func (noDisk) Remember([]awa.Sighting, []uint64) error        { return nil }
 func (noDisk) Notified(string) ([]byte, error)                { return nil, nil }
-func (noDisk) KeepNotified(string, []byte) error              { return nil }
+func (noDisk) SaveNotified(string, []byte) error              { return nil }
 func (noDisk) AppendEvents([]awa.Event, int, time.Time) error { return nil }
 func (noDisk) Events(awa.EventQuery) (awa.EventSet, error)    { return awa.EventSet{}, nil }
-func (noDisk) KeepWatched(time.Time) error                    { return nil }
+func (noDisk) SaveWatched(time.Time) error                    { return nil }
 func (noDisk) Watched() (time.Time, error)                    { return time.Time{}, nil }
 func (noDisk) Meta() awa.Meta                                 { return awa.Meta{} }
 func (noDisk) State() uint64                                  { return 0 }

@@ -29,9 +29,9 @@ const (
 	HeartbeatKey ChannelKey = "heartbeat_url"
 )
 
-// LookAtChannels compares the channels of the configuration with those of the running agent, and their labels with the
+// InspectChannels compares the channels of the configuration with those of the running agent, and their labels with the
 // node list. Unlike Look, it also warns if no agent answers.
-func LookAtChannels(ctx context.Context, s Server) []Finding {
+func InspectChannels(ctx context.Context, s Server) []Finding {
 	return run(ctx, s, []inspection{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)
 }
 

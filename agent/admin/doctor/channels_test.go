@@ -73,7 +73,7 @@ func TestLookAtChannels(t *testing.T) {
 			s := w.server(t)
 			s.Channels, s.Member = test.file, notifier{w, test.agent}
 			s.Run = func(context.Context, string, ...string) string { return "LoadState=loaded\n" }
-			if got := print(LookAtChannels(t.Context(), s)); got != test.want {
+			if got := print(InspectChannels(t.Context(), s)); got != test.want {
 				t.Errorf("it says\n%swant\n%s", got, test.want)
 			}
 			if got := print(Look(t.Context(), s)); !strings.Contains(got, test.want) {
@@ -89,7 +89,7 @@ func TestLookAtChannels_checkKey(t *testing.T) {
 	s := w.server(t)
 	s.Channels = []Channel{{"1", NotifyKey, "ntfy://chat/…"}, {"2", HeartbeatKey, "https://beat/…"}}
 	s.Ask = notifier{w, awa.Self{TCP: true, Notifies: true, NotifyURLs: true}}
-	if found := LookAtChannels(t.Context(), s); found != nil {
+	if found := InspectChannels(t.Context(), s); found != nil {
 		t.Errorf("it says\n%s", print(found))
 	}
 }
@@ -98,7 +98,7 @@ func TestLookAtChannels_noAgent(t *testing.T) {
 	w := newWorld(1)
 	w.fails["web1"] = connect(syscall.ECONNREFUSED)
 	const want = "No agent runs on web1, so no alarm will come from this server until it runs ! Start it: awa-agent run\n"
-	if got := print(LookAtChannels(t.Context(), w.server(t))); got != want {
+	if got := print(InspectChannels(t.Context(), w.server(t))); got != want {
 		t.Errorf("it says\n%swant\n%s", got, want)
 	}
 }

@@ -138,8 +138,8 @@ func allInspections() []inspection {
 // Look runs all inspections and returns their findings. It gives up shortly after Within, unless it is testing the script.
 func Look(ctx context.Context, s Server) []Finding { return run(ctx, s, allInspections(), Within) }
 
-// LookAtFiles checks only the files that the configuration names.
-func LookAtFiles(ctx context.Context, s Server) []Finding {
+// InspectFiles checks only the files that the configuration names.
+func InspectFiles(ctx context.Context, s Server) []Finding {
 	return run(ctx, s, fileInspections(), Within)
 }
 

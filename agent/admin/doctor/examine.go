@@ -70,7 +70,7 @@ func Examine(ctx context.Context, opts Options) Report {
 		report.KeyDenied = errors.Is(err, fs.ErrPermission)
 		report.Findings = append(report.Findings, Look(ctx, s)...)
 	case readErr == nil:
-		report.Findings = append(report.Findings, LookAtFiles(ctx, s)...)
+		report.Findings = append(report.Findings, InspectFiles(ctx, s)...)
 	}
 	return report
 }

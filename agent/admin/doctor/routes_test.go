@@ -45,7 +45,7 @@ func TestLook_routes(t *testing.T) {
 		testaid.NoError(t, c.UnmarshalText([]byte(`{"url": "ntfy://a.example/ops", "label": `+label+`}`)))
 		s := w.server(t)
 		s.Targets = c.Targets
-		for _, got := range []string{print(Look(t.Context(), s)), print(LookAtChannels(t.Context(), s))} {
+		for _, got := range []string{print(Look(t.Context(), s)), print(InspectChannels(t.Context(), s))} {
 			if !strings.Contains(got, want) || strings.Contains(got, "No node has") != (want != "") {
 				t.Errorf("%s: it says\n%swant %q", label, got, want)
 			}

@@ -10,7 +10,7 @@ import (
 )
 
 // The controlling user of a path is the owner of its first component that root does not own.
-func TestRulerOf(t *testing.T) {
+func TestControllingUser(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can give directories to others")

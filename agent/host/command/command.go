@@ -42,8 +42,8 @@ type Command struct {
 	Timeout time.Duration
 	// User is the user to run as; nil means the current user. Only root can choose another.
 	User *syscall.Credential
-	// Apart keeps standard error out of the output, unless nothing else was written.
-	Apart bool
+	// SeparateStderr keeps standard error out of the output, unless nothing else was written.
+	SeparateStderr bool
 	// Discard drops the output beyond the limit. Otherwise the program's pipe is closed there, and the run fails.
 	Discard bool
 	// Linger makes Run wait, after a timeout, until the killed processes are gone. On a dead mount that can take for
@@ -70,7 +70,7 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	if c.Input != nil {
 		cmd.Stdin = bytes.NewReader(c.Input)
 	}
-	if c.Apart {
+	if c.SeparateStderr {
 		cmd.Stderr = stderr
 	}
 	// A new session is also a new process group, and keeps the program away from the terminal of awa-agent doctor.

@@ -223,9 +223,9 @@ func (c *Consensus) Last() (term, index uint64) {
 	return end.Term, end.Index
 }
 
-// HoldsMore reports whether this agent's log ends with edits that are not yet applied to its list.
+// HasUnappliedEdits reports whether this agent's log ends with edits that are not yet applied to its list.
 // After a crash, these edits may already be committed.
-func (c *Consensus) HoldsMore() bool {
+func (c *Consensus) HasUnappliedEdits() bool {
 	_, last, err := c.list.LogBounds() // Raft may not have been started yet
 	for i := last; i > c.list.Meta().Index; i-- {
 		l, ok, _ := readEntry(c.list, i)

@@ -90,9 +90,9 @@ func (c *Consensus) names(v awa.VoterSet) (names []string) {
 	return names
 }
 
-// TakeAllVotes makes this agent the only voter of its history. Call it only if no voter has a log that reaches the
+// BecomeSoleVoter makes this agent the only voter of its history. Call it only if no voter has a log that reaches the
 // present voters, so that they can never elect a leader.
-func (c *Consensus) TakeAllVotes() error {
+func (c *Consensus) BecomeSoleVoter() error {
 	return c.Restart(func() error { return c.list.SetPlace(0, 0, soleVoterSet(c.list.Meta())) })
 }
 

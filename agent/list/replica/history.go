@@ -156,7 +156,7 @@ func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member a
 	switch {
 	case slices.Contains(evidence, hadLeader) && leaderless < r.cfg.Timing.Vacate: // after that, they count as lost since
 		return rejectLater
-	case slices.Contains(evidence, tooEarly), mostAreSilent && leaderless <= diagnosis.ElectionMost:
+	case slices.Contains(evidence, tooEarly), mostAreSilent && leaderless <= diagnosis.MaxElectionTime:
 		return undecided
 	}
 	return followLater
@@ -168,7 +168,7 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 	voters := to.VoterSet()
 	earlierHasLeader := to.Leader != ""
 	// Our history is abandoned if it has no leader, and one of its voters has gone back or the earlier one works.
-	leaderless := r.Leaderless() > diagnosis.ElectionMost
+	leaderless := r.Leaderless() > diagnosis.MaxElectionTime
 	earlierIsInUse := earlierHasLeader || slices.Contains(m.Voters.UIDs, to.UID)
 	abandoned := leaderless && earlierIsInUse
 	switch {

@@ -84,7 +84,7 @@ func (r *Replica) Leaderless() time.Duration {
 func (r *Replica) noteLeader() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.ledUntil) > diagnosis.ElectionMost {
+	if time.Since(r.ledUntil) > diagnosis.MaxElectionTime {
 		r.ledSince = time.Now()
 	}
 	r.ledUntil = time.Now()
@@ -92,7 +92,7 @@ func (r *Replica) noteLeader() {
 
 // ledFor returns how long this agent has known a leader of its history.
 func (r *Replica) ledFor() time.Duration {
-	if r.Leaderless() > diagnosis.ElectionMost {
+	if r.Leaderless() > diagnosis.MaxElectionTime {
 		return 0
 	}
 	r.mu.Lock()

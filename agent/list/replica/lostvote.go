@@ -127,7 +127,7 @@ func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
 		return nil
 	}
 	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())
-	return r.raft.TakeAllVotes()
+	return r.raft.BecomeSoleVoter()
 }
 
 // votersRolledBack reports whether this agent is the first of the voters, and none of them has a log that reaches its
@@ -135,7 +135,7 @@ func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
 func (r *Replica) votersRolledBack(ctx context.Context) bool {
 	voters := r.list.Meta().Voters
 	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid
-	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.ElectionMost {
+	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.MaxElectionTime {
 		return false
 	}
 	mayBeElected := func(self awa.Self) bool {

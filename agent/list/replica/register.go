@@ -156,7 +156,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			lastPing = time.Now()
 		}
 		hasOverride := r.rejoin || r.takeOver
-		if hasOverride && !r.raft.HoldsMore() { // otherwise the entry may be removed already
+		if hasOverride && !r.raft.HasUnappliedEdits() { // otherwise the entry may be removed already
 			r.rejoin = false
 			r.takeOver = false
 		}

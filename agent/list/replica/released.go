@@ -22,7 +22,7 @@ func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	}
 	before := r.peer(self.UID).answer
 	hasLed := before.instance == self.Instance && before.leader == self.UID
-	return !hasLed && r.Leaderless() <= diagnosis.ElectionMost
+	return !hasLed && r.Leaderless() <= diagnosis.MaxElectionTime
 }
 
 // hasOlderVoters reports whether the voters of a calling agent are older than ours. A released version does not send

@@ -10,7 +10,7 @@ import (
 // bucketAddresses maps each host name to the address at which it last answered. It is created on first use.
 const bucketAddresses = "addresses"
 
-// Addresses returns the addresses that KeepAddresses stored, by name. It skips unreadable entries,
+// Addresses returns the addresses that SaveAddresses stored, by name. It skips unreadable entries,
 // because the agent can start without them.
 func (s *Store) Addresses() (map[string]string, error) {
 	all := map[string]string{}
@@ -25,8 +25,8 @@ func (s *Store) Addresses() (map[string]string, error) {
 	return all, err
 }
 
-// KeepAddresses replaces the stored addresses. It writes only if they differ.
-func (s *Store) KeepAddresses(all map[string]string) error {
+// SaveAddresses replaces the stored addresses. It writes only if they differ.
+func (s *Store) SaveAddresses(all map[string]string) error {
 	stored, err := s.Addresses()
 	if err != nil || maps.Equal(stored, all) {
 		return err

@@ -102,29 +102,29 @@ func timeOf(value []byte) time.Time {
 	return at
 }
 
-// KeepWatched stores the time until which this agent has watched the other nodes.
-func (s *Store) KeepWatched(until time.Time) error {
+// SaveWatched stores the time until which this agent has watched the other nodes.
+func (s *Store) SaveWatched(until time.Time) error {
 	return s.putValue(bucketWatched, keyUntil, []byte(until.UTC().Format(time.RFC3339Nano)))
 }
 
-// Watched returns the time that KeepWatched stored, or the zero time.
+// Watched returns the time that SaveWatched stored, or the zero time.
 func (s *Store) Watched() (time.Time, error) {
 	text, err := s.getValue(bucketWatched, keyUntil)
 	until, _ := time.Parse(time.RFC3339Nano, string(text)) // zero when it can't be read
 	return until, err
 }
 
-// Notified returns the value that KeepNotified stored for channel, or nil.
+// Notified returns the value that SaveNotified stored for channel, or nil.
 func (s *Store) Notified(channel string) ([]byte, error) {
 	return s.getValue(bucketNotified, keyOpen+channel)
 }
 
-// slowWriteAfter is how long the current write may have been running before KeepNotified refuses to wait.
+// slowWriteAfter is how long the current write may have been running before SaveNotified refuses to wait.
 const slowWriteAfter = 2 * time.Second
 
-// KeepNotified stores which notifications were sent on a channel; channel "" is the on_event script. It
+// SaveNotified stores which notifications were sent on a channel; channel "" is the on_event script. It
 // fails at once if the disk hangs, so that notifications are not delayed.
-func (s *Store) KeepNotified(channel string, value []byte) error {
+func (s *Store) SaveNotified(channel string, value []byte) error {
 	if lasted := s.Writing(); lasted > slowWriteAfter {
 		return fmt.Errorf("the disk hangs: a write has lasted %v so far", lasted.Round(time.Second))
 	}

@@ -150,7 +150,7 @@ func TestStore_WatchedAndNotified(t *testing.T) {
 	s := newInitialized(t)
 	at := time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
 	equal(t, "in a new file", fmt.Sprint(s.Watched())+fmt.Sprint(s.Notified("")), fmt.Sprint(time.Time{})+" <nil>[] <nil>")
-	noError(t, errors.Join(s.KeepWatched(at), s.KeepNotified("", []byte{1}), s.KeepNotified("", []byte{2})))
+	noError(t, errors.Join(s.SaveWatched(at), s.SaveNotified("", []byte{1}), s.SaveNotified("", []byte{2})))
 	s = reopen(t, s)
 	equal(t, "watched", fmt.Sprint(s.Watched()), fmt.Sprint(at, nil))
 	equal(t, "notified", fmt.Sprint(s.Notified("")), "[2] <nil>")
@@ -206,11 +206,11 @@ func TestStore_addresses(t *testing.T) {
 		}
 	}
 	checkStored(map[string]string{})
-	noError(t, s.KeepAddresses(map[string]string{}))
+	noError(t, s.SaveAddresses(map[string]string{}))
 	checkStored(map[string]string{})
-	noError(t, s.KeepAddresses(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"}))
+	noError(t, s.SaveAddresses(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"}))
 	checkStored(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"})
-	noError(t, s.KeepAddresses(map[string]string{"web2": "10.0.0.2"}))
+	noError(t, s.SaveAddresses(map[string]string{"web2": "10.0.0.2"}))
 	checkStored(map[string]string{"web2": "10.0.0.2"})
 	noError(t, s.db.Update(func(tx *bolt.Tx) error {
 		return bucketOf(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0."))

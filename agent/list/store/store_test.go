@@ -119,7 +119,7 @@ func TestStore_Room(t *testing.T) {
 	noError(t, os.Rename(dir+"-away", dir))
 }
 
-// Writing reports a write that hangs, and KeepNotified fails at once so that notifications are not delayed.
+// Writing reports a write that hangs, and SaveNotified fails at once so that notifications are not delayed.
 func TestStore_Writing(t *testing.T) {
 	s := newInitialized(t)
 	noError(t, s.update(func(*bolt.Tx) error {
@@ -127,13 +127,13 @@ func TestStore_Writing(t *testing.T) {
 			t.Error("nothing is said of a write under way")
 		}
 		s.began.Store(new(time.Now().Add(-time.Minute)))
-		if err := s.KeepNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has lasted 1m0s") {
+		if err := s.SaveNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has lasted 1m0s") {
 			t.Errorf("on a disk that hangs: %v", err)
 		}
 		return nil
 	}))
 	equal(t, "time of no write", s.Writing(), 0)
-	noError(t, s.KeepNotified("", nil))
+	noError(t, s.SaveNotified("", nil))
 }
 
 func TestStore_SetVoters(t *testing.T) {

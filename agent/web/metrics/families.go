@@ -133,7 +133,7 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		if n.Self != nil && n.Self.Booted > 0 {
 			booted.set(float64(n.Self.Booted), name)
 		}
-		lacksRTT := len(n.WordOf) > 0 && n.RTT == 0
+		lacksRTT := len(n.ReportedBy) > 0 && n.RTT == 0
 		if n.Told == 0 && !lacksRTT {
 			rtt.set(n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)

@@ -22,10 +22,10 @@ type Param struct{ Name, Value string }
 
 // Content is what a Page shows.
 type Content struct {
-	Body   []byte
-	Type   string            // the media type; "" for plain text
-	Header map[string]string // further headers
-	Unwell bool              // a health check has failed, so the status is 503
+	Body      []byte
+	Type      string            // the media type; "" for plain text
+	Header    map[string]string // further headers
+	Unhealthy bool              // a health check has failed, so the status is 503
 }
 
 // Limits of a web server. All its clients count as strangers.
@@ -74,7 +74,7 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 	for name, value := range c.Header {
 		ctx.Response.Header.Set(name, value)
 	}
-	if c.Unwell {
+	if c.Unhealthy {
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	}
 	if ctx.IsOptions() { // no body, as for HEAD

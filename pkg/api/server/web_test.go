@@ -30,7 +30,7 @@ func (f fakeWeb) pages() map[string]Page {
 		"/sd":      always(Content{Body: []byte("[]"), Type: jsonType}),
 		"/healthz": always(Content{Body: []byte("ok\n")}),
 		"/check": func(query []Param) (Content, error) {
-			return Content{Body: fmt.Appendln(nil, query), Unwell: len(query) > 0}, f.err
+			return Content{Body: fmt.Appendln(nil, query), Unhealthy: len(query) > 0}, f.err
 		},
 	}
 	if f.metrics != nil {

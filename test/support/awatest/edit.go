@@ -141,9 +141,9 @@ func edit(a awa.Action, data any) awa.Edit {
 	return awa.Edit{Action: a, Data: []byte(toJSON(data)), Key: awa.NewUID()}
 }
 
-// Insist is like Edit, but retries while there is no majority or the outcome is unknown, as during
+// EditWithRetry is like Edit, but retries while there is no majority or the outcome is unknown, as during
 // an election.
-func (c *Cluster) Insist(i int, e awa.Edit) (id uint64, n awa.Node, err error) {
+func (c *Cluster) EditWithRetry(i int, e awa.Edit) (id uint64, n awa.Node, err error) {
 	if e.Key == "" {
 		e.Key = awa.NewUID()
 	}
@@ -157,10 +157,10 @@ func (c *Cluster) Insist(i int, e awa.Edit) (id uint64, n awa.Node, err error) {
 	}
 }
 
-// MustEdit is like Insist, but fails the test on an error.
+// MustEdit is like EditWithRetry, but fails the test on an error.
 func (c *Cluster) MustEdit(i int, e awa.Edit) (uint64, awa.Node) {
 	c.t.Helper()
-	id, n, err := c.Insist(i, e)
+	id, n, err := c.EditWithRetry(i, e)
 	if err != nil {
 		c.t.Fatalf("edit %s at agent %d: %v", e.Data, i, err)
 	}

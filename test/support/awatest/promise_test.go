@@ -142,7 +142,7 @@ func TestPromise_NameRace(t *testing.T) {
 	for i := range 4 * c.Len() {
 		all.Go(func() {
 			name := []string{"Racer", "racer", "RACER"}[i%3]
-			_, _, err := c.Insist(i%c.Len(), awatest.CreateEdit(name))
+			_, _, err := c.EditWithRetry(i%c.Len(), awatest.CreateEdit(name))
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -200,7 +200,7 @@ func countUp(c *awatest.Cluster, at int, id uint64) error {
 			n.Labels = map[string]string{"count": strconv.Itoa(count + 1)}
 			e := awatest.UpdateEdit(n)
 			e.IfChanged = n.Changed
-			if _, _, err = c.Insist(at, e); !errors.Is(err, awa.ErrConflict) {
+			if _, _, err = c.EditWithRetry(at, e); !errors.Is(err, awa.ErrConflict) {
 				return err
 			}
 		}

@@ -80,10 +80,10 @@ type NodeStatus struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 
 	// The rest is for nodes without an agent.
-	ICMP   bool              `json:"icmp,omitempty"`
-	From   map[string]string `json:"watch_from,omitempty"`
-	AgeMS  float64           `json:"age_ms,omitempty"`
-	WordOf []string          `json:"word_of,omitempty"`
+	ICMP       bool              `json:"icmp,omitempty"`
+	From       map[string]string `json:"watch_from,omitempty"`
+	AgeMS      float64           `json:"age_ms,omitempty"`
+	ReportedBy []string          `json:"reported_by,omitempty"`
 }
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
@@ -133,7 +133,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(),
-		ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), WordOf: n.WordOf,
+		ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 	}
 }
 
@@ -162,7 +162,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
-			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), WordOf: n.WordOf,
+			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy,
 		}
 	}
 	return s
