@@ -17,19 +17,19 @@ import (
 // A check warns, becomes critical, outlasts a restart of its agent and recovers.
 func TestLocalChecks(t *testing.T) {
 	t.Parallel()
-	told := newNotices(t)
-	a1 := startAlone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
+	notices := newNotices(t)
+	a1 := startAlone(t, "--web", "127.0.0.1:0", "--on-event", notices.program)
 	a := program.NewAgent(t, "web3", "--key-file", "", "--join", a1.Addr())
 	config := filepath.Join(a.Dir, "cluster_info.json")
-	set := func(code int) {
+	configureExit := func(code int) {
 		write(t, config, fmt.Sprintf(`{"checks": {"fine": "true", "disk": {"interval": "4s",
 			"args": ["/usr/lib/nagios/plugins/check_dummy", "%d", "4 %% free|a=1"]}}}`, code))
 	}
-	awaitTold := func(want string) {
+	awaitSeverities := func(want string) {
 		t.Helper()
 		awaitText(t, func() string {
 			var got []string
-			for _, m := range told.all() {
+			for _, m := range notices.all() {
 				for _, e := range m.Events {
 					if e.Code == "CHECK:disk" && e.Node == "web3" {
 						got = append(got, string(e.Severity))
@@ -39,13 +39,13 @@ func TestLocalChecks(t *testing.T) {
 			return strings.Join(got, " ")
 		}, exactly(want))
 	}
-	set(1)
+	configureExit(1)
 	a.Start()
 	a1.awaitOutput("check_awa", `^AWA WARNING - The disk check on web3 has a warning: .*4 % free \(2 nodes online\) \|`,
 		"!a=1", "exit 1")
-	awaitTold("warning")
+	awaitSeverities("warning")
 
-	set(2)
+	configureExit(2)
 	a.Signal(syscall.SIGHUP)
 	a1.awaitOutput("check_awa -v", "CRITICAL - The disk check on web3", `web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
 	for args, code := range map[string]string{"--checks ok": "0", "--checks warning": "1", "--node web3": "1", "--node a1": "0",
@@ -58,7 +58,7 @@ func TestLocalChecks(t *testing.T) {
 	a1.awaitOutput("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
 	a1.awaitOutput("/", "<h2>The disk check on web3 is critical</h2><p>CRITICAL: 4 % free",
 		"<span>The disk check on web3 is ", `<tr[^>]* class="cut"`, `!<tr[^>]* class="off"`)
-	awaitTold("warning critical")
+	awaitSeverities("warning critical")
 
 	a.Kill()
 	a.Start()
@@ -67,15 +67,15 @@ func TestLocalChecks(t *testing.T) {
 		"raised.*CHECK:disk.*warning", "raised.*CHECK:disk.*critical", "!cleared.*CHECK")
 	a1.awaitOutput("awa-agent node maintain web3 --for 1h", "exit 0")
 	a1.awaitOutput("check_awa", "exit 0")
-	awaitTold("warning critical ok")
+	awaitSeverities("warning critical ok")
 	a1.awaitOutput("awa-agent node maintain web3 --off", "exit 0")
-	awaitTold("warning critical ok critical")
+	awaitSeverities("warning critical ok critical")
 
-	set(0)
+	configureExit(0)
 	a.Signal(syscall.SIGHUP)
 	a1.awaitOutput("check_awa", `OK - 2 nodes online \|`)
 	a1.awaitOutput("awa-agent events --node web3", "cleared.*CHECK:disk")
-	awaitTold("warning critical ok critical ok")
+	awaitSeverities("warning critical ok critical ok")
 
 	testaid.NoError(t, os.Chmod(config, 0o666))
 	a1.wantOutput("awa-agent doctor --config "+config, "go-w", "exit 1")

@@ -29,16 +29,16 @@ type logLine struct {
 	lost int64  // lines that were dropped before this one
 }
 
-// newLogLines starts writing to out. note writes a notice about lost lines, before the next line. It may be nil.
-func newLogLines(out io.Writer, note func(out io.Writer, lost int) error) *logLines {
+// newLogLines starts writing to out. reportLost writes a notice about lost lines, before the next line. It may be nil.
+func newLogLines(out io.Writer, reportLost func(out io.Writer, lost int) error) *logLines {
 	l := &logLines{queue: make(chan logLine, maxLogQueue), ended: make(chan struct{})}
 	go func() {
 		defer close(l.ended)
 		lost := 0
 		for line := range l.queue {
 			lost += int(line.lost)
-			if lost > 0 && note != nil {
-				if err := note(out, lost); err == nil {
+			if lost > 0 && reportLost != nil {
+				if err := reportLost(out, lost); err == nil {
 					lost = 0
 				}
 			}
@@ -66,14 +66,14 @@ func (l *logLines) Write(text []byte) (int, error) {
 
 // close waits up to logFlush for all lines to be written. Later lines are dropped.
 func (l *logLines) close() {
-	late, stop := context.WithTimeout(context.Background(), logFlush)
-	defer stop()
+	ctx, cancel := context.WithTimeout(context.Background(), logFlush)
+	defer cancel()
 	select {
 	case l.queue <- logLine{lost: l.lost.Swap(0)}:
-	case <-late.Done():
+	case <-ctx.Done():
 	}
 	select {
 	case <-l.ended:
-	case <-late.Done():
+	case <-ctx.Done():
 	}
 }

@@ -27,7 +27,7 @@ var update = flag.Bool("update", false, "write the man pages and completions aga
 
 // The man pages and the completions match the command line.
 func TestManual(t *testing.T) {
-	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, holds string) {
+	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, valueType string) {
 		return config.Key(f), config.KeyType(f)
 	}}
 	if err := manual.Files(p, filepath.Join("..", "..", "packaging"), *update, "awa-agent.8",
@@ -59,7 +59,7 @@ func TestManual_examples(t *testing.T) {
 				}
 			}
 			switch {
-			case !strings.HasPrefix(example, "{") || isSchema(example):
+			case !strings.HasPrefix(example, "{") || isSchema(example): // not a configuration
 			case strings.Contains(example, `"agents"`):
 				home := t.TempDir()
 				t.Setenv("XDG_CONFIG_HOME", home)

@@ -110,8 +110,10 @@ func (c Config) Validate() error {
 	if err := awa.CheckLabels(c.Labels); err != nil {
 		return bad("labels: %v", err)
 	}
-	if err := awa.CheckEphemeral(c.Ephemeral); c.Ephemeral != "" && err != nil {
-		return bad("%v", err)
+	if c.Ephemeral != "" {
+		if err := awa.CheckEphemeral(c.Ephemeral); err != nil {
+			return bad("%v", err)
+		}
 	}
 	if c.DataDir == "" {
 		return bad("data_dir is empty: name the directory for the node list")

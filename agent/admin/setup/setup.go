@@ -101,9 +101,9 @@ func (s *Server) Read(myHost string) (err error) {
 // readHost determines the agent's external and local addresses.
 func (s *Server) readHost(myHost string) (err error) {
 	host := s.file.Text("my_host")
-	named := s.file.Has("my_host")
+	isConfigured := s.file.Has("my_host")
 	switch {
-	case named && myHost != "" && myHost != host:
+	case isConfigured && myHost != "" && myHost != host:
 		return fmt.Errorf("%s has another my_host, %s: change it there", s.ConfigFile, host)
 	case myHost != "":
 		if err := errors.Join(awa.CheckHost(myHost), awa.CheckReachable(myHost)); err != nil {
@@ -111,7 +111,7 @@ func (s *Server) readHost(myHost string) (err error) {
 		}
 		host = myHost
 		s.wanted = []setting{{"my_host", strconv.Quote(myHost)}}
-	case !named:
+	case !isConfigured:
 		if host, err = s.Hostname(); err != nil {
 			return fmt.Errorf("the host name can't be read: %w", err)
 		}

@@ -15,7 +15,7 @@ import (
 func TestExpired(t *testing.T) {
 	away := map[string]Seen{testlist.UID(2): {For: time.Hour}}
 	for name, test := range map[string]struct {
-		set    string // more JSON fields for n1, which expires after an hour
+		fields string // more JSON fields for n1, which expires after an hour
 		seen   map[string]Seen
 		others []time.Duration
 		gone   bool
@@ -35,15 +35,15 @@ func TestExpired(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := (&network{silentFor: test.others}).newReplica(t, newList(t, 4))
 			r.cfg.Seen = seenAs(test.seen)
-			set := `"ephemeral":"1h"` + test.set
-			if strings.Contains(test.set, "ephemeral") {
-				set = test.set[1:]
+			fields := `"ephemeral":"1h"` + test.fields
+			if strings.Contains(test.fields, "ephemeral") {
+				fields = test.fields[1:]
 			}
-			r.mustUpdate(t, fmt.Sprintf(`{"id":2,"name":"n1","host":"10.0.0.1","port":2,"uid":%q,%s}`, testlist.UID(2), set))
+			r.mustUpdate(t, fmt.Sprintf(`{"id":2,"name":"n1","host":"10.0.0.1","port":2,"uid":%q,%s}`, testlist.UID(2), fields))
 			got := r.expiredNodes(t.Context())
 			expired := len(got) == 1 && got[0].ID == 2
 			if expired != test.gone || len(got) > 1 {
-				t.Errorf("%v go", got)
+				t.Errorf("expired nodes: got %v, want n1 among them: %v", got, test.gone)
 			}
 		})
 	}
@@ -67,7 +67,7 @@ func TestExpired_FewAtATime(t *testing.T) {
 			r.mustUpdate(t, fmt.Sprintf(node, i, i-1, testlist.UID(i)))
 		}
 		if got := r.expiredNodes(t.Context()); len(got) != limit {
-			t.Errorf("of %d nodes %d go", nodes, len(got))
+			t.Errorf("%d of %d nodes expire, want %d", len(got), nodes, limit)
 		}
 	}
 }
