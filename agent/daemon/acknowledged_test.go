@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -29,6 +30,9 @@ func (c editOnlyConn) Write(request []byte) (int, error) {
 	}
 	return c.Conn.Write(request)
 }
+
+// pastEvents matches the part of the page that still names a health code after it has ended.
+var pastEvents = regexp.MustCompile(`(?s)<section aria-labelledby="events">.*?</section>`)
 
 // An agent forwards an edit and gets the answer, but not the change itself. Every read then says that its list is old.
 func TestAcknowledged_editDoesNotArrive(t *testing.T) {
@@ -57,7 +61,7 @@ func TestAcknowledged_editDoesNotArrive(t *testing.T) {
 		testaid.NoError(t, errors.Join(err1, err2, err3, err4))
 		has := func(path, text string) bool {
 			_, body := getPage(t, c, 1, path)
-			return strings.Contains(body, text)
+			return strings.Contains(pastEvents.ReplaceAllString(body, ""), text)
 		}
 		return map[string]bool{
 			"cached status": hasCode(cached, awa.OldList),
