@@ -63,10 +63,11 @@ func TestCauses_allOutputsAgree(t *testing.T) {
 func sectionOf(t *testing.T, f failure) (text string) {
 	golden, _ := os.ReadFile(goldenFile) // testaid.Golden reports the error
 	var errors []string
+	isKnown := false
 	for timeout := firstTimeout; timeout <= lastTimeout; timeout *= 2 {
 		before := text
 		errors = try(t, func(t testing.TB) { text = normalize(run(t, f, timeout)) })
-		isKnown := strings.Contains(string(golden)+"\n== ", text+"\n== ")
+		isKnown = strings.Contains(string(golden)+"\n== ", text+"\n== ")
 		if len(errors) == 0 && (isKnown || *update && text == before) {
 			break
 		}
@@ -74,6 +75,9 @@ func sectionOf(t *testing.T, f failure) (text string) {
 	}
 	for _, err := range errors {
 		t.Error(err)
+	}
+	if len(errors) == 0 && !isKnown && !*update {
+		t.Errorf("%s lacks this section:\n%s", goldenFile, text)
 	}
 	return text
 }
