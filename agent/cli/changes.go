@@ -180,8 +180,8 @@ func (d doneChange) nodeText() string {
 		if len(d.After.Labels) > 0 {
 			text += " " + labelText(d.After.Labels)
 		}
-		if d.After.Kind() == awa.KindPing {
-			text += " (ping)"
+		if kind := d.After.Kind(); !kind.UsesPort() {
+			text += " (" + string(kind) + ")"
 		}
 		return text + fromNote(*d.After)
 	}

@@ -282,12 +282,12 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 		return fmt.Errorf("%s has an agent, so all agents watch it: leave out --from", n.Name)
 	case c.Ping:
 		setPing(fields, n)
-	case c.TCP.set && kind == awa.KindPing:
+	case c.TCP.set && !kind.UsesPort():
 		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, defaultTCPPort))
 	case c.TCP.set, kind == awa.KindTCP:
 		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
-	case kind == awa.KindPing && c.Port != "":
-		return fmt.Errorf("%s is watched by ping and has no port: add --tcp to watch the port instead", n.Name)
+	case !kind.UsesPort() && c.Port != "":
+		return fmt.Errorf("%s is watched by %s and has no port: add --tcp to watch the port instead", n.Name, kind)
 	case kind == awa.KindAgent && len(c.From) > 0:
 		return errFromNeedsKind
 	}

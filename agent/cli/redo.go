@@ -82,7 +82,7 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 	case d.Before == nil:
 		n := *d.After
 		words := []string{"node", "add", n.Name, n.Host}
-		if n.Kind() != awa.KindPing {
+		if n.Kind().UsesPort() {
 			words = append(words, portsOf(n))
 		}
 		add(append(words, sharedFlags(awa.Node{}, n)...)...)
@@ -110,7 +110,7 @@ func setFlags(before, after awa.Node) (flags []string) {
 	}
 	add("--name", before.Name, after.Name)
 	add("--host", before.Host, after.Host)
-	if after.Kind() != awa.KindPing {
+	if after.Kind().UsesPort() {
 		add("--port", portsOf(before), portsOf(after))
 	}
 	if !after.EphemeralConfigured() {
@@ -121,13 +121,8 @@ func setFlags(before, after awa.Node) (flags []string) {
 
 // sharedFlags returns the flags of both node add and node set that turn before into after. It omits configured labels.
 func sharedFlags(before, after awa.Node) (flags []string) {
-	if after.Kind() != before.Kind() {
-		switch after.Kind() {
-		case awa.KindTCP:
-			flags = append(flags, "--tcp")
-		case awa.KindPing:
-			flags = append(flags, "--ping")
-		}
+	if after.Kind() != before.Kind() && after.Kind() != awa.KindAgent {
+		flags = append(flags, "--"+string(after.Kind()))
 	}
 	for _, label := range labelChanges(before.From(), after.From()) {
 		flags = append(flags, "--from", label)

@@ -77,9 +77,9 @@ func (w watching) olderAgents(ctx context.Context, client *api.Client, addr stri
 // isSupportedBy reports whether an agent's version supports the flags.
 func (w watching) isSupportedBy(agent *awa.Self) bool {
 	if w.ping || w.from.setsLabel() {
-		return agent.Ping
+		return agent.Knows(awa.KindPing) // --from came with the same version
 	}
-	return agent.TCP
+	return agent.Knows(awa.KindTCP)
 }
 
 // mistake says what an agent does that doesn't support the flags.
@@ -106,15 +106,21 @@ func setPorts(fields map[string]any, old awa.Node, text string) error {
 // setTCP sets the edit fields that make old a node that is watched by ports. old is zero for a new node.
 func setTCP(fields map[string]any, old awa.Node, ports []awa.Port) {
 	fields["port"] = ports[0]
-	fields[awa.KeyTCP] = ports
-	removeKey(fields, old, awa.KeyICMP)
+	setKind(fields, old, awa.KindTCP, ports)
 }
 
 // setPing sets the edit fields that make old a ping node. Its port is unused, but every node must have one.
 func setPing(fields map[string]any, old awa.Node) {
 	fields["port"] = awa.DefaultPort
-	fields[awa.KeyICMP] = true
-	removeKey(fields, old, awa.KeyTCP)
+	setKind(fields, old, awa.KindPing, true)
+}
+
+// setKind sets the edit field that marks a kind to value, and removes the marks of other kinds from old.
+func setKind(fields map[string]any, old awa.Node, kind awa.NodeKind, value any) {
+	for _, key := range awa.KindKeys() {
+		removeKey(fields, old, key)
+	}
+	fields[kind.Key()] = value
 }
 
 // removeKey sets the edit field that removes a key, if the node old has it.
@@ -124,10 +130,10 @@ func removeKey(fields map[string]any, old awa.Node, key string) {
 	}
 }
 
-// portsOf returns the Port column of n: its agent's port, the ports by which it is watched, or "ping".
+// portsOf returns the Port column of n: its agent's port, the ports by which it is watched, or else its kind.
 func portsOf(n awa.Node) string {
-	if n.Kind() == awa.KindPing {
-		return "ping"
+	if !n.Kind().UsesPort() {
+		return string(n.Kind())
 	}
 	return cmp.Or(awa.PortsText(n.TCP()), n.Port.String())
 }

@@ -30,7 +30,7 @@ func (a *agent) Self() awa.Self {
 	self := awa.Self{
 		MacAddr: a.macAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
 		Instance: a.instance, Version: awa.Version, WebPort: a.webPort, Checks: a.checks.Results(),
-		TCP: true, Ping: true, CantPing: !a.echo.Permitted(),
+		TCP: true, Ping: true, Kinds: awa.LaterKinds(), CantPing: !a.echo.Permitted(),
 		Started: host.UnixAt(a.started, now), Booted: host.UnixAt(a.boot.At, now), Boot: a.boot.ID,
 	}
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list

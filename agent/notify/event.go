@@ -86,7 +86,7 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	last.Node = n.Node.Name
 	last.At = inMilliseconds(last.At)
 	e := Event{Event: last, Host: n.Node.Host, Labels: n.Node.Labels, Severity: awa.SeverityOK}
-	if n.Node.Port != 0 && n.Node.Kind() != awa.KindPing {
+	if n.Node.Port != 0 && n.Node.Kind().UsesPort() {
 		e.Port = new(n.Node.Port)
 	}
 	return e

@@ -33,7 +33,7 @@ type assignment struct {
 }
 
 // isAssigned reports whether a node of this kind is an assigned node.
-func isAssigned(n awa.Node, kind awa.NodeKind) bool { return kind == awa.KindTCP || n.From() != nil }
+func isAssigned(n awa.Node, kind awa.NodeKind) bool { return kind.IsCounted() || n.From() != nil }
 
 // pingOrAsk pings the nodes that this agent watches, and meanwhile asks other agents about the assigned nodes.
 func (s *sweep) pingOrAsk(nodes []int) {
@@ -83,10 +83,10 @@ func (s *sweep) divide(nodes []int) (own []int, queues map[int][]awa.Node) {
 	return own, queues
 }
 
-// isProber reports whether this agent probes an assigned node in every sweep. Pings do no harm, so all agents that may
-// ping a node do.
+// isProber reports whether this agent probes an assigned node in every sweep. Probes that no server counts do no
+// harm, so all agents that may send them do.
 func (s *sweep) isProber(i int) bool {
-	if s.agentless[i] == awa.KindPing {
+	if !s.agentless[i].IsCounted() {
 		return s.own.HasLabels(s.nodes[i].From())
 	}
 	return s.assigned[i].roster.isWatcher(s.own.Name)

@@ -129,7 +129,7 @@ func (s *sweep) lastAnswer(agent awa.Node) (verdict awa.Verdict, self *awa.Self)
 	}
 }
 
-// canJudge reports whether an agent has our list, and can probe a kind of node.
+// canJudge reports whether an agent has our list, and can probe a kind of node. kind is "" for an agent.
 func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
 	if agent.Cluster != s.ours.Cluster || agent.History != s.ours.History {
 		return false
@@ -140,5 +140,5 @@ func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
 	case awa.KindPing:
 		return agent.Ping && !agent.CantPing
 	}
-	return true
+	return kind == "" || agent.Knows(kind)
 }

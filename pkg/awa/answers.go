@@ -20,6 +20,7 @@ func (s Self) Check() error {
 		checkWord("leader", s.Leader, true),
 		checkWord("version", s.Version, true),
 		checkWords("health", s.Health),
+		checkWords("kinds", s.Kinds),
 		checkWords("voters", s.VoterSet().UIDs),
 		checkRange("the size of led_during", len(s.LedDuring), MaxPeriods),
 		checkHistory(s.History),

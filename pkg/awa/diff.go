@@ -45,9 +45,9 @@ func DifferencesText(before, after Node) string {
 	return cmp.Or(strings.Join(parts, ", "), "nothing was changed")
 }
 
-// withoutUnusedPort returns n without its port if it is a ping node.
+// withoutUnusedPort returns n without its port if its kind uses none.
 func withoutUnusedPort(n Node) Node {
-	if n.Kind() == KindPing {
+	if !n.Kind().UsesPort() {
 		n.Port = 0
 	}
 	return n

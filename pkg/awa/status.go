@@ -111,6 +111,8 @@ type Self struct {
 	Ping bool `json:"ping,omitempty"`
 	// CantPing is set if such an agent is not permitted to send ICMP echo.
 	CantPing bool `json:"cant_ping,omitempty"`
+	// Kinds are the kinds of node that the agent knows besides KindTCP and KindPing. See Knows.
+	Kinds []NodeKind `json:"kinds,omitempty"`
 	// Checks are the results of the agent's local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`
 }

@@ -31,9 +31,9 @@ func (n NodeStatus) NotChecked() bool {
 	return n.Verdict == Unjudged && (n.Symptom == CauseCantPing || n.Symptom == CauseNoWatcher)
 }
 
-// ShownAddr returns the node's address for people. It is Addr, but only the host for a node of KindPing.
+// ShownAddr returns the node's address for people. It is Addr, but only the host if its kind uses no port.
 func (n Node) ShownAddr() string {
-	if n.Kind() == KindPing {
+	if !n.Kind().UsesPort() {
 		return n.Host
 	}
 	return n.Addr()

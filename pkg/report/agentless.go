@@ -12,7 +12,7 @@ import (
 
 // age returns how old the result for a node without an agent is. It is 0 for a new result, and for other nodes.
 func (r Result) age(n awa.NodeStatus) time.Duration {
-	if r.Cached && (n.Age > 0 || n.Node.Kind() == awa.KindTCP) && n.Verdict != awa.Unjudged {
+	if r.Cached && (n.Age > 0 || n.Node.Kind().IsCounted()) && n.Verdict != awa.Unjudged {
 		return n.Age + max(0, r.at.Sub(r.sweptAt()))
 	}
 	return n.Age
@@ -41,7 +41,7 @@ func (r Result) probedText(n awa.NodeStatus) string {
 // probedCell returns a row's age for the table. A port always has one, so that the column stays in a live view.
 func probedCell(row Row) string {
 	n := row.NodeStatus
-	if row.Probed == "" && n.Node.Kind() == awa.KindTCP && n.Verdict != awa.Unjudged {
+	if row.Probed == "" && n.Node.Kind().IsCounted() && n.Verdict != awa.Unjudged {
 		return "just now"
 	}
 	return row.Probed

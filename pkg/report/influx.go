@@ -150,7 +150,7 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	}
 	e.field("health", count(r.codes[keyOf(n.Node)], func(c nodeCode) bool { return c.state != OK }))
 	e.field("maintenance", n.Node.InMaintenance(r.at))
-	if n.Node.Kind() != awa.KindPing {
+	if n.Node.Kind().UsesPort() {
 		e.field("port", int(n.Node.Port))
 	}
 	if age := r.age(n); age > 0 {

@@ -74,7 +74,7 @@ type objectNode struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 
 	// The rest is for nodes without an agent.
-	ICMP       bool              `json:"icmp,omitempty"` // it is only pinged, so its port means nothing
+	awa.KindMarks
 	From       map[string]string `json:"watch_from,omitempty"`
 	AgeS       float64           `json:"age_s,omitempty"`       // of the result
 	ReportedBy []string          `json:"reported_by,omitempty"` // the agents whose result it is, if not the queried one
@@ -183,7 +183,7 @@ func (r Result) objectNodes() []objectNode {
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.isProblem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
-			ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
+			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
 		}
 		if f := r.absences[keyOf(n.Node)]; f != nil {
 			o.Cause = string(f.Cause)

@@ -331,7 +331,7 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		fields["id"] = old.ID
 	}
 	if old.Kind() != awa.KindAgent {
-		for _, key := range []string{awa.KeyTCP, awa.KeyICMP, awa.KeyFrom, awa.KeyImported, awa.KeyImportRecord} {
+		for _, key := range append(awa.KindKeys(), awa.KeyFrom, awa.KeyImported, awa.KeyImportRecord) {
 			fields[key] = nil
 		}
 	}

@@ -80,7 +80,7 @@ type NodeStatus struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 
 	// The rest is for nodes without an agent.
-	ICMP       bool              `json:"icmp,omitempty"`
+	awa.KindMarks
 	From       map[string]string `json:"watch_from,omitempty"`
 	AgeMS      float64           `json:"age_ms,omitempty"`
 	ReportedBy []string          `json:"reported_by,omitempty"`
@@ -88,11 +88,7 @@ type NodeStatus struct {
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
 func (n NodeStatus) node() awa.Node {
-	node := awa.Node(n.NodeFields).WithTCP(n.TCP).WithFrom(n.From).WithGroups(n.Groups)
-	if n.ICMP {
-		return node.WithPing()
-	}
-	return node
+	return awa.Node(n.NodeFields).WithTCP(n.TCP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -133,7 +129,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(),
-		ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
+		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 	}
 }
 
