@@ -1,7 +1,8 @@
 // Package probe finds out whether a node without an agent is alive. It has one Prober for each kind of such node, and
 // owns how often a server may be disturbed. Package watch decides which agents probe, and what a failure means.
 //
-// To add a kind, add its constant to awa.NodeKind and its row to NewTable.
+// To add a kind, write its Prober and add a row to NewTable. Its properties are in the table of kinds in package awa.
+// CONTRIBUTING.md has all steps.
 package probe
 
 import (
