@@ -152,15 +152,15 @@ func spanText(d time.Duration) string {
 
 // availabilityJSON is a node in --availability -o json.
 type availabilityJSON struct {
-	ID     uint64               `json:"id"`
-	Name   string               `json:"name"`
-	Shares map[string]awa.Share `json:"shares"` // by span
+	ID     uint64                `json:"id"`
+	Name   string                `json:"name"`
+	Shares map[string]awa.Uptime `json:"shares"` // by span
 }
 
 // availability prints the share of time that each node was online.
 func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	var agent string
-	var all []awa.NodeShare
+	var all []awa.NodeUptime
 	err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
 		agent, all, err = client.Availability(ctx, addr)
 		return err
@@ -168,22 +168,22 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	all, unknown := named(all, c.Node, func(n awa.NodeShare) string { return n.Name })
+	all, unknown := named(all, c.Node, func(n awa.NodeUptime) string { return n.Name })
 	if unknown != "" {
 		return notListed(unknown)
 	}
-	spans := [len(awa.ShareSpans)]string{"24h", "7d", "30d"}
+	spans := [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
 	if c.Output == "json" {
 		nodes := make([]availabilityJSON, len(all))
 		for i, n := range all {
-			nodes[i] = availabilityJSON{n.ID, n.Name, map[string]awa.Share{}}
+			nodes[i] = availabilityJSON{n.ID, n.Name, map[string]awa.Uptime{}}
 			for j, span := range spans {
 				nodes[i].Shares[span] = n.Shares[j]
 			}
 		}
 		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
 	}
-	return table(std.out, "Name\t"+strings.Join(spans[:], "\t")+"\tSeen for", all, func(n awa.NodeShare) []string {
+	return table(std.out, "Name\t"+strings.Join(spans[:], "\t")+"\tSeen for", all, func(n awa.NodeUptime) []string {
 		cells := []string{n.Name}
 		for _, share := range n.Shares {
 			cells = append(cells, percent(share))
@@ -193,7 +193,7 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 }
 
 // percent formats s as a percentage. It never rounds up to 100 %.
-func percent(s awa.Share) string {
+func percent(s awa.Uptime) string {
 	if s.Watched <= 0 {
 		return "-"
 	}

@@ -47,7 +47,7 @@ func TestSpanText(t *testing.T) {
 }
 
 func TestPercent(t *testing.T) {
-	for want, s := range map[string]awa.Share{
+	for want, s := range map[string]awa.Uptime{
 		"-": {}, "100.000 %": {Online: 5, Watched: 5}, "0.000 %": {Watched: 5}, "50.000 %": {Online: 1, Watched: 2},
 		"99.999 %": {Online: 1e15 - 1, Watched: 1e15},
 	} {

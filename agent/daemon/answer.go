@@ -70,9 +70,9 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	}
 	acknowledged := a.Acknowledged()
 	result := a.sweepFor(q)
-	if result.Short != nil {
+	if result.Shortage != nil {
 		return awa.ClusterStatus{}, awa.Faultf(awa.ErrShortage,
-			"agent %s can't check all nodes: %v", a.cfg.Name, result.Short)
+			"agent %s can't check all nodes: %v", a.cfg.Name, result.Shortage)
 	}
 	if len(q.Nodes) == 0 {
 		return a.status(result, acknowledged), nil
@@ -97,14 +97,14 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 func (a *agent) sweepFor(q awa.StatusQuery) watch.Result {
 	if q.Cached {
 		last := a.watch.Last()
-		if !last.At.IsZero() || last.Short != nil {
+		if !last.At.IsZero() || last.Shortage != nil {
 			return last
 		}
 	}
 	if len(q.Nodes) > 0 {
-		return a.watch.Some(a.store.State(), q.Nodes, q.Within)
+		return a.watch.SweepNamed(a.store.State(), q.Nodes, q.Within)
 	}
-	return a.watch.Shared(a.store.State(), q.Within)
+	return a.watch.SweepShared(a.store.State(), q.Within)
 }
 
 // Changes implements server.Agent.
@@ -139,7 +139,7 @@ func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 }
 
 // Availability implements server.Agent.
-func (a *agent) Availability() ([]awa.NodeShare, error) {
+func (a *agent) Availability() ([]awa.NodeUptime, error) {
 	if err := a.requireSweep(); err != nil {
 		return nil, err
 	}

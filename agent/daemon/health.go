@@ -92,8 +92,8 @@ func (d *Daemon) clusterSummary() string {
 	if result.Isolated {
 		text += ", no other agent reached"
 	}
-	if result.Short != nil {
-		text += ", and later checks failed: " + result.Short.Error()
+	if result.Shortage != nil {
+		text += ", and later checks failed: " + result.Shortage.Error()
 	}
 	if uid := d.replica.Leader(); uid == "" {
 		text += ", no leader: the node list can't be changed"

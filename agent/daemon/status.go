@@ -100,7 +100,7 @@ func (d *Daemon) nameOf(uid string) string {
 func (d *Daemon) whyNoLeader() string {
 	why, lost := d.diagnosisInput(d.watch.Last().Current(d.store.Nodes())).WhyNoLeader()
 	if !lost {
-		why, _ = d.diagnosisInput(d.watch.Shared(d.store.State(), 3*time.Second).Current(d.store.Nodes())).WhyNoLeader()
+		why, _ = d.diagnosisInput(d.watch.SweepShared(d.store.State(), 3*time.Second).Current(d.store.Nodes())).WhyNoLeader()
 	}
 	return why
 }

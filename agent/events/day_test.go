@@ -141,7 +141,7 @@ func TestDay(t *testing.T) {
 				t.Errorf("only %d are %s: the day tries nothing", kinds[kind], kind)
 			}
 		}
-		const week = 1 // index in awa.ShareSpans of a period that covers the whole test
+		const week = 1 // index in awa.UptimeSpans of a period that covers the whole test
 		shares, err := log.Uptime(last)
 		testaid.NoError(t, err)
 		for _, s := range shares {

@@ -193,17 +193,17 @@ func (l *Log) Recent(current []awa.NodeStatus, since time.Time, limit int) (Rece
 	return r, nil
 }
 
-// Uptime returns each node's uptime for each of awa.ShareSpans.
-func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeShare, error) {
+// Uptime returns each node's uptime for each of awa.UptimeSpans.
+func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeUptime, error) {
 	now := l.clock()
 	t := tally{now: now, spansFrom: now, nodes: map[uint64]*timeline{}}
-	longest := awa.ShareSpans[len(awa.ShareSpans)-1]
+	longest := awa.UptimeSpans[len(awa.UptimeSpans)-1]
 	if err := l.Each(now.Add(-longest), t.add); err != nil {
 		return nil, err
 	}
-	all := make([]awa.NodeShare, len(current))
+	all := make([]awa.NodeUptime, len(current))
 	for i, n := range current {
-		all[i] = awa.NodeShare{ID: n.Node.ID, Name: n.Node.Name, Shares: t.finish(n).uptime}
+		all[i] = awa.NodeUptime{ID: n.Node.ID, Name: n.Node.Name, Shares: t.finish(n).uptime}
 	}
 	return all, nil
 }

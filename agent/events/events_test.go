@@ -337,14 +337,14 @@ func TestLog_Shares(t *testing.T) {
 			shares := all[0]
 			for i, s := range shares.Shares {
 				if time.Duration(s.Online) != c.online[i] || time.Duration(s.Watched) != c.watched[i] {
-					t.Errorf("over %v: online for %v of %v, want %v of %v", awa.ShareSpans[i], time.Duration(s.Online),
+					t.Errorf("over %v: online for %v of %v, want %v of %v", awa.UptimeSpans[i], time.Duration(s.Online),
 						time.Duration(s.Watched), c.online[i], c.watched[i])
 				}
 			}
-			if err := awa.CheckShares([]awa.NodeShare{shares}); err != nil {
+			if err := awa.CheckShares([]awa.NodeUptime{shares}); err != nil {
 				t.Error(err)
 			}
-			since := ago(awa.ShareSpans[0])
+			since := ago(awa.UptimeSpans[0])
 			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
 			testaid.NoError(t, err)
 			if n := len(kept.all); n > 0 && (len(recent.Latest) != 1 || recent.Latest[0].ID != uint64(n)) {

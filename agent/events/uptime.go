@@ -17,7 +17,7 @@ type tally struct {
 
 // timeline has one node's verdicts up to the last added event.
 type timeline struct {
-	uptime   [len(awa.ShareSpans)]awa.Share
+	uptime   [len(awa.UptimeSpans)]awa.Uptime
 	spans    []awa.Span  // since tally.spansFrom
 	verdict  awa.Verdict // "" if unknown
 	from     time.Time   // start of the verdict
@@ -89,7 +89,7 @@ func (t *tally) count(l *timeline, s awa.Span) {
 	if s.To.After(t.spansFrom) {
 		l.keep(awa.Span{From: later(s.From, t.spansFrom), To: s.To, Verdict: s.Verdict})
 	}
-	for i, period := range awa.ShareSpans {
+	for i, period := range awa.UptimeSpans {
 		d := awa.Seconds(max(0, s.To.Sub(later(s.From, t.now.Add(-period)))))
 		l.uptime[i].Watched += d
 		if s.Verdict == awa.Online {

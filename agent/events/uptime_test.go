@@ -19,7 +19,7 @@ func TestTally_notChecked(t *testing.T) {
 		for _, e := range all {
 			sum.add(e)
 		}
-		if got := sum.finish(n).uptime[0]; got != (awa.Share{Online: twoHours, Watched: twoHours}) {
+		if got := sum.finish(n).uptime[0]; got != (awa.Uptime{Online: twoHours, Watched: twoHours}) {
 			t.Errorf("%s: got %+v, want two hours of each", name, got)
 		}
 	}

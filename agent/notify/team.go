@@ -64,10 +64,10 @@ func (m teammate) misses(n *awa.NodeStatus) (misses, known bool) {
 	if n == m.status {
 		return false, true
 	}
-	if !m.answered() || len(m.self.Sees) >= awa.MaxSees {
+	if !m.answered() || len(m.self.NotOnline()) >= awa.MaxSees {
 		return false, false
 	}
-	return slices.Contains(m.self.Sees, n.Node.ID), true
+	return slices.Contains(m.self.NotOnline(), n.Node.ID), true
 }
 
 // team is the agents that have a channel, as one of them sees them.

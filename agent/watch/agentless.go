@@ -139,7 +139,7 @@ func missedByAny(nodes []awa.NodeStatus) map[uint64]bool {
 	missed := map[uint64]bool{}
 	for i := range nodes {
 		if self := nodes[i].Self; self != nil {
-			for _, id := range self.Sees {
+			for _, id := range self.NotOnline() {
 				missed[id] = true
 			}
 		}

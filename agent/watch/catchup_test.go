@@ -46,7 +46,7 @@ func TestWatcher_oldList(t *testing.T) {
 				s.runFor(4 * time.Second)
 			}
 			after, s.events = c.after, nil
-			r := s.watcher().Some(10, c.only, c.within)
+			r := s.watcher().SweepNamed(10, c.only, c.within)
 			if c.want == "" {
 				s.want("lag", r.Lag, diagnosis.Lag{Changes: 2, Agent: "n2", State: 12})
 				s.want("nodes", len(r.Nodes), 3)

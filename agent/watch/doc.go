@@ -33,7 +33,7 @@
 // A report normally triggers a ping and is not a verdict. If more nodes are reported than an agent may ping, it
 // accepts a node as offline (reportedVerdict) on the word of
 //
-//   - two agents that can't reach the node themselves (awa.Self.Sees), or
+//   - two agents that can't reach the node themselves (awa.Self.NotOnline), or
 //   - two agents that each heard this from two others (awa.Self.Hears),
 //
 // but only while the reported nodes that it did ping fail too. Accepted reports are never passed on, so a false
@@ -45,7 +45,7 @@
 //     and its result is not shown if it ran out of descriptors, ports or memory (awa.ErrShortage).
 //   - A sweep takes at most 2.2 ping timeouts, however many nodes are dead, and twice that if it is repeated. A
 //     share sweep has a second round of pings and takes one more timeout. Thousands of silent nodes take longer if
-//     Config.MaxOpen is low. A caller can set a time limit (Shared) and gets the results known by then.
+//     Config.MaxOpen is low. A caller can set a time limit (SweepShared) and gets the results known by then.
 //   - A sweep never silently uses an outdated list. If it hears of a newer list, it waits for one ping timeout or a
 //     third of its caller's remaining time, and pings the new or changed nodes. If the list does not arrive, it
 //     sets Result.Lag.

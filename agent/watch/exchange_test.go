@@ -83,13 +83,13 @@ func TestWatcher_isolated(t *testing.T) {
 			for i, r := range c.replies {
 				s.setReplies(s.list[i], r)
 			}
-			s.want("isolated", s.watcher().Shared(1, 100*ms).Isolated, c.want)
+			s.want("isolated", s.watcher().SweepShared(1, 100*ms).Isolated, c.want)
 		})
 	}
 	runCase(t, "our own entry has no uid yet", 2, func(s *scene) {
 		s.self, s.list[0].UID = selfOf(s.list[0]), ""
 		s.setReplies(s.list[1], refuses)
-		s.want("isolated", s.watcher().Shared(1, 0).Isolated, true)
+		s.want("isolated", s.watcher().SweepShared(1, 0).Isolated, true)
 	})
 }
 

@@ -111,10 +111,10 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	agents := awa.CountAgents(result.Nodes)
 	var requests []request
 	for _, n := range result.Nodes {
-		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.Sees == nil {
+		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.NotOnline() == nil {
 			continue
 		}
-		missesUs := slices.Contains(n.Self.Sees, entry.ID)
+		missesUs := slices.Contains(n.Self.NotOnline(), entry.ID)
 		if !missesUs && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
 			continue // it does not ping this agent
 		}

@@ -120,7 +120,7 @@ func TestWatcher_Some(t *testing.T) {
 		some := func(nodes, pings int, names ...string) watch.Result {
 			s.Helper()
 			clear(s.attempts)
-			l := s.watcher().Some(1, names, 0)
+			l := s.watcher().SweepNamed(1, names, 0)
 			s.want("nodes", len(l.Nodes), nodes)
 			s.want("pings", s.pings(s.list...), pings)
 			return l
@@ -137,7 +137,7 @@ func TestWatcher_Some(t *testing.T) {
 
 		// Requests beyond the limit share one full sweep.
 		s.setReplies(s.list[9], blackHole)
-		concurrently(200, func(i int) { s.w.Some(1, []string{"n10", s.list[20+i].Name}, 0) })
+		concurrently(200, func(i int) { s.w.SweepNamed(1, []string{"n10", s.list[20+i].Name}, 0) })
 		wantBetween(s, "attempts for 200 requests", s.pings(s.list[9]), 2, 2*(32+1))
 
 		// If no agent can give a second opinion, Some pings all nodes.
@@ -161,7 +161,7 @@ func TestWatcher_Some_within(t *testing.T) {
 					if 3*within/4 < ping/4 {
 						want = awa.Unjudged
 					}
-					s.want("verdict", s.w.Some(1, []string{"n1"}, within).Nodes[0].Verdict, want)
+					s.want("verdict", s.w.SweepNamed(1, []string{"n1"}, within).Nodes[0].Verdict, want)
 					wantBetween(s, "took", s.now()-time.Second, 0, within)
 				})
 			}

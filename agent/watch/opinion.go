@@ -110,7 +110,7 @@ func (s *sweep) isWithdrawn(o opinion, n awa.Node) bool {
 		if !slices.Contains(o.seenBy, witness.Node.Name) {
 			return false
 		}
-		missesIt := witness.Self != nil && slices.Contains(witness.Self.Sees, n.ID)
+		missesIt := witness.Self != nil && slices.Contains(witness.Self.NotOnline(), n.ID)
 		return witness.Verdict != awa.Online || missesIt
 	})
 }

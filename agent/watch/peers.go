@@ -35,7 +35,7 @@ func (s *sweep) peers() []peer {
 	for _, st := range s.everyone() {
 		if sameHistory(&st, &s.ours) && st.Self.UID != s.ours.UID {
 			all = append(all, peer{st.Node, st.Self})
-			misses[st.Node.ID] = s.countFailed(st.Self.Sees)
+			misses[st.Node.ID] = s.countFailed(st.Self.NotOnline())
 		}
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -86,7 +86,7 @@ func (s *sweep) requests(nodes []int, peers []peer) []request {
 // that doesn't miss n. It returns -1 if there is none.
 func (s *sweep) witnessOf(n awa.Node, peers []peer) int {
 	missesIt := func(p peer) bool {
-		_, found := slices.BinarySearch(p.self.Sees, n.ID)
+		_, found := slices.BinarySearch(p.self.NotOnline(), n.ID)
 		return found
 	}
 	seenBy := s.w.lastSeenBy(n)

@@ -55,7 +55,7 @@ func TestWatcher_Sweep_stands_still_always(t *testing.T) {
 		s.cfg.Clock = func() time.Time { return s.began.Add(10 * s.now()) }
 		s.want("verdict", s.sweep()[2].Verdict, awa.Unreachable)
 		wantBetween(s, "took", s.now(), 0, 4400*ms)
-		wantBetween(s, "took for a hurried caller", s.w.Shared(1, 1500*ms).Took, 0, 1500*ms)
+		wantBetween(s, "took for a hurried caller", s.w.SweepShared(1, 1500*ms).Took, 0, 1500*ms)
 		s.setAllReplies(s.list, answers.delayed(290*ms))
 		s.sweep()
 		s.want("sweeps when all answer", s.pings(s.list[1]), 1)

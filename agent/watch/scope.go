@@ -48,10 +48,10 @@ func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 	return append(all, since...)
 }
 
-// Some is like Shared, but pings only the named nodes. It ignores case and unlisted names. Second opinions come
-// from agents that were online in Run's last sweep. Some falls back to Shared if none of them answers and there is
-// time left, before Run's first sweep, and while maxProbes other requests are running.
-func (w *Watcher) Some(state uint64, names []string, within time.Duration) Result {
+// SweepNamed is like SweepShared, but pings only the named nodes. It ignores case and unlisted names. Second opinions
+// come from agents that were online in Run's last sweep. It falls back to SweepShared if none of them answers and
+// there is time left, before Run's first sweep, and while maxProbes other requests are running.
+func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration) Result {
 	began := time.Now()
 	within = w.roundTimeLimit(within)
 	wanted := map[string]bool{}
@@ -70,7 +70,7 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 			within = max(left, time.Millisecond)
 		}
 	}
-	return w.Shared(state, within)
+	return w.SweepShared(state, within)
 }
 
 // roundTimeLimit rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.

@@ -152,11 +152,11 @@ func (s *sweep) reports() reports {
 	all := reports{of: make([]report, len(s.nodes))}
 	for p := range s.statuses {
 		st := &s.statuses[p]
-		if !sameHistory(st, &s.ours) || st.Self.Sees == nil || st.Self.UID == s.ours.UID {
+		if !sameHistory(st, &s.ours) || st.Self.NotOnline() == nil || st.Self.UID == s.ours.UID {
 			continue
 		}
 		all.agents++
-		s.forEachID(slices.Values(st.Self.Sees), func(i int) { all.of[i].misses++ })
+		s.forEachID(slices.Values(st.Self.NotOnline()), func(i int) { all.of[i].misses++ })
 		s.forEachID(st.Self.Hears.All(), func(i int) { all.of[i].hears++ })
 		s.forEachID(slices.Values(st.Self.Ailing), func(i int) { all.of[i].ails++ })
 	}

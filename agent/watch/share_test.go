@@ -182,7 +182,7 @@ func TestWatcher_Run_share_meanwhile(t *testing.T) {
 		s.runFor(2 * time.Second)
 		time.AfterFunc(10*ms, func() {
 			s.setReplies(n, refuses)
-			s.want("for the caller", s.w.Some(12, []string{n.Name}, 0).Nodes[0].Verdict, awa.Offline)
+			s.want("for the caller", s.w.SweepNamed(12, []string{n.Name}, 0).Nodes[0].Verdict, awa.Offline)
 		})
 		s.want("in the background", s.runFor(2 * time.Second).Nodes[n.ID-1].Verdict, awa.Offline)
 	})

@@ -35,13 +35,13 @@ func TestWatcher_Shared(t *testing.T) {
 		runCase(t, name, 3, func(s *scene) {
 			s.setAllReplies(s.list, answers.delayed(100*ms))
 			concurrently(c.callers, func(i int) {
-				l := s.watcher().Shared(uint64(i%c.states), c.within+time.Duration(i)*c.step)
+				l := s.watcher().SweepShared(uint64(i%c.states), c.within+time.Duration(i)*c.step)
 				s.want("began", l.At, s.began)
 				s.want("took", l.Took, 100*ms)
 				s.want("online", countOnline(l.Nodes), 3)
 			})
 			s.want("sweeps", s.pings(s.list[0]), c.sweeps)
-			s.want("a later caller's sweep began after", s.w.Shared(0, c.within).At.Sub(s.began), 100*ms)
+			s.want("a later caller's sweep began after", s.w.SweepShared(0, c.within).At.Sub(s.began), 100*ms)
 		})
 	}
 }
@@ -55,7 +55,7 @@ func TestWatcher_Shared_within(t *testing.T) {
 			s.setAllReplies(s.list[1:], blackHole)
 			s.cfg.Prober, s.cfg.InFlight, s.cfg.MaxOpen = &prober{}, 100, 100
 			judged := 0
-			for _, st := range s.watcher().Shared(1, within).Nodes {
+			for _, st := range s.watcher().SweepShared(1, within).Nodes {
 				switch {
 				case st.Verdict == awa.Unjudged && st.Since.IsZero():
 				case st.Verdict == awa.Offline && st.Asked == 1, st.Node.ID == 1 && st.Verdict == awa.Online:

@@ -32,8 +32,8 @@ func TestWatcher_shortage(t *testing.T) {
 	} {
 		runCase(t, name, 3, func(s *scene) {
 			s.setReplies(s.list[1], c.replies...)
-			l := s.watcher().Shared(1, 0)
-			s.want("shortage", l.Short == shortage.err, c.want == "")
+			l := s.watcher().SweepShared(1, 0)
+			s.want("shortage", l.Shortage == shortage.err, c.want == "")
 			s.want("verdict", l.Nodes[1].Verdict, cmp.Or(c.want, awa.Unjudged))
 			s.want("remembered", s.remembers(s.list[1]), c.want != "")
 			s.want("others remembered", s.remembers(s.list[2]), true)
@@ -49,7 +49,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 		s.wantLog(1, "node is offline")
 		seen, _ := s.w.Seen(s.list[2])
 		s.setAllReplies(s.list[1:], shortage)
-		before.Short = shortage.err
+		before.Shortage = shortage.err
 		s.want("last result", s.runFor(18*time.Second), before)
 		still, _ := s.w.Seen(s.list[2])
 		s.want("remembered", still, seen)
@@ -58,7 +58,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 		s.setReplies(s.list[2], refuses)
 		s.want("offline since", s.runFor(6 * time.Second).Nodes[2].Since, s.began)
 		s.want("a new result", s.w.Last().At.After(before.At), true)
-		s.want("shortage afterwards", s.w.Last().Short, nil)
+		s.want("shortage afterwards", s.w.Last().Shortage, nil)
 		s.wantLog(1, "all nodes are checked again")
 	})
 }
@@ -73,7 +73,7 @@ func TestWatcher_shortage_of_opinions(t *testing.T) {
 		runCase(t, p.err, 4, func(s *scene) {
 			s.setReplies(s.list[3], refuses)
 			s.useProber(p)
-			s.want("shortage", s.watcher().Shared(1, 0).Short != nil, !known)
+			s.want("shortage", s.watcher().SweepShared(1, 0).Shortage != nil, !known)
 			s.want("remembered", s.remembers(s.list[3]), known)
 		})
 	}
@@ -95,8 +95,8 @@ func TestWatcher_MaxOpen(t *testing.T) {
 			s.setAllReplies(s.list[:c.dead], blackHole)
 			s.cfg.MaxOpen = 4
 			concurrently(c.sweeps, func(i int) {
-				l := s.watcher().Shared(uint64(i), 0)
-				s.want("shortage", errors.Is(l.Short, awa.ErrShortage), c.short)
+				l := s.watcher().SweepShared(uint64(i), 0)
+				s.want("shortage", errors.Is(l.Shortage, awa.ErrShortage), c.short)
 				s.want("all that live are online", countOnline(l.Nodes) == c.nodes-c.dead, !c.short)
 			})
 			wantBetween(s, "attempts at once", s.peak, 1, 2*4)

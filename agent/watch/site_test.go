@@ -167,7 +167,7 @@ func (a *siteAgent) kill() {
 
 // check returns the host's status from a live check with check_awa's default time.
 func (a *siteAgent) check() awa.NodeStatus {
-	r := a.alive().Shared(0, 4*time.Second)
+	r := a.alive().SweepShared(0, 4*time.Second)
 	return r.Nodes[len(r.Nodes)-1]
 }
 

@@ -39,7 +39,7 @@ const (
 	firstPermits = 32
 	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
 	longSweep = 10
-	// maxProbes limits the concurrent sweeps of Probe and Some. Each has its own goroutines.
+	// maxProbes limits the concurrent sweeps of Probe and SweepNamed. Each has its own goroutines.
 	maxProbes = 32
 	// maxTimed limits the concurrent sweeps for callers with different time limits.
 	maxTimed = 8
@@ -94,7 +94,7 @@ type Config struct {
 	// MaxOpen.
 	InFlight int
 	// MaxOpen limits all pending pings, including slow ones. The default and maximum is 10240. A lower value slows
-	// sweeps by up to one ping timeout per dead node. A sweep that takes too long is abandoned, see Result.Short.
+	// sweeps by up to one ping timeout per dead node. A sweep that takes too long is abandoned, see Result.Shortage.
 	MaxOpen int
 	// MaxSecond is how many pending pings may have a parallel second attempt. 0 means all.
 	MaxSecond int
@@ -116,8 +116,8 @@ type Watcher struct {
 	permits    chan struct{} // semaphore for pings that hold a permit
 	open       chan struct{} // semaphore for all pending pings
 	second     chan struct{} // semaphore for parallel second attempts
-	probeSlots chan struct{} // semaphore for Probe and Some
-	timed      chan struct{} // semaphore for Shared sweeps with a deadline
+	probeSlots chan struct{} // semaphore for Probe and SweepNamed
+	timed      chan struct{} // semaphore for SweepShared sweeps with a deadline
 	unsaved    chan struct{} // holds a token when the sightings may have changed
 
 	shared  singleflight.Group // sweeps under way, by state
@@ -175,9 +175,9 @@ type Result struct {
 	// Interim reports whether Run sweeps again within the same Config.Watch period. In a long list, every other
 	// sweep is interim.
 	Interim bool
-	// Short, if not nil, is the awa.ErrShortage that kept this agent from pinging some nodes. Their status is
+	// Shortage, if not nil, is the awa.ErrShortage that kept this agent from pinging some nodes. Their status is
 	// unknown, and Nodes must not be shown.
-	Short error
+	Shortage error
 	// Lag is not zero if another agent had a newer list that did not arrive in time. Nodes may then be incomplete
 	// or have outdated addresses.
 	Lag diagnosis.Lag
@@ -209,7 +209,7 @@ func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
 		result.Nodes = Merge(result.Nodes, more.Nodes)
 		result.missing = union(result.missing, more.missing)
 		result.Pinged += more.Pinged
-		result.Short = more.Short
+		result.Shortage = more.Shortage
 	}
 	result.At = at
 	result.Took = time.Since(began)
@@ -228,7 +228,7 @@ func (w *Watcher) conclude(s *sweep) Result {
 		Nodes:    s.known(),
 		Pinged:   s.pinged(),
 		Isolated: isolated(all, s.ours),
-		Short:    s.shortage(),
+		Shortage: s.shortage(),
 		missing:  s.missing(),
 		share:    s.isShare(),
 		state:    s.ours.State,
@@ -280,11 +280,11 @@ func (s *sweep) noneFailed() bool {
 	return !slices.ContainsFunc(s.statuses, hasFailed)
 }
 
-// Shared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
+// SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
 // current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
 // caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
 // with a limit are running, further callers get a sweep without a limit.
-func (w *Watcher) Shared(state uint64, within time.Duration) Result {
+func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
 	within = w.roundTimeLimit(within)
 	if within > 0 {
 		if result, ok := w.joinSweep(fmt.Sprint(state), within, scope{}, w.timed); ok {
@@ -344,7 +344,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 		}
 		w.keepResult(result)
 		w.checkReached(ctx, result)
-		if result.Short == nil {
+		if result.Shortage == nil {
 			w.cfg.Swept(result)
 		}
 
@@ -365,9 +365,9 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 // keepResult stores a background sweep's result. After a shortage it keeps the previous result.
 func (w *Watcher) keepResult(result Result) {
 	w.mu.Lock()
-	before := w.last.Short
-	w.last.Short = result.Short
-	if result.Short == nil {
+	before := w.last.Shortage
+	w.last.Shortage = result.Shortage
+	if result.Shortage == nil {
 		w.last = result
 		w.rumors.Sees = result.missing
 		w.rumors.Ailing = ailing(result.Nodes)
@@ -378,9 +378,9 @@ func (w *Watcher) keepResult(result Result) {
 	}
 	w.mu.Unlock()
 	switch {
-	case result.Short != nil && before == nil:
-		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", result.Short)
-	case result.Short == nil && before != nil:
+	case result.Shortage != nil && before == nil:
+		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", result.Shortage)
+	case result.Shortage == nil && before != nil:
 		w.cfg.Log.Info("all nodes are checked again")
 	}
 }
@@ -415,7 +415,7 @@ func (w *Watcher) Overdue() time.Duration {
 }
 
 // Last returns the result of the last background sweep without a shortage, with a zero At if there is none yet.
-// Short is set if the sweeps since then had a shortage.
+// Shortage is set if the sweeps since then had a shortage.
 func (w *Watcher) Last() Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -55,7 +55,7 @@ func (r Result) meshViews() []*meshView {
 		}
 		v := &meshView{agent: n.Node.Name, id: n.Node.ID, unseen: map[uint64]bool{}, lastID: awa.MaxNumber,
 			watched: awa.WatchShareOf(n.Node.UID, agents)}
-		unseen := n.Self.Sees // despite its name, Sees lists the nodes that the agent doesn't see
+		unseen := n.Self.NotOnline()
 		switch {
 		case awa.NameKey(n.Node.Name) == awa.NameKey(r.Status.Agent):
 			v.watched = awa.WatchShareOf("", 0) // all nodes, because it has just swept them

@@ -190,7 +190,7 @@ func (a *agent) happened(events []awa.Event) {
 }
 
 // sweep pings all nodes, and keeps the result.
-func (a *agent) sweep() { a.keep(a.watcher.Shared(listState, 0)) }
+func (a *agent) sweep() { a.keep(a.watcher.SweepShared(listState, 0)) }
 
 func (a *agent) keep(result watch.Result) {
 	result.Nodes = slices.Clone(result.Nodes)
