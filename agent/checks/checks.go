@@ -52,7 +52,8 @@ func New(log *slog.Logger) *Runner {
 func (r *Runner) Set(checks []Check) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, before := time.Now(), r.all
+	now := time.Now()
+	before := r.all
 	r.all = nil
 	for i, c := range checks {
 		one := &running{Check: c, result: awa.CheckResult{Name: c.Name, State: awa.CheckPending}}

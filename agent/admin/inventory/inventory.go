@@ -119,7 +119,10 @@ func (l *List) lines(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		for i, line := range strings.Split(text, "\n") {
 			line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
-			if l.hopeless() || line != "" && !yield(i+1, line) {
+			if l.hopeless() {
+				return
+			}
+			if line != "" && !yield(i+1, line) {
 				return
 			}
 		}

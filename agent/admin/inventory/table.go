@@ -124,12 +124,14 @@ func isAddress(s string) bool {
 // readBare reads rows without a header: a name, a host and ports, some of which may be missing.
 func (l *List) readBare(rows []row) {
 	for i, r := range rows {
-		cells, ports := slices.DeleteFunc(slices.Clone(r.cells), func(c string) bool { return c == "" }), ""
+		cells := slices.DeleteFunc(slices.Clone(r.cells), func(c string) bool { return c == "" })
+		ports := ""
 		if fields := strings.Fields(cells[0]); len(cells) == 1 && slices.ContainsFunc(fields, isAddress) {
 			cells = fields
 		}
 		for last := len(cells) - 1; last > 0 && isPorts(cells[last]); last-- {
-			cells, ports = cells[:last], strings.TrimSuffix(cells[last]+","+ports, ",")
+			ports = strings.TrimSuffix(cells[last]+","+ports, ",")
+			cells = cells[:last]
 		}
 		title := i == 0 && len(r.cells) == 1 && len(rows[len(rows)-1].cells) > 1 && !hasDigit(cells[0]) // or a server?
 		switch {
@@ -156,7 +158,8 @@ func isPorts(s string) bool { return hasDigit(s) && strings.Trim(s, "0123456789,
 // rowsOf splits a text at the separator that most of its lines have.
 func (l *List) rowsOf(text string) (rows []row) {
 	l.Format = "one server a line"
-	reader, most := csv.NewReader(strings.NewReader(notData.ReplaceAllString(text, "$1"))), 0
+	reader := csv.NewReader(strings.NewReader(notData.ReplaceAllString(text, "$1")))
+	most := 0
 	for _, separator := range "\t;|," { // a comma may also be within cells
 		having := 0
 		for _, line := range l.lines(text) {
@@ -165,10 +168,13 @@ func (l *List) rowsOf(text string) (rows []row) {
 			}
 		}
 		if having > most {
-			l.Format, reader.Comma, most = "CSV", separator, having
+			l.Format = "CSV"
+			reader.Comma = separator
+			most = having
 		}
 	}
-	reader.FieldsPerRecord, reader.TrimLeadingSpace = -1, reader.Comma != '\t'
+	reader.FieldsPerRecord = -1
+	reader.TrimLeadingSpace = reader.Comma != '\t'
 	for !l.hopeless() {
 		cells, err := reader.Read()
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {

@@ -130,7 +130,8 @@ func repeatedKey(name string) error {
 // items returns the items of lists, without spaces around them and without empty ones.
 func items(lists []string, separator string) (all []string) {
 	for item := range strings.SplitSeq(strings.Join(lists, separator), separator) {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			all = append(all, item)
 		}
 	}

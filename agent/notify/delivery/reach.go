@@ -27,7 +27,8 @@ func (u URL) Reach(ctx context.Context) error {
 	var failure error
 	reached := false
 	for range addrs {
-		if failure = <-results; failure == nil {
+		failure = <-results
+		if failure == nil {
 			reached = true
 			cancel()
 		}

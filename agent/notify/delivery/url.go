@@ -105,8 +105,12 @@ func (u URL) HasIncidents() bool { return u.service() == "opsgenie" || u.service
 
 // CheckHTTP returns an error unless u is zero or an http or https URL.
 func (u URL) CheckHTTP() error {
-	if parsed, err := url.Parse(u.open()); !u.IsZero() && (err != nil || parsed.Host == "" || u.service() != "http" &&
-		u.service() != "https") {
+	if u.IsZero() {
+		return nil
+	}
+	parsed, err := url.Parse(u.open())
+	isHTTP := u.service() == "http" || u.service() == "https"
+	if err != nil || parsed.Host == "" || !isHTTP {
 		return errors.New("must be a URL that starts with https:// or http://")
 	}
 	return nil
@@ -171,7 +175,8 @@ func (u URL) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler, see ParseURL. An empty text is the zero URL.
 func (u *URL) UnmarshalText(text []byte) (err error) {
-	if *u = (URL{}); len(text) > 0 {
+	*u = URL{}
+	if len(text) > 0 {
 		*u, err = ParseURL(string(text))
 	}
 	return err
