@@ -183,7 +183,7 @@ func (n *network) route(ctx context.Context, from int, addr string) (int, error)
 		n.mu.Lock()
 		to := n.find(addr)
 		dies := from != outside && n.ports[from].dies
-		refused := to < 0 || !n.ports[to].up || from != outside && !n.ports[from].up
+		refused := to < 0 || !n.bothUp(from, to)
 		parted := !refused && n.isPartitioned(from, to)
 		silent, changed := n.silent, n.changed
 		n.mu.Unlock()
@@ -224,12 +224,18 @@ type conn struct {
 	from, to int
 }
 
+// bothUp reports whether both ends of a connection are up. The caller holds n.mu.
+func (n *network) bothUp(from, to int) bool {
+	callerUp := from == outside || n.ports[from].up
+	return callerUp && n.ports[to].up
+}
+
 // track registers a new connection, unless its ends were partitioned in the meantime.
 func (n *network) track(tcp net.Conn, from, to int) (net.Conn, error) {
 	c := &conn{tcp.(*net.TCPConn), n, from, to}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.isPartitioned(from, to) || !n.ports[to].up || from != outside && !n.ports[from].up {
+	if n.isPartitioned(from, to) || !n.bothUp(from, to) {
 		c.TCPConn.Close()
 		return nil, refusal()
 	}
