@@ -47,7 +47,8 @@ func TestAgentless(t *testing.T) {
 	a.awaitOutput("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
 	a.awaitOutput("/check", line)
 	a.awaitOutput("/", "3 of 31 nodes are offline")
-	a.awaitOutput("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
+	a.awaitOutput("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`,
+		"awa_isolated 0", "awa_voters 1")
 	a.awaitOutput("/sd", "a1", "!web01")
 	a.awaitOutput("awa-agent events --node silent", "offline .*"+silence)
 	told.awaitDead("closed", "lost", "silent")

@@ -94,7 +94,8 @@ func TestNode_maintain(t *testing.T) {
 	a := startAlone(t)
 	a.mustRun("node add db1 127.0.0.3 1")
 	a.mustRun("node maintain db1 --for 2h --reason kernel")
-	a.wantOutput("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance", `db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
+	a.wantOutput("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance",
+		`db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
 	a.mustRun("node maintain db1 --off")
 	a.wantOutput("check_awa", "^AWA CRITICAL - db1 is offline: ")
 	a.mustRun("node maintain db1 --for 1s")

@@ -29,8 +29,8 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 	return e.then("restart", Fault(text, "As root, allow ping sockets", openPingRange(e.User.GID)...))
 }
 
-// grantCapability returns the commands that let the service send pings. The drop-in's name sorts after those that may
-// have removed the capability. With PrivateUsers, the capability would not apply to the server's network.
+// grantCapability returns the commands that let the service send pings. The drop-in's name sorts last, to override
+// drop-ins that remove the capability. With PrivateUsers, the capability would not apply to the server's network.
 func grantCapability() []string {
 	return []string{
 		"mkdir -p " + dropIns,

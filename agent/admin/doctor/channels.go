@@ -29,7 +29,7 @@ const (
 	HeartbeatKey ChannelKey = "heartbeat_url"
 )
 
-// InspectChannels compares the channels of the configuration with those of the running agent, and their labels with the
+// InspectChannels compares the configured channels with the running agent's channels, and their labels with the
 // node list. Unlike Look, it also warns if no agent answers.
 func InspectChannels(ctx context.Context, s Server) []Finding {
 	return run(ctx, s, []inspection{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)

@@ -91,7 +91,7 @@ func (e *exam) pinged() awa.ClusterStatus {
 	return st
 }
 
-// confirmed returns pinged, with what the local agent and a witness know about the agents whose pings failed.
+// confirmed returns the ping results, and adds the local agent's and a witness's opinion of each failed agent.
 // hasOpinion reports whether the status has a witness's opinion, or there is no witness to ask.
 func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, hasOpinion bool) {
 	st = e.pinged()

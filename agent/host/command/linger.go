@@ -10,6 +10,7 @@ import (
 )
 
 // awaitGroup returns when no process of a killed process group runs any more.
+// It polls, because a process can only wait for its own children.
 func awaitGroup(group int) {
 	pause := time.Millisecond
 	for groupRuns(group) {
