@@ -3,6 +3,7 @@ package daemon_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -235,7 +236,14 @@ func TestPage_stale(t *testing.T) {
 	awaitPage(t, c, 0, "/", "<h1>Both nodes are online")
 	outOfFiles.Store(true)
 	c.Kill(1)
-	ahead.Store(int64(10 * time.Minute)) // after the kill, because a sweep can succeed over a kept connection
+	// A sweep can succeed over a kept connection. If the clock jumped during that sweep, it would find a wrong clock.
+	c.Wait("n0 runs out of files", func() error {
+		if !c.Logged(0, "some nodes not checked") {
+			return errors.New("no sweep has failed")
+		}
+		return nil
+	})
+	ahead.Store(int64(10 * time.Minute))
 	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 hasn&#39;t checked the nodes for ")
 	if status, body := getPage(t, c, 0, "/healthz"); status != 503 {
 		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
