@@ -115,6 +115,10 @@ type Self struct {
 	Kinds []NodeKind `json:"kinds,omitempty"`
 	// Checks are the results of the agent's local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`
+	// Crash is the server's last unexpected reboot within CrashShownPeriod, and Loss is its packet loss. Their times are
+	// by the agent's clock. They are not in Health, because released programs warn of a code that they don't know.
+	Crash *Crash `json:"crash,omitempty"`
+	Loss  *Loss  `json:"loss,omitempty"`
 }
 
 // NotOnline returns the ids of the nodes that were not online in the agent's last sweep, at most MaxSees. It returns
@@ -223,6 +227,10 @@ type NodeStatus struct {
 	// Checks are an online node's local checks, sorted by name. If the node was not pinged in this sweep, they are
 	// set only while other agents report it as ailing.
 	Checks []CheckResult
+	// Crash and Loss are as in Self, with times by the queried agent's clock. They are set like Checks. A node that is
+	// watched by ping can have a Loss too.
+	Crash *Crash
+	Loss  *Loss
 }
 
 // Opinion is the result of a ping that an agent made as a second opinion.

@@ -78,6 +78,8 @@ type NodeStatus struct {
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
+	Crash    *awa.Crash        `json:"crash,omitempty"`
+	Loss     *awa.Loss         `json:"loss,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -128,7 +130,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
-		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(),
+		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 	}
 }
@@ -158,7 +160,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
-			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy,
+			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
 		}
 	}
 	return s
