@@ -27,6 +27,7 @@ func (s Self) Check() error {
 		checkResults(s.Checks),
 		s.Crash.check(),
 		s.Loss.check(),
+		s.Echoes.check(),
 		checkRange("the size of channels", len(s.Channels), MaxChannels),
 		checkEach("channels", s.Channels, Channel.check),
 		checkNumber("db_state", s.State),

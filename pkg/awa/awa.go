@@ -32,6 +32,8 @@ type Caller struct {
 	Voters VoterMark
 	// Addr is the address that the caller advertises, or "" if it sent none.
 	Addr string
+	// Loss is the caller's report, or zero if it sent none.
+	Loss LossReport
 	// IP is the source address of the connection. Unlike the other fields, the caller does not supply it.
 	IP string
 }

@@ -119,6 +119,8 @@ type Self struct {
 	// by the agent's clock. They are not in Health, because released programs warn of a code that they don't know.
 	Crash *Crash `json:"crash,omitempty"`
 	Loss  *Loss  `json:"loss,omitempty"`
+	// Echoes is set if the agent measures the loss of nodes that are watched by ping.
+	Echoes *Echoes `json:"echoes,omitempty"`
 }
 
 // NotOnline returns the ids of the nodes that were not online in the agent's last sweep, at most MaxSees. It returns
