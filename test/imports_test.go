@@ -59,6 +59,7 @@ var allowed = map[string][]string{
 		"pkg/diagnosis",
 	},
 	"agent/list/store": {"agent/list/backup", "pkg/awa"},
+	"agent/loss":       {"pkg/awa"},
 	"agent/notify": {
 		"agent/events", "agent/host/command", "agent/notify/delivery", "pkg/awa", "pkg/diagnosis",
 		"pkg/ratelog",
@@ -66,7 +67,7 @@ var allowed = map[string][]string{
 	"agent/notify/delivery": {"pkg/awa"},
 	"agent/probe":           {"pkg/awa"},
 	"agent/probe/echo":      {"pkg/awa"},
-	"agent/watch":           {"agent/probe", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch":           {"agent/loss", "agent/probe", "pkg/awa", "pkg/diagnosis"},
 	"agent/web": {
 		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/report",
 	},
@@ -113,7 +114,7 @@ var owner = map[string][]string{
 	"golang.org/x/sync": {
 		"agent/daemon", "agent/list/consensus", "agent/list/replica", "agent/watch", "pkg/api",
 	},
-	"golang.org/x/sys":  {"agent/host", "agent/probe/echo"},
+	"golang.org/x/sys":  {"agent/host", "agent/probe/echo", "pkg/api"},
 	"golang.org/x/term": {"agent/cli", "check"},
 	"golang.org/x/text": {"agent/admin/inventory", "agent/list/backup", "pkg/report"},
 }

@@ -33,6 +33,10 @@ type request struct {
 	conn                net.Conn  // opened for this request; nil when there is none yet
 	dialed              time.Time // when the dial of conn began
 	answer              *awa.Self // for a ping: where its answer is stored
+
+	// For a ping that measures packet loss; see StartSample.
+	report awa.LossReport
+	sample func(lost bool)
 }
 
 // The HTTP methods and status codes that the calls use.
@@ -52,11 +56,14 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		defer cancel()
 	}
 	round := c.pool.round.Load()
-	use := func(ctx context.Context, conn net.Conn) error {
+	use := func(ctx context.Context, conn net.Conn, counted sampling) error {
 		br := c.readers.Get().(*bufio.Reader)
 		defer c.readers.Put(br)
 		br.Reset(conn)
 		usable, err := c.exchange(ctx, conn, br, addr, req, read)
+		if err == nil {
+			conn = counted.answered(conn)
+		}
 		if usable && br.Buffered() == 0 {
 			c.pool.put(addr, conn, round)
 		} else {
@@ -65,7 +72,7 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		return err
 	}
 	if conn := c.takePooled(addr, req); conn != nil {
-		err := use(ctx, conn)
+		err := use(ctx, conn, startSampling(conn, req.sample))
 		_, dead := errors.AsType[*awa.PingError](err)
 		// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
 		forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
@@ -77,12 +84,13 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 	}
 	isPing := req.answer != nil
 	if isPing {
-		return c.pingOnNewConn(ctx, addr, req, use)
+		send := func(ctx context.Context, conn net.Conn) error { return use(ctx, conn, sampling{}) }
+		return c.pingOnNewConn(ctx, addr, req, send)
 	}
 	began := time.Now()
 	conn, waited, err := c.dial(ctx, addr, "", nil)
 	if err == nil {
-		err = use(ctx, conn)
+		err = use(ctx, conn, sampling{})
 	}
 	return blameShortage(err, waited, began)
 }
@@ -93,10 +101,10 @@ func (c *Client) takePooled(addr string, req request) net.Conn {
 	if req.fresh {
 		return nil
 	}
-	conn := c.pool.get(addr)
+	conn := settled(c.pool.get(addr))
 	for conn != nil && req.once && !stillOpen(conn) {
 		conn.Close()
-		conn = c.pool.get(addr)
+		conn = settled(c.pool.get(addr))
 	}
 	return conn
 }
@@ -169,6 +177,7 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 		if req.newcomer {
 			caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
 		}
+		caller.Loss = req.report
 		wire.AddCaller(caller, add)
 	}
 	if req.hops > 0 {

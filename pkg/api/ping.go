@@ -23,19 +23,26 @@ func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, e
 // StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
 // goroutine. Connecting to an IP address needs no waiting goroutine, unless MaxOpen is set.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
+	c.startPing(ctx, addr, request{fresh: fresh}, done)
+}
+
+// startPing is the part that StartPing and StartSample share.
+func (c *Client) startPing(ctx context.Context, addr string, req request, done func(awa.Self, error)) {
 	c.pool.reserve(1)
-	dialed := time.Now()
+	req.dialed = time.Now()
 	ping := func(conn net.Conn, err error) {
 		var self awa.Self
 		if err == nil {
-			self, err = c.ping(ctx, addr, request{fresh: fresh || conn != nil, conn: conn, dialed: dialed})
+			req.conn = conn
+			req.fresh = req.fresh || conn != nil
+			self, err = c.ping(ctx, addr, req)
 		} else {
 			err = connectError(err, addr)
 		}
 		c.pool.reserve(-1)
 		done(self, err)
 	}
-	usePooled := !fresh && c.pool.has(addr)
+	usePooled := !req.fresh && c.pool.has(addr)
 	if usePooled {
 		go ping(nil, nil)
 		return
@@ -46,7 +53,7 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 	}
 }
 
-// ping sends a ping. req says only which connection to use.
+// ping sends a ping. req says only which connection to use, and what to measure.
 func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
 	var body wire.PingBody
 	req.path = wire.PathPing

@@ -70,10 +70,7 @@ func blameShortage(err error, waited time.Duration, began time.Time) error {
 // stillOpen reports whether the peer has neither closed an idle connection nor sent data, as far as the kernel knows. A
 // connection that can't be inspected counts as open.
 func stillOpen(conn net.Conn) bool {
-	if above, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		return stillOpen(above.NetConn())
-	}
-	c, ok := conn.(syscall.Conn)
+	c, ok := socketOf(conn)
 	if !ok {
 		return true
 	}

@@ -7,6 +7,7 @@ package wire
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"are-we-alive/pkg/awa"
 )
@@ -45,6 +46,8 @@ const (
 	HeaderOldList = "Awa-Old-List"
 	// HeaderInstance is the instance of the agent that asks; may be missing.
 	HeaderInstance = "Awa-Instance"
+	// HeaderLoss is the awa.LossReport of a background ping: its samples, and " link" for OwnLink; may be missing.
+	HeaderLoss = "Awa-Loss"
 	// HeaderTo is the uid of the agent that a Raft stream is meant for.
 	HeaderTo = "Awa-To"
 	// HeaderHops counts how often an edit was passed on.
@@ -87,6 +90,31 @@ func AddCaller(c awa.Caller, add func(name, value string)) {
 	add(HeaderVoters, c.Voters.String())
 	add(HeaderAddr, c.Addr)
 	add(HeaderInstance, c.Instance)
+	add(HeaderLoss, lossText(c.Loss))
+}
+
+// ownLinkMark follows the samples in HeaderLoss if the caller blames its own link.
+const ownLinkMark = " link"
+
+func lossText(r awa.LossReport) string {
+	switch {
+	case r.OwnLink:
+		return r.Samples.String() + ownLinkMark
+	case r.Samples.Len() > 0:
+		return r.Samples.String()
+	}
+	return ""
+}
+
+// lossOf parses HeaderLoss. It ignores a value that it can't read, because a ping must not fail for it.
+func lossOf(text string) awa.LossReport {
+	var r awa.LossReport
+	samples, ownLink := strings.CutSuffix(text, ownLinkMark)
+	if samples == "" || r.Samples.UnmarshalText([]byte(samples)) != nil {
+		return awa.LossReport{}
+	}
+	r.OwnLink = ownLink
+	return r
 }
 
 // CallerOf parses the headers that AddCaller writes. get returns a header's value, or "". The error for invalid
@@ -97,7 +125,7 @@ func CallerOf(get func(name string) string) (awa.Caller, error) {
 	}
 	list, err := ListOf(get)
 	c := awa.Caller{UID: get(HeaderUID), Instance: get(HeaderInstance), Addr: get(HeaderAddr), Cluster: list.Cluster,
-		History: list.History, State: list.State, Digest: list.Digest}
+		History: list.History, State: list.State, Digest: list.Digest, Loss: lossOf(get(HeaderLoss))}
 	if err == nil && max(len(c.UID), len(c.Cluster), len(c.Instance)) > awa.MaxWord {
 		err = fmt.Errorf("an id has more than %d characters", awa.MaxWord)
 	}
