@@ -35,6 +35,7 @@ import (
 
 var (
 	_ watch.Starter = (*api.Client)(nil)
+	_ watch.Sampler = (*api.Client)(nil)
 	_ watch.Prober  = (*api.Client)(nil)
 	_ watch.Memory  = (*store.Store)(nil)
 	_ events.Store  = (*store.Store)(nil)
@@ -193,7 +194,7 @@ func (d *Daemon) wire() {
 	d.webPort = d.pagePort()
 	d.agent = &agent{Daemon: d}
 	d.watch = watch.New(watch.Config{
-		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
+		Pinger: d.pings, Sampler: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Agentless: d.probers(),
 		Prober:    d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,

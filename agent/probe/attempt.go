@@ -91,7 +91,7 @@ func (a *attempt) widen(ports []awa.Port) {
 func (a *attempt) ping(life context.Context) {
 	a.isPinging = true
 	ctx, cancel := context.WithTimeout(life, pingTimeout)
-	a.cfg.Echo(ctx, a.host, func(_ time.Duration, err error) {
+	a.cfg.Echo(ctx, a.host, func(_ time.Duration, _ bool, err error) {
 		cancel()
 		a.onPinged(err == nil)
 		a.update(func() {

@@ -25,6 +25,8 @@ type Result struct {
 	Err error
 	// RTT is how long the answer took.
 	RTT time.Duration
+	// Lost is set if the node answered a repeated ICMP echo request, and not the first one.
+	Lost bool
 	// Age is 0 unless the result is that of an earlier call.
 	Age time.Duration
 	// InDoubt is set if the node counts as alive although its port has refused one attempt since.
@@ -51,8 +53,8 @@ type Connect func(ctx context.Context, host string, ports []awa.Port, done func(
 
 // Echo sends ICMP echo requests to a host until one is answered or ctx ends. It returns immediately, and calls done
 // once, from another goroutine. The error is an *awa.PingError. It has awa.ErrCantPing unless a request was sent in time
-// to be answered.
-type Echo func(ctx context.Context, host string, done func(rtt time.Duration, err error))
+// to be answered. lost is as in Result.
+type Echo func(ctx context.Context, host string, done func(rtt time.Duration, lost bool, err error))
 
 // NewTable returns the probers of all kinds. An attempt can outlast the call that began it, but ends with life.
 func NewTable(life context.Context, cfg Config) Table {

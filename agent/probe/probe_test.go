@@ -46,11 +46,11 @@ func (h *host) connect(ctx context.Context, _ string, ports []awa.Port, done fun
 	go func() { done(deliver(ctx, answer)) }()
 }
 
-func (h *host) echo(ctx context.Context, _ string, done func(time.Duration, error)) {
+func (h *host) echo(ctx context.Context, _ string, done func(time.Duration, bool, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	answer := h.ping
-	go func() { done(0, deliver(ctx, answer)) }()
+	go func() { done(0, false, deliver(ctx, answer)) }()
 }
 
 func deliver(ctx context.Context, answer error) error {

@@ -88,7 +88,7 @@ func (t *tcp) confirmByPing(ctx context.Context, s *server, done func(Result)) {
 	timeout := max(time.Until(deadline)/3, 2*s.result.RTT) // the rest is for the ports
 	pingCtx, cancel := context.WithTimeout(ctx, timeout)
 	due := s.due
-	t.cfg.Echo(pingCtx, s.host, func(_ time.Duration, err error) {
+	t.cfg.Echo(pingCtx, s.host, func(_ time.Duration, _ bool, err error) {
 		cancel()
 		hasStopped := err != nil && !errors.Is(err, awa.ErrCantPing) && ctx.Err() == nil
 		t.mu.Lock()

@@ -61,6 +61,9 @@ func (p *ping) probed(r probe.Result) {
 	provesNothing := p.isTooShort() && (timedOut || cantPing)
 	switch {
 	case r.Err == nil: // the node is online
+		if s.scope.background && s.agentless[p.i] == awa.KindPing {
+			s.w.loss.Add(node.ID, r.Lost)
+		}
 	case errors.Is(r.Err, awa.ErrShortage):
 		s.noteShortage(r.Err)
 		return

@@ -29,6 +29,7 @@ type calls struct {
 
 // Called records a request from another agent of this cluster.
 func (w *Watcher) Called(from awa.Caller) {
+	w.loss.Heard(from.UID, from.Loss)
 	l := &w.callLog
 	now := time.Now()
 	l.mu.Lock()

@@ -32,7 +32,7 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
 		}
-		if len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK) {
+		if len(n.Self.Health) > 0 || n.Loss.IsLossy() || slices.ContainsFunc(n.Checks, notOK) {
 			ids = append(ids, n.Node.ID)
 		}
 	}

@@ -73,7 +73,7 @@ func (p *ping) startAttempt() {
 	n := p.begun
 	start := time.Now()
 	p.begun++
-	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
+	p.s.send(p.ctx, p.i, n > 0, func(self awa.Self, err error) {
 		p.endAttempt(n, p.awaitOvertime(start, self, err))
 	})
 }

@@ -252,17 +252,17 @@ func (a *siteAgent) connect(ctx context.Context, _ string, _ []awa.Port, done fu
 }
 
 // echo is a probe.Echo. The servers of dead agents don't answer.
-func (a *siteAgent) echo(ctx context.Context, host string, done func(time.Duration, error)) {
+func (a *siteAgent) echo(ctx context.Context, host string, done func(time.Duration, bool, error)) {
 	go func() {
 		if a.cantPing {
-			done(0, silence(awa.ErrCantPing))
+			done(0, false, silence(awa.ErrCantPing))
 			return
 		}
 		if host != a.site.host.Host || a.send(false) == hostOff || !a.site.answersPing {
 			<-ctx.Done()
-			done(0, silence(ctx.Err()))
+			done(0, false, silence(ctx.Err()))
 			return
 		}
-		done(a.site.rtt, silence(wait(ctx, a.site.rtt)))
+		done(a.site.rtt, false, silence(wait(ctx, a.site.rtt)))
 	}()
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"are-we-alive/agent/loss"
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -60,6 +61,8 @@ type Starter interface {
 // Config is what a Watcher needs. A field must be set unless it has a default.
 type Config struct {
 	Pinger Starter
+	// Sampler replaces Pinger in background sweeps. If it is nil, the packet loss of agents is not measured.
+	Sampler Sampler
 	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds. If it has
 	// one for awa.KindPing, the servers of silent agents are pinged too.
 	Agentless probe.Table
@@ -122,6 +125,7 @@ type Watcher struct {
 
 	shared  singleflight.Group // sweeps under way, by state
 	callLog callLog
+	loss    *loss.Meter
 
 	mu           sync.Mutex
 	sightings    map[uint64]*sighting     // by node id
@@ -158,6 +162,7 @@ func New(cfg Config) *Watcher {
 		saved:        map[uint64]awa.Sighting{},
 		unsaved:      make(chan struct{}, 1),
 		callLog:      callLog{calls: map[caller]calls{}},
+		loss:         loss.NewMeter(cfg.Watch, cfg.Clock),
 	}
 	w.load()
 	return w
@@ -224,6 +229,10 @@ func (w *Watcher) conclude(s *sweep) Result {
 	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.recordSweep(s)
 	}
+	if s.scope.background && s.scope.only == nil {
+		w.loss.Update(s.own, s.statuses)
+	}
+	s.addLoss()
 	return Result{
 		Nodes:    s.known(),
 		Pinged:   s.pinged(),

@@ -352,6 +352,6 @@ func (a *agent) probers() probe.Table {
 }
 
 // noEcho is the probe.Echo of an agent that may not ping, because every loopback address would answer.
-func noEcho(_ context.Context, _ string, done func(time.Duration, error)) {
-	go done(0, &awa.PingError{Stage: awa.StageConnect, Err: awa.ErrCantPing})
+func noEcho(_ context.Context, _ string, done func(time.Duration, bool, error)) {
+	go done(0, false, &awa.PingError{Stage: awa.StageConnect, Err: awa.ErrCantPing})
 }

@@ -36,10 +36,11 @@ func New(resolve func(ctx context.Context, host string) ([]string, error)) *Send
 
 // Start sends echo requests to all addresses of host until one is answered or ctx ends. It returns immediately, and
 // calls done once, from another goroutine. done must not block, because that delays all other pings. It can call Start.
+// lost is set if the first request got no reply and a later one did.
 //
 // The error is an *awa.PingError. It has StageResolve if host has no address, and awa.ErrCantPing unless a request was
 // sent in time to be answered. Otherwise the host was silent, and the error wraps that of ctx.
-func (s *Sender) Start(ctx context.Context, host string, done func(rtt time.Duration, err error)) {
+func (s *Sender) Start(ctx context.Context, host string, done func(rtt time.Duration, lost bool, err error)) {
 	p := &ping{ctx: ctx, done: done, started: time.Now()}
 	addr, err := netip.ParseAddr(host)
 	if err == nil && addr.Zone() == "" {
@@ -50,7 +51,7 @@ func (s *Sender) Start(ctx context.Context, host string, done func(rtt time.Dura
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
-		go done(0, cantPing(net.ErrClosed))
+		go done(0, false, cantPing(net.ErrClosed))
 		return
 	}
 	s.running.Go(func() { s.lookUpAndSubmit(p, host) })
@@ -65,9 +66,9 @@ func (s *Sender) lookUpAndSubmit(p *ping, host string) {
 	addrs, err := s.lookUp(ctx, host)
 	switch {
 	case s.ctx.Err() != nil:
-		p.done(0, cantPing(net.ErrClosed))
+		p.done(0, false, cantPing(net.ErrClosed))
 	case err != nil:
-		p.done(0, err)
+		p.done(0, false, err)
 	default:
 		p.addrs = addrs
 		s.submit(p)
@@ -79,7 +80,7 @@ func (s *Sender) submit(p *ping) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.ensureLoop(); err != nil {
-		go p.done(0, cantPing(err))
+		go p.done(0, false, cantPing(err))
 		return
 	}
 	s.inbox.put(p)

@@ -46,7 +46,7 @@ func failToOpen(err error) opener {
 func start(t *testing.T, s *Sender, host string, timeout time.Duration) <-chan error {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	result := make(chan error, 1)
-	s.Start(ctx, host, func(rtt time.Duration, err error) {
+	s.Start(ctx, host, func(rtt time.Duration, lost bool, err error) {
 		cancel()
 		if err == nil && rtt <= 0 {
 			err = fmt.Errorf("round-trip time %v", rtt)
@@ -99,7 +99,7 @@ func TestLoop_losesNoReply(t *testing.T) {
 	ip := netip.MustParseAddr("127.52.0.0")
 	for range hosts {
 		ip = ip.Next()
-		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, done: func(_ time.Duration, err error) {
+		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, done: func(_ time.Duration, _ bool, err error) {
 			if err != nil {
 				t.Error(err)
 			}
@@ -221,7 +221,7 @@ func BenchmarkStart(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		slots <- struct{}{}
-		s.Start(b.Context(), "127.0.0.1", func(time.Duration, error) { <-slots })
+		s.Start(b.Context(), "127.0.0.1", func(time.Duration, bool, error) { <-slots })
 	}
 }
 

@@ -41,6 +41,8 @@ type request struct {
 	ping *ping
 	to   address
 	sent time.Time
+	// isRepeat is set if an earlier round of the ping has sent a request.
+	isRepeat bool
 }
 
 func newLoop(in *inbox, open opener) *loop {
@@ -81,9 +83,10 @@ func (l *loop) send(p *ping) {
 	now := time.Now()
 	p.rounds++
 	p.nextRound = now.Add(pauseAfter(p.rounds))
+	isRepeat := !p.firstSent.IsZero()
 	worthRetrying := false
 	for _, to := range p.addrs {
-		if err := l.write(p, to, now); err != nil {
+		if err := l.write(request{ping: p, to: to, sent: now, isRepeat: isRepeat}); err != nil {
 			p.failure = err
 			worthRetrying = worthRetrying || isShortage(err)
 		}
@@ -96,17 +99,18 @@ func (l *loop) send(p *ping) {
 	}
 }
 
-func (l *loop) write(p *ping, to address, now time.Time) error {
+func (l *loop) write(r request) error {
+	p := r.ping
 	family := l.v6
-	if to.ip.Is4() {
+	if r.to.ip.Is4() {
 		family = l.v4
 	}
 	t := token(rand.Uint64())
-	if err := family.write(to, t); err != nil {
+	if err := family.write(r.to, t); err != nil {
 		return err
 	}
 	l.unreadWrites++
-	l.requests[t] = request{ping: p, to: to, sent: now}
+	l.requests[t] = r
 	p.tokens = append(p.tokens, t)
 	if p.firstSent.IsZero() {
 		p.firstSent = time.Now()
@@ -150,6 +154,7 @@ func (l *loop) read(fd int, proto protocol) {
 		}
 		r, isOurs := l.requests[t]
 		if isOurs && r.to.matches(addressOf(from)) {
+			r.ping.lost = r.isRepeat
 			l.finish(r.ping, time.Since(r.sent), nil)
 		}
 	}
@@ -185,7 +190,7 @@ func (l *loop) finish(p *ping, rtt time.Duration, err error) {
 	for _, t := range p.tokens {
 		delete(l.requests, t)
 	}
-	p.done(rtt, err)
+	p.done(rtt, p.lost, err)
 }
 
 // close fails the pending pings and closes all descriptors.

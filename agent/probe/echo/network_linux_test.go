@@ -187,7 +187,7 @@ func TestLAN_cancel(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, l lan) {
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
-		l.Start(ctx, "198.18.9.9", func(_ time.Duration, err error) { result <- err })
+		l.Start(ctx, "198.18.9.9", func(_ time.Duration, _ bool, err error) { result <- err })
 		wantSilence(t, <-start(t, l.Sender, "198.18.9.9", 300*time.Millisecond))
 		cancel()
 		wantError(t, <-result, awa.CauseOther, "connect: context canceled")

@@ -15,7 +15,7 @@ const enoughTime = time.Second
 // ping is one call of Start.
 type ping struct {
 	ctx     context.Context
-	done    func(rtt time.Duration, err error)
+	done    func(rtt time.Duration, lost bool, err error)
 	started time.Time
 	addrs   []address
 
@@ -24,6 +24,7 @@ type ping struct {
 	firstSent time.Time // zero until a write succeeds
 	failure   error     // of the last write that failed
 	tokens    []token   // of the requests that were sent
+	lost      bool      // the reply was to a repeated request
 	finished  bool
 }
 

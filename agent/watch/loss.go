@@ -1,0 +1,67 @@
+package watch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Sampler starts pings that measure packet loss. It must be safe for concurrent use.
+type Sampler interface {
+	// StartSample is like Starter.StartPing on a kept connection, and also sends report. If the ping is a sample, it
+	// calls sample once, up to a second after done.
+	StartSample(ctx context.Context, addr string, report awa.LossReport, sample func(lost bool), done func(awa.Self, error))
+}
+
+// Loss returns the fields of this agent's ping answer that have its measurements. They must not be modified.
+func (w *Watcher) Loss() (*awa.Loss, *awa.Echoes) { return w.loss.Own() }
+
+// send starts an attempt to ping the agent of node i. Only background sweeps take samples: they come at a steady rate,
+// and a live sweep of thousands of nodes can overflow a queue by itself.
+func (s *sweep) send(ctx context.Context, i int, fresh bool, done func(awa.Self, error)) {
+	w := s.w
+	n := &s.nodes[i]
+	isSample := s.scope.background && !fresh && w.cfg.Sampler != nil && n.UID != s.ours.UID
+	if !isSample {
+		w.cfg.Pinger.StartPing(ctx, n.Addr(), fresh, done)
+		return
+	}
+	id := n.ID
+	w.cfg.Sampler.StartSample(ctx, n.Addr(), w.loss.Report(id), func(lost bool) { w.loss.Add(id, lost) }, done)
+}
+
+// addLoss sets the packet loss of the online nodes.
+func (s *sweep) addLoss() {
+	for i := range s.statuses {
+		st := &s.statuses[i]
+		switch {
+		case st.Verdict != awa.Online:
+		case s.agentless[i] == awa.KindPing:
+			st.Loss = s.w.loss.Of(st.Node.ID)
+		case st.Self != nil:
+			st.Loss = lossBy(st.Self.Loss, st.Skew)
+		}
+	}
+}
+
+// lossBy returns an agent's loss with times by this agent's clock, given how far the other clock is ahead.
+func lossBy(theirs *awa.Loss, skew time.Duration) *awa.Loss {
+	seconds := int64(skew.Round(time.Second).Seconds())
+	if !theirs.IsLossy() || seconds == 0 {
+		return theirs
+	}
+	shift := func(since int64) int64 { return min(max(since-seconds, 0), awa.MaxUnix) }
+	ours := *theirs
+	if theirs.Link != nil {
+		link := *theirs.Link
+		link.Since = shift(link.Since)
+		ours.Link = &link
+	}
+	ours.Paths = slices.Clone(theirs.Paths)
+	for i := range ours.Paths {
+		ours.Paths[i].Since = shift(ours.Paths[i].Since)
+	}
+	return &ours
+}
