@@ -89,6 +89,9 @@ func recentPercent(paths []awa.Samples) float64 {
 			best = recent
 		}
 	}
+	if best.samples < all.samples {
+		best.lost-- // the beginning was chosen to be a lost sample
+	}
 	return best.percent()
 }
 
