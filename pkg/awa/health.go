@@ -36,6 +36,10 @@ const (
 	Unlisted HealthCode = "UNLISTED"
 	// NotReached: others can't reach an agent at the address that it registered.
 	NotReached HealthCode = "NOT_REACHED"
+	// UnexpectedReboot: a server went down without a shutdown, and is back. See HealthCode.Derived.
+	UnexpectedReboot HealthCode = "UNEXPECTED_REBOOT"
+	// PacketLoss: a node's link, or a path between two nodes, loses packets. See HealthCode.Derived.
+	PacketLoss HealthCode = "PACKET_LOSS"
 	// OldList: an agent knows that its answer lacks changes that another agent has, or that it has acknowledged.
 	OldList HealthCode = "OLD_LIST"
 	// SetAside: an agent saved changes that only it had to a file, which still needs attention.
@@ -96,6 +100,8 @@ var healthCodes = []healthCode{
 	{Unlisted, SeverityWarning, "%s says that it is not on the list", "stop the agent, or see why with `awa-agent doctor`"},
 	{NotNotified, SeverityWarning, "%s can't send notifications", "run `awa-agent doctor --notify`"},
 	{OldList, SeverityWarning, "the node list of %s is old", "if this lasts, run `journalctl -u awa-agent -e`"},
+	{UnexpectedReboot, SeverityWarning, "%s rebooted unexpectedly", "run `journalctl -b -1 -e`"},
+	{PacketLoss, SeverityWarning, "%s is losing packets", "check its cable and switch port"},
 	{SetAside, SeverityOK, "%s saved changes that only it had to a file", "run `check_awa -v` to see the file"},
 	{OtherName, SeverityOK, "the server of %s has another name now", "run `check_awa -v` to see how to rename its node"},
 	{LastMajority, SeverityOK, "%s reports that one more lost voter blocks changes", ""},
@@ -120,6 +126,10 @@ func HealthCodes() []HealthCode {
 func (c HealthCode) Quiet() bool {
 	return c == Isolated || c == ClockSkew || c == Behind || c == NoKey || c == LastMajority
 }
+
+// Derived reports whether readers derive the code from a node's Crash or Loss. Such a code is never in Self.Health or
+// ClusterStatus.Health, because released programs warn of a code that they don't know.
+func (c HealthCode) Derived() bool { return c == UnexpectedReboot || c == PacketLoss }
 
 // Severity returns the code's default severity. An unknown code comes from a newer version and may matter, so it is
 // a warning. SetAside is more severe while its Condition.Since is recent.

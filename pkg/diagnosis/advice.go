@@ -10,7 +10,7 @@ import (
 
 // Advice says what to do first, and where.
 func (f Finding) Advice() awa.Advice {
-	if f.IsHealthCode() {
+	if f.isCondition() {
 		advice := awa.Advice{Do: f.Do}
 		if advice.HasCommand() {
 			advice.On = cmp.Or(f.Names(), f.Observer)
@@ -31,7 +31,7 @@ func (f Finding) advice() wording {
 		w.do = "check the network of {cutOff} first"
 	case f.CutOff != "":
 		w.do = "check the network of {cutOff}, then the power of {nodes}"
-	case f.Cause == NoAnswer && (f.Label != "" || len(f.Nodes) > words.Few):
+	case f.Cause == NoAnswer && f.isMany():
 		w.do = "check what they share: power, switch, uplink"
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
 		w.do += ", and whether a firewall blocks {probe}"
@@ -39,6 +39,14 @@ func (f Finding) advice() wording {
 		w.do = "bring back {watchers}, or give another agent the label {watchFrom}"
 	case f.Cause == Unreachable && f.AnswersPing:
 		w.do = "check the firewalls between {observer} and {nodes}"
+	case f.Cause == Crashed && len(f.Nodes) > 1:
+		w.do += ". If they went down together, check what they share: power, hypervisor"
+	case f.Cause == LosesPackets && f.isMany():
+		w.do = "check what they share: switch, uplink"
+	case f.Cause == LosesPackets && f.Loss.MaybeElsewhere:
+		w.do += ", then the network between [it|them] and the agents"
+	case f.Cause == LossyPath && len(f.Loss.Paths) > 1:
+		w.do = "check what the paths share, starting with the route {worstPath}"
 	}
 	isSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
 	if isSilent && len(f.ReportedBy) > 0 && f.CutOff == "" { // the observer may have no route
@@ -52,6 +60,9 @@ func (f Finding) advice() wording {
 	}
 	return w
 }
+
+// isMany reports whether there are so many subjects that they probably share one fault.
+func (f Finding) isMany() bool { return f.Label != "" || len(f.Nodes) > words.Few }
 
 // withWatcherLimit adds the advice to limit which agents watch the subjects.
 func (f Finding) withWatcherLimit(w wording) wording {

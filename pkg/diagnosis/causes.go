@@ -8,7 +8,7 @@ import (
 )
 
 // Cause identifies what is wrong. It appears in JSON, so its values don't change. The cause of a health code is the
-// code itself.
+// code itself, except for LossyPath.
 type Cause string
 
 // The causes of an offline node.
@@ -72,6 +72,13 @@ const (
 	CheckFlapping Cause = "check_flapping"
 	ClockDiffers  Cause = "clock_differs"
 	OwnClockWrong Cause = "own_clock_wrong"
+)
+
+// The causes with a derived health code; see awa.HealthCode.Derived. LossyPath has the code awa.PacketLoss too.
+const (
+	Crashed            = Cause(awa.UnexpectedReboot)
+	LosesPackets       = Cause(awa.PacketLoss)
+	LossyPath    Cause = "lossy_path"
 )
 
 // Causes returns all causes that this version knows, including the health codes, in alphabetical order.
@@ -214,7 +221,17 @@ var wordings = map[Cause]wording{
 	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},
 		why: "it differs from most agents, by about {detail}", on: "{nodes}", do: setNTP},
 
-	// The details and advice of a health code come with its awa.Condition.
+	Crashed: {title: title{"{Nodes} rebooted unexpectedly",
+		"The unexpected [reboot|reboots] of {nodes} [is|are] no longer a warning", ""},
+		why: "crash or power loss{downtime}", on: "{nodes}", do: "run `journalctl -b -1 -e`"},
+	LosesPackets: {title: title{"{Nodes} [is|are] {still}losing packets", "{Nodes} [has|have] stopped losing packets",
+		"{Nodes} [was|were] losing packets"},
+		why: "{loss}", do: "check the cable and switch port of {nodes}"},
+	LossyPath: {title: title{"Packets are {still}being lost {paths}", "Packets are no longer being lost {paths}",
+		"Packets were being lost {paths}"},
+		why: "{loss}", do: "check the route {worstPath}, then the cable and switch port at both ends"},
+
+	// The details and advice of any other health code come with its awa.Condition.
 	Cause(awa.OtherCluster): code("{Nodes} {still}[belongs|belong] to another cluster",
 		"{Nodes} no longer [belongs|belong] to another cluster"),
 	Cause(awa.OtherHistory): code("{Nodes} {still}[follows|follow] another node list",

@@ -96,7 +96,7 @@ func withoutRepeats(all []awa.Condition) []awa.Condition {
 
 // codesOf returns the health codes of a node: those that its agent reports, and those that its answer shows.
 func (a Agent) codesOf(n *awa.NodeStatus) []awa.HealthCode {
-	codes := slices.Clone(n.Ails)
+	codes := slices.DeleteFunc(slices.Clone(n.Ails), awa.HealthCode.Derived)
 	if n.Verdict != awa.Online {
 		return codes
 	}

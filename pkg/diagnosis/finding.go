@@ -64,6 +64,10 @@ type Finding struct {
 	Changes int
 	// CheckState is the state of a local check.
 	CheckState awa.CheckState
+	// Down is when the subjects of Crashed were down. For them, Since is when the first one was back.
+	Down Downtime
+	// Loss is the evidence for LosesPackets and LossyPath.
+	Loss Loss
 
 	// Detail is quoted as it is: an error, the output of a local check, or what an agent says about a health code.
 	Detail string
@@ -85,7 +89,24 @@ func (f Finding) Name() string {
 }
 
 // IsHealthCode reports whether the finding is a health code.
-func (f Finding) IsHealthCode() bool { return f.Cause == Cause(f.Code) }
+func (f Finding) IsHealthCode() bool { return f.Cause == Cause(f.Code) || f.Cause == LossyPath }
+
+// isCondition reports whether the finding is a health code whose details and advice come with an awa.Condition.
+func (f Finding) isCondition() bool { return f.IsHealthCode() && !f.Code.Derived() }
+
+// withText returns the finding about a derived health code with its Text.
+func (f Finding) withText() Finding {
+	f.Text = f.Line() + ". " + f.Advice().String()
+	return f
+}
+
+// unixTime returns the time of Unix seconds, of which 0 means unknown.
+func unixTime(seconds int64) time.Time {
+	if seconds == 0 {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0)
+}
 
 // IsAboutNodes reports whether the subjects themselves are the problem: they are not online, or are flapping.
 func (f Finding) IsAboutNodes() bool { return f.Verdict != "" }
@@ -96,7 +117,8 @@ func (f Finding) IsNotChecked() bool {
 }
 
 // Diagnose returns a finding for each problem in a status, including those under maintenance and health codes that need
-// no action: first the nodes and their local checks in the order of the list, then the clocks, then the health codes.
+// no action: first the nodes with their local checks, reboots and links in the order of the list, then the lossy paths,
+// the clocks and the other health codes. A node can be the subject of several lossy paths.
 // now supplies the reader's time zone, and decides whether a maintenance lasts.
 func Diagnose(st awa.ClusterStatus, now time.Time) []Finding { return newView(st, now).findings() }
 
@@ -115,7 +137,10 @@ func (v *view) findings() []Finding {
 			all = append(all, f)
 		}
 		all = append(all, v.ofChecks(n)...)
+		all = append(all, v.ofCrash(n)...)
+		all = append(all, v.ofLink(n)...)
 	}
+	all = append(all, v.ofPaths()...)
 	all = append(all, v.ofClocks()...)
 	for _, c := range v.Health {
 		all = append(all, v.ofCondition(c))
@@ -135,6 +160,8 @@ type view struct {
 	// agents returns the result of agentsOf. watchers has the results of watchersOf, by LabelsText.
 	agents   func() []*awa.NodeStatus
 	watchers map[string][]*awa.NodeStatus
+	// positions returns the result of positionsOf.
+	positions func() map[string]int
 	// otherAgents counts the registered agents apart from the observer.
 	otherAgents int
 	// affected has the nodes that have a health code, by awa.NameKey.
@@ -148,6 +175,7 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
 	v.keyLead = sync.OnceValue(func() int { return keyLead(st) })
 	v.agents = sync.OnceValue(func() []*awa.NodeStatus { return agentsOf(st) })
+	v.positions = sync.OnceValue(func() map[string]int { return positionsOf(st) })
 	v.watchers = map[string][]*awa.NodeStatus{}
 	if !st.SweptAt.IsZero() {
 		v.sweptAt = st.SweptAt.In(now.Location())
@@ -188,9 +216,7 @@ func (v *view) ofChecks(n *awa.NodeStatus) (all []Finding) {
 		f.CheckState = c.State
 		f.Changes = c.Flapping
 		f.Detail = awa.CleanText(c.Text)
-		if c.Since != 0 {
-			f.Since = time.Unix(c.Since, 0)
-		}
+		f.Since = unixTime(c.Since)
 		switch {
 		case flapping:
 			f.Cause = CheckFlapping
@@ -207,9 +233,7 @@ func (v *view) ofCondition(c awa.Condition) Finding {
 	f := Finding{Cause: Cause(c.Code), Code: c.Code, Severity: SeverityOf(c, v.ClusterStatus, v.now),
 		Observer: v.Agent, At: v.sweptAt, Text: c.Text}
 	f.Detail, f.Do = c.Parts()
-	if c.Since != 0 {
-		f.Since = time.Unix(c.Since, 0)
-	}
+	f.Since = unixTime(c.Since)
 	if c.Agent != "" {
 		n := v.affected[awa.NameKey(c.Agent)]
 		if n == nil { // the agent is not on the list

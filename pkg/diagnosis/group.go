@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -23,11 +24,16 @@ func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 		}
 		index[keyOf(f)] = len(groups)
 		f.Nodes = slices.Clone(f.Nodes)
+		f.Loss.Paths = slices.Clone(f.Loss.Paths)
 		groups = append(groups, f)
 	}
 	labels := labelCounter{list: list}
 	for i := range groups {
 		g := &groups[i]
+		if g.Cause == LossyPath { // a label of the subjects would say nothing about the other ends
+			g.Nodes = distinct(g.Nodes)
+			continue
+		}
 		g.Label = labels.common(g.Nodes)
 		observerIsCutOff := g.CutOff != "" && g.CutOff == g.Observer
 		g.Everyone = g.IsAboutNodes() && observerIsCutOff && len(g.Nodes) == len(list)-1
@@ -48,11 +54,13 @@ type groupKey struct {
 	noSubject  bool
 	lapsed     bool
 	prober     string
+	// maybeElsewhere keeps the nodes whose links are blamed apart from those that may only have lossy peers.
+	maybeElsewhere bool
 }
 
 func keyOf(f Finding) groupKey {
 	key := groupKey{cause: f.Cause, severity: f.Severity, verdict: f.Verdict, code: f.Code, checkState: f.CheckState,
-		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapsed: f.Lapsed}
+		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapsed: f.Lapsed, maybeElsewhere: f.Loss.MaybeElsewhere}
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()
@@ -78,9 +86,9 @@ func (f *Finding) add(other Finding) {
 		f.Severity = other.Severity
 		f.Verdict = other.Verdict
 	}
-	if !other.Since.IsZero() && (f.Since.IsZero() || other.Since.Before(f.Since)) {
-		f.Since = other.Since
-	}
+	f.Since = earliest(f.Since, other.Since)
+	f.Down = f.Down.merge(other.Down)
+	f.Loss.add(other.Loss)
 	if other.Announced.Before(f.Announced) {
 		f.Announced = other.Announced
 		f.Grace = other.Grace
@@ -106,6 +114,14 @@ func (f *Finding) add(other Finding) {
 	if f.Do != other.Do {
 		f.Do = f.Code.Condition("").Do
 	}
+}
+
+// earliest returns the earlier of two times, of which zero means unknown.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
+		return b
+	}
+	return a
 }
 
 // WorstFirst compares findings for sorting.

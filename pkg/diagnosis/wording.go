@@ -109,21 +109,21 @@ func (f Finding) WhySentence() string {
 // repeatsHeadline reports whether a health code has only its usual detail, which says no more than its headline.
 func (f Finding) repeatsHeadline() bool {
 	_, known := wordings[f.Cause]
-	return known && f.IsHealthCode() && f.Detail == f.Code.Condition(f.Name()).Detail
+	return known && f.isCondition() && f.Detail == f.Code.Condition(f.Name()).Detail
 }
 
-// Line is the problem in one short line: "db1 is offline: no answer". Of a health code it has only the headline, unless
-// that can't say which agent or how much.
+// Line is the problem in one short line: "db1 is offline: no answer". Of an awa.Condition it has only the headline,
+// unless that can't say which agent or how much.
 func (f Finding) Line() string {
-	isHealthCode := f.IsHealthCode()
+	isCondition := f.isCondition()
 	isAboutVoters := f.title() == readOnly || f.Code == awa.LastMajority
 	isAboutUnknownAgent := len(f.Nodes) == 0 && !isAboutVoters
 	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent
 	why := f.Why()
 	switch {
-	case why == "", isHealthCode && !needsDetail:
+	case why == "", isCondition && !needsDetail:
 		return f.Headline()
-	case isHealthCode:
+	case isCondition:
 		return why
 	default:
 		return f.Headline() + ": " + why
@@ -258,6 +258,14 @@ func (f Finding) field(name string) string {
 		return f.apart()
 	case "changes":
 		return f.changes()
+	case "downtime":
+		return f.downtime()
+	case "loss":
+		return f.Loss.text()
+	case "paths":
+		return f.paths()
+	case "worstPath":
+		return f.worstPath()
 	case "check":
 		check, _ := f.Code.CheckName()
 		return check
