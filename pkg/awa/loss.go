@@ -34,6 +34,8 @@ type LossyPath struct {
 	From    string  `json:"from"` // name of the agent
 	Percent float64 `json:"percent"`
 	Since   int64   `json:"since,omitempty"` // as in LossyLink
+	// Reversed is set if the packets get lost on their way to From. Only a status of named nodes has such paths.
+	Reversed bool `json:"reversed,omitempty"`
 }
 
 // IsLossy reports whether the node's link or one of its paths is blamed for losing packets.
