@@ -254,7 +254,7 @@ func (v *view) ofCondition(c awa.Condition) Finding {
 }
 
 // Undecided reports whether a status can't show if a node's health code or local check is still a problem, because the
-// node doesn't answer, the check has no result yet, or the node's clock was not compared.
+// node doesn't answer, the check has no result yet, the node's clock was not compared, or its loss is not measured yet.
 func Undecided(n *awa.NodeStatus, code awa.HealthCode) bool {
 	pending := func(c awa.CheckResult) bool { return c.State == awa.CheckPending && c.Code() == code }
 	switch {
@@ -262,6 +262,8 @@ func Undecided(n *awa.NodeStatus, code awa.HealthCode) bool {
 		return true
 	case code == awa.ClockSkew:
 		return n.SkewError == 0
+	case code == awa.PacketLoss:
+		return awaitsLoss(n)
 	}
 	return slices.ContainsFunc(n.Checks, pending)
 }

@@ -142,3 +142,46 @@ func TestAgent_Facts_haveNoDerivedCodes(t *testing.T) {
 		t.Errorf("released programs would warn of %v", all)
 	}
 }
+
+func TestWithPathsAtBothEnds(t *testing.T) {
+	sender := with(online("web1"), func(n *awa.NodeStatus) { n.Loss = &awa.Loss{Percent: 5} })
+	for maintained := -1; maintained < 2; maintained++ {
+		ends := []awa.NodeStatus{sender, lossyFrom("db1", "web1", 20)}
+		if maintained >= 0 {
+			ends[maintained].Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
+		}
+		for _, n := range WithPathsAtBothEnds(statusOf(ends...), now)[1:] {
+			all := DiagnosePart(awa.ClusterStatus{Nodes: []awa.NodeStatus{n}}, now)
+			warns := len(all) == 1 && !all[0].Maintained && all[0].Loss.Most == 20 && len(all[0].Concerned()) == 2
+			if warns != (maintained < 0) {
+				t.Errorf("%s alone, with end %d under maintenance: %+v", n.Node.Name, maintained, all)
+			}
+		}
+		if len(ends[0].Loss.Paths) != 0 || len(ends[1].Loss.Paths) != 1 {
+			t.Fatal("the status was modified")
+		}
+	}
+}
+
+func TestUndecided_packetLoss(t *testing.T) {
+	runsFor := func(d time.Duration, loss *awa.Loss) awa.NodeStatus {
+		n := online("db1")
+		n.Self = &awa.Self{Time: now.Unix(), Started: now.Add(-d).Unix()}
+		n.Loss = loss
+		return n
+	}
+	for name, test := range map[string]struct {
+		node awa.NodeStatus
+		want bool
+	}{
+		"measured":                {runsFor(time.Minute, &awa.Loss{}), false},
+		"not measured yet":        {runsFor(time.Minute, nil), true},
+		"not measured any more":   {runsFor(time.Hour, nil), false},
+		"not reported as a fault": {online("db1"), false},
+		"offline":                 {silent("db1"), true},
+	} {
+		if got := Undecided(&test.node, awa.PacketLoss); got != test.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

@@ -18,6 +18,8 @@ type Loss struct {
 	Least, Most float64
 	// SeenBy and Of are as in awa.LossyLink. They are 0 for a path, and for a group whose subjects differ in them.
 	SeenBy, Of int
+	// Unblamed is set for the findings of UnblamedLosses.
+	Unblamed bool
 	// MaybeElsewhere is set if the evidence doesn't show that the subject's own link is at fault.
 	MaybeElsewhere bool
 	// Paths are the lossy paths, the worst first: one before Group. HasMorePaths is set if agents left some out.
@@ -54,12 +56,26 @@ func distinct(nodes []awa.Node) []awa.Node {
 	})
 }
 
-// hasLoss reports whether a node's loss is measured and matters. That of a dead node is from before its death.
-func hasLoss(n *awa.NodeStatus) bool { return n.Loss != nil && !IsDead(n.Verdict) }
+// HasLoss reports whether a node's loss is measured and matters. That of a dead node is from before its death.
+func HasLoss(n *awa.NodeStatus) bool { return n.Loss != nil && !IsDead(n.Verdict) }
+
+// lossWindow is the time over which loss is measured. An agent that has no figure by then won't get one.
+const lossWindow = 10 * time.Minute
+
+// awaitsLoss reports whether a node's loss is not measured yet, because the agent that counts it was just started.
+func awaitsLoss(n *awa.NodeStatus) bool {
+	switch {
+	case n.Loss != nil:
+		return false
+	case n.Node.Kind() == awa.KindPing:
+		return len(n.ReportedBy) == 0 && n.Told == 0
+	}
+	return n.Self != nil && n.Self.Time-n.Self.Started < int64(lossWindow.Seconds())
+}
 
 // ofLink returns the finding about a node whose link is blamed for losing packets.
 func (v *view) ofLink(n *awa.NodeStatus) []Finding {
-	if !hasLoss(n) || n.Loss.Link == nil {
+	if !HasLoss(n) || n.Loss.Link == nil {
 		return nil
 	}
 	return []Finding{v.ofLoss(n)}
@@ -70,7 +86,7 @@ func (v *view) ofLink(n *awa.NodeStatus) []Finding {
 func UnblamedLosses(st awa.ClusterStatus, now time.Time) (all []Finding) {
 	v := newView(st, now)
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; hasLoss(n) && n.Loss.Link == nil {
+		if n := &v.Nodes[i]; HasLoss(n) && n.Loss.Link == nil {
 			all = append(all, v.ofLoss(n))
 		}
 	}
@@ -81,7 +97,7 @@ func UnblamedLosses(st awa.ClusterStatus, now time.Time) (all []Finding) {
 func (v *view) ofLoss(n *awa.NodeStatus) Finding {
 	f := v.newWarning(n.Node, LosesPackets)
 	f.Code = awa.PacketLoss
-	f.Loss = Loss{Least: n.Loss.Percent, Most: n.Loss.Percent, MaybeElsewhere: true}
+	f.Loss = Loss{Least: n.Loss.Percent, Most: n.Loss.Percent, Unblamed: n.Loss.Link == nil, MaybeElsewhere: true}
 	if link := n.Loss.Link; link != nil {
 		f.Since = unixTime(link.Since)
 		f.Loss.SeenBy = link.SeenBy
@@ -96,7 +112,7 @@ func (v *view) ofLoss(n *awa.NodeStatus) Finding {
 func (v *view) ofPaths() (all []Finding) {
 	index := map[[2]string]int{} // in all, by the keys of the ends
 	for to := range v.Nodes {
-		if !hasLoss(&v.Nodes[to]) {
+		if !HasLoss(&v.Nodes[to]) {
 			continue
 		}
 		for _, reported := range v.Nodes[to].Loss.Paths {
@@ -159,6 +175,7 @@ func (l *Loss) add(other Loss) {
 	l.Least = min(l.Least, other.Least)
 	l.Most = max(l.Most, other.Most)
 	l.Paths = append(l.Paths, other.Paths...)
+	l.Unblamed = l.Unblamed && other.Unblamed
 	l.HasMorePaths = l.HasMorePaths || other.HasMorePaths
 	if l.SeenBy != other.SeenBy || l.Of != other.Of {
 		l.SeenBy = 0
