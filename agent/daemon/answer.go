@@ -10,6 +10,7 @@ import (
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/ratelog"
 )
 
@@ -82,7 +83,7 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	pinged := result.Nodes
 	result.Nodes = watch.Merge(a.watch.Last().Nodes, pinged)
 	s := a.status(result, acknowledged)
-	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n awa.NodeStatus) bool {
+	s.Nodes = slices.DeleteFunc(diagnosis.WithPathsAtBothEnds(s, a.cfg.Clock()), func(n awa.NodeStatus) bool {
 		isRequested := slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() })
 		if !isRequested {
 			return true
