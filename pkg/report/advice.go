@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// advise adds the advice for the worst few findings that are not health codes, and counts the rest.
+// advise adds the advice for the worst few findings that are not conditions, and counts the rest.
 func (t *table) advise(r Result) {
 	all := filter(r.findings, func(f finding) bool { return !f.isCondition() && f.Advice().Do != "" })
 	shown := all
@@ -19,7 +19,7 @@ func (t *table) advise(r Result) {
 		advice := f.Advice()
 		subjects := ""
 		if len(r.findings) > 1 && advice.On == "" {
-			subjects = safe(cmp.Or(f.Label, f.Names())) + ": "
+			subjects = safe(cmp.Or(f.Label, words.Names(f.names(), maxNames))) + ": "
 		}
 		t.addSentence("", subjects+adviceText(advice))
 		if f.Note != "" {
@@ -32,17 +32,32 @@ func (t *table) advise(r Result) {
 }
 
 // conditions adds the wanted health codes, each with its advice. Without -vv, many agents with one code share a line.
-// The queried agent keeps its own line, because only that has details.
+// The queried agent keeps its own line, because only that has details. Derived codes appear only with -vv, and without
+// the advice, which advise has added.
 func (t *table) conditions(r Result, wanted func(finding) bool) {
 	isOwn := func(f finding) bool { return f.Name() == r.Status.Agent }
 	isOther := func(f finding) bool { return !isOwn(f) }
 	for _, same := range groupBy(filter(r.health, wanted), func(f finding) awa.HealthCode { return f.Code }) {
+		if same[0].Code.Derived() {
+			t.derivedCodes(same)
+			continue
+		}
 		if len(same) > few && t.o.Verbose < 2 {
 			same = append(filter(same, isOwn), r.group(filter(same, isOther))...)
 		}
 		for _, f := range same {
 			t.condition(f)
 		}
+	}
+}
+
+// derivedCodes adds a line for each finding with -vv: "PACKET_LOSS: db1 is losing packets: about 16%".
+func (t *table) derivedCodes(all []finding) {
+	if t.o.Verbose < 2 {
+		return
+	}
+	for _, f := range all {
+		t.addSentence("", string(f.Code)+": "+safe(f.Line()))
 	}
 }
 

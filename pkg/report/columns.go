@@ -9,7 +9,7 @@ import (
 )
 
 // cells is one table row, with a text for each column.
-type cells [8]string
+type cells [9]string
 
 // The columns.
 const (
@@ -17,6 +17,7 @@ const (
 	columnStatus
 	columnSince
 	columnRTT
+	columnLoss
 	columnProbed
 	columnAddr
 	columnLabels
@@ -24,7 +25,7 @@ const (
 )
 
 // heads are the names of the columns.
-var heads = cells{"Name", "Status", "Since", "RTT", "Probed", "Host:Port", "Labels", "Why"}
+var heads = cells{"Name", "Status", "Since", "RTT", "Loss", "Probed", "Host:Port", "Labels", "Why"}
 
 // gap separates two columns.
 const gap = "  "
@@ -33,8 +34,8 @@ const gap = "  "
 // width; 0 removes the column.
 var shrinkSteps = [...]struct{ column, to int }{
 	{columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnName, 32}, {columnWhy, 31}, {columnLabels, 0},
-	{columnAddr, 0}, {columnWhy, 24}, {columnRTT, 0}, {columnProbed, 0}, {columnName, 16}, {columnWhy, 0},
-	{columnSince, 0}, {columnName, 1},
+	{columnAddr, 0}, {columnWhy, 24}, {columnRTT, 0}, {columnProbed, 0}, {columnLoss, 0}, {columnName, 16},
+	{columnWhy, 0}, {columnSince, 0}, {columnName, 1},
 }
 
 // fit returns column widths that fit into the terminal width; 0 omits a column. If terminal is 0, each column is as
@@ -45,7 +46,8 @@ func fit(rows []cells, terminal int) widths {
 		for _, row := range rows {
 			natural[column] = max(natural[column], displayWidth(row[column]))
 		}
-		showsEmpty := terminal == 0 && column != columnProbed // only nodes without an agent have an age
+		isOptional := column == columnProbed || column == columnLoss // many lists have no such value
+		showsEmpty := terminal == 0 && !isOptional
 		if showsEmpty || natural[column] > 0 {
 			natural[column] = max(natural[column], len(heads[column]))
 		}

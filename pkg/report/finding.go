@@ -14,10 +14,11 @@ import (
 // lines of printable characters, but they are not escaped for a plugin's output.
 type Finding struct {
 	State State // OK if the rules don't count it as a problem
-	// Cause identifies what is wrong, such as "agent_down". The cause of a health code is the code.
+	// Cause identifies what is wrong, such as "agent_down". The cause of a health code is the code, except
+	// for "lossy_path".
 	Cause string
 	Code  awa.HealthCode // set for a health code only
-	Nodes []string       // the names of all subjects; none for a problem of the node list
+	Nodes []string       // the names of all subjects, or of the ends of lossy paths; none for a problem of the node list
 	Label string         // a label that exactly these nodes have, or ""
 	Since time.Time      // the earliest among the nodes; zero if unknown
 
@@ -65,11 +66,16 @@ func (f finding) line() string {
 	return f.Line()
 }
 
+// names returns the names of the nodes that the finding is about.
+func (f finding) names() []string {
+	return each(f.Concerned(), func(n awa.Node) string { return n.Name })
+}
+
 // isAbsence reports whether the finding is about nodes that are not online.
 func (f finding) isAbsence() bool { return f.IsAboutNodes() && f.Verdict != awa.Online }
 
 // isCondition reports whether the finding is a health code that an agent sent.
-func (f finding) isCondition() bool { return f.IsHealthCode() && f.measured == "" }
+func (f finding) isCondition() bool { return f.IsHealthCode() && f.measured == "" && !f.Code.Derived() }
 
 // isQuiet reports whether the finding is a health code that appears only with -vv.
 func (f finding) isQuiet() bool { return f.state == OK && f.Code.Quiet() && f.isCondition() }
@@ -83,7 +89,7 @@ func (f finding) export() Finding {
 	exported := Finding{
 		State:    f.state,
 		Cause:    string(f.Cause),
-		Nodes:    each(f.Nodes, func(n awa.Node) string { return n.Name }),
+		Nodes:    f.names(),
 		Label:    f.Label,
 		Since:    f.Since,
 		Headline: visible(f.headline()),
@@ -91,7 +97,7 @@ func (f finding) export() Finding {
 		Advice:   awa.Advice{On: printable(advice.On), Do: printable(advice.Do)},
 		Note:     f.Note,
 	}
-	if f.isCondition() {
+	if f.isCondition() || f.Code.Derived() {
 		exported.Code = f.Code
 	}
 	return exported

@@ -25,7 +25,7 @@ type Format struct {
 
 // Options are what may be written besides the result.
 type Options struct {
-	Verbose      int  // 1 adds the table to a plugin's line; 2 also adds health codes that need no action
+	Verbose      int  // 1 adds the table to a plugin's line; 2 adds the loss, and health codes that need no action
 	NodePerfdata bool // the round trip of each node
 	Mesh         bool // who does not see whom
 

@@ -89,7 +89,7 @@ func checkLine(t *testing.T, s string) {
 }
 
 // perfItem matches one perfdata value. It is stricter than the plugin guidelines: no quotes, no U, no exponent.
-var perfItem = regexp.MustCompile(`^([a-z_]{1,19})=-?[0-9]+(\.[0-9]+)?(s?)(;[@~:.0-9-]*){0,2}(;[0-9.]*){0,2}$`)
+var perfItem = regexp.MustCompile(`^([a-z_]{1,19})=-?[0-9]+(\.[0-9]+)?([s%]?)(;[@~:.0-9-]*){0,2}(;[0-9.]*){0,2}$`)
 
 // nodeItem matches one value of the per-node perfdata.
 var nodeItem = regexp.MustCompile(`^rtt-[A-Za-z0-9._~-]{1,15}=[0-9]+\.[0-9]{6}s$`)
@@ -108,7 +108,7 @@ func checkPerfdata(t *testing.T, line string, form *regexp.Regexp) {
 	}
 }
 
-// checkInflux fails unless Influx's decoder reads a line for the cluster and for each node, with no key twice.
+// checkInflux fails unless Influx's decoder reads a line for the cluster, each code and each node, with no key twice.
 func checkInflux(t *testing.T, s string, r report.Result) {
 	t.Helper()
 	lines := 0
@@ -129,7 +129,7 @@ func checkInflux(t *testing.T, s string, r report.Result) {
 			t.Errorf("time %v: %v in %q", at, err, s)
 		}
 	}
-	if lines != 1+r.Counts.All() || lines != strings.Count(s, "\n") {
+	if lines != 1+len(r.Conditions())+r.Counts.All() || lines != strings.Count(s, "\n") {
 		t.Errorf("%d points in %q", lines, s)
 	}
 }
@@ -169,6 +169,12 @@ func generate(rnd *rand.Rand, texts []string) report.Result {
 		}
 		if rnd.IntN(5) == 0 {
 			maintained(n)
+		}
+		if rnd.IntN(4) == 0 {
+			crashed(time.Duration(rnd.IntN(90)) * time.Minute)(n)
+		}
+		if losses := []func(*node){lossyLink(100 * rnd.Float64()), lossyPaths(7, text(), "n1")}; rnd.IntN(4) == 0 {
+			losses[rnd.IntN(len(losses))](n)
 		}
 		n.Node.Labels = map[string]string{text(): text(), "role": text(), "host": text(), "label_host": text(), "time": "x"}
 		n.RTT, n.Behind = time.Duration(rnd.Uint64()>>(1+rnd.IntN(60))), rnd.Uint64()>>(1+rnd.IntN(60))

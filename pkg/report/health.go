@@ -3,6 +3,7 @@ package report
 import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // DefaultHealth returns the default state of every known health code. It has OK for awa.SetAside: remove that entry
@@ -75,7 +76,7 @@ func (f finding) codeAndAgents() string {
 	if len(f.Nodes) == 0 {
 		return safe(string(f.Code))
 	}
-	return safe(string(f.Code) + " on " + f.Names())
+	return safe(string(f.Code) + " on " + words.Names(f.names(), maxNames))
 }
 
 // countHealthProblems returns how many health codes count as a problem.

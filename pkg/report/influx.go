@@ -12,6 +12,7 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Influx writes the result as Influx line protocol: one awa_cluster line, an awa_health line for each active health
@@ -25,9 +26,10 @@ import (
 //	  nodes, online, offline, mismatch, unreachable, maintenance   int   as in Counts
 //	  unjudged     int     likewise; left out when there are none
 //	  stopped      int     likewise, with --stopped-state
-//	  behind_max   int     changes; this and the next two are omitted if unknown, see Maxima
+//	  behind_max   int     changes; this and the next three are omitted if unknown, see Maxima
 //	  rtt_max      float   seconds
 //	  skew_max     float   seconds, absolute, less the error of the measurement
+//	  loss_max_percent   float
 //	  took         float   seconds that the sweep took
 //	  list_state   int     id of the newest change of the agent's list
 //	  voters       int     as far as known
@@ -36,7 +38,8 @@ import (
 //	  leader       string  its name; left out when none is known
 //	  isolated     int     1 when the agent reaches no other one, else 0
 //	  error        string  why there is nothing to judge; else left out
-//	awa_health   tags cluster, cluster_name, code, node (the agent that it is about, if it is about one)
+//	awa_health   tags cluster, cluster_name, code, node (the agent that it is about, if it is about one),
+//	             peer (the other end of a lossy path)
 //	  agent        string  as above
 //	  state        int     0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN
 //	  text         string  what is wrong and what to do
@@ -52,6 +55,7 @@ import (
 //	  rtt          float   seconds; of an online node only
 //	  behind       int     changes that its list lacks; of an online node only
 //	  skew, skew_error   float   seconds its clock is ahead, and the error margin; if known
+//	  loss_percent float   packet loss; if it is measured
 //	  error        string  stage and cause; only if not online
 //	awa_check    tags check, cluster, cluster_name, node; last, one for each local check that is not pending
 //	  agent        string  as above
@@ -112,6 +116,9 @@ func (r Result) encodeCluster(e *encoder) {
 	if m := r.Maxima.Skew; m != nil {
 		e.field("skew_max", m.Seconds())
 	}
+	if m := r.Maxima.Loss; m != nil {
+		e.field("loss_max_percent", *m)
+	}
 	e.field("took", st.Took.Seconds())
 	e.field("list_state", st.State)
 	e.field("voters", len(st.Voters))
@@ -129,7 +136,7 @@ func (r Result) encodeCluster(e *encoder) {
 }
 
 func (r Result) encodeHealth(e *encoder, c finding) {
-	e.start("awa_health", map[string]string{"code": string(c.Code), "node": c.Name()})
+	e.start("awa_health", map[string]string{"code": string(c.Code), "node": c.Name(), "peer": c.peer()})
 	e.field("state", c.state.ExitCode())
 	e.field("text", c.Text)
 	e.EndLine(r.at)
@@ -168,6 +175,9 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	} else {
 		e.field("error", r.reason(n))
 	}
+	if diagnosis.HasLoss(&n) {
+		e.field("loss_percent", inPercent(n.Loss.Percent))
+	}
 	e.EndLine(r.at)
 }
 
@@ -204,7 +214,7 @@ func labelTag(key string) string {
 	switch key {
 	case "cluster", "cluster_name", "host", "node", // the tags of awa_node, and its fields
 		"agent", "online", "verdict", "since", "health", "maintenance", "port", "rtt", "behind", "skew",
-		"skew_error", "error", "result_age",
+		"skew_error", "error", "result_age", "loss_percent",
 		"time": // InfluxDB's own
 		return labelPrefix + key
 	}

@@ -26,14 +26,15 @@ type object struct {
 	ListState  *uint64         `json:"list_state,omitempty"` // id of the newest change
 	SweptAt    string          `json:"swept_at,omitempty"`
 	TookS      *float64        `json:"took_s,omitempty"`     // the sweep
-	BehindMax  *uint64         `json:"behind_max,omitempty"` // these three as in Maxima
+	BehindMax  *uint64         `json:"behind_max,omitempty"` // these four as in Maxima
 	RTTMaxS    *float64        `json:"rtt_max_s,omitempty"`
 	SkewMaxS   *float64        `json:"skew_max_s,omitempty"` // absolute
-	Health     []objectHealth  `json:"health,omitempty"`     // active health codes
-	Findings   []objectFinding `json:"findings,omitempty"`   // worst first
-	Counts     *objectCounts   `json:"counts,omitempty"`     // of the selected nodes
-	Mesh       *mesh           `json:"mesh,omitempty"`       // with --mesh
-	Nodes      *[]objectNode   `json:"nodes,omitempty"`      // the selected ones
+	LossMax    *float64        `json:"loss_max_percent,omitempty"`
+	Health     []objectHealth  `json:"health,omitempty"`   // active health codes
+	Findings   []objectFinding `json:"findings,omitempty"` // worst first
+	Counts     *objectCounts   `json:"counts,omitempty"`   // of the selected nodes
+	Mesh       *mesh           `json:"mesh,omitempty"`     // with --mesh
+	Nodes      *[]objectNode   `json:"nodes,omitempty"`    // the selected ones
 	Errors     []objectError   `json:"errors,omitempty"`
 }
 
@@ -72,6 +73,8 @@ type objectNode struct {
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
+	Crash    *objectCrash      `json:"crash,omitempty"`     // its last unexpected reboot
+	Loss     *objectLoss       `json:"loss,omitempty"`      // if it is measured
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -85,9 +88,17 @@ type objectGoodbye struct {
 	Reason awa.StopReason `json:"reason"`
 }
 
+// objectCrash is an awa.Crash.
+type objectCrash struct {
+	At        string `json:"at,omitempty"`
+	Back      string `json:"back,omitempty"`
+	Dismissed bool   `json:"dismissed,omitempty"`
+}
+
 type objectHealth struct {
 	Code  awa.HealthCode `json:"code"`
 	Agent string         `json:"agent,omitempty"` // omitted for a cluster-wide code
+	Peer  string         `json:"peer,omitempty"`  // the other end of a lossy path
 	State int            `json:"state"`           // 0 to 3, as in object.State
 	Text  string         `json:"text"`
 }
@@ -157,10 +168,11 @@ func JSON(w io.Writer, r Result) error {
 			o.Mesh = new(r.mesh())
 		}
 		for _, c := range r.health {
-			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.state.ExitCode(), c.Text})
+			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.peer(), c.state.ExitCode(), c.Text})
 		}
 		o.Findings = each(r.Findings(), newObjectFinding)
 		o.BehindMax = r.Maxima.Behind
+		o.LossMax = r.Maxima.Loss
 		if r.Maxima.RTT != nil {
 			o.RTTMaxS = new(r.Maxima.RTT.Seconds())
 		}
@@ -184,6 +196,10 @@ func (r Result) objectNodes() []objectNode {
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
+			Loss: newObjectLoss(n),
+		}
+		if c := n.Crash; c != nil {
+			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}
 		}
 		if f := r.absences[keyOf(n.Node)]; f != nil {
 			o.Cause = string(f.Cause)

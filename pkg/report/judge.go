@@ -56,6 +56,10 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 		}
 		node, listed := nodes[key]
 		switch {
+		case f.Code == awa.PacketLoss:
+			if !r.selectLoss(&f, nodes) {
+				continue
+			}
 		case f.IsHealthCode():
 			f.state = r.rules.healthState(f.Finding)
 			if !r.covers(f, listed, node != nil) {

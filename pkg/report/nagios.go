@@ -57,6 +57,8 @@ func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 //	         minus the measurement error
 //	time     duration of the whole check, in seconds
 //	state    the plugin's state, 0 to 3
+//	loss_max highest packet loss of a node or a lossy path, in percent; last, because
+//	         it comes and goes, and some readers go by position
 //
 // All values cover the selected nodes and, except for maintenance, exclude nodes under maintenance. The thresholds of
 // Rules.Dead appear on both offline and mismatch, but apply to their sum.
@@ -95,6 +97,9 @@ func (r Result) perfdata() string {
 	}
 	if r.Status != nil || len(r.Failures) > 0 {
 		add("state", strconv.Itoa(r.State.ExitCode()), Limits{}, ";3")
+	}
+	if m := r.Maxima.Loss; m != nil {
+		add("loss_max", decimal(*m)+"%", r.rules.Loss, ";100")
 	}
 	return strings.Join(values, " ")
 }

@@ -94,6 +94,9 @@ type Rules struct {
 	Behind      Limits // of the largest number of changes that an online node lacks
 	Skew        Limits // of the largest absolute clock skew of an online node, in seconds
 	RTT         Limits // of the longest round trip to an online node, in seconds
+	// Loss is of the packet loss of each node and each lossy path, in percent. Without Loss.Warning, the agents decide
+	// which loss is a problem. Health has the state for a loss that is a problem and not critical.
+	Loss Limits
 	// NoMajority is the state when fewer than a majority of the voters are
 	// alive, so that nobody can edit the list.
 	NoMajority State
@@ -129,6 +132,7 @@ type Maxima struct {
 	Behind *uint64        // changes
 	Skew   *time.Duration // absolute, minus the measurement error; ignores unknown skews
 	RTT    *time.Duration
+	Loss   *float64 // percent; includes the lossy paths of these nodes, and unreachable nodes that lose packets
 }
 
 // Failure is an agent that was asked and gave no status.
@@ -207,7 +211,11 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	if r.named {
 		diagnose = diagnosis.DiagnosePart
 	}
-	r.judge(diagnose(whole, now))
+	diagnosed := diagnose(whole, now)
+	if rules.Loss != (Limits{}) {
+		diagnosed = append(diagnosed, diagnosis.UnblamedLosses(st, now)...)
+	}
+	r.judge(diagnosed)
 	r.remarks = slices.Concat(r.pendingChecks(), r.splitMesh())
 	return r
 }
@@ -279,6 +287,9 @@ func (m *Maxima) add(n awa.NodeStatus) {
 	}
 	if m.Behind == nil || n.Behind > *m.Behind {
 		m.Behind = new(n.Behind)
+	}
+	if n.Loss != nil {
+		m.addLoss(n.Loss.Percent)
 	}
 	skew, known := diagnosis.CertainSkew(n)
 	if known && (m.Skew == nil || skew > *m.Skew) {

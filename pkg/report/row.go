@@ -23,6 +23,7 @@ type Row struct {
 	Status string // its verdict, "Online", or "Stopped"
 	Since  string // for how long: "4 min"
 	RTT    string // "0.2 ms"
+	Loss   string // "16%", if it is measured
 	Addr   string // host:port, or the host of a node that is only pinged
 	Labels string // "rack=r7,role=db"
 	Why    string // why it is not online, and other notes
@@ -63,6 +64,7 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Since: r.ago(n.Since), Labels: labelsText(n.Node.Labels),
 		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), nodes: []awa.NodeStatus{n}}
 	row.Status, row.State = r.statusOf(n)
+	row.Loss = lossText(n)
 	var why []string
 	switch n.Verdict {
 	case awa.Online:
@@ -181,6 +183,7 @@ func (r Result) mergeRows(same []Row) Row {
 	row.Name = namesText(row.nodes, maxRowName)
 	row.Labels = labelsText(labels)
 	row.RTT = ""
+	row.Loss = ""
 	row.Addr = ""
 	return row
 }

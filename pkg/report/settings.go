@@ -19,6 +19,7 @@ type setting struct {
 	name        string
 	def         string
 	isNodeCount bool // so it may be a percentage
+	isLoss      bool // so it is a percentage, with or without the sign
 	limit       func(*Rules) *Threshold
 	state       func(*Rules) *State
 }
@@ -39,6 +40,8 @@ var settings = [...]setting{
 	{name: "skew-critical", limit: func(r *Rules) *Threshold { return &r.Skew.Critical }},
 	{name: "rtt-warning", limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
 	{name: "rtt-critical", limit: func(r *Rules) *Threshold { return &r.RTT.Critical }},
+	{name: "loss-warning", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Warning }},
+	{name: "loss-critical", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Critical }},
 	{name: "no-majority-state", def: "warning", state: func(r *Rules) *State { return &r.NoMajority }},
 	{name: "stopped-state", def: "critical", state: func(r *Rules) *State {
 		r.Stopped = new(State)
@@ -127,6 +130,9 @@ func (e setting) parse(r *Rules, value string) error {
 		return err
 	}
 	t, err := ParseThreshold(value)
+	if err == nil && e.isLoss {
+		t, err = t.asLossRange(value)
+	}
 	if err != nil {
 		return err
 	}

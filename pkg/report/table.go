@@ -39,7 +39,8 @@ const (
 // On a terminal (Options.Width and Options.Lines), empty columns are omitted, wide cells are truncated and sentences
 // are wrapped. Many nodes with one cause share a row, and rows that don't fit are only counted. Otherwise nothing is
 // truncated, all columns appear, and empty cells except the last show a dash. The column Probed appears only for
-// nodes without an agent. No cell contains a |, so the table can follow a plugin's line.
+// nodes without an agent, and Loss only with -vv and if it is measured. No cell contains a |, so the table can follow a
+// plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	if !o.followsPluginLine {
@@ -182,7 +183,10 @@ func (t *table) rows(rows []Row, below []string) {
 	}
 	shown := rows[:t.room(len(rows), below)]
 	all := each(shown, func(row Row) cells {
-		return cells{row.Name, row.Status, row.Since, row.RTT, probedCell(row), row.Addr, row.Labels,
+		if t.o.Verbose < 2 {
+			row.Loss = ""
+		}
+		return cells{row.Name, row.Status, row.Since, row.RTT, row.Loss, probedCell(row), row.Addr, row.Labels,
 			joinNotes(row.Why, row.Watched)}
 	})
 	gutter := ""
