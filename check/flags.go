@@ -48,6 +48,8 @@ type flags struct {
 	SkewCritical        string
 	RTTWarning          string `name:"rtt-warning"`
 	RTTCritical         string `name:"rtt-critical"`
+	LossWarning         string
+	LossCritical        string
 	NoMajorityState     string
 	StoppedState        string
 	Checks              string

@@ -49,6 +49,9 @@ func explain(program *kong.Application) {
 		"skew-critical":   {"RANGE", "CRITICAL for the same skew."},
 		"rtt-warning":     {"RANGE", "WARNING for the longest round trip to an online node, in seconds."},
 		"rtt-critical":    {"RANGE", "CRITICAL for the same time."},
+		"loss-warning": {"RANGE", "WARNING for the packet loss of a node or a lossy path, in percent. Default: the " +
+			"agents decide, at about 4"},
+		"loss-critical": {"RANGE", "CRITICAL for the same loss."},
 		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
 			"critical or unknown."},
 		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
