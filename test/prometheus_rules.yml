@@ -288,3 +288,32 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="AwaCheckCritical", alertstate="firing", severity="critical", awa_cluster="c", node="web1", check="disk"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaCheckWarning", alertstate="firing", severity="warning", awa_cluster="c", node="web1", check="load"}', value: 1}
+
+  - name: a crash, a lossy link and a lossy path are one alert each, however many agents see them
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="UNEXPECTED_REBOOT"}', values: '1x24 stale'}
+      - {series: 'awa_node_unexpected_reboot_timestamp_seconds{instance="web1", awa_cluster="c", node="db1"}', values: '1795456797x60'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db2", code="PACKET_LOSS"}', values: '1x24 stale'}
+      - {series: 'awa_lossy_link_ratio{instance="web1", awa_cluster="c", node="db2"}', values: '0.16x24 stale'}
+      - {series: 'awa_lossy_link_ratio{instance="web2", awa_cluster="c", node="db2"}', values: '0.15x24 stale'}
+      - {series: 'awa_lossy_path_ratio{instance="web1", awa_cluster="c", node="db3", peer="web1"}', values: '0.2x24 stale'}
+      - {series: 'awa_lossy_path_ratio{instance="web2", awa_cluster="c", node="db3", peer="web1"}', values: '0.2x24 stale'}
+      - {series: 'awa_node_packet_loss_ratio{instance="web1", awa_cluster="c", node="db3"}', values: '0.05x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaUnexpectedReboot", alertstate="firing", severity="warning", code="UNEXPECTED_REBOOT", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaPacketLoss", alertstate="firing", severity="warning", code="PACKET_LOSS", awa_cluster="c", node="db2"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaLossyPath", alertstate="firing", severity="warning", code="PACKET_LOSS", awa_cluster="c", node="db3", peer="web1"}', value: 1}
+      - {expr: 'ALERTS', eval_time: 4m, exp_samples: []}
+    alert_rule_test:
+      - alertname: AwaPacketLoss
+        eval_time: 90s
+        exp_alerts:
+          - exp_labels: {severity: warning, code: PACKET_LOSS, awa_cluster: c, node: db2}
+            exp_annotations:
+              summary: 'db2 is losing packets: about 16%.'
+              description: 'Check the cable and switch port of db2.'

@@ -256,6 +256,38 @@ groups:
           summary: 'The node list of {{ $labels.node }} is old.'
           description: 'Other agents have a newer one, so it may watch too few nodes: check its log.'
 
+      # Agents omit the series of the next three alerts under maintenance.
+      - alert: AwaUnexpectedReboot
+        expr: max by (awa_cluster, node) (awa_health{code="UNEXPECTED_REBOOT"}) > 0
+        for: 0s
+        labels:
+          severity: warning
+          code: UNEXPECTED_REBOOT
+        annotations:
+          summary: '{{ $labels.node }} rebooted unexpectedly: crash or power loss.'
+          description: 'On {{ $labels.node }}, run journalctl -b -1 -e'
+
+      # For a limit of your own, use awa_node_packet_loss_ratio.
+      - alert: AwaPacketLoss
+        expr: max by (awa_cluster, node) (awa_lossy_link_ratio)
+        for: 1m
+        labels:
+          severity: warning
+          code: PACKET_LOSS
+        annotations:
+          summary: '{{ $labels.node }} is losing packets: about {{ $value | humanizePercentage }}.'
+          description: 'Check the cable and switch port of {{ $labels.node }}.'
+
+      - alert: AwaLossyPath
+        expr: max by (awa_cluster, node, peer) (awa_lossy_path_ratio)
+        for: 1m
+        labels:
+          severity: warning
+          code: PACKET_LOSS
+        annotations:
+          summary: 'Packets are being lost between {{ $labels.peer }} and {{ $labels.node }}: about {{ $value | humanizePercentage }}.'
+          description: 'Check the route between them, then the cable and switch port at both ends.'
+
       - alert: AwaSetAsideRecently
         expr: max by (awa_cluster, node) (awa_health_state{code="SET_ASIDE"}) > 0
         for: 1m

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -20,12 +21,16 @@ func (s scrape) agent() {
 	s.gauge("awa_is_leader", "1 if the agent is the leader, otherwise 0.").
 		set(boolValue(s.Leader != "" && s.Leader == s.Agent))
 	s.gauge("awa_voters", "Voters that the agent knows; a change needs a majority of them.").set(float64(len(s.Voters)))
+}
+
+// health adds the health codes: those of the status, and those of the derived findings.
+func (s scrape) health(derived []diagnosis.Finding) {
 	active := s.gauge("awa_health",
 		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")
 	state := s.gauge("awa_health_state",
 		"Default state of each active health code: 0 OK, 1 WARNING, 2 CRITICAL.", "code", "node")
 	exported := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
-	for _, c := range s.Health {
+	for _, c := range slices.Concat(s.Health, conditionsOf(derived)) {
 		series := awa.Condition{Code: c.Code, Agent: c.Agent}
 		if !exported[series] {
 			exported[series] = true

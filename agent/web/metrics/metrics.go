@@ -85,10 +85,14 @@ func (scrape) Describe(chan<- *prometheus.Desc) {}
 func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.to = to
 	s.agent()
+	derived := s.derivedFindings()
+	s.health(derived)
+	s.blamed(derived)
 	s.cluster()
 	nodes := s.scope.filter(s.ClusterStatus)
 	s.statuses(nodes)
 	s.answers(nodes)
+	s.lossesAndCrashes(nodes)
 }
 
 // gauge is a metric family. It appears only if it gets a value.

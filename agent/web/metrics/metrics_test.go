@@ -99,7 +99,25 @@ func views() map[string]awa.ClusterStatus {
 	st.Nodes[1].Node.Name = "\xff\xfe\tü漢"
 	st.Nodes[2].Node.Name, st.Nodes[2].Verdict = strings.Repeat("n", 300), "mis\nmatch"
 	all["hostile"] = st
+	all["half_alive"] = halfAlive()
 	return all
+}
+
+// halfAlive returns a status with a path that loses packets both ways, a lossy link, a recent and an old crash, a node
+// under maintenance with both problems, and two nodes whose loss is not measured.
+func halfAlive() awa.ClusterStatus {
+	st := cluster(6)
+	link := &awa.Loss{Percent: 16.2, Link: &awa.LossyLink{SeenBy: 3, Of: 3}}
+	recent := &awa.Crash{Back: now.Unix() - 600}
+	st.Nodes[0].Loss = &awa.Loss{Percent: 5, Paths: []awa.LossyPath{{From: "n2", Percent: 20}}}
+	st.Nodes[1].Loss = &awa.Loss{Percent: 5, Paths: []awa.LossyPath{{From: "n1", Percent: 12}}}
+	st.Nodes[2].Loss = link
+	st.Nodes[3].Crash = recent
+	st.Nodes[4].Crash = &awa.Crash{Back: now.Unix() - 7200}
+	st.Nodes[5].Crash = recent
+	st.Nodes[5].Loss = link
+	setMaintenance(st, 5, now.Add(time.Hour))
+	return st
 }
 
 // awaMetrics returns the awa_ metrics for st, without the Go and process metrics.
