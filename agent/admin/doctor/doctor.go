@@ -132,6 +132,7 @@ func allInspections() []inspection {
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
 		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
+		{"reboot and loss", rebootAndLoss},
 	}
 }
 

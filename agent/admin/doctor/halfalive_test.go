@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// withNodes is a world whose local agent, web1, has these nodes in its status.
+type withNodes struct {
+	*world
+	nodes []awa.NodeStatus
+}
+
+func (w withNodes) ClusterStatus(context.Context, string, bool, ...string) (awa.ClusterStatus, error) {
+	return awa.ClusterStatus{Agent: "web1", Nodes: w.nodes}, nil
+}
+
+func TestLook_rebootAndLoss(t *testing.T) {
+	crash := &awa.Crash{Back: time.Now().Unix()}
+	link := &awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 3, Of: 3}}
+	path := &awa.Loss{Percent: 4, Paths: []awa.LossyPath{{From: "web1", Percent: 16}}}
+	maintained := awa.Node{Maintenance: time.Now().Add(time.Hour).Format(time.RFC3339)}
+	for name, test := range map[string]struct {
+		own, other awa.NodeStatus
+		want       string // the start of the output
+	}{
+		"its reboot": {own: awa.NodeStatus{Crash: crash},
+			want: "web1 rebooted unexpectedly (UNEXPECTED_REBOOT): crash or power loss ! On web1, run journalctl -b -1 -e"},
+		"its link": {own: awa.NodeStatus{Loss: link},
+			want: "web1 is losing packets (PACKET_LOSS): about 16%, seen by 3 of 3 agents ✗ Check the cable"},
+		"a path from it": {other: awa.NodeStatus{Loss: path},
+			want: "Packets are being lost between web1 and db1 (PACKET_LOSS): about 16% ✗ Check the route"},
+		"another server":    {other: awa.NodeStatus{Crash: crash, Loss: link}},
+		"under maintenance": {own: awa.NodeStatus{Node: maintained, Crash: crash, Loss: link}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes := []awa.NodeStatus{test.own, test.other}
+			for i, name := range []string{"web1", "db1"} {
+				nodes[i].Node.Name = name
+				nodes[i].Verdict = awa.Online
+			}
+			w := newWorld(1)
+			s := w.server(t)
+			s.Ask = withNodes{w, nodes}
+			got := print(run(t.Context(), s, []inspection{{"reboot and loss", rebootAndLoss}}, Within))
+			if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
+				t.Errorf("got  %s\nwant %s", got, test.want)
+			}
+		})
+	}
+}
