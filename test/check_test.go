@@ -29,7 +29,7 @@ func TestCheck(t *testing.T) {
 	}
 	const perfdata = ` \| online=\d;;;0;3 offline=\d;;0;0;3 unreachable=\d;0;;0;3 mismatch=\d;;0;0;3 ` +
 		`maintenance=0;;;0 health=\d;;;0 behind=0;;;0 ` +
-		`rtt_max=\d\.\d+s;;;0 skew_max=\d\.\d+s;5;;0 time=\d\.\d+s;;;0 state=\d;;;0;3` + "\n"
+		`rtt_max=\d\.\d+s;;;0 skew_max=\d\.\d+s;5;;0 time=\d\.\d+s;;;0 state=\d;;;0;3(?: loss_max=\S+)?` + "\n"
 	row := func(a *agent, status, why string) string { return tableRow(a.Name, status, a.Addr(), why) + "\n" }
 
 	for _, a := range c.agents {

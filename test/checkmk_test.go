@@ -24,7 +24,7 @@ func TestCheckmk(t *testing.T) {
 	// The state, the service, the metrics as value;warn;crit;min;max without units or else -, and the text.
 	const line = `^%d "are-we-alive" online=%d;;;0;3\|offline=%[1]d;0;1\.5;0;3\|unreachable=0;0;;0;3\|mismatch=0;0;1\.5;0;3\|` +
 		`maintenance=0;;;0\|health=0;;;0\|behind=\d+;;;0\|rtt_max=0\.\d+;3;;0\|skew_max=0\.\d+;5;;0\|time=\d\.\d+;;;0\|` +
-		`state=%[1]d;;;0;3 %[3]s\n$`
+		`state=%[1]d;;;0;3(?:\|loss_max=[\d.]+;;;0;100)? %[3]s\n$`
 	const unknown = `^3 "are-we-alive" - AWA UNKNOWN - `
 	const dead = `AWA WARNING - a3 is offline: server up, agent not running \(2 of 3 online\)`
 	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 0, 3, "AWA OK - 3 nodes online"))

@@ -73,7 +73,8 @@ func nagiosValues(online, offline int, limits string, state int) string {
 		measured = ""
 	}
 	return fmt.Sprintf(`\tperformance_data=online=%d;;;0;%d offline=%d;%s;0;%[2]d unreachable=0;0;;0;%[2]d `+
-		`mismatch=0;%[4]s;0;%[2]d maintenance=0;;;0 health=0;;;0%[5]s time=\d\.\d+s;;;0 state=%d;;;0;3\n`,
+		`mismatch=0;%[4]s;0;%[2]d maintenance=0;;;0 health=0;;;0%[5]s time=\d\.\d+s;;;0 state=%d;;;0;3`+
+		`(?: loss_max=\S+)?\n`,
 		online, online+offline, offline, limits, measured, state)
 }
 

@@ -59,6 +59,6 @@ func awaitNRPE(t *testing.T, s site, code int, line string) {
 				return fmt.Errorf("check_nrpe %s says\n%s\nand check_awa\n%s", version, got, own)
 			}
 		}
-		return mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3\nexit %[2]d`, line, code))
+		return mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3(?: loss_max=\S+)?\nexit %[2]d`, line, code))
 	})
 }

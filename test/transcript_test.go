@@ -56,6 +56,7 @@ func (a *agent) masks() []string {
 		`(?m)^(\w+ +(?:Offline|Online) +)\d+ (?:s|min) `, "${1}SINCE ",
 		`(?m)^(web1 +Online +SINCE +)\S+ m?s `, "${1}RTT ",
 		`(rtt_max|skew_max|time)=\d+\.\d+s`, "$1=SECONDSs",
+		` loss_max=\S+`, "",
 		`, \S+ m?s ago`, ", AGO",
 		`until \d\d:\d\d`, "until TIME",
 	}
