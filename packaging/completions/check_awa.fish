@@ -15,6 +15,8 @@ complete -c check_awa -l skew-warning -x -d 'WARNING for the largest clock skew 
 complete -c check_awa -l skew-critical -x -d 'CRITICAL for the same skew'
 complete -c check_awa -l rtt-warning -x -d 'WARNING for the longest round trip to an online node, in seconds'
 complete -c check_awa -l rtt-critical -x -d 'CRITICAL for the same time'
+complete -c check_awa -l loss-warning -x -d 'WARNING for the packet loss of a node or a lossy path, in percent'
+complete -c check_awa -l loss-critical -x -d 'CRITICAL for the same loss'
 complete -c check_awa -l no-majority-state -x -a 'ok warning critical unknown' -d 'State when too few voters are alive to change the node list'
 complete -c check_awa -l stopped-state -x -d 'State for nodes whose agent was shut down cleanly'
 complete -c check_awa -l checks -x -d 'Worst state that local checks can cause'

@@ -17,6 +17,8 @@ _check_awa() {
         '--skew-critical=[CRITICAL for the same skew]:RANGE: ' \
         '--rtt-warning=[WARNING for the longest round trip to an online node, in seconds]:RANGE: ' \
         '--rtt-critical=[CRITICAL for the same time]:RANGE: ' \
+        '--loss-warning=[WARNING for the packet loss of a node or a lossy path, in percent]:RANGE: ' \
+        '--loss-critical=[CRITICAL for the same loss]:RANGE: ' \
         '--no-majority-state=[State when too few voters are alive to change the node list]:STATE:(ok warning critical unknown)' \
         '--stopped-state=[State for nodes whose agent was shut down cleanly]:STATE: ' \
         '--checks=[Worst state that local checks can cause]:STATE: ' \
