@@ -47,6 +47,7 @@ func failures() (all []failure) {
 	all = append(all, mismatchFailures()...)
 	all = append(all, uncheckedFailures()...)
 	all = append(all, onlineFailures()...)
+	all = append(all, halfAliveFailures()...)
 	all = append(all, computedCodes()...)
 	return append(all, reportedCodes()...)
 }

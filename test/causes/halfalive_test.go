@@ -1,0 +1,25 @@
+package causes
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// halfAliveFailures returns the failures of nodes that answer. Sockets can't show them, so web1 is made to see them.
+func halfAliveFailures() []failure {
+	losing := func(loss awa.Loss) func(*observer) {
+		return func(o *observer) { o.db1.set(fault{seenAs: func(n *awa.NodeStatus) { n.Loss = &loss }}) }
+	}
+	return []failure{
+		{cause: diagnosis.Crashed, story: "db1 is back from a crash", doctor: ownWords, begin: func(o *observer) {
+			crash := awa.Crash{At: o.now().Add(-4 * time.Minute).Unix(), Back: o.now().Unix()}
+			o.db1.set(fault{seenAs: func(n *awa.NodeStatus) { n.Crash = &crash }})
+		}},
+		{cause: diagnosis.LosesPackets, story: "the link of db1 loses packets", doctor: ownWords,
+			begin: losing(awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 2, Of: 2}})},
+		{cause: diagnosis.LossyPath, story: "packets from web1 to db1 get lost",
+			begin: losing(awa.Loss{Percent: 8, Paths: []awa.LossyPath{{From: "web1", Percent: 16}}})},
+	}
+}
