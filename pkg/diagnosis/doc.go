@@ -10,6 +10,9 @@
 // [Finding] for each subject that has a problem. An output selects the findings that it covers, and [Group] merges
 // those with one cause, worst first. Words come last.
 //
+// Two health codes are never in a status, because released programs would warn of them: Diagnose derives
+// awa.UnexpectedReboot and awa.PacketLoss from the fields of each node.
+//
 // # Invariants
 //
 //   - Nothing is cut or left out before it is judged. The time of Diagnose and Group is linear in the size of the

@@ -42,8 +42,8 @@ func (r Rules) lossState(f diagnosis.Finding) (state State, applies bool) {
 	return Warning, r.Loss.Warning.Alerts(percent, 0)
 }
 
-// selectLoss gives a finding about packet loss its state, and reports whether the check covers it. It covers a path if
-// either end is selected. It also adds the finding to the maxima, and to the rows of its nodes.
+// selectLoss sets the state of a finding about packet loss, and reports whether the check covers it. It covers a path
+// if either end is selected. It also adds the finding to the maxima, and to the rows of its nodes.
 func (r *Result) selectLoss(f *finding, nodes map[nodeKey]*awa.NodeStatus) bool {
 	ends := filter(f.Concerned(), func(n awa.Node) bool { return nodes[keyOf(n)] != nil })
 	if len(ends) == 0 || f.Maintained {
