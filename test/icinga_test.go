@@ -408,6 +408,7 @@ func (i *icinga) compare(w icingaWant) error {
 		return nil
 	}
 	values, err := i.perfdata(w.name)
+	delete(values, "loss_max") // it appears once an agent has enough samples
 	if err == nil && !maps.EqualFunc(w.perfdata, values, matches) {
 		err = fmt.Errorf("its perfdata are %q, want %q", values, w.perfdata)
 	}
