@@ -219,7 +219,7 @@ func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 	active := map[conditionKey]bool{}
 	for _, f := range findings {
 		key := conditionKey{f.Code, f.Name()}
-		isCode := f.Cause == diagnosis.Cause(f.Code) || f.Cause == diagnosis.CheckFails
+		isCode := f.IsHealthCode() || f.Cause == diagnosis.CheckFails
 		if isCode && !active[key] { // two unlisted agents have one key
 			active[key] = true
 			r.raise(key, f, byName[awa.NameKey(key.agent)], now)
