@@ -76,6 +76,8 @@ func codeEventText(e awa.Event, names []string) string {
 		f.Cause = diagnosis.CheckFlapping
 	case isCheck:
 		f.Cause = diagnosis.CheckFails
+	case e.Cause == string(diagnosis.LossyPath):
+		f.Cause = diagnosis.LossyPath
 	}
 	text := f.Headline()
 	if e.Kind == awa.EventCleared || e.Kind == awa.EventSettled {
