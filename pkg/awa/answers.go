@@ -25,6 +25,7 @@ func (s Self) Check() error {
 		checkRange("the size of led_during", len(s.LedDuring), MaxPeriods),
 		checkHistory(s.History),
 		checkResults(s.Checks),
+		s.Killed.Check(),
 		s.Crash.check(),
 		s.Loss.check(),
 		checkRange("the size of channels", len(s.Channels), MaxChannels),

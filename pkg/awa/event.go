@@ -81,6 +81,13 @@ type Event struct {
 	Detail string `json:"detail,omitempty"`
 	// State is the state of a local check that is raised. Released versions don't set it, so read it through CheckState.
 	State CheckState `json:"check_state,omitempty"`
+	// Announced is the reason that the node's agent gave for its stop. It is set on the stop, and on the outage, restart
+	// or reboot that follows, and makes them planned.
+	Announced StopReason `json:"announced,omitempty"`
+	// Crashed is set on an EventRebooted that followed a crash or a power loss.
+	Crashed bool `json:"crashed,omitempty"`
+	// Killed is set on an EventRestarted or EventRebooted if the agent's previous process was killed.
+	Killed *Kill `json:"killed,omitempty"`
 	// SeenBy are the names of agents that an unreachable node answered.
 	SeenBy []string `json:"seen_by,omitempty"`
 	// Code is set for EventRaised and EventCleared.
@@ -99,6 +106,7 @@ func (e Event) Check() error {
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
 		checkWord("cause", e.Cause, true), checkWord("check_state", string(e.State), true),
+		checkWord("announced", string(e.Announced), true), e.Killed.Check(),
 		checkNameIn("node", e.Node, true), checkEach("seen_by", e.SeenBy, CheckName),
 	)
 }
@@ -180,6 +188,13 @@ type Uptime = Share
 type Share struct {
 	Online  Seconds `json:"online_s"`
 	Watched Seconds `json:"watched_s"`
+	// Planned and Unplanned divide the time in which the node was not online. It is planned if the node was under
+	// maintenance, or its agent had announced a stop and was not overdue. Released agents send neither.
+	Planned   Seconds `json:"planned_s,omitempty"`
+	Unplanned Seconds `json:"unplanned_s,omitempty"`
+	// Crashes and Kills count the events with Event.Crashed and Event.Killed.
+	Crashes int `json:"crashes,omitempty"`
+	Kills   int `json:"kills,omitempty"`
 }
 
 // UptimeSpans are the periods, ending now, for which uptime is reported.
@@ -218,6 +233,9 @@ func checkUptime(n NodeUptime) error {
 	for _, uptime := range n.Shares {
 		if uptime.Online < 0 || uptime.Online > uptime.Watched {
 			return errors.New("online_s must be from 0 to watched_s")
+		}
+		if min(uptime.Planned, uptime.Unplanned) < 0 || min(uptime.Crashes, uptime.Kills) < 0 {
+			return errors.New("planned_s, unplanned_s, crashes and kills must not be negative")
 		}
 	}
 	return nil

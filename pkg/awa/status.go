@@ -115,6 +115,8 @@ type Self struct {
 	Kinds []NodeKind `json:"kinds,omitempty"`
 	// Checks are the results of the agent's local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`
+	// Killed is set if the agent's previous process was killed. It ends CrashShownPeriod after Started.
+	Killed *Kill `json:"killed,omitempty"`
 	// Crash is the server's last unexpected reboot within CrashShownPeriod, and Loss is its packet loss. Their times are
 	// by the agent's clock. They are not in Health, because released programs warn of a code that they don't know.
 	Crash *Crash `json:"crash,omitempty"`
