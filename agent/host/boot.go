@@ -28,8 +28,20 @@ func ReadBoot(now time.Time, id string) Boot {
 		b, _ := os.ReadFile("/proc/" + name) // Linux only, and 1/stat may be hidden from users other than root
 		return strings.TrimSpace(string(b))
 	}
-	id = strings.ReplaceAll(cmp.Or(id, read("sys/kernel/random/boot_id")), "-", "")
-	return Boot{ID: id[:min(len(id), bootDigits)], At: bootTime(now, read("uptime"), read("1/stat"))}
+	id = cmp.Or(id, read("sys/kernel/random/boot_id"))
+	return Boot{ID: ShortBootID(id), At: bootTime(now, read("uptime"), read("1/stat"))}
+}
+
+// ShortBootID returns a boot id of the kernel or of systemd as in Boot.ID.
+func ShortBootID(id string) string {
+	id = strings.ReplaceAll(id, "-", "")
+	return id[:min(len(id), bootDigits)]
+}
+
+// MachineID returns the server's machine-id(5), or "" if it has none.
+func MachineID() string {
+	id, _ := os.ReadFile("/etc/machine-id")
+	return strings.TrimSpace(string(id))
 }
 
 // bootTime returns when the first process started, or otherwise the kernel, or the zero time. uptime starts with the
