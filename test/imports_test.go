@@ -42,8 +42,9 @@ var allowed = map[string][]string{
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
 		"pkg/conf",
 	},
+	"agent/crash": {"agent/host", "pkg/awa"},
 	"agent/daemon": {
-		"agent/checks", "agent/events", "agent/host", "agent/list/consensus",
+		"agent/checks", "agent/crash", "agent/events", "agent/host", "agent/list/consensus",
 		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
 		"agent/probe/echo", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
 		"pkg/diagnosis", "pkg/ratelog", "pkg/trust",

@@ -1,0 +1,153 @@
+package crash
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/host"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// recordFile is the record in the data directory, in JSON. It is not in awa.db, because a full disk still allows
+	// removing a file, and because clearing it must not wait for other writes.
+	recordFile = "run.json"
+	// maxFileSize limits the files that this package reads, in bytes.
+	maxFileSize = 4096
+)
+
+// record is the content of recordFile.
+type record struct {
+	// File and Machine are the host.FileID and the host.MachineID for which the record was written.
+	File    string `json:"file"`
+	Machine string `json:"machine,omitempty"`
+
+	Running *run         `json:"running,omitempty"` // nil after a clean stop
+	Crash   *storedCrash `json:"crash,omitempty"`
+}
+
+// run is one process of the agent.
+type run struct {
+	Boot      string    `json:"boot"`
+	Started   time.Time `json:"started"`
+	Instance  string    `json:"instance"`             // as in awa.Self
+	EndedFile string    `json:"ended_file,omitempty"` // as in Config
+}
+
+// storedCrash is the server's last crash.
+type storedCrash struct {
+	Boot      string    `json:"boot"` // the one that followed
+	At        time.Time `json:"at"`   // when the server was last known to run, by its clock before the crash
+	Dismissed bool      `json:"dismissed,omitempty"`
+	// State is the last change of the list that was searched for a maintenance.
+	State uint64 `json:"state"`
+
+	// Age is how long the agent had been back at the moment Saved.
+	Age   awa.Seconds `json:"age_s"`
+	Saved moment      `json:"saved"`
+}
+
+// moment is a point in time by the clock and by the server's uptime.
+type moment struct {
+	Time   time.Time   `json:"time"`
+	Boot   string      `json:"boot"`
+	Uptime awa.Seconds `json:"uptime_s"` // 0 if unknown
+}
+
+// since returns the time that has passed from an earlier moment to m.
+func (m moment) since(earlier moment) time.Duration {
+	byClock := max(0, m.Time.Sub(earlier.Time))
+	switch {
+	case m.Boot != earlier.Boot:
+		return max(byClock, time.Duration(m.Uptime))
+	case m.Uptime > 0 && earlier.Uptime > 0:
+		return max(0, time.Duration(m.Uptime-earlier.Uptime))
+	}
+	return byClock
+}
+
+// readRecord returns the record in dir. A record that is missing, damaged or copied counts as empty.
+func readRecord(dir, machine string) record {
+	path := filepath.Join(dir, recordFile)
+	text, err := awa.ReadFile(path, maxFileSize, nil)
+	if err != nil {
+		return record{}
+	}
+	var r record
+	if err := json.Unmarshal(text, &r); err != nil {
+		return record{}
+	}
+	if r.File != host.FileID(path) || r.Machine != machine {
+		return record{}
+	}
+	return r
+}
+
+// write replaces the record in dir with r, durably and in a new file.
+func (r record) write(dir string) error {
+	path := filepath.Join(dir, recordFile)
+	temp := path + ".new"
+	os.Remove(temp) // left by a crash; if it stays, OpenFile fails
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	r.File = host.FileID(temp)
+	err = errors.Join(json.NewEncoder(f).Encode(r), f.Sync(), f.Close())
+	if err == nil {
+		err = os.Rename(temp, path)
+	}
+	if err != nil {
+		os.Remove(temp)
+		return err
+	}
+	return syncDir(dir)
+}
+
+// remove durably removes a file, if it exists.
+func remove(path string) error {
+	err := os.Remove(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(path))
+}
+
+func syncDir(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return awa.SyncFolder(f)
+}
+
+// notedKill returns how systemd says that the process ended, or nil if it has noted no end in the process's boot. The
+// note is a line with the boot id, $SERVICE_RESULT and $EXIT_STATUS. On a full disk it is empty.
+func (r *run) notedKill() *awa.Kill {
+	if r.EndedFile == "" {
+		return nil
+	}
+	text, err := awa.ReadFile(r.EndedFile, maxFileSize, nil)
+	if err != nil {
+		return nil
+	}
+	boot, rest, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	if boot != "" && host.ShortBootID(boot) != r.Boot { // a start in a later boot has failed
+		return nil
+	}
+	result, status, _ := strings.Cut(rest, " ")
+	kill := &awa.Kill{Result: result, Status: status}
+	if kill.Check() != nil {
+		return &awa.Kill{}
+	}
+	return kill
+}
