@@ -44,6 +44,7 @@ func (a *agent) Self() awa.Self {
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)
 	}
+	a.crashes.Describe(&self)
 	a.dispatcher.Describe(&self)
 	return self
 }

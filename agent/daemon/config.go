@@ -79,6 +79,8 @@ type Config struct {
 	Checks []checks.Check
 	// BootID identifies the current boot of the server. If it is "", the kernel's id is used.
 	BootID string
+	// EndedFile is where systemd notes that the agent's process has ended (see package crash), or "".
+	EndedFile string
 	// StopReason is called at shutdown to learn the reason. nil means awa.StopSignal.
 	StopReason func() awa.StopReason
 	Log        *slog.Logger

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/crash"
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
@@ -38,6 +39,7 @@ var (
 	_ watch.Prober  = (*api.Client)(nil)
 	_ watch.Memory  = (*store.Store)(nil)
 	_ events.Store  = (*store.Store)(nil)
+	_ crash.Store   = (*store.Store)(nil)
 )
 
 // Daemon is one agent.
@@ -68,6 +70,7 @@ type Daemon struct {
 	replica    *replica.Replica
 	watch      *watch.Watcher
 	checks     *checks.Runner
+	crashes    *crash.Detector
 	events     *events.Log
 	recorder   *events.Recorder
 	dispatcher *notify.Dispatcher
@@ -190,6 +193,10 @@ func (d *Daemon) wire() {
 		clientConfig.MaxOpen = d.files.pingDescriptors()
 		d.pings = api.NewClient(clientConfig)
 	}
+	d.crashes = crash.New(crash.Config{
+		Dir: d.cfg.DataDir, EndedFile: d.cfg.EndedFile, Boot: d.boot, Machine: host.MachineID(), Instance: d.instance,
+		Store: d.store, Clock: d.cfg.Clock, Log: d.log,
+	})
 	d.webPort = d.pagePort()
 	d.agent = &agent{Daemon: d}
 	d.watch = watch.New(watch.Config{

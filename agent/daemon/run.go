@@ -16,11 +16,16 @@ import (
 // Run serves requests, gets a node list if necessary, registers the agent, and sweeps until ctx ends. It then hands
 // over leadership, lets requests in progress finish and closes the port, all within 3 s.
 func (d *Daemon) Run(ctx context.Context) error {
+	d.crashes.Begin()
 	d.loadAddresses()
 	ending, end := context.WithCancel(ctx)
 	defer end()
 	working, stop := context.WithCancel(context.Background())
 	var parts errgroup.Group
+	parts.Go(func() error {
+		d.crashes.Run(ending) // ends first, so that it is no crash if systemd cuts a slow stop short
+		return nil
+	})
 	for _, run := range []func(context.Context) error{
 		d.saveAddresses, d.events.Run, d.dispatcher.Run, d.checks.Run,
 		func(working context.Context) error { return d.runListParts(ctx, working) },
