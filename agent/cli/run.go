@@ -107,6 +107,7 @@ func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daem
 	cfg := c.Daemon()
 	cfg.Log = log
 	cfg.BootID = os.Getenv(envBootID)
+	cfg.EndedFile = os.Getenv(envEnded)
 	cfg.StopReason = func() awa.StopReason { return stopReason(began) }
 	if err := c.Check(cfg); err != nil {
 		return nil, usageError{err}

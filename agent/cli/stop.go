@@ -17,6 +17,9 @@ const envJobs = "AWA_JOBS_FILE"
 // otherwise read the host's boot id.
 const envBootID = "AWA_BOOT_ID"
 
+// envEnded names the file in which the unit notes how the agent's process ended.
+const envEnded = "AWA_ENDED_FILE"
+
 // jobsAge is the maximum age of the jobs file. An older file is from an earlier stop.
 const jobsAge = 20 * time.Second
 
