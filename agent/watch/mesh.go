@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -32,7 +33,8 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
 		}
-		if len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK) {
+		hasCrashed := n.Self.Crash.Warns(time.Unix(n.Self.Time, 0))
+		if hasCrashed || len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK) {
 			ids = append(ids, n.Node.ID)
 		}
 	}
