@@ -39,6 +39,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	}
 	if st.Verdict == awa.Online && st.Self != nil {
 		g.checks.update(st.Checks, at, g.self != nil)
+		g.crash.update(st, &before, at)
 		began, restart = g.answered(st.Self, at)
 	}
 	switch {
@@ -120,6 +121,9 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 		st.MaybeDistant = g.maybeDistant()
 	}
 	st.Checks = g.checks.complete(st.Checks)
+	if st.Verdict == awa.Online && st.Self != nil {
+		st.Crash = g.crash.last
+	}
 }
 
 // answered records a node's answer. If the agent or its server restarted since the previous answer, it returns the
@@ -154,12 +158,15 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, rest
 // changes returns the changes to report after an update. before is the sighting before the update.
 func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, restart awa.EventKind) []change {
 	e := awa.Event{At: at, Kind: awa.EventKind(st.Verdict), NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
-		Before: before.Verdict, Why: g.why(st, restart), SeenBy: st.SeenBy}
+		Before: before.Verdict, SeenBy: st.SeenBy}
 	if before.Verdict != "" {
 		e.Lasted = awa.Seconds(max(0, at.Sub(before.Since)))
 	}
 	if restart != "" {
 		e.Kind = restart
+		g.explainRestart(&e, &before)
+	} else if st.Verdict != awa.Online {
+		g.explainOutage(&e, st)
 	}
 	changed := before.Verdict != st.Verdict
 	switch {
@@ -176,7 +183,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, re
 		g.withheld = nil
 		return append([]change{{status: st, event: *before.withheld}}, g.count(st, e)...)
 	case restart != "" && !changed && !before.answeredAt.IsZero():
-		e.Away = awa.Seconds(max(0, g.Since.Sub(before.answeredAt)))
+		// In a long list, other agents may have reported it online long after its last answer.
+		e.Away = awa.Seconds(max(0, g.Since.Sub(before.confirmedAt)))
 	case changed && before.Verdict == awa.Online && g.Goodbye.Restarting(at):
 		g.withheld = &e
 		return []change{{status: st}}
@@ -241,22 +249,38 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	return nil
 }
 
-// why returns the Event.Why text for a status.
-func (g *sighting) why(st *awa.NodeStatus, restart awa.EventKind) string {
-	if st.Verdict == awa.Online {
-		switch restart {
-		case awa.EventRestarted:
-			return "its agent was restarted"
-		case awa.EventRebooted:
-			return "its server was rebooted"
-		}
-		return ""
+// explainRestart adds to the event of a restart or reboot how the agent's previous process ended.
+func (g *sighting) explainRestart(e *awa.Event, before *sighting) {
+	isReboot := e.Kind == awa.EventRebooted
+	e.Crashed = isReboot && g.crash.followed(before, g.Boot)
+	e.Killed = g.self.Killed
+	switch {
+	case e.Crashed:
+		e.Why = "its server rebooted unexpectedly (crash or power loss)"
+	case isReboot && e.Killed != nil:
+		e.Why = "its server was rebooted after its agent " + e.Killed.String()
+	case isReboot:
+		e.Why = "its server was rebooted"
+	case e.Killed != nil:
+		e.Why = "its agent " + e.Killed.String()
+	default:
+		e.Why = "its agent was restarted"
 	}
+	if before.Goodbye != nil && !e.Crashed && e.Killed == nil {
+		e.Announced = before.Goodbye.Reason
+	}
+}
+
+// explainOutage adds to an event why the node is not online.
+func (g *sighting) explainOutage(e *awa.Event, st *awa.NodeStatus) {
 	failure := st.Failure()
 	if g.Goodbye != nil && st.Verdict == awa.Offline {
 		failure = g.Goodbye.Text("")
 	}
-	return st.Reason(failure)
+	if g.Goodbye != nil && (st.Verdict == awa.Offline || st.Verdict == awa.Unreachable) {
+		e.Announced = g.Goodbye.Reason
+	}
+	e.Why = st.Reason(failure)
 }
 
 // status returns the sweep's results for package diagnosis.

@@ -50,6 +50,9 @@ func (w *Watcher) log(changes []change) {
 	}
 	for _, c := range news {
 		line := logLines[c.event.Kind]
+		if c.event.Crashed || c.event.Killed != nil {
+			line.level = slog.LevelWarn
+		}
 		if sameKind := names[c.event.Kind]; len(sameKind) > maxLogLines {
 			if sameKind[0] == c.status.Node.Name {
 				w.cfg.Log.Log(context.Background(), line.level, line.many, "count", len(sameKind), "first",

@@ -275,6 +275,7 @@ func (s *sweep) fillUnpinged() {
 		hasAnswered := g != nil && g.self != nil
 		if r.ails > 0 && st.Verdict == awa.Online && hasAnswered {
 			st.Ails = g.self.Health
+			st.Crash = g.crash.last
 			st.Checks = g.checks.complete(g.self.Checks)
 			st.SavedAt = g.self.SavedAtBy(time.UnixMilli(g.self.TimeMS).Sub(g.answeredAt))
 		}

@@ -37,6 +37,7 @@ type sighting struct {
 	ownOutage   bool          // the verdict began while this agent was probably cut off
 	flaps       flaps
 	checks      checkRecords
+	crash       seenCrash
 }
 
 // sightingOf returns the sighting of n, or nil if there is none with its uid. The caller holds w.mu.
@@ -180,7 +181,7 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	g.Goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
 	w.mu.Unlock()
 	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
-		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(),
+		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(), Announced: why,
 	}}})
 }
 
