@@ -183,12 +183,15 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 		}
 		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
 	}
-	return table(std.out, "Name\t"+strings.Join(spans[:], "\t")+"\tSeen for", all, func(n awa.NodeUptime) []string {
+	header := "Name\t" + strings.Join(spans[:], "\t") + "\tSeen for\tPlanned\tUnplanned\tCrashes\tAgent killed"
+	return table(std.out, header, all, func(n awa.NodeUptime) []string {
 		cells := []string{n.Name}
 		for _, share := range n.Shares {
 			cells = append(cells, percent(share))
 		}
-		return append(cells, spanText(time.Duration(n.Shares[len(n.Shares)-1].Watched)))
+		month := n.Shares[len(n.Shares)-1]
+		return append(cells, spanText(time.Duration(month.Watched)), downtimeText(month.Planned),
+			downtimeText(month.Unplanned), countText(month.Crashes), countText(month.Kills))
 	})
 }
 
@@ -202,4 +205,15 @@ func percent(s awa.Uptime) string {
 		p = min(p, 99.999)
 	}
 	return strconv.FormatFloat(p, 'f', 3, 64) + " %"
+}
+
+// downtimeText formats a downtime. It returns "-" for 0, which a released agent sends for any downtime.
+func downtimeText(d awa.Seconds) string { return cmp.Or(spanText(time.Duration(d)), "-") }
+
+// countText is like downtimeText for a count.
+func countText(n int) string {
+	if n == 0 {
+		return "-"
+	}
+	return strconv.Itoa(n)
 }

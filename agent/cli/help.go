@@ -20,9 +20,10 @@ func vars() kong.Vars {
 		"help_key_for":      "Local user who gets the key, in a file that check_awa finds.",
 		"help_role":         "Permissions: check (read only) or member (everything).",
 
-		"help_set_my_host":  "DNS name or IP address at which other servers reach this server. Default: the host name.",
-		"help_since":        "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
-		"help_availability": "Show for which share of the time each node was online over 24 hours, 7 days and 30 days.",
+		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the host name.",
+		"help_since":       "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
+		"help_availability": "Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its " +
+			"planned and unplanned downtime.",
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
 			defaultTCPPort + ").",

@@ -282,5 +282,7 @@ func (r *Recorder) Stopped(why awa.StopReason) {
 	if !ok {
 		return
 	}
-	r.log.Add(awa.Event{At: r.log.clock(), Kind: awa.EventStopped, NodeID: own.ID, Node: own.Name, Why: why.String()})
+	e := nodeEvent(awa.EventStopped, own, r.log.clock(), why.String())
+	e.Announced = why
+	r.log.Add(e)
 }

@@ -19,9 +19,11 @@ type tally struct {
 type timeline struct {
 	uptime   [len(awa.UptimeSpans)]awa.Uptime
 	spans    []awa.Span  // since tally.spansFrom
+	outages  []awa.Span  // all in which it was not online
 	verdict  awa.Verdict // "" if unknown
 	from     time.Time   // start of the verdict
 	flapping bool        // the settling event will have the time away
+	plans    plans
 }
 
 // add adds the next event.
@@ -30,8 +32,7 @@ func (t *tally) add(e awa.Event) {
 		t.resume(e)
 		return
 	}
-	affectsUptime := e.Verdict != "" || e.Kind == awa.EventRemoved
-	if e.NodeID == 0 || !affectsUptime {
+	if e.NodeID == 0 {
 		return
 	}
 	l := t.nodes[e.NodeID]
@@ -39,6 +40,11 @@ func (t *tally) add(e awa.Event) {
 		l = &timeline{}
 		t.nodes[e.NodeID] = l
 	}
+	l.plans.add(e)
+	if e.Verdict == "" && e.Kind != awa.EventRemoved {
+		return
+	}
+	t.countFaults(l, e)
 	if l.verdict == "" && e.Before != "" {
 		l.verdict = e.Before
 		l.from = later(e.At.Add(-time.Duration(e.Lasted)), t.watchingSince)
@@ -53,10 +59,27 @@ func (t *tally) add(e awa.Event) {
 	l.flapping = e.Kind == awa.EventFlapping
 }
 
+// countFaults counts the crash or the killed agent that an event reports.
+func (t *tally) countFaults(l *timeline, e awa.Event) {
+	for i, period := range awa.UptimeSpans {
+		if e.At.Before(t.now.Add(-period)) {
+			continue
+		}
+		if e.Crashed {
+			l.uptime[i].Crashes++
+		}
+		if e.Killed != nil {
+			l.uptime[i].Kills++
+		}
+	}
+}
+
 // resume handles an awa.EventWatching. It leaves out of every timeline the time in which this agent was not running.
 func (t *tally) resume(e awa.Event) {
 	for _, l := range t.nodes {
-		t.end(l, e.At.Add(-time.Duration(e.Lasted)), 0)
+		stopped := e.At.Add(-time.Duration(e.Lasted))
+		t.end(l, stopped, 0)
+		l.plans.endMaintenance(stopped) // its end may have been missed
 		l.from = e.At
 		if l.flapping {
 			l.verdict = ""
@@ -88,6 +111,9 @@ func (t *tally) end(l *timeline, to time.Time, away time.Duration) {
 func (t *tally) count(l *timeline, s awa.Span) {
 	if s.To.After(t.spansFrom) {
 		l.keep(awa.Span{From: later(s.From, t.spansFrom), To: s.To, Verdict: s.Verdict})
+	}
+	if s.Verdict != awa.Online {
+		l.outages = append(l.outages, s)
 	}
 	for i, period := range awa.UptimeSpans {
 		d := awa.Seconds(max(0, s.To.Sub(later(s.From, t.now.Add(-period)))))
@@ -138,6 +164,12 @@ func (t *tally) finish(n awa.NodeStatus) *timeline {
 	}
 	if !l.flapping {
 		t.end(l, until, 0)
+	}
+	planned := l.plans.finish(n, t.watchingSince, t.now)
+	for i, period := range awa.UptimeSpans {
+		uptime := &l.uptime[i]
+		uptime.Planned = awa.Seconds(overlap(l.outages, planned, t.now.Add(-period)))
+		uptime.Unplanned = uptime.Watched - uptime.Online - uptime.Planned
 	}
 	return l
 }

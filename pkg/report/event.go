@@ -23,7 +23,11 @@ func eventText(e awa.Event, names []string) string {
 	if e.Code != "" {
 		text = codeEventText(e, names)
 	}
-	if why := e.Explanation(); why != "" {
+	why := e.Explanation()
+	if e.Crashed && e.Kind == awa.EventRebooted { // the verb has the rest
+		why = "crash or power loss"
+	}
+	if why != "" {
 		text += ": " + safe(why)
 	}
 	if e.By != "" {
@@ -54,6 +58,9 @@ func nodeEventText(e awa.Event, names []string) string {
 		subject, verb = joinNames(names, maxWhy), verbs.several
 	}
 	verb = cmp.Or(verb, strings.ReplaceAll(safe(string(e.Kind)), "_", " "))
+	if e.Crashed && e.Kind == awa.EventRebooted {
+		verb += " unexpectedly"
+	}
 	text := strings.TrimSpace(subject + " " + verb)
 	switch { // downtime matters more than the preceding uptime
 	case e.Away > 0:
