@@ -40,8 +40,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			continue
 		}
 		o := s.view.of(key)
+		_, tried := s.ledger.tried[key] // people may have another state than r, so only a change can correct that
 		switch {
-		case st.reminder && o.state == r.state() && s.selects(key, r.Severity):
+		case st.reminder && o.state == r.state() && !tried && s.selects(key, r.Severity):
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
