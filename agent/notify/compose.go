@@ -163,6 +163,8 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 	switch {
 	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
 		return time.Time{}, time.Time{}
+	case watched.hasGap:
+		return time.Time{}, watched.to
 	case watched.from.IsZero() && s.confirmsStart(o, alarm):
 		return time.UnixMilli(alarm.Began), watched.to
 	}

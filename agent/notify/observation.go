@@ -97,6 +97,8 @@ type span struct {
 	from, to time.Time
 	// cutOff is set if this agent may have been cut off during the span.
 	cutOff bool
+	// hasGap is set if the node was not checked for a part of the span, and so may have been back meanwhile.
+	hasGap bool
 }
 
 // next returns the span after a sweep. watched is set if this agent knew the subject's state in the sweep before.
@@ -179,6 +181,10 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	o.away = o.away.next(away, cutOff, watched, at)
 	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
 	o.dead = o.dead.next(dead, cutOff, watched, at)
+	if away && f.Verdict != "" && !watched && o.state != "" {
+		o.away.hasGap = true
+		o.dead.hasGap = true
+	}
 	switch {
 	case f == nil || f.Changes == 0:
 		o.flapsSince = time.Time{}

@@ -104,3 +104,18 @@ func TestNodeEvent_hasNoPortForPing(t *testing.T) {
 		t.Errorf("the port is %v", *e.Port)
 	}
 }
+
+// The node may have been back while it was not checked, so its outage has no duration.
+func TestNotChecked_interruptsAnOutage(t *testing.T) {
+	withPhone(t, 3, 1, func(w *world, p phone) {
+		t1 := w.named("t1")
+		w.powerOff(t1)
+		p.want(2*time.Minute, "n1: t1 is offline / *")
+		w.setSymptom(t1, awa.CauseCantPing)
+		p.want(2*time.Minute, "n1: t1 is not checked / *")
+		w.setSymptom(t1, awa.CauseOther)
+		p.want(2*time.Minute, "n1: t1 is being checked again after *")
+		w.powerOn(t1)
+		p.want(soon, "n1: t1 is back / All 4 online.")
+	})
+}
