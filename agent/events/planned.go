@@ -25,14 +25,14 @@ func (p *plans) add(e awa.Event) {
 		p.endMaintenance(e.At)
 	case e.Kind == awa.EventStopped:
 		p.endStop(e.At)
-		p.stop = &awa.Goodbye{At: e.At, Reason: e.Announced}
+		p.stop = &awa.Goodbye{At: e.At, Reason: e.StopReason}
 	case e.Verdict == awa.Online:
-		if e.Announced != "" && e.Away > 0 { // the time away counts from its last answer, which is before its goodbye
-			p.stop = &awa.Goodbye{At: e.At.Add(-time.Duration(e.Away)), Reason: e.Announced}
+		if e.StopReason != "" && e.Away > 0 { // the time away counts from its last answer, which is before its goodbye
+			p.stop = &awa.Goodbye{At: e.At.Add(-time.Duration(e.Away)), Reason: e.StopReason}
 		}
 		p.endStop(e.At)
-	case e.Announced != "" && p.stop == nil: // another agent passed the goodbye on
-		p.stop = &awa.Goodbye{At: e.At, Reason: e.Announced}
+	case e.StopReason != "" && p.stop == nil: // another agent passed the goodbye on
+		p.stop = &awa.Goodbye{At: e.At, Reason: e.StopReason}
 	}
 }
 

@@ -16,7 +16,7 @@ func TestTally_plannedAndUnplanned(t *testing.T) {
 		e.NodeID = 1
 		return e
 	}
-	stopped := func(why awa.StopReason) awa.Event { return awa.Event{Kind: awa.EventStopped, Announced: why} }
+	stopped := func(why awa.StopReason) awa.Event { return awa.Event{Kind: awa.EventStopped, StopReason: why} }
 	offline := awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline}
 	online := awa.Event{Kind: awa.EventOnline, Verdict: awa.Online}
 	maintenance := awa.Event{Kind: awa.EventMaintenance}
@@ -32,10 +32,10 @@ func TestTally_plannedAndUnplanned(t *testing.T) {
 			"4m0s 1m0s 0 0"},
 		"an overdue reboot": {[]awa.Event{at(10, stopped(awa.StopReboot)), at(10, offline), at(30, online)}, "15m0s 5m0s 0 0"},
 		"a reboot between two checks": {
-			[]awa.Event{at(10, awa.Event{Verdict: awa.Online, Away: minutes(1), Announced: awa.StopReboot})}, "1m0s 0s 0 0"},
+			[]awa.Event{at(10, awa.Event{Verdict: awa.Online, Away: minutes(1), StopReason: awa.StopReboot})}, "1m0s 0s 0 0"},
 		"a stop that a released version recorded": {[]awa.Event{at(10, stopped("")), at(10, offline)}, "50m0s 0s 0 0"},
 		"a goodbye from another agent": {
-			[]awa.Event{at(10, awa.Event{Verdict: awa.Offline, Announced: awa.StopShutdown})}, "50m0s 0s 0 0"},
+			[]awa.Event{at(10, awa.Event{Verdict: awa.Offline, StopReason: awa.StopShutdown})}, "50m0s 0s 0 0"},
 		"a maintenance during an outage": {
 			[]awa.Event{at(10, offline), at(12, maintenance), at(20, awa.Event{Kind: awa.EventMaintenanceEnded, Lasted: minutes(8)}),
 				at(21, online)},

@@ -283,6 +283,6 @@ func (r *Recorder) Stopped(why awa.StopReason) {
 		return
 	}
 	e := nodeEvent(awa.EventStopped, own, r.log.clock(), why.String())
-	e.Announced = why
+	e.StopReason = why
 	r.log.Add(e)
 }

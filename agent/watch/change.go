@@ -267,7 +267,7 @@ func (g *sighting) explainRestart(e *awa.Event, before *sighting) {
 		e.Why = "its agent was restarted"
 	}
 	if before.Goodbye != nil && !e.Crashed && e.Killed == nil {
-		e.Announced = before.Goodbye.Reason
+		e.StopReason = before.Goodbye.Reason
 	}
 }
 
@@ -278,7 +278,7 @@ func (g *sighting) explainOutage(e *awa.Event, st *awa.NodeStatus) {
 		failure = g.Goodbye.Text("")
 	}
 	if g.Goodbye != nil && (st.Verdict == awa.Offline || st.Verdict == awa.Unreachable) {
-		e.Announced = g.Goodbye.Reason
+		e.StopReason = g.Goodbye.Reason
 	}
 	e.Why = st.Reason(failure)
 }

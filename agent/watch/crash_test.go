@@ -97,12 +97,12 @@ func TestWatcher_Events_killedAndAnnounced(t *testing.T) {
 		s.w.Goodbye(s.list[1].UID, "a", awa.StopReboot)
 		s.restarted("b", "boot2", 0)
 		s.sweep()
-		s.want("announced", last().Announced, awa.StopReboot)
+		s.want("stop reason", last().StopReason, awa.StopReboot)
 
 		s.editAnswer(s.list[1], func(a *awa.Self) { a.Killed = &awa.Kill{Result: "oom-kill"} })
 		s.restarted("c", "boot2", 0)
 		s.sweep()
-		s.want("announced", string(last().Announced), "")
+		s.want("stop reason", string(last().StopReason), "")
 		s.want("why", last().Why, "its agent was killed (out of memory)")
 	})
 }

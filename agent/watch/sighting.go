@@ -181,7 +181,7 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	g.Goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
 	w.mu.Unlock()
 	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
-		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(), Announced: why,
+		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(), StopReason: why,
 	}}})
 }
 

@@ -81,9 +81,9 @@ type Event struct {
 	Detail string `json:"detail,omitempty"`
 	// State is the state of a local check that is raised. Released versions don't set it, so read it through CheckState.
 	State CheckState `json:"check_state,omitempty"`
-	// Announced is the reason that the node's agent gave for its stop. It is set on the stop, and on the outage, restart
+	// StopReason is the reason that the node's agent gave for its stop. It is set on the stop, and on the outage, restart
 	// or reboot that follows, and makes them planned.
-	Announced StopReason `json:"announced,omitempty"`
+	StopReason StopReason `json:"stop_reason,omitempty"`
 	// Crashed is set on an EventRebooted that followed a crash or a power loss.
 	Crashed bool `json:"crashed,omitempty"`
 	// Killed is set on an EventRestarted or EventRebooted if the agent's previous process was killed.
@@ -106,7 +106,7 @@ func (e Event) Check() error {
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
 		checkWord("cause", e.Cause, true), checkWord("check_state", string(e.State), true),
-		checkWord("announced", string(e.Announced), true), e.Killed.Check(),
+		checkWord("stop_reason", string(e.StopReason), true), e.Killed.Check(),
 		checkNameIn("node", e.Node, true), checkEach("seen_by", e.SeenBy, CheckName),
 	)
 }
