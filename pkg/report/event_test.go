@@ -19,6 +19,8 @@ func TestEventText(t *testing.T) {
 		"db1 is online after 1 h offline":     {Kind: awa.EventOnline, Lasted: hour, Before: awa.Offline},
 		"db1 is unreachable after 1 h online": {Kind: awa.EventUnreachable, Lasted: hour, Before: awa.Online},
 		"db1 is not answering as expected":    {Kind: awa.EventMismatch},
+		"db1 rebooted unexpectedly after 1 h away: crash or power loss": {Kind: awa.EventRebooted, Away: hour, Crashed: true,
+			Why: "its server rebooted unexpectedly (crash or power loss)"},
 		"db1 restarted after 12 s away: the agent": {Kind: awa.EventRestarted, Away: awa.Seconds(12 * time.Second), Lasted: hour,
 			Why: "the agent"},
 		"db1 rebooted after 1 h away":                  {Kind: awa.EventRebooted, Away: hour},
