@@ -189,7 +189,10 @@ func (s *server) Wait(ctx context.Context, _ uint64) error {
 	return ctx.Err()
 }
 
-const justCrashed = "back in b for 0s after 1m0s"
+const (
+	justCrashed = "back in b for 0s after 1m0s"
+	noReason    = "ended without a clean stop"
+)
 
 func TestDetector_afterKill(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -198,18 +201,20 @@ func TestDetector_afterKill(t *testing.T) {
 		want    string
 	}{
 		"another boot":  {want: justCrashed},
-		"the same boot": {boot: "a", want: "ended without a clean stop"},
+		"the same boot": {boot: "a", want: noReason},
 		"systemd's reason": {between: func(s *server) { s.note("a oom-kill KILL\n") }, boot: "a",
 			want: "was killed (out of memory)"},
 		"a clean reboot after the kill": {between: func(s *server) { s.note("a signal KILL\n") },
 			want: "was killed (signal KILL)"},
-		"a note on a full disk":          {between: func(s *server) { s.note("") }, want: "ended without a clean stop"},
-		"a note that is unsafe to print": {between: func(s *server) { s.note("a signal \x1b[0m") }, want: "ended without a clean stop"},
+		"a note on a full disk":          {between: func(s *server) { s.note("") }, want: noReason},
+		"a note that is unsafe to print": {between: func(s *server) { s.note("a signal \x1b[0m") }, want: noReason},
 		"a failed start after the crash": {between: func(s *server) { s.note("b exit-code 78\n") }, want: justCrashed},
 		"a full disk after the crash":    {between: (*server).blockWrites, want: justCrashed},
 		"another machine":                {between: func(s *server) { s.cfg.Machine = "two" }},
 		"a released version has run":     {between: func(s *server) { s.seen = "released" }},
-		"a damaged record":               {between: func(s *server) { testaid.NoError(s.t, os.WriteFile(s.path(), []byte("{"), 0o600)) }},
+		"a damaged record": {between: func(s *server) {
+			testaid.NoError(s.t, os.WriteFile(s.path(), []byte("{"), 0o600))
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withServer(t, func(s *server) {
