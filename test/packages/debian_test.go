@@ -267,9 +267,11 @@ func checkRestart(t *testing.T, m *machine) {
 
 func checkKill(_ *testing.T, m *machine) {
 	pid := m.property("MainPID")
+	m.awaitOwnEvent()
 	m.sh("kill -9 " + pid)
 	m.awaitRestart(pid)
 	m.awaitOK(1)
+	m.awaitEvent(m.name, "restarted: its agent was killed (signal KILL)")
 }
 
 // checkWatchdog checks that the watchdog restarts a hung agent, although an aborted Go program normally
@@ -279,9 +281,11 @@ func checkWatchdog(t *testing.T, m *machine) {
 	m.sh("systemctl daemon-reload && systemctl restart awa-agent")
 	m.awaitOK(1)
 	pid := m.property("MainPID")
+	m.awaitOwnEvent()
 	m.sh("kill -STOP " + pid)
 	m.awaitRestart(pid)
 	m.awaitOK(1)
+	m.awaitEvent(m.name, "restarted: its agent hung and was killed (systemd's watchdog)")
 	wantText(t, "the journal", m.journal(), "Watchdog timeout", "Scheduled restart job", "goroutine ")
 	m.sh("rm -r /etc/systemd/system/awa-agent.service.d && systemctl daemon-reload && systemctl restart awa-agent")
 	m.awaitOK(1)

@@ -124,6 +124,19 @@ func (m *machine) reboot() {
 	m.start()
 }
 
+// cutPower kills all processes of the machine at once.
+func (m *machine) cutPower() {
+	m.t.Helper()
+	init, err := strconv.Atoi(m.init)
+	testaid.NoError(m.t, err)
+	testaid.NoError(m.t, syscall.Kill(init, syscall.SIGKILL))
+	select {
+	case <-m.ended:
+	case <-time.After(bootMost):
+		m.t.Fatal("the machine does not go down")
+	}
+}
+
 // checkBooted returns an error unless the machine has finished booting.
 func (m *machine) checkBooted() error {
 	select {

@@ -17,7 +17,7 @@ import (
 )
 
 // TestDebian_servers does what the README says, on three fresh servers. Then the leader is
-// upgraded, and servers are stopped.
+// upgraded, and servers are killed and stopped.
 func TestDebian_servers(t *testing.T) {
 	t.Parallel()
 	first := setUpFounder(t, "web1")
@@ -25,8 +25,14 @@ func TestDebian_servers(t *testing.T) {
 	checkLateJoin(t, first, second)
 	checkWorkstation(t, first, second)
 	third := setUpJoiner(t, first, "web3", 3)
-	checkLeaderUpgrade(t, []*machine{first, second, third})
-	told := configureScript(t, []*machine{first, second, third})
+	servers := []*machine{first, second, third}
+	told := configureScript(t, servers)
+	watch := witness{t: t, servers: servers}
+	checkLeaderUpgrade(t, servers)
+	watch.wantNoCrash("an upgrade")
+	checkKilledAgent(&watch, second, first) // not third, which would be flapping by the end
+	checkRebootAfterKill(&watch, first, third)
+	checkKilledMachine(&watch, first, third)
 	checkStopReasons(t, first, second)
 	told()
 }
