@@ -28,7 +28,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		again = again || c.maybeSent
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
-			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c)
+			st.escalated[c.subject] = s.escalates(c)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
 		}
@@ -42,6 +42,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		o := s.view.of(key)
 		_, tried := s.ledger.tried[key] // people may have another state than r, so only a change can correct that
 		switch {
+		case r.Code == awa.UnexpectedReboot: // people are told once
 		case st.reminder && o.state == r.state() && !tried && s.selects(key, r.Severity):
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
@@ -84,6 +85,14 @@ func (s situation) alarmOf(key subject) record {
 	return record{}
 }
 
+// escalates reports whether an alarm must alert people although its incident is open.
+func (s situation) escalates(c change) bool {
+	if c.isCrash() {
+		return s.ledger.sent[c.subject].isAlarm()
+	}
+	return c.event.Severity == awa.SeverityCritical && s.wasWarning(c)
+}
+
 // wasWarning reports whether people have, or may have, a warning about a subject. If two agents sent at once, the
 // ledger can have the other one's critical alarm, although this agent's warning arrived last.
 func (s situation) wasWarning(c change) bool {
@@ -120,9 +129,13 @@ func (s situation) eventOf(c change) Event {
 // recordOf returns the record of a change that is sent with the event e.
 func (s situation) recordOf(c change, e Event) record {
 	r := record{Event: e, Cluster: c.cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
+	r.Crash = s.ledger.sent[c.subject].Crash
+	if c.isCrash() {
+		r.Crash = &c.crash
+	}
 	if c.state == fine { // an end only needs its subject
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
-		r.Event = Event{Event: bare, Severity: e.Severity}
+		r.Event = Event{Event: bare, Peer: e.Peer, Severity: e.Severity}
 		return r
 	}
 	f := c.finding
@@ -189,6 +202,9 @@ func durationOf(from, to time.Time) time.Duration {
 // findingOf returns the present finding of an open alarm, with the start that an agent watched.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
+	if f.Cause == diagnosis.Crashed { // the node's own agent has watched it
+		return f
+	}
 	if o.state != alarm.state() {
 		alarm.Began = 0
 	}
@@ -223,6 +239,10 @@ func (s situation) endOf(c change, e Event) end {
 			result.event.Why = renamed
 		}
 	}
+	if c.code == awa.PacketLoss {
+		return s.view.endOfLoss(c.subject, result)
+	}
+	result.crash, result.crashIsNews = s.crashBehind(c)
 	return result
 }
 

@@ -125,6 +125,7 @@ func decide(s situation) decision {
 		d.changes = append(d.changes, c)
 		firstReady = min(firstReady, w.sweep)
 	}
+	d.changes = s.withCrashes(d.changes)
 	if len(d.changes) == 0 && !s.reminderIsDue() {
 		return d
 	}
@@ -163,10 +164,16 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
 	isSame := isOpen && c.state == sent.state() && !c.savedAgain(sent, s.view.at)
+	if c.isCrash() {
+		isSame = !s.isUntold(c)
+	}
 	c.maybeSent = tried || isSame || s.team.releasedLeader || s.mayHaveAlarm(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
+	case c.isCrash():
+		isTask := !s.team.inReserve || s.isOwn(key)
+		return c, tried || (!isSame && isTask && s.isRouted(c))
 	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		return c, isWorse && c.state.isProblem() && !s.team.inReserve
@@ -196,6 +203,9 @@ func (s situation) isRouted(c change) bool {
 
 // selects reports whether the channel's routes select a subject at a severity.
 func (s situation) selects(key subject, severity awa.Severity) bool {
+	if peer := s.view.nodes[key.peer]; peer != nil && s.options.routes.Select(&peer.Node, severity) {
+		return true
+	}
 	if n := s.view.nodes[key.name]; n != nil {
 		return s.options.routes.Select(&n.Node, severity)
 	}
@@ -210,7 +220,7 @@ func (s situation) canJudge(c change) bool {
 	recordIsNewer := !s.ledger.sent[c.subject].learnedAt.Before(s.view.SweptAt)
 	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
-	notReached := s.view.subjects[subject{c.cluster, 0, awa.NotReached, c.name}].state.isProblem()
+	notReached := s.view.subjects[subject{cluster: c.cluster, code: awa.NotReached, name: c.name}].state.isProblem()
 	isOwnAbsence := c.node != 0 && c.name == s.view.Agent && notReached
 	return c.state != undecided && !recordIsNewer && !isOwnTrouble && !isOwnAbsence
 }
@@ -280,7 +290,7 @@ func (s situation) holdLeft(c change) time.Duration {
 	case c.code == awa.NotNotified && c.name != s.view.Agent && isNewAlarm:
 		most = left(recoveryHold, since)
 	}
-	if isNewAlarm {
+	if isNewAlarm && !c.isCrash() { // a crash is over when it is found
 		most = max(most, left(s.options.after, earlier(since, c.finding.Since)))
 	}
 	if lasting.sweeps < minSweeps {
@@ -297,13 +307,22 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
+// later returns the later time.
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
 // turn returns since when a change that is ready has waited, and whether it is this agent's turn to send it.
 func (s situation) turn(c change) (w wait, isTurn bool) {
 	w, known := s.waiting[c.subject]
 	if !known || w.state.isProblem() != c.state.isProblem() {
 		w = wait{c.state, s.now, s.view.sweeps}
 	}
-	if s.team.onDuty() || s.isOwn(c.subject) {
+	isOthers := s.isCrashOfOthers(c)
+	if !isOthers && (s.team.onDuty() || s.isOwn(c.subject)) {
 		return w, true
 	}
 	before := slices.DeleteFunc(slices.Clone(s.team.ahead), func(m teammate) bool { return !s.seesToo(m, c) })
@@ -316,6 +335,9 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		return wait{c.state, s.now, s.view.sweeps}, false
 	}
 	sweeps := standbySweeps + standbyStep*min(len(before), 2)
+	if isOthers {
+		sweeps += standbyStep
+	}
 	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
 	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
 }
@@ -349,7 +371,8 @@ func (s situation) reminderIsDue() bool {
 		return false
 	}
 	for _, r := range s.ledger.sent {
-		if !r.isAlarm() || s.now.Sub(time.UnixMilli(r.Reminded)).Abs() < s.options.repeat {
+		isRecent := s.now.Sub(time.UnixMilli(r.Reminded)).Abs() < s.options.repeat
+		if !r.isAlarm() || r.Code == awa.UnexpectedReboot || isRecent {
 			continue
 		}
 		state := s.view.of(r.subject()).state

@@ -21,6 +21,13 @@ type end struct {
 	expected, rebootOnly bool
 	// sawFlapping is set if this agent saw the subject flap until now.
 	sawFlapping bool
+	// crash is the unexpected reboot that ended the outage, or nil. crashIsNews is set unless people know of it already.
+	crash       *diagnosis.Finding
+	crashIsNews bool
+	// loss is what is known when an alarm about packet loss ends. maintainedNode is the node whose maintenance ends it,
+	// which may be either end of a path.
+	loss           lossEvidence
+	maintainedNode string
 }
 
 // endKind is the way in which people are told of an end.
@@ -29,10 +36,13 @@ type endKind int
 // The kinds, in the order in which they are told.
 const (
 	wasCutOff   endKind = iota // this agent reached nothing, not even the receiver
+	hasCrashed                 // an outage has ended with an unexpected reboot
 	recovered                  // the problem of an alarm is over
 	wasProblem                 // a problem is over whose alarm may not have arrived
 	isOnline                   // a node is online, and this agent can't say more
 	hasRebooted                // without a goodbye
+	lossMoved                  // packet loss is blamed on something else
+	lossUnknown                // packet loss is not measured any more
 	inMaintenance
 	wasRenamed
 	wasRemoved
@@ -45,7 +55,9 @@ func (e end) kind(sender string) endKind {
 	isOthersView := f.Observer != sender && (f.CutOff != "" || f.Verdict == awa.Unreachable)
 	missedFlapping := f.IsFlapping() && !e.sawFlapping
 	switch {
-	case f.Redundant, e.rebootOnly && e.event.Announced:
+	case e.crash != nil:
+		return hasCrashed
+	case f.Redundant, e.rebootOnly && e.event.Announced, e.event.Code == awa.UnexpectedReboot:
 		return scriptOnly
 	case e.event.Kind == awa.EventMaintenance:
 		return inMaintenance
@@ -53,6 +65,10 @@ func (e end) kind(sender string) endKind {
 		return wasRenamed
 	case e.event.Kind == awa.EventRemoved:
 		return wasRemoved
+	case e.loss == lossElsewhere:
+		return lossMoved
+	case e.loss == lossUnmeasured:
+		return lossUnknown
 	case e.rebootOnly:
 		return hasRebooted
 	case f.Verdict != "" && (isOthersView || missedFlapping):
@@ -111,6 +127,10 @@ func (s story) endings() (all []ending) {
 		switch kind {
 		case wasCutOff:
 			all = append(all, s.cutOffEnding(ends))
+		case hasCrashed:
+			all = append(all, s.crashEndings(ends)...)
+		case lossMoved, lossUnknown:
+			all = append(all, openLossEnding(ends, kind))
 		case recovered, wasProblem:
 			all = append(all, s.recoveries(ends, kind)...)
 		default:
@@ -162,7 +182,7 @@ func (s story) recoveries(ends []end, kind endKind) (all []ending) {
 		if kind == wasProblem {
 			text = f.PastHeadline(lasted.common(f))
 		}
-		all = append(all, ending{headline: text, line: text, subjects: max(1, len(f.Nodes))})
+		all = append(all, ending{headline: text, line: text, subjects: subjectsOf(f)})
 	}
 	return all
 }
@@ -208,7 +228,7 @@ var nodeEndings = map[endKind][2]string{
 func nodesEnding(ends []end, kind endKind) ending {
 	var nodes []awa.Node
 	for _, e := range ends {
-		nodes = append(nodes, awa.Node{Name: e.event.Node})
+		nodes = append(nodes, awa.Node{Name: cmp.Or(e.maintainedNode, e.event.Node)})
 	}
 	slices.SortFunc(nodes, func(a, b awa.Node) int { return cmp.Compare(a.Name, b.Name) })
 	nodes = slices.CompactFunc(nodes, func(a, b awa.Node) bool { return a.Name == b.Name })

@@ -14,6 +14,8 @@ import (
 // raised, because receivers such as Alertmanager know an alert by them.
 type Event struct {
 	awa.Event
+	// Peer is the other end of a path that loses packets. It is part of the problem's identity, like Node and Code.
+	Peer   string            `json:"peer,omitempty"`
 	Host   string            `json:"host,omitempty"`
 	Port   *awa.Port         `json:"port,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
@@ -45,6 +47,13 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 	case f.CheckState != "":
 		e.Event = events.Raised(f, since)
 		e.Labels = f.Nodes[0].Labels
+	case f.Cause == diagnosis.Crashed: // a second one can follow without a sweep in between
+		e.Event = events.Raised(f, f.Since)
+		e.Labels = f.Nodes[0].Labels
+	case f.Code == awa.PacketLoss:
+		e.Event = events.Raised(f, since)
+		e.Labels = f.Nodes[0].Labels
+		e.Peer = peerOf(f)
 	default:
 		e.Event = events.Raised(f, since)
 	}
@@ -101,7 +110,7 @@ func maintenanceEvent(e Event, at time.Time) Event {
 
 // endEvent returns the event for a subject that is fine or gone. last is as in alarmEvent.
 func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
-	e := Event{Severity: awa.SeverityOK,
+	e := Event{Severity: awa.SeverityOK, Peer: key.peer,
 		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.node, Code: key.code, Node: key.name}}
 	n := v.nodes[key.name]
 	switch {

@@ -24,6 +24,8 @@ type record struct {
 	// Stamp orders the records of a subject. It is the Unix time in milliseconds, but always above the stamp of the
 	// record that the sender knew before, so a wrong clock matters only between agents that were out of touch.
 	Stamp int64 `json:"stamp,omitempty"`
+	// Crash is the last unexpected reboot that was sent. It outlasts the alarm, so that no agent sends it again.
+	Crash *crashID `json:"crash,omitempty"`
 
 	// The rest is set for an alarm. Reminded is when it was sent or last repeated, and Began when the problem began, or
 	// 0 if no agent saw that; both are like Stamp. The others are from its diagnosis.Finding.
@@ -40,9 +42,9 @@ type record struct {
 
 func (r record) subject() subject {
 	if r.Code != "" {
-		return subject{r.Cluster, 0, r.Code, r.Node}
+		return subject{cluster: r.Cluster, code: r.Code, name: r.Node, peer: r.Peer}
 	}
-	return subject{r.Cluster, r.NodeID, "", r.Node}
+	return subject{cluster: r.Cluster, node: r.NodeID, name: r.Node}
 }
 
 // isAlarm reports whether r raised a problem. The zero record did not.
@@ -148,7 +150,7 @@ func (l ledger) digest() string {
 	var sum uint64
 	for key, r := range l.sent {
 		h := fnv.New64a()
-		fmt.Fprintln(h, key.cluster, key.node, key.code, key.name, r.Stamp, r.By)
+		fmt.Fprintln(h, key.cluster, key.node, key.code, key.name+key.peer, r.Stamp, r.By)
 		sum += h.Sum64()
 	}
 	return strconv.FormatUint(sum, 16)

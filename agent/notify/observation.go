@@ -16,17 +16,19 @@ type subject struct {
 	node    uint64 // 0 for a health code or a local check
 	code    awa.HealthCode
 	name    string // of the node, or of the agent that has the code
+	peer    string // the other end of a path that loses packets
 }
 
 func subjectOf(cluster string, f diagnosis.Finding) subject {
 	if f.Verdict == "" {
-		return subject{cluster, 0, f.Code, f.Name()}
+		return subject{cluster: cluster, code: f.Code, name: f.Name(), peer: peerOf(f)}
 	}
-	return subject{cluster, f.Nodes[0].ID, "", f.Name()}
+	return subject{cluster: cluster, node: f.Nodes[0].ID, name: f.Name()}
 }
 
 func compareSubjects(a, b subject) int {
-	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name))
+	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name),
+		strings.Compare(a.peer, b.peer))
 }
 
 // state is what a message says about a subject. A second message with the same state is not needed.
@@ -53,6 +55,10 @@ type observation struct {
 	state state
 	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
 	finding diagnosis.Finding
+	// foundAt is the time of the last sweep with a finding.
+	foundAt time.Time
+	// crash identifies the finding of an unexpected reboot.
+	crash crashID
 	// worst is the most severe finding of the latest problem.
 	worst diagnosis.Finding
 	// event describes the state for the script.
@@ -193,6 +199,7 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	}
 	if f != nil {
 		o.finding = *f
+		o.foundAt = at
 	}
 	o.state = s
 	return o

@@ -83,6 +83,7 @@ func (s story) closing(e end) part {
 
 // incidentOf returns the id of a subject's incident. All agents compute the same, so that any of them can close it.
 func (s story) incidentOf(key subject) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %d %q %q", s.status.Cluster, key.cluster, key.node, key.code, key.name))
+	id := fmt.Appendf(nil, "%q %q %d %q %q", s.status.Cluster, key.cluster, key.node, key.code, key.name)
+	sum := sha256.Sum256(append(id, key.peer...))
 	return "awa-" + hex.EncodeToString(sum[:16])
 }

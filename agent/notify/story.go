@@ -20,7 +20,7 @@ type story struct {
 	alarms   []diagnosis.Finding // the problems that are new or have changed, or those that a reminder is about
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
-	// escalated has the alarms that people got as warnings, and that are critical now.
+	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
 	escalated map[subject]bool
 }
 
@@ -164,7 +164,7 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 	if strings.EqualFold(f.Why(), f.Headline()) {
 		why = ""
 	}
-	if !f.Since.IsZero() {
+	if !f.Since.IsZero() && f.Cause != diagnosis.Crashed { // the cause of a crash has its time
 		since := "Since " + diagnosis.Clock(f.Since, s.now) + "."
 		if strings.HasSuffix(why, ".") || why == "" {
 			why = strings.TrimSpace(why + " " + since)
@@ -185,10 +185,13 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 // countProblems counts the subjects of findings.
 func countProblems(findings []diagnosis.Finding) (n int) {
 	for _, f := range findings {
-		n += max(1, len(f.Nodes))
+		n += subjectsOf(f)
 	}
 	return n
 }
+
+// subjectsOf counts the subjects of a group.
+func subjectsOf(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Loss.Paths)) }
 
 // listFindings lists the findings that fit into about room bytes, and counts the problems of the rest.
 func listFindings(findings []diagnosis.Finding, room int) string {

@@ -64,6 +64,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since,
 		cutOff:   diagnosis.NetworkOf(s.Status, now).Unanswered,
 		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
+	v.lossy = lossyNodesOf(s.Findings)
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
 	for i := range v.Nodes {
 		v.nodes[v.Nodes[i].Node.Name] = &v.Nodes[i]
@@ -92,6 +93,9 @@ func (t *tracker) withFinding(before, v *view, key subject, f diagnosis.Finding)
 	old := before.subjects[key]
 	o := old.next(stateOf(f), &f, before.watched(key), v.at)
 	o.event = alarmEvent(f, v.nodes[key.name], t.events[key.node], o.steady.since)
+	if f.Cause == diagnosis.Crashed {
+		o.crash = crashOf(v.nodes[key.name])
+	}
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, o.steady.since)
 	}
@@ -101,7 +105,7 @@ func (t *tracker) withFinding(before, v *view, key subject, f diagnosis.Finding)
 // withoutFinding returns the observation of a subject that had a finding.
 func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	old := before.subjects[key]
-	s := v.stateWithoutFinding(key)
+	s := v.stateWithoutFinding(key, old)
 	if s != fine { // nothing new is known
 		if old.interrupted.state == "" {
 			old.interrupted.state = old.state
@@ -133,7 +137,7 @@ func (t *tracker) noteReboots(before, v *view) {
 			continue
 		}
 		delete(t.rebooted, n.Node.ID)
-		key := subject{v.ClusterName, n.Node.ID, "", n.Node.Name}
+		key := subject{cluster: v.ClusterName, node: n.Node.ID, name: n.Node.Name}
 		o := v.of(key)
 		if o.state != fine || n.Node.InMaintenance(v.at) {
 			continue

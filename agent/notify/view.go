@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -17,6 +18,7 @@ type view struct {
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 	nodes    map[string]*awa.NodeStatus // by name
+	lossy    lossyNodes
 }
 
 // of returns the observation of a subject, also of one that this agent has never seen as a problem.
@@ -24,7 +26,7 @@ func (v *view) of(key subject) observation {
 	if o, ok := v.subjects[key]; ok {
 		return o
 	}
-	o := observation{state: v.stateWithoutFinding(key), steady: streak{v.since, v.sweeps}}
+	o := observation{state: v.stateWithoutFinding(key, observation{}), steady: streak{v.since, v.sweeps}}
 	o.event = v.endEvent(key, awa.Event{}, v.at)
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, v.at)
@@ -44,11 +46,18 @@ func (v *view) watched(key subject) bool {
 	return n == nil || !isUndecided(n, key.code)
 }
 
-// stateWithoutFinding returns the state of a subject that has no finding in the view.
-func (v *view) stateWithoutFinding(key subject) state {
+// stateWithoutFinding returns the state of a subject that has no finding in the view. last is its previous observation,
+// which may be zero.
+func (v *view) stateWithoutFinding(key subject, last observation) state {
 	n := v.nodes[key.name]
 	switch {
-	case key.cluster != v.ClusterName, n == nil, !isUndecided(n, key.code):
+	case key.cluster != v.ClusterName, n == nil:
+		return fine
+	case key.code == awa.PacketLoss:
+		return v.lossState(key, cmp.Or(last.foundAt, v.since))
+	case !isUndecided(n, key.code):
+		return fine
+	case key.code == awa.UnexpectedReboot && v.at.Sub(cmp.Or(last.finding.Since, v.since)) >= awa.CrashWarningPeriod:
 		return fine
 	case key.code == "" && n.Node.ID != key.node: // another node has its name now
 		return fine

@@ -55,6 +55,14 @@ type server struct {
 	skew     time.Duration
 	symptom  awa.Cause // see setSymptom
 
+	// notesCrashes is set if its agent reports unexpected reboots, which released agents don't. ranAt is when that agent
+	// last ran unless it was stopped, and ranIn the boot in which it did.
+	notesCrashes bool
+	ranAt        time.Time
+	ranIn        int
+	lastCrash    *awa.Crash // not modified
+	loss         loss
+
 	channels []*service
 	disk     *disk
 	agent    *agent // the latest process
@@ -69,6 +77,8 @@ type agent struct {
 	halt       func() // stops its goroutines, and waits for them
 	// findings are those of its latest sweep.
 	findings []diagnosis.Finding
+	// previousCrash is what the server's previous agent reported.
+	previousCrash *awa.Crash
 }
 
 // withWorld runs a test with the agents n1, n2 and so on, and the nodes t1, t2 and so on without an agent. Nothing runs
@@ -144,6 +154,7 @@ func (w *world) advance(d time.Duration) {
 	for range d / time.Second {
 		w.mu.Lock()
 		w.elect()
+		w.noteRunning()
 		w.everySecond()
 		w.mu.Unlock()
 		<-time.After(time.Second)
@@ -216,7 +227,12 @@ func (w *world) install(s *server) {
 		Events: a.dispatcher.Add,
 		Swept:  func(r watch.Result) { w.swept(s, a, r) },
 	})
-	w.change(s.node.Name+" starts", func() { s.running, s.hung, s.agent = true, false, a })
+	w.change(s.node.Name+" starts", func() {
+		s.running = true
+		s.hung = false
+		s.agent = a
+		s.noteStart()
+	})
 }
 
 // run starts the agent's goroutines.
@@ -271,6 +287,7 @@ func (w *world) stop(s *server, why awa.StopReason) (told []*server) {
 		o.agent.watcher.Goodbye(s.node.UID, s.agent.instance, why)
 	}
 	w.kill(s)
+	w.change(s.node.Name+" has stopped cleanly", func() { s.ranAt = time.Time{} })
 	return told
 }
 
@@ -346,7 +363,7 @@ func (w *world) swept(s *server, a *agent, r watch.Result) {
 		Compare: func(awa.Self) awa.HealthCode { return "" }}
 	w.mu.Lock()
 	st := awa.ClusterStatus{Cluster: "c", ClusterName: w.clusterName, Agent: s.node.Name, Isolated: r.Isolated, SweptAt: r.At,
-		Nodes: w.withSymptoms(r.Nodes)}
+		Nodes: w.withHealth(w.withSymptoms(r.Nodes))}
 	if leader := w.leaderOf(s); leader != nil {
 		st.Leader = leader.node.Name
 	}

@@ -166,7 +166,7 @@ func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
 		Description: strings.TrimSpace(m.whole() + "\n" + c.Description), Priority: priority, Source: source,
 		Responders: c.Responders, VisibleTo: c.VisibleTo, Actions: c.Actions, Tags: c.Tags, Details: c.Details,
 		Entity: c.Entity, User: c.User, Note: c.Note})
-	if m.Severity == awa.SeverityCritical && m.Incident != "" {
+	if m.Escalates || (m.Severity == awa.SeverityCritical && m.Incident != "") {
 		// Opsgenie only counts a duplicate. Another agent may have opened the alert as a warning, so always raise it.
 		raise := change("priority", object{"priority": priority})
 		raise.method = http.MethodPut

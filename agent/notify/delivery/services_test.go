@@ -199,13 +199,15 @@ func FuzzURL_Check(f *testing.F) {
 // The life of an incident, as the actions that the service gets.
 func TestSender_Send_incident(t *testing.T) {
 	steps := []Text{{Severity: awa.SeverityWarning, Incident: "abc"},
+		{Severity: awa.SeverityWarning, Incident: "abc", Escalates: true},
 		{Severity: awa.SeverityCritical, Incident: "abc", Escalates: true},
 		{Severity: awa.SeverityCritical, Incident: "abc"}, {Severity: awa.SeverityOK, Incident: "abc"}, Test("web1")}
 	action := regexp.MustCompile(`trigger|resolve|alerts\n|priority\?|unacknowledge|close\?`)
 	key := regexp.MustCompile(`abc|test-\w+`)
 	for name, want := range map[string][]string{
-		"pagerduty": {"trigger", "resolve trigger", "trigger", "resolve", "trigger resolve"},
-		"opsgenie":  {"alerts", "alerts priority unacknowledge", "alerts priority", "close", "alerts close"},
+		"pagerduty": {"trigger", "resolve trigger", "resolve trigger", "trigger", "resolve", "trigger resolve"},
+		"opsgenie": {"alerts", "alerts priority unacknowledge", "alerts priority unacknowledge",
+			"alerts priority", "close", "alerts close"},
 	} {
 		e := examples()[name]
 		m := e.serve(t, answering(e.status, e.success))

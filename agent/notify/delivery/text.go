@@ -16,7 +16,7 @@ type Text struct {
 	// Incident identifies the problem, for a URL that HasIncidents. Texts with the same Incident are one incident, which
 	// the severity ok closes. It is a word of at most awa.MaxWord characters.
 	Incident string
-	// Escalates is set if the incident was a warning, and is critical now.
+	// Escalates is set if an open incident must alert people again: a warning has turned critical, or has happened again.
 	Escalates bool
 }
 
