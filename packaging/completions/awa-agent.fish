@@ -193,7 +193,7 @@ complete -c awa-agent -n "__awa_agent_at 'events'" -l output -s o -x -a 'table j
 complete -c awa-agent -n "__awa_agent_at 'events'" -l node -x -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')' -d 'Only what happened to the node of this name'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l since -x -d 'Only events since this time'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l follow -s f -d 'Wait for further events, until interrupted'
-complete -c awa-agent -n "__awa_agent_at 'events'" -l availability -d 'Show for which share of the time each node was online over 24 hours, 7 days and 30 days'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l availability -d 'Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each URL of notify, and show what came back'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a drill -d 'Send the messages for a node\'s outage and return, marked DRILL'
 complete -c awa-agent -n "__awa_agent_at 'notify'" -l help -s h -d 'Show context-sensitive help'

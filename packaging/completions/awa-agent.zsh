@@ -316,7 +316,7 @@ _awa-agent_events() {
         '*--node=[Only what happened to the node of this name]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
         '--since=[Only events since this time]:TIME: ' \
         '(-f --follow)'{-f,--follow}'[Wait for further events, until interrupted]' \
-        '--availability[Show for which share of the time each node was online over 24 hours, 7 days and 30 days]'
+        '--availability[Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime]'
 }
 
 _awa-agent_notify() {
