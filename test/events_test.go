@@ -202,7 +202,7 @@ func TestEvents(t *testing.T) {
 	w.want(refused)
 	told.await(victim.Name + " is offline [offline]")
 	victim.Start()
-	w.want("restarted: its agent was restarted")
+	w.want("restarted: its agent ended without a clean stop")
 	told.await(victim.Name + " is back [restarted]")
 
 	victim.Signal(syscall.SIGTERM)
@@ -229,7 +229,7 @@ func TestEvents(t *testing.T) {
 	victim.Kill()
 	w.want(refused)
 	victim.Start()
-	w.want("restarted: its agent was restarted")
+	w.want("restarted: its agent ended without a clean stop")
 	w.all[0].mustRun("node maintain --off " + victim.Name)
 	w.want("maintenance_ended")
 	told.await() // no notification was sent

@@ -55,7 +55,7 @@ for (n in range(%d)) {
 	s["cache1"].Kill()
 	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: server up, agent not running`)
 	s["cache1"].Start()
-	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent was restarted`)
+	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent ended without a clean stop`)
 	tryHandler(s, "icinga2")
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: test message`)
 

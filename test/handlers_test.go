@@ -242,7 +242,7 @@ define service {
 	s["cache1"].Kill()
 	want("1", "AWA CRITICAL - cache1 is offline: server up, agent not running")
 	s["cache1"].Start()
-	want("0", "AWA OK - cache1 is online: its agent was restarted")
+	want("0", "AWA OK - cache1 is online: its agent ended without a clean stop")
 	tryHandler(s, "nagios")
 	want("0", "AWA OK - cache1 is online: test message")
 	dead := nodeEvent("cache1", "offline", "critical", "offline", object{"why": "a|b\n$(c); `d` & \"'\\e"})
@@ -355,7 +355,7 @@ func TestHandlers_mail(t *testing.T) {
 		"  cache1 (10.0.0.3): offline, after ", "\n    cache1 is offline: server up, agent not running\n")
 	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n", cause, "\n2 of 3 online.\n")
 	s["cache1"].Start()
-	mail("Subject: are-we-alive: cache1 is back after ", "\nAll 3 online.\n", "\n    its agent was restarted\n")
+	mail("Subject: are-we-alive: cache1 is back after ", "\nAll 3 online.\n", "\n    its agent ended without a clean stop\n")
 	mail("Subject: cache1 is back after ")
 
 	long := strings.TrimSpace(strings.Repeat("d\u00e9j\u00e0 vu ", 300)) + strings.Repeat("\U0001f525", 1000)
