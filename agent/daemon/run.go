@@ -23,7 +23,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	working, stop := context.WithCancel(context.Background())
 	var parts errgroup.Group
 	parts.Go(func() error {
-		d.crashes.Run(ending) // ends first, so that it is no crash if systemd cuts a slow stop short
+		d.crashes.Run(ending) // ends first, so that a slow stop that systemd cuts short is still clean
 		return nil
 	})
 	for _, run := range []func(context.Context) error{

@@ -88,7 +88,7 @@ type witness struct {
 	read    map[string]int // how many messages of each server newMessages has returned
 }
 
-// wantNoCrash checks that all is OK after something that is no crash, and that no notification called it one.
+// wantNoCrash checks that all is OK after something that is not a crash, and that no notification called it one.
 func (w *witness) wantNoCrash(after string) {
 	w.t.Helper()
 	out := w.awaitOK()
