@@ -16,17 +16,19 @@ type subject struct {
 	node    uint64 // 0 for a health code or a local check
 	code    awa.HealthCode
 	name    string // of the node, or of the agent that has the code
+	peer    string // the other end of a path that loses packets
 }
 
 func subjectOf(cluster string, f diagnosis.Finding) subject {
 	if f.Verdict == "" {
-		return subject{cluster, 0, f.Code, f.Name()}
+		return subject{cluster: cluster, code: f.Code, name: f.Name(), peer: peerOf(f)}
 	}
-	return subject{cluster, f.Nodes[0].ID, "", f.Name()}
+	return subject{cluster: cluster, node: f.Nodes[0].ID, name: f.Name()}
 }
 
 func compareSubjects(a, b subject) int {
-	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name))
+	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name),
+		strings.Compare(a.peer, b.peer))
 }
 
 // state is what a message says about a subject. A second message with the same state is not needed.
@@ -53,6 +55,10 @@ type observation struct {
 	state state
 	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
 	finding diagnosis.Finding
+	// foundAt is the time of the last sweep with a finding.
+	foundAt time.Time
+	// crash identifies the finding of an unexpected reboot.
+	crash crashID
 	// worst is the most severe finding of the latest problem.
 	worst diagnosis.Finding
 	// event describes the state for the script.
@@ -97,6 +103,8 @@ type span struct {
 	from, to time.Time
 	// cutOff is set if this agent may have been cut off during the span.
 	cutOff bool
+	// hasGap is set if the node was not checked for a part of the span, and so may have been back meanwhile.
+	hasGap bool
 }
 
 // next returns the span after a sweep. watched is set if this agent knew the subject's state in the sweep before.
@@ -179,6 +187,10 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	o.away = o.away.next(away, cutOff, watched, at)
 	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
 	o.dead = o.dead.next(dead, cutOff, watched, at)
+	if away && f.Verdict != "" && !watched && o.state != "" {
+		o.away.hasGap = true
+		o.dead.hasGap = true
+	}
 	switch {
 	case f == nil || f.Changes == 0:
 		o.flapsSince = time.Time{}
@@ -187,6 +199,7 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	}
 	if f != nil {
 		o.finding = *f
+		o.foundAt = at
 	}
 	o.state = s
 	return o
