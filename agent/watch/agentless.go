@@ -77,9 +77,10 @@ func (p *ping) probed(r probe.Result) {
 	if r.AnswersPing && st.Symptom == awa.CauseNoAnswer {
 		st.Symptom = awa.CauseOnlyPing
 	}
-	st.Since = s.w.cfg.Clock()
 	st.Age = r.Age.Round(time.Millisecond)
 	st.AnswersPing = r.AnswersPing
+	st = p.weigh(st)
+	st.Since = s.w.cfg.Clock()
 	wasHurried := timedOut && p.timeout < s.timeoutOf(p.i)/2
 	if s.assigned[p.i] != nil && !wasHurried {
 		st = s.noteOwn(st, r.InDoubt)
@@ -108,7 +109,7 @@ func portClosed(n awa.Node) awa.NodeStatus {
 }
 
 // skipResting reuses the last status of the nodes without an agent that this background sweep skips. It skips none that
-// another agent misses.
+// another agent misses, and none with signs of packet loss, whose last answer must stay recent.
 func (s *sweep) skipResting() {
 	if !s.scope.background || s.scope.only != nil || len(s.agentless) == 0 {
 		return
@@ -124,7 +125,9 @@ func (s *sweep) skipResting() {
 	for i := range s.agentless {
 		n := s.nodes[i]
 		g := w.sightings[n.ID]
-		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID]
+		c := w.contactOf(n)
+		isLossy := c != nil && c.showsLoss(&s.ours)
+		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID] && !isLossy
 		if isFine && n.Changed <= w.last.state && time.Since(g.ownPingAt) < every-w.cfg.Watch {
 			st := g.last()
 			st.Node = n

@@ -29,7 +29,7 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 		return []awa.Opinion{}
 	}
 	ids = slices.Sorted(slices.Values(ids))
-	s := newSweep(ctx, w, scope{only: func(n awa.Node) bool {
+	s := newSweep(ctx, w, scope{onlyObserves: true, only: func(n awa.Node) bool {
 		_, wanted := slices.BinarySearch(ids, n.ID)
 		return wanted
 	}})

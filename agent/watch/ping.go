@@ -189,6 +189,7 @@ func (p *ping) conclude(a attempt) {
 	case p.s.cutShort(a.end):
 		return // the caller gave up
 	}
+	st = p.weigh(st)
 	st.Since = a.at
 	p.s.statuses[p.i] = st
 }

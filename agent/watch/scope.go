@@ -19,6 +19,8 @@ type scope struct {
 	before []awa.NodeStatus
 	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
 	due time.Time
+	// onlyObserves is set if the sweep doesn't decide this agent's verdicts, and so excuses no missed ping.
+	onlyObserves bool
 }
 
 // has reports whether n is in the scope.

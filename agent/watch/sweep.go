@@ -35,6 +35,7 @@ type sweep struct {
 	statuses []awa.NodeStatus // Verdict stays empty when nothing was learned
 	pingedAt []time.Time      // when each ping began; zero without one
 	timedOut []bool           // whether it ran out of time while it waited for the node
+	excused  []bool           // whether its last answer stands in for a missed ping
 	opinions []opinion        // second opinions; zero if none was requested
 }
 
@@ -69,6 +70,7 @@ func newSweep(ctx context.Context, w *Watcher, sc scope) *sweep {
 	s.pingedAt = make([]time.Time, n)
 	s.opinions = make([]opinion, n)
 	s.timedOut = make([]bool, n)
+	s.excused = make([]bool, n)
 	if !sc.due.IsZero() {
 		timeout := w.cfg.PingTimeout
 		within := sc.due.Sub(s.began)

@@ -119,6 +119,7 @@ type Watcher struct {
 	probeSlots chan struct{} // semaphore for Probe and SweepNamed
 	timed      chan struct{} // semaphore for SweepShared sweeps with a deadline
 	unsaved    chan struct{} // holds a token when the sightings may have changed
+	unanswered chan struct{} // holds a token when a node needs follow-ups
 
 	shared  singleflight.Group // sweeps under way, by state
 	callLog callLog
@@ -126,6 +127,7 @@ type Watcher struct {
 	mu           sync.Mutex
 	sightings    map[uint64]*sighting     // by node id
 	reachability map[uint64]*reachability // of the assigned nodes, by id
+	contacts     map[uint64]*contact      // by node id
 	saved        map[uint64]awa.Sighting  // what Memory has
 	last         Result
 	rumors       Rumors
@@ -155,6 +157,8 @@ func New(cfg Config) *Watcher {
 		timed:        make(chan struct{}, maxTimed),
 		sightings:    map[uint64]*sighting{},
 		reachability: map[uint64]*reachability{},
+		contacts:     map[uint64]*contact{},
+		unanswered:   make(chan struct{}, 1),
 		saved:        map[uint64]awa.Sighting{},
 		unsaved:      make(chan struct{}, 1),
 		callLog:      callLog{calls: map[caller]calls{}},
@@ -221,6 +225,7 @@ func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
 func (w *Watcher) conclude(s *sweep) Result {
 	all := s.everyone()
 	setBehind(s.statuses, all, s.ours)
+	s.clearBehindOfExcused()
 	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.recordSweep(s)
 	}
@@ -320,6 +325,7 @@ func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots ch
 func (w *Watcher) Run(ctx context.Context) error {
 	var keeper sync.WaitGroup
 	keeper.Go(func() { w.keepSaving(ctx) })
+	keeper.Go(func() { w.keepFollowingUp(ctx) })
 	w.sweepUntil(ctx)
 	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
 	w.setDue(time.Time{})
@@ -343,6 +349,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 			result.Interim = n%shareSweeps != 0
 		}
 		w.keepResult(result)
+		w.forgetContacts()
 		w.checkReached(ctx, result)
 		if result.Shortage == nil {
 			w.cfg.Swept(result)
