@@ -145,6 +145,8 @@ var everyOption = [][2]string{
 	{`awa_skew_critical = 61.5`, `--skew-critical 61.500000`},
 	{`awa_rtt_warning = 3`, `--rtt-warning 3`},
 	{`awa_rtt_critical = 4`, `--rtt-critical 4`},
+	{`awa_loss_warning = 50`, `--loss-warning 50`},
+	{`awa_loss_critical = "60%"`, `--loss-critical 60%`},
 	{`awa_no_majority_state = "ok"`, `--no-majority-state ok`},
 	{`awa_stopped_state = "warning"`, `--stopped-state warning`},
 	{`awa_checks = "warning"`, `--checks warning`},
@@ -406,6 +408,7 @@ func (i *icinga) compare(w icingaWant) error {
 		return nil
 	}
 	values, err := i.perfdata(w.name)
+	delete(values, "loss_max") // it appears once an agent has enough samples
 	if err == nil && !maps.EqualFunc(w.perfdata, values, matches) {
 		err = fmt.Errorf("its perfdata are %q, want %q", values, w.perfdata)
 	}
