@@ -129,7 +129,7 @@ func (s *sweep) skipResting() {
 		n := s.nodes[i]
 		g := w.sightings[n.ID]
 		c := w.contactOf(n)
-		isLossy := c != nil && c.showsLoss(&s.ours)
+		isLossy := c != nil && w.showsLoss(c, &s.ours)
 		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID] && !isLossy
 		if isFine && n.Changed <= w.last.state && time.Since(g.ownPingAt) < every-w.cfg.Watch {
 			st := g.last()

@@ -9,7 +9,7 @@
 // A sweep pings every node at once (sweep.pingAll), treats the agent's own entry as online, and asks three other
 // agents about each node that failed (askOthers). A node is then
 //
-//   - online: its own agent answered this agent;
+//   - online: its own agent answered this agent (see also Packet loss);
 //   - unreachable: it answered only another agent;
 //   - mismatch: something other than its agent answered at its address;
 //   - offline: it answered none of the agents that pinged it.
@@ -22,6 +22,19 @@
 // Package probe reaches them, and limits how often one agent tries a port. This package limits how many agents do. A
 // node that is watched by its ports, or only from some agents, is assigned to the first three agents that may probe it
 // (roster). The others ask those three (inquiry), and turn results of different ages into one status (reachability).
+//
+// # Packet loss
+//
+// With heavy loss, many pings of a living node get no answer. So a node with signs of loss stays online until 20 s after
+// its last answer to this agent, and its status repeats that answer (ping.weigh). Meanwhile Run pings it four times a
+// second (keepFollowingUp). There are signs of loss if
+//
+//   - two of its last 16 answers came at least 200 ms late, as a resent packet does, or
+//   - package loss blames its link, this agent's link, or the path between them.
+//
+// Only silence is excused: a refusal, a mismatch and a goodbye count at once. With the default interval, a node with signs
+// of loss is thus offline or unreachable within 30 s of falling silent, and any other node in the first sweep. The rule
+// doesn't cover nodes that are watched by their ports, or that this agent has not pinged for 20 s.
 //
 // # Shares
 //

@@ -14,10 +14,12 @@ const (
 	patience = 20 * time.Second
 	// resendDelay is the least time after which Linux resends a TCP segment. Echo requests are repeated later still.
 	resendDelay = 200 * time.Millisecond
-	// A node shows signs of loss if minResent of its last keptAnswers answers came late enough to have been resent. With
+	// A node shows signs of loss if minResent of its last recentAnswers answers came late enough to have been resent. With
 	// 0.5 % loss that is so for 1 % of the time, and with 50 % nearly always.
-	keptAnswers = 16
-	minResent   = 2
+	recentAnswers = 16
+	minResent     = 2
+	// keptAnswers is enough for one of them to be prompt even with 50 % loss each way. That one shows the distance.
+	keptAnswers = 48
 )
 
 // contact is what all of this agent's pings of a node have shown, including those for other agents and follow-ups.
@@ -113,18 +115,18 @@ func (w *Watcher) isExcused(c *contact, ours *awa.Self) bool {
 	}
 	g := w.sightingOf(c.node)
 	isStopping := g != nil && g.Goodbye != nil
-	return !isStopping && c.showsLoss(ours)
+	return !isStopping && w.showsLoss(c, ours)
 }
 
 // showsLoss reports whether there are signs of packet loss between this agent and the node. Late answers show heavy
-// loss within a few pings, long before it is measured.
-func (c *contact) showsLoss(ours *awa.Self) bool {
-	if theirs := c.last.Self; theirs != nil {
-		if losesFrom(theirs.Loss, ours.Name) || losesFrom(ours.Loss, theirs.Name) {
-			return true
-		}
+// loss within a few pings, long before it is measured. The caller holds w.mu.
+func (w *Watcher) showsLoss(c *contact, ours *awa.Self) bool {
+	theirs := w.loss.Of(c.node.ID)
+	if c.last.Self != nil {
+		theirs = c.last.Self.Loss
 	}
-	return countResent(c.delays) >= minResent
+	isMeasured := losesFrom(theirs, ours.Name) || losesFrom(ours.Loss, c.node.Name)
+	return isMeasured || countResent(c.delays) >= minResent
 }
 
 // losesFrom reports whether a node with this loss is known to lose packets from the named agent.
@@ -135,13 +137,14 @@ func losesFrom(loss *awa.Loss, agent string) bool {
 	return loss.Link != nil || slices.ContainsFunc(loss.Paths, func(p awa.LossyPath) bool { return p.From == agent })
 }
 
-// countResent returns how many of the pings took longer than distance and a new connection explain.
+// countResent returns how many of the recent pings took longer than distance and a new connection explain.
 func countResent(delays []time.Duration) (resent int) {
 	if len(delays) == 0 {
 		return 0
 	}
-	limit := setUpTrips*slices.Min(delays) + resendDelay
-	for _, took := range delays {
+	roundTrip := slices.Min(delays)
+	limit := roundTrip + max(resendDelay, setUpTrips*roundTrip)
+	for _, took := range delays[max(0, len(delays)-recentAnswers):] {
 		if took >= limit {
 			resent++
 		}

@@ -140,7 +140,7 @@ func TestSweep_silenceIsExcusedBySignsOfLoss(t *testing.T) {
 		"two late answers":        {func(s *scene) { s.answerLate(2) }, awa.Online},
 		"14 prompt answers since": {lateThen(prompt(14)), awa.Online},
 		"15 prompt answers since": {lateThen(prompt(15)), awa.Offline},
-		"always slow":             {func(s *scene) { s.answerLate(16) }, awa.Offline},
+		"always slow":             {func(s *scene) { s.answerLate(48) }, awa.Offline},
 		"silent for 19 s":         {lateThen(func(*scene) { advance(18 * time.Second) }), awa.Online},
 		"silent for 20 s":         {lateThen(func(*scene) { advance(19 * time.Second) }), awa.Offline},
 		"it said goodbye":         {lateThen(func(s *scene) { s.w.Goodbye(s.list[0].UID, "", awa.StopShutdown) }), awa.Offline},
