@@ -202,7 +202,8 @@ type NodeStatus struct {
 	SavedAt int64
 
 	// Age is how old the result for a node without an agent was when the sweep got it. Ports are probed rarely, so that
-	// their servers don't block the agents. It is 0 for a new result.
+	// their servers don't block the agents. It is 0 for a new result. Any node that loses packets has an Age while its
+	// last answer stands in for a missed ping.
 	Age time.Duration
 	// AnswersPing is set if the node's server answered ICMP echo in this sweep, however old the result is. It is not sent.
 	AnswersPing bool
