@@ -282,9 +282,11 @@ type answer struct {
 	Leader   string       `json:"leader"`
 	Voters   []string     `json:"voters"`
 	Nodes    []nodeAnswer `json:"nodes"`
+	LossMax  *float64     `json:"loss_max_percent"`
 	Health   []struct {
 		Code  string `json:"code"`
 		Agent string `json:"agent"`
+		Peer  string `json:"peer"` // the other end of a lossy path
 		State int    `json:"state"`
 		Text  string `json:"text"`
 	} `json:"health"`
@@ -319,6 +321,14 @@ type nodeAnswer struct {
 	Error       string  `json:"error"`
 	RTT         float64 `json:"rtt_s"`
 	Skew        float64 `json:"skew_s"`
+	Age         float64 `json:"age_s"`
+	Flapping    int     `json:"flapping"`
+	Loss        struct {
+		Percent float64 `json:"percent"`
+		Paths   []struct {
+			Percent float64 `json:"percent"`
+		} `json:"paths"`
+	} `json:"loss"`
 }
 
 // ask runs check_awa with default options on the monitor. It uses the first of the agents that
