@@ -42,6 +42,14 @@ func (id crashID) isAfter(other *crashID) bool {
 	return !isSameBoot && time.Duration(id.Back-other.Back)*time.Second > crashJitter
 }
 
+// laterCrash returns the later of two crashes, each of which may be nil.
+func laterCrash(a, b *crashID) *crashID {
+	if b != nil && b.isAfter(a) {
+		return b
+	}
+	return a
+}
+
 // crashSubject returns the subject of a node's unexpected reboots.
 func (key subject) crashSubject() subject {
 	return subject{cluster: key.cluster, code: awa.UnexpectedReboot, name: key.name}

@@ -209,3 +209,16 @@ func TestCrashID_isAfter(t *testing.T) {
 		}
 	}
 }
+
+// An agent that was out of touch names the node's previous crash as open, so its record is the newer one.
+func TestLedger_keepsTheLatestCrash(t *testing.T) {
+	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot}, Severity: awa.SeverityWarning}
+	second := record{Event: e, Stamp: 1, Crash: &crashID{Back: 2000}}
+	first := record{Event: e, Stamp: 2, Crash: &crashID{Back: 1000}}
+	for _, records := range [][]record{{first, second}, {second, first}} {
+		got := ledger{}.withSent(records, time.Now()).sent[first.subject()]
+		if got.Stamp != first.Stamp || got.Crash != second.Crash {
+			t.Errorf("the ledger has the stamp %d and the crash %v", got.Stamp, got.Crash)
+		}
+	}
+}

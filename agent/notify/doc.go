@@ -23,6 +23,9 @@
 // agent sends at once. Any other agent sends what it still sees unsent some 20 to 40 s later, so a problem that the agent
 // on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is away, by the agent on duty.
 //
+// Two subjects have rules of their own: an unexpected reboot is told once (crash.go), and an alarm about packet loss
+// waits for evidence before it ends (loss.go).
+//
 // # Invariants
 //
 //   - Sweeps never block: Swept and Add only update memory.

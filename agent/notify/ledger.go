@@ -122,10 +122,14 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 	l.tried = cloned(l.tried)
 	for _, r := range records {
 		key := r.subject()
-		if known, ok := l.sent[key]; !ok || r.isNewerThan(known) {
-			r.learnedAt = now
-			l.sent[key] = r
+		known, ok := l.sent[key]
+		crash := laterCrash(known.Crash, r.Crash) // the newer record may repeat an earlier crash
+		if !ok || r.isNewerThan(known) {
+			known = r
+			known.learnedAt = now
 		}
+		known.Crash = crash
+		l.sent[key] = known
 		if !l.tried[key].isNewerThan(r) {
 			delete(l.tried, key)
 		}
