@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // judge compares what the services of a world get with the truth. Its methods run with world.mu held.
@@ -21,6 +22,8 @@ type judge struct {
 	goodbyes map[path]goodbye
 	// incidents has those that would be open if a service were PagerDuty, by id.
 	incidents map[*service]map[string]incident
+	// crashes has the last sender of each.
+	crashes   map[toldCrash]*server
 	hasFailed bool // only the first one is reported, because the rest follow from it
 }
 
@@ -64,7 +67,10 @@ type topic struct {
 	service *service
 	name    string
 	code    awa.HealthCode
+	peer    string
 }
+
+func topicOf(s *service, e Event) topic { return topic{s, e.Node, e.Code, e.Peer} }
 
 // received is what a service has received about a topic.
 type received struct {
@@ -90,6 +96,8 @@ type shownProblem struct {
 	agent    *server
 	name     string
 	code     awa.HealthCode
+	peer     string
+	back     int64 // of a crash
 	critical bool
 }
 
@@ -102,6 +110,7 @@ func newJudge(w *world) *judge {
 	j := &judge{world: w, counts: counts{}, received: map[topic]*received{}, problems: map[shownProblem]time.Time{},
 		goodbyes: map[path]goodbye{}}
 	j.incidents = map[*service]map[string]incident{}
+	j.crashes = map[toldCrash]*server{}
 	excused := map[*service]time.Time{}
 	w.everySecond = func() {
 		j.record()
@@ -169,7 +178,10 @@ func (j *judge) followProblems() {
 				continue
 			}
 			for _, critical := range []bool{false, f.Severity == awa.SeverityCritical} {
-				key := shownProblem{s, f.Name(), f.Code, critical}
+				key := shownProblem{agent: s, name: f.Name(), code: f.Code, peer: peerOf(f), critical: critical}
+				if f.Cause == diagnosis.Crashed {
+					key.back = f.Since.Unix()
+				}
 				now[key] = time.Now()
 				if since, ok := j.problems[key]; ok {
 					now[key] = since
@@ -198,7 +210,7 @@ const sweepLag = 6 * time.Second
 // was last active.
 func (j *judge) checkSent(s *service, excused time.Time) {
 	for p, since := range j.problems {
-		if !slices.Contains(p.agent.channels, s) || !j.isFor(s, p.name, p.critical) {
+		if !slices.Contains(p.agent.channels, s) || !j.isFor(s, p.name, p.peer, p.critical) {
 			continue
 		}
 		due := since.Add(time.Minute - sweepLag + s.options.after)
@@ -208,7 +220,7 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		if time.Since(due) < time.Second {
 			j.counts["problems that lasted a minute on an agent with the channel"]++
 		}
-		t := j.received[topic{s, p.name, p.code}]
+		t := j.received[topic{s, p.name, p.code, p.peer}]
 		if t == nil {
 			t = &received{}
 		}
@@ -216,7 +228,8 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		isOpen := t.last.Severity == awa.SeverityCritical || warningSuffices
 		switch {
 		case time.Since(excused) < time.Minute: // NOT_NOTIFIED was active
-		case isOpen:
+		case p.back != 0 && j.knowsCrash(s, p.name, p.back):
+		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
 		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // the other agent's view was sent last
@@ -230,8 +243,12 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 	j.checkDeathsSent(s, excused)
 }
 
-// isFor reports whether a service is meant to get a problem of the named node, or of the list if the name is "".
-func (j *judge) isFor(s *service, name string, critical bool) bool {
+// isFor reports whether a service is meant to get a problem of the named node, or of the list if the name is "". peer is
+// the other end of a path, or "".
+func (j *judge) isFor(s *service, name, peer string, critical bool) bool {
+	if peer != "" && j.isFor(s, peer, "", critical) {
+		return true
+	}
 	for _, r := range s.options.routes {
 		rack, isLimited := r.Labels["rack"]
 		isItsNode := name == "" || !isLimited || j.named(name).node.Labels["rack"] == rack
@@ -248,9 +265,9 @@ func (j *judge) checkRoute(s *service, d arrival, e Event, before *received) {
 	followsAlarm := before.last.Severity != awa.SeverityOK || before.last.Kind == awa.EventMaintenance
 	missedEnd := !before.alarmAt.IsZero() && before.by != d.from
 	switch {
-	case !j.isFor(s, e.Node, true):
+	case !j.isFor(s, e.Node, e.Peer, true):
 		j.fail("%s got %q, but not that node", s.name, eventsText([]Event{e}))
-	case j.isFor(s, e.Node, e.Severity == awa.SeverityCritical):
+	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical):
 	case followsAlarm, missedEnd, d.Again:
 		j.counts["events that followed an alarm to a channel for critical problems"]++
 	default:
@@ -318,9 +335,9 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 		return
 	}
 	for _, dead := range j.servers {
-		t := j.received[topic{s, dead.node.Name, ""}]
+		t := j.received[topic{service: s, name: dead.node.Name}]
 		hasAlarm := t != nil && t.last.Severity != awa.SeverityOK
-		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, true) {
+		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, "", true) {
 			continue
 		}
 		for _, a := range j.agents() {
@@ -360,6 +377,7 @@ func (j *judge) checkMessage(s *service, d arrival) {
 	j.counts["messages"]++
 	j.checkText(s, d)
 	j.checkIncidents(s, d)
+	j.checkCrashes(s, d)
 	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
 		before := s.inbox[last]
 		if len(before.Events) == 0 && before.from == d.from && before.arrived.Equal(d.arrived) {
@@ -367,14 +385,15 @@ func (j *judge) checkMessage(s *service, d arrival) {
 		}
 	}
 	for _, e := range d.Events {
-		key := topic{s, e.Node, e.Code}
+		key := topicOf(s, e)
 		if j.received[key] == nil {
 			j.received[key] = &received{last: Event{Severity: awa.SeverityOK}}
 		}
 		t := j.received[key]
 		j.counts[allEvents]++
 		j.counts["events of the kind "+string(e.Kind)]++
-		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && e.Kind != awa.EventRebooted {
+		isAnother := e.Kind == awa.EventRebooted || (e.Cause == string(diagnosis.Crashed) && !e.At.Equal(t.last.At))
+		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && !isAnother {
 			j.counts[repeatedEvents]++
 		}
 		j.checkRoute(s, d, e, t)
@@ -389,7 +408,7 @@ func (j *judge) checkMessage(s *service, d arrival) {
 		}
 	}
 	for _, e := range d.Open {
-		t := j.received[topic{s, e.Node, e.Code}]
+		t := j.received[topicOf(s, e)]
 		if t == nil {
 			j.fail("%s is open on %s without an alarm", eventsText([]Event{e}), s.name)
 			continue
@@ -427,16 +446,17 @@ func (j *judge) checkIncidents(s *service, d arrival) {
 }
 
 // finish waits for the longest pause and for the end of flapping, after all faults were repaired. Then every alarm must
-// have ended.
+// have ended. Only those about packet loss and unexpected reboots have more time.
 func (j *judge) finish() {
+	repaired := time.Now()
 	j.advance(maxPause + 2*time.Minute)
+	j.checkEnded(awa.PacketLoss, awa.UnexpectedReboot)
+	j.awaitEnds(awa.PacketLoss, repaired.Add(lossPatience+time.Minute))
+	j.checkEnded(awa.UnexpectedReboot)
+	j.awaitEnds(awa.UnexpectedReboot, repaired.Add(awa.CrashWarningPeriod+time.Minute))
+	j.checkEnded()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for key, t := range j.received {
-		if t.last.Severity != awa.SeverityOK {
-			j.fail("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
-		}
-	}
 	for _, s := range j.services {
 		if j.isExcused(s) {
 			j.fail("NOT_NOTIFIED is still active for %s", s.name)
@@ -446,4 +466,15 @@ func (j *judge) finish() {
 		}
 	}
 	j.counts["simulated minutes"] += int(time.Since(j.began).Minutes())
+}
+
+// checkEnded checks that no alarm is open, except those with some codes.
+func (j *judge) checkEnded(except ...awa.HealthCode) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for key, t := range j.received {
+		if t.last.Severity != awa.SeverityOK && !slices.Contains(except, key.code) {
+			j.fail("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,12 +27,20 @@ func (j *judge) whatIsFalse(d arrival, e Event, before *received) string {
 	s := j.named(e.Node)
 	lately := j.during(d.composed.Add(-viewAge), d.composed)
 	was := func(holds func(moment) bool) bool { return slices.ContainsFunc(lately, holds) }
-	maintained := !was(func(m moment) bool { return !m.servers[s].node.InMaintenance(d.composed) })
+	peer := j.named(cmp.Or(e.Peer, e.Node))
+	inMaintenance := func(m moment, at time.Time) bool {
+		return m.servers[s].node.InMaintenance(at) || m.servers[peer].node.InMaintenance(at)
+	}
+	maintained := !was(func(m moment) bool { return !inMaintenance(m, d.composed) })
 	switch {
 	case e.Kind == awa.EventMaintenance:
-		return unless(was(func(m moment) bool { return m.servers[s].node.InMaintenance(d.composed.Add(-viewAge)) }), "it is not")
+		return unless(was(func(m moment) bool { return inMaintenance(m, d.composed.Add(-viewAge)) }), "it is not")
 	case e.Severity != awa.SeverityOK && maintained:
 		return "it is under maintenance"
+	case e.Code == awa.UnexpectedReboot:
+		return j.falseOfCrash(d, e)
+	case e.Code == awa.PacketLoss:
+		return j.falseOfLoss(d, e)
 	case e.Code == awa.DiskFull:
 		return unless(was(func(m moment) bool { return m.servers[s].diskFull == (e.Kind == awa.EventRaised) }), "its disk differs")
 	case e.Code == notChecked:
@@ -124,7 +133,7 @@ func (j *judge) falseOfDuration(d arrival, e Event, before *received) string {
 
 // endOf returns the end that belongs to an event.
 func (s story) endOf(e Event) end {
-	return s.ends[slices.IndexFunc(s.ends, func(end end) bool { return end.event.Node == e.Node && end.event.Code == e.Code })]
+	return s.ends[slices.IndexFunc(s.ends, func(end end) bool { return topicOf(nil, end.event) == topicOf(nil, e) })]
 }
 
 func unless(isTrue bool, wrong string) string {
@@ -148,7 +157,7 @@ func (j *judge) checkText(s *service, d arrival) {
 		j.fail("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(d.Title); back != nil {
-		t := j.received[topic{s, back[1], ""}]
+		t := j.received[topic{service: s, name: back[1]}]
 		wasExpected := t != nil && (!t.alarmAt.IsZero() || t.last.Kind == awa.EventMaintenance)
 		if !wasExpected {
 			j.fail("%s was told %q without an alarm", s.name, d.Title)

@@ -35,7 +35,11 @@ func TestRandom(t *testing.T) {
 			withWorld(t, 1+random.IntN(7), random.IntN(6), func(w *world) {
 				f := newFaultInjector(w, random)
 				f.planUnchecked(rand.New(rand.NewPCG(uint64(seed), 51)), 25*time.Minute)
+				f.planHealth(rand.New(rand.NewPCG(uint64(seed), 52)), 25*time.Minute)
 				f.play(25 * time.Minute)
+				if seed%10 != 0 { // the warning's hour would make a run three times as long
+					w.dismissCrashes()
+				}
 				f.judge.finish()
 				mu.Lock()
 				defer mu.Unlock()
@@ -320,6 +324,36 @@ func (f *faultInjector) planUnchecked(random *rand.Rand, d time.Duration) {
 			f.schedule(at, func() { f.setSymptom(s, awa.CauseCantPing) })
 			at += 1 + random.IntN(200)
 			f.schedule(at, func() { f.setSymptom(s, awa.CauseOther) })
+		}
+	}
+}
+
+// planHealth lets most agents report crashes and loss, and schedules random periods of loss within d, regardless of other
+// faults. In one period the blame can move between a link and a path, and the figure can be missing.
+func (f *faultInjector) planHealth(random *rand.Rand, d time.Duration) {
+	agents := f.agents()
+	for _, s := range agents {
+		if random.IntN(5) == 0 { // it runs a released version
+			continue
+		}
+		measure := func(measured bool) {
+			f.change(fmt.Sprint(s.node.Name, " measures its loss: ", measured), func() { s.loss.measured = measured })
+		}
+		f.change(s.node.Name+" notes crashes", func() { s.notesCrashes = true })
+		measure(true)
+		for at := random.IntN(2000); at < int(d.Seconds()); at += 1 + random.IntN(2000) {
+			for range 1 + random.IntN(3) {
+				from := agents[random.IntN(len(agents))]
+				if from == s || random.IntN(2) == 0 {
+					from = nil
+				}
+				measured := random.IntN(5) > 0
+				f.schedule(at, func() { f.setLoss(s, from == nil, from) })
+				f.schedule(at, func() { measure(measured) })
+				at += 1 + random.IntN(200)
+			}
+			f.schedule(at, func() { f.setLoss(s, false, nil) })
+			f.schedule(at, func() { measure(true) })
 		}
 	}
 }

@@ -49,9 +49,24 @@ func (w *world) noteRunning() {
 		}
 		s.ranAt = time.Now()
 		if s.lastCrash.Warns(time.Now()) && s.node.InMaintenance(time.Now()) {
-			s.lastCrash = &awa.Crash{At: s.lastCrash.At, Back: s.lastCrash.Back, Dismissed: true}
+			s.dismissCrash()
 		}
 	}
+}
+
+// dismissCrash ends the warning about the server's crash, if it has one. The caller holds world.mu.
+func (s *server) dismissCrash() {
+	if s.lastCrash != nil {
+		s.lastCrash = &awa.Crash{At: s.lastCrash.At, Back: s.lastCrash.Back, Dismissed: true}
+	}
+}
+
+func (w *world) dismissCrashes() {
+	w.change("all crashes are dismissed", func() {
+		for _, s := range w.servers {
+			s.dismissCrash()
+		}
+	})
 }
 
 // setLoss sets whether the link of a server loses packets, and from which server its path does.
