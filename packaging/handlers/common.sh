@@ -74,6 +74,8 @@ quoted() {
 #   diagnosis      returns the problem of an event with its cause. It is null if the event has neither.
 #   harmless       replaces the characters that mean something to a shell, as check_awa does: monitoring systems pass
 #                  a plugin's output to one.
+#   is_crash       is true of an event about an unexpected reboot. People hear of that once, and not of its end.
+#   for_people     returns the message, unless all it does is to end such events.
 #   hosts          returns the check result of each node in the message. A node that only some agents reach is up.
 # shellcheck disable=SC2016,SC2034 # the handlers use it
 functions='
@@ -83,6 +85,8 @@ def diagnosis: if .headline then [.headline, .detail // empty] | join(": ") else
 def harmless: gsub("can\u0027t"; "cannot") | gsub("won\u0027t"; "will not") | gsub("n\u0027t"; " not") |
 	gsub("(?<c>[|\\\\;<>&$\"\u0027`])";
 		{"|": "/", "\\": "/", ";": ",", "<": "(", ">": ")", "&": "+", "$": "_"}[.c] // "");
+def is_crash: .code == "UNEXPECTED_REBOOT";
+def for_people: select(.events == [] or any(.events[]; .severity != "ok" or (is_crash | not)));
 def hosts: [.events[], (.open // [])[] | select(.node_id and (.code | not))] | group_by(.node)[] | last |
 	(if .severity == "ok" then "OK" elif .verdict == "offline" or .verdict == "mismatch" then "CRITICAL"
 		else "WARNING" end) as $state |
