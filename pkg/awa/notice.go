@@ -13,8 +13,8 @@ type Notice struct {
 	To    string `json:"to"`
 	Title string `json:"title"`
 	Body  string `json:"body"` // may contain newlines
-	// Severity sets the priority. For services with incidents, Incident names the problem, and Escalates is set if it was
-	// a warning and is critical now. Released agents ignore all three.
+	// Severity sets the priority. For services with incidents, Incident names the problem, and Escalates is set if its
+	// open incident must alert people again. Released agents ignore all three.
 	Severity  Severity `json:"severity,omitempty"`
 	Incident  string   `json:"incident,omitempty"`
 	Escalates bool     `json:"escalates,omitempty"`
