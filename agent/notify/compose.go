@@ -131,7 +131,7 @@ func (s situation) recordOf(c change, e Event) record {
 	r := record{Event: e, Cluster: c.cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
 	r.Crash = s.ledger.sent[c.subject].Crash
 	if c.isCrash() {
-		r.Crash = &c.crash
+		r.Crash = c.crash.following(r.Crash)
 	}
 	if c.state == fine { // an end only needs its subject
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}

@@ -2,7 +2,6 @@ package notify
 
 import (
 	"slices"
-	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -12,39 +11,25 @@ import (
 // ends the outage if there is one, and hear neither reminders nor an end. For scripts and incidents it is a health code
 // like any other, which is cleared when the warning is over.
 
-// crashJitter is how much the time of one crash varies between sweeps, because it is corrected for the clock's skew.
-const crashJitter = 3 * time.Second
-
 // crashID tells the unexpected reboots of a node apart.
 type crashID struct {
-	// Back is awa.Crash.Back, by the clock of the agent that saw it.
+	// Boot is awa.Crash.Boot.
+	Boot string `json:"boot"`
+	// Back orders the crashes. It is awa.Crash.Back, but in a record always above that of the crash before, like a stamp.
 	Back int64 `json:"back"`
-	// Boot is the node's boot id at that time, or "" if that agent didn't ping the node itself.
-	Boot string `json:"boot,omitempty"`
 }
 
-// crashOf returns the id of the crash in a node's status, which must have one.
-func crashOf(n *awa.NodeStatus) crashID {
-	id := crashID{Back: n.Crash.Back}
-	if n.Self != nil {
-		id.Boot = n.Self.Boot
+// following returns the id for a record that replaces one with another crash, which may be nil.
+func (id crashID) following(previous *crashID) *crashID {
+	if previous != nil {
+		id.Back = max(id.Back, previous.Back+1)
 	}
-	return id
-}
-
-// isAfter reports whether this is a later crash than another, which may be nil. The time alone would be misleading if
-// clocks differ, and the boot id alone after a clean reboot.
-func (id crashID) isAfter(other *crashID) bool {
-	if other == nil {
-		return true
-	}
-	isSameBoot := id.Boot != "" && id.Boot == other.Boot
-	return !isSameBoot && time.Duration(id.Back-other.Back)*time.Second > crashJitter
+	return &id
 }
 
 // laterCrash returns the later of two crashes, each of which may be nil.
 func laterCrash(a, b *crashID) *crashID {
-	if b != nil && b.isAfter(a) {
+	if a == nil || (b != nil && b.Back > a.Back) {
 		return b
 	}
 	return a
@@ -59,7 +44,14 @@ func (key subject) crashSubject() subject {
 func (c change) isCrash() bool { return c.code == awa.UnexpectedReboot && c.state == raised }
 
 // isUntold reports whether the channel has not been sent a crash.
-func (s situation) isUntold(c change) bool { return c.crash.isAfter(s.ledger.sent[c.subject].Crash) }
+func (s situation) isUntold(c change) bool {
+	told := s.ledger.sent[c.subject].Crash
+	if told == nil {
+		return true
+	}
+	isCurrent := s.view.nodes[c.name].Self != nil // in a long list, the crash may be from an old answer
+	return c.crash.Boot != told.Boot && (isCurrent || c.crash.Back > told.Back)
+}
 
 // withCrashes adds the unexpected reboots of the nodes whose outages end, whoever's turn it is to send them.
 func (s situation) withCrashes(changes []change) []change {

@@ -110,10 +110,10 @@ func TestCrash_hidesNoProblem(t *testing.T) {
 		p.want(time.Minute, "n1: The raid check on n4 is critical / * / n4 rebooted unexpectedly: *")
 		w.setCheck(n4, awa.CheckOK)
 		p.want(time.Minute, "n1: The raid check on n4 is OK again after * / All 4 online.")
-		w.setLink(n4, false)
+		w.hang(n4)
 		p.want(time.Minute, "n1: n4 is offline / *")
-		w.setLink(n4, true)
-		p.want(2*time.Minute, "n1: n4 is back after * / All 4 online.", "n4: n4 was cut off for *")
+		w.resume(n4)
+		p.want(2*time.Minute, "n1: n4 is back after * / All 4 online.")
 		w.setLoss(n4, true, nil)
 		p.want(time.Minute, "n1: n4 is losing packets / *")
 	})
@@ -192,20 +192,28 @@ func TestCrash_options(t *testing.T) {
 	})
 }
 
-func TestCrashID_isAfter(t *testing.T) {
-	sent := &crashID{Back: 1000, Boot: "a"}
+func TestSituation_isUntold(t *testing.T) {
+	key := subject{code: awa.UnexpectedReboot, name: "db1"}
+	told := ledger{sent: map[subject]record{key: {Crash: &crashID{Boot: "a", Back: 1000}}}}
 	for name, test := range map[string]struct {
-		id   crashID
-		want bool
+		crash  crashID
+		answer *awa.Self
+		want   bool
 	}{
-		"another crash":                {crashID{Back: 1030, Boot: "b"}, true},
-		"another crash, from a report": {crashID{Back: 1030}, true},
-		"by a clock that is ahead":     {crashID{Back: 1300, Boot: "a"}, false},
-		"after a clean reboot":         {crashID{Back: 1001, Boot: "b"}, false},
-		"an earlier crash":             {crashID{Back: 900, Boot: "b"}, false},
+		"the same, by a clock that is ahead": {crashID{"a", 1300}, &awa.Self{}, false},
+		"another, by a clock that is behind": {crashID{"b", 900}, &awa.Self{}, true},
+		"a later one, from an old answer":    {crashID{"b", 1030}, nil, true},
+		"an earlier one, from an old answer": {crashID{"b", 900}, nil, false},
 	} {
-		if got := test.id.isAfter(sent); got != test.want {
+		s := situation{ledger: told, view: &view{nodes: map[string]*awa.NodeStatus{"db1": {Self: test.answer}}}}
+		c := change{subject: key, observation: observation{state: raised, crash: test.crash}}
+		if got := s.isUntold(c); got != test.want {
 			t.Errorf("%s: got %v", name, got)
+		}
+		s.ledger = told.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.name, Code: key.code},
+			Severity: awa.SeverityWarning})}, time.Now())
+		if s.isUntold(c) {
+			t.Errorf("%s: it would be sent again and again", name)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type toldCrash struct {
 // knowsCrash reports whether a service has got a crash of a node, or a later one.
 func (j *judge) knowsCrash(s *service, name string, back int64) bool {
 	for told := range j.crashes {
-		if told.service == s && told.name == name && told.back >= back-int64(crashJitter.Seconds()) {
+		if told.service == s && told.name == name && told.back >= back {
 			return true
 		}
 	}

@@ -128,6 +128,9 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 			known = r
 			known.learnedAt = now
 		}
+		if crash != known.Crash {
+			known.learnedAt = now
+		}
 		known.Crash = crash
 		l.sent[key] = known
 		if !l.tried[key].isNewerThan(r) {

@@ -94,7 +94,8 @@ func (t *tracker) withFinding(before, v *view, key subject, f diagnosis.Finding)
 	o := old.next(stateOf(f), &f, before.watched(key), v.at)
 	o.event = alarmEvent(f, v.nodes[key.name], t.events[key.node], o.steady.since)
 	if f.Cause == diagnosis.Crashed {
-		o.crash = crashOf(v.nodes[key.name])
+		crash := v.nodes[key.name].Crash
+		o.crash = crashID{Boot: crash.Boot, Back: crash.Back}
 	}
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, o.steady.since)

@@ -77,8 +77,6 @@ type agent struct {
 	halt       func() // stops its goroutines, and waits for them
 	// findings are those of its latest sweep.
 	findings []diagnosis.Finding
-	// previousCrash is what the server's previous agent reported.
-	previousCrash *awa.Crash
 }
 
 // withWorld runs a test with the agents n1, n2 and so on, and the nodes t1, t2 and so on without an agent. Nothing runs
@@ -337,7 +335,7 @@ func (w *world) self(s *server, a *agent) awa.Self {
 	w.mu.Lock()
 	now := time.Now().Add(s.skew)
 	self := awa.Self{Name: s.node.Name, UID: s.node.UID, Cluster: "c", Instance: a.instance, Boot: fmt.Sprint("boot", s.boots),
-		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix(), TCP: true, Ping: true}
+		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix(), TCP: true, Ping: true, Crash: s.lastCrash}
 	if leader := w.leaderOf(s); leader != nil {
 		self.Leader = leader.node.UID
 	}
@@ -363,7 +361,7 @@ func (w *world) swept(s *server, a *agent, r watch.Result) {
 		Compare: func(awa.Self) awa.HealthCode { return "" }}
 	w.mu.Lock()
 	st := awa.ClusterStatus{Cluster: "c", ClusterName: w.clusterName, Agent: s.node.Name, Isolated: r.Isolated, SweptAt: r.At,
-		Nodes: w.withHealth(w.withSymptoms(r.Nodes))}
+		Nodes: w.withLoss(w.withSymptoms(r.Nodes))}
 	if leader := w.leaderOf(s); leader != nil {
 		st.Leader = leader.node.Name
 	}

@@ -33,9 +33,8 @@ func (w *world) enableHealth() {
 
 // noteStart finds out whether the server has crashed. The caller holds world.mu.
 func (s *server) noteStart() {
-	s.agent.previousCrash = s.lastCrash
 	if s.notesCrashes && !s.ranAt.IsZero() && s.ranIn != s.boots {
-		s.lastCrash = &awa.Crash{At: s.ranAt.Unix(), Back: time.Now().Unix()}
+		s.lastCrash = &awa.Crash{At: s.ranAt.Unix(), Back: time.Now().Unix(), Boot: fmt.Sprint("boot", s.boots)}
 	}
 	s.ranAt = time.Now()
 	s.ranIn = s.boots
@@ -57,7 +56,8 @@ func (w *world) noteRunning() {
 // dismissCrash ends the warning about the server's crash, if it has one. The caller holds world.mu.
 func (s *server) dismissCrash() {
 	if s.lastCrash != nil {
-		s.lastCrash = &awa.Crash{At: s.lastCrash.At, Back: s.lastCrash.Back, Dismissed: true}
+		s.lastCrash = new(*s.lastCrash)
+		s.lastCrash.Dismissed = true
 	}
 }
 
@@ -81,19 +81,11 @@ func (w *world) setLoss(s *server, link bool, from *server) {
 	})
 }
 
-// withHealth adds the crashes and the loss to the result of a sweep. The caller holds w.mu.
-func (w *world) withHealth(nodes []awa.NodeStatus) []awa.NodeStatus {
-	for i := range nodes {
-		n := &nodes[i]
-		s := w.servers[n.Node.ID-1]
-		if n.Verdict != awa.Online || n.Self == nil {
-			continue
-		}
-		if n.Self.Instance == s.agent.instance {
-			n.Crash = s.lastCrash
-			n.Loss = s.reportedLoss()
-		} else { // it has restarted during the sweep
-			n.Crash = s.agent.previousCrash
+// withLoss adds the loss to the result of a sweep. The caller holds w.mu.
+func (w *world) withLoss(nodes []awa.NodeStatus) []awa.NodeStatus {
+	for i, n := range nodes {
+		if n.Verdict == awa.Online && n.Self != nil {
+			nodes[i].Loss = w.servers[n.Node.ID-1].reportedLoss()
 		}
 	}
 	return nodes
