@@ -12,12 +12,20 @@ import (
 // A node's link is one subject, and each path another. The absence of a finding doesn't show that the loss has stopped:
 // it may not be measured, or be blamed on something else for a while. The alarm then stays open, but not for ever.
 
+// The times are for the default interval between sweeps. They scale with it, like those of the measurement.
 const (
 	// lossWarmUp is how long a node must be online until its figure can show that it loses no packets.
 	lossWarmUp = 10 * time.Minute
+	// blameGap is how long it can take from the end of a link's finding until one of its paths is blamed instead.
+	blameGap = 150 * time.Second
 	// lossPatience is how long an alarm stays open while its nodes are online, and nothing shows whether it is still true.
 	lossPatience = 15 * time.Minute
 )
+
+// hasPassed reports whether one of the times above has passed since a moment.
+func (v *view) hasPassed(d time.Duration, since time.Time) bool {
+	return v.at.Sub(since) >= d/awa.DefaultWatch*v.interval
+}
 
 // lossEvidence is what a view shows about a link or a path that has no finding.
 type lossEvidence int
@@ -71,7 +79,7 @@ func (v *view) lossEvidence(key subject) lossEvidence {
 		if n == nil || n.Verdict != awa.Online || n.Loss == nil {
 			return true
 		}
-		return n.Loss.MorePaths > 0 || v.at.Sub(v.measuredSince(n)) < lossWarmUp
+		return n.Loss.MorePaths > 0 || !v.hasPassed(lossWarmUp, v.measuredSince(n))
 	}
 	switch {
 	case isElsewhere:
@@ -94,7 +102,9 @@ func (v *view) measuredSince(n *awa.NodeStatus) time.Time {
 // lossState returns the state of a link or a path that has had no finding since a time.
 func (v *view) lossState(key subject, since time.Time) state {
 	nodes := v.nodesOf(key)
-	if slices.Contains(nodes, nil) || v.lossEvidence(key) == lossStopped {
+	mayMove := key.peer == "" && !v.hasPassed(blameGap, since)
+	hasStopped := v.lossEvidence(key) == lossStopped && !mayMove
+	if hasStopped || slices.Contains(nodes, nil) {
 		return fine
 	}
 	if v.maintainedNodeOf(key) != "" {
@@ -106,7 +116,7 @@ func (v *view) lossState(key subject, since time.Time) state {
 		}
 		since = later(since, n.Since)
 	}
-	if v.at.Sub(since) < lossPatience {
+	if !v.hasPassed(lossPatience, since) {
 		return undecided
 	}
 	return fine

@@ -25,7 +25,7 @@ func TestLoss_ofALink(t *testing.T) {
 			"Check the cable and switch port of n4. / All 4 online.")
 		p.want(2*time.Minute, "n1: n4 is still losing packets after 10 min / *")
 		w.setLoss(w.named("n4"), false, nil)
-		p.want(soon, "n1: n4 has stopped losing packets / All 4 online.")
+		p.want(blameGap+soon, "n1: n4 has stopped losing packets / All 4 online.")
 	})
 }
 
@@ -59,6 +59,8 @@ func TestLoss_blameMoves(t *testing.T) {
 		n2, n4 := w.named("n2"), w.named("n4")
 		w.setLoss(n2, true, nil)
 		p.want(time.Minute, "n1: n2 is losing packets / *")
+		w.setLoss(n2, false, nil) // a path is only suspected at first
+		p.want(2 * time.Minute)
 		w.setLoss(n2, false, n4)
 		p.want(time.Minute, "n1: Packets are being lost between n2 and n4 / * ends. / All 4 online.")
 		w.setLoss(n2, true, nil)

@@ -61,7 +61,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	if before == nil || now.Sub(before.at) > 2*s.Interval+lateSweep {
 		before = &view{since: now}
 	}
-	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since,
+	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since, interval: s.Interval,
 		cutOff:   diagnosis.NetworkOf(s.Status, now).Unanswered,
 		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
 	v.lossy = lossyNodesOf(s.Findings)

@@ -10,11 +10,12 @@ import (
 // view is what this agent knows after a sweep. It is not modified.
 type view struct {
 	awa.ClusterStatus
-	at       time.Time // when the sweep ended
-	sweeps   int       // since this agent began to watch
-	since    time.Time // when it began to watch
-	cutOff   bool      // nothing answered this agent
-	longList bool      // no agent pings the whole list
+	at       time.Time     // when the sweep ended
+	sweeps   int           // since this agent began to watch
+	since    time.Time     // when it began to watch
+	interval time.Duration // between sweeps
+	cutOff   bool          // nothing answered this agent
+	longList bool          // no agent pings the whole list
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 	nodes    map[string]*awa.NodeStatus // by name
