@@ -53,7 +53,7 @@ func (s situation) isUntold(c change) bool {
 	return c.crash.Boot != told.Boot && (isCurrent || c.crash.Back > told.Back)
 }
 
-// withCrashes adds the unexpected reboots of the nodes whose outages end, whoever's turn it is to send them.
+// withCrashes adds the unexpected reboots of the nodes whose outages end, even if it is not this agent's turn.
 func (s situation) withCrashes(changes []change) []change {
 	isDue := map[subject]bool{}
 	for _, c := range changes {

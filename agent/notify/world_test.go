@@ -335,7 +335,8 @@ func (w *world) self(s *server, a *agent) awa.Self {
 	w.mu.Lock()
 	now := time.Now().Add(s.skew)
 	self := awa.Self{Name: s.node.Name, UID: s.node.UID, Cluster: "c", Instance: a.instance, Boot: fmt.Sprint("boot", s.boots),
-		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix(), TCP: true, Ping: true, Crash: s.lastCrash}
+		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix(), TCP: true, Ping: true,
+		Crash: s.lastCrash}
 	if leader := w.leaderOf(s); leader != nil {
 		self.Leader = leader.node.UID
 	}
