@@ -61,7 +61,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	if before == nil || now.Sub(before.at) > 2*s.Interval+lateSweep {
 		before = &view{since: now}
 	}
-	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since,
+	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since, interval: s.Interval,
 		cutOff:   diagnosis.NetworkOf(s.Status, now).Unanswered,
 		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
 	v.lossy = lossyNodesOf(s.Findings)
@@ -94,7 +94,8 @@ func (t *tracker) withFinding(before, v *view, key subject, f diagnosis.Finding)
 	o := old.next(stateOf(f), &f, before.watched(key), v.at)
 	o.event = alarmEvent(f, v.nodes[key.name], t.events[key.node], o.steady.since)
 	if f.Cause == diagnosis.Crashed {
-		o.crash = crashOf(v.nodes[key.name])
+		crash := v.nodes[key.name].Crash
+		o.crash = crashID{Boot: crash.Boot, Back: crash.Back}
 	}
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, o.steady.since)
