@@ -334,10 +334,11 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 	if slices.ContainsFunc(before, isBusy) {
 		return wait{c.state, s.now, s.view.sweeps}, false
 	}
-	sweeps := standbySweeps + standbyStep*min(len(before), 2)
+	place := len(before)
 	if isOthers {
-		sweeps += standbyStep
+		place++
 	}
+	sweeps := standbySweeps + standbyStep*min(place, 2)
 	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
 	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
 }
