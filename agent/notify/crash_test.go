@@ -3,6 +3,7 @@ package notify
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -229,4 +230,25 @@ func TestLedger_keepsTheLatestCrash(t *testing.T) {
 			t.Errorf("the ledger has the stamp %d and the crash %v", got.Stamp, got.Crash)
 		}
 	}
+}
+
+// Each message of the agent on duty names the previous crash as open. That must not restart the wait of the others.
+func TestCrash_unseenByABusySender(t *testing.T) {
+	withHealthPhone(t, 5, func(w *world, p phone) {
+		n1, n4 := w.named("n1"), w.named("n4")
+		w.crashBriefly(n4)
+		p.want(time.Minute, "n1: n4 rebooted unexpectedly / *")
+		w.block(n1, n4, true)
+		w.advance(time.Minute)
+		w.crashBriefly(n4)
+		p.inbox = nil
+		for _, name := range []string{"n1", "n2", "n3", "n5"} {
+			w.setCheck(w.named(name), awa.CheckWarning)
+			w.advance(14 * time.Second)
+		}
+		isCrash := func(d arrival) bool { return strings.Contains(eventsText(d.Events), "n4 UNEXPECTED_REBOOT raised") }
+		if !slices.ContainsFunc(p.inboxAfter(0), isCrash) {
+			t.Error("the second crash was not sent within a minute")
+		}
+	})
 }

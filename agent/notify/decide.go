@@ -62,6 +62,8 @@ type wait struct {
 	state state
 	since time.Time
 	sweep int // see view.sweeps
+	// told is the time of the event that people had been sent last.
+	told time.Time
 }
 
 // reason is why a channel gets a message now, or doesn't.
@@ -109,6 +111,9 @@ func decide(s situation) decision {
 	for _, key := range s.subjects() {
 		c, differs := s.compare(key)
 		if !differs {
+			if w, known := s.waiting[key]; known && s.wasOnlyRepeated(key, w) {
+				d.waiting[key] = w
+			}
 			continue
 		}
 		if left := s.holdLeft(c); left > 0 {
@@ -217,12 +222,16 @@ func (s situation) selects(key subject, severity awa.Severity) bool {
 
 // canJudge reports whether the view has anything to say against the ledger.
 func (s situation) canJudge(c change) bool {
-	recordIsNewer := !s.ledger.sent[c.subject].learnedAt.Before(s.view.SweptAt)
 	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{cluster: c.cluster, code: awa.NotReached, name: c.name}].state.isProblem()
 	isOwnAbsence := c.node != 0 && c.name == s.view.Agent && notReached
-	return c.state != undecided && !recordIsNewer && !isOwnTrouble && !isOwnAbsence
+	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOwnTrouble && !isOwnAbsence
+}
+
+// recordIsNewer reports whether this agent has learned a subject's record since the sweep began.
+func (s situation) recordIsNewer(key subject) bool {
+	return !s.ledger.sent[key].learnedAt.Before(s.view.SweptAt)
 }
 
 // mayHaveAlarm reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
@@ -319,7 +328,7 @@ func later(a, b time.Time) time.Time {
 func (s situation) turn(c change) (w wait, isTurn bool) {
 	w, known := s.waiting[c.subject]
 	if !known || w.state.isProblem() != c.state.isProblem() {
-		w = wait{c.state, s.now, s.view.sweeps}
+		w = s.newWait(c)
 	}
 	isOthers := s.isCrashOfOthers(c)
 	if !isOthers && (s.team.onDuty() || s.isOwn(c.subject)) {
@@ -332,7 +341,7 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		return m.answered() && (m.channel.State == awa.ChannelSending || keepsTrying)
 	}
 	if slices.ContainsFunc(before, isBusy) {
-		return wait{c.state, s.now, s.view.sweeps}, false
+		return s.newWait(c), false
 	}
 	place := len(before)
 	if isOthers {
@@ -341,6 +350,17 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 	sweeps := standbySweeps + standbyStep*min(place, 2)
 	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
 	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
+}
+
+func (s situation) newWait(c change) wait {
+	return wait{state: c.state, since: s.now, sweep: s.view.sweeps, told: s.ledger.sent[c.subject].At}
+}
+
+// wasOnlyRepeated reports whether a subject's record is too new to judge, but only because a message has named its alarm
+// as open. The wait then continues, or a busy sender would keep the others from ever stepping in.
+func (s situation) wasOnlyRepeated(key subject, w wait) bool {
+	sent := s.ledger.sent[key]
+	return s.recordIsNewer(key) && sent.isAlarm() && sent.At.Equal(w.told)
 }
 
 // seesToo reports whether a teammate probably sees the same change.
