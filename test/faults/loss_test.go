@@ -108,7 +108,7 @@ func TestLoss_half(t *testing.T) {
 			s.wantCalm(checks.soFar(), began)
 
 			s.server.cutOff()
-			s.awaitOffline(lossyDeathMost, "--cached")
+			s.awaitOffline(lossyDeathMost)
 		})
 	}
 }
@@ -230,7 +230,7 @@ func (s *lossScene) awaitBlame(began time.Time) {
 	}
 	var got answer
 	s.awaitWithin(s.culprit()+" was blamed", began, most, func() error {
-		got = s.askWith([]string{"--cached"}, s.n(1))
+		got = s.ask(s.n(1))
 		if got.State == stateOK || !slices.Contains(got.blamed(), s.culprit()) {
 			return fmt.Errorf("the check says %s", got.Text)
 		}
@@ -248,7 +248,7 @@ func (s *lossScene) awaitFigure(began time.Time, truth float64) {
 	window := s.scaled(lossWindow)
 	hold(s.t, window-time.Since(began))
 	figure := func() float64 {
-		loss := s.askWith([]string{"--cached"}, s.n(1)).node(s.name).Loss
+		loss := s.ask(s.n(1)).node(s.name).Loss
 		if s.isPath() && len(loss.Paths) > 0 {
 			return loss.Paths[0].Percent
 		}
@@ -263,12 +263,12 @@ func (s *lossScene) awaitFigure(began time.Time, truth float64) {
 	})
 }
 
-// awaitOffline waits until a check at n1 with the given arguments says that the server is offline.
-func (s *lossScene) awaitOffline(most time.Duration, args ...string) {
+// awaitOffline waits until a check at n1 says that the server is offline.
+func (s *lossScene) awaitOffline(most time.Duration) {
 	s.t.Helper()
 	began := time.Now()
 	testaid.Await(s.t, most, func() error {
-		if got := s.askWith(args, s.n(1)); got.verdictOf(s.name) != string(awa.Offline) {
+		if got := s.ask(s.n(1)); got.verdictOf(s.name) != string(awa.Offline) {
 			return fmt.Errorf("the check says %s", got.Text)
 		}
 		return nil
