@@ -147,8 +147,9 @@ func (n *lossyNet) deliver(ctx context.Context, routes ...route) error {
 	return nil
 }
 
-// exchange sends a request and gets its answer, over a kept connection or a new one.
-func (n *lossyNet) exchange(ctx context.Context, r route, fresh bool) error {
+// exchange sends a request and gets its answer, over a kept connection or a new one. If that is a sample and sample is not
+// nil, it calls sample.
+func (n *lossyNet) exchange(ctx context.Context, r route, fresh bool, sample func(lost bool)) error {
 	n.mu.Lock()
 	isClosed := n.states[r.to] == hostClosed
 	isKept := !fresh && !isClosed && n.kept[r] > 0
@@ -156,20 +157,29 @@ func (n *lossyNet) exchange(ctx context.Context, r route, fresh bool) error {
 		n.kept[r]--
 	}
 	n.mu.Unlock()
-	flights := []route{r, r.back()}
 	if !isKept {
 		for !n.passes(r) || !n.passes(r.back()) {
 			if err := wait(ctx, time.Second+ms); err != nil {
 				return silence(err)
 			}
 		}
-		flights = append(flights, flights...) // for TLS
+		if isClosed {
+			return silence(syscall.ECONNREFUSED)
+		}
+		if err := n.deliver(ctx, r, r.back()); err != nil { // the TLS handshake
+			return err
+		}
 	}
-	if isClosed {
-		return silence(syscall.ECONNREFUSED)
-	}
-	if err := n.deliver(ctx, flights...); err != nil {
+	sent := time.Now()
+	if err := n.deliver(ctx, r); err != nil {
 		return err
+	}
+	lost := time.Since(sent) > 0
+	if err := n.deliver(ctx, r.back()); err != nil {
+		return err
+	}
+	if isKept && sample != nil {
+		sample(lost)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -186,6 +196,7 @@ type lossyAgent struct {
 func (a lossyAgent) config() watch.Config {
 	cfg := baseConfig()
 	cfg.Pinger = a
+	cfg.Sampler = a
 	cfg.Prober = a
 	cfg.Agentless = probe.Table{awa.KindPing: a.echo}
 	cfg.Nodes = func() []awa.Node { return a.net.list }
@@ -198,6 +209,7 @@ func (a lossyAgent) self() awa.Self {
 	self := selfOf(a.net.list[a.index])
 	self.Ping = true
 	self.Sees = a.net.watchers[a.index].Rumors().Sees
+	self.Loss, self.Echoes = a.net.watchers[a.index].Loss()
 	return self
 }
 
@@ -230,7 +242,20 @@ func (a lossyAgent) routeTo(addr string) route {
 func (a lossyAgent) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
 	go func() {
 		r := a.routeTo(addr)
-		err := a.net.exchange(ctx, r, fresh)
+		err := a.net.exchange(ctx, r, fresh, nil)
+		done(lossyAgent{a.net, r.to}.self(), err)
+	}()
+}
+
+// StartSample implements watch.Sampler.
+func (a lossyAgent) StartSample(ctx context.Context, addr string, report awa.LossReport, sample func(lost bool),
+	done func(awa.Self, error)) {
+	go func() {
+		r := a.routeTo(addr)
+		err := a.net.exchange(ctx, r, false, sample)
+		if err == nil {
+			a.net.watchers[r.to].Called(awa.Caller{UID: a.net.list[a.index].UID, Loss: report})
+		}
 		done(lossyAgent{a.net, r.to}.self(), err)
 	}()
 }
@@ -238,7 +263,7 @@ func (a lossyAgent) StartPing(ctx context.Context, addr string, fresh bool, done
 // Probe implements watch.Prober.
 func (a lossyAgent) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
 	r := a.routeTo(addr)
-	if err := a.net.exchange(ctx, r, false); err != nil {
+	if err := a.net.exchange(ctx, r, false, nil); err != nil {
 		return nil, err
 	}
 	opinions := a.net.watchers[r.to].Probe(ctx, ids, within)
@@ -249,9 +274,9 @@ func (a lossyAgent) Probe(ctx context.Context, addr string, ids []uint64, within
 func (a lossyAgent) echo(ctx context.Context, n awa.Node, done func(probe.Result)) {
 	go func() {
 		r := a.routeTo(n.Addr())
-		for _, pause := range []time.Duration{300 * ms, 400 * ms, 800 * ms, time.Hour} {
+		for request, pause := range []time.Duration{300 * ms, 400 * ms, 800 * ms, time.Hour} {
 			if a.net.passes(r) && a.net.passes(r.back()) {
-				done(probe.Result{RTT: ms})
+				done(probe.Result{RTT: ms, Lost: request > 0})
 				return
 			}
 			if wait(ctx, pause) != nil {

@@ -116,7 +116,7 @@ func TestLoss_half(t *testing.T) {
 // A killed agent is offline as soon as a refusal gets through, long before silence would count.
 func TestLoss_killed(t *testing.T) {
 	t.Parallel()
-	s := newLossScene(t, lossCase{size: 2, way: inbound}, time.Second)
+	s := newLossScene(t, lossCase{size: 2, way: bothWays}, time.Second)
 	s.lose(50)
 	testaid.Await(t, 5*time.Minute, func() error {
 		if got := s.ask(s.n(1)); got.node(s.name).Age == 0 {
