@@ -29,8 +29,10 @@
 // its last answer to this agent, and its status repeats that answer (ping.weigh). Meanwhile Run pings it four times a
 // second (keepFollowingUp). There are signs of loss if
 //
-//   - two of its last 16 answers came at least 200 ms late, as a resent packet does, or
+//   - two of its last 16 answers came at least 200 ms late, as a resent packet does, and not at the end of a silence, or
 //   - package loss blames its link, this agent's link, or the path between them.
+//
+// To find the first sign soon, Run also pings a node that often for 3 s after a silence begins and after it ends.
 //
 // Only silence is excused: a refusal, a mismatch and a goodbye count at once. With the default interval, a node with signs
 // of loss is thus offline or unreachable within 30 s of falling silent, and any other node in the first sweep. The rule

@@ -13,15 +13,15 @@ import (
 const (
 	// followUpEvery is the time between two rounds of follow-ups. Some fifty rounds fit into what is left of patience.
 	followUpEvery = 250 * time.Millisecond
-	// firstFollowUps is how long an agent without signs of loss is followed up. That changes no verdict, but finds the
-	// signs of a loss that has just begun.
-	firstFollowUps = 3 * time.Second
+	// searchTime is how long a node without late answers is followed up when a silence begins, and when it ends. That
+	// changes no verdict, but finds the signs of a loss that has just begun.
+	searchTime = 3 * time.Second
 	// maxFollowUps limits the pings of a round, which also takes at most one in followUpShare of Config.MaxOpen.
 	maxFollowUps  = 32
 	followUpShare = 32
 )
 
-// followUp has a node pinged until it answers, at most until the given time. The caller holds w.mu.
+// followUp has a node pinged until the given time, unless an answer ends that sooner. The caller holds w.mu.
 func (w *Watcher) followUp(c *contact, until time.Time) {
 	c.followUntil = until
 	select {

@@ -32,7 +32,9 @@ type contact struct {
 	delays     []time.Duration // how long the last answered pings took, the newest last
 	hasFailed  bool            // a ping has failed since, and was not excused
 
-	followUntil time.Time // when the follow-ups end; zero after an answer
+	isSilent    bool      // a ping that began after the last answer got none
+	returnedAt  time.Time // when the last silence ended
+	followUntil time.Time // when the follow-ups end
 }
 
 // contactOf returns the contact with n, or nil if n has not answered at its present address. The caller holds w.mu.
@@ -56,20 +58,25 @@ func (p *ping) weigh(st awa.NodeStatus) awa.NodeStatus {
 		return st
 	}
 	if st.Verdict == awa.Online {
-		s.w.noteAnswer(st, time.Since(p.began))
+		s.w.noteAnswer(st, p.began)
 		return st
 	}
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	c := s.w.contactOf(st.Node)
 	isSilence := st.Symptom == awa.CauseNoAnswer || st.Symptom == awa.CauseTimeout
-	switch {
-	case c == nil:
+	if c == nil {
 		return st
-	case !isSilence:
+	}
+	if !isSilence {
 		c.hasFailed = true
 		c.followUntil = time.Time{}
 		return st
+	}
+	if !p.began.Before(c.answeredAt) {
+		c.isSilent = true
+	}
+	switch {
 	case s.scope.onlyObserves && s.assigned[p.i] == nil:
 		return st
 	case s.w.isExcused(c, &s.ours):
@@ -77,15 +84,17 @@ func (p *ping) weigh(st awa.NodeStatus) awa.NodeStatus {
 		s.excused[p.i] = true
 		return c.lastAnswer(st)
 	}
-	if !c.hasFailed && st.Stage == awa.StageConnect && !s.isAgentless(p.i) {
-		s.w.followUp(c, time.Now().Add(firstFollowUps))
+	if !c.hasFailed && st.Stage == awa.StageConnect { // a hung agent would have to accept the connections
+		s.w.followUp(c, time.Now().Add(searchTime))
 	}
 	c.hasFailed = true
 	return st
 }
 
-// noteAnswer records the answer to a ping that took the given time.
-func (w *Watcher) noteAnswer(st awa.NodeStatus, took time.Duration) {
+// noteAnswer records the answer to a ping that began at the given time.
+func (w *Watcher) noteAnswer(st awa.NodeStatus, began time.Time) {
+	now := time.Now()
+	took := now.Sub(began)
 	isOwnDelay := took >= resendDelay && w.cfg.Busy()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -96,12 +105,23 @@ func (w *Watcher) noteAnswer(st awa.NodeStatus, took time.Duration) {
 	}
 	c.node = st.Node
 	c.last = st
-	c.answeredAt = time.Now()
+	c.answeredAt = now
 	c.hasFailed = false
-	c.followUntil = time.Time{}
-	if isOwnDelay {
-		return
+	if c.isSilent {
+		c.isSilent = false
+		c.returnedAt = now
+		w.followUp(c, now.Add(searchTime))
 	}
+	waitedForReturn := began.Before(c.returnedAt) // so an outage explains its delay
+	if !isOwnDelay && !waitedForReturn {
+		c.addDelay(took)
+	}
+	if countResent(c.delays) >= minResent {
+		c.followUntil = time.Time{}
+	}
+}
+
+func (c *contact) addDelay(took time.Duration) {
 	if len(c.delays) == keptAnswers {
 		c.delays = slices.Delete(c.delays, 0, 1)
 	}

@@ -199,3 +199,15 @@ func TestRun_followUpsEnd(t *testing.T) {
 		})
 	}
 }
+
+// The ping that finds a link back is late too. That must not hide the next outage.
+func TestRun_outagesAreNoSignOfLoss(t *testing.T) {
+	withCluster(t, 1, func(s *scene) {
+		s.cfg.Watch = time.Hour
+		s.sweep()
+		for range 5 {
+			s.setReplies(s.list[0], blackHole, blackHole, answers.delayed(300*ms), answers.delayed(300*ms), answers)
+			s.want("verdict", s.runFor(5 * time.Second).Nodes[0].Verdict, awa.Offline)
+		}
+	})
+}
