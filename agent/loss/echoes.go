@@ -18,6 +18,7 @@ type witness struct {
 func (m *Meter) updateEchoes(own awa.Node, nodes []awa.NodeStatus) {
 	witnesses, reported := witnessesOf(own, nodes)
 	ownLinkBlamed := !m.own.Link.IsZero()
+	hasOtherAgents := awa.CountAgents(nodes) > 1
 	before := m.verdicts
 	m.verdicts = map[uint64]Verdict{}
 	m.losses = map[uint64]*awa.Loss{}
@@ -37,6 +38,9 @@ func (m *Meter) updateEchoes(own awa.Node, nodes []awa.NodeStatus) {
 		}
 		if reported[n.ID] || samples.Lost() >= someLost {
 			paths = append(paths, pathsTo(n, witnesses)...)
+		}
+		if len(paths) == 1 && hasOtherAgents { // their paths may soon have enough samples to blame the link
+			paths = append(paths, Path{})
 		}
 		v := Judge(before[n.ID], paths, time.Now(), waitChecks*m.interval)
 		m.verdicts[n.ID] = v

@@ -156,3 +156,16 @@ func TestHistory_rareSamplesExpire(t *testing.T) {
 		t.Errorf("the samples are %v, want those of the last ten minutes", h.samples)
 	}
 }
+
+func TestMeter_firstAgentWithSamplesWaitsForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(3)
+		for range minSamples {
+			s.meters[0].Add(printer, true)
+		}
+		s.sweep(0)
+		if l := s.meters[0].Of(printer); l.IsLossy() {
+			t.Errorf("%s is blamed at once", blameOf(l))
+		}
+	})
+}
