@@ -64,10 +64,10 @@ func (p *ping) weigh(st awa.NodeStatus) awa.NodeStatus {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	c := s.w.contactOf(st.Node)
-	isSilence := st.Symptom == awa.CauseNoAnswer || st.Symptom == awa.CauseTimeout
 	if c == nil {
 		return st
 	}
+	isSilence := st.Symptom == awa.CauseNoAnswer || st.Symptom == awa.CauseTimeout
 	if !isSilence {
 		c.hasFailed = true
 		c.followUntil = time.Time{}
