@@ -145,6 +145,7 @@ func newLossScene(t *testing.T, c lossCase, shortWatch time.Duration) *lossScene
 	s.server = s.n(2).host
 	s.name = s.n(2).name
 	if c.pingNode {
+		s.awaitVoters(c.size, voterMost) // other agents ping it less often than the short interval
 		s.name = "printer"
 		s.server = s.net.addHost(s.name, 50)
 		s.edit(s.n(1), "node", "add", s.name, s.server.addr, "--ping")
