@@ -108,7 +108,7 @@ func TestLoss_half(t *testing.T) {
 			s.wantCalm(checks.soFar(), began)
 
 			s.server.cutOff()
-			s.awaitOffline(lossyDeathMost, "--cached")
+			s.awaitOffline(lossyDeathMost)
 		})
 	}
 }
@@ -116,7 +116,7 @@ func TestLoss_half(t *testing.T) {
 // A killed agent is offline as soon as a refusal gets through, long before silence would count.
 func TestLoss_killed(t *testing.T) {
 	t.Parallel()
-	s := newLossScene(t, lossCase{size: 2, way: inbound}, time.Second)
+	s := newLossScene(t, lossCase{size: 2, way: bothWays}, time.Second)
 	s.lose(50)
 	testaid.Await(t, 5*time.Minute, func() error {
 		if got := s.ask(s.n(1)); got.node(s.name).Age == 0 {
@@ -145,6 +145,7 @@ func newLossScene(t *testing.T, c lossCase, shortWatch time.Duration) *lossScene
 	s.server = s.n(2).host
 	s.name = s.n(2).name
 	if c.pingNode {
+		s.awaitVoters(c.size, voterMost) // other agents ping it less often than the short interval
 		s.name = "printer"
 		s.server = s.net.addHost(s.name, 50)
 		s.edit(s.n(1), "node", "add", s.name, s.server.addr, "--ping")
@@ -230,7 +231,7 @@ func (s *lossScene) awaitBlame(began time.Time) {
 	}
 	var got answer
 	s.awaitWithin(s.culprit()+" was blamed", began, most, func() error {
-		got = s.askWith([]string{"--cached"}, s.n(1))
+		got = s.ask(s.n(1))
 		if got.State == stateOK || !slices.Contains(got.blamed(), s.culprit()) {
 			return fmt.Errorf("the check says %s", got.Text)
 		}
@@ -248,7 +249,7 @@ func (s *lossScene) awaitFigure(began time.Time, truth float64) {
 	window := s.scaled(lossWindow)
 	hold(s.t, window-time.Since(began))
 	figure := func() float64 {
-		loss := s.askWith([]string{"--cached"}, s.n(1)).node(s.name).Loss
+		loss := s.ask(s.n(1)).node(s.name).Loss
 		if s.isPath() && len(loss.Paths) > 0 {
 			return loss.Paths[0].Percent
 		}
@@ -263,12 +264,12 @@ func (s *lossScene) awaitFigure(began time.Time, truth float64) {
 	})
 }
 
-// awaitOffline waits until a check at n1 with the given arguments says that the server is offline.
-func (s *lossScene) awaitOffline(most time.Duration, args ...string) {
+// awaitOffline waits until a check at n1 says that the server is offline.
+func (s *lossScene) awaitOffline(most time.Duration) {
 	s.t.Helper()
 	began := time.Now()
 	testaid.Await(s.t, most, func() error {
-		if got := s.askWith(args, s.n(1)); got.verdictOf(s.name) != string(awa.Offline) {
+		if got := s.ask(s.n(1)); got.verdictOf(s.name) != string(awa.Offline) {
 			return fmt.Errorf("the check says %s", got.Text)
 		}
 		return nil
