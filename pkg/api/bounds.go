@@ -20,7 +20,7 @@ const (
 type Bound struct {
 	// Bytes is the limit. When it is reached, reading stops and the connection is closed.
 	Bytes int
-	// Deprecated: Elements and Values are 0. Only Bytes limits an answer.
+	// Deprecated: Elements and Values are 0. The limit on elements is the same for all calls.
 	Elements, Values int
 }
 

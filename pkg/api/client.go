@@ -109,6 +109,9 @@ func (c *Client) CloseIdle() { c.pool.close(false) }
 
 // decode reads an answer's JSON.
 func decode(r *response, to any) error {
+	if err := wire.Measure(r.body, to); err != nil {
+		return fmt.Errorf("%w (%v)", errNoAgent, err)
+	}
 	if err := json.Unmarshal(r.body, to); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
 			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(typeErr.Field),
@@ -273,6 +276,7 @@ func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit i
 		bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
 		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State, OldList: body.OldList}
+		a.Changes = slices.Grow(a.Changes, len(body.Changes))
 		for _, ch := range body.Changes {
 			a.Changes = append(a.Changes, awa.Change{ID: ch.ID, Action: ch.Action, Data: string(ch.Data)})
 		}
