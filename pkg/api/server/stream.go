@@ -110,11 +110,9 @@ func (e *encoder) writeElement(i int) error {
 	if err != nil || v == nil {
 		return err
 	}
-	text, err := wire.Encode(v)
 	e.page.WriteString(e.comma)
-	e.page.Write(text)
 	e.comma = ","
-	return err
+	return wire.EncodeTo(e.page, v)
 }
 
 // withCPUSlot limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"time"
@@ -366,3 +367,14 @@ type GoodbyeBody struct {
 
 // Encode returns the JSON of v, without escaping what only matters inside HTML.
 func Encode(v any) ([]byte, error) { return json.MarshalWithOption(v, json.DisableHTMLEscape()) }
+
+// EncodeTo appends the result of Encode to a buffer, without allocating it.
+func EncodeTo(b *bytes.Buffer, v any) error {
+	encoder := json.NewEncoder(b)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(v); err != nil {
+		return err
+	}
+	b.Truncate(b.Len() - len("\n"))
+	return nil
+}
