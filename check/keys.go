@@ -30,7 +30,7 @@ func connect(cfg config) (fetcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	var clientConfig api.ClientConfig
+	clientConfig := api.ClientConfig{BriefStatus: true}
 	if path != "" {
 		ring, err := readKeys(path)
 		if err != nil {

@@ -40,6 +40,9 @@ type ClientConfig struct {
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
 	KeepIdle time.Duration
+	// BriefStatus lets agents shorten the answers to ClusterStatus, which halves the time for a long list. Of each
+	// awa.NodeStatus.Self, only the fields that package report reads are then sure to be set.
+	BriefStatus bool
 	// Names caches host name lookups, and can be shared by clients. If it is nil, the client has its own cache.
 	Names *Names
 	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
@@ -151,6 +154,9 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	query := url.Values{}
 	if cached {
 		query.Set("cached", "1")
+	}
+	if c.cfg.BriefStatus {
+		query.Set("brief", "1") // released agents ignore it
 	}
 	if end, ok := ctx.Deadline(); ok && !cached {
 		// A partial answer in time is better than none.

@@ -20,38 +20,64 @@ func (h *handler) oldStatus(r *request) error {
 }
 
 func (h *handler) status(r *request) error {
-	cached := r.arg("cached")
-	if cached != "" && cached != "0" && cached != "1" {
-		return badInput("cached=%s is not understood: use cached=1 or leave it out", awa.Clip(cached))
+	cached, err := r.flag("cached")
+	if err != nil {
+		return err
 	}
-	q := awa.StatusQuery{Cached: cached == "1", Nodes: r.nodes()}
+	brief, err := r.flag("brief")
+	if err != nil {
+		return err
+	}
+	q := awa.StatusQuery{Cached: cached, Nodes: r.nodes()}
 	if r.arg("within_ms") != "" {
 		q.Within = time.Duration(r.number("within_ms", "a time in milliseconds", 1, math.MaxInt32)) * time.Millisecond
 	}
 	if r.err != nil {
 		return r.err
 	}
-	return h.answerStatus(r, q, "")
+	return h.answerStatus(r, q, statusForm{brief: brief})
+}
+
+// flag returns a parameter that is 1 or 0. A missing one is 0.
+func (r *request) flag(name string) (bool, error) {
+	value := r.arg(name)
+	if value != "" && value != "0" && value != "1" {
+		return false, badInput("%s=%s is not understood: use %s=1 or leave it out", name, awa.Clip(value), name)
+	}
+	return value == "1", nil
 }
 
 // view answers with what was last seen of the nodes that are not online.
 func (h *handler) view(r *request) error {
-	return h.answerStatus(r, awa.StatusQuery{Cached: true}, awa.Online)
+	return h.answerStatus(r, awa.StatusQuery{Cached: true}, statusForm{omitsOnline: true})
 }
 
-// answerStatus answers with a status, without the nodes that have the verdict omit.
-func (h *handler) answerStatus(r *request, q awa.StatusQuery, omit awa.Verdict) error {
+// statusForm says what an answer leaves out of a status.
+type statusForm struct {
+	omitsOnline bool
+	brief       bool // see wire.BriefSelf
+}
+
+// answerStatus answers with a status.
+func (h *handler) answerStatus(r *request, q awa.StatusQuery, form statusForm) error {
 	s, err := h.agent.Status(q)
 	if err != nil {
 		return err
 	}
 	nodes := s.Nodes
 	s.Nodes = nil
+	long := len(nodes) > longStatus
+	var element wire.BriefNodeStatus // one for all nodes, because each is encoded before the next
 	return h.answerArray(r.RequestCtx, arrayOf(wire.NewStatusBody(s), nodes, func(n *awa.NodeStatus) any {
-		if omit != "" && n.Verdict == omit {
+		switch {
+		case form.omitsOnline && n.Verdict == awa.Online:
 			return nil
+		case form.brief:
+			element = wire.NewBriefNodeStatus(trimmed(*n, long))
+			return &element
 		}
-		return wire.NewNodeStatus(trimmed(withoutChannels(*n), len(nodes) > longStatus))
+		element.NodeStatus = wire.NewNodeStatus(trimmed(withoutChannels(*n), long))
+		return &element.NodeStatus
 	}))
 }
 
