@@ -54,7 +54,7 @@ func (a Advice) sentences() string {
 // startsWithWord reports whether text starts with a lower-case word, as opposed to a name such as web1.
 func startsWithWord(text string) bool {
 	word, _, _ := strings.Cut(text, " ")
-	return madeOf(word, "abcdefghijklmnopqrstuvwxyz,:")
+	return strings.TrimLeft(word, "abcdefghijklmnopqrstuvwxyz,:") == ""
 }
 
 // HasCommand reports whether the advice has a command.

@@ -46,8 +46,8 @@ func (n Node) Check() error {
 	if err := cmp.Or(checkNumber("id", n.ID), checkNumber("changed", n.Changed)); err != nil {
 		return err
 	}
-	for _, f := range nodeFields {
-		if err := f.checkIn(&n); err != nil {
+	for i := range nodeFields {
+		if err := nodeFields[i].checkIn(&n); err != nil {
 			return err
 		}
 	}

@@ -71,7 +71,7 @@ func checkWord(field, s string, optional bool) error {
 	if s == "" && optional {
 		return nil
 	}
-	if s == "" || len(s) > MaxWord || !madeOf(s, nameBytes+":+~") {
+	if s == "" || len(s) > MaxWord || !madeOf(s, nameMarks+":+~") {
 		return fmt.Errorf("%s is %q: it must be 1 to %d letters, digits and some of . _ : + ~ -", field, Clip(s), MaxWord)
 	}
 	return nil

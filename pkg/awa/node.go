@@ -117,18 +117,27 @@ func CheckName(name string) error { return checkNameFor("node", name) }
 func CheckClusterName(name string) error { return checkNameFor("cluster", name) }
 
 func checkNameFor(what, name string) error {
-	if name == "" || len(name) > MaxName || strings.ContainsAny(name[:1], "._-") || !madeOf(name, nameBytes) {
+	if name == "" || len(name) > MaxName || strings.ContainsAny(name[:1], "._-") || !madeOf(name, nameMarks) {
 		return fmt.Errorf("%q is not a name for a %s: use 1 to 63 letters, digits, . - and _, a letter or digit first",
 			Clip(name), what)
 	}
 	return nil
 }
 
-// nameBytes are the characters allowed in names and hosts.
-const nameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+// nameMarks are the characters allowed in names and hosts besides letters and digits.
+const nameMarks = "._-"
 
-// madeOf reports whether s has only the allowed characters.
-func madeOf(s, allowed string) bool { return strings.TrimLeft(s, allowed) == "" }
+// madeOf reports whether s has only ASCII letters, digits and the given marks.
+func madeOf(s, marks string) bool {
+	for _, c := range []byte(s) {
+		isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+		isDigit := '0' <= c && c <= '9'
+		if !isLetter && !isDigit && strings.IndexByte(marks, c) < 0 {
+			return false
+		}
+	}
+	return true
+}
 
 // CheckHost checks that host is a DNS name or an IP address. IPv6 has no brackets and may have a zone
 // (fe80::1%eth0).
@@ -148,13 +157,13 @@ func CheckHost(host string) error {
 		return fmt.Errorf("%q is a host with a port: give the port by itself", Clip(host))
 	}
 	if strings.Contains(host, ":") {
-		if addr, err := netip.ParseAddr(host); err != nil || !madeOf(addr.Zone(), nameBytes) {
+		if addr, err := netip.ParseAddr(host); err != nil || !madeOf(addr.Zone(), nameMarks) {
 			return fmt.Errorf("%q is not a host: an IPv6 address is written without brackets and without a port", Clip(host))
 		}
 		return nil
 	}
 	for label := range strings.SplitSeq(strings.TrimSuffix(host, "."), ".") {
-		if label == "" || len(label) > 63 || label[0] == '-' || !madeOf(label, nameBytes) {
+		if label == "" || len(label) > 63 || label[0] == '-' || !madeOf(label, nameMarks) {
 			return fmt.Errorf("%q is not a host: give a DNS name or an IP address", Clip(host))
 		}
 	}
@@ -204,7 +213,11 @@ func (p Port) MarshalJSON() ([]byte, error) { return strconv.AppendQuote(nil, p.
 // UnmarshalJSON reads a number or a string.
 func (p *Port) UnmarshalJSON(b []byte) error {
 	s := string(bytes.TrimSpace(b))
-	if strings.HasPrefix(s, `"`) {
+	inner, isString := strings.CutPrefix(s, `"`)
+	inner, isClosed := strings.CutSuffix(inner, `"`)
+	if isString && isClosed && madeOf(inner, "") { // spares each node of a status a decoder
+		s = inner
+	} else if isString {
 		if err := json.Unmarshal(b, &s); err != nil {
 			return err
 		}
@@ -274,6 +287,9 @@ func checkLine(what, s string, most int) error {
 
 // InMaintenance reports whether the node is under maintenance at the given time.
 func (n Node) InMaintenance(at time.Time) bool {
+	if n.Maintenance == "" { // the common case, for which Parse would allocate an error
+		return false
+	}
 	end, err := time.Parse(time.RFC3339, n.Maintenance)
 	return err == nil && at.Before(end)
 }
