@@ -192,7 +192,7 @@ var ErrDoubtful error = unusedView("is alone on its list, not on it, or has anot
 var ErrOldList error = unusedView("has an old node list")
 
 // Evaluate applies the rules to the selected nodes of a status. The result is Unknown if no node is selected, or if a
-// named node is not on the list. Voters are not judged if nodes are selected by name.
+// named node is not on the list. Voters are not judged if nodes are selected by name. The result shares memory with st.
 func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) Result {
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
 	if !r.named { // otherwise the status may have only the named nodes

@@ -75,6 +75,9 @@ func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with " +
 			"awa-agent node add"
 	}
+	if len(s.Names)+len(s.Labels)+len(s.Exclude) == 0 {
+		return slices.Clip(st.Nodes), ""
+	}
 	wanted := map[string]bool{} // by awa.NameKey
 	listed := map[string]bool{} // the wanted names that are on the list
 	for _, name := range s.Names {
