@@ -177,9 +177,12 @@ func (in *answerReader) readBody(r *response) error {
 	if r.status != statusOK { // it may have no body, and no agent's refusal lacks a length
 		return nil
 	}
-	n, err := in.body.ReadFrom(io.LimitReader(in.br, int64(in.left)+1))
-	if int(n) > in.left {
+	err := in.copyBytes(in.left + 1)
+	if err == nil {
 		return errTooLarge
+	}
+	if err == io.EOF {
+		return nil
 	}
 	return err
 }
@@ -230,9 +233,15 @@ func (in *answerReader) readBytes(number string, base int) error {
 	if n > uint64(in.left) {
 		return errTooLarge
 	}
-	in.left -= int(n)
-	for left := int(n); left > 0; {
+	return in.copyBytes(int(n))
+}
+
+// copyBytes adds n bytes to the body.
+func (in *answerReader) copyBytes(n int) error {
+	for left := n; left > 0; {
 		part, err := in.br.Peek(min(left, in.br.Size()))
+		in.makeRoom(len(part))
+		in.left -= len(part)
 		in.body.Write(part) // io.CopyN would allocate several times the size of a ping's answer
 		in.br.Discard(len(part))
 		if err != nil {
@@ -241,4 +250,16 @@ func (in *answerReader) readBytes(number string, base int) error {
 		left -= len(part)
 	}
 	return nil
+}
+
+// longBody is the size in bytes from which a body grows in large steps.
+const longBody = 128 << 10
+
+// makeRoom grows a long body eightfold, up to its limit, if n more bytes don't fit. Memory that is never written costs
+// nothing, whereas doubling would write three times the size of the answer.
+func (in *answerReader) makeRoom(n int) {
+	if length := in.body.Len(); length >= longBody && in.body.Available() < n {
+		room := make([]byte, 0, length+max(n, min(7*length, in.left)))
+		in.body = *bytes.NewBuffer(append(room, in.body.Bytes()...))
+	}
 }
