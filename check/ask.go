@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
@@ -35,6 +36,8 @@ func (c config) failureResult(errs []error) (r report.Result) {
 	hasAnswered := all(isKeyRefused) || all(isKeyMissing)
 	switch {
 	case errors.Is(errors.Join(errs...), awa.ErrShortage): // says nothing about the cluster
+		return report.NoAnswer(failed, report.Unknown, now)
+	case all(hasTooManyElements): // the answers were not read
 		return report.NoAnswer(failed, report.Unknown, now)
 	case c.guess != nil && !hasAnswered: // the agent may be running at another address
 		r = report.NoResult(c.guess.Explain(c.agents[0], "-H"), now)
@@ -212,6 +215,8 @@ func failures(cfg config, errs []error) []report.Failure {
 	}
 	return all
 }
+
+func hasTooManyElements(err error) bool { return errors.Is(err, api.ErrElements) }
 
 // isKeyRefused reports whether an agent and this client reject each other's key. Only a failed handshake counts: the
 // text of an answer is not authenticated.

@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -15,6 +16,10 @@ const (
 	MaxChanges = 250         // changes that it returns; for more, ask again from the last one
 	MaxEvents  = 500         // events that it returns
 )
+
+// ErrElements is wrapped, together with awa.ErrNoAgent, by the error for an answer that was not decoded because it has
+// more elements than a full node list, or than a valid answer of its size.
+var ErrElements = wire.ErrElements
 
 // Bound limits the size of a whole answer: the headers, and the body with its framing.
 type Bound struct {

@@ -112,8 +112,12 @@ func (c *Client) CloseIdle() { c.pool.close(false) }
 
 // decode reads an answer's JSON.
 func decode(r *response, to any) error {
-	if err := wire.Measure(r.body, to); err != nil {
-		return fmt.Errorf("%w (%v)", errNoAgent, err)
+	size, err := wire.Measure(r.body, to)
+	if err != nil {
+		return fmt.Errorf("%w (%w)", errNoAgent, err)
+	}
+	if status, ok := to.(*wire.StatusBody); ok {
+		status.Nodes = make([]wire.NodeStatus, 0, size.Nodes) // growing it would take three times the memory
 	}
 	if err := json.Unmarshal(r.body, to); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {

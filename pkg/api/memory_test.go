@@ -84,7 +84,7 @@ func TestClient_memory_manyShortContainers(t *testing.T) {
 }
 
 func TestClient_memory_namesTheCause(t *testing.T) {
-	const want = "its answer has more elements than a full node list, which has at most 40000"
+	const want = "its answer has too many elements: more than the 40000 of a full node list"
 	c := allCalls["GET /v1/status"]
 	for _, body := range []string{
 		`{"nodes":[` + repeated("{}", awa.MaxRead+1) + `]}`,
@@ -131,7 +131,7 @@ func TestMeasure_fullAnswer(t *testing.T) {
 	thin := `{"checks":[` + repeated(`{"a":0}`, 200) + `]}`
 	for node, want := range map[string]error{dense: nil, thin: wire.ErrTooThin} {
 		body := `{"nodes":[` + repeated(node, awa.MaxRead) + `]}`
-		if err := wire.Measure([]byte(body), new(wire.StatusBody)); err != want {
+		if _, err := wire.Measure([]byte(body), new(wire.StatusBody)); err != want {
 			t.Errorf("%.40s: got %v, want %v", node, err, want)
 		}
 	}

@@ -18,10 +18,11 @@ import (
 // kilobyte. This file measures an answer against the type that it is decoded into, before anything is allocated. The
 // sizes come from the types, so a new field or call needs no entry here.
 
-// The errors of Measure.
+// The errors of Measure. ErrElements is part of both.
 var (
-	ErrTooMany = fmt.Errorf("its answer has more elements than a full node list, which has at most %d", awa.MaxRead)
-	ErrTooThin = errors.New("its answer has too many elements for its size")
+	ErrElements = errors.New("its answer has too many elements")
+	ErrTooMany  = fmt.Errorf("%w: more than the %d of a full node list", ErrElements, awa.MaxRead)
+	ErrTooThin  = fmt.Errorf("%w for its size", ErrElements)
 )
 
 // Limits on the memory for an answer's elements, in bytes. The densest valid parts, such as ids and empty labels, take
@@ -37,17 +38,24 @@ const (
 // conditionBytes is less than the text of any awa.Condition.
 const conditionBytes = 32
 
-// Measure returns an error if decoding text into the pointer to would take more memory than a valid answer of that size
-// needs. It doesn't validate the JSON. Values that the decoder skips or keeps as text count nothing.
-func Measure(text []byte, to any) error {
-	memory, err := memoryFor(text, layoutOf(reflect.TypeOf(to).Elem()))
+// Size is what an answer takes when it is decoded.
+type Size struct {
+	Memory int64 // bytes of its elements
+	Nodes  int   // elements of the type NodeStatus
+}
+
+// Measure returns the size of text when it is decoded into the pointer to, or an error if that is more than a valid
+// answer of this length needs. It doesn't validate the JSON. Values that the decoder skips or keeps as text count nothing.
+func Measure(text []byte, to any) (Size, error) {
+	size, err := sizeOf(text, layoutOf(reflect.TypeOf(to).Elem()))
 	if err != nil {
-		return err
+		return Size{}, err
 	}
-	if memory > spareMemory+min(nodeFactor*int64(len(text)), nodesMemory+denseFactor*int64(len(text))) {
-		return ErrTooThin
+	length := int64(len(text))
+	if size.Memory > spareMemory+min(nodeFactor*length, nodesMemory+denseFactor*length) {
+		return Size{}, ErrTooThin
 	}
-	return nil
+	return size, nil
 }
 
 // container is an array or object whose end has not been read.
@@ -59,15 +67,15 @@ type container struct {
 
 // isOverfull reports whether the container has too many elements before the offset end.
 func (c *container) isOverfull(end int) bool {
-	if c.isHealth { // each node can have several conditions
+	if c.holds == reflect.TypeFor[awa.Condition]() { // each node can have several conditions
 		return c.commas >= awa.MaxRead+(end-c.start)/conditionBytes
 	}
 	return c.commas >= awa.MaxRead
 }
 
-// memoryFor returns the bytes that the elements of text take in a type with the layout root. A repeated key counts each
-// time, because it is decoded each time.
-func memoryFor(text []byte, root *layout) (memory int64, err error) {
+// sizeOf returns the size of text in a type with the layout root. The memory for a repeated key counts each time, because
+// it is decoded each time.
+func sizeOf(text []byte, root *layout) (size Size, err error) {
 	open := make([]container, 1, 8)
 	open[0].layout = &layout{element: root}
 	var key []byte // the last string
@@ -83,20 +91,23 @@ func memoryFor(text []byte, root *layout) (memory int64, err error) {
 				i = endOfContainer(text, i) - 1
 				continue
 			}
-			memory += inner.own + inner.each
+			size.Memory += inner.own + inner.each
 			open = append(open, container{layout: inner, start: i})
 		case '}', ']':
 			open = open[:max(1, len(open)-1)]
 		case ',':
 			c := &open[len(open)-1]
 			c.commas++
-			memory += c.each
+			size.Memory += c.each
+			if c.holds == reflect.TypeFor[NodeStatus]() {
+				size.Nodes = c.commas + 1
+			}
 			if c.isOverfull(i) {
-				return 0, ErrTooMany
+				return Size{}, ErrTooMany
 			}
 		}
 	}
-	return memory, nil
+	return size, nil
 }
 
 // endOfString returns the offset after the string that begins at start, or the length of text.
@@ -133,11 +144,11 @@ func endOfContainer(text []byte, start int) int {
 
 // layout describes what the decoder allocates for an array or object of one Go type.
 type layout struct {
-	own      int64   // bytes for the value itself, if it is behind a pointer
-	each     int64   // bytes for each element
-	element  *layout // of the elements of a slice, array or map; nil if they have no elements
-	fields   []field // of a struct, without those that have no elements
-	isHealth bool
+	own     int64        // bytes for the value itself, if it is behind a pointer
+	each    int64        // bytes for each element
+	element *layout      // of the elements of a slice, array or map; nil if they have no elements
+	fields  []field      // of a struct, without those that have no elements
+	holds   reflect.Type // the type of the elements of a slice
 }
 
 // field is a field of a struct, by its JSON key.
@@ -193,8 +204,7 @@ func newLayout(t reflect.Type) *layout {
 		if t == reflect.TypeFor[json.RawMessage]() {
 			return nil
 		}
-		isHealth := t.Elem() == reflect.TypeFor[awa.Condition]()
-		return &layout{each: int64(t.Elem().Size()), element: newLayout(t.Elem()), isHealth: isHealth}
+		return &layout{each: int64(t.Elem().Size()), element: newLayout(t.Elem()), holds: t.Elem()}
 	case reflect.Array:
 		return &layout{element: newLayout(t.Elem())}
 	case reflect.Map:
