@@ -3,6 +3,7 @@ package api
 import (
 	"time"
 
+	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -16,11 +17,15 @@ const (
 	MaxEvents  = 500         // events that it returns
 )
 
+// ErrElements is wrapped, together with awa.ErrNoAgent, by the error for an answer that was not decoded because it has
+// more elements than a full node list, or than a valid answer of its size.
+var ErrElements = wire.ErrElements
+
 // Bound limits the size of a whole answer: the headers, and the body with its framing.
 type Bound struct {
 	// Bytes is the limit. When it is reached, reading stops and the connection is closed.
 	Bytes int
-	// Deprecated: Elements and Values are 0. Only Bytes limits an answer.
+	// Deprecated: Elements and Values are 0. The limit on elements is the same for all calls.
 	Elements, Values int
 }
 
