@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 )
@@ -21,6 +22,8 @@ type List struct {
 	nodes map[uint64]Node
 	names map[string]uint64 // NameKey → node id
 	uids  map[string]uint64
+	// unregistered counts the nodes of KindAgent without a uid, by address.
+	unregistered map[string]int
 
 	weight int // of all nodes, see Fits
 
@@ -43,6 +46,8 @@ func NewList() *List {
 		names:  map[string]uint64{},
 		uids:   map[string]uint64{},
 		recent: map[string]uint64{},
+
+		unregistered: map[string]int{},
 	}
 }
 
@@ -77,12 +82,34 @@ func (l *List) State() uint64 { return l.state }
 // Head returns the list's Head.
 func (l *List) Head() Head { return l.head }
 
+// Len returns the number of nodes.
+func (l *List) Len() int { return len(l.nodes) }
+
 // Nodes returns all nodes, sorted by id.
-func (l *List) Nodes() []Node {
-	all := slices.AppendSeq(make([]Node, 0, len(l.nodes)), maps.Values(l.nodes))
-	slices.SortFunc(all, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+func (l *List) Nodes() []Node { return l.sorted(maps.Keys(l.nodes), len(l.nodes)) }
+
+// Agents returns the nodes that have a uid, sorted by id.
+func (l *List) Agents() []Node { return l.sorted(maps.Values(l.uids), len(l.uids)) }
+
+// sorted returns the count nodes with the given ids, sorted by id. It sorts the ids, because nodes are slow to move.
+func (l *List) sorted(ids iter.Seq[uint64], count int) []Node {
+	order := slices.AppendSeq(make([]uint64, 0, count), ids)
+	slices.Sort(order)
+	all := make([]Node, count)
+	for i, id := range order {
+		all[i] = l.nodes[id]
+	}
 	return all
 }
+
+// Node returns the node with the given id, and reports whether it exists.
+func (l *List) Node(id uint64) (Node, bool) {
+	n, ok := l.nodes[id]
+	return n, ok
+}
+
+// HasUnregistered reports whether a node of KindAgent without a uid has the address addr.
+func (l *List) HasUnregistered(addr string) bool { return l.unregistered[addr] > 0 }
 
 // Agent returns the node with the given uid, and reports whether it exists.
 func (l *List) Agent(uid string) (Node, bool) {
@@ -129,6 +156,9 @@ func (d *Draft) Touched(f func(id uint64, n *Node) error) error {
 	return nil
 }
 
+// TouchesAgents reports whether the draft changes the result of List.Agents. Call it before Commit.
+func (d *Draft) TouchesAgents() bool { return len(d.uids) > 0 }
+
 // Commit applies the draft to its list.
 func (d *Draft) Commit() {
 	l := d.list
@@ -159,6 +189,8 @@ func (l *List) put(n Node) {
 	l.names[n.Key()] = n.ID
 	if n.UID != "" {
 		l.uids[n.UID] = n.ID
+	} else if n.Kind() == KindAgent {
+		l.unregistered[n.Addr()]++
 	}
 }
 
@@ -167,6 +199,13 @@ func (l *List) drop(n Node) {
 	l.weight -= n.weight()
 	delete(l.names, n.Key())
 	delete(l.uids, n.UID)
+	if n.UID == "" && n.Kind() == KindAgent {
+		addr := n.Addr()
+		l.unregistered[addr]--
+		if l.unregistered[addr] == 0 {
+			delete(l.unregistered, addr)
+		}
+	}
 }
 
 // Repeated returns the id of the change that used key, if it is among the last KeyWindow changes.
