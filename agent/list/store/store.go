@@ -34,6 +34,7 @@ type Store struct {
 	meta   awa.Meta
 	high   place         // highest place in the Raft log of any change
 	nodes  []awa.Node    // by id; nil when the list has changed since
+	agents []awa.Node    // the nodes with a uid, by id; nil when one of them has changed since
 	moved  chan struct{} // see wake
 	closed bool
 
@@ -82,8 +83,40 @@ func (s *Store) Position() awa.Position {
 }
 
 // Nodes returns the nodes, sorted by id. All callers share the slice until the next change, and must
-// not modify it or anything that it refers to.
+// not modify it or anything that it refers to. The first call after a change copies the whole list, so
+// code that runs for each change must use the other methods.
 func (s *Store) Nodes() []awa.Node { return s.NodeSet().Nodes }
+
+// Agents is like Nodes for the nodes that have a uid. Changes of other nodes keep the slice.
+func (s *Store) Agents() []awa.Node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.agents == nil {
+		s.agents = s.list.Agents()
+	}
+	return s.agents
+}
+
+// Len returns the number of nodes.
+func (s *Store) Len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list.Len()
+}
+
+// Node returns the node with an id, and whether there is one. The caller must not modify what the node refers to.
+func (s *Store) Node(id uint64) (awa.Node, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list.Node(id)
+}
+
+// HasUnregistered reports whether a node at addr is meant to have an agent, and has no uid.
+func (s *Store) HasUnregistered(addr string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list.HasUnregistered(addr)
+}
 
 // ClusterName returns the cluster's name, or "" if it has none.
 func (s *Store) ClusterName() string {

@@ -206,6 +206,9 @@ func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if replaces || d.TouchesAgents() {
+		s.agents = nil
+	}
 	d.Commit()
 	s.list = list
 	s.meta = m
