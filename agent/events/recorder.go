@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,8 +18,9 @@ type Recorder struct {
 	list List
 
 	mu               sync.Mutex
-	state            uint64                      // of the list at the last comparison
-	nodes            []awa.Node                  // at that state, sorted by id; shared with the store
+	position         awa.Position                // of the list at the last comparison
+	names            map[uint64]string           // of the nodes at that position, by id
+	maintained       map[uint64]awa.Node         // those of the nodes that have a maintenance, even an expired one
 	maintenanceSince map[uint64]time.Time        // when each maintenance was first seen, by node id
 	conditions       map[conditionKey]*condition // nil before LoadActive
 }
@@ -40,7 +42,7 @@ type condition struct {
 // List is the node list.
 type List interface {
 	Meta() awa.Meta
-	State() uint64
+	Position() awa.Position
 	Nodes() []awa.Node
 	Agent(uid string) (awa.Node, bool)
 	// Page returns up to limit changes after state since.
@@ -49,20 +51,23 @@ type List interface {
 
 // NewRecorder returns a Recorder that adds its events to a Log.
 func NewRecorder(list List, log *Log) *Recorder {
-	return &Recorder{log: log, list: list, maintenanceSince: map[uint64]time.Time{}}
+	return &Recorder{
+		log:              log,
+		list:             list,
+		names:            map[uint64]string{},
+		maintained:       map[uint64]awa.Node{},
+		maintenanceSince: map[uint64]time.Time{},
+	}
 }
 
 // Begin adds an awa.EventWatching and takes the current list as the baseline, so earlier changes yield no events.
 // Call it before the first sweep and the first change. name is used if this agent is not on the list.
 func (r *Recorder) Begin(name string) {
 	r.mu.Lock()
-	r.nodes = r.list.Nodes()
-	r.state = r.list.State()
+	r.position = r.list.Position() // first, so that RecordEdits finds a change made in between
 	now := r.log.clock()
-	for _, n := range r.nodes {
-		if n.InMaintenance(now) {
-			r.maintenanceSince[n.ID] = now
-		}
+	for _, n := range r.list.Nodes() {
+		r.compare(n.ID, &n, now)
 	}
 	r.mu.Unlock()
 	own, _ := r.list.Agent(r.list.Meta().UID)
@@ -93,67 +98,99 @@ func (r *Recorder) LoadActive() {
 	r.conditions = active
 }
 
-// RecordEdits adds events for the list's changes since the last call.
+// RecordEdits adds events for the list's changes since the last call, sorted by node. It looks only at the edited nodes,
+// unless the list was replaced. Calls must not overlap.
 func (r *Recorder) RecordEdits() {
-	all, since := r.differences(r.log.clock())
-	if len(all) == 0 {
-		return
+	r.mu.Lock()
+	from := r.position
+	r.mu.Unlock()
+	to := r.list.Position()
+	edits := r.readEdits(from, to.State)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.position = to
+	if edits.end != to { // the changes don't lead to this list, or can't be read
+		edits.nodes = r.allNodes()
 	}
-	authors := r.authors(since)
-	for i, e := range all {
-		if e.Why != expired {
-			all[i].By = authors[e.NodeID]
+	now := r.log.clock()
+	var all []awa.Event
+	for _, id := range slices.Sorted(maps.Keys(edits.nodes)) {
+		for _, e := range r.compare(id, edits.nodes[id], now) {
+			if e.Why != expired {
+				e.By = edits.authors[id]
+			}
+			all = append(all, e)
 		}
 	}
 	r.log.Add(all...)
 }
 
-// authors returns who last changed each node after state since, by node id, as far as that can be read. It reads
-// the disk, so the caller must not hold r.mu.
-func (r *Recorder) authors(since uint64) map[uint64]string {
-	all := map[uint64]string{}
-	for state := r.list.State(); since < state; {
-		page, err := r.list.Page(since, int(state-since))
+// listEdits is the effect of consecutive changes.
+type listEdits struct {
+	nodes   map[uint64]*awa.Node // the edited nodes by id; nil for a removed one
+	authors map[uint64]string    // who edited each node last
+	end     awa.Position         // after the last change
+}
+
+// readEdits reads the changes after a position up to a state, as far as they can be read. It reads the disk, so the
+// caller must not hold r.mu.
+func (r *Recorder) readEdits(from awa.Position, state uint64) listEdits {
+	edits := listEdits{nodes: map[uint64]*awa.Node{}, authors: map[uint64]string{}, end: from}
+	for edits.end.State < state {
+		page, err := r.list.Page(edits.end.State, int(state-edits.end.State))
 		if err != nil || len(page) == 0 {
 			break
 		}
 		for _, c := range page {
 			n, by, _, _ := c.Node() // the list has checked it
-			all[n.ID] = by
-			since = c.ID
+			edits.nodes[n.ID] = &n
+			if c.Action == awa.Delete {
+				edits.nodes[n.ID] = nil
+			}
+			edits.authors[n.ID] = by
+			edits.end = awa.Position{State: c.ID, Digest: edits.end.Digest.Next(c)}
 		}
+	}
+	return edits
+}
+
+// allNodes returns the nodes of the list by id, and nil for each node that it has lost. The caller holds r.mu.
+func (r *Recorder) allNodes() map[uint64]*awa.Node {
+	all := map[uint64]*awa.Node{}
+	for id := range r.names {
+		all[id] = nil
+	}
+	for _, n := range r.list.Nodes() {
+		all[n.ID] = &n
 	}
 	return all
 }
 
-// differences returns the list's events since the last call, sorted by node, and the previous state. Both lists are
-// sorted by id, so one linear pass is enough even if the list changes often.
-func (r *Recorder) differences(now time.Time) (all []awa.Event, since uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	old := r.nodes
-	since = r.state
-	r.state = r.list.State() // first, so that the next call finds a change made in between
-	list := r.list.Nodes()
-	r.nodes = list
-	for i, j := 0, 0; i < len(old) || j < len(list); {
-		inBoth := i < len(old) && j < len(list)
-		switch {
-		case j == len(list), inBoth && old[i].ID < list[j].ID:
-			all = append(all, nodeEvent(awa.EventRemoved, old[i], now, ""))
-			delete(r.maintenanceSince, old[i].ID)
-			i++
-		case i == len(old), inBoth && list[j].ID < old[i].ID:
-			all = append(all, nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].ShownAddr()))
-			j++
-		default:
-			i++
-			j++
+// compare remembers a node, and returns the events for what has changed. n is nil if the list has no node with the id.
+// The caller holds r.mu.
+func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Event) {
+	name, wasListed := r.names[id]
+	delete(r.maintained, id)
+	if n == nil {
+		delete(r.names, id)
+		delete(r.maintenanceSince, id)
+		if wasListed {
+			all = append(all, nodeEvent(awa.EventRemoved, awa.Node{ID: id, Name: name}, now, ""))
 		}
+		return all
 	}
-	all = append(all, r.maintenanceEvents(now)...)
-	slices.SortStableFunc(all, func(a, b awa.Event) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	return all, since
+	r.names[id] = n.Name
+	if n.Maintenance != "" {
+		r.maintained[id] = *n
+	}
+	if !wasListed {
+		all = append(all, nodeEvent(awa.EventJoined, *n, now, "at "+n.ShownAddr()))
+	}
+	if e, ok := r.maintenanceEvent(*n, now); ok {
+		all = append(all, e)
+	}
+	return all
 }
 
 // nodeEvent returns an event about n.
@@ -164,30 +201,35 @@ func nodeEvent(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Ev
 // expired is the cause of a maintenance that ended without an edit.
 const expired = "its time is over"
 
-// maintenanceEvents finds the nodes whose maintenance began or ended. The caller holds r.mu.
+// maintenanceEvents finds the nodes whose maintenance began or ended without an edit. The caller holds r.mu.
 func (r *Recorder) maintenanceEvents(now time.Time) (all []awa.Event) {
-	for i := range r.nodes {
-		n := &r.nodes[i]
-		since, wasActive := r.maintenanceSince[n.ID]
-		if n.Maintenance == "" && !wasActive {
-			continue
-		}
-		isActive := n.InMaintenance(now)
-		switch {
-		case isActive && !wasActive:
-			r.maintenanceSince[n.ID] = now
-			all = append(all, nodeEvent(awa.EventMaintenance, *n, now, n.UntilAndWhy(n.Maintenance)))
-		case !isActive && wasActive:
-			delete(r.maintenanceSince, n.ID)
-			e := nodeEvent(awa.EventMaintenanceEnded, *n, now, expired)
-			if n.Maintenance == "" { // ended by an edit
-				e.Why = ""
-			}
-			e.Lasted = awa.Seconds(now.Sub(since))
+	for _, n := range r.maintained {
+		if e, ok := r.maintenanceEvent(n, now); ok {
 			all = append(all, e)
 		}
 	}
+	slices.SortFunc(all, func(a, b awa.Event) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return all
+}
+
+// maintenanceEvent returns an event if the maintenance of n has begun or ended since the last call. The caller holds r.mu.
+func (r *Recorder) maintenanceEvent(n awa.Node, now time.Time) (e awa.Event, ok bool) {
+	since, wasActive := r.maintenanceSince[n.ID]
+	isActive := n.InMaintenance(now)
+	if isActive == wasActive {
+		return awa.Event{}, false
+	}
+	if isActive {
+		r.maintenanceSince[n.ID] = now
+		return nodeEvent(awa.EventMaintenance, n, now, n.UntilAndWhy(n.Maintenance)), true
+	}
+	delete(r.maintenanceSince, n.ID)
+	e = nodeEvent(awa.EventMaintenanceEnded, n, now, expired)
+	if n.Maintenance == "" { // ended by an edit
+		e.Why = ""
+	}
+	e.Lasted = awa.Seconds(now.Sub(since))
+	return e, true
 }
 
 // Raised returns the event for the finding about a health code or a local check. A check is raised and cleared like a

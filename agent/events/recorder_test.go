@@ -18,26 +18,81 @@ import (
 type list struct {
 	*awa.List
 	changes []awa.Change
+	copies  int // calls of Nodes
 }
 
 func (l *list) Meta() awa.Meta { return awa.Meta{} }
 
+func (l *list) Position() (at awa.Position) {
+	for _, c := range l.changes {
+		at = awa.Position{State: c.ID, Digest: at.Digest.Next(c)}
+	}
+	return at
+}
+
+func (l *list) Nodes() []awa.Node {
+	l.copies++
+	return l.List.Nodes()
+}
+
 func (l *list) Page(since uint64, _ int) ([]awa.Change, error) {
 	return l.changes[since:min(int(since)+2, len(l.changes))], nil
+}
+
+func (l *list) edit(t *testing.T, action awa.Action, by, data string) {
+	d := l.Draft()
+	e := awa.Edit{Action: action, Data: fmt.Appendf(nil, `{"by":%q,"host":"h","port":1,%s}`, by, data)}
+	c, _, err := d.Decide(e, 0, 0)
+	testaid.NoError(t, err)
+	d.Commit()
+	l.changes = append(l.changes, c)
+}
+
+// The recorder reads the whole list only after it was replaced, whatever the length of the new one.
+func TestRecordEdits_replacedList(t *testing.T) {
+	listOf := func(names ...string) list {
+		l := list{List: awa.NewList()}
+		for _, name := range names {
+			l.edit(t, awa.Create, "ann", fmt.Sprintf(`"name":%q`, name))
+		}
+		return l
+	}
+	l := listOf("n1")
+	s := &fakeStore{}
+	log := events.New(s, time.Now, slog.New(slog.DiscardHandler))
+	recorder := events.NewRecorder(&l, log)
+	recorder.Begin("n1")
+	l.copies = 0
+	l.edit(t, awa.Create, "ann", `"name":"n2"`)
+	l.edit(t, awa.Create, "ann", `"name":"n3"`)
+	recorder.RecordEdits()
+	if l.copies > 0 {
+		t.Error("an edit made it read the whole list")
+	}
+	l = listOf("n1", "n2")
+	recorder.RecordEdits()
+	l = listOf("n1")
+	l.edit(t, awa.Delete, "bob", `"id":1`)
+	l.edit(t, awa.Create, "bob", `"name":"n2"`)
+	recorder.RecordEdits()
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	testaid.NoError(t, log.Run(ctx))
+	var got []string
+	for _, e := range s.all[1:] {
+		got = append(got, fmt.Sprint(e.Node, " ", e.Kind))
+	}
+	if want := []string{"n2 joined", "n3 joined", "n3 removed", "n1 removed"}; !slices.Equal(got, want) {
+		t.Errorf("the events are %q, want %q", got, want)
+	}
 }
 
 // An event about the list names the author of its edit. A maintenance that expires has none.
 func TestHistory_authors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, s := &list{List: awa.NewList()}, &fakeStore{}
-		edit := func(action awa.Action, by, data string) {
-			d := l.Draft()
-			e := awa.Edit{Action: action, Data: fmt.Appendf(nil, `{"by":%q,"host":"h","port":1,%s}`, by, data)}
-			c, _, err := d.Decide(e, 0, 0)
-			testaid.NoError(t, err)
-			d.Commit()
-			l.changes = append(l.changes, c)
-		}
+		edit := func(action awa.Action, by, data string) { l.edit(t, action, by, data) }
 		until := fmt.Sprintf(`,"maintenance":%q`, time.Now().Add(time.Hour).Format(time.RFC3339))
 		edit(awa.Create, "ann", `"name":"n1"`)
 		edit(awa.Create, "ann", `"name":"n2"`+until)
