@@ -58,13 +58,14 @@ func (r *Replica) newerLists() []peerList {
 	if !r.heardNewer {
 		return nil
 	}
-	newer := slices.DeleteFunc(r.peers.differingLists(own, time.Now()), func(l peerList) bool { return !l.isNewerThan(own) })
+	versions := r.peers.versions(func(version peerList) bool { return version.isNewerThan(own) })
+	newer := r.peers.lists(versions, time.Now())
 	r.heardNewer = len(newer) > 0
 	return slices.DeleteFunc(newer, func(l peerList) bool {
 		if !l.sameHistory(own) {
 			return r.rejected[l.history]
 		}
-		return !l.voters.After(own.voters) && r.peers[l.uid].conflicting == l.Position
+		return !l.voters.After(own.voters) && r.peers.all[l.uid].conflicting == l.Position
 	})
 }
 

@@ -36,13 +36,30 @@ func (r *Replica) compareLists(l peerList) awa.HealthCode {
 	return ""
 }
 
-// otherLists returns the lists that other agents have had recently and that are not exactly ours.
-func (r *Replica) otherLists() []peerList {
+// otherLists returns the lists that other agents have had recently, that are not exactly ours, and that match, newest
+// first. matches gets each version once, and may read the disk.
+func (r *Replica) otherLists(matches func(version peerList) bool) []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
+	versions := r.peers.versions(func(version peerList) bool { return version.differsFrom(own) })
+	r.mu.Unlock()
+	versions = slices.DeleteFunc(versions, func(version peerList) bool { return !matches(version) })
+	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.peers.differingLists(own, time.Now())
+	return r.peers.lists(versions, time.Now())
 }
+
+// otherListOf returns the list that an agent has had recently, and reports whether there is one that is not exactly ours.
+func (r *Replica) otherListOf(uid string) (peerList, bool) {
+	own := ownList(r.list)
+	l := r.peer(uid).list
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return l, l.differsFrom(own) && r.peers.isCurrent(l, time.Now())
+}
+
+// conflicts reports whether a list conflicts with ours.
+func (r *Replica) conflicts(l peerList) bool { return r.compareLists(l) != "" }
 
 // Conditions returns the problems of this agent and of unlisted agents. For listed agents, use Compare.
 func (r *Replica) Conditions() []awa.Condition {
@@ -50,7 +67,7 @@ func (r *Replica) Conditions() []awa.Condition {
 	for _, k := range r.callers() {
 		all = append(all, k.condition)
 	}
-	for _, l := range r.otherLists() {
+	for _, l := range r.otherLists(r.conflicts) {
 		if l.uid == "" || r.listedAddr(l.uid) != "" {
 			continue
 		}

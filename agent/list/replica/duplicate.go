@@ -46,7 +46,7 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 // verifyCallers forgets silent callers and pings a random sample of the rest.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
-	r.peers.prune(time.Now(), func(uid string) bool { return r.listedAddr(uid) != "" })
+	r.peers.prune(time.Now(), r.isListed)
 	callers := r.peers.callers()
 	r.mu.Unlock()
 	var all sync.WaitGroup
@@ -65,6 +65,12 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 		})
 	}
 	all.Wait()
+}
+
+// isListed reports whether a key of the peerTable is the uid of a node, or the address of a node that has no uid yet.
+func (r *Replica) isListed(key string) bool {
+	_, listed := r.list.Agent(key)
+	return listed || r.list.HasUnregistered(key)
 }
 
 // verify pings a caller, and the node that it claims to be.

@@ -34,7 +34,10 @@ func listFromAnswer(self awa.Self, addr string) peerList {
 // Answered records an answer to a ping: the leader, the voters, and that agent's list.
 func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.IsOriginal() {
-		r.updatePeer(addr, func(p *peer) { p.nextPush = self.State + 1 })
+		r.updatePeer(addr, func(p *peer) {
+			p.isOriginal = true
+			p.nextPush = self.State + 1
+		})
 	}
 	if self.Cluster == "" || self.UID == r.uid {
 		return

@@ -76,8 +76,8 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 	if _, listed := r.list.Agent(r.uid); listed || r.Leader() != "" {
 		return n, false
 	}
-	nodes := r.list.Nodes()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.Key() == r.cfg.Node.Key() })
+	nodes := r.list.Agents()
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == r.cfg.Node.Key() })
 	if i < 0 || len(without(r.Voters(), nodes[i].UID)) > 0 {
 		return n, false
 	}

@@ -118,15 +118,19 @@ func TestProbeResultOf(t *testing.T) {
 func TestPeers_prune(t *testing.T) {
 	now := time.Now()
 	longAgo := now.Add(-peerTTL - 1)
-	table := peerTable{
+	records := peerSet{
 		"listed":    {updated: longAgo, callers: map[string]caller{"gone": {last: longAgo}, "calls": {last: now}}},
 		"removed":   {updated: longAgo},
 		"new":       {updated: now},
 		"new voter": {updated: longAgo, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
 		"old voter": {updated: longAgo, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
 	}
+	table := newPeerTable()
+	for uid, record := range records {
+		table.update(uid, record.updated, func(p *peer) { *p = *record })
+	}
 	table.prune(now, func(uid string) bool { return uid == "listed" })
-	if got := slices.Sorted(maps.Keys(table)); !slices.Equal(got, []string{"listed", "new", "new voter"}) {
+	if got := slices.Sorted(maps.Keys(table.all)); !slices.Equal(got, []string{"listed", "new", "new voter"}) {
 		t.Errorf("it keeps %q", got)
 	}
 	if got := table.callers(); len(got) != 1 || !got[0].last.Equal(now) {

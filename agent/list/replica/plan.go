@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -32,23 +33,20 @@ const (
 // prepareVoters waits until the agent that e takes off the list has lost its vote, and the voters are
 // complete again. It fails if the remaining agents could not edit the list without a removed agent.
 func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
-	nodes := r.list.Nodes()
 	to := e.Node()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.ID == to.ID && n.UID != "" })
-	if i < 0 {
+	old, _ := r.list.Node(to.ID)
+	if old.UID == "" {
 		return nil
 	}
-	old := nodes[i]
 	if expected := e.Edit().IfChanged; expected != 0 && expected != old.Changed { // it will be refused
 		return nil
 	}
 	isRemoval := e.Edit().Action == awa.Delete
 	isReplacement := e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid
-	agentsRemain := slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.ID != old.ID })
 	until := time.Now().Add(planTTL)
 	var timeout time.Duration
 	switch {
-	case isRemoval && r.isVoter(old.UID) && agentsRemain:
+	case isRemoval && r.isVoter(old.UID) && len(r.list.Agents()) > 1:
 		timeout = removalTimeout
 	case isReplacement:
 		r.updatePeer(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
@@ -84,7 +82,7 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 // isVoter reports whether the stored voters include an agent.
 func (r *Replica) isVoter(uid string) bool { return slices.Contains(r.list.Meta().Voters.UIDs, uid) }
 
-// countOnlineAgents returns how many agents are online and listed, as they are after the pending edits.
+// countOnlineAgents returns how many current and possible voters are online and listed, as they are after the pending edits.
 func (r *Replica) countOnlineAgents() int {
 	online := 0
 	for _, a := range r.agents() {
@@ -99,19 +97,33 @@ func (r *Replica) countOnlineAgents() int {
 // connections, which takes three round trips, and wait a second for that.
 const maxVoterRTT = 300 * time.Millisecond
 
-// agents describes all current and possible voters by uid, as they are after the pending edits.
+// agents describes all current and possible voters by uid, as they are after the pending edits. While the voters are
+// complete and all keep their votes, no other agent is a possible voter.
 func (r *Replica) agents() map[string]consensus.Agent {
+	var permanent []awa.Node
+	for _, uid := range r.list.Meta().Voters.UIDs {
+		if n, listed := r.list.Agent(uid); listed && n.Ephemeral == "" {
+			permanent = append(permanent, n)
+		}
+	}
+	voters := r.describeAgents(permanent)
+	isComplete := len(permanent) == consensus.TargetVoters(math.MaxInt) && len(voters) == len(permanent)
+	mayLoseVote := func(n awa.Node) bool { return !voters[n.UID].Listed || !voters[n.UID].Online }
+	if isComplete && !slices.ContainsFunc(permanent, mayLoseVote) {
+		return voters
+	}
+	return r.describeAgents(r.list.Agents())
+}
+
+// describeAgents describes the agents of nodes, the voters, and the agents that a pending edit affects.
+func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 	all := map[string]consensus.Agent{}
-	nodes := r.list.Nodes()
 	now := time.Now()
 	voters := r.list.Meta().Voters.UIDs
 	for _, uid := range voters {
 		all[uid] = consensus.Agent{Online: r.peer(uid).callerAddr(now) != ""}
 	}
 	for _, n := range nodes {
-		if n.UID == "" {
-			continue
-		}
 		seen, _ := r.cfg.Seen(n)
 		if since := r.peer(n.UID).diskFailedAt; seen.Online && !since.IsZero() { // it can't store log entries
 			seen = Seen{For: now.Sub(since)}
@@ -122,7 +134,7 @@ func (r *Replica) agents() map[string]consensus.Agent {
 		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: true}
 	}
 	r.mu.Lock()
-	for uid, p := range r.peers {
+	for uid, p := range r.peers.planned {
 		if !now.Before(p.plan.until) {
 			continue
 		}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
 )
 
@@ -37,12 +40,19 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 // arrivalTimeout is how long Push waits for the change to arrive from the leader. It must be below push's timeout.
 const arrivalTimeout = 400 * time.Millisecond
 
+const (
+	// pushPause is the pause after a round of pushes, for each agent beyond unpacedAgents. A round takes time for each
+	// agent, so in a large cluster one round must serve many changes.
+	pushPause     = 200 * time.Microsecond
+	unpacedAgents = 250
+)
+
 // pushLoop pushes changes while this agent leads, until ctx ends. An agent gets only the newest change,
 // and asks for earlier ones. A server of the original program has no uid and never asks, so it gets
 // each change that it lacks, in order, starting with the state in its last answer.
 func (r *Replica) pushLoop(ctx context.Context) error {
-	var all errgroup.Group
-	all.SetLimit(maxInFlight)
+	var pushes errgroup.Group
+	pushes.SetLimit(maxInFlight)
 	state := r.list.State()
 	for ctx.Err() == nil {
 		grown := r.awaitState(ctx, state+1, r.cfg.Timing.Tick) == nil
@@ -50,41 +60,52 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 		if !r.IsLeader() {
 			continue
 		}
-		for _, n := range r.list.Nodes() {
-			if !r.needsPush(n, grown) {
-				continue
-			}
-			key := cmp.Or(n.UID, n.Addr())
-			start := false
-			r.updatePeer(key, func(p *peer) {
-				if n.UID != "" {
-					p.nextPush = state
-				}
-				if !p.pushing && p.isDue(state) {
-					p.pushing = true
-					start = true
-				}
-			})
-			if start {
-				all.Go(func() error {
-					r.pushDue(ctx, key, n.Addr())
-					return nil
-				})
+		for _, addr := range r.listedOriginals() {
+			r.startPush(ctx, &pushes, "", addr, state)
+		}
+		if !grown {
+			continue
+		}
+		agents := r.list.Agents()
+		for _, n := range agents {
+			if n.UID != r.uid && !r.offline(n.UID) { // an offline agent asks when it is back
+				r.startPush(ctx, &pushes, n.UID, n.Addr(), state)
 			}
 		}
+		if paced := len(agents) - unpacedAgents; paced > 0 {
+			backoff.Wait(ctx, time.Duration(paced)*pushPause)
+		}
 	}
-	return all.Wait()
+	return pushes.Wait()
 }
 
-// needsPush reports whether a push to a node may be due. grown is set if the list has just grown.
-func (r *Replica) needsPush(n awa.Node, grown bool) bool {
-	if n.Kind() != awa.KindAgent {
-		return false
+// listedOriginals returns the addresses of the nodes that run the original program.
+func (r *Replica) listedOriginals() []string {
+	r.mu.Lock()
+	addrs := slices.Collect(maps.Keys(r.peers.originals))
+	r.mu.Unlock()
+	return slices.DeleteFunc(addrs, func(addr string) bool { return !r.list.HasUnregistered(addr) })
+}
+
+// startPush starts pushing to a server, unless nothing is due or a push is under way. uid is "" for the original program.
+func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, addr string, state uint64) {
+	key := cmp.Or(uid, addr)
+	start := false
+	r.updatePeer(key, func(p *peer) {
+		if uid != "" {
+			p.nextPush = state
+		}
+		if !p.pushing && p.isDue(state) {
+			p.pushing = true
+			start = true
+		}
+	})
+	if start {
+		pushes.Go(func() error {
+			r.pushDue(ctx, key, addr)
+			return nil
+		})
 	}
-	if n.UID == "" { // it may run the original program
-		return true
-	}
-	return grown && n.UID != r.uid && !r.offline(n.UID) // an offline agent asks when it is back
 }
 
 // isDue reports whether a list with this state has the next change to push to p.

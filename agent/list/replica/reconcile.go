@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/agent/list/backoff"
@@ -14,26 +13,27 @@ import (
 
 // reconcile switches lists if another agent's list conflicts with ours and is the right one.
 func (r *Replica) reconcile(ctx context.Context) error {
-	others := r.otherLists()
-	if tried, err := r.followHistory(ctx, others); tried || err != nil {
+	own := ownList(r.list)
+	otherHistories := r.otherLists(func(l peerList) bool { return !l.sameHistory(own) })
+	if tried, err := r.followHistory(ctx, otherHistories); tried || err != nil {
 		return err
 	}
 	leader := r.Leader()
 	var conflict awa.Condition
 	diverged := func(l peerList) bool { return r.compareLists(l) == awa.Diverged }
-	i := slices.IndexFunc(others, func(l peerList) bool { return l.uid == leader })
+	leaderList, leaderDiffers := r.otherListOf(leader)
 	switch {
 	case leader == "":
-		if slices.ContainsFunc(others, diverged) {
+		if len(r.otherLists(diverged)) > 0 {
 			conflict = r.undecidedConflict()
 		}
 	case leader == r.uid:
-		if r.raft.Overwritten() && slices.ContainsFunc(others, diverged) {
+		if r.raft.Overwritten() && len(r.otherLists(diverged)) > 0 {
 			r.log.Warn("this leader's node list contradicts the other voters': handing over")
 			r.HandOver()
 		}
-	case i >= 0 && r.mayConflict(others[i]):
-		addr := cmp.Or(r.addr(leader), others[i].addr) // the local list may have another node in the leader's place
+	case leaderDiffers && r.mayConflict(leaderList):
+		addr := cmp.Or(r.addr(leader), leaderList.addr) // the local list may have another node in the leader's place
 		if tried, err := r.followLeader(ctx, leader, addr); tried || err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 }
 
 // isAlone reports whether this agent's list has no other node, as in a new cluster.
-func (r *Replica) isAlone() bool { return hasOnlyAgent(r.list.Nodes(), r.uid) }
+func (r *Replica) isAlone() bool { return r.list.Len() <= 1 && hasOnlyAgent(r.list.Nodes(), r.uid) }
 
 // hasOnlyAgent reports whether nodes is empty or has only the agent with uid.
 func hasOnlyAgent(nodes []awa.Node, uid string) bool {
@@ -108,11 +108,11 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 		return nil
 	}
 	r.mu.Lock()
-	for _, p := range r.peers { // these fields refer to the old list
+	r.peers.updateAll(time.Now(), func(p *peer) { // these fields refer to the old list
 		p.answer.leader = ""
 		p.answer.voters = awa.VoterSet{}
 		p.otherAddr = ""
-	}
+	})
 	r.ledSince = time.Now()
 	r.ledUntil = time.Now()
 	r.conflict = awa.Condition{}

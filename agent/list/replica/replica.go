@@ -23,7 +23,13 @@ import (
 // other than an *awa.Fault means that the disk failed and nothing was done.
 type List interface {
 	consensus.List
+	// Nodes and Agents, the nodes with a uid, take time in proportion to their result after it has changed.
 	Nodes() []awa.Node
+	Agents() []awa.Node
+	Len() int
+	Node(id uint64) (awa.Node, bool)
+	// HasUnregistered reports whether a node at addr is meant to have an agent, and has no uid.
+	HasUnregistered(addr string) bool
 	ClusterName() string
 	Agent(uid string) (awa.Node, bool)
 	// Apply adds changes that other agents sent, skipping those that the list already has.
@@ -132,7 +138,7 @@ type Replica struct {
 	voteLostAt, rolledBackAt time.Time
 
 	mu           sync.Mutex
-	peers        peerTable
+	peers        *peerTable
 	conflict     awa.Condition // why this agent's list is not the right one
 	unregistered awa.Condition // why this agent is not registered as configured
 	behind       awa.Condition // why this leader can't take a newer list
@@ -162,7 +168,7 @@ func New(cfg Config) *Replica {
 		log:         cfg.Log,
 		uid:         cfg.List.Meta().UID,
 		started:     now,
-		peers:       peerTable{},
+		peers:       newPeerTable(),
 		wakeManager: make(chan struct{}, 1),
 		wakeSync:    make(chan struct{}, 1),
 		ledSince:    now,
@@ -304,7 +310,7 @@ func (r *Replica) listedAddr(uid string) string {
 
 // otherAgents returns the nodes of all other agents, in random order.
 func (r *Replica) otherAgents() []awa.Node {
-	all := slices.DeleteFunc(slices.Clone(r.list.Nodes()), func(n awa.Node) bool { return n.UID == "" || n.UID == r.uid })
+	all := slices.DeleteFunc(slices.Clone(r.list.Agents()), func(n awa.Node) bool { return n.UID == r.uid })
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }

@@ -141,7 +141,9 @@ func TestLab_RestoredFounder(t *testing.T) {
 				n1 = n1.restore(snapshot)
 				n1.linkUpAfter(late)
 				if size == 1 { // its list has no other agent to ask
-					l.waitFor("it is called", func() bool { return len(n1.otherLists()) > 0 || n1.hasNode("x1") })
+					l.waitFor("it is called", func() bool {
+						return len(n1.otherLists(func(peerList) bool { return true })) > 0 || n1.hasNode("x1")
+					})
 				}
 				n1.mustEdit(awa.Create, nodeJSON(2))
 				others[1].mustEdit(awa.Create, nodeJSON(3))

@@ -49,10 +49,9 @@ func (r *Replica) syncLoop(ctx context.Context) error {
 func (r *Replica) sources() (all []string) {
 	own := ownList(r.list)
 	leader := r.leaderAddr()
-	for _, l := range r.otherLists() {
-		if l.sameHistory(own) && l.State > own.State && len(all) < maxSources {
-			all = append(all, cmp.Or(r.addr(l.uid), l.addr))
-		}
+	ahead := r.otherLists(func(l peerList) bool { return l.sameHistory(own) && l.State > own.State })
+	for _, l := range ahead[:min(len(ahead), maxSources)] {
+		all = append(all, cmp.Or(r.addr(l.uid), l.addr))
 	}
 	if slices.Contains(all, "") { // a new agent of the first release, which states no address
 		all = append(all, r.cfg.Contacts...)

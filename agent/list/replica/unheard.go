@@ -51,7 +51,7 @@ func (r *Replica) unheard() (addrs []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range agents {
-		if p := r.peers[n.UID]; p == nil || p.list.at.IsZero() {
+		if p := r.peers.all[n.UID]; p == nil || p.list.at.IsZero() {
 			addrs = append(addrs, n.Addr())
 		}
 	}
