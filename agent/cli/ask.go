@@ -74,6 +74,11 @@ func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (
 		return none, err
 	}
 	defer c.Close()
+	return askWith(ctx, c, found, role, do)
+}
+
+// askWith is like ask, with the results of askFlags.open, so that many requests can share a connection.
+func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role awa.Role, do request[T]) (none T, err error) {
 	var failed []string
 	for _, addr := range found.Agents {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
