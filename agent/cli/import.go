@@ -138,12 +138,18 @@ func (c *nodeImportCmd) confirm(std streams, changes string) error {
 	return nil
 }
 
-// apply sends the edits of the steps, and shows its progress on terminal.
+// apply sends the edits of the steps over one connection, and shows its progress on terminal. It sends one edit at a
+// time, so that the nodes get their ids in the order of the file.
 func (c *nodeImportCmd) apply(ctx context.Context, steps []importStep, terminal io.Writer) error {
+	client, found, err := c.open(awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
 	progress := progressLine{out: terminal, total: len(steps), shownAt: time.Now()}
 	defer progress.clear()
 	for i, s := range steps {
-		if _, err := ask(ctx, c.askFlags, awa.RoleMember, s.edit.send); err != nil {
+		if _, err := askWith(ctx, client, found, awa.RoleMember, s.edit.send); err != nil {
 			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i,
 				words.Count(len(steps), "change"))
 		}
