@@ -78,7 +78,8 @@ func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (
 }
 
 // askWith is like ask, with the results of askFlags.open, so that many requests can share a connection.
-func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role awa.Role, do request[T]) (none T, err error) {
+func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role awa.Role,
+	do request[T]) (none T, err error) {
 	var failed []string
 	for _, addr := range found.Agents {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
