@@ -82,7 +82,7 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 // isVoter reports whether the stored voters include an agent.
 func (r *Replica) isVoter(uid string) bool { return slices.Contains(r.list.Meta().Voters.UIDs, uid) }
 
-// countOnlineAgents returns how many current and possible voters are online and listed, as they are after the pending edits.
+// countOnlineAgents returns how many current and possible voters are online and listed after the pending edits.
 func (r *Replica) countOnlineAgents() int {
 	online := 0
 	for _, a := range r.agents() {
