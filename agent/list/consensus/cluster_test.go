@@ -32,6 +32,7 @@ type cluster struct {
 	mu      sync.Mutex
 	offline map[string]time.Time  // when each disconnected agent was cut off, by uid
 	answers map[string][]awa.Self // fixed results of Ask, by the caller's uid
+	onSend  func(net.Conn)        // called before each request on a stream, or nil
 }
 
 // withCluster runs a test in a synctest bubble with n agents that share one list. Agent 0 is the leader.
@@ -98,7 +99,31 @@ func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 	}
 	here, there := net.Pipe()
 	go a.Accept(there)
-	return here, nil
+	return tappedConn{here, p.cluster}, nil
+}
+
+// tappedConn is the caller's end of a stream.
+type tappedConn struct {
+	net.Conn
+	cluster *cluster
+}
+
+// Write calls the cluster's onSend first.
+func (c tappedConn) Write(b []byte) (int, error) {
+	c.cluster.mu.Lock()
+	onSend := c.cluster.onSend
+	c.cluster.mu.Unlock()
+	if onSend != nil {
+		onSend(c.Conn)
+	}
+	return c.Conn.Write(b)
+}
+
+// tap has onSend called before each request on any stream. It may block, and be called concurrently.
+func (c *cluster) tap(onSend func(net.Conn)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.onSend = onSend
 }
 
 // Ask implements Config.Ask.

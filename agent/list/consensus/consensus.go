@@ -7,12 +7,15 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/singleflight"
+
+	"are-we-alive/agent/list/backoff"
 )
 
 // Consensus is this agent's part in Raft. Its methods are safe for concurrent use, except that Start,
@@ -20,6 +23,8 @@ import (
 type Consensus struct {
 	// Disk tracks whether writes succeed.
 	Disk *Disk
+	// Metronome times the heartbeats. Periodic jobs that follow it need no wake-up of their own on a leader.
+	Metronome backoff.Metronome
 
 	cfg  Config
 	list List
@@ -37,6 +42,7 @@ type run struct {
 	transport  *transport
 	streams    *streamLayer
 	entries    raft.LogStore // the log, with its newest entries in memory
+	loops      sync.WaitGroup
 	started    time.Time
 	caughtUp   atomic.Bool // this agent's log has caught up with the other voters
 	askedAt    time.Time   // when retireIfRemoved last asked the other voters
@@ -47,11 +53,12 @@ type run struct {
 func New(cfg Config) *Consensus {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	return &Consensus{
-		Disk: newDisk(cfg.List.Room, cfg.List.Writing, cfg.Log),
-		cfg:  cfg,
-		list: cfg.List,
-		uid:  cfg.List.Meta().UID,
-		log:  cfg.Log,
+		Disk:      newDisk(cfg.List.Room, cfg.List.Writing, cfg.Log),
+		Metronome: backoff.NewMetronome(),
+		cfg:       cfg,
+		list:      cfg.List,
+		uid:       cfg.List.Meta().UID,
+		log:       cfg.Log,
 	}
 }
 
@@ -65,7 +72,8 @@ func (c *Consensus) Start() error {
 	}
 	logger := newRaftLogger(c.log, c.cfg.Name)
 	logStore := raftLog{c.list, c.Disk}
-	machine := &fsm{list: c.list, disk: c.Disk} // also the snapshot store
+	requests := make(announcements, 1)
+	machine := &fsm{list: c.list, disk: c.Disk, announce: requests} // also the snapshot store
 	cache, err := raft.NewLogCache(512, logStore)
 	if err != nil {
 		return err
@@ -78,6 +86,9 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
 	}
+	requests.requestOnReturn(r.Raft)
+	r.loops.Go(func() { c.keepAnnouncing(r, requests) })
+	r.loops.Go(func() { c.paceHeartbeats(r) })
 	c.run.Store(r)
 	if slices.Equal(r.voters(), []string{c.uid}) { // a sole voter need not wait for a heartbeat timeout
 		r.transport.inject(&raft.TimeoutNowRequest{RPCHeader: header})
@@ -113,7 +124,11 @@ func (c *Consensus) Stop(timeout time.Duration) error {
 		return nil
 	}
 	stopped := r.Shutdown()
-	return errors.Join(r.transport.Close(), within(timeout, stopped.Error))
+	ended := func() error {
+		r.loops.Wait()
+		return stopped.Error()
+	}
+	return errors.Join(r.transport.Close(), within(timeout, ended))
 }
 
 // Restart stops Raft, calls change to modify the list or Raft's data on disk, and starts Raft again,
@@ -149,6 +164,9 @@ func (c *Consensus) HandOver(to string) {
 	if !r.leads() || len(c.list.Meta().Voters.UIDs) < 2 {
 		return
 	}
+	// If the transfer fails, raft refuses edits until its timeout, which a calm leader has stretched.
+	r.transport.noteTrouble()
+	c.setTimeout(r, c.cfg.Timing.Heartbeat)
 	transfer := r.LeadershipTransfer
 	if to != "" {
 		transfer = func() raft.Future { return r.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)) }

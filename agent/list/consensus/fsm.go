@@ -15,6 +15,8 @@ import (
 type fsm struct {
 	list List
 	disk *Disk
+	// announce gets a request after each batch. It may be nil.
+	announce announcements
 
 	mu     sync.Mutex // held while the list or the base is written
 	broken bool       // a write failed, so nothing later may be applied
@@ -74,6 +76,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	for _, next := range configurations {
 		m.writeUnlessBroken("keep the voters on disk", func() error { return m.advance(next) })
 	}
+	m.announce.request()
 	answers := make([]any, len(logs))
 	for i, l := range logs {
 		if m.broken {

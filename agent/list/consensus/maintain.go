@@ -18,7 +18,6 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 		return err
 	}
 	c.noteCaughtUp(r)
-	c.slowHeartbeats(r)
 	if r.leads() {
 		if c.Disk.Condition().Code != "" {
 			c.HandOver("")
@@ -42,19 +41,4 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 // state is then out of date, and may still say that this agent leads. A sole voter is never sidelined.
 func (c *Consensus) sidelined(r *run) bool {
 	return c.Disk.hangs() && !slices.Equal(r.voters(), []string{c.uid})
-}
-
-// slowHeartbeats halves the heartbeat rate that raft derives from the election timeout. A leader then
-// sends heartbeats 1/5 to 2/5 of the timeout apart, which costs a third less when idle.
-func (c *Consensus) slowHeartbeats(r *run) {
-	timeout := c.cfg.Timing.Heartbeat
-	rc := r.ReloadableConfig()
-	if r.leads() {
-		timeout *= 2
-	}
-	rc.HeartbeatTimeout = timeout
-	rc.ElectionTimeout = timeout
-	if err := r.ReloadConfig(rc); err != nil {
-		c.log.Info("can't change the heartbeat rate", "error", err)
-	}
 }

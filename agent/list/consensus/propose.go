@@ -59,11 +59,6 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	if !ok || !decided {
 		return awa.Outcome{}, UnknownOutcome(nil)
 	}
-	if len(c.list.Meta().Voters.UIDs) > 1 {
-		// The next entry shows the other voters that this edit is committed. Without it they would
-		// wait for Timing.Commit.
-		r.Barrier(c.cfg.Timing.Heartbeat)
-	}
 	return out, out.Err
 }
 

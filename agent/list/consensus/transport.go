@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -21,6 +22,7 @@ type transport struct {
 	ctx        context.Context // ends with Close
 	calls      chan raft.RPC   // those that Raft may see
 	forwarding sync.WaitGroup
+	troubleAt  atomic.Pointer[time.Time] // see noteTrouble
 }
 
 func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transport {
@@ -76,9 +78,14 @@ func (t *transport) Close() error {
 // list for that long. Heartbeats are not retried.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	heartbeat := req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 && len(req.Entries) == 0
+	heartbeat := isHeartbeat(req)
 	for {
-		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		var err error
+		if heartbeat {
+			*resp, err = t.heartbeat(id, target, *req)
+		} else {
+			err = t.NetworkTransport.AppendEntries(id, target, req, resp)
+		}
 		if err == nil && resp.Term > req.Term {
 			// Raft steps down without taking the term, and asks no nonvoter for a vote. A nonvoter with a
 			// later term would depose one leader after the other.
