@@ -8,14 +8,12 @@ import (
 // manage does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
 // the voters, one step at a time.
 func (r *Replica) manage(ctx context.Context) error {
-	tick := time.NewTicker(r.cfg.Timing.Tick)
-	defer tick.Stop()
 	lastLeader := ""
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-time.After(r.untilTick()):
 		case <-r.wakeManager:
 		}
 		if err := r.doHousekeeping(ctx); err != nil && !r.raft.Disk.Failed(err) {
@@ -33,6 +31,9 @@ func (r *Replica) manage(ctx context.Context) error {
 		r.adjustVoters(ctx)
 	}
 }
+
+// untilTick returns the time until the next tick. All loops tick together, so that an idle agent wakes once for them.
+func (r *Replica) untilTick() time.Duration { return r.raft.Metronome.Next(r.cfg.Timing.Tick) }
 
 // logLeader logs a change of leader. uid is "" if there is none.
 func (r *Replica) logLeader(uid string) {
