@@ -31,7 +31,7 @@ func (r *Replica) callers() []caller {
 
 // watchCallers verifies the remembered callers every few seconds until ctx ends.
 func (r *Replica) watchCallers(ctx context.Context) error {
-	for backoff.Wait(ctx, 5*r.cfg.Timing.Tick) == nil {
+	for backoff.Wait(ctx, r.raft.Metronome.Next(5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
 		r.mu.Lock()
 		claimed := r.unregistered.Code == awa.Duplicate

@@ -140,7 +140,7 @@ func (l *ledRecord) load(dir string) {
 // recordLed keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
 func (r *Replica) recordLed(ctx context.Context) error {
 	var written []byte
-	for backoff.Wait(ctx, r.cfg.Timing.Tick) == nil {
+	for backoff.Wait(ctx, r.untilTick()) == nil {
 		history := r.list.Meta().History
 		leader, _, _ := r.raft.Leader()
 		r.led.note(history, leader != "", time.Now())

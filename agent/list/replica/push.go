@@ -45,7 +45,7 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 	all.SetLimit(maxInFlight)
 	state := r.list.State()
 	for ctx.Err() == nil {
-		grown := r.awaitState(ctx, state+1, r.cfg.Timing.Tick) == nil
+		grown := r.awaitState(ctx, state+1, r.untilTick()) == nil
 		state = r.list.State()
 		if !r.IsLeader() {
 			continue

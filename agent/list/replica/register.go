@@ -160,7 +160,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			r.rejoin = false
 			r.takeOver = false
 		}
-		if err := r.awaitList(ctx, entryPoll); err != nil {
+		if err := r.awaitList(ctx, r.raft.Metronome.Next(entryPoll)); err != nil {
 			return err
 		}
 	}
