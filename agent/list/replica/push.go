@@ -55,7 +55,7 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 	pushes.SetLimit(maxInFlight)
 	state := r.list.State()
 	for ctx.Err() == nil {
-		grown := r.awaitState(ctx, state+1, r.cfg.Timing.Tick) == nil
+		grown := r.awaitState(ctx, state+1, r.untilTick()) == nil
 		state = r.list.State()
 		if !r.IsLeader() {
 			continue
