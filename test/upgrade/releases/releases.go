@@ -1,4 +1,4 @@
-// Package releases lists the released commits, which test/upgrade and test/compat compare today's code with.
+// Package releases lists and builds the released commits, which the tests and the benchmark compare today's code with.
 package releases
 
 import "slices"
