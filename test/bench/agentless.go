@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
 	"strings"
 	"time"
 
@@ -20,22 +17,22 @@ import (
 // behind a firewall.
 func agentless(ctx context.Context, b *bench) (err error) {
 	const nodes = 1000
-	ping, err := fping(ctx, nodes, "-c1", "-i1")
+	ping, err := fping(ctx, nodes)
 	if err != nil {
 		return err
 	}
-	b.figure("1000 addresses, fping -i1", fmt.Sprintf("%.0f ms", ms(ping.took)))
-	open, err := new(fakes).listen()
+	b.figure("1000 addresses, fping -i0", fmt.Sprintf("%.0f ms", ms(ping.took)))
+	open, err := startFakes(nil)
 	if err != nil {
 		return err
 	}
-	defer open.Close()
+	defer func() { err = errors.Join(err, open.stop()) }()
 	hole, err := testaid.OpenHole()
 	if err != nil {
 		return err
 	}
 	defer hole.Close()
-	a, err := startAgent(ctx, b, "agentless", "--first", "--key-file", "")
+	a, err := startAgent(ctx, b, "agentless", nil, "--first")
 	if err != nil {
 		return err
 	}
@@ -43,7 +40,7 @@ func agentless(ctx context.Context, b *bench) (err error) {
 	for _, silent := range []int{0, 100, nodes} {
 		var list strings.Builder
 		for i := range nodes {
-			port := open.Addr().(*net.TCPAddr).Port
+			port := int(open.port)
 			if i < silent {
 				port = hole.Addr.Port
 			}
@@ -64,13 +61,11 @@ func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what st
 	if err := awaitOwnNode(ctx, client, a); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, a.cmd.Path, "node", "import", "-", "--yes", "--agent", a.addr, "--key-file", "")
-	cmd.Stdin, cmd.Stderr = strings.NewReader(list), os.Stderr
-	began := time.Now()
-	if err := cmd.Run(); err != nil {
+	imported, err := a.command(ctx, strings.NewReader(list), "node", "import", "-", "--yes")
+	if err != nil {
 		return err
 	}
-	b.figure(what+", node import", fmt.Sprintf("%.0f ms", ms(time.Since(began))))
+	b.figure(what+", node import", fmt.Sprintf("%.0f ms", ms(imported.took)))
 	first, err := liveCheck(ctx, client, a, online)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,9 @@ func background(ctx context.Context, b *bench) error {
 		if err := b.backgroundOf(ctx, n); err != nil {
 			return fmt.Errorf("%d agents: %w", n, err)
 		}
+	}
+	if err := b.backgroundOfFleet(ctx, slices.Max(b.lists)); err != nil {
+		return err
 	}
 	b.note("(over %v each; bytes are what TCP carries, both ways; the agent is not a voter, see -only idle for "+
 		"what that costs)", b.watchTime())
@@ -51,8 +55,7 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 		err = errors.Join(err, c.stop())
 		debug.FreeOSMemory()
 	}()
-	a, err := startAgent(ctx, b, fmt.Sprintf("background%d", n), "--listen", c.first(), "--data-dir", folder(dir, 0),
-		"--key-file", k.file())
+	a, err := startAgent(ctx, b, fmt.Sprintf("background%d", n), k, "--listen", c.first(), "--data-dir", folder(dir, 0))
 	if err != nil {
 		return err
 	}
@@ -75,11 +78,11 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 		return err
 	}
 	perMinute := float64(bytes.Load()-before) / b.watchTime().Minutes()
-	what, aim := fmt.Sprintf("%d nodes, share of one core", n), 1.5
+	aim := 1.5
 	if n <= 100 {
 		aim = 0.5
 	}
-	b.atMost(what, cpu[0], aim, "%.2f %%")
+	b.atMost(fmt.Sprintf("%d nodes, share of one core", n), cpu[0], aim, "%.2f %%")
 	b.figure(fmt.Sprintf("%d nodes, CPU time a minute", n), fmt.Sprintf("%.2f s", cpu[0]*60/100))
 	b.figure(fmt.Sprintf("%d nodes, bytes a minute", n), fmt.Sprintf("%.0f KiB", perMinute/1024))
 	memory, err := rss(a.cmd.Process.Pid)
@@ -97,6 +100,35 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	b.figure(fmt.Sprintf("%d nodes, resident memory", n), fmt.Sprintf("%.0f MB", memory))
 	b.figure(fmt.Sprintf("%d nodes, sockets", n), fmt.Sprint(sockets))
 	b.figure(fmt.Sprintf("%d nodes, awa.db", n), fmt.Sprintf("%.2f MB", float64(file.Size())/1e6))
+	return nil
+}
+
+// backgroundOfFleet measures a list that is too long for real agents in this process.
+func (b *bench) backgroundOfFleet(ctx context.Context, n int) (err error) {
+	v, err := b.current()
+	if err != nil {
+		return err
+	}
+	f, err := b.startFleet(ctx, v, fleetConfig{nodes: n, tls: true})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.stop()) }()
+	cpu, err := cpuOf(ctx, []*agentProcess{f.agentProcess}, b.watchTime())
+	if err != nil {
+		return err
+	}
+	memory, err := rss(f.pid())
+	if err != nil {
+		return err
+	}
+	sockets, err := sockets(f.pid())
+	if err != nil {
+		return err
+	}
+	b.atMost(fmt.Sprintf("%d fake nodes, share of one core", n), cpu[0], 3, "%.2f %%")
+	b.figure(fmt.Sprintf("%d fake nodes, resident memory", n), fmt.Sprintf("%.0f MB", memory))
+	b.figure(fmt.Sprintf("%d fake nodes, sockets", n), fmt.Sprint(sockets))
 	return nil
 }
 

@@ -3,12 +3,18 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 )
 
 // cost is the elapsed time and the processor time of one run.
 type cost struct{ took, cpu time.Duration }
+
+// costOf returns the cost of a process that has just ended.
+func costOf(cmd *exec.Cmd, began time.Time) cost {
+	return cost{took: time.Since(began), cpu: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
+}
 
 // costs are several runs of the same work.
 type costs []cost

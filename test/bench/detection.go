@@ -56,7 +56,7 @@ func detection(ctx context.Context, b *bench) (err error) {
 	starts.SetLimit(inParallel)
 	for i, n := range c.nodes {
 		starts.Go(func() (err error) {
-			processes[i], err = startAgent(ctx, b, n.Name, "--listen", n.Addr(), "--data-dir", folder(dir, i), "--key-file", "",
+			processes[i], err = startAgent(ctx, b, n.Name, nil, "--listen", n.Addr(), "--data-dir", folder(dir, i),
 				"--watch", b.watch.String())
 			return err
 		})
@@ -75,7 +75,8 @@ func detection(ctx context.Context, b *bench) (err error) {
 			return err
 		}
 	}
-	order, silent := rand.Perm(b.processes), map[int]bool{}
+	order := rand.Perm(b.processes)
+	silent := map[int]bool{}
 	for _, n := range []int{1, b.processes / 5} {
 		if err := b.deaths(ctx, c, client, processes, order[:n], silent); err != nil {
 			return err
@@ -87,23 +88,25 @@ func detection(ctx context.Context, b *bench) (err error) {
 
 // firstPort and lastPort bound the agents' ports. They lie below Linux's ephemeral ports, because
 // the agents open thousands of connections before the last one listens.
-const firstPort, lastPort = 10_000, 32_000
+const (
+	firstPort = 10_000
+	lastPort  = 32_000
+)
 
 // deaths stops more processes, adds them to the silent ones, and reports how soon the others
 // notice.
 func (b *bench) deaths(ctx context.Context, c *cluster, client *api.Client, processes []*agentProcess, dead []int,
 	silent map[int]bool) error {
-	at, most := time.Now(), 6*b.watch // the deadline for all agents to notice
+	at := time.Now()
+	most := 6 * b.watch // the deadline for all agents to notice
 	for _, i := range dead {
 		if err := processes[i].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
 		silent[i] = true
 	}
-	select {
-	case <-time.After(most):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := sleep(ctx, most); err != nil {
+		return err
 	}
 	var knew []time.Duration
 	for i, n := range c.nodes {
@@ -114,7 +117,8 @@ func (b *bench) deaths(ctx context.Context, c *cluster, client *api.Client, proc
 		if err != nil {
 			return err
 		}
-		latest, names := time.Duration(0), map[string]bool{}
+		var latest time.Duration
+		names := map[string]bool{}
 		for _, e := range set.Events {
 			if e.Kind == awa.EventOffline {
 				names[e.Node] = true

@@ -12,12 +12,13 @@ import (
 // keys holds a cluster's key files. It is nil for a cluster without a key.
 type keys struct {
 	key            trust.Key
-	cluster, check string // files
+	cluster, check string     // files
+	identities     []identity // see identitiesOf
 }
 
 // newKeys makes a cluster's keys in a directory.
 func newKeys(dir string) (*keys, error) {
-	k := &keys{trust.NewKey(), filepath.Join(dir, "cluster.key"), filepath.Join(dir, "check.key")}
+	k := &keys{key: trust.NewKey(), cluster: filepath.Join(dir, "cluster.key"), check: filepath.Join(dir, "check.key")}
 	return k, errors.Join(trust.WriteFile(k.cluster, k.key), trust.WriteFile(k.check, k.key.Check()))
 }
 
@@ -27,6 +28,14 @@ func (k *keys) file() string {
 		return ""
 	}
 	return k.cluster
+}
+
+// checkFile is the key file of check_awa, "" for none.
+func (k *keys) checkFile() string {
+	if k == nil {
+		return ""
+	}
+	return k.check
 }
 
 // ring returns a fresh member keyring that has seen no peers.

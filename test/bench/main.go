@@ -2,7 +2,8 @@
 // same run where there is one. `make bench` runs it after building the programs
 // into bin:
 //
-//	go run ./test/bench              everything, about twenty minutes
+//	go run ./test/bench              everything, about half an hour
+//	go run ./test/bench -only scale  the default settings and long lists, beside the release bbdfedb
 //	go run ./test/bench -only edits  one part
 //
 // A missed target is reported but is not a failure, because figures depend on
@@ -11,14 +12,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -30,6 +27,8 @@ import (
 // config selects what to measure, and for how long.
 type config struct {
 	only    []string      // names of parts; none means all
+	lists   []int         // sizes of the long lists
+	pause   time.Duration // without a check, before the last check of the part cold
 	bin     string        // folder of awa-agent and check_awa
 	runs    int           // edit runs to take the median of
 	each    time.Duration // length of a run with one number of writers
@@ -50,13 +49,12 @@ type part struct {
 }
 
 func parts() []part {
-	return []part{
+	return append(scaleParts(), []part{
 		{"edits", "edits, three voters in one process, through the HTTP API", edits},
 		{"sweep", "sweeps, all agents in one process on loopback", sweeps},
 		{"blackhole", "a sweep of ten nodes, one of which swallows every packet", blackhole},
 		{"tls", "TLS: handshakes, a sweep, and idle connections beside those without TLS", tlsCosts},
 		{"connections", "memory of kept connections: fasthttp beside net/http", connections},
-		{"large", "long lists, an awa-agent process and nodes on loopback", large},
 		{"growth", "GET /v1/status of 10,000 nodes and of 1,000, in turns", growth},
 		{"detection", "deaths among awa-agent processes", detection},
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
@@ -67,21 +65,56 @@ func parts() []part {
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "an awa-agent process and ping nodes on loopback, beside fping", pings},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
+	}...)
+}
+
+// scale is the name for all of scaleParts.
+const scale = "scale"
+
+// scaleParts measure the default settings and long lists, mostly beside the baseline. cold is first, because the others
+// run during its pause.
+func scaleParts() []part {
+	return []part{
+		{"cold", "the first check with TLS after a start", cold},
+		{"warm", "a check over kept connections: the whole check_awa process, beside fping", warm},
+		{"answers", "answering the pings of a long list's nodes", answers},
+		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
 	}
 }
 
-func names() []string {
+func names(parts []part) []string {
 	var all []string
-	for _, p := range parts() {
+	for _, p := range parts {
 		all = append(all, p.name)
 	}
 	return all
 }
 
 func main() {
-	cfg := config{agents: []int{10, 100, 1000}, sweeps: 15}
-	only := flag.String("only", "", "parts to measure, separated by commas: "+strings.Join(names(),
-		", ")+"; all by default")
+	if err := start(); err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+}
+
+func start() error {
+	if os.Getenv(envFakes) != "" {
+		return playFakes(os.Stdin, os.Stdout)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return run(ctx, parseFlags(), os.Stdout)
+}
+
+func parseFlags() config {
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, sweeps: 15}
+	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s is the first %d; all by default",
+		strings.Join(names(parts()), ", "), scale, len(scaleParts())))
+	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
+		cfg.lists, err = parseNumbers(s)
+		return err
+	})
+	flag.DurationVar(&cfg.pause, "pause", 5*time.Minute, "time without a check in the part cold; other parts run meanwhile")
 	flag.StringVar(&cfg.bin, "bin", "bin", "directory of awa-agent and check_awa, as make build leaves them")
 	flag.StringVar(&cfg.scratch, "scratch", "", "directory for the data; its disk is the one that is measured "+
 		"(the system's directory for temporary files by default)")
@@ -100,13 +133,7 @@ func main() {
 	if *only != "" {
 		cfg.only = strings.Split(*only, ",")
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, cfg, os.Stdout)
-	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
-	}
+	return cfg
 }
 
 // parseNumbers reads numbers separated by commas.
@@ -114,65 +141,9 @@ func parseNumbers(s string) (all []int, err error) {
 	for text := range strings.SplitSeq(s, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return nil, fmt.Errorf("%q is not a number of agents", text)
+			return nil, fmt.Errorf("%q is not a number of nodes", text)
 		}
 		all = append(all, n)
 	}
 	return all, nil
-}
-
-// bench is one run: its configuration, data directory and report.
-type bench struct {
-	config
-	*report
-	dir string // for the current part; empty at its start
-
-}
-
-// run measures the parts that are asked for.
-func run(ctx context.Context, cfg config, out io.Writer) (err error) {
-	for _, name := range cfg.only {
-		if !slices.Contains(names(), name) {
-			return fmt.Errorf("-only %s is not understood: there are %s", name, strings.Join(names(), ", "))
-		}
-	}
-	b := &bench{config: cfg, report: &report{out: out}}
-	b.facts(cfg.scratch)
-	var errs []error
-	for _, p := range parts() {
-		if len(cfg.only) > 0 && !slices.Contains(cfg.only, p.name) {
-			continue
-		}
-		b.section(p.title, "go run ./test/bench -only "+p.name)
-		if err := b.runPart(ctx, p); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
-			b.note("FAILED: %v", err)
-		}
-		if ctx.Err() != nil {
-			break
-		}
-	}
-	b.end()
-	return errors.Join(errs...)
-}
-
-// runPart measures a part in a directory of its own.
-func (b *bench) runPart(ctx context.Context, p part) (err error) {
-	if b.dir, err = os.MkdirTemp(b.scratch, "awa-bench-"); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	return p.measure(ctx, b)
-}
-
-// program returns the path of one of our programs.
-func (b *bench) program(name string) (string, error) {
-	path, err := filepath.Abs(filepath.Join(b.bin, name))
-	if err == nil {
-		_, err = os.Stat(path)
-	}
-	if err != nil {
-		return "", fmt.Errorf("%w: run make build first", err)
-	}
-	return path, nil
 }

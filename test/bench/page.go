@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"runtime/debug"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // page measures how long an agent takes to render its page with all nodes, compared with the
@@ -25,11 +26,11 @@ func page(ctx context.Context, b *bench) (err error) {
 		err = errors.Join(err, c.stop())
 		debug.FreeOSMemory()
 	}()
-	web, err := freePort()
+	web, err := unusedAddr()
 	if err != nil {
 		return err
 	}
-	a, err := startAgent(ctx, b, "page", "--listen", c.first(), "--data-dir", folder(dir, 0), "--key-file", "", "--web", web)
+	a, err := startAgent(ctx, b, "page", nil, "--listen", c.first(), "--data-dir", folder(dir, 0), "--web", web)
 	if err != nil {
 		return err
 	}
@@ -41,8 +42,12 @@ func page(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	const all, metrics = "/?others=show", "/metrics"
-	took, size := map[string][]time.Duration{}, map[string]int{}
+	const (
+		all     = "/?others=show"
+		metrics = "/metrics"
+	)
+	took := map[string][]time.Duration{}
+	size := map[string]int{}
 	for range b.sweeps {
 		for _, path := range []string{all, metrics} {
 			d, n, err := get(ctx, "http://"+web+path)
@@ -52,10 +57,8 @@ func page(ctx context.Context, b *bench) (err error) {
 			took[path] = append(took[path], d)
 			size[path] = n
 		}
-		select {
-		case <-time.After(2100 * time.Millisecond): // wait for the cached response to expire
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep(ctx, 2100*time.Millisecond); err != nil { // until the cached response has expired
+			return err
 		}
 	}
 	b.atMost(fmt.Sprintf("the page of %d nodes, median", nodes), ms(median(took[all])), 50, "%.1f ms")
@@ -64,14 +67,10 @@ func page(ctx context.Context, b *bench) (err error) {
 	return nil
 }
 
-// freePort returns an unused local address.
-func freePort() (string, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	defer ln.Close()
-	return ln.Addr().String(), nil
+// unusedAddr returns an unused local address.
+func unusedAddr() (string, error) {
+	port, err := unusedPort()
+	return awa.Addr("127.0.0.1", port), err
 }
 
 // get returns how long an answer takes, and its size.

@@ -30,7 +30,7 @@ func pings(ctx context.Context, b *bench) error {
 }
 
 func (b *bench) pingsOf(ctx context.Context, nodes int) (err error) {
-	a, err := startAgent(ctx, b, fmt.Sprint("ping", nodes), "--first", "--key-file", "")
+	a, err := startAgent(ctx, b, fmt.Sprint("ping", nodes), nil, "--first")
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (b *bench) pingsOf(ctx context.Context, nodes int) (err error) {
 		if err != nil {
 			return err
 		}
-		yardstick, err := fping(ctx, nodes, "-i0")
+		yardstick, err := fping(ctx, nodes)
 		if err != nil {
 			return err
 		}

@@ -54,11 +54,12 @@ func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
 		b.note("SKIPPED: there is no %s: apt-get install monitoring-plugins-basic", checkHTTP)
 		return nil
 	}
-	bin, err := b.program("check_awa")
+	v, err := b.current()
 	if err != nil {
 		return err
 	}
-	if bin, err = b.install(bin, "check_awa"); err != nil {
+	bin, err := b.install(v.check(), "check_awa")
+	if err != nil {
 		return err
 	}
 	const agents = 10
@@ -78,12 +79,9 @@ func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
 	}
 	// The other agents dial nobody, so they say that they can't reach the one asked, and nobody votes.
 	ours := &timed{name: "check_awa, ten agents", command: []string{bin, "-H", c.first(),
-		"--health", "NOT_REACHED=ok", "--health", "NO_MAJORITY=ok", "-k", ""}}
+		"--health", "NOT_REACHED=ok", "--health", "NO_MAJORITY=ok", "-k", k.checkFile()}}
 	theirs := &timed{name: "check_http, one URL",
 		command: append([]string{checkHTTP, "-H", host, "-p", port, "-u", "/"}, web.flags...)}
-	if k != nil {
-		ours.command[len(ours.command)-1] = k.check
-	}
 	if err := b.inTurns(ctx, ours, theirs); err != nil {
 		return err
 	}
@@ -255,7 +253,7 @@ func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {
 
 // nginxConf is nginx's configuration, and what check_http needs to ask it.
 func nginxConf(dir, addr string, k *keys) (text string, flags []string, err error) {
-	secure, setup := "", ""
+	var secure, setup string
 	if k != nil {
 		if err := trust.Export(dir, []trust.Key{k.key}, awa.RoleMember); err != nil {
 			return "", nil, err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // report prints figures as they come, in columns.
@@ -25,6 +27,7 @@ func (r *report) facts(scratch string) {
 	}
 	r.note("machine: %d cores (%s), %s %s/%s, kernel %s", runtime.NumCPU(), cpuModel(), runtime.Version(), runtime.GOOS,
 		runtime.GOARCH, firstLine("/proc/sys/kernel/osrelease"))
+	r.note("open-file limit: %d", openFiles())
 	r.note("data in %s on %s; load average before the start: %s", scratch, disk(scratch), firstLine("/proc/loadavg"))
 }
 
@@ -50,15 +53,46 @@ func (r *report) atLeast(what string, value, aim float64, format string) {
 	r.judged(what, fmt.Sprintf(format, value), "at least "+fmt.Sprintf(format, aim), value >= aim)
 }
 
-func (r *report) judged(what, value, aim string, met bool) {
-	verdict := "met"
+func (r *report) judged(what, value, aim string, met bool) { r.row(what, value, aim, r.count(met)) }
+
+// count counts an aim, and returns the word for it.
+func (r *report) count(met bool) string {
 	if met {
 		r.met++
-	} else {
-		r.missed++
-		verdict = "MISSED"
+		return "met"
 	}
-	r.row(what, value, aim, verdict)
+	r.missed++
+	return "MISSED"
+}
+
+// columns prints the headings for the figures of both versions.
+func (r *report) columns() { r.bothTexts("", pair[string]{released: baseline, today: "today"}) }
+
+// both prints a figure of both versions that has no target.
+func (r *report) both(what string, values pair[float64], format string) {
+	r.bothTexts(what, formatBoth(values, format))
+}
+
+func (r *report) bothTexts(what string, values pair[string]) { r.bothRow(what, values, "", "") }
+
+// bothAtMost prints a figure of both versions, and the upper target for today's.
+func (r *report) bothAtMost(what string, values pair[float64], aim float64, format string) {
+	r.bothJudged(what, formatBoth(values, format), "at most "+fmt.Sprintf(format, aim), values[today] <= aim)
+}
+
+func (r *report) bothJudged(what string, values pair[string], aim string, met bool) {
+	r.bothRow(what, values, aim, r.count(met))
+}
+
+func (r *report) bothRow(what string, values pair[string], aim, verdict string) {
+	r.row(fmt.Sprintf("%-46s%14s", what, values[released]), values[today], aim, verdict)
+}
+
+func formatBoth(values pair[float64], format string) (texts pair[string]) {
+	for i, value := range values {
+		texts[i] = fmt.Sprintf(format, value)
+	}
+	return texts
 }
 
 func (r *report) row(what, value, aim, verdict string) {
@@ -99,7 +133,8 @@ func cpuModel() string {
 	}
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if key, value, _ := strings.Cut(lines.Text(), ":"); strings.TrimSpace(key) == "model name" {
+		key, value, _ := strings.Cut(lines.Text(), ":")
+		if strings.TrimSpace(key) == "model name" {
 			return strings.TrimSpace(value)
 		}
 	}
@@ -112,7 +147,7 @@ func disk(path string) string {
 	if err := syscall.Stat(path, &st); err != nil {
 		return "an unknown disk"
 	}
-	major, minor := st.Dev>>8&0xfff, st.Dev&0xff|st.Dev>>12&0xfff00 // as makedev(3) packs them
+	device := fmt.Sprintf("%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))
 	f, err := os.Open("/proc/self/mountinfo")
 	if err != nil {
 		return "an unknown disk"
@@ -120,8 +155,9 @@ func disk(path string) string {
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		mount, source, _ := strings.Cut(lines.Text(), " - ") // see proc_pid_mountinfo(5)
-		if m, s := strings.Fields(mount), strings.Fields(source); len(m) > 2 && len(s) > 1 && m[2] == fmt.Sprintf("%d:%d",
-			major, minor) {
+		m := strings.Fields(mount)
+		s := strings.Fields(source)
+		if len(m) > 2 && len(s) > 1 && m[2] == device {
 			return fmt.Sprintf("%s (%s)", s[1], s[0])
 		}
 	}

@@ -187,11 +187,11 @@ func (b *bench) tlsSweeps(ctx context.Context, k *keys) (err error) {
 // of an awa-agent by its resident memory, of a client by its heap and stacks.
 func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	const conns = 1000
-	what, args := "plain", []string{"--first"}
+	what := "plain"
 	if k != nil {
-		what, args = "TLS", append(args, "--key-file", k.file())
+		what = "TLS"
 	}
-	a, err := startAgent(ctx, b, what, args...)
+	a, err := startAgent(ctx, b, what, k, "--first")
 	if err != nil {
 		return err
 	}
