@@ -18,19 +18,18 @@ func answers(ctx context.Context, b *bench) error {
 		return err
 	}
 	cfg := fleetConfig{nodes: slices.Max(b.lists), flags: []string{"--watch", "1h"}}
-	var before, after, growth pair[float64]
+	var before, after pair[float64]
 	for i, v := range versions {
 		before[i], after[i], err = b.answersOf(ctx, v, cfg)
 		if err != nil {
 			return err
 		}
-		growth[i] = after[i] / before[i]
 	}
 	b.columns()
 	b.note("%v", cfg)
 	b.both("  processor time of an answer, before a check", before, "%.0f µs")
 	b.both("  after a check", after, "%.0f µs")
-	b.bothAtMost("  after beside before", growth, 1.25, "%.2f times")
+	b.bothAtMost("  after beside before", ratios(after, before), 1.25, "%.2f times")
 	b.note("(the aim is no change, with a quarter for noise)")
 	return nil
 }

@@ -15,8 +15,9 @@ const patient = "--timeout=30"
 
 // The exit codes of a plugin.
 const (
-	exitOK      = 0
-	exitUnknown = 3
+	exitOK       = 0
+	exitCritical = 2
+	exitUnknown  = 3
 )
 
 // checkResult is one run of check_awa.

@@ -43,21 +43,32 @@ func (all costs) String() string {
 // threadsTime returns the processor time of a process's running threads. Unlike cpuTime, it is exact enough for a few
 // milliseconds of work. Go's threads seldom end.
 func threadsTime(pid int) (time.Duration, error) {
+	s, err := scheduledOf(pid)
+	return s.cpu, err
+}
+
+// scheduled is what the scheduler has given the running threads of a process so far.
+type scheduled struct {
+	cpu   time.Duration
+	turns int64 // on a processor
+}
+
+func scheduledOf(pid int) (total scheduled, err error) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	if err != nil || len(files) == 0 {
-		return 0, fmt.Errorf("/proc/%d/task has no scheduler statistics", pid)
+		return total, fmt.Errorf("/proc/%d/task has no scheduler statistics", pid)
 	}
-	var total time.Duration
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil { // the thread has ended
 			continue
 		}
-		var nanoseconds int64
-		if _, err := fmt.Sscan(string(text), &nanoseconds); err != nil {
-			return 0, fmt.Errorf("%s: %w", file, err)
+		var running, waiting, turns int64
+		if _, err := fmt.Sscan(string(text), &running, &waiting, &turns); err != nil {
+			return total, fmt.Errorf("%s: %w", file, err)
 		}
-		total += time.Duration(nanoseconds)
+		total.cpu += time.Duration(running)
+		total.turns += turns
 	}
 	return total, nil
 }

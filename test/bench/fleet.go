@@ -47,7 +47,7 @@ func (b *bench) startFleet(ctx context.Context, v version, cfg fleetConfig) (_ *
 	}()
 	var k *keys
 	if cfg.tls {
-		k = b.fleetKeys
+		k = b.sharedKeys
 	}
 	if cfg.port == 0 {
 		identities, err := k.identitiesOf(cfg.nodes)

@@ -79,6 +79,11 @@ func scaleParts() []part {
 		{"warm", "a check over kept connections: the whole check_awa process, beside fping", warm},
 		{"answers", "answering the pings of a long list's nodes", answers},
 		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
+		{"import", "node import into a new cluster, with TLS", imports},
+		{"edit-size", "one edit of a short list and of a full one", editSize},
+		{"leader", "the leader of an idle cluster with TLS, beside Serf", idleLeader},
+		{"silent", "a check with one node without an agent, whose port is silent", silentNode},
+		{"empties", "check_awa gets 4 MB of {} elements", empties},
 	}
 }
 

@@ -15,10 +15,10 @@ import (
 type bench struct {
 	config
 	*report
-	dir       string         // for the current part; empty at its start
-	fleetKeys *keys          // of all fleets with TLS
-	sequel    *sequel        // nil for none
-	held      []func() error // stop the processes that a part keeps for its sequel
+	dir        string         // for the current part; empty at its start
+	sharedKeys *keys          // for the parts that need no keys of their own
+	sequel     *sequel        // nil for none
+	held       []func() error // stop the processes that a part keeps for its sequel
 }
 
 // sequel is the rest of a part that has to wait. Other parts run meanwhile.
@@ -42,7 +42,7 @@ func run(ctx context.Context, cfg config, out io.Writer) (err error) {
 	}
 	b := &bench{config: cfg, report: &report{out: out}}
 	defer func() { err = errors.Join(err, b.release(), os.RemoveAll(root)) }()
-	b.fleetKeys, err = newKeys(root)
+	b.sharedKeys, err = newKeys(root)
 	if err != nil {
 		return err
 	}

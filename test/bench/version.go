@@ -67,3 +67,8 @@ func (v version) command(ctx context.Context, stdin io.Reader, args ...string) (
 	}
 	return costOf(cmd, began), nil
 }
+
+// ratios divides each version's value by its value in base.
+func ratios(values, base pair[float64]) pair[float64] {
+	return pair[float64]{released: values[released] / base[released], today: values[today] / base[today]}
+}
