@@ -85,11 +85,11 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	b.atMost(fmt.Sprintf("%d nodes, share of one core", n), cpu[0], aim, "%.2f %%")
 	b.figure(fmt.Sprintf("%d nodes, CPU time a minute", n), fmt.Sprintf("%.2f s", cpu[0]*60/100))
 	b.figure(fmt.Sprintf("%d nodes, bytes a minute", n), fmt.Sprintf("%.0f KiB", perMinute/1024))
-	memory, err := rss(a.cmd.Process.Pid)
+	memory, err := rss(a.pid())
 	if err != nil {
 		return err
 	}
-	sockets, err := sockets(a.cmd.Process.Pid)
+	sockets, err := sockets(a.pid())
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,8 @@ func sockets(pid int) (n int, err error) {
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
 	files, err := os.ReadDir(dir)
 	for _, f := range files {
-		if to, err := os.Readlink(filepath.Join(dir, f.Name())); err == nil && strings.HasPrefix(to, "socket:") {
+		to, _ := os.Readlink(filepath.Join(dir, f.Name())) // "" if it was closed meanwhile
+		if strings.HasPrefix(to, "socket:") {
 			n++
 		}
 	}

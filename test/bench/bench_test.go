@@ -29,8 +29,10 @@ func TestRun(t *testing.T) {
 			t.Errorf("no %q in:\n%s", want, out.Bytes())
 		}
 	}
-	if left, err := os.ReadDir(cfg.scratch); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v %v", left, err)
+	left, err := os.ReadDir(cfg.scratch)
+	testaid.NoError(t, err)
+	if len(left) > 0 {
+		t.Errorf("left behind: %v", left)
 	}
 }
 
@@ -83,10 +85,13 @@ func TestProcessFigures(t *testing.T) {
 	}
 	after, err := cpuTime(os.Getpid())
 	testaid.NoError(t, err)
-	if d := after - before; d < 30*time.Millisecond || d > 5*time.Second {
+	d := after - before
+	if d < 30*time.Millisecond || d > 5*time.Second {
 		t.Errorf("50 ms of work are counted as %v", d)
 	}
-	if mb, err := rss(os.Getpid()); err != nil || mb < 1 || mb > 10_000 {
-		t.Errorf("resident memory: %v MB, %v", mb, err)
+	mb, err := rss(os.Getpid())
+	testaid.NoError(t, err)
+	if mb < 1 || mb > 10_000 {
+		t.Errorf("resident memory: %v MB", mb)
 	}
 }

@@ -31,7 +31,8 @@ func blackhole(ctx context.Context, b *bench) (err error) {
 	defer s.client.Close()
 	var times [2][]time.Duration
 	for i, cold := range []bool{true, false} {
-		if times[i], err = s.times(ctx, 3, agents, cold); err != nil {
+		times[i], err = s.times(ctx, 3, agents, cold)
+		if err != nil {
 			return err
 		}
 	}

@@ -72,12 +72,15 @@ func startVoters(ctx context.Context, dir string, client *api.Client) (c *cluste
 	}()
 	for i := range 3 {
 		cfg := daemon.Config{
-			Name: fmt.Sprintf("n%d", i+1), Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: filepath.Join(dir,
-				fmt.Sprint(i+1)),
-			Watch: time.Second, Timing: replica.Timing{Timing: consensus.Timing{Settle: 500 * time.Millisecond,
-				Tick: 100 * time.Millisecond}},
+			Name:    fmt.Sprintf("n%d", i+1),
+			Host:    "127.0.0.1",
+			Listen:  "127.0.0.1:0",
+			DataDir: filepath.Join(dir, fmt.Sprint(i+1)),
+			Watch:   time.Second,
+			Timing:  replica.Timing{Timing: consensus.Timing{Settle: 500 * time.Millisecond, Tick: 100 * time.Millisecond}},
 		}
-		if cfg.First = i == 0; !cfg.First {
+		cfg.First = i == 0
+		if !cfg.First {
 			cfg.Join = []string{c.daemons[0].Addr()}
 		}
 		if err := c.run(ctx, cfg); err != nil {
@@ -127,15 +130,17 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 		if err != nil {
 			err = errors.Join(err, c.stop())
 		}
-		for _, ln := range listeners {
-			if ln != nil && (err != nil || l.apart && ln == listeners[0]) {
+		for i, ln := range listeners {
+			forProcess := l.apart && i == 0
+			if ln != nil && (err != nil || forProcess) {
 				ln.Close()
 			}
 		}
 	}()
 	addrs := make([]net.Addr, l.agents)
 	for i := range listeners {
-		if listeners[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+		listeners[i], err = net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
 			return c, err
 		}
 		addrs[i] = listeners[i].Addr()
@@ -168,10 +173,12 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 	if err := others.Wait(); err != nil {
 		return c, err
 	}
-	begun, since := int64(0), time.Now()
+	var begun int64
+	since := time.Now()
 	err = waitUntil(ctx, time.Minute, "the first sweeps", func() bool {
 		if n := dials.Load(); n != begun {
-			begun, since = n, time.Now()
+			begun = n
+			since = time.Now()
 		}
 		return begun >= int64(l.agents-1) && time.Since(since) > time.Second
 	})
@@ -203,9 +210,10 @@ func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
 	all.SetLimit(inParallel)
 	for i := range stores {
 		all.Go(func() (err error) {
-			if err = os.MkdirAll(folder(dir, i), 0o700); err == nil {
-				stores[i], err = store.Open(filepath.Join(folder(dir, i), "awa.db"))
+			if err := os.MkdirAll(folder(dir, i), 0o700); err != nil {
+				return err
 			}
+			stores[i], err = store.Open(filepath.Join(folder(dir, i), "awa.db"))
 			return err
 		})
 	}

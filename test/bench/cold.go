@@ -32,12 +32,8 @@ func cold(ctx context.Context, b *bench) error {
 		}
 	}
 	began := time.Now()
-	b.sequel = &sequel{
-		due: began.Add(b.pause),
-		part: part{name: "cold", title: "a check with TLS after a pause", measure: func(ctx context.Context, b *bench) error {
-			return b.checksAfterPause(ctx, all, began)
-		}},
-	}
+	measure := func(ctx context.Context, b *bench) error { return b.checksAfterPause(ctx, all, began) }
+	b.sequel = &sequel{part: part{"cold", "a check with TLS after a pause", measure}, due: began.Add(b.pause)}
 	b.note("(the check after a pause of %v follows below)", b.pause)
 	return nil
 }

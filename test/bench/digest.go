@@ -20,7 +20,8 @@ func digestCost(ctx context.Context, b *bench, addr string, editCPU time.Duratio
 	const changes = 100_000
 	change := awa.Change{Action: awa.Update, Key: awa.NewUID(),
 		Data: `{"by":"root@web1","host":"10.0.0.1","id":"7","labels":{"round":"1"},"name":"writer7","port":"25483"}`}
-	digest, begin := awa.FirstDigest("bench"), time.Now()
+	digest := awa.FirstDigest("bench")
+	begin := time.Now()
 	for change.ID = 1; change.ID <= changes; change.ID++ {
 		digest = digest.Next(change)
 	}
@@ -55,7 +56,8 @@ func digestCost(ctx context.Context, b *bench, addr string, editCPU time.Duratio
 		}
 		took[i] = append(took[i], time.Since(begin)/pingRound)
 	}
-	without, with := median(took[0]), median(took[1])
+	without := median(took[0])
+	with := median(took[1])
 	b.figure("ping without a digest, median", fmt.Sprintf("%.1f µs", 1000*ms(without)))
 	b.atMost("ping with one, of that", 100*float64(with)/float64(without), 105, "%.1f %%")
 	return nil

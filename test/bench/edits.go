@@ -78,19 +78,23 @@ func (f *editFigures) round(ctx context.Context, d time.Duration, e *editors, di
 	if err != nil {
 		return err
 	}
-	f.took, f.alone = append(f.took, some...), append(f.alone, rate(some))
+	f.took = append(f.took, some...)
+	f.alone = append(f.alone, rate(some))
 	perSecond, each, err := allAtOnce(d, func(writer, i int) error { return e.update(ctx, e.leader, writer, i) })
-	if err = errors.Join(err, e.awaitSameState(ctx)); err != nil {
+	if err := errors.Join(err, e.awaitSameState(ctx)); err != nil {
 		return err
 	}
-	f.together, f.cpu = append(f.together, perSecond), append(f.cpu, ms(each))
+	f.together = append(f.together, perSecond)
+	f.cpu = append(f.cpu, ms(each))
 	some, err = e.runOneWriter(ctx, d/3, e.other, disk)
 	f.passedOn = append(f.passedOn, some...)
 	return err
 }
 
 func (f *editFigures) report(b *bench, disk *yardstick) {
-	sync, inPlace, edit := median(disk.appends), median(disk.inPlace), median(f.took)
+	sync := median(disk.appends)
+	inPlace := median(disk.inPlace)
+	edit := median(f.took)
 	b.figure("fdatasync after appending 4 KiB, median", fmt.Sprintf("%.3f ms", ms(sync)))
 	b.figure("fdatasync after writing 4 KiB in place, median", fmt.Sprintf("%.3f ms", ms(inPlace)))
 	b.figure("edit at the leader, 1 writer, p50", fmt.Sprintf("%.2f ms", ms(edit)))
@@ -182,7 +186,8 @@ func rate(took []time.Duration) float64 {
 func allAtOnce(d time.Duration, work func(writer, i int) error) (perSecond float64, each time.Duration, err error) {
 	var writers errgroup.Group
 	var done atomic.Int64
-	begin, used := time.Now(), cpuUsed()
+	begin := time.Now()
+	used := cpuUsed()
 	for w := range mostWriters {
 		writers.Go(func() error {
 			for i := 0; time.Since(begin) < d; i++ {
@@ -256,7 +261,8 @@ func (y *yardstick) measure(n int) error {
 		}
 		y.appends = append(y.appends, took)
 		y.end += pageSize
-		if took, err = y.write(0); err != nil {
+		took, err = y.write(0)
+		if err != nil {
 			return err
 		}
 		y.inPlace = append(y.inPlace, took)

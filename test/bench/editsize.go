@@ -14,7 +14,7 @@ import (
 
 // editSize measures one edit of a short list and of a full one, at an agent that is the only voter.
 func editSize(ctx context.Context, b *bench) (err error) {
-	const turns = 7
+	const turns = 5
 	versions, err := b.versions()
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ func idle(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	for i, a := range all {
-		rss, err := rss(a.cmd.Process.Pid)
+		rss, err := rss(a.pid())
 		if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func localChecks(ctx context.Context, b *bench) (err error) {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
 	for i, a := range all {
-		memory, err := rss(a.cmd.Process.Pid)
+		memory, err := rss(a.pid())
 		took := make([]time.Duration, 500)
 		for n := 0; n < len(took) && err == nil; n++ {
 			began := time.Now()
@@ -93,8 +93,8 @@ func localChecks(ctx context.Context, b *bench) (err error) {
 		if err != nil {
 			return err
 		}
-		b.figure(fmt.Sprint(10*i, " checks: one core, memory, a ping"), fmt.Sprintf("%.2f %%, %.1f MB, %.3f ms", cpu[i], memory,
-			ms(median(took))))
+		b.figure(fmt.Sprint(10*i, " checks: one core, memory, a ping"),
+			fmt.Sprintf("%.2f %%, %.1f MB, %.3f ms", cpu[i], memory, ms(median(took))))
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -49,7 +50,7 @@ type part struct {
 }
 
 func parts() []part {
-	return append(scaleParts(), []part{
+	return slices.Concat(scaleParts(), []part{
 		{"edits", "edits, three voters in one process, through the HTTP API", edits},
 		{"sweep", "sweeps, all agents in one process on loopback", sweeps},
 		{"blackhole", "a sweep of ten nodes, one of which swallows every packet", blackhole},
@@ -65,7 +66,7 @@ func parts() []part {
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "an awa-agent process and ping nodes on loopback, beside fping", pings},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
-	}...)
+	})
 }
 
 // scale is the name for all of scaleParts.
@@ -113,8 +114,8 @@ func start() error {
 
 func parseFlags() config {
 	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, sweeps: 15}
-	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s is the first %d; all by default",
-		strings.Join(names(parts()), ", "), scale, len(scaleParts())))
+	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
+		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
 	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
 		cfg.lists, err = parseNumbers(s)
 		return err

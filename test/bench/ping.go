@@ -76,7 +76,7 @@ func addPingNodes(ctx context.Context, client *api.Client, a *agentProcess, node
 	writers.SetLimit(32)
 	for i := range nodes {
 		writers.Go(func() error {
-			node := map[string]any{"name": fmt.Sprint("n", i), "host": address(i), "port": awa.DefaultPort, awa.KeyICMP: true}
+			node := map[string]any{"name": nameOf(i), "host": address(i), "port": awa.DefaultPort, awa.KeyICMP: true}
 			data, err := json.Marshal(node)
 			if err != nil {
 				return err
@@ -90,7 +90,7 @@ func addPingNodes(ctx context.Context, client *api.Client, a *agentProcess, node
 
 // liveCheck measures one GET /v1/status. It fails unless the given number of nodes is online.
 func liveCheck(ctx context.Context, client *api.Client, a *agentProcess, online int) (cost, error) {
-	before, err := threadsTime(a.cmd.Process.Pid)
+	before, err := threadsTime(a.pid())
 	if err != nil {
 		return cost{}, err
 	}
@@ -100,6 +100,6 @@ func liveCheck(ctx context.Context, client *api.Client, a *agentProcess, online 
 	if err := cmp.Or(err, checkOnline(status.Nodes, online)); err != nil {
 		return cost{}, err
 	}
-	after, err := threadsTime(a.cmd.Process.Pid)
+	after, err := threadsTime(a.pid())
 	return cost{took: took, cpu: after - before}, err
 }

@@ -210,8 +210,7 @@ func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {
 	}
 	path, err := nginx()
 	if err != nil {
-		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter,
-			_ *http.Request) {
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Write([]byte("ok\n"))
 		})}
 		go server.Serve(ln) // Close ends it
@@ -268,7 +267,8 @@ func nginxConf(dir, addr string, k *keys) (text string, flags []string, err erro
 	return fmt.Sprintf(`daemon off; master_process off; pid %[1]s/nginx.pid; error_log stderr crit;
 events {}
 http {
-	access_log off; client_body_temp_path %[1]s/body; proxy_temp_path %[1]s/proxy; fastcgi_temp_path %[1]s/fastcgi; uwsgi_temp_path %[1]s/uwsgi; scgi_temp_path %[1]s/scgi;
+	access_log off; client_body_temp_path %[1]s/body; proxy_temp_path %[1]s/proxy;
+	fastcgi_temp_path %[1]s/fastcgi; uwsgi_temp_path %[1]s/uwsgi; scgi_temp_path %[1]s/scgi;
 	server { listen %[2]s%[3]s; %[4]s location / { return 200 "ok\n"; } }
 }
 `, dir, addr, secure, setup), flags, nil

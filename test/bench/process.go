@@ -122,7 +122,7 @@ func portOf(ln net.Listener) awa.Port { return awa.Port(ln.Addr().(*net.TCPAddr)
 func cpuOf(ctx context.Context, all []*agentProcess, d time.Duration) ([]float64, error) {
 	read := func() (used []time.Duration, err error) {
 		for _, a := range all {
-			t, err := cpuTime(a.cmd.Process.Pid)
+			t, err := cpuTime(a.pid())
 			if err != nil {
 				return nil, err
 			}

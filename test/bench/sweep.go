@@ -48,8 +48,8 @@ func (b *bench) sweepsOf(ctx context.Context, n int) (err error) {
 		return err
 	}
 	b.figure(fmt.Sprintf("%d agents, cold: a new connection to each, median", n), fmt.Sprintf("%.1f ms", ms(median(cold))))
-	what, aimed := fmt.Sprintf("%d agents, warm: over kept connections, median", n), n >= 1000
-	if aimed {
+	what := fmt.Sprintf("%d agents, warm: over kept connections, median", n)
+	if n >= 1000 {
 		b.atMost(what, ms(median(warm)), 60, "%.1f ms")
 	} else {
 		b.figure(what, fmt.Sprintf("%.1f ms", ms(median(warm))))

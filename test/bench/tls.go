@@ -212,7 +212,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	if err := open(100); err != nil { // warm up, to exclude one-time allocations
 		return err
 	}
-	agent, err := rss(a.cmd.Process.Pid)
+	agent, err := rss(a.pid())
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	if err := open(conns); err != nil {
 		return err
 	}
-	after, err := rss(a.cmd.Process.Pid)
+	after, err := rss(a.pid())
 	if err != nil {
 		return err
 	}
