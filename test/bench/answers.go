@@ -30,7 +30,7 @@ func answers(ctx context.Context, b *bench) error {
 	b.both("  processor time of an answer, before a check", before, "%.0f µs")
 	b.both("  after a check", after, "%.0f µs")
 	b.bothAtMost("  after beside before", ratios(after, before), 1.25, "%.2f times")
-	b.note("(the aim is no change, with a quarter for noise)")
+	b.note("(the aim is the same time, with a quarter more for noise)")
 	return nil
 }
 
