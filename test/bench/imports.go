@@ -46,6 +46,9 @@ func imports(ctx context.Context, b *bench) error {
 		took[today] = "stopped"
 	}
 	b.bothJudged(fmt.Sprint(full, " nodes, which fill the list"), took, "at most 60 s", !late && c.took <= time.Minute)
+	if !late {
+		b.figure(fmt.Sprint(full, " nodes, processor time"), fmt.Sprintf("%.2f s", c.cpu.Seconds()))
+	}
 	b.note("(processor time is that of the agent and the command; %s would need minutes for a full list)", baseline)
 	return nil
 }
