@@ -169,7 +169,8 @@ const MaxPeriods = 12
 // StatusQuery has the options of a status request. The zero StatusQuery is a live sweep of all nodes.
 type StatusQuery struct {
 	Cached bool // use the last background sweep
-	// Within is how long the caller waits, or 0 if unknown. Nodes not pinged in that time are Unjudged.
+	// Within is how long the caller waits, or 0 if unknown. Nodes not pinged in that time are Unjudged, unless
+	// NodeStatus.Background is set.
 	Within time.Duration
 	Nodes  []string // names to ping, ignoring unlisted ones; empty means all
 }
@@ -207,6 +208,9 @@ type NodeStatus struct {
 	// their servers don't block the agents. It is 0 for a new result. Any node that loses packets has an Age while its
 	// last answer stands in for a missed ping.
 	Age time.Duration
+	// Background is set if a live check had no time for the node, and the status is what the background sweeps know. Age
+	// is then set for every kind of node.
+	Background bool
 	// AnswersPing is set if the node's server answered ICMP echo in this sweep, however old the result is. It is not sent.
 	AnswersPing bool
 	// ReportedBy names the agents whose result this is, if the queried agent has none of its own for a node without an
