@@ -71,6 +71,8 @@ type NodeStatus struct {
 	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // error margin of skew_ms; omitted if unknown
 	// MaybeDistant is set if the round trip may be longer than the ping timeout.
 	MaybeDistant bool `json:"maybe_distant,omitempty"`
+	// Background is set if the check had no time for the node. AgeMS is then set for every kind of node.
+	Background bool `json:"background,omitempty"`
 	// Goodbye is the stop announcement of a node that is not online, if it sent one.
 	Goodbye  *awa.Goodbye      `json:"goodbye,omitempty"`
 	Flapping int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
@@ -132,6 +134,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
+		Background: n.Background,
 	}
 }
 
@@ -161,6 +164,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
+			Background: n.Background,
 		}
 	}
 	return s
