@@ -30,7 +30,7 @@ func ageText(age time.Duration) string {
 func (r Result) probedText(n awa.NodeStatus) string {
 	age := ageText(r.age(n))
 	switch {
-	case age == "":
+	case age == "", n.Background: // backgroundText has that age
 		return ""
 	case n.Cause() == awa.CausePortClosed:
 		return "probed " + age + ", " + diagnosis.ClosedPortRetry
@@ -61,7 +61,10 @@ func watchedText(n awa.NodeStatus) string {
 }
 
 // hasRTT reports whether the round trip of an online node is known.
-func hasRTT(n awa.NodeStatus) bool { return n.RTT > 0 || len(n.ReportedBy) == 0 }
+func hasRTT(n awa.NodeStatus) bool {
+	isSecondHand := len(n.ReportedBy) > 0 || n.Background
+	return n.RTT > 0 || !isSecondHand
+}
 
 // joinNotes joins the notes that are not empty.
 func joinNotes(notes ...string) string {

@@ -36,6 +36,14 @@ type object struct {
 	Mesh       *mesh           `json:"mesh,omitempty"`     // with --mesh
 	Nodes      *[]objectNode   `json:"nodes,omitempty"`    // the selected ones
 	Errors     []objectError   `json:"errors,omitempty"`
+
+	Background *objectBackground `json:"background,omitempty"`
+}
+
+// objectBackground counts the nodes whose status is from the background checks.
+type objectBackground struct {
+	Nodes   int     `json:"nodes"`
+	AgeMaxS float64 `json:"age_max_s"`
 }
 
 type objectCounts struct {
@@ -75,6 +83,8 @@ type objectNode struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 	Crash    *objectCrash      `json:"crash,omitempty"`     // its last unexpected reboot
 	Loss     *objectLoss       `json:"loss,omitempty"`      // if it is measured
+	// Background is set if the check had no time for the node. AgeS is then set for every kind of node.
+	Background bool `json:"background,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -164,6 +174,9 @@ func JSON(w io.Writer, r Result) error {
 		o.TookS = new(st.Took.Seconds())
 		o.Counts = new(objectCounts(r.Counts))
 		o.Nodes = new(r.objectNodes())
+		if nodes, oldest := r.fromBackground(); nodes > 0 {
+			o.Background = &objectBackground{nodes, oldest.Seconds()}
+		}
 		if r.ShowMesh {
 			o.Mesh = new(r.mesh())
 		}
@@ -196,7 +209,7 @@ func (r Result) objectNodes() []objectNode {
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
-			Loss: newObjectLoss(n),
+			Loss: newObjectLoss(n), Background: n.Background,
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}

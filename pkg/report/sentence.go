@@ -57,6 +57,7 @@ func (r Result) text(room int) string {
 	if r.named && len(r.Status.Nodes) == 1 { // a host check
 		total = r.nodeText(r.Status.Nodes[0])
 	}
+	total = joinNotes(total, r.backgroundText())
 	parts, leftOut := r.sentences()
 	suffix := ""
 	switch {
