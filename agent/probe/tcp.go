@@ -15,6 +15,8 @@ import (
 const (
 	// minAttempt is the least time for an attempt, however impatient its caller is, because the result is reused.
 	minAttempt = 2 * time.Second
+	// fullAttempt is the time for an attempt whose caller has less than minAttempt. Patient callers join that attempt.
+	fullAttempt = 3 * time.Second
 	// forgetAfter is how long a server is remembered after its next attempt was due.
 	forgetAfter = 10 * time.Minute
 )
@@ -128,8 +130,8 @@ func (t *tcp) await(ctx context.Context, s *server, done func(Result)) {
 
 // begin begins an attempt. The caller holds mu.
 func (t *tcp) begin(s *server, deadline time.Time) {
-	if earliest := time.Now().Add(minAttempt); deadline.Before(earliest) {
-		deadline = earliest
+	if time.Until(deadline) < minAttempt {
+		deadline = time.Now().Add(fullAttempt)
 	}
 	s.running = &sharedAttempt{deadline: deadline}
 	isEarly := !s.isDue(time.Now())
