@@ -84,7 +84,8 @@ func (p *ping) probed(r probe.Result) {
 	st.AnswersPing = r.AnswersPing
 	st = p.weigh(st)
 	st.Since = s.w.cfg.Clock()
-	wasHurried := timedOut && p.timeout < s.timeoutOf(p.i)/2
+	hadLittleTime := s.isHurried(p.i) || p.timeout < s.timeoutOf(p.i)/2
+	wasHurried := timedOut && hadLittleTime
 	if s.assigned[p.i] != nil && !wasHurried {
 		st = s.noteOwn(st, r.InDoubt)
 	}

@@ -36,8 +36,9 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	s.deadline = ends
 	s.pingAll(s.indices(s.needsProbe))
 	all := make([]awa.Opinion, 0, len(s.statuses))
-	for _, st := range s.statuses {
-		if !st.Since.IsZero() {
+	for i, st := range s.statuses {
+		provesNothing := s.starved[i] && s.timedOut[i]
+		if !st.Since.IsZero() && !provesNothing {
 			all = append(all, w.opinionOf(st))
 		}
 	}

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -40,16 +41,24 @@ func (s *sweep) pingOrAsk(nodes []int) {
 	own, queues := s.divide(nodes)
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
-	asked := make(chan struct{})
-	go func() {
-		defer close(asked)
-		s.inquire(ctx, queues, s.timeForOpinions())
-	}()
+	patient := map[int][]awa.Node{}
+	hurried := map[int][]awa.Node{}
+	for i, queue := range queues {
+		if s.isHurried(i) {
+			hurried[i] = queue
+		} else {
+			patient[i] = queue
+		}
+	}
+	within := s.timeForOpinions()
+	var asking sync.WaitGroup
+	asking.Go(func() { s.inquire(ctx, patient, within) })
+	asking.Go(func() { s.inquire(s.ctx, hurried, min(within, hurriedPing)) })
 	s.pingAll(own)
-	if s.reachesAll(queues) {
+	if s.reachesAll(patient) {
 		cancel()
 	}
-	<-asked
+	asking.Wait()
 	s.judge(slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !s.isReached(i) }))
 }
 
@@ -76,7 +85,7 @@ func (s *sweep) divide(nodes []int) (own []int, queues map[int][]awa.Node) {
 			}
 		}
 		queues[i] = s.unaskedOf(i, reach.witness)
-		if reach.isOffline {
+		if reach.isOffline && !s.isHurried(i) {
 			queues[i] = append(queues[i], s.sparesInTurn(i, reach)...)
 		}
 	}

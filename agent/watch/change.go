@@ -36,6 +36,8 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	var restart awa.EventKind
 	if st.Verdict == awa.Online && st.Told == 0 {
 		g.rtt = st.RTT
+		g.skew = st.Skew
+		g.skewError = st.SkewError
 	}
 	if st.Verdict == awa.Online && st.Self != nil {
 		g.checks.update(st.Checks, at, g.self != nil)

@@ -17,13 +17,16 @@ const (
 
 // awaitOvertime returns the result of an attempt to ping an agent. If the attempt is in overtime, it waits for the
 // result, because otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping
-// timeout for each round trip at most, and never beyond the sweep's deadline.
+// timeout for each round trip at most, never beyond the sweep's deadline, and not for a hurried node.
 func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt {
 	pending, inOvertime := errors.AsType[awa.Overtime](err)
 	if !inOvertime {
 		return p.attemptResult(start, self, err)
 	}
 	deadline := p.began.Add(setUpTrips * p.timeout)
+	if p.s.isHurried(p.i) {
+		deadline = p.began.Add(p.timeout)
+	}
 	if ends := p.s.deadline; !ends.IsZero() && ends.Before(deadline) {
 		deadline = ends
 	}

@@ -54,6 +54,22 @@
 // but only while the reported nodes that it did ping fail too. Accepted reports are never passed on, so a false
 // rumor ends when its source stops.
 //
+// # Checks
+//
+// A check is a sweep that a caller waits for (SweepShared, SweepNamed). It relies on the fresh results (isFresh) of the
+// background sweeps in two ways.
+//
+// It hurries the nodes that are known to be down or under maintenance: their pings and second opinions take less than a
+// second. An answer counts as usual. Silence is not recorded, and makes no node offline that wasn't (withholdHurried).
+//
+// A node for which it has no time gets its known status (useKnown). That is online only if no agent misses the node, and
+//
+//   - it has answered this process at its present address, or
+//   - it is in the shares of two agents that have answered, and have had time to ping it, and no agent calls it ailing.
+//
+// The other nodes are therefore pinged first (inOrder). A timeout that overload can explain counts as a lack of time,
+// unless another agent confirms it (doubtSilence).
+//
 // # Invariants
 //
 //   - A fault in this process never makes a node look down. A sweep is repeated if the process was paused (pulse),

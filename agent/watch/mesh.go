@@ -28,17 +28,22 @@ func (s *sweep) missing() []uint64 {
 // ailing returns the ids of at most awa.MaxSees nodes that answered with a health code or a check that is not OK or flaps.
 func ailing(nodes []awa.NodeStatus) []uint64 {
 	var ids []uint64
-	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK || c.Flapping > 0 }
-	for _, n := range nodes {
-		if n.Verdict != awa.Online || n.Self == nil {
-			continue
-		}
-		hasCrashed := n.Self.Crash.Warns(time.Unix(n.Self.Time, 0))
-		if hasCrashed || n.Loss.IsLossy() || len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK) {
-			ids = append(ids, n.Node.ID)
+	for i := range nodes {
+		if isAiling(&nodes[i]) {
+			ids = append(ids, nodes[i].Node.ID)
 		}
 	}
 	return ids[:min(len(ids), awa.MaxSees)]
+}
+
+// isAiling reports whether a node answered with a problem.
+func isAiling(n *awa.NodeStatus) bool {
+	if n.Verdict != awa.Online || n.Self == nil {
+		return false
+	}
+	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK || c.Flapping > 0 }
+	hasCrashed := n.Self.Crash.Warns(time.Unix(n.Self.Time, 0))
+	return hasCrashed || n.Loss.IsLossy() || len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK)
 }
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.

@@ -46,27 +46,55 @@ func (s *sweep) failed() []int {
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
 	failed := slices.DeleteFunc(s.failed(), func(i int) bool { return s.assigned[i] != nil })
-	unreached := s.unreached()
+	hurried, patient := s.splitHurried(failed)
+	hurriedUnreached, unreached := s.splitHurried(s.unreached())
 	peers := s.peers()
-	requests := s.requests(s.withoutOpinion(failed, peers), peers)
+	within := s.timeLeft()
+	rounds := []*round{
+		s.newRound(patient, peers, within),
+		s.newRound(hurried, peers, min(within, hurriedOpinions)),
+	}
 
-	var answering []int
 	var all sync.WaitGroup
 	all.Go(s.prepareSecondStep(unreached))
-	all.Go(func() { answering = s.pingSilent(failed) })
-	errs := s.gather(requests)
+	for _, r := range rounds {
+		all.Go(func() { r.answering = s.pingSilent(r.nodes, r.within) })
+		all.Go(func() { r.errs = s.gather(r.requests, r.within) })
+	}
 	all.Wait()
 
-	s.discardIfShortage(requests, errs)
+	for _, r := range rounds {
+		s.discardIfShortage(r.requests, r.errs)
+		for _, i := range r.answering {
+			s.statuses[i].Symptom = awa.CauseOnlyPing
+		}
+	}
 	s.judge(unreached)
-	for _, i := range answering {
-		s.statuses[i].Symptom = awa.CauseOnlyPing
+	s.judgeHurried(hurriedUnreached)
+	for _, i := range hurried {
+		if s.hurried[i] == knownDown && s.opinions[i].asked == 0 && len(peers) > 0 { // they had too little time
+			s.opinions[i] = s.w.knownOpinion(s.nodes[i])
+		}
 	}
 	for _, i := range failed {
 		if !s.statuses[i].Since.IsZero() {
 			s.applyOpinion(i)
 		}
 	}
+}
+
+// round is the second opinions on failed nodes that have the same time for them.
+type round struct {
+	nodes    []int
+	within   time.Duration
+	requests []request
+
+	errs      []error // of the requests
+	answering []int   // the nodes whose servers answer ICMP echo
+}
+
+func (s *sweep) newRound(nodes []int, peers []peer, within time.Duration) *round {
+	return &round{nodes: nodes, within: within, requests: s.requests(s.withoutOpinion(nodes, peers), peers)}
 }
 
 // withoutOpinion returns those of the failed nodes that need a new opinion. A background sweep reuses recent ones.
@@ -116,8 +144,7 @@ func (s *sweep) isWithdrawn(o opinion, n awa.Node) bool {
 }
 
 // gather makes the requests all at once, and adds the answers to s.opinions. It returns each request's error.
-func (s *sweep) gather(requests []request) []error {
-	within := s.timeLeft()
+func (s *sweep) gather(requests []request, within time.Duration) []error {
 	ctx, cancel := context.WithTimeout(s.ctx, within)
 	defer cancel()
 	answers, errs := s.w.ask(ctx, requests, lessRoundTrip(within))

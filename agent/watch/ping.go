@@ -41,6 +41,9 @@ func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration
 	p := &ping{s: s, i: i, began: time.Now(), timeout: s.timeoutOf(i), hold: hold, held: true,
 		release: release, done: done}
 	s.pingedAt[i] = p.began
+	if s.isHurried(i) {
+		p.timeout = min(p.timeout, hurriedPing)
+	}
 	if !s.deadline.IsZero() {
 		p.timeout = max(min(p.timeout, s.deadline.Sub(p.began)), 0)
 	}
@@ -90,8 +93,10 @@ func (p *ping) onTimer() {
 	if !p.held && !mayRetry {
 		return // it can only wait for its answer
 	}
+	isBusy := w.cfg.Busy()
+	p.s.starved[p.i] = isBusy && mayRetry
 	switch {
-	case w.cfg.Busy():
+	case isBusy:
 		p.timer.Reset(permitTime / 16)
 	case p.held:
 		p.held = false
@@ -195,7 +200,15 @@ func (p *ping) conclude(a attempt) {
 }
 
 // isTooShort reports whether the ping's time is too short for silence to prove anything.
-func (p *ping) isTooShort() bool { return p.timeout < p.s.w.cfg.PingTimeout/4 }
+func (p *ping) isTooShort() bool {
+	switch p.s.hurried[p.i] {
+	case knownDown:
+		return p.timeout < min(hurriedPing, p.s.w.cfg.PingTimeout/4)
+	case inMaintenance:
+		return p.timeout < p.s.timeoutOf(p.i)
+	}
+	return p.timeout < p.s.w.cfg.PingTimeout/4
+}
 
 // timedOut returns the status of a node whose ping ran out of time, whichever error ended it.
 func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
@@ -222,5 +235,8 @@ func (p *ping) answered(st *awa.NodeStatus, a attempt) {
 	st.RTT = a.rtt
 	st.Checks = a.self.Checks
 	st.Skew, st.SkewError = skewOf(*a.self, a.at, a.rtt)
+	if p.s.suspects != nil {
+		p.s.suspects.add(a.self)
+	}
 	p.s.w.cfg.Heard(st.Node, *a.self)
 }

@@ -13,6 +13,8 @@ type scope struct {
 	// background makes the sweep reuse recent second opinions. Unless only is set, it also leaves most nodes of a
 	// long list to other agents, see runShare.
 	background bool
+	// isCheck is set if a caller waits for the sweep, which may then rely on the background sweeps, see planCheck.
+	isCheck bool
 	// only selects the nodes to ping. nil means all nodes.
 	only func(awa.Node) bool
 	// before is the previous status of all nodes. It is used if only is set.
@@ -84,9 +86,22 @@ func (w *Watcher) roundTimeLimit(within time.Duration) time.Duration {
 	return max(within.Truncate(step), min(within, step))
 }
 
-// lacksSecondOpinion reports whether a node failed and got no second opinion.
+// lacksSecondOpinion reports whether a node that was not hurried failed and got no second opinion.
 func (result Result) lacksSecondOpinion() bool {
 	return slices.ContainsFunc(result.Nodes, func(n awa.NodeStatus) bool {
-		return n.Verdict != awa.Online && n.Asked == 0 && !n.NotChecked()
+		return n.Verdict != awa.Online && n.Asked == 0 && !n.NotChecked() && !result.hurried[n.Node.ID]
 	})
+}
+
+// answerTimePerNode is how long it takes to record, encode and send the status of one node on a busy server.
+const answerTimePerNode = 60 * time.Microsecond
+
+// answerTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
+// the caller's own margin.
+func (w *Watcher) answerTime(sc scope, within time.Duration) time.Duration {
+	nodes := len(w.cfg.Nodes())
+	if sc.only != nil || nodes <= awa.WatchAllMost {
+		return 0
+	}
+	return min(time.Duration(nodes)*answerTimePerNode, within/4)
 }

@@ -266,6 +266,7 @@ func (s *sweep) fillUnpinged() {
 			if g := s.w.sightings[v.id]; g != nil { // nil if it has just left the list
 				if v.away && r.isMissed() {
 					g.confirmedAt = now
+					g.checkedAt = s.began
 				}
 				*st = g.last()
 			}

@@ -15,6 +15,9 @@ type sighting struct {
 	// sent by its Instance.
 	awa.Sighting
 
+	node        awa.Node  // the entry that the last result is for
+	checkedAt   time.Time // start of the last sweep or ping that supported the verdict
+	reachedAt   time.Time // start of the last answered ping; zero after a failure
 	heldSince   time.Time // start of the verdict in this run; zero if not seen in this run
 	confirmedAt time.Time // when the verdict was last confirmed
 	pingedAt    time.Time // start of the ping that set confirmedAt
@@ -32,6 +35,8 @@ type sighting struct {
 	answeredAt  time.Time     // when it last answered in this run
 	self        *awa.Self     // its last answer to this agent; nil if none
 	rtt         time.Duration // of that answer
+	skew        time.Duration // likewise
+	skewError   time.Duration // likewise
 	opinion     opinion       // second opinions from the last update
 	withheld    *awa.Event    // the away event, held back while its agent may be restarting
 	ownOutage   bool          // the verdict began while this agent was probably cut off
@@ -126,6 +131,7 @@ func (w *Watcher) recordSweep(s *sweep) {
 			w.sightings[st.Node.ID] = g
 		}
 		if !s.pingedAt[i].Before(g.pingedAt) { // otherwise update keeps the result of a newer sweep
+			g.noteResult(st, s.pingedAt[i])
 			g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
 			if s.isAgentless(i) {
 				g.probedAt = s.pingedAt[i].Add(-st.Age)

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"sync"
+	"time"
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
@@ -10,12 +11,12 @@ import (
 
 // pingSilent sends ICMP echo to the servers of the given nodes whose agents were silent, and returns those that answer.
 // That tells a firewall or a hung server from one that is off. It never changes a verdict.
-func (s *sweep) pingSilent(failed []int) (answering []int) {
+func (s *sweep) pingSilent(failed []int, within time.Duration) (answering []int) {
 	ping := s.w.cfg.Agentless[awa.KindPing]
 	if ping == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, min(s.timeLeft(), s.w.cfg.PingTimeout/2))
+	ctx, cancel := context.WithTimeout(s.ctx, min(within, s.w.cfg.PingTimeout/2))
 	defer cancel()
 	var mu sync.Mutex
 	var pings sync.WaitGroup

@@ -49,6 +49,7 @@ type siteAgent struct {
 	blind      bool // it has no route to the host
 	cantPing   bool
 	lacksFiles atomic.Bool          // it has no descriptor for a probe
+	connects   atomic.Int64         // how many connections to the host it began
 	swept      func(awa.NodeStatus) // gets the host's status from each background sweep
 
 	watcher *watch.Watcher // nil while it is dead; site.mu guards it
@@ -234,6 +235,7 @@ func (a *siteAgent) send(isSYN bool) hostState {
 
 // connect is a probe.Connect. Like a kernel, it repeats its SYN every second.
 func (a *siteAgent) connect(ctx context.Context, _ string, _ []awa.Port, done func(error)) {
+	a.connects.Add(1)
 	go func() {
 		if a.lacksFiles.Load() {
 			done(silence(awa.ErrShortage))

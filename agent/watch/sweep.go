@@ -29,6 +29,11 @@ type sweep struct {
 	assigned  map[int]*assignment  // those of them that not every agent may probe
 	rosters   map[rosterKey]*roster
 
+	// Only planCheck sets these.
+	usesKnown bool          // see useKnown
+	hurried   map[int]hurry // by index
+	suspects  *suspects     // nil if the order of the pings doesn't matter
+
 	short atomic.Pointer[error] // why some nodes could not be pinged
 
 	// One element for each node, written by its ping.
@@ -36,6 +41,7 @@ type sweep struct {
 	pingedAt []time.Time      // when each ping began; zero without one
 	timedOut []bool           // whether it ran out of time while it waited for the node
 	excused  []bool           // whether its last answer stands in for a missed ping
+	starved  []bool           // whether it ran out of time while this process was still busy
 	opinions []opinion        // second opinions; zero if none was requested
 }
 
@@ -71,6 +77,7 @@ func newSweep(ctx context.Context, w *Watcher, sc scope) *sweep {
 	s.opinions = make([]opinion, n)
 	s.timedOut = make([]bool, n)
 	s.excused = make([]bool, n)
+	s.starved = make([]bool, n)
 	if !sc.due.IsZero() {
 		timeout := w.cfg.PingTimeout
 		within := sc.due.Sub(s.began)
@@ -152,7 +159,7 @@ func (s *sweep) pingAll(nodes []int) {
 		<-s.w.open
 		pings.Done()
 	}
-	for _, i := range nodes {
+	for i := range s.inOrder(nodes) {
 		if free == 0 {
 			select {
 			case permit = <-returned:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -139,6 +140,7 @@ type Watcher struct {
 	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
 	sharedFrom uint64
+	listAge    listAge
 	due        time.Time // when the background sweep should end; zero if Run is not running
 }
 
@@ -194,6 +196,8 @@ type Result struct {
 	missing []uint64 // see sweep.missing
 	share   bool     // see sweep.isShare
 	state   uint64   // of the list
+
+	hurried map[uint64]bool // see sweep.hurriedIDs
 }
 
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
@@ -219,6 +223,7 @@ func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
 		result.missing = union(result.missing, more.missing)
 		result.Pinged += more.Pinged
 		result.Shortage = more.Shortage
+		maps.Copy(result.hurried, more.hurried)
 	}
 	result.At = at
 	result.Took = time.Since(began)
@@ -231,21 +236,25 @@ func (w *Watcher) conclude(s *sweep) Result {
 	all := s.everyone()
 	setBehind(s.statuses, all, s.ours)
 	s.clearBehindOfExcused()
+	s.withholdHurried()
 	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.recordSweep(s)
 	}
 	if s.scope.background && s.scope.only == nil {
 		w.loss.Update(s.own, s.statuses)
 	}
+	isIsolated := isolated(all, s.ours) // by this sweep's own pings
+	s.useKnown()
 	s.addLoss()
 	return Result{
 		Nodes:    s.known(),
 		Pinged:   s.pinged(),
-		Isolated: isolated(all, s.ours),
+		Isolated: isIsolated,
 		Shortage: s.shortage(),
 		missing:  s.missing(),
 		share:    s.isShare(),
 		state:    s.ours.State,
+		hurried:  s.hurriedIDs(),
 	}
 }
 
@@ -261,10 +270,14 @@ func (w *Watcher) runSweep(ctx context.Context, sc scope) *sweep {
 }
 
 // sweepOnce runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
-// opinions only if isRepeat is set.
+// opinions only if isRepeat is set. If there is no time for a repeat, it doubts the failures instead, and late is 0.
 func (w *Watcher) sweepOnce(ctx context.Context, sc scope, isRepeat bool) (s *sweep, late time.Duration) {
 	s = newSweep(ctx, w, sc)
+	if sc.background {
+		w.noteState(s.ours.State)
+	}
 	s.skipResting()
+	s.planCheck()
 	p := w.startPulse()
 	defer p.stop()
 	if s.isShare() {
@@ -278,14 +291,21 @@ func (w *Watcher) sweepOnce(ctx context.Context, sc scope, isRepeat bool) (s *sw
 		return s, 0
 	}
 	late = p.lateness()
-	if late < w.tooLate() || isRepeat {
+	if late < w.tooLate() || isRepeat || !s.hasTimeToRepeat() {
 		s.askOthers()
 		late = p.lateness()
 	}
-	if late < w.tooLate() || ctx.Err() != nil {
+	wasLate := late >= w.tooLate()
+	s.doubtSilence(wasLate)
+	if !wasLate || ctx.Err() != nil || !s.hasTimeToRepeat() {
 		return s, 0
 	}
 	return s, late
+}
+
+// hasTimeToRepeat reports whether another sweep could give its pings their full time, and ask for second opinions.
+func (s *sweep) hasTimeToRepeat() bool {
+	return s.scope.due.IsZero() || time.Until(s.scope.due) >= s.w.cfg.PingTimeout*3/2
 }
 
 // noneFailed reports whether no node failed.
@@ -296,8 +316,8 @@ func (s *sweep) noneFailed() bool {
 
 // SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
 // current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
-// caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
-// with a limit are running, further callers get a sweep without a limit.
+// caller's time limit, or 0 for none. Nodes that can't be pinged in time have what the background sweeps know, or
+// else are awa.Unjudged. While maxTimed sweeps with a limit are running, further callers get a sweep without a limit.
 func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
 	within = w.roundTimeLimit(within)
 	if within > 0 {
@@ -319,8 +339,9 @@ func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots ch
 		default:
 			return nil, nil
 		}
+		sc.isCheck = true
 		if within > 0 {
-			sc.due = time.Now().Add(within)
+			sc.due = time.Now().Add(within - w.answerTime(sc, within))
 		}
 		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
 		return w.sweepAndRecord(context.Background(), sc), nil

@@ -1,0 +1,307 @@
+package watch_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/awa"
+)
+
+// coldNet is a long list of agents on a simulated clock, of which the first is real. That one has a single processor,
+// and needs it for a handshake with each agent that it pings for the first time.
+type coldNet struct {
+	*testing.T
+	w         *watch.Watcher
+	handshake time.Duration
+	indices   map[string]int // by address
+
+	mu      sync.Mutex
+	list    []awa.Node
+	state   uint64
+	dead    map[uint64]bool
+	ailing  map[uint64]bool
+	answers []awa.Self // by index; what they report is as of the last call of spread
+	isWarm  map[string]bool
+	freeAt  time.Time // when the processor has done all handshakes that wait for it
+}
+
+func newColdNet(t *testing.T, n int) *coldNet {
+	c := &coldNet{T: t, list: nodes(n), state: 12, handshake: 5 * time.Millisecond, indices: map[string]int{},
+		dead: map[uint64]bool{}, ailing: map[uint64]bool{}, isWarm: map[string]bool{}, answers: make([]awa.Self, n)}
+	for i, node := range c.list {
+		c.indices[node.Addr()] = i
+	}
+	return c
+}
+
+// spread lets the other agents ping their shares. edit changes each answer afterwards.
+func (c *coldNet) spread(edit func(*awa.Self)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, n := range c.list {
+		self := selfOf(n)
+		self.Ping = true
+		self.Sees = []uint64{}
+		share := awa.WatchShareOf(n.UID, len(c.list))
+		for id := range c.dead {
+			if share.Has(id) {
+				self.Sees = append(self.Sees, id)
+			}
+		}
+		for id := range c.ailing {
+			if share.Has(id) {
+				self.Ailing = append(self.Ailing, id)
+			}
+		}
+		slices.Sort(self.Sees)
+		slices.Sort(self.Ailing)
+		if c.ailing[n.ID] {
+			self.Health = []awa.HealthCode{awa.NotReached}
+		}
+		edit(&self)
+		c.answers[i] = self
+	}
+}
+
+func asItIs(*awa.Self) {}
+
+// start runs the real agent until the test ends.
+func (c *coldNet) start(memory watch.Memory) {
+	cfg := baseConfig()
+	cfg.Pinger = c
+	cfg.Prober = c
+	cfg.Memory = memory
+	cfg.Busy = func() bool { return c.backlog() > 4*c.handshake }
+	cfg.Nodes = func() []awa.Node {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.list
+	}
+	cfg.Self = func() awa.Self {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		self := c.answers[0]
+		self.State = c.state
+		return self
+	}
+	c.w = watch.New(cfg)
+	var running sync.WaitGroup
+	running.Go(func() { c.w.Run(c.Context()) })
+	c.Cleanup(running.Wait)
+	synctest.Wait()
+}
+
+func (c *coldNet) backlog() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Until(c.freeAt)
+}
+
+func (c *coldNet) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i, exists := c.indices[addr]
+	if !exists || c.dead[c.list[i].ID] {
+		context.AfterFunc(ctx, func() { done(awa.Self{}, silence(ctx.Err())) })
+		return
+	}
+	takes := time.Millisecond
+	if fresh || !c.isWarm[addr] {
+		takes = max(time.Until(c.freeAt), 0) + c.handshake
+		c.freeAt = time.Now().Add(takes)
+		c.isWarm[addr] = true
+	}
+	self := c.answers[i]
+	go func() {
+		if err := wait(ctx, takes); err != nil {
+			done(awa.Self{}, &awa.PingError{Stage: awa.StageTLS, Err: err})
+			return
+		}
+		done(self, nil)
+	}()
+}
+
+func (c *coldNet) Probe(ctx context.Context, _ string, ids []uint64, within time.Duration) (all []awa.Opinion, _ error) {
+	err := wait(ctx, within)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range ids {
+		o := awa.Opinion{ID: id, Verdict: awa.Online}
+		if _, exists := c.indices[c.list[id-1].Addr()]; c.dead[id] || !exists {
+			o = awa.Opinion{ID: id, Verdict: awa.Offline, Stage: awa.StageConnect}
+		}
+		all = append(all, o)
+	}
+	return all, err
+}
+
+// tally counts the nodes of a check.
+type tally struct{ background, unjudged int }
+
+// check makes a check, and compares each verdict with the truth.
+func (c *coldNet) check() (count tally) {
+	c.Helper()
+	r := c.w.SweepShared(0, checkTime)
+	if r.Took > checkTime {
+		c.Errorf("the check took %v", r.Took)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, st := range r.Nodes {
+		_, exists := c.indices[st.Node.Addr()]
+		want := awa.Online
+		if c.dead[st.Node.ID] || !exists {
+			want = awa.Offline
+		}
+		showsAilment := st.Self != nil && len(st.Self.Health) > 0
+		switch {
+		case st.Verdict == awa.Unjudged:
+			count.unjudged++
+		case st.Verdict != want:
+			c.Fatalf("%s is %s, want %s; from the background: %v", st.Node.Name, statusText(st), want, st.Background)
+		case want == awa.Online && c.ailing[st.Node.ID] != showsAilment:
+			c.Fatalf("%s shows a health code: %v", st.Node.Name, showsAilment)
+		case st.Background && (st.Age <= 0 || st.Age > 30*time.Second):
+			c.Fatalf("the result for %s is %v old", st.Node.Name, st.Age)
+		case st.Background:
+			count.background++
+		}
+	}
+	return count
+}
+
+// AWA_TEST_SEEDS is the number of random clusters.
+func TestKnown_random(t *testing.T) {
+	seeds, _ := strconv.Atoi(os.Getenv("AWA_TEST_SEEDS"))
+	for seed := range max(seeds, 3) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(uint64(seed), 0))
+				c := newColdNet(t, 1200+random.IntN(600))
+				pick := func() uint64 { return uint64(2 + random.IntN(len(c.list)-1)) }
+				for range random.IntN(30) {
+					c.dead[pick()] = true
+				}
+				for range random.IntN(30) {
+					c.ailing[pick()] = true
+				}
+				c.spread(asItIs)
+				c.start(newMemory())
+				advance(time.Duration(random.IntN(3)*random.IntN(8000)) * time.Millisecond)
+
+				last := c.check()
+				if last.unjudged > 0 || last.background == 0 {
+					t.Errorf("the first check: %+v, want a verdict for all, and some from the background", last)
+				}
+				for range 4 {
+					if last = c.check(); last.unjudged > 0 {
+						t.Errorf("a later check: %+v", last)
+					}
+				}
+				if last.background > 0 {
+					t.Errorf("the fifth check: %+v, want all nodes pinged", last)
+				}
+			})
+		})
+	}
+}
+
+func TestKnown_uselessReports(t *testing.T) {
+	for name, edit := range map[string]func(*awa.Self){
+		"before their first sweep": func(s *awa.Self) { s.Sees = nil },
+		"released agents":          func(s *awa.Self) { s.Ping = false },
+		"another history":          func(s *awa.Self) { s.Cluster = "" },
+		"an older list":            func(s *awa.Self) { s.State = 11 },
+		"cut lists":                func(s *awa.Self) { s.Ailing = slices.Repeat([]uint64{1}, awa.MaxSees) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newColdNet(t, 1200)
+				c.spread(func(s *awa.Self) {
+					if s.Name != "n1" {
+						edit(s)
+					}
+				})
+				memory := newMemory()
+				var stored []awa.Sighting
+				for _, n := range c.list {
+					stored = append(stored, awa.Sighting{ID: n.ID, UID: n.UID, Verdict: awa.Online, Since: time.Now()})
+				}
+				if err := memory.Remember(stored, nil); err != nil {
+					t.Fatal(err)
+				}
+				c.start(memory)
+				count := c.check()
+				if neverPinged := len(c.list) - len(c.isWarm); count.unjudged < neverPinged-100 || count.unjudged == 0 {
+					t.Errorf("%+v, but %d nodes were never pinged", count, neverPinged)
+				}
+			})
+		})
+	}
+}
+
+// Neither this agent's answers from the old address count, nor the silence of agents that have yet to ping the new one.
+func TestKnown_movedNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColdNet(t, 1200)
+		c.spread(asItIs)
+		c.start(newMemory())
+		c.check()
+		c.mu.Lock()
+		c.state++
+		c.list = slices.Clone(c.list)
+		for i := 100; i < 1200; i++ {
+			c.list[i].Changed = c.state
+			c.list[i].Port++
+			if i < 1000 {
+				c.indices[c.list[i].Addr()] = i
+			}
+		}
+		c.mu.Unlock()
+		c.spread(func(s *awa.Self) { s.State = 13 })
+		if count := c.check(); count.unjudged < 200 {
+			t.Errorf("%+v, want the moved nodes that had no time unjudged", count)
+		}
+	})
+}
+
+func TestKnown_eachCheckConnectsToOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColdNet(t, 1200)
+		c.spread(func(s *awa.Self) { s.Sees = nil })
+		c.start(newMemory())
+		var last tally
+		for range 4 {
+			last = c.check()
+			c.mu.Lock()
+			clear(c.isWarm) // no connection is kept
+			c.mu.Unlock()
+		}
+		if last.unjudged > 0 {
+			t.Errorf("the fourth check: %+v", last)
+		}
+	})
+}
+
+// The handshakes that a check begins with take longer than a ping may.
+func TestKnown_overloadKillsNoNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColdNet(t, 600)
+		c.spread(asItIs)
+		c.start(newMemory())
+		advance(4 * time.Second)
+		c.mu.Lock()
+		c.handshake = 50 * time.Millisecond
+		c.mu.Unlock()
+		c.check()
+	})
+}
