@@ -187,11 +187,11 @@ func (b *bench) tlsSweeps(ctx context.Context, k *keys) (err error) {
 // of an awa-agent by its resident memory, of a client by its heap and stacks.
 func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	const conns = 1000
-	what, args := "plain", []string{"--first"}
+	what := "plain"
 	if k != nil {
-		what, args = "TLS", append(args, "--key-file", k.file())
+		what = "TLS"
 	}
-	a, err := startAgent(ctx, b, what, args...)
+	a, err := startAgent(ctx, b, what, k, "--first")
 	if err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	if err := open(100); err != nil { // warm up, to exclude one-time allocations
 		return err
 	}
-	agent, err := rss(a.cmd.Process.Pid)
+	agent, err := rss(a.pid())
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 	if err := open(conns); err != nil {
 		return err
 	}
-	after, err := rss(a.cmd.Process.Pid)
+	after, err := rss(a.pid())
 	if err != nil {
 		return err
 	}
