@@ -22,6 +22,8 @@ type coldNet struct {
 	*testing.T
 	w         *watch.Watcher
 	handshake time.Duration
+	stallsAt  awa.Stage      // where a ping is when it times out in the queue
+	isMute    bool           // no agent gives second opinions
 	indices   map[string]int // by address
 
 	mu      sync.Mutex
@@ -35,8 +37,9 @@ type coldNet struct {
 }
 
 func newColdNet(t *testing.T, n int) *coldNet {
-	c := &coldNet{T: t, list: nodes(n), state: 12, handshake: 5 * time.Millisecond, indices: map[string]int{},
-		dead: map[uint64]bool{}, ailing: map[uint64]bool{}, isWarm: map[string]bool{}, answers: make([]awa.Self, n)}
+	c := &coldNet{T: t, list: nodes(n), state: 12, handshake: 5 * time.Millisecond, stallsAt: awa.StageTLS,
+		indices: map[string]int{},
+		dead:    map[uint64]bool{}, ailing: map[uint64]bool{}, isWarm: map[string]bool{}, answers: make([]awa.Self, n)}
 	for i, node := range c.list {
 		c.indices[node.Addr()] = i
 	}
@@ -123,7 +126,7 @@ func (c *coldNet) StartPing(ctx context.Context, addr string, fresh bool, done f
 	self := c.answers[i]
 	go func() {
 		if err := wait(ctx, takes); err != nil {
-			done(awa.Self{}, &awa.PingError{Stage: awa.StageTLS, Err: err})
+			done(awa.Self{}, &awa.PingError{Stage: c.stallsAt, Err: err})
 			return
 		}
 		done(self, nil)
@@ -132,6 +135,9 @@ func (c *coldNet) StartPing(ctx context.Context, addr string, fresh bool, done f
 
 func (c *coldNet) Probe(ctx context.Context, _ string, ids []uint64, within time.Duration) (all []awa.Opinion, _ error) {
 	err := wait(ctx, within)
+	if c.isMute {
+		return nil, context.DeadlineExceeded
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range ids {
@@ -294,14 +300,24 @@ func TestKnown_eachCheckConnectsToOtherNodes(t *testing.T) {
 
 // The handshakes that a check begins with take longer than a ping may.
 func TestKnown_overloadKillsNoNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newColdNet(t, 600)
-		c.spread(asItIs)
-		c.start(newMemory())
-		advance(4 * time.Second)
-		c.mu.Lock()
-		c.handshake = 50 * time.Millisecond
-		c.mu.Unlock()
-		c.check()
-	})
+	for _, stage := range []awa.Stage{awa.StageConnect, awa.StageTLS} {
+		for _, isMute := range []bool{false, true} {
+			t.Run(fmt.Sprint(stage, " ", isMute), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newColdNet(t, 600)
+					c.stallsAt = stage
+					c.isMute = isMute
+					c.spread(asItIs)
+					c.start(newMemory())
+					advance(4 * time.Second)
+					c.mu.Lock()
+					c.handshake = 50 * time.Millisecond
+					c.mu.Unlock()
+					for range 4 {
+						c.check()
+					}
+				})
+			})
+		}
+	}
 }

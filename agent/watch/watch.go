@@ -140,6 +140,7 @@ type Watcher struct {
 	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
 	sharedFrom uint64
+	crowdedAt  time.Time // when a check was last crowded, see sweep.isCrowded
 	listAge    listAge
 	due        time.Time // when the background sweep should end; zero if Run is not running
 }
