@@ -40,6 +40,9 @@ type ClientConfig struct {
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
 	KeepIdle time.Duration
+	// BriefStatus lets agents shorten the answers to ClusterStatus, which halves the time for a long list. Of each
+	// awa.NodeStatus.Self, only the fields that package report reads are then sure to be set.
+	BriefStatus bool
 	// Names caches host name lookups, and can be shared by clients. If it is nil, the client has its own cache.
 	Names *Names
 	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
@@ -109,6 +112,9 @@ func (c *Client) CloseIdle() { c.pool.close(false) }
 
 // decode reads an answer's JSON.
 func decode(r *response, to any) error {
+	if err := wire.Measure(r.body, to); err != nil {
+		return fmt.Errorf("%w (%v)", errNoAgent, err)
+	}
 	if err := json.Unmarshal(r.body, to); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
 			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(typeErr.Field),
@@ -148,6 +154,9 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	query := url.Values{}
 	if cached {
 		query.Set("cached", "1")
+	}
+	if c.cfg.BriefStatus {
+		query.Set("brief", "1") // released agents ignore it
 	}
 	if end, ok := ctx.Deadline(); ok && !cached {
 		// A partial answer in time is better than none.
@@ -273,6 +282,7 @@ func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit i
 		bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
 		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State, OldList: body.OldList}
+		a.Changes = slices.Grow(a.Changes, len(body.Changes))
 		for _, ch := range body.Changes {
 			a.Changes = append(a.Changes, awa.Change{ID: ch.ID, Action: ch.Action, Data: string(ch.Data)})
 		}
