@@ -321,3 +321,16 @@ func TestKnown_overloadKillsNoNode(t *testing.T) {
 		}
 	}
 }
+
+// As many agents taken at random would leave some nodes uncovered.
+func TestKnown_fewAnswersCoverAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColdNet(t, 4000)
+		c.handshake = 6 * time.Millisecond
+		c.spread(asItIs)
+		c.start(newMemory())
+		if count := c.check(); count.unjudged > 0 || count.background < 3500 {
+			t.Errorf("%+v, want nearly all from the background, and none unjudged", count)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package watch
 import (
 	"iter"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -102,5 +103,24 @@ func (s *sweep) byUrgency(nodes []int) []int {
 	}
 	w.mu.Unlock()
 	slices.SortFunc(others, func(i, j int) int { return reachedAt[i].Compare(reachedAt[j]) })
-	return append(urgent, others...)
+	unknown := sort.Search(len(others), func(k int) bool { return w.isFresh(reachedAt[others[k]]) })
+	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
+}
+
+// coverFirst moves a few agents to the front whose shares cover all the other nodes: some 700 of 10,000. Their answers
+// are enough for a verdict on all.
+func (s *sweep) coverFirst(nodes []int) []int {
+	var first, rest []int
+	planned := recentReports{settled: s.ours.State}
+	for _, i := range nodes {
+		if _, isCovered := planned.coverage(&s.nodes[i]); isCovered {
+			rest = append(rest, i)
+			continue
+		}
+		first = append(first, i)
+		if s.nodes[i].UID != "" {
+			planned.reporters = append(planned.reporters, reporter{share: awa.WatchShareOf(s.nodes[i].UID, s.agents())})
+		}
+	}
+	return append(first, rest...)
 }
