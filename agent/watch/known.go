@@ -22,13 +22,15 @@ func (w *Watcher) isFresh(at time.Time) bool {
 // sightingAt returns the sighting of n if this process made it where n is now, and otherwise nil. The caller holds w.mu.
 func (w *Watcher) sightingAt(n *awa.Node) *sighting {
 	g := w.sightingOf(*n)
-	if g == nil || g.heldSince.IsZero() {
-		return nil
-	}
-	if g.node.Changed != n.Changed && !isSameTarget(g.node, *n) {
+	if g == nil || g.heldSince.IsZero() || !g.isAt(n) {
 		return nil
 	}
 	return g
+}
+
+// isAt reports whether the last result is for the place where n is now.
+func (g *sighting) isAt(n *awa.Node) bool {
+	return g.node.Changed == n.Changed || isSameTarget(g.node, *n)
 }
 
 // isKnownAway reports whether a sighting, which may be nil, is a fresh failure. The caller holds w.mu.
@@ -47,6 +49,9 @@ func (w *Watcher) isKnownOnline(g *sighting) bool {
 
 // noteResult records when the result in st, whose ping began at the given time, was new.
 func (g *sighting) noteResult(st *awa.NodeStatus, ping time.Time) {
+	if !g.isAt(&st.Node) {
+		g.reachedAt = time.Time{} // reports must not carry an answer over to the new address
+	}
 	g.node = st.Node
 	g.checkedAt = ping
 	switch {

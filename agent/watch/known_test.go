@@ -261,7 +261,9 @@ func TestKnown_movedNodes(t *testing.T) {
 		c := newColdNet(t, 1200)
 		c.spread(asItIs)
 		c.start(newMemory())
-		c.check()
+		for range 3 { // all nodes answer at their old addresses
+			c.check()
+		}
 		c.mu.Lock()
 		c.state++
 		c.list = slices.Clone(c.list)
@@ -274,6 +276,7 @@ func TestKnown_movedNodes(t *testing.T) {
 		}
 		c.mu.Unlock()
 		c.spread(func(s *awa.Self) { s.State = 13 })
+		advance(5 * time.Second) // a background sweep takes the moved nodes for online, because nobody misses them
 		if count := c.check(); count.unjudged < 200 {
 			t.Errorf("%+v, want the moved nodes that had no time unjudged", count)
 		}
