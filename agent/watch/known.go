@@ -65,7 +65,7 @@ func (g *sighting) noteResult(st *awa.NodeStatus, ping time.Time) {
 	}
 }
 
-// useKnown gives the nodes that a check had no time for the status that the background sweeps know, if that is fresh.
+// useKnown fills in the nodes that a check had no time for, if the background sweeps have a fresh status.
 // It must follow recordSweep, so that the reports in this sweep's answers count.
 func (s *sweep) useKnown() {
 	unjudged := s.indices(func(i int) bool { return s.statuses[i].Verdict == awa.Unjudged && !s.statuses[i].NotChecked() })

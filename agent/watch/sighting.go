@@ -130,6 +130,9 @@ func (w *Watcher) recordSweep(s *sweep) {
 			g = &sighting{Sighting: awa.Sighting{ID: st.Node.ID, UID: st.Node.UID}}
 			w.sightings[st.Node.ID] = g
 		}
+		if g.isOutrankedBy(st, s.pingedAt[i]) {
+			g.pingedAt = s.pingedAt[i]
+		}
 		if !s.pingedAt[i].Before(g.pingedAt) { // otherwise update keeps the result of a newer sweep
 			g.noteResult(st, s.pingedAt[i])
 			g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
@@ -156,6 +159,13 @@ func (w *Watcher) recordSweep(s *sweep) {
 	w.callLog.prune()
 	s.explain(changes)
 	w.report(changes)
+}
+
+// isOutrankedBy reports whether st is an answer, and the sighting only has later reports that agree with it. A share
+// sweep records those for all nodes, and would discard the answers to a long check beside it.
+func (g *sighting) isOutrankedBy(st *awa.NodeStatus, ping time.Time) bool {
+	isReportedOnline := g.Verdict == awa.Online && g.reporters > 0
+	return isReportedOnline && st.Verdict == awa.Online && st.Self != nil && ping.After(g.ownPingAt)
 }
 
 // persistent returns the part of a node's sighting that survives a restart.
