@@ -61,6 +61,7 @@ func TestDocument_http(t *testing.T) {
 	row("a request's body", maxBody, " bytes")
 	row("a handshake, and a whole request", readTimeout)
 	row("the time between two requests of a connection", idleTimeout)
+	row("the same with the cluster's key, or in a cluster without a key", memberIdleTimeout)
 	row("connections that have shown no key yet", all[stranger])
 	row("connections with a check key", all[awa.RoleCheck])
 	row("connections with the cluster's key", all[awa.RoleMember])

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -81,6 +82,17 @@ func (c *guarded) countAs(role awa.Role) {
 			"of", evicted.origin.String())
 		evicted.Close()
 	}
+}
+
+// SetReadDeadline lets only members wait longer than idleTimeout. fasthttp has one limit for all clients.
+func (c *guarded) SetReadDeadline(at time.Time) error {
+	c.guard.mu.Lock()
+	isMember := c.role == awa.RoleMember
+	c.guard.mu.Unlock()
+	if latest := time.Now().Add(idleTimeout); !isMember && at.After(latest) {
+		at = latest
+	}
+	return c.Conn.SetReadDeadline(at)
 }
 
 // evict removes and returns the oldest idle connection of the origin that has the most, or nil if the role has room. If

@@ -22,9 +22,11 @@ const (
 	// readTimeout applies to a whole request, and to the TLS handshake, for which fasthttp has no other limit.
 	readTimeout  = 5 * time.Second
 	writeTimeout = 30 * time.Second
-	idleTimeout  = 3 * time.Minute // must exceed the interval of sweeps, otherwise every sweep is cold
-	maxHeader    = 8 << 10
-	maxBody      = 1 << 20 // of a request
+	idleTimeout  = 3 * time.Minute
+	// memberIdleTimeout must exceed the time for which agents keep a connection, otherwise checks are cold.
+	memberIdleTimeout = 15 * time.Minute
+	maxHeader         = 8 << 10
+	maxBody           = 1 << 20 // of a request
 )
 
 // Limits for all clients together. An idle connection costs a file descriptor and 26 KiB, or 11 KiB without TLS.
@@ -97,7 +99,7 @@ func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
 		http: &fasthttp.Server{
 			ReadTimeout:           readTimeout,
 			WriteTimeout:          writeTimeout,
-			IdleTimeout:           idleTimeout,
+			IdleTimeout:           memberIdleTimeout, // see guarded.SetReadDeadline
 			ReadBufferSize:        maxHeader,
 			WriteBufferSize:       8 << 10, // fits a chunk of 4 KiB with its framing
 			ConnState:             onState,
