@@ -37,8 +37,8 @@ type ClientConfig struct {
 	// is enforced by closing idle connections. Attempts never wait. Here and for MaxOpen, a set-up that outlasts its
 	// ping counts as an idle connection.
 	MaxHeld int
-	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
-	// must be shorter than the server's idle time (3 minutes).
+	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It can be kept a sixteenth longer, and that
+	// should be within the server's idle time: 15 minutes for members, and 3 for other clients and in older agents.
 	KeepIdle time.Duration
 	// Names caches host name lookups, and can be shared by clients. If it is nil, the client has its own cache.
 	Names *Names
@@ -72,7 +72,7 @@ func NewClient(cfg ClientConfig) *Client {
 		cfg:   cfg,
 		names: cfg.Names,
 		pool: pool{
-			idle:     map[string][]*idleConn{},
+			idle:     map[string][]idleConn{},
 			maxIdle:  cmp.Or(cfg.MaxIdle, 2000),
 			room:     cmp.Or(cfg.MaxHeld, math.MaxInt),
 			keepIdle: cmp.Or(cfg.KeepIdle, 2*time.Minute),

@@ -21,7 +21,8 @@ type pool struct {
 	round    atomic.Int64        // counts the calls of close; read it before taking or opening a connection
 
 	mu      sync.Mutex
-	idle    map[string][]*idleConn // by address, the newest last
+	idle    map[string][]idleConn // by address, the newest last
+	expiry  *time.Timer           // calls expire; nil if no call is due
 	count   int
 	maxIdle int // idle connections in all
 	room    int // another limit on them, less the pending attempts
@@ -31,7 +32,7 @@ type pool struct {
 
 type idleConn struct {
 	net.Conn
-	expiry *time.Timer
+	since time.Time
 }
 
 // has reports whether there is an idle connection.
@@ -41,26 +42,44 @@ func (p *pool) has(addr string) bool {
 	return len(p.idle[addr]) > 0
 }
 
-// get returns the newest idle connection, or nil.
+// get returns the newest idle connection, or nil. It skips those that the kernel knows to be lost. Each would cost its
+// ping the wait for a second attempt, and a firewall that restarts drops thousands at once.
 func (p *pool) get(addr string) net.Conn {
+	for {
+		c, ok := p.takeNewest(addr)
+		if !ok {
+			return nil
+		}
+		if time.Since(c.since) < keepAliveOverdue || !missesKeepAlives(c.Conn) {
+			return c.Conn
+		}
+		c.Close()
+	}
+}
+
+// keepAliveOverdue is the silence after which a keep-alive probe should have been answered. Package net has the kernel
+// send one after 15 s, and that timer can be an eighth late.
+const keepAliveOverdue = 18 * time.Second
+
+func (p *pool) takeNewest(addr string) (c idleConn, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.idle[addr]); n > 0 {
-		return p.take(addr, n-1)
+	n := len(p.idle[addr])
+	if n == 0 {
+		return idleConn{}, false
 	}
-	return nil
+	return p.take(addr, n-1), true
 }
 
 // take removes an idle connection. p.mu must be held.
-func (p *pool) take(addr string, i int) net.Conn {
+func (p *pool) take(addr string, i int) idleConn {
 	c := p.idle[addr][i]
-	c.expiry.Stop()
 	p.count--
 	p.idle[addr] = slices.Delete(p.idle[addr], i, i+1)
 	if len(p.idle[addr]) == 0 {
 		delete(p.idle, addr)
 	}
-	return c.Conn
+	return c
 }
 
 // put adds a connection to the pool. It closes it instead if the pool is full or has been closed since round, or if
@@ -73,16 +92,38 @@ func (p *pool) put(addr string, conn net.Conn, round int64) {
 		conn.Close()
 		return
 	}
-	c := &idleConn{Conn: conn}
-	c.expiry = time.AfterFunc(p.keepIdle, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if i := slices.Index(p.idle[addr], c); i >= 0 {
-			p.take(addr, i).Close()
-		}
-	})
-	p.idle[addr] = append(p.idle[addr], c)
+	p.idle[addr] = append(p.idle[addr], idleConn{Conn: conn, since: time.Now()})
 	p.count++
+	if p.expiry == nil {
+		p.expiry = time.AfterFunc(p.keepIdle, p.expire)
+	}
+}
+
+// expiryRounds is how often expire runs at most within keepIdle, because it visits every address.
+const expiryRounds = 16
+
+// expire closes the connections that have been idle for keepIdle.
+func (p *pool) expire() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stopExpiry()
+	now := time.Now()
+	for addr := range p.idle {
+		for len(p.idle[addr]) > 0 && now.Sub(p.idle[addr][0].since) >= p.keepIdle {
+			p.take(addr, 0).Close()
+		}
+	}
+	if p.count > 0 {
+		p.expiry = time.AfterFunc(p.keepIdle/expiryRounds, p.expire)
+	}
+}
+
+// stopExpiry cancels the next call of expire. p.mu must be held.
+func (p *pool) stopExpiry() {
+	if p.expiry != nil {
+		p.expiry.Stop()
+		p.expiry = nil
+	}
 }
 
 // dropOne closes any idle connection, or else ends a set-up in overtime, and reports whether there was one. It avoids
@@ -149,6 +190,7 @@ func (p *pool) close(permanently bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.round.Add(1)
+	p.stopExpiry()
 	if permanently {
 		p.maxIdle = 0
 		for s := range p.overtime {

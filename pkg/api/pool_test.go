@@ -63,7 +63,7 @@ func TestPool(t *testing.T) {
 				t.Error("one went too early")
 			}
 			p.put("a", old, p.round.Load())
-			time.Sleep(keep + 1) // fake time: the connection expires
+			time.Sleep(keep + keep/expiryRounds + 1) // fake time: the connection expires
 			if c := p.get("a"); c != nil || !old.closed {
 				t.Errorf("%v was kept for too long", c)
 			}

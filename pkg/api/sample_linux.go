@@ -2,6 +2,7 @@ package api
 
 import (
 	"net"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -11,18 +12,8 @@ const optionSACK = 2
 
 // readTCPCounts returns the counters of a connection. ok is false if it has none, or they don't count duplicates.
 func readTCPCounts(conn net.Conn) (counts tcpCounts, ok bool) {
-	socket, isSocket := socketOf(conn)
-	if !isSocket {
-		return tcpCounts{}, false
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return tcpCounts{}, false
-	}
-	var info *unix.TCPInfo
-	var infoErr error
-	err = raw.Control(func(fd uintptr) { info, infoErr = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
-	if err != nil || infoErr != nil {
+	info, ok := readTCPInfo(conn)
+	if !ok {
 		return tcpCounts{}, false
 	}
 	hasDuplicates := info.Bytes_sent > 0 // both fields came with Linux 4.19
@@ -30,4 +21,27 @@ func readTCPCounts(conn net.Conn) (counts tcpCounts, ok bool) {
 		return tcpCounts{}, false
 	}
 	return tcpCounts{retransmitted: info.Total_retrans, duplicates: info.Dsack_dups}, true
+}
+
+// missesKeepAlives reports whether the other end of an idle connection has stopped answering keep-alive probes.
+func missesKeepAlives(conn net.Conn) bool {
+	info, ok := readTCPInfo(conn)
+	return ok && info.Probes > 0 && time.Duration(info.Last_ack_recv)*time.Millisecond >= keepAliveOverdue
+}
+
+func readTCPInfo(conn net.Conn) (info *unix.TCPInfo, ok bool) {
+	socket, isSocket := socketOf(conn)
+	if !isSocket {
+		return nil, false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return nil, false
+	}
+	var infoErr error
+	err = raw.Control(func(fd uintptr) { info, infoErr = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
+	if err != nil || infoErr != nil {
+		return nil, false
+	}
+	return info, true
 }

@@ -6,3 +6,5 @@ import "net"
 
 // readTCPCounts reports that this system has no counters.
 func readTCPCounts(net.Conn) (counts tcpCounts, ok bool) { return tcpCounts{}, false }
+
+func missesKeepAlives(net.Conn) bool { return false }
