@@ -178,12 +178,16 @@ func (d *Daemon) requireStartMode() error {
 // plentyFiles or more. See api.ClientConfig.MaxIdle and divideFiles.
 const keptConnections = 2000
 
+// keepIdle is how long an unused connection to another agent stays open. It keeps checks warm that come every 5 or 10
+// minutes, even if one is late. With TLS, a new connection costs as much as seven pings.
+const keepIdle = 12 * time.Minute
+
 // wire makes the parts and connects them.
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	clientConfig := api.ClientConfig{
 		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.instance) }, Dial: d.cfg.Dial,
-		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, Names: d.names,
+		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, KeepIdle: keepIdle, Names: d.names,
 	}
 	if d.keys != nil {
 		clientConfig.Secure = d.keys.Secure

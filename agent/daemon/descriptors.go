@@ -66,7 +66,7 @@ func divideFiles(limit int, withWeb bool) descriptors {
 	left -= d.web + d.port
 	d.calls = max(otherCalls, min(left/2, enoughCalls), left/4)
 	d.pings = max(1, (left-d.calls-opinionFiles)/pingFiles)
-	d.kept = min(keptConnections, max(d.pings, d.pingDescriptors()-pingFiles*watch.DefaultInFlight))
+	d.kept = max(d.pings, d.pingDescriptors()-pingFiles*watch.DefaultInFlight)
 	return d
 }
 
