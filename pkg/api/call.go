@@ -159,12 +159,51 @@ func refusal(resp *response) error {
 }
 
 // encode returns a request as it is sent.
-func (c *Client) encode(host string, req request) (raw []byte, err error) {
+func (c *Client) encode(host string, req request) ([]byte, error) {
+	var caller awa.Caller
+	if c.cfg.Caller != nil {
+		caller = c.cfg.Caller()
+	}
+	if req.newcomer {
+		caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
+	}
+	caller.Loss = req.report
+	if req.answer != nil && !hasControl(host) {
+		return c.encodePing(host, caller)
+	}
+	return encodeFrom(caller, host, req)
+}
+
+// pingHeaders is what follows the Host header in the pings of a caller.
+type pingHeaders struct {
+	caller awa.Caller
+	text   string
+}
+
+// encodePing is encode for a ping. It reuses the headers of the last one, because those of a check differ only in Host.
+func (c *Client) encodePing(host string, caller awa.Caller) ([]byte, error) {
+	const firstLine = methodGet + " " + wire.PathPing + " HTTP/1.1\r\n"
+	headers := c.lastPing.Load()
+	if headers == nil || headers.caller != caller {
+		raw, err := encodeFrom(caller, "", request{path: wire.PathPing})
+		if err != nil {
+			return nil, err
+		}
+		headers = &pingHeaders{caller: caller, text: string(raw[len(firstLine):])}
+		c.lastPing.Store(headers)
+	}
+	return []byte(firstLine + "Host: " + host + "\r\n" + headers.text), nil
+}
+
+func hasControl(s string) bool { return strings.ContainsFunc(s, unicode.IsControl) }
+
+// encodeFrom is encode for a given caller.
+func encodeFrom(caller awa.Caller, host string, req request) (raw []byte, err error) {
 	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
 	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
 	var headerErr error
 	add := func(name, value string) { // unless the value is empty
-		if strings.ContainsFunc(value, unicode.IsControl) { // prevents header injection
+		if hasControl(value) { // prevents header injection
 			headerErr = awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", name, value)
 		} else if value != "" {
 			raw = append(raw, name+": "+value+"\r\n"...)
@@ -172,14 +211,7 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	}
 	add("Host", host)
 	add("User-Agent", "are-we-alive/"+awa.Version)
-	if c.cfg.Caller != nil {
-		caller := c.cfg.Caller()
-		if req.newcomer {
-			caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
-		}
-		caller.Loss = req.report
-		wire.AddCaller(caller, add)
-	}
+	wire.AddCaller(caller, add)
 	if req.hops > 0 {
 		add(wire.HeaderHops, strconv.Itoa(req.hops))
 	}

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -64,6 +65,7 @@ type Client struct {
 	names     *Names
 	connector *connector // nil if every dial needs its own goroutine
 	readers   sync.Pool  // *bufio.Reader
+	lastPing  atomic.Pointer[pingHeaders]
 }
 
 // NewClient makes a client; it opens nothing yet.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"are-we-alive/pkg/awa"
 )
@@ -123,6 +124,9 @@ func (in *answerReader) readHead() (*response, error) {
 
 // notToken reports whether r is invalid in a header name (RFC 9110, 5.6.2).
 func notToken(r rune) bool {
+	if unicode.IsLetter(r) {
+		return r > unicode.MaxASCII
+	}
 	return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
 }
 
