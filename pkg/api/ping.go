@@ -44,7 +44,10 @@ func (c *Client) startPing(ctx context.Context, addr string, req request, done f
 	}
 	usePooled := !req.fresh && c.pool.has(addr)
 	if usePooled {
-		go ping(nil, nil)
+		go func() {
+			growStack()
+			ping(nil, nil)
+		}()
 		return
 	}
 	started := c.connector.start(ctx, addr, ping)
@@ -52,6 +55,20 @@ func (c *Client) startPing(ctx context.Context, addr string, req request, done f
 		go ping(nil, nil)
 	}
 }
+
+// growStack grows a new goroutine's stack in one step, while there is little to copy. Otherwise the stack of a ping
+// doubles several times, deep in its calls.
+//
+//go:noinline
+func growStack() {
+	var frame [10 << 10]byte
+	retain(frame[:])
+}
+
+// retain stops the compiler from removing a variable.
+//
+//go:noinline
+func retain([]byte) {}
 
 // ping sends a ping. req says only which connection to use, and what to measure.
 func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
