@@ -157,6 +157,10 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, rest
 
 // changes returns the changes to report after an update. before is the sighting before the update.
 func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, restart awa.EventKind) []change {
+	changed := before.Verdict != st.Verdict
+	if !changed && restart == "" && st.Verdict == awa.Online { // the usual case allocates no event
+		return g.unchanged(st, at)
+	}
 	e := awa.Event{At: at, Kind: awa.EventKind(st.Verdict), NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 		Before: before.Verdict, SeenBy: st.SeenBy}
 	if before.Verdict != "" {
@@ -168,7 +172,6 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, re
 	} else if st.Verdict != awa.Online {
 		g.explainOutage(&e, st)
 	}
-	changed := before.Verdict != st.Verdict
 	switch {
 	case !changed && restart == "":
 		return g.unchanged(st, at)
