@@ -10,7 +10,9 @@ import (
 )
 
 func TestGuard_onlyMembersIdleLong(t *testing.T) {
-	limits := map[awa.Role]time.Duration{stranger: idleTimeout, awa.RoleCheck: idleTimeout, awa.RoleMember: memberIdleTimeout}
+	limits := map[awa.Role]time.Duration{
+		stranger: idleTimeout, awa.RoleCheck: idleTimeout, awa.RoleMember: memberIdleTimeout,
+	}
 	for role, want := range limits {
 		synctest.Test(t, func(t *testing.T) {
 			conn, _ := net.Pipe()
