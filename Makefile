@@ -16,7 +16,7 @@ RACE := $(if $(shell command -v $${CC:-cc}),-race)
 RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
 .PHONY: help demo build install uninstall test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
-	quiet-test tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
+	quiet-test loss-test tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
 
 help: ## This list.
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -115,6 +115,11 @@ quiet-test: ## Seven agents watch sshd, ufw and MariaDB unnoticed for QUIET (5m)
 	test/install-servers.sh
 	AWA_TEST_QUIET=$(QUIET) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestQuiet$$' ./test/faults
 
+loss-test: ## Packet loss with default settings, and half an hour of other faults that must not look like it (root).
+	test/install-debian.sh iproute2 iptables nftables
+	AWA_TEST_REAL_INTERVAL=1 AWA_TEST_NO_LOSS=30m $(GO) test -vet=off -tags system -timeout 0 -count 1 -parallel 13 -v \
+		-run '^Test(Loss|Loss_half|NoLoss)$$' ./test/faults
+
 hostile-test: ## Strangers, check keys and scarce resources against whole agents.
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v \
 		$(if $(AWA_TEST_RELEASE),,-skip '^Test(FullList|LongList|Leak_requests)$$/^(labels|plain)$$') ./test/hostile
@@ -127,7 +132,8 @@ cross-build: ## Both programs compile for macOS and FreeBSD too.
 	GOOS=darwin $(GO) build ./agent ./check
 	GOOS=freebsd $(GO) build ./agent ./check
 
-simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), and SEEDS outages.
+simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), SEEDS outages, 100 days of loss.
+	AWA_TEST_DAYS=100 $(GO) test -timeout 0 -count 1 -v -run '^TestSimulation' ./agent/loss
 	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./agent/notify
 	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestAssigned_random$$' ./agent/watch
 	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./agent/watch
@@ -142,10 +148,10 @@ package-test: tools ## The packages in the hands of Debian, systemd, lintian, rp
 	$(GO) test -vet=off -tags system -timeout 30m -count 1 -parallel 4 -v -skip '^$(RELEASE_ONLY)$$' ./test/packages
 
 release-test: export AWA_TEST_RELEASE = 1
-release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; an hour (root).
+release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; two hours (root).
 	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
 	$(MAKE) race upgrade-test hostile-test package-test system-test cross-build simulation fault-bench fault-test \
-		quiet-test chaos-test CHAOS=30m
+		quiet-test loss-test chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).
 	@set -e; for package in $$($(GO) list ./...); do \
@@ -166,7 +172,7 @@ lint: ## gofmt, go vet, staticcheck.
 manual: ## The man pages, the shells' completions and the help texts of the tests, again from the flags of the programs.
 	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent/cli ./check -update
 
-bench: build ## Times of edits, sweeps and check_awa beside yardsticks; twenty minutes.
+bench: build ## Speed beside yardsticks and the release bbdfedb; half an hour.
 	$(GO) run ./test/bench
 
 clean: ## Remove what was built.

@@ -5,7 +5,7 @@
 //
 // A sample is an answered background ping. It is lost if its request had to be sent again and the first copy never
 // arrived: package api asks the kernel for that, and package echo counts its own requests. Unanswered and late pings
-// are no samples, so that outages, restarts and a starved or paused agent don't look like loss.
+// don't count, so that outages, restarts and a starved or paused agent don't look like loss.
 //
 // The caller measures the direction from itself to the node, and sends its samples with its next ping. Each agent thus
 // has both directions of its paths, judges itself, and puts the result into its ping answer. A node that is watched by

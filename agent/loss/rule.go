@@ -11,7 +11,7 @@ import (
 // The limits of the rule. Lower limits warn of 0.5 % loss by chance: see TestSimulation.
 const (
 	minSamples = 30 // of a path that counts
-	manyLost   = 10 // lost samples that are no chance
+	manyLost   = 10 // lost samples that chance hardly explains
 	someLost   = 3  // lost samples with which a path supports the blame of a link
 
 	linkPercent    = 4.0

@@ -69,7 +69,7 @@ func (m message) isAboutLoss() bool {
 	return strings.Contains(m.title, "losing packets") || strings.Contains(m.title, "being lost")
 }
 
-// starve lets the agent run a tenth of the time for a minute, with pauses that outlast a retransmission timeout.
+// starve runs the agent only a tenth of the time for a minute. Its pauses are longer than a retransmission timeout.
 func (a *agent) starve() {
 	for began := time.Now(); time.Since(began) < time.Minute; {
 		a.pauseFor(450 * time.Millisecond)
