@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,10 +15,10 @@ import (
 // closeRecorder is a connection that records whether it was closed.
 type closeRecorder struct {
 	net.Conn
-	closed bool
+	closed atomic.Bool
 }
 
-func (c *closeRecorder) Close() error { c.closed = true; return nil }
+func (c *closeRecorder) Close() error { c.closed.Store(true); return nil }
 
 func TestPool(t *testing.T) {
 	const keep = 2 * time.Minute
@@ -42,16 +43,16 @@ func TestPool(t *testing.T) {
 				all = append(all, putNew(p, fmt.Sprint(i)))
 			}
 			for i, c := range all {
-				if c.closed != (i >= 4) {
-					t.Errorf("connection %d: closed is %v", i, c.closed)
+				if c.closed.Load() != (i >= 4) {
+					t.Errorf("connection %d: closed is %v", i, c.closed.Load())
 				}
 			}
 			p.get("0")
-			if c := putNew(p, "x"); c.closed {
+			if c := putNew(p, "x"); c.closed.Load() {
 				t.Error("there was room for one more")
 			}
 			time.Sleep(keep + 1) // fake time: the idle connections expire
-			if c := putNew(p, "y"); c.closed || !all[3].closed {
+			if c := putNew(p, "y"); c.closed.Load() || !all[3].closed.Load() {
 				t.Error("the expired ones were preferred")
 			}
 		},
@@ -64,7 +65,7 @@ func TestPool(t *testing.T) {
 			}
 			p.put("a", old, p.round.Load())
 			time.Sleep(keep + keep/expiryRounds + 1) // fake time: the connection expires
-			if c := p.get("a"); c != nil || !old.closed {
+			if c := p.get("a"); c != nil || !old.closed.Load() {
 				t.Errorf("%v was kept for too long", c)
 			}
 		},
@@ -75,16 +76,16 @@ func TestPool(t *testing.T) {
 				putNew(p, "a")
 				p.get("a")
 			}
-			if !gone.closed || p.count != 0 {
-				t.Errorf("closed is %v, and %d are idle", gone.closed, p.count)
+			if !gone.closed.Load() || p.count != 0 {
+				t.Errorf("closed is %v, and %d are idle", gone.closed.Load(), p.count)
 			}
 		},
 		"close is temporary or permanent": func(t *testing.T, p *pool) {
 			for i, permanently := range []bool{false, true, false} {
 				before := putNew(p, "a")
 				p.close(permanently)
-				if after := putNew(p, "a"); !before.closed || after.closed != (i > 0) {
-					t.Errorf("for good %v: closed are %v and %v", permanently, before.closed, after.closed)
+				if after := putNew(p, "a"); !before.closed.Load() || after.closed.Load() != (i > 0) {
+					t.Errorf("for good %v: closed are %v and %v", permanently, before.closed.Load(), after.closed.Load())
 				}
 			}
 		},
