@@ -22,13 +22,13 @@ const (
 	inMaintenance
 )
 
-// planCheck lets a check rely on the background sweeps, if they are running.
+// planCheck lets a check rely on the background sweeps, and on those of other agents even before its own first.
 func (s *sweep) planCheck() {
 	w := s.w
 	now := w.cfg.Clock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !s.scope.isCheck || w.due.IsZero() {
+	if !s.scope.isCheck {
 		return
 	}
 	s.usesKnown = true

@@ -241,7 +241,7 @@ type listAge struct {
 	nextAt  time.Time
 }
 
-// noteState records the list's state at the start of a background sweep.
+// noteState records the list's state at the start of a sweep.
 func (w *Watcher) noteState(state uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

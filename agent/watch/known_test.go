@@ -79,6 +79,15 @@ func asItIs(*awa.Self) {}
 
 // start runs the real agent until the test ends.
 func (c *coldNet) start(memory watch.Memory) {
+	c.open(memory)
+	var running sync.WaitGroup
+	running.Go(func() { c.w.Run(c.Context()) })
+	c.Cleanup(running.Wait)
+	synctest.Wait()
+}
+
+// open makes the real agent, which then answers checks.
+func (c *coldNet) open(memory watch.Memory) {
 	cfg := baseConfig()
 	cfg.Pinger = c
 	cfg.Prober = c
@@ -97,10 +106,6 @@ func (c *coldNet) start(memory watch.Memory) {
 		return self
 	}
 	c.w = watch.New(cfg)
-	var running sync.WaitGroup
-	running.Go(func() { c.w.Run(c.Context()) })
-	c.Cleanup(running.Wait)
-	synctest.Wait()
 }
 
 func (c *coldNet) backlog() time.Duration {
@@ -334,6 +339,19 @@ func TestKnown_fewAnswersCoverAll(t *testing.T) {
 		c.start(newMemory())
 		if count := c.check(); count.unjudged > 0 || count.background < 3500 {
 			t.Errorf("%+v, want nearly all from the background, and none unjudged", count)
+		}
+	})
+}
+
+// An agent opens its port a moment before its background sweeps start.
+func TestKnown_beforeTheFirstSweep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newColdNet(t, 2000)
+		c.handshake = 6 * time.Millisecond
+		c.spread(asItIs)
+		c.open(newMemory())
+		if count := c.check(); count.unjudged > 0 || count.background == 0 {
+			t.Errorf("%+v, want some from the background, and none unjudged", count)
 		}
 	})
 }

@@ -143,7 +143,7 @@ func TestWatcher_Some(t *testing.T) {
 		// If no agent can give a second opinion, Some pings all nodes.
 		p.mute = s.list
 		s.setAllReplies(s.list, refuses)
-		s.want("isolated", some(300, 301, "n9").Isolated, true)
+		s.want("isolated", some(300, 301, "n11").Isolated, true)
 	})
 }
 
@@ -158,10 +158,13 @@ func TestWatcher_Some_within(t *testing.T) {
 					s.runFor(time.Second)
 					s.setReplies(s.list[0], blackHole)
 					want := awa.Offline
-					if 3*within/4 < ping/4 {
-						want = awa.Unjudged
+					isTooShort := 3*within/4 < ping/4
+					if isTooShort {
+						want = awa.Online
 					}
-					s.want("verdict", s.w.SweepNamed(1, []string{"n1"}, within).Nodes[0].Verdict, want)
+					got := s.w.SweepNamed(1, []string{"n1"}, within).Nodes[0]
+					s.want("verdict", got.Verdict, want)
+					s.want("from the background", got.Background, isTooShort)
 					wantBetween(s, "took", s.now()-time.Second, 0, within)
 				})
 			}

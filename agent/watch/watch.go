@@ -274,9 +274,7 @@ func (w *Watcher) runSweep(ctx context.Context, sc scope) *sweep {
 // opinions only if isRepeat is set. If there is no time for a repeat, it doubts the failures instead, and late is 0.
 func (w *Watcher) sweepOnce(ctx context.Context, sc scope, isRepeat bool) (s *sweep, late time.Duration) {
 	s = newSweep(ctx, w, sc)
-	if sc.background {
-		w.noteState(s.ours.State)
-	}
+	w.noteState(s.ours.State)
 	s.skipResting()
 	s.planCheck()
 	p := w.startPulse()
