@@ -32,11 +32,13 @@ func (l peerList) isNewerThan(own peerList) bool {
 }
 
 // noteList records the list of another agent, and acts at once if it is newer than ours. It never blocks.
-func (r *Replica) noteList(l peerList) {
+// more changes the rest of the agent's record, which spares each ping a second update.
+func (r *Replica) noteList(l peerList, more func(*peer)) {
 	own := ownList(r.list)
 	newer := l.isNewerThan(own)
 	var before peerList
 	r.updatePeer(l.uid, func(p *peer) {
+		more(p)
 		before = p.list
 		p.list = l
 		r.heardNewer = r.heardNewer || newer

@@ -54,7 +54,7 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 		a.leader = self.Leader
 		a.voters = self.VoterSet()
 	}
-	r.updatePeer(self.UID, func(p *peer) {
+	r.noteList(theirs, func(p *peer) {
 		p.answer = a
 		if slices.ContainsFunc(self.Health, isDiskFault) {
 			p.diskFailedAt = cmp.Or(p.diskFailedAt, a.at)
@@ -67,7 +67,6 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 			p.otherAddr = addr
 		}
 	})
-	r.noteList(theirs)
 }
 
 // isDiskFault reports whether a health code means that an agent can't store a log.
@@ -97,7 +96,7 @@ func (r *Replica) Heard(from awa.Caller) {
 	// While an agent answers at its listed address, a caller from another address is a copy.
 	atOtherAddr := listedAddr != "" && from.Addr != listedAddr
 	moved := hasUsableAddr && isOtherUID && atOtherAddr && r.offline(from.UID)
-	r.updatePeer(from.UID, func(p *peer) {
+	noteRequest := func(p *peer) {
 		if moved {
 			p.otherAddr = from.Addr
 		}
@@ -114,9 +113,11 @@ func (r *Replica) Heard(from awa.Caller) {
 		}
 		k := p.callers[from.Instance]
 		p.callers[from.Instance] = caller{from: from, first: cmp.Or(k.first, now), last: now, condition: k.condition}
-	})
+	}
 	if isOtherUID {
-		r.noteList(theirs)
+		r.noteList(theirs, noteRequest)
+	} else {
+		r.updatePeer(from.UID, noteRequest)
 	}
 }
 
