@@ -112,14 +112,19 @@ func (c *Client) Close() {
 // that the next calls open new ones.
 func (c *Client) CloseIdle() { c.pool.close(false) }
 
+// harmlessBody is the size in bytes up to which an answer is decoded without being measured. Most pings are shorter.
+const harmlessBody = 1 << 10
+
 // decode reads an answer's JSON.
 func decode(r *response, to any) error {
-	size, err := wire.Measure(r.body, to)
-	if err != nil {
-		return fmt.Errorf("%w (%w)", errNoAgent, err)
-	}
-	if status, ok := to.(*wire.StatusBody); ok {
-		status.Nodes = make([]wire.NodeStatus, 0, size.Nodes) // growing it would take three times the memory
+	if len(r.body) > harmlessBody {
+		size, err := wire.Measure(r.body, to)
+		if err != nil {
+			return fmt.Errorf("%w (%w)", errNoAgent, err)
+		}
+		if status, ok := to.(*wire.StatusBody); ok {
+			status.Nodes = make([]wire.NodeStatus, 0, size.Nodes) // growing it would take three times the memory
+		}
 	}
 	if err := json.Unmarshal(r.body, to); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {

@@ -39,13 +39,36 @@ func invalidAnswer(why error) error {
 // response is an answer that was read whole.
 type response struct {
 	status  int
-	headers map[string]string // by lower-case name; repeated ones are joined by commas
+	headers []header
 	body    []byte
 	last    bool // the connection serves no further request
 }
 
+type header struct{ name, value string }
+
+// usualHeaders is the number of headers in an agent's answer to a ping, with one to spare.
+const usualHeaders = 5
+
 // value returns a header, or "".
-func (r *response) value(name string) string { return r.headers[strings.ToLower(name)] }
+func (r *response) value(name string) string {
+	value, _ := r.lookUp(name)
+	return value
+}
+
+// lookUp returns a header, and reports whether there is one. The values of a repeated header are joined by commas.
+func (r *response) lookUp(name string) (value string, ok bool) {
+	for _, h := range r.headers {
+		if len(h.name) != len(name) || !strings.EqualFold(h.name, name) {
+			continue
+		}
+		if ok {
+			value += ","
+		}
+		value += h.value
+		ok = true
+	}
+	return value, ok
+}
 
 // readResponse reads an answer of up to most bytes. If the status is not want and the body exceeds MaxRefusal, it drops
 // the body.
@@ -103,7 +126,7 @@ func (in *answerReader) readHead() (*response, error) {
 	if !validStatus || !validVersion {
 		return nil, malformed("its first line")
 	}
-	r := &response{status: int(status), headers: map[string]string{}, last: version == "HTTP/1.0"}
+	r := &response{status: int(status), headers: make([]header, 0, usualHeaders), last: version == "HTTP/1.0"}
 	for {
 		line, err := in.readLine()
 		if err != nil || line == "" {
@@ -113,12 +136,7 @@ func (in *answerReader) readHead() (*response, error) {
 		if !ok || name == "" || strings.ContainsFunc(name, notToken) {
 			return nil, malformed("a header")
 		}
-		name = strings.ToLower(name)
-		value = strings.Trim(value, " \t")
-		if before, ok := r.headers[name]; ok {
-			value = before + "," + value
-		}
-		r.headers[name] = value
+		r.headers = append(r.headers, header{name: name, value: strings.Trim(value, " \t")})
 	}
 }
 
@@ -159,14 +177,14 @@ func isControl(r rune) bool { return r != '\t' && (r < ' ' || r == 0x7f) }
 
 // readBody reads what belongs to the answer (RFC 9112, section 6.3).
 func (in *answerReader) readBody(r *response) error {
-	length, hasLength := r.headers["content-length"]
-	coding, hasCoding := r.headers["transfer-encoding"]
+	length, hasLength := r.lookUp("Content-Length")
+	coding, hasCoding := r.lookUp("Transfer-Encoding")
 	isPlainChunked := strings.EqualFold(coding, "chunked") && !hasLength
 	isHTTP10 := r.last // so far, only the version has set it
 	if hasCoding && (!isPlainChunked || isHTTP10) {
 		return malformed("its transfer coding")
 	}
-	if strings.Contains(strings.ToLower(r.headers["connection"]), "close") {
+	if strings.Contains(strings.ToLower(r.value("Connection")), "close") {
 		r.last = true
 	}
 	switch {
