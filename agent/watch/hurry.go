@@ -35,6 +35,9 @@ func (s *sweep) planCheck() {
 	if !s.scope.due.IsZero() && len(s.nodes) > firstPermits {
 		s.suspects = &suspects{named: map[uint64]bool{}}
 	}
+	if w.due.IsZero() { // only background sweeps give a hurried node its full time
+		return
+	}
 	s.hurried = map[int]hurry{}
 	for i := range s.nodes {
 		n := &s.nodes[i]

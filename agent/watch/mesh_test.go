@@ -143,7 +143,7 @@ func TestWatcher_Some(t *testing.T) {
 		// If no agent can give a second opinion, Some pings all nodes.
 		p.mute = s.list
 		s.setAllReplies(s.list, refuses)
-		s.want("isolated", some(300, 301, "n11").Isolated, true)
+		s.want("isolated", some(300, 301, "n9").Isolated, true)
 	})
 }
 
