@@ -115,7 +115,12 @@ func run(t testing.TB, f failure, pingTimeout time.Duration) string {
 	s.addReleased(st, o.now(), f.released)
 	if isAlarm(s.finding) {
 		s.addAlarm(alarm)
+	}
+	if isAlarm(s.finding) && f.cause != diagnosis.Crashed { // people are told of a crash once, and of no end
 		o.repair()
+		if s.finding.Code == awa.PacketLoss {
+			o.measureNoLoss()
+		}
 		end := o.send()
 		s.add("its end", end.Title+"\n"+end.Body)
 	}

@@ -23,3 +23,14 @@ func halfAliveFailures() []failure {
 			begin: losing(awa.Loss{Percent: 8, Paths: []awa.LossyPath{{From: "web1", Percent: 16}}})},
 	}
 }
+
+// measureNoLoss lets all nodes lose nothing for a whole window of samples, which ends an alarm about packet loss.
+func (o *observer) measureNoLoss() {
+	for _, a := range o.agents {
+		a.set(fault{seenAs: func(n *awa.NodeStatus) { n.Loss = &awa.Loss{} }})
+	}
+	for range awa.MaxSamples {
+		o.advance(sweepInterval)
+		o.sweep()
+	}
+}

@@ -45,6 +45,9 @@ func newObserver(c *cluster) *observer {
 	return o
 }
 
+// sweepInterval is the interval that the dispatcher is given.
+const sweepInterval = time.Hour
+
 // sweep makes a background sweep, and passes it on as package daemon does.
 func (o *observer) sweep() {
 	for _, a := range o.agents {
@@ -66,7 +69,7 @@ func (o *observer) sweep() {
 	status.Health = known.Facts()
 	o.findings = diagnosis.Diagnose(status, o.now())
 	// The clock jumps between sweeps, and a long interval keeps that from counting as a gap in the watch.
-	o.dispatcher.Swept(notify.Sweep{Status: status, Findings: o.findings, Interval: time.Hour})
+	o.dispatcher.Swept(notify.Sweep{Status: status, Findings: o.findings, Interval: sweepInterval})
 }
 
 func (o *observer) sweepImpatiently() {
