@@ -221,7 +221,7 @@ type replacement struct {
 // masks hides the values that vary between responses.
 var masks = []replacement{
 	{regexp.MustCompile(`(?m)^.*"skew(_error)?_ms": .*\n`), ""}, // omitted if 0
-	{regexp.MustCompile(`"(\w+_m?s|log_index|log_term|index|term|newest|through|time|started|booted|led)": [\d.e-]+`),
+	{regexp.MustCompile(`"(\w+_m?s|log_index|log_term|index|term|newest|through|time|started|booted|led|since)": [\d.e-]+`),
 		`"$1": 0`},
 	{regexp.MustCompile(`"id": ([5-9]|\d{2,})`), `"id": 0`}, // of an event
 	{regexp.MustCompile(`\b[0-9a-f]{16,}\b|\b1-[0-9a-f]{16,}\b`), "HEX"},
