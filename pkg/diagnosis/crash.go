@@ -20,11 +20,15 @@ func (v *view) ofCrash(n *awa.NodeStatus) []Finding {
 	if !n.Crash.Warns(v.sweptAt) {
 		return nil
 	}
+	return []Finding{v.newCrash(n)}
+}
+
+func (v *view) newCrash(n *awa.NodeStatus) Finding {
 	f := v.newWarning(n.Node, Crashed)
 	f.Code = awa.UnexpectedReboot
 	f.Since = unixTime(n.Crash.Back)
 	f.Down = downtimeOf(*n.Crash)
-	return []Finding{f.withText()}
+	return f.withText()
 }
 
 func downtimeOf(c awa.Crash) Downtime {
@@ -73,4 +77,17 @@ func (f Finding) downtime() string {
 		return text + ", back within " + awa.Ago(f.Down.Longest)
 	}
 	return text + ", back after " + awa.Ago(f.Down.Longest)
+}
+
+// PastCrashes returns a finding for each unexpected reboot that a status still has, but that is no longer a warning.
+func PastCrashes(st awa.ClusterStatus, now time.Time) (all []Finding) {
+	v := newView(st, now)
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Crash != nil && !n.Crash.Warns(v.sweptAt) {
+			f := v.newCrash(n)
+			f.Severity = awa.SeverityOK
+			all = append(all, f)
+		}
+	}
+	return all
 }

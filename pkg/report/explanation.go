@@ -1,0 +1,94 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// Explanation is a Finding with what the status page shows besides.
+type Explanation struct {
+	Finding
+	// Status is the status of nodes that are not online, such as "Offline". It is "" for other findings.
+	Status string
+	// Sentence is Why as a sentence. A local check has its Output instead. Both may be "".
+	Sentence, Output string
+	// Steps are the commands of Advice, followed by the command that silences the alarm. They omit changes of the node
+	// list while it is read-only.
+	Steps []awa.Step
+}
+
+// Explanations returns Findings, followed by the recent unexpected reboots that are no longer a warning.
+func (r Result) Explanations() []Explanation {
+	if r.Status == nil {
+		return nil
+	}
+	past := each(diagnosis.PastCrashes(*r.Status, r.at), func(f diagnosis.Finding) finding { return finding{Finding: f} })
+	return each(slices.Concat(r.findings, r.group(past)), r.explain)
+}
+
+// ExplainedNotes returns the explanations of Notes.
+func (r Result) ExplainedNotes() []Explanation {
+	return each(r.group(filter(r.health, finding.isQuiet)), r.explain)
+}
+
+func (r Result) explain(f finding) Explanation {
+	e := Explanation{Finding: f.export()}
+	switch {
+	case f.Cause == diagnosis.CheckFails:
+		e.Output = e.Why
+	case f.measured == "":
+		e.Sentence = words.Shorten(printable(f.WhySentence()), maxText)
+	}
+	if f.isAbsence() {
+		i := slices.IndexFunc(r.all, func(n awa.NodeStatus) bool { return n.Node.Name == f.Name() })
+		e.Status, _ = r.statusOf(r.all[i])
+	}
+	e.Steps = append(e.Advice.Steps(), f.silence()...)
+	if r.IsReadOnly() {
+		e.Steps = filter(e.Steps, func(s awa.Step) bool { return !s.Edits })
+	}
+	return e
+}
+
+// IsReadOnly reports whether the queried agent can't change the node list at the moment.
+func (r Result) IsReadOnly() bool {
+	blocksEdits := func(c awa.Condition) bool {
+		isOwn := c.Agent == "" || c.Agent == r.Status.Agent
+		return isOwn && (c.Code == awa.NoMajority || c.Code == awa.NoLeader)
+	}
+	return r.Status == nil || r.Status.Leader == "" || len(r.DeadVoters) > 0 ||
+		slices.ContainsFunc(r.Status.Health, blocksEdits)
+}
+
+// maxSilenced is the most names in a command that silences nodes.
+const maxSilenced = 20
+
+// silence returns the command that puts the subjects under maintenance. There is none if the subjects may be fine, if the
+// alarm ends by itself, or if the problem is one of the cluster, which maintenance would only hide.
+func (f finding) silence() []awa.Step {
+	isOwnProblem := f.IsAboutNodes() || f.Cause == diagnosis.CheckFails || f.Cause == diagnosis.CheckFlapping ||
+		f.Cause == diagnosis.LosesPackets
+	mayBeFine := f.CutOff != "" || f.Verdict == awa.Unjudged
+	if !isOwnProblem || mayBeFine || f.state == OK || f.Grace.After(f.At) {
+		return nil
+	}
+	command := "awa-agent node maintain "
+	switch {
+	case f.Label != "" && printable(f.Label) == f.Label:
+		command += "--label " + awa.ShellWord(f.Label)
+	case len(f.Nodes) <= maxSilenced:
+		command += strings.Join(each(f.names(), awa.ShellWord), " ")
+	default:
+		return nil
+	}
+	step := awa.Step{Purpose: "Silence for 2 hours", On: f.Observer, Command: command + " --for 2h", Edits: true}
+	if f.IsAboutNodes() && diagnosis.IsDead(f.Verdict) {
+		step.Purpose = "Silence until back online"
+		step.Command = command + " --until-online"
+	}
+	return []awa.Step{step}
+}
