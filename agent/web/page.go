@@ -1,9 +1,7 @@
 package web
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/agent/web/page"
@@ -12,105 +10,68 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-const (
-	// pageRefresh is how often a browser loads the page again.
-	pageRefresh = 10 * time.Second
-	// pageEvents and pageEdits are how many events and edits the page shows.
-	pageEvents = 12
-	pageEdits  = 5
-	// changesRead is how many changes lastEdits reads to find the nodes' previous values.
-	changesRead = 200
-)
+// pageRefresh is how often a browser loads a page again. Each time, it clears a half-typed filter and closes the folds.
+const pageRefresh = 30 * time.Second
 
 // staleAfter returns the age at which a background sweep is stale, given the sweep interval.
 func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 4*every) }
 
-// viewSettings are the page options that the reader can choose.
-type viewSettings struct{ others, noRefresh bool }
-
-// pageTTL keeps a page for a second, and lets its visitors use a tenth of a processor at most.
+// pageTTL keeps the data of the pages for a second, and lets a tenth of a processor at most be spent on renewing them.
 func pageTTL(took time.Duration) time.Duration { return max(time.Second, 10*took) }
 
-// index is the status page, which shows the last background sweep. It ignores unknown parameters.
-func (p *pages) index(query []server.Param) (server.Content, error) {
-	s := viewSettings{
-		others:    slices.Contains(query, server.Param{Name: page.ParamOthers, Value: page.ShowOthers}),
-		noRefresh: slices.Contains(query, server.Param{Name: page.ParamRefresh, Value: page.NoRefresh}),
+// index is the overview, or the page of one node. Both show the last background sweep. Their headers forbid framing and
+// sending a referrer.
+func (p *pages) index(params []server.Param) (server.Content, error) {
+	var q page.Query
+	for _, param := range params {
+		q.Set(param.Name, param.Value)
 	}
-	if p.views[s] == nil {
-		p.views[s] = &cached[server.Content]{}
-	}
-	return p.views[s].resetOnEdit(p.agent.Edits()).get(pageTTL, func() (server.Content, error) { return p.render(s) })
-}
-
-// render builds the page. Its headers forbid framing and sending a referrer.
-func (p *pages) render(s viewSettings) (server.Content, error) {
-	d, err := p.content()
-	if err != nil {
-		return server.Content{}, err
-	}
-	d.Agent = p.agent.Name()
-	d.ShowAll = s.others
 	header := map[string]string{"Content-Security-Policy": page.Policy(), "X-Content-Type-Options": "nosniff",
 		"Referrer-Policy": "no-referrer"}
-	if !s.noRefresh {
-		d.Refresh = pageRefresh
+	if !q.Paused {
 		header["Refresh"] = fmt.Sprint(pageRefresh.Seconds())
 	}
-	body, err := page.Render(d)
+	body, err := p.render(q)
 	return server.Content{Body: body, Type: page.ContentType, Header: header}, err
 }
 
-// content returns what the page shows of the cluster.
-func (p *pages) content() (page.Data, error) {
+func (p *pages) render(q page.Query) ([]byte, error) {
 	a := p.agent
-	now := a.Clock()
 	if err := a.Ready(); err != nil {
-		return page.Data{Now: now, Severity: report.Unknown, Title: err.Error()}, nil
+		return page.RenderBand(page.Frame{Query: q, Severity: report.Unknown, Title: err.Error(), Agent: a.Name(),
+			Now: a.Clock()})
 	}
-	status := a.Last()
-	recent, err := a.Events.Recent(status.Nodes, now.Add(-page.Day), 10*pageEvents)
-	if err != nil {
-		return page.Data{}, fmt.Errorf("read the events: %w", err)
+	s, _ := p.snapshot.resetOnEdit(a.Edits()).get(pageTTL, func() (*snapshot, error) { return newSnapshot(a), nil })
+	if q.Node != "" {
+		return p.nodePage(s, q)
 	}
-	stale := now.Sub(status.SweptAt) > staleAfter(a.Watch)
-	d := pageData(status, recent, now, stale)
-	d.Edits, err = lastEdits(a.List)
-	return d, err
+	return p.overview(s, q)
 }
 
-// lastEdits returns the latest edits of the list, newest first.
-func lastEdits(list List) ([]page.Event, error) {
-	state := list.State()
-	changes, err := list.Changes(state-min(state, changesRead), changesRead)
-	if err != nil {
-		return nil, fmt.Errorf("read the last changes: %w", err)
+// snapshot is the last background sweep, judged by the default rules. All queries share it, and none changes it.
+type snapshot struct {
+	status awa.ClusterStatus
+	result report.Result
+	now    time.Time
+	stale  bool // the sweep is too old
+}
+
+func newSnapshot(a Config) *snapshot {
+	s := &snapshot{status: a.Last(), now: a.Clock()}
+	s.stale = s.now.Sub(s.status.SweptAt) > staleAfter(a.Watch)
+	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
+	s.result = report.Evaluate(s.status, selection, rules, s.now)
+	s.result.Cached = true
+	return s
+}
+
+// frame returns the frame of a page whose answer is title. It replaces an old OK, which says nothing about the present.
+func (s *snapshot) frame(q page.Query, severity report.State, title string) page.Frame {
+	f := page.Frame{Query: q, Severity: severity, Title: title, Cluster: s.status.ClusterName, Agent: s.status.Agent,
+		Now: s.now, SweptAt: s.status.SweptAt, Stale: s.stale}
+	if s.stale && severity == report.OK {
+		f.Severity = report.Unknown
+		f.Title = f.Agent + " hasn't checked the nodes for " + awa.Ago(f.Now.Sub(f.SweptAt))
 	}
-	nodes := map[uint64]awa.Node{} // each node as of the previous change
-	var all []page.Event
-	for _, c := range changes {
-		n, by, at, err := c.Node()
-		if err != nil {
-			return nil, err
-		}
-		before, known := nodes[n.ID]
-		name := cmp.Or(before.Name, n.Name, fmt.Sprintf("node %d", n.ID))
-		nodes[n.ID] = n
-		what := map[awa.Action]string{awa.Create: "added", awa.Update: "changed", awa.Delete: "removed"}[c.Action]
-		e := page.Event{Text: name + " was " + what}
-		if by != "" {
-			e.Text += " by " + by
-		}
-		switch clusterName := c.ClusterName(); {
-		case clusterName != "":
-			e.Text += "; the cluster's name became " + clusterName
-		case known && c.Action == awa.Update:
-			e.Text += ": " + awa.DifferencesText(before, n)
-		}
-		e.At, _ = time.Parse(time.RFC3339, at) // the time is optional
-		all = append(all, e)
-	}
-	all = all[max(0, len(all)-pageEdits):]
-	slices.Reverse(all)
-	return all, nil
+	return f
 }

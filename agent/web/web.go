@@ -52,7 +52,7 @@ type List interface {
 type pages struct {
 	agent Config
 
-	views           map[viewSettings]*cached[server.Content]
+	snapshot        cached[*snapshot]
 	scrape, targets cached[server.Content]
 	sweep           cached[awa.ClusterStatus]
 	health          cached[server.Content]
@@ -68,7 +68,7 @@ func New(a Config) map[string]server.Page {
 	if a.HasEdits == nil {
 		a.HasEdits = func() error { return nil }
 	}
-	p := &pages{agent: a, views: map[viewSettings]*cached[server.Content]{}}
+	p := &pages{agent: a}
 	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,
 		"/healthz": p.healthz}
 	for path, serve := range all {

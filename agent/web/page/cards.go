@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -16,49 +17,106 @@ const (
 	cardNames = 100
 )
 
-// cards are the cards of one section.
+// cards are the cards of one section. The template "cards" shows them.
 type cards struct {
+	Label string // the name of the section for a screen reader
 	Shown []card
 	Rest  string // "and 3 more", or "" if all are shown
 }
 
-// card shows one finding.
+// card shows one cause.
 type card struct {
-	report.Finding
-	Facts string // the health code, and the names of nodes that the headline calls by their label
-	For   string // "4 min", or "" if unknown
-	Began moment
+	State    State
+	Headline string
+	URL      string // where the headline leads, or ""
+	Status   string // "Offline"
+	For      string // "for 4 min, since", or "" if the time is unknown
+	Began    moment
+	Facts    string // the health code, and the names of nodes that the headline calls by their label
+	Sentence string
+	Output   string
+	Advice   awa.Advice // zero if Steps say it all
+	Note     string
+	Steps    []awa.Step
 }
 
-// newCards returns cards for the first findings, and counts the rest.
-func newCards(now time.Time, findings []report.Finding) (all cards) {
-	shown := findings[:min(maxCards, len(findings))]
-	for _, f := range shown {
-		all.Shown = append(all.Shown, newCard(now, f))
+// newCards returns cards for the first explanations, and counts the rest.
+func newCards(f Frame, label string, all []report.Explanation) cards {
+	section := cards{Label: label}
+	shown := all[:min(maxCards, len(all))]
+	for _, e := range shown {
+		section.Shown = append(section.Shown, newCard(f, e))
 	}
-	if len(shown) < len(findings) {
-		all.Rest = words.More(len(findings) - len(shown))
+	if len(shown) < len(all) {
+		section.Rest = words.More(len(all) - len(shown))
 	}
-	return all
+	return section
 }
 
-func newCard(now time.Time, f report.Finding) card {
+// severityNames has the status on the card of a problem whose nodes are online.
+var severityNames = map[report.State]string{
+	report.Warning: "Warning", report.Critical: "Critical", report.Unknown: "Unknown",
+}
+
+func newCard(f Frame, e report.Explanation) card {
+	c := card{
+		State:    cmp.Or(StateOf(e.State, e.Status == ""), Noted),
+		Headline: e.Headline,
+		Status:   cmp.Or(e.Status, severityNames[e.State]),
+		Began:    moment{f.Now, e.Since},
+		Sentence: e.Sentence,
+		Output:   e.Output,
+		Note:     e.Note,
+		Steps:    e.Steps,
+	}
+	if !e.Advice.IsOnlySteps() {
+		c.Advice = e.Advice
+	}
+	hasRecovered := e.Code == awa.UnexpectedReboot
+	if hasRecovered {
+		c.Status = "Recovered"
+	}
+	if !e.Since.IsZero() {
+		c.For = forText(f.Now.Sub(e.Since), hasRecovered)
+	}
 	var facts []string
-	if f.Code != "" {
-		facts = append(facts, string(f.Code))
+	if e.Code != "" && !e.Code.Derived() {
+		facts = append(facts, string(e.Code))
 	}
-	if f.Label != "" {
-		facts = append(facts, words.Names(f.Nodes, cardNames))
+	switch {
+	case e.Label != "":
+		facts = append(facts, words.Names(e.Nodes, cardNames))
+		c.URL = f.Query.WithFilter(e.Label).URL()
+	case len(e.Nodes) == 1 && awa.NameKey(e.Nodes[0]) != awa.NameKey(f.Query.Node):
+		c.URL = f.Query.WithNode(e.Nodes[0]).URL()
 	}
-	c := card{Finding: f, Facts: strings.Join(facts, " · "), Began: moment{now, f.Since}}
-	if !f.Since.IsZero() {
-		c.For = awa.Ago(now.Sub(f.Since))
-	}
+	c.Facts = strings.Join(facts, " · ")
 	return c
 }
 
-// staleAdvice says what to do if an agent has stopped checking the nodes.
-func staleAdvice(agent string) awa.Advice {
-	return awa.Advice{Do: "open the page of another agent. To see why " + agent + " has stopped checking, on " + agent +
-		" run `journalctl -u awa-agent -e`"}
+// forText returns the words between a card's status and its time.
+func forText(age time.Duration, hasRecovered bool) string {
+	if hasRecovered {
+		return awa.Ago(age) + " ago, at"
+	}
+	return "for " + awa.Ago(age) + ", since"
+}
+
+// staleCards returns the card that says what to do if an agent has stopped checking the nodes.
+func staleCards(f Frame) cards {
+	return cards{Label: "Age of this page", Shown: []card{{
+		State:    Unknown,
+		Headline: "What is below is " + awa.Ago(f.Now.Sub(f.SweptAt)) + " old",
+		Sentence: f.Agent + " has stopped checking the nodes. Open the page of another agent.",
+		Steps:    awa.Advice{On: f.Agent, Do: awa.RunInOrder("journalctl -u awa-agent -e")}.Steps(),
+	}}}
+}
+
+// commandWords splits a command before each long flag, so that a line doesn't break inside a flag and its value.
+func commandWords(command string) []string {
+	parts := strings.Split(command, " --")
+	for i := 1; i < len(parts); i++ {
+		parts[i] = "--" + parts[i]
+	}
+	return parts
 }

@@ -12,17 +12,6 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// State is a node's CSS class. It is "" for a healthy node.
-type State string
-
-// The states, the worst first.
-const (
-	Down          State = "off"
-	Degraded      State = "cut" // alive, but has a problem
-	InMaintenance State = "mnt"
-	Up            State = ""
-)
-
 // Node is a row of the table, and a tile of the map.
 type Node struct {
 	Name   string

@@ -1,93 +1,132 @@
-// Package page renders a cluster's status page: the overall status, the causes and remedies, the affected nodes,
-// recent events, and then the details. This package is for the agent only.
+// Package page renders a cluster's status page, and a page for each node: the status, the causes and remedies, the
+// affected nodes, the history, and then the details. This package is for the agent only.
 //
-// The page is one HTML document with no scripts, images or other resources to fetch. It therefore works in a text
+// A page is one HTML document with no scripts, images or other resources to fetch. It therefore works in a text
 // browser, by keyboard, with a screen reader, and when only the agent is reachable. All text is untrusted and
 // escaped by html/template; Policy blocks scripts in case an escape is missed. The package uses neither the clock
-// nor the network: all input is in Data.
+// nor the network, and decides no cause or advice.
 package page
 
 import (
 	"bytes"
 	"crypto/sha256"
-	_ "embed"
+	"embed"
 	"encoding/base64"
 	"html/template"
-	"net/url"
+	"regexp"
+	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 )
 
-//go:embed page.html
-var source string
+//go:embed *.html *.css
+var files embed.FS
 
-//go:embed page.css
-var style string
-
-// ContentType is the media type of the page.
+// ContentType is the media type of a page.
 const ContentType = "text/html; charset=utf-8"
 
-// Data is the page's content. All strings are display text and may contain anything.
-type Data struct {
+// Frame is what all pages have: the reader's choices, and the band at the top. The templates "top" and "bottom" show it.
+type Frame struct {
+	Query    Query
 	Severity report.State
 	Title    string // the status in a few words: "web5 is offline"
-	Cluster  string // its name, "" for none
-	Agent    string // the agent whose view this is
-	Now      time.Time
-	SweptAt  time.Time // zero before the first sweep
-	Stale    bool      // the last sweep is too old
+	Aside    string // follows the title in small print: "and 2 more problems"
+	// Lead replaces the cluster name below the title of a node's page: "Online for 13 d". Elsewhere follows that page's
+	// link to the overview: "2 other nodes have problems".
+	Lead, Elsewhere string
+	Tally           []Count
 
-	Problems []report.Finding // worst first
-	Notes    []report.Finding // findings that need no action
-	Nodes    []Node           // sorted by name
-	ShowAll  bool             // the reader chose to list all nodes
-	Events   []Event          // the newest first
-	Edits    []Event          // likewise
-	Facts    []Fact
-	Refresh  time.Duration
+	Cluster string // its name, "" for none
+	Agent   string // the agent whose view this is
+	Now     time.Time
+	SweptAt time.Time // zero before the first sweep
+	Stale   bool      // the last sweep is too old
 }
 
-// Event is something that happened.
-type Event struct {
-	At    time.Time
-	State State // the resulting state
-	Text  string
+// Count is a number of nodes with one status.
+type Count struct {
+	Nodes  int
+	Status string // "in maintenance"
 }
 
 // Fact is a name and a value.
 type Fact struct{ Name, Value string }
 
-// Render returns the HTML for d.
-func Render(d Data) ([]byte, error) {
-	page := template.Must(template.New("page").Funcs(template.FuncMap{
-		"style": func() template.CSS { return template.CSS(style) },
+// State is the CSS class that gives an element its color and shape.
+type State string
+
+// The states, the worst first.
+const (
+	Down          State = "off"
+	Failing       State = "bad" // online, but critical
+	Degraded      State = "cut" // online or unreachable, with a warning
+	Unknown       State = "unk"
+	Planned       State = "plan" // an announced reboot or restart
+	InMaintenance State = "mnt"
+	Noted         State = "note" // needs no action
+	Up            State = ""
+)
+
+// StateOf returns the state of a problem with a severity. isOnline tells whether its node is online.
+func StateOf(severity report.State, isOnline bool) State {
+	switch {
+	case severity == report.OK:
+		return Up
+	case severity == report.Warning:
+		return Degraded
+	case severity == report.Unknown:
+		return Unknown
+	case isOnline:
+		return Failing
+	}
+	return Down
+}
+
+// style returns all style sheets without comments and indentation, page.css first.
+var style = sync.OnceValue(func() string {
+	var all []byte
+	for _, name := range []string{"page.css", "overview.css", "node.css"} {
+		sheet, _ := files.ReadFile(name) // they are embedded
+		all = append(all, sheet...)
+	}
+	return string(regexp.MustCompile(`(?ms)/\*.*?\*/|^ +`).ReplaceAll(all, nil))
+})
+
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(template.FuncMap{
+		"style": func() template.CSS { return template.CSS(style()) },
 		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
 		"at":    func(now, at time.Time) moment { return moment{now, at} },
 		"theme": themeOf,
-		"cards": newCards,
-		"stale": staleAdvice,
-		"link":  link,
-		"map":   newMap,
-		"table": newTable,
-	}).Parse(source))
+		"stale": staleCards,
+		"words": commandWords,
+	}).ParseFS(files, "*.html"))
+})
+
+// RenderBand returns a page that has nothing but its frame.
+func RenderBand(f Frame) ([]byte, error) { return render("band", f) }
+
+// render executes a template. That of a whole page has the name of its file.
+func render(name string, data any) ([]byte, error) {
 	var b bytes.Buffer
-	err := page.Execute(&b, d)
+	err := templates().ExecuteTemplate(&b, name, data)
 	return b.Bytes(), err
 }
 
-// Policy returns the Content-Security-Policy to send with a page. It allows only the style sheet and data: images.
+// Policy returns the Content-Security-Policy to send with a page. It allows only the style sheet, data: images and the
+// filter's form.
 func Policy() string {
-	sum := sha256.Sum256([]byte(style))
+	sum := sha256.Sum256([]byte(style()))
 	return "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'; img-src data:; " +
-		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+		"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 }
 
-// theme is how a state is shown.
+// theme is how a severity is shown.
 type theme struct {
 	Class string // in the style sheet
-	Sign  string // the banner's symbol, for readers who can't see its color
+	Sign  string // the band's symbol, for readers who can't see its color
 	color string
 }
 
@@ -110,31 +149,13 @@ type moment struct{ now, at time.Time }
 // ISO returns the machine-readable time.
 func (m moment) ISO() string { return m.at.UTC().Format("2006-01-02T15:04:05Z") }
 
-// Clock returns the time of day, or the date if it is more than a day away.
+// Format returns the time in the zone of the page.
+func (m moment) Format(layout string) string { return m.at.In(m.now.Location()).Format(layout) }
+
+// Clock returns the time of day, with the date unless that is today.
 func (m moment) Clock() string {
-	at := m.at.In(m.now.Location())
-	if m.now.Sub(at).Abs() > Day {
-		return at.Format("2 Jan")
+	if m.Format(time.DateOnly) != m.now.Format(time.DateOnly) {
+		return m.Format("2 Jan 15:04")
 	}
-	return at.Format("15:04")
-}
-
-// The page's query parameters, each with its non-default value.
-const (
-	ParamOthers  = "others"
-	ShowOthers   = "show"
-	ParamRefresh = "refresh"
-	NoRefresh    = "off"
-)
-
-// link returns the page's URL with the given settings. It is relative, so it also works behind a proxy.
-func link(all, refresh bool) string {
-	q := url.Values{}
-	if all {
-		q.Set(ParamOthers, ShowOthers)
-	}
-	if !refresh {
-		q.Set(ParamRefresh, NoRefresh)
-	}
-	return "?" + q.Encode()
+	return m.Format("15:04")
 }
