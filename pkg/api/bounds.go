@@ -62,6 +62,9 @@ func EventsBound(limit int) Bound { return boundOf(limit, textBytes) }
 // AvailabilityBound returns the limit for GET /v1/availability.
 func AvailabilityBound() Bound { return boundOf(awa.MaxNodes, 512) }
 
+// OutagesBound returns the limit for GET /v1/outages with up to limit outages.
+func OutagesBound(limit int) Bound { return boundOf(limit, textBytes) }
+
 // SentBound returns the limit for GET /v1/sent, which fits an alarm for each node of the longest list.
 func SentBound() Bound { return NodesBound() }
 

@@ -46,6 +46,26 @@ func (c *Client) Availability(ctx context.Context, addr string) (agent string, a
 	return body.Agent, body.Nodes, eventsError(addr, err)
 }
 
+// NodeHistory returns the availability of one node and up to limit of its last outages, as seen by one agent. limit is at
+// most awa.MaxOutages, which 0 stands for. Agents of older releases refuse.
+func (c *Client) NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error) {
+	limit = pageSize(limit, awa.MaxOutages)
+	query := url.Values{"node": {node}, "limit": {strconv.Itoa(limit)}}
+	req := request{path: wire.PathOutages, query: query.Encode(), bound: OutagesBound(limit)}
+	history, err := ask(ctx, c, addr, req, func(h awa.NodeHistory, _ *response) (awa.NodeHistory, error) {
+		for i := range h.Outages {
+			h.Outages[i].Detail = awa.CleanText(h.Outages[i].Detail)
+			h.Outages[i].Reason = awa.CleanText(h.Outages[i].Reason)
+			h.Outages[i].By = awa.CleanText(h.Outages[i].By)
+		}
+		return h, h.Check()
+	})
+	if errors.Is(err, wire.CodeNotFound) {
+		return history, tooOld(addr, "outages")
+	}
+	return history, err
+}
+
 // eventsError explains the refusal of an agent whose release has no events.
 func eventsError(addr string, err error) error {
 	if errors.Is(err, wire.CodeNotFound) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 	"strconv"
 	"time"
@@ -181,20 +182,49 @@ func (s EventSet) Check(q EventQuery) error {
 	return nil
 }
 
-// Uptime is how long an agent watched a node, and for how much of that time the node was online.
+// Uptime is how long an agent watched a node outside of maintenance, and for how much of that time the node was online.
 type Uptime = Share
 
 // Share is the original name of Uptime. It is unrelated to WatchShare.
 type Share struct {
 	Online  Seconds `json:"online_s"`
 	Watched Seconds `json:"watched_s"`
-	// Planned and Unplanned divide the time in which the node was not online. It is planned if the node was under
-	// maintenance, or its agent had announced a stop and was not overdue. Released agents send neither.
+	// Planned and Unplanned divide the time in which the node was not online. It is planned if its agent had announced a
+	// stop and was not overdue. Released agents send neither.
 	Planned   Seconds `json:"planned_s,omitempty"`
 	Unplanned Seconds `json:"unplanned_s,omitempty"`
+	// Maintenance is the time under maintenance, which is in none of the other times. Released agents don't send it, and
+	// count it like any other time.
+	Maintenance Seconds `json:"maintenance_s,omitempty"`
 	// Crashes and Kills count the events with Event.Crashed and Event.Killed.
 	Crashes int `json:"crashes,omitempty"`
 	Kills   int `json:"kills,omitempty"`
+}
+
+// Down returns the downtime, planned or not.
+func (s Share) Down() time.Duration { return time.Duration(s.Watched - s.Online) }
+
+// Percent returns the availability, rounded down to some decimals, so that it is 100 only without any downtime. ok is
+// false if no time counts.
+func (s Share) Percent(decimals int) (percent float64, ok bool) {
+	if s.Watched <= 0 {
+		return 0, false
+	}
+	scale := math.Pow10(decimals)
+	// Integers, because floating point rounds to the nearest.
+	high, low := bits.Mul64(uint64(100*scale), uint64(min(max(s.Online, 0), s.Watched)))
+	steps, _ := bits.Div64(high, low, uint64(s.Watched))
+	return float64(steps) / scale, true
+}
+
+func (s Share) check() error {
+	if s.Online < 0 || s.Online > s.Watched {
+		return errors.New("online_s must be from 0 to watched_s")
+	}
+	if min(s.Planned, s.Unplanned, s.Maintenance) < 0 || min(s.Crashes, s.Kills) < 0 {
+		return errors.New("planned_s, unplanned_s, maintenance_s, crashes and kills must not be negative")
+	}
+	return nil
 }
 
 // UptimeSpans are the periods, ending now, for which uptime is reported.
@@ -231,11 +261,8 @@ func checkUptime(n NodeUptime) error {
 		return err
 	}
 	for _, uptime := range n.Shares {
-		if uptime.Online < 0 || uptime.Online > uptime.Watched {
-			return errors.New("online_s must be from 0 to watched_s")
-		}
-		if min(uptime.Planned, uptime.Unplanned) < 0 || min(uptime.Crashes, uptime.Kills) < 0 {
-			return errors.New("planned_s, unplanned_s, crashes and kills must not be negative")
+		if err := uptime.check(); err != nil {
+			return err
 		}
 	}
 	return nil

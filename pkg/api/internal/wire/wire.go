@@ -27,6 +27,7 @@ const (
 
 	PathEvents       = "/v1/events"
 	PathAvailability = "/v1/availability"
+	PathOutages      = "/v1/outages"
 	PathGoodbye      = "/v1/goodbye"
 	PathNotified     = "/v1/notified"
 	PathSent         = "/v1/sent"
