@@ -70,7 +70,8 @@ var allowed = map[string][]string{
 	"agent/probe/echo":      {"pkg/awa"},
 	"agent/watch":           {"agent/loss", "agent/probe", "pkg/awa", "pkg/diagnosis"},
 	"agent/web": {
-		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/report",
+		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/diagnosis",
+		"pkg/report",
 	},
 	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
 	"agent/web/page":        {"pkg/awa", "pkg/report"},

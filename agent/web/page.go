@@ -45,7 +45,7 @@ func (p *pages) render(q page.Query) ([]byte, error) {
 	if q.Node != "" {
 		return p.nodePage(s, q)
 	}
-	return p.overview(s, q)
+	return p.overviewPage(s, q)
 }
 
 // snapshot is the last background sweep, judged by the default rules. All queries share it, and none changes it.

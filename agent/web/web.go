@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/web/metrics"
+	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 )
@@ -30,12 +31,17 @@ type Config struct {
 	// Works returns an error if the agent itself does not work.
 	Works  func(context.Context) error
 	List   List
-	Events *events.Log
+	Events Events
 	Clock  func() time.Time
 	// Watch is the time between background sweeps.
 	Watch time.Duration
 	// Nodes selects the nodes that get per-node metrics, see metrics.Scope.
 	Nodes string
+}
+
+// Events is the agent's record of what happened; see events.Log.
+type Events interface {
+	History(current []awa.NodeStatus, q events.Query) (events.History, error)
 }
 
 // List is the node list.
@@ -53,6 +59,7 @@ type pages struct {
 	agent Config
 
 	snapshot        cached[*snapshot]
+	overviews       map[page.Range]*cached[*overview]
 	scrape, targets cached[server.Content]
 	sweep           cached[awa.ClusterStatus]
 	health          cached[server.Content]
@@ -68,7 +75,7 @@ func New(a Config) map[string]server.Page {
 	if a.HasEdits == nil {
 		a.HasEdits = func() error { return nil }
 	}
-	p := &pages{agent: a}
+	p := &pages{agent: a, overviews: map[page.Range]*cached[*overview]{}}
 	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,
 		"/healthz": p.healthz}
 	for path, serve := range all {

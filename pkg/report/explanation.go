@@ -14,6 +14,8 @@ type Explanation struct {
 	Finding
 	// Status is the status of nodes that are not online, such as "Offline". It is "" for other findings.
 	Status string
+	// Check is the code of the local check that fails, or "".
+	Check awa.HealthCode
 	// Sentence is Why as a sentence. A local check has its Output instead. Both may be "".
 	Sentence, Output string
 	// Steps are the commands of Advice, followed by the command that silences the alarm. They omit changes of the node
@@ -39,6 +41,7 @@ func (r Result) explain(f finding) Explanation {
 	e := Explanation{Finding: f.export()}
 	switch {
 	case f.Cause == diagnosis.CheckFails:
+		e.Check = f.Code
 		e.Output = e.Why
 	case f.measured == "":
 		e.Sentence = words.Shorten(printable(f.WhySentence()), maxText)

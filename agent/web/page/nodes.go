@@ -3,190 +3,220 @@ package page
 import (
 	"cmp"
 	"fmt"
+	"html/template"
 	"maps"
-	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // Node is a row of the table, and a tile of the map.
 type Node struct {
+	ID     uint64
 	Name   string
+	Probe  string // how a node without an agent is checked: "ping only"
 	State  State
-	Status string // "Offline"
-	Since  string // "4 min"
+	Online bool
+	Status string // "Offline", "Critical: disk"
+	Since  string // "4 min", "until 11:00"
 	Note   string // details that no card covers, or ""
 	RTT    string
 	Addr   string
 	Labels map[string]string
-	URL    string // its own page, "" when there is none
-	Spans  []awa.Span
-	// Maintenance has the node's maintenance spans in the last Day.
-	Maintenance []awa.Span
+	// Uptime and Outages cover the page's range, without maintenance.
+	Uptime  awa.Uptime
+	Outages int
 }
 
-// Node counts at which the layout changes.
-const (
-	maxFullTable   = 50   // up to this many, the table lists all nodes
-	minMapNodes    = 21   // minimum for showing the map
-	maxLargeTiles  = 400  // above this, the map's tiles are small
-	maxProblemRows = 20   // row limit when only problems are listed
-	MaxRows        = 1000 // row limit in any case
-)
-
-// table is the node table.
-type table struct {
-	Title  string
-	Rows   []row
-	Rest   int    // how many are not shown
-	Switch string // the text of the link that shows all or few, "" for none
-	Hours  []string
-	// RTT and Labels report whether any row needs that column.
-	RTT, Labels bool
-}
-
-// row is a node with its uptime strip.
-type row struct {
-	Node
-	strip
-}
-
-// LabelText returns the labels of the node: "rack=r1, role=web".
-func (n Node) LabelText() string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
-		all = append(all, key+"="+n.Labels[key])
+// matches reports whether a filter is a part of the node's name, or one of its labels. It ignores case.
+func (n Node) matches(filter string) bool {
+	key, value, isLabel := strings.Cut(filter, "=")
+	if !isLabel {
+		return strings.Contains(awa.NameKey(n.Name), awa.NameKey(filter))
 	}
-	return strings.Join(all, ", ")
-}
-
-// newTable returns the table with the problems first. Otherwise it keeps the order of d.Nodes.
-func newTable(d Data) table {
-	rank := map[State]int{Down: 0, Degraded: 1, InMaintenance: 2, Up: 3}
-	nodes := slices.Clone(d.Nodes)
-	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(rank[a.State], rank[b.State]) })
-	t := table{Title: "All nodes"}
-	limit := MaxRows
-	if len(nodes) > maxFullTable {
-		t.Switch = "list only problems"
-		if !d.ShowAll {
-			t.Title = "Nodes with a problem"
-			t.Switch = fmt.Sprintf("list all %d", len(nodes))
-			limit = maxProblemRows
-			nodes = slices.DeleteFunc(nodes, func(n Node) bool { return n.State == Up })
+	for k, v := range n.Labels {
+		if strings.EqualFold(k, key) && strings.EqualFold(strings.TrimSpace(awa.CleanText(v)), value) {
+			return true
 		}
 	}
-	t.Rest = max(0, len(nodes)-limit)
-	for _, n := range nodes[:len(nodes)-t.Rest] {
-		t.Rows = append(t.Rows, row{n, newStrip(d.Now, n)})
+	return false
+}
+
+// byGravity has the states, the worst first.
+var byGravity = []State{Down, Failing, Unknown, Degraded, Planned, InMaintenance, Noted, Up}
+
+func (s State) rank() int { return slices.Index(byGravity, s) }
+
+func worstFirst(a, b Node) int { return cmp.Compare(a.State.rank(), b.State.rank()) }
+
+const (
+	// maxDetailedRows is the most nodes that are listed with timelines. A larger cluster lists only its problems, unless
+	// the reader asks for more.
+	maxDetailedRows = 50
+	maxProblemRows  = 20
+	// MaxRows limits the rows in any case.
+	MaxRows = 1000
+	// maxRowLabels limits the labels in a row. A node's page has all.
+	maxRowLabels = 6
+	// maxLabelText limits the labels in a brief row, in bytes.
+	maxLabelText = 60
+)
+
+// Listing is the nodes that the table lists, the problems first.
+type Listing struct {
+	Nodes []Node
+	// Detailed is set if the nodes get timelines.
+	Detailed bool
+
+	wanted       int // includes the nodes beyond the row limit
+	onlyProblems bool
+}
+
+// List selects the nodes for the table. Nodes with the same state keep their order.
+func List(all []Node, q Query) Listing {
+	l := Listing{onlyProblems: len(all) > maxDetailedRows && !q.AllNodes && q.Filter == ""}
+	limit := MaxRows
+	if l.onlyProblems {
+		limit = maxProblemRows
+	}
+	for _, n := range all {
+		isHidden := l.onlyProblems && n.State == Up
+		if !isHidden && n.matches(q.Filter) {
+			l.Nodes = append(l.Nodes, n)
+		}
+	}
+	slices.SortStableFunc(l.Nodes, worstFirst)
+	l.wanted = len(l.Nodes)
+	l.Nodes = l.Nodes[:min(limit, l.wanted)]
+	l.Detailed = len(l.Nodes) <= maxDetailedRows
+	return l
+}
+
+// table is the node table with its heading.
+type table struct {
+	Listing
+	Title  string
+	Switch link // lists other nodes
+	Rows   template.HTML
+	Rest   int // how many wanted nodes are not in Rows
+	// Percent, RTT and Labels report whether the table has that column.
+	Percent, RTT, Labels bool
+}
+
+// link is a text that leads to a page. The zero link is not shown.
+type link struct{ Text, URL string }
+
+func newTable(o Overview) *table {
+	t := &table{Listing: o.Listing, Percent: o.age() >= minPercentAge, Rest: o.Listing.wanted}
+	for _, n := range t.Nodes {
 		t.RTT = t.RTT || n.RTT != ""
 		t.Labels = t.Labels || len(n.Labels) > 0
 	}
-	for ago := Day; ago > 0; ago -= Day / 4 {
-		t.Hours = append(t.Hours, d.Now.Add(-ago).Format("15:04"))
+	q := o.Query
+	all := len(o.Nodes)
+	switch {
+	case q.Filter != "":
+		t.Title = matchesText(t.wanted, all, q.Filter)
+		t.Switch = link{"clear the filter", q.WithFilter("").URL()}
+	case t.onlyProblems:
+		t.Title = "Nodes with a problem"
+		if t.wanted == 0 {
+			t.Title = "No node has a problem"
+		}
+		t.Switch = link{fmt.Sprintf("list all %d", all), q.WithAllNodes(true).URL()}
+	case all > maxDetailedRows:
+		t.Title = fmt.Sprintf("All %d nodes", all)
+		t.Switch = link{"list only problems", q.WithAllNodes(false).URL()}
+	case o.IsYoung():
+		t.Title = "The first " + spelledOut(o.age())
+	case all > 2:
+		t.Title = fmt.Sprintf("All %d nodes", all)
+	default:
+		t.Title = words.Count(all, "node")
 	}
 	return t
 }
 
-// grid is the map, which shows every node as a tile.
-type grid struct {
-	By    string // the label that groups the nodes into lines, or ""
-	Small bool
-	Lines []line
+// matchesText says how many nodes match a filter.
+func matchesText(matches, all int, filter string) string {
+	filter = words.Shorten(filter, maxLabelText)
+	switch matches {
+	case 0:
+		return "No node matches " + filter
+	case 1:
+		return fmt.Sprintf("1 of %s matches %s", words.Count(all, "node"), filter)
+	}
+	return fmt.Sprintf("%d of %d nodes match %s", matches, all, filter)
 }
 
-// Long reports whether any line has a long name.
-func (g *grid) Long() bool {
-	return slices.ContainsFunc(g.Lines, func(l line) bool { return len(l.Name) > 5 })
+// fill renders as many rows as fit into room bytes.
+func (t *table) fill(o Overview, room int) error {
+	name := "brief row"
+	if t.Detailed {
+		name = "row"
+	}
+	var rows strings.Builder
+	for _, n := range t.Nodes {
+		html, err := render(name, row{Node: n, Table: t, page: &o})
+		if err != nil {
+			return err
+		}
+		if rows.Len()+len(html) > room {
+			break
+		}
+		rows.Write(html)
+		t.Rest--
+	}
+	t.Rows = template.HTML(rows.String()) // the template has escaped them
+	return nil
 }
 
-// Troubled reports whether a line has a problem.
-func (g *grid) Troubled() bool {
-	return slices.ContainsFunc(g.Lines, func(l line) bool { return len(l.bad) > 0 })
+// row is a node in the table.
+type row struct {
+	Node
+	Table *table
+	page  *Overview
 }
 
-// line is the group of tiles with the same label value.
-type line struct {
-	Name  string
-	Nodes []Node
-	bad   []Node // those that are Down or Degraded
-}
+// URL returns the link to the node's page.
+func (r row) URL() string { return r.page.Query.WithNode(r.Name).URL() }
 
-// Worst returns the worst problem state in the line, or Up.
-func (l line) Worst() State {
+// Timeline returns the node's history as a drawing.
+func (r row) Timeline() timeline { return newTimeline(r.page.Axis(), r.page.Spans[r.ID]) }
+
+// Percent returns the node's availability, rounded down.
+func (r row) Percent() string {
+	percent, isKnown := r.Uptime.Percent(2)
 	switch {
-	case len(l.bad) == 0:
-		return Up
-	case slices.ContainsFunc(l.bad, func(n Node) bool { return n.State == Down }):
-		return Down
+	case !isKnown:
+		return "–"
+	case percent == 100:
+		return "100%"
 	}
-	return Degraded
+	return strconv.FormatFloat(percent, 'f', 2, 64) + "%"
 }
 
-// Count summarizes the problems of a line that has some, such as "12 offline".
-func (l line) Count() string {
-	status := l.bad[0].Status
-	isMixed := slices.ContainsFunc(l.bad, func(n Node) bool { return n.Status != status })
-	switch {
-	case status != "Online" && !isMixed:
-		return fmt.Sprintf("%d %s", len(l.bad), strings.ToLower(status))
-	case len(l.bad) == 1:
-		return "1 problem"
+// LabelLinks returns the first labels.
+func (r row) LabelLinks() []labelLink {
+	all := r.page.Query.labelLinks(r.Labels)
+	all = all[:min(maxRowLabels, len(all))]
+	for i := range all {
+		all[i].Text = words.Shorten(all[i].Text, maxLabelText)
 	}
-	return fmt.Sprintf("%d problems", len(l.bad))
+	return all
 }
 
-// newMap returns the map, or nil if there are few nodes or the reader chose the full list. A node's position does
-// not depend on its state.
-func newMap(d Data) *grid {
-	if len(d.Nodes) < minMapNodes || d.ShowAll {
-		return nil
-	}
-	g := &grid{By: groupingLabel(d.Nodes), Small: len(d.Nodes) > maxLargeTiles}
-	lines := map[string][]Node{}
-	for _, n := range d.Nodes {
-		lines[n.Labels[g.By]] = append(lines[n.Labels[g.By]], n)
-	}
-	for _, name := range slices.SortedFunc(maps.Keys(lines), report.CompareNames) {
-		isHealthy := func(n Node) bool { return n.State != Down && n.State != Degraded }
-		g.Lines = append(g.Lines, line{name, lines[name], slices.DeleteFunc(slices.Clone(lines[name]), isHealthy)})
-	}
-	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // move the nodes without the label to the end
-		g.Lines = append(g.Lines[1:], g.Lines[0])
-		g.Lines[last].Name = "others"
-	}
-	return g
-}
+// MoreLabels counts the labels that LabelLinks leaves out.
+func (r row) MoreLabels() int { return max(0, len(r.Labels)-maxRowLabels) }
 
-// groupingLabel returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its
-// number of values should be close to the square root of the node count.
-func groupingLabel(nodes []Node) string {
-	nodesWith := map[string]int{} // by label
-	values := map[string]map[string]bool{}
-	for _, n := range nodes {
-		for key, value := range n.Labels {
-			if values[key] == nil {
-				values[key] = map[string]bool{}
-			}
-			nodesWith[key]++
-			values[key][value] = true
-		}
+// LabelText returns the labels for a brief row: "rack=r1 role=web".
+func (r row) LabelText() string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
+		all = append(all, key+"="+r.Labels[key])
 	}
-	var best string
-	var bestDistance float64
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		lines := len(values[key])
-		distance := math.Abs(math.Log(float64(lines*lines) / float64(len(nodes))))
-		if lines < 2 || lines > len(nodes)/2 || nodesWith[key] < len(nodes)*9/10 {
-			continue
-		}
-		if best == "" || distance < bestDistance {
-			best = key
-			bestDistance = distance
-		}
-	}
-	return best
+	return words.Shorten(strings.Join(all, " "), maxLabelText)
 }

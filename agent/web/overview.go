@@ -1,0 +1,192 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/web/page"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
+)
+
+// eventsRead is how many events the overview reads. An outage of a thousand nodes has a thousand, and takes one line.
+const eventsRead = 3000
+
+// overviewPage renders the overview. Its data is cached for each range, because a filter can be any text.
+func (p *pages) overviewPage(s *snapshot, q page.Query) ([]byte, error) {
+	r := q.OverviewRange()
+	if p.overviews[r] == nil {
+		p.overviews[r] = &cached[*overview]{}
+	}
+	create := func() (*overview, error) { return newOverview(p.agent, s, time.Duration(r)) }
+	o, err := p.overviews[r].resetOnEdit(p.agent.Edits()).get(pageTTL, create)
+	if err != nil {
+		return nil, err
+	}
+	return o.render(q)
+}
+
+// overview has what the overview shows for one range, whatever the rest of the query.
+type overview struct {
+	*snapshot
+	record  Events
+	period  time.Duration
+	content page.Overview
+	joined  map[uint64]time.Time // by node id, within the period
+}
+
+func newOverview(a Config, s *snapshot, period time.Duration) (*overview, error) {
+	history, err := a.Events.History(s.status.Nodes, events.Query{Period: period, Events: eventsRead})
+	if err != nil {
+		return nil, fmt.Errorf("read the events: %w", err)
+	}
+	o := &overview{snapshot: s, record: a.Events, period: period, joined: map[uint64]time.Time{}}
+	for _, e := range history.Latest {
+		if e.Kind == awa.EventJoined {
+			o.joined[e.NodeID] = e.At
+		}
+	}
+	c := &o.content
+	c.Begins = history.Begins
+	c.Problems = s.result.Explanations()
+	dateChecks(c.Problems, s.status.Nodes, history)
+	c.Nodes = s.tableNodes(c.Problems, history)
+	c.Notes = s.result.ExplainedNotes()
+	if s.now.Sub(history.Begins) < page.Day && s.result.State == report.OK {
+		c.Notes = append(c.Notes, s.nextSteps()...)
+	}
+	c.Events, c.MoreEvents = happenings(history)
+	c.Facts = s.clusterFacts(history.Begins)
+	c.Replication = s.replication()
+	c.Edits, err = lastEdits(a.List)
+	return o, err
+}
+
+func (o *overview) render(q page.Query) ([]byte, error) {
+	c := o.content
+	c.Frame = o.frame(q, o.result.State, o.result.Title())
+	c.Aside = otherProblems(c.Problems)
+	c.Tally = tally(o.result.Counts)
+	c.Listing = page.List(c.Nodes, q)
+	if c.Listing.Detailed {
+		var err error
+		if c.Spans, err = o.spans(c.Listing.Nodes); err != nil {
+			return nil, err
+		}
+	}
+	return page.RenderOverview(c)
+}
+
+// dateChecks gives each failing check the time at which it got its present state. The sweep only knows when it began to
+// fail, which may have been a warning hours earlier.
+func dateChecks(problems []report.Explanation, nodes []awa.NodeStatus, history events.History) {
+	byName := make(map[string]*awa.NodeStatus, len(nodes))
+	for i := range nodes {
+		byName[nodes[i].Node.Name] = &nodes[i]
+	}
+	for i := range problems {
+		e := &problems[i]
+		if e.Check == "" {
+			continue
+		}
+		e.Since = time.Time{}
+		for _, name := range e.Nodes {
+			since := checkSince(byName[name], e.Check, history)
+			if e.Since.IsZero() || (!since.IsZero() && since.Before(e.Since)) {
+				e.Since = since
+			}
+		}
+	}
+}
+
+// checkSince returns when a node's check got its present state, or zero if no event says so.
+func checkSince(n *awa.NodeStatus, code awa.HealthCode, history events.History) time.Time {
+	times := history.Nodes[n.Node.ID].Codes[code]
+	isRecorded := func(c awa.CheckResult) bool { return c.Code() == code && c.State == times.State }
+	if !slices.ContainsFunc(n.Checks, isRecorded) {
+		return time.Time{}
+	}
+	return times.Changed
+}
+
+// otherProblems counts the problems that the title leaves out. A title about nodes that are not online covers all of them.
+func otherProblems(all []report.Explanation) string {
+	others := 0
+	for i, e := range all {
+		isInTitle := i == 0 || (all[0].Status != "" && e.Status != "")
+		if e.State != report.OK && !isInTitle {
+			others++
+		}
+	}
+	if others == 0 {
+		return ""
+	}
+	return "and " + words.Count(others, "more problem")
+}
+
+// tally counts the nodes by status. It returns nil if all have the same, which the title then says.
+func tally(c report.Counts) []page.Count {
+	all := slices.DeleteFunc([]page.Count{
+		{Nodes: c.Online, Status: "online"},
+		{Nodes: c.Offline + c.Stopped, Status: "offline"},
+		{Nodes: c.Mismatch, Status: "mismatched"},
+		{Nodes: c.Unreachable, Status: "unreachable"},
+		{Nodes: c.Unjudged, Status: "not checked"},
+		{Nodes: c.Maintenance, Status: "in maintenance"},
+	}, func(count page.Count) bool { return count.Nodes == 0 })
+	if len(all) < 2 {
+		return nil
+	}
+	return all
+}
+
+// maxEventText limits the text of an event, in bytes.
+const maxEventText = 200
+
+// happenings returns the latest events for the page, and whether the period has more.
+func happenings(history events.History) (all []page.Event, more bool) {
+	merged := report.Happenings(history.Latest)
+	for _, h := range merged[:min(page.MaxEvents, len(merged))] {
+		text := words.Shorten(h.Text, maxEventText)
+		all = append(all, page.Event{At: h.At, State: eventState(h.Event), Node: h.Node, Text: text})
+	}
+	return all, len(merged) > len(all) || history.EarlierEvents > 0
+}
+
+// eventState returns the state that an event led to.
+func eventState(e awa.Event) page.State {
+	switch {
+	case e.Kind == awa.EventRaised:
+		isCritical := e.CheckState() == awa.CheckCritical || e.Code.Severity() == awa.SeverityCritical
+		if isCritical {
+			return page.Failing
+		}
+		return page.Degraded
+	case e.Kind == awa.EventMaintenance:
+		return page.InMaintenance
+	case e.Kind == awa.EventFlapping:
+		return page.Degraded
+	case e.Kind == awa.EventStopped:
+		return page.Planned
+	case e.Kind == awa.EventRemoved, e.Kind == awa.EventWatching, e.Kind == awa.EventMaintenanceEnded:
+		return page.Noted
+	}
+	return verdictState(cmp.Or(e.Verdict, awa.Online))
+}
+
+// verdictState returns the page state for a verdict.
+func verdictState(v awa.Verdict) page.State {
+	switch v {
+	case awa.Online:
+		return page.Up
+	case awa.Offline, awa.Mismatch:
+		return page.Down
+	case awa.Unreachable:
+		return page.Degraded
+	}
+	return page.Unknown
+}
