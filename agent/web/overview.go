@@ -40,9 +40,14 @@ type overview struct {
 }
 
 func newOverview(a Config, s *snapshot, period time.Duration) (*overview, error) {
-	history, err := a.Events.History(s.status.Nodes, events.Query{Period: period, Events: eventsRead})
+	query := events.Query{Period: period, Events: eventsRead}
+	isSmall := len(s.status.Nodes) <= page.MaxDetailedRows
+	if isSmall { // saves a second pass over the events
+		query.Spans = maxSpans
+	}
+	history, err := a.Events.History(s.status.Nodes, query)
 	if err != nil {
-		return nil, fmt.Errorf("read the events: %w", err)
+		return nil, fmt.Errorf("read the history: %w", err)
 	}
 	o := &overview{snapshot: s, record: a.Events, period: period, joined: map[uint64]time.Time{}}
 	for _, e := range history.Latest {
@@ -52,6 +57,9 @@ func newOverview(a Config, s *snapshot, period time.Duration) (*overview, error)
 	}
 	c := &o.content
 	c.Begins = history.Begins
+	if isSmall {
+		o.setSpans(s.status.Nodes, history)
+	}
 	c.Problems = s.result.Explanations()
 	dateChecks(c.Problems, s.status.Nodes, history)
 	c.Nodes = s.tableNodes(c.Problems, history)
@@ -67,17 +75,17 @@ func newOverview(a Config, s *snapshot, period time.Duration) (*overview, error)
 }
 
 func (o *overview) render(q page.Query) ([]byte, error) {
-	c := o.content
-	c.Frame = o.frame(q, o.result.State, o.result.Title())
-	c.Aside = otherProblems(c.Problems)
-	c.Tally = tally(o.result.Counts)
-	c.Listing = page.List(c.Nodes, q)
-	if c.Listing.Detailed {
-		var err error
-		if c.Spans, err = o.spans(c.Listing.Nodes); err != nil {
+	listing := page.List(o.content.Nodes, q)
+	if listing.Detailed {
+		if err := o.loadSpans(listing.Nodes); err != nil {
 			return nil, err
 		}
 	}
+	c := o.content
+	c.Listing = listing
+	c.Frame = o.frame(q, o.result.State, o.result.Title())
+	c.Aside = otherProblems(c.Problems)
+	c.Tally = tally(o.result.Counts)
 	return page.RenderOverview(c)
 }
 

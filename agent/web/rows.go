@@ -1,8 +1,6 @@
 package web
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -131,93 +129,4 @@ func ailment(row report.Row, e *report.Explanation, history events.History) (sta
 // codeWords returns a health code in words: "packet loss".
 func codeWords(code awa.HealthCode) string {
 	return strings.ToLower(strings.ReplaceAll(string(code), "_", " "))
-}
-
-// maxSpans limits the spans of one timeline. The time before them is shown as not measured.
-const maxSpans = 5000
-
-// spans returns the spans for the timelines of some nodes, by id.
-func (o *overview) spans(nodes []page.Node) (map[uint64][]page.Span, error) {
-	all := make(map[uint64][]page.Span, len(nodes))
-	for _, n := range nodes {
-		all[n.ID] = nil
-	}
-	var listed []awa.NodeStatus
-	for i := range o.status.Nodes {
-		if _, isListed := all[o.status.Nodes[i].Node.ID]; isListed {
-			listed = append(listed, o.status.Nodes[i])
-		}
-	}
-	if len(listed) == 0 {
-		return all, nil
-	}
-	history, err := o.record.History(listed, events.Query{Period: o.period, Spans: maxSpans})
-	if err != nil {
-		return nil, fmt.Errorf("read the events: %w", err)
-	}
-	for _, n := range listed {
-		var spans []page.Span
-		for _, s := range history.Nodes[n.Node.ID].Spans {
-			if s.Kind != events.Unwatched {
-				spans = append(spans, timelineSpan(s))
-			}
-		}
-		if len(spans) > 0 && spans[0].State == page.Up {
-			spans[0].What = o.arrival(n.Node, spans[0].From)
-		}
-		all[n.Node.ID] = spans
-	}
-	return all, nil
-}
-
-// arrival returns why the timeline of a node begins at a time, or "" if it is not for the node's arrival.
-func (o *overview) arrival(n awa.Node, from time.Time) string {
-	isNear := func(at time.Time) bool { return from.Sub(at).Abs() < time.Minute }
-	switch {
-	case n.Name == o.status.Agent && isNear(o.content.Begins):
-		return "started watching"
-	case !isNear(o.joined[n.ID]):
-		return ""
-	case n.UID == "":
-		return "added"
-	}
-	return "joined"
-}
-
-// timelineSpan returns a span as the page draws it.
-func timelineSpan(s events.Span) page.Span {
-	span := page.Span{From: s.From, To: s.To, Lasted: s.To.Sub(s.From)}
-	if s.Kind == events.Online {
-		return span
-	}
-	if s.Kind == events.Problem {
-		span.Low = true
-		span.State = page.Degraded
-		if s.Severity == awa.SeverityCritical {
-			span.State = page.Failing
-		}
-		span.What = codeWords(s.Code)
-		if name, isCheck := s.Code.CheckName(); isCheck {
-			span.What = name + " " + cmp.Or(string(s.State), "check")
-		}
-		return span
-	}
-	span.Lasted = time.Duration(s.Outage.Lasted)
-	span.State = page.Down
-	span.What = s.Outage.Text()
-	switch {
-	case s.Kind == events.Maintenance:
-		span.State = page.InMaintenance
-		span.What = cmp.Or(s.Outage.Reason, "maintenance")
-	case s.Kind == events.Planned:
-		span.State = page.Planned
-	case s.Kind == events.Crashed:
-		span.What = codeWords(awa.UnexpectedReboot)
-	case s.Outage.Verdict == awa.Unreachable:
-		span.State = page.Degraded
-		span.What = string(awa.Unreachable)
-	case s.Kind == events.Down:
-		span.What = cmp.Or(diagnosis.Cause(s.Outage.Cause).Caption(), span.What)
-	}
-	return span
 }

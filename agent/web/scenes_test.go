@@ -2,32 +2,37 @@ package web
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/agent/events"
-	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
+	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
-// scene is one agent's view of a cluster.
+// scene is one agent's view of a cluster. It stands in for the agent's list and events.
 type scene struct {
 	awa.ClusterStatus
-	recent events.Recent
 	now    time.Time
+	begins time.Time
+	// spans has the times in which a node was not simply online, by id, the oldest first.
+	spans  map[uint64][]events.Span
+	codes  map[uint64]map[awa.HealthCode]events.CodeTimes
+	latest []awa.Event
+	reads  int // calls of History
 }
 
 // newScene returns a cluster of healthy nodes, with perRack nodes in each rack.
 func newScene(nodes, perRack int) *scene {
-	now := time.Date(2026, 12, 22, 3, 12, 2, 0, time.UTC)
-	s := &scene{now: now, recent: events.Recent{Spans: map[uint64][]awa.Span{}, Maintenance: map[uint64][]awa.Span{}}}
+	now := time.Date(2026, 12, 22, 9, 42, 2, 0, time.UTC)
+	s := &scene{now: now, begins: now.Add(-90 * page.Day), spans: map[uint64][]events.Span{},
+		codes: map[uint64]map[awa.HealthCode]events.CodeTimes{}}
 	s.ClusterStatus = awa.ClusterStatus{ClusterName: "prod", Cluster: strings.Repeat("7d0c", 8), Agent: "app001",
-		Leader: "app001", Voters: []string{"app001", "app002", "app003"}, SweptAt: now.Add(-2 * time.Second), State: uint64(nodes)}
+		Leader: "app001", Voters: []string{"app001"}, SweptAt: now.Add(-2 * time.Second), State: uint64(nodes)}
 	for i := range nodes {
 		id := uint64(i + 1)
 		n := awa.Node{ID: id, UID: fmt.Sprintf("%032x", id), Name: fmt.Sprintf("app%03d", id),
@@ -35,20 +40,113 @@ func newScene(nodes, perRack int) *scene {
 			Labels: map[string]string{"rack": fmt.Sprintf("r%d", i/perRack+1), "role": []string{"web", "db"}[i%2]}}
 		s.Nodes = append(s.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Online, RTT: 200 * time.Microsecond,
 			Since: now.Add(-72 * time.Hour), Self: &awa.Self{UID: n.UID, Name: n.Name, Version: awa.Version, WebPort: 25484}})
-		s.recent.Spans[id] = []awa.Span{{From: now.Add(-page.Day), To: now, Verdict: awa.Online}}
 	}
 	return s
 }
 
+// History fills the time between the scene's spans with online ones.
+func (s *scene) History(current []awa.NodeStatus, q events.Query) (events.History, error) {
+	s.reads++
+	h := events.History{From: s.now.Add(-q.Period), To: s.now, Begins: s.begins, Nodes: map[uint64]events.NodeHistory{}}
+	h.Latest = slices.SortedStableFunc(slices.Values(s.latest), func(a, b awa.Event) int { return b.At.Compare(a.At) })
+	for _, status := range current {
+		n := events.NodeHistory{Begins: s.begins, Codes: s.codes[status.Node.ID]}
+		at := slices.MaxFunc([]time.Time{h.From, s.begins}, time.Time.Compare)
+		add := func(span events.Span) {
+			span.From = slices.MaxFunc([]time.Time{span.From, at}, time.Time.Compare)
+			if !span.To.After(span.From) {
+				return
+			}
+			at = span.To
+			if q.Spans > 0 {
+				n.Spans = append(n.Spans, span)
+			}
+			lasted := awa.Seconds(span.To.Sub(span.From))
+			switch span.Kind {
+			case events.Unwatched, events.Maintenance:
+			case events.Online, events.Problem:
+				n.Uptime.Online += lasted
+				n.Uptime.Watched += lasted
+			default:
+				n.Uptime.Watched += lasted
+				n.Counts.Unplanned++
+			}
+		}
+		for _, span := range s.spans[status.Node.ID] {
+			add(events.Span{Kind: events.Online, To: span.From})
+			add(span)
+		}
+		add(events.Span{Kind: events.Online, To: s.now})
+		h.Nodes[status.Node.ID] = n
+	}
+	return h, nil
+}
+
+// noEdits is a list that was never changed.
+type noEdits struct{ List }
+
+func (noEdits) State() uint64                             { return 0 }
+func (noEdits) Changes(uint64, int) ([]awa.Change, error) { return nil, nil }
+
+// visitor returns a function that gets the scene's page for parameters such as "q=web".
+func (s *scene) visitor(t testing.TB) func(params ...string) string {
+	index := New(Config{Ready: func() error { return nil }, Last: func() awa.ClusterStatus { return s.ClusterStatus },
+		Clock: func() time.Time { return s.now }, Events: s, List: noEdits{}})["/"]
+	return func(params ...string) string {
+		t.Helper()
+		var query []server.Param
+		for _, param := range params {
+			name, value, _ := strings.Cut(param, "=")
+			query = append(query, server.Param{Name: name, Value: value})
+		}
+		c, err := index(query)
+		testaid.NoError(t, err)
+		return string(c.Body)
+	}
+}
+
+// addOutage gives a node an outage that began some time ago.
+func (s *scene) addOutage(id int, kind events.SpanKind, ago, lasted time.Duration, o awa.Outage) {
+	o.From = s.now.Add(-ago)
+	o.To = o.From.Add(lasted)
+	o.Lasted = awa.Seconds(lasted)
+	s.spans[uint64(id)] = append(s.spans[uint64(id)], events.Span{Kind: kind, From: o.From, To: o.To, Outage: &o})
+}
+
+// addProblem gives an online node a problem that began some time ago.
+func (s *scene) addProblem(id int, code awa.HealthCode, state awa.CheckState, ago, lasted time.Duration) {
+	from := s.now.Add(-ago)
+	span := events.Span{Kind: events.Problem, From: from, To: from.Add(lasted), Code: code, State: state,
+		Severity: awa.SeverityWarning}
+	if state == awa.CheckCritical {
+		span.Severity = awa.SeverityCritical
+	}
+	s.spans[uint64(id)] = append(s.spans[uint64(id)], span)
+	s.codes[uint64(id)] = map[awa.HealthCode]events.CodeTimes{code: {Changed: from, State: state}}
+	s.latest = append(s.latest, awa.Event{At: from, Kind: awa.EventRaised, NodeID: uint64(id),
+		Node: s.Nodes[id-1].Node.Name, Code: code, State: state})
+}
+
 // withVerdict sets the verdict of the nodes with these ids to v. lasts is how long they have had it.
 func (s *scene) withVerdict(v awa.Verdict, stage awa.Stage, cause string, lasts time.Duration, ids ...int) *scene {
+	outage := awa.Outage{Verdict: v, Cause: "no_answer", Detail: "no answer"}
+	if cause == awa.Refused {
+		outage = awa.Outage{Verdict: v, Cause: "agent_down", Detail: "server up, agent not running"}
+	}
 	for _, id := range ids {
 		n := &s.Nodes[id-1]
-		n.Verdict, n.Stage, n.Error, n.Since, n.Self, n.RTT, n.Asked = v, stage, cause, s.SweptAt.Add(-lasts), nil, 0, 3
-		s.recent.Spans[n.Node.ID] = []awa.Span{{From: s.now.Add(-page.Day), To: n.Since, Verdict: awa.Online},
-			{From: n.Since, To: s.now, Verdict: v}}
-		s.recent.Latest = append(s.recent.Latest, awa.Event{At: n.Since, Kind: awa.EventKind(v), Verdict: v, NodeID: n.Node.ID,
-			Node: n.Node.Name, Before: awa.Online, Lasted: awa.Seconds(72 * time.Hour), Why: string(stage) + ": " + cause})
+		*n = awa.NodeStatus{Node: n.Node, Verdict: v, Stage: stage, Error: cause, Since: s.now.Add(-lasts), Asked: 3}
+		s.addOutage(id, events.Down, lasts, lasts, outage)
+		s.latest = append(s.latest, awa.Event{At: n.Since, Kind: awa.EventKind(v), Verdict: v, NodeID: n.Node.ID,
+			Node: n.Node.Name, Before: awa.Online, Lasted: awa.Seconds(72 * time.Hour), Detail: outage.Detail})
+	}
+	return s
+}
+
+// withSilent makes some nodes stop answering 6 minutes ago.
+func (s *scene) withSilent(first, count int) *scene {
+	for id := first; id < first+count; id++ {
+		s.withVerdict(awa.Offline, awa.StageConnect, late, 6*time.Minute, id)
 	}
 	return s
 }
@@ -61,109 +159,100 @@ func (s *scene) withFullDisks() *scene {
 	return s
 }
 
-func scenes() map[string]*scene {
-	const late = "no answer within 1s"
-	rack := func(from int) (ids []int) {
-		for i := range 12 {
-			ids = append(ids, from+i)
-		}
-		return ids
+// withFlapping gives every node some outages of two kinds, spread over a period.
+func (s *scene) withFlapping(period time.Duration, outages int) *scene {
+	step := period / time.Duration(outages)
+	for i := range outages {
+		s.addOutage(1, []events.SpanKind{events.Down, events.Planned}[i%2], period-time.Duration(i)*step, time.Minute,
+			awa.Outage{Detail: "no answer"})
 	}
-	cut := newScene(5, 5).withVerdict(awa.Unreachable, awa.StageConnect, late, 10*time.Minute, 4)
-	cut.Nodes[3].SeenBy = []string{"app002", "app003", "app005"}
-	maintained := newScene(4, 4).withVerdict(awa.Offline, awa.StageConnect, late, 20*time.Minute, 3)
-	maintained.Nodes[2].Node.Maintenance, maintained.Nodes[2].Node.Reason = "2026-12-22T05:00:00Z", "new disk"
-	maintained.recent.Maintenance[3] = []awa.Span{{From: maintained.now.Add(-time.Hour), To: maintained.now}}
-	fresh := newScene(2, 2)
-	for i := range fresh.Nodes {
-		since := fresh.now.Add(-time.Duration(11-i) * time.Minute)
-		fresh.Nodes[i].Since = since
-		fresh.recent.Spans[uint64(i+1)] = []awa.Span{{From: since, To: fresh.now, Verdict: awa.Online}}
+	for _, n := range s.Nodes {
+		s.spans[n.Node.ID] = slices.Clip(s.spans[1])
 	}
-	three := newScene(300, 25).withVerdict(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 42).
-		withVerdict(awa.Offline, awa.StageConnect, late, 30*time.Minute, 121).
-		withVerdict(awa.Offline, awa.StageResolve, "no such host", 5*time.Hour, 234)
-	well := newScene(60, 12)
-	well.Nodes[1].Self.Version = "0.0.9"
-	manyCauses := newScene(30, 10)
-	for id := 2; id <= 21; id++ {
-		manyCauses.withVerdict(awa.Offline, awa.StageReply, fmt.Sprint("error ", id), time.Minute, id)
-	}
-	agentless := newScene(4, 4)
-	ping, bmc := &agentless.Nodes[2], &agentless.Nodes[3]
-	ping.Node.UID, ping.Node.Port, ping.Self = "", 7, nil
-	ping.Node = ping.Node.WithPing()
-	bmc.Node.UID, bmc.Self, bmc.Age, bmc.ReportedBy = "", nil, 10*time.Second, []string{"app002"}
-	bmc.Node = bmc.Node.WithTCP([]awa.Port{443}).WithFrom(map[string]string{"role": "db"})
-	return map[string]*scene{
-		"agentless":  agentless,
-		"all ailing": newScene(300, 25).withFullDisks(), "many causes": manyCauses,
-		"one dead":      newScene(5, 5).withVerdict(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 5),
-		"rack of 40":    newScene(40, 12).withVerdict(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(13)...),
-		"3 of 300":      three,
-		"rack of 1,000": newScene(1000, 12).withVerdict(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(121)...),
-		"a cut":         cut, "maintenance": maintained, "fresh pair": fresh, "all well": well,
-	}
+	return s
 }
 
-// The page alone shows what is wrong, since when, and what to do. If AWA_TEST_SCENES names a directory, the test
-// writes the pages there.
-func TestPageData(t *testing.T) {
-	wants := map[string][]string{
-		"one dead": {"<h1>app005 is offline</h1>", "agent not running", "for 4 min", ">03:08</time>",
-			"On app005, run <code>", "<code>systemctl start awa-agent</code></p>"},
-		"rack of 40": {"<h1>All 12 nodes of rack=r2 are offline</h1>", "<p>no answer, confirmed by 3 other agents</p>",
-			"app013-app024 · for 6 min", "<em>12 offline</em>", "Check what they share"},
-		"3 of 300": {"<h1>3 of 300 nodes are offline</h1>", "<h2>app042 is offline</h2><p>server up, agent not running",
-			"<h2>app121 is offline</h2><p>no answer", "<h2>app234 is offline</h2><p>name unknown",
-			"for 5 h, since <time datetime=\"2026-12-21T22:12:00Z\">22:12</time>"},
-		"rack of 1,000": {"<h1>All 12 nodes of rack=r11 are offline</h1>", "<em>12 offline</em>"},
-		"a cut": {"<h1>app001 cannot reach app004</h1>", "3 other agents reach it", "for 10 min",
-			"Check routes and firewalls between app001 and app004"},
-		"maintenance": {"<h1>3 nodes online, 1 in maintenance</h1>", "Maintenance", `<rect class=mnt`,
-			"<small>until 05:00: new disk, no answer</small>"},
-		"fresh pair": {"<h1>Both nodes are online</h1>", "of 11 min"},
-		"all well": {"<h1>All 60 nodes are online</h1>", "No node has a problem", "list all 60",
-			"<dt>Version 0.0.9<dd>app002<"},
+// withLongTexts makes names, labels and check outputs as long as they can be, and lets them try to inject HTML.
+func (s *scene) withLongTexts() *scene {
+	long := (evil + strings.Repeat("W", awa.MaxLabelValue))[:awa.MaxLabelValue-3]
+	s.ClusterName = strings.Repeat("W", awa.MaxName)
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		n.Node.Name += strings.Repeat("w", awa.MaxName-len(n.Node.Name))
+		n.Node.Host = strings.Repeat("w", 60) + ".example.org"
+		n.Node.Labels["rack"] = long + n.Node.Labels["rack"]
+		for j := range 8 {
+			n.Node.Labels[fmt.Sprint(strings.Repeat("w", 60), j)] = long
+		}
 	}
-	wants["all ailing"] = []string{"<h1>Disks of app001-app300 are full</h1>", "DISK_FULL", "Free disk space."}
-	wants["agentless"] = []string{"<h1>All 4 nodes are online</h1>", "<td class=a>10.0.0.3<td",
-		"<small>seen by app002, watched from role=db, probed 12 s ago</small>"}
-	wants["many causes"] = []string{"<h2>app013 is offline</h2>", "<p>and 9 more: "}
-	dir := os.Getenv("AWA_TEST_SCENES")
-	for name, s := range scenes() {
-		t.Run(name, func(t *testing.T) {
-			d := pageData(s.ClusterStatus, s.recent, s.now, false)
-			d.Agent, d.Refresh = s.Agent, pageRefresh
-			b, err := page.Render(d)
-			testaid.NoError(t, err)
-			for _, want := range wants[name] {
-				if !strings.Contains(string(b), want) {
-					t.Errorf("it doesn't have %s:\n%s", want, b[strings.Index(string(b), "</head>"):])
-				}
-			}
-			if dir != "" {
-				testaid.NoError(t, os.WriteFile(filepath.Join(dir, strings.ReplaceAll(name, " ", "-")+".html"), b, 0o644))
-			}
-		})
-	}
+	s.Agent = s.Nodes[0].Node.Name
+	s.Leader = s.Agent
+	s.Voters = []string{s.Agent}
+	s.Nodes[1].Checks = []awa.CheckResult{{Name: strings.Repeat("w", 32), State: awa.CheckCritical, Text: long}}
+	s.Nodes[2].Node.Maintenance = s.now.Add(72 * time.Hour).Format(time.RFC3339)
+	s.addOutage(3, events.Maintenance, time.Hour, time.Hour, awa.Outage{Reason: long})
+	s.latest = append(s.latest, awa.Event{At: s.now, Kind: awa.EventMaintenance, Node: s.Nodes[2].Node.Name, Why: long})
+	return s
 }
 
-// BenchmarkPages makes the page and the metrics of 10,000 nodes that each have a health code.
-func BenchmarkPages(b *testing.B) {
-	s := newScene(10_000, 40).withFullDisks()
-	b.Run("page", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			_, err := page.Render(pageData(s.ClusterStatus, s.recent, s.now, false))
-			testaid.NoError(b, err)
-		}
-	})
-	b.Run("metrics", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			_, err := metrics.Text(s.ClusterStatus, s.now, metrics.AllNodes)
-			testaid.NoError(b, err)
-		}
-	})
+const (
+	late = "no answer within 1s"
+	evil = `"><script>alert(1)</script><img src=x onerror=alert(2)>'{{.}}</title></style>`
+)
+
+// mixedScene returns a dozen nodes, each with another story.
+func mixedScene() *scene {
+	const minute = time.Minute
+	s := newScene(12, 6)
+	reboot := awa.Outage{Kind: awa.OutagePlanned, StopReason: awa.StopReboot}
+	s.addOutage(2, events.Planned, 12*time.Hour, 52*time.Second, reboot)
+	s.withVerdict(awa.Offline, awa.StageConnect, awa.Refused, 7*minute, 2)
+
+	s.Nodes[2].Checks = []awa.CheckResult{
+		{Name: "disk", State: awa.CheckCritical, Text: "DISK CRITICAL - free space: /srv 9 GB (4%)",
+			Since: s.now.Add(-272 * minute).Unix()},
+		{Name: "load", State: awa.CheckOK},
+	}
+	s.addProblem(3, "CHECK:disk", awa.CheckWarning, 272*minute, 235*minute)
+	s.addProblem(3, "CHECK:disk", awa.CheckCritical, 37*minute, 37*minute)
+
+	s.Nodes[3].Loss = &awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 3, Of: 3, Since: s.now.Add(-52 * minute).Unix()}}
+	s.addProblem(4, awa.PacketLoss, "", 19*time.Hour, 45*minute)
+	s.addProblem(4, awa.PacketLoss, "", 52*minute, 52*minute)
+
+	s.Nodes[4].Node.Maintenance = "2026-12-22T11:00:00Z"
+	s.addOutage(5, events.Maintenance, 162*minute, 162*minute, awa.Outage{Reason: "new disks"})
+	s.addOutage(6, events.Planned, 11*time.Hour, 58*time.Second, reboot)
+
+	s.Nodes[6].Crash = &awa.Crash{At: s.now.Add(-390 * minute).Unix(), Back: s.now.Add(-386 * minute).Unix()}
+	s.addOutage(7, events.Crashed, 390*minute, 4*minute, awa.Outage{Crashed: true})
+	s.addProblem(8, "CHECK:queue", awa.CheckWarning, 22*time.Hour, 100*minute)
+
+	s.withoutAgent(9, s.Nodes[8].Node.WithTCP([]awa.Port{445}))
+	s.addOutage(9, events.Down, 17*time.Hour, 18*minute, awa.Outage{Cause: "port_closed"})
+	s.withoutAgent(10, s.Nodes[9].Node.WithPing())
+	s.addOutage(11, events.Down, 5*page.Day, 3*time.Hour, awa.Outage{Cause: "no_answer"})
+	return s
+}
+
+func (s *scene) withoutAgent(id int, n awa.Node) {
+	n.UID = ""
+	s.Nodes[id-1].Node = n
+	s.Nodes[id-1].Self = nil
+}
+
+// youngScene returns a cluster that began two minutes ago.
+func youngScene() *scene {
+	s := newScene(4, 4)
+	s.begins = s.now.Add(-126 * time.Second)
+	s.Nodes[0].Since = s.begins
+	s.latest = []awa.Event{{At: s.begins, Kind: awa.EventWatching, NodeID: 1, Node: "app001", Why: "for the first time"}}
+	for i := 1; i < len(s.Nodes); i++ {
+		n := &s.Nodes[i]
+		n.Since = s.begins.Add(time.Duration(i) * 35 * time.Second)
+		s.spans[n.Node.ID] = []events.Span{{Kind: events.Unwatched, From: s.begins, To: n.Since}}
+		s.latest = append(s.latest, awa.Event{At: n.Since, Kind: awa.EventJoined, NodeID: n.Node.ID, Node: n.Node.Name})
+	}
+	s.withoutAgent(4, s.Nodes[3].Node.WithPing())
+	return s
 }

@@ -17,7 +17,7 @@ import (
 func TestIndex_headers(t *testing.T) {
 	index := New(Config{Name: func() string { return "n1" }, Ready: func() error { return awa.ErrStarting },
 		Clock: time.Now})["/"]
-	for value, refresh := range map[string]string{"on": "10", "off": ""} {
+	for value, refresh := range map[string]string{"on": "30", "off": ""} {
 		c, err := index([]server.Param{{Name: "refresh", Value: value}})
 		testaid.NoError(t, err)
 		if h := c.Header; !strings.HasPrefix(h["Content-Security-Policy"], "default-src 'none'") ||

@@ -53,9 +53,9 @@ func (s State) rank() int { return slices.Index(byGravity, s) }
 func worstFirst(a, b Node) int { return cmp.Compare(a.State.rank(), b.State.rank()) }
 
 const (
-	// maxDetailedRows is the most nodes that are listed with timelines. A larger cluster lists only its problems, unless
+	// MaxDetailedRows is the most nodes that are listed with timelines. A larger cluster lists only its problems, unless
 	// the reader asks for more.
-	maxDetailedRows = 50
+	MaxDetailedRows = 50
 	maxProblemRows  = 20
 	// MaxRows limits the rows in any case.
 	MaxRows = 1000
@@ -77,7 +77,7 @@ type Listing struct {
 
 // List selects the nodes for the table. Nodes with the same state keep their order.
 func List(all []Node, q Query) Listing {
-	l := Listing{onlyProblems: len(all) > maxDetailedRows && !q.AllNodes && q.Filter == ""}
+	l := Listing{onlyProblems: len(all) > MaxDetailedRows && !q.AllNodes && q.Filter == ""}
 	limit := MaxRows
 	if l.onlyProblems {
 		limit = maxProblemRows
@@ -91,7 +91,7 @@ func List(all []Node, q Query) Listing {
 	slices.SortStableFunc(l.Nodes, worstFirst)
 	l.wanted = len(l.Nodes)
 	l.Nodes = l.Nodes[:min(limit, l.wanted)]
-	l.Detailed = len(l.Nodes) <= maxDetailedRows
+	l.Detailed = len(l.Nodes) <= MaxDetailedRows
 	return l
 }
 
@@ -127,7 +127,7 @@ func newTable(o Overview) *table {
 			t.Title = "No node has a problem"
 		}
 		t.Switch = link{fmt.Sprintf("list all %d", all), q.WithAllNodes(true).URL()}
-	case all > maxDetailedRows:
+	case all > MaxDetailedRows:
 		t.Title = fmt.Sprintf("All %d nodes", all)
 		t.Switch = link{"list only problems", q.WithAllNodes(false).URL()}
 	case o.IsYoung():
