@@ -159,6 +159,8 @@ type Result struct {
 	ShowMesh bool
 	// Cached is set if the status is from an earlier sweep. The time since then is added to the ages of results.
 	Cached bool
+	// Glance adds the local checks and the history to the table of a single node. If it is nil, there are neither.
+	Glance *Glance
 
 	Asked []string  // the agents of the command line, as host:port
 	at    time.Time // when it was judged

@@ -55,6 +55,9 @@ func Table(w io.Writer, r Result, o Options) error {
 			rows = r.byCause(rows)
 		}
 		t.rows(rows, below)
+		if r.Glance != nil && r.Counts.All() == 1 {
+			t.glance(r, below)
+		}
 		t.lines = append(t.lines, below...)
 	}
 	return writeLines(w, t.lines)

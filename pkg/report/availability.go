@@ -1,0 +1,65 @@
+package report
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+const day = 24 * time.Hour
+
+// Availability is the share of a period in which a node was online, formatted for display.
+type Availability struct {
+	Period  string // "7 days"
+	Percent string // "99.94%", or "not measured"
+}
+
+// Availabilities returns a node's availability for each of awa.HistorySpans, given the age of its record. No period is
+// longer than the record, so that two good hours don't pass for 90 days. In the first hour there is none.
+func Availabilities(uptimes [len(awa.HistorySpans)]awa.Uptime, age time.Duration) (all []Availability) {
+	if age < time.Hour {
+		return nil
+	}
+	for i, span := range awa.HistorySpans {
+		a := Availability{Period: PeriodText(min(span, age)), Percent: "not measured"}
+		if percent, ok := uptimes[i].Percent(2); ok {
+			a.Percent = strconv.FormatFloat(percent, 'f', -1, 64) + "%"
+		}
+		if i > 0 && all[i-1].Period == a.Period { // the record is only a little longer than the previous period
+			all = all[:i-1]
+		}
+		all = append(all, a)
+		if age <= span {
+			break
+		}
+	}
+	return all
+}
+
+// PeriodText formats the length of a period in whole words: "5 minutes", "24 hours", "7 days".
+func PeriodText(d time.Duration) string {
+	switch {
+	case d < time.Hour:
+		return words.Count(max(1, int(d/time.Minute)), "minute")
+	case d < 2*day:
+		return words.Count(int(d/time.Hour), "hour")
+	}
+	return words.Count(int(d.Round(day)/day), "day")
+}
+
+// LastedText formats a duration in up to two units: "55 s", "23 min", "1 h 12 min", "3 d 4 h".
+func LastedText(d time.Duration) string {
+	d = max(d, time.Second).Round(time.Second)
+	hours := int(d / time.Hour)
+	minutes := int(d % time.Hour / time.Minute)
+	switch {
+	case d >= 2*day && hours%24 > 0:
+		return fmt.Sprintf("%s %d h", awa.Ago(d), hours%24)
+	case d >= time.Hour && d < 2*day && minutes > 0:
+		return fmt.Sprintf("%s %d min", awa.Ago(d), minutes)
+	}
+	return awa.Ago(d)
+}
