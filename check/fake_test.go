@@ -94,6 +94,11 @@ func (f *fake) Events(context.Context, string, awa.EventQuery) (awa.EventSet, er
 	return awa.EventSet{}, nil
 }
 
+// NodeHistory returns no history.
+func (f *fake) NodeHistory(context.Context, string, string, int) (awa.NodeHistory, error) {
+	return awa.NodeHistory{}, nil
+}
+
 // Close does nothing.
 func (f *fake) Close() {}
 

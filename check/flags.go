@@ -95,6 +95,7 @@ type config struct {
 	selection       report.Selection
 	format          report.Format
 	tableOnTerminal bool // set if no format was requested
+	glance          bool // set if a person asks about one node; see report.Glance
 	options         report.Options
 	color           string        // auto, always or never
 	watch           time.Duration // refresh interval of --watch; 0 checks once

@@ -16,10 +16,11 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// fetcher asks an agent for its view of the cluster and for its events.
+// fetcher asks an agent for its view of the cluster, for its events and for the history of a node.
 type fetcher interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 	Events(ctx context.Context, addr string, q awa.EventQuery) (awa.EventSet, error)
+	NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error)
 	Close()
 }
 
@@ -52,9 +53,12 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 		p.write([]byte(help))
 		return report.Unknown.ExitCode() // as the monitoring plugins do
 	}
-	if _, _, isTerminal := sizeOf(stdout); isTerminal && cfg.tableOnTerminal {
+	_, _, isTerminal := sizeOf(stdout)
+	if isTerminal && cfg.tableOnTerminal {
 		cfg.format = tableFormat()
 	}
+	isForPerson := isTerminal && cfg.format.Name == tableFormat().Name
+	cfg.glance = isForPerson && len(cfg.selection.Names) == 1 && !cfg.options.Problems
 	p.format = cfg.format
 	p.options = cfg.options
 	p.color = cfg.color
@@ -79,14 +83,15 @@ const waitEvery = time.Second
 func untilOK(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
 	began := start
 	for {
-		r := checkOnce(ctx, agents, cfg, began).result
+		o := checkOnce(ctx, agents, cfg, began)
+		r := o.result
 		left := time.Until(start.Add(cfg.wait))
 		p.deadline = began.Add(cfg.timeout)
 		switch {
 		case ctx.Err() != nil:
 			return p.fail("stopped by a signal before the check ended")
 		case r.State == report.OK || left <= 0:
-			return p.print(r)
+			return p.print(withGlance(ctx, agents, cfg, o))
 		}
 		p.progress(fmt.Sprintf("waiting, %s left: %s", awa.Ago(left), r.Headline()))
 		select {

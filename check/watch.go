@@ -102,6 +102,7 @@ func (w *watcher) poll(ctx context.Context, tail eventTail) outcome {
 		o.tail = tail
 		return o
 	}
+	o.result = withGlance(ctx, w.agents, w.cfg, o)
 	if tail.agent != o.agent {
 		tail = eventTail{agent: o.agent}
 	}
