@@ -1,0 +1,276 @@
+package page
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
+)
+
+// NodeData is the content of a node's page.
+type NodeData struct {
+	Frame
+	// Result judges the node alone, from a status that has all nodes.
+	Result  report.Result
+	History events.NodeHistory // for NodeRange, with its days
+	// ReadOnly is set while the node list can't be changed.
+	ReadOnly bool
+}
+
+// NodeRange returns the period that a node's page shows.
+func NodeRange(q Query) Range { return q.Range.Among(LastQuarter, LastMonth) }
+
+// nodeView is what node.html shows.
+type nodeView struct {
+	Frame
+	Cards        cards
+	Checks       checkTable
+	Reach        reachTable
+	Availability availability
+	Outages      outageTable
+	Labels       []labelLink
+	Details      []nodeDetail
+	Commands     [][]awa.Step // in columns
+}
+
+// RenderNode returns the page of a node.
+func RenderNode(d NodeData) ([]byte, error) {
+	row := d.Result.Rows(report.DefaultOrder(), false)[0]
+	v := nodeView{
+		Frame:        d.Frame,
+		Cards:        d.cards(row),
+		Checks:       d.checkTable(row.NodeStatus),
+		Reach:        d.reachTable(row),
+		Availability: d.availability(),
+		Outages:      d.outageTable(),
+		Labels:       d.Query.labelLinks(row.NodeStatus.Node.Labels),
+		Details:      d.details(row),
+		Commands:     d.commands(row.NodeStatus.Node),
+	}
+	v.Lead = row.Status
+	if since := row.NodeStatus.Since; !since.IsZero() {
+		v.Lead += " for " + awa.Ago(d.Now.Sub(since)) + ", since " + moment{d.Now, since}.Clock()
+	}
+	isNoProblem := func(f report.Finding) bool { return f.State == report.OK }
+	if problems := len(slices.DeleteFunc(d.Result.Findings(), isNoProblem)); problems > 1 {
+		v.Aside = "and " + words.Count(problems-1, "more problem")
+	}
+	return render("node.html", v)
+}
+
+// RenderNoNode returns the page for a name that is not on the node list. It sets the title.
+func RenderNoNode(f Frame) ([]byte, error) {
+	name := f.Query.Node
+	c := card{
+		State:    Noted,
+		Headline: "Search all nodes for this name",
+		URL:      f.Query.WithFilter(name).URL(),
+		Sentence: "It may be misspelled, or its node was renamed or removed.",
+		Steps:    []awa.Step{{Purpose: "List all nodes", On: f.Agent, Command: "awa-agent node list"}},
+	}
+	f.Title = "No node has this name"
+	if awa.CheckName(name) == nil { // so that a link can put neither a sentence nor a command on the page
+		f.Title = name + " is not on the node list"
+		c.Steps = append(c.Steps, awa.Step{Purpose: "List its past events", On: f.Agent, Command: report.EventsCommand(name)})
+	}
+	return render("no node", nodeView{Frame: f, Cards: cards{Label: "What to do", Shown: []card{c}}})
+}
+
+// cards returns the node's problems, its maintenance, and then the findings that need no action.
+func (d NodeData) cards(row report.Row) cards {
+	all := slices.Concat(d.Result.Explanations(), d.Result.ExplainedNotes())
+	for i := range all {
+		all[i].Steps = d.possible(all[i].Steps)
+	}
+	section := newCards(d.Frame, "What is wrong", all)
+	for i := range section.Shown {
+		d.addCheckTimes(&section.Shown[i], all[i].Check)
+	}
+	if _, namesFirst := d.Result.NodeTitle(); namesFirst {
+		section.Shown[0].leadWithEvidence()
+	}
+	if row.Maintenance != "" {
+		section.Shown = slices.Insert(section.Shown, 0, d.maintenanceCard(row))
+	}
+	return section
+}
+
+// addCheckTimes dates the card of a local check by its present state, if the check began to fail with another one.
+func (d NodeData) addCheckTimes(c *card, check string) {
+	times := d.History.Codes[awa.CheckResult{Name: check}.Code()]
+	if times.Changed.IsZero() || times.First == times.State {
+		return
+	}
+	c.Began = moment{d.Now, times.Changed}
+	c.For = forText(d.Now.Sub(times.Changed), false)
+	c.Facts = fmt.Sprintf("first %s at %s", times.First, moment{d.Now, times.Raised}.Clock())
+}
+
+// leadWithEvidence replaces a headline that the band already shows.
+func (c *card) leadWithEvidence() {
+	c.Headline = cmp.Or(c.Output, strings.TrimSuffix(c.Sentence, "."), c.Headline)
+	c.Output = ""
+	c.Sentence = ""
+}
+
+// maintenanceCard returns the card of a node under maintenance. It has the cause of an absence, which is no finding.
+func (d NodeData) maintenanceCard(row report.Row) card {
+	n := row.NodeStatus.Node
+	end, _ := time.Parse(time.RFC3339, n.Maintenance) // it is valid while the node is under maintenance
+	c := card{
+		State:    InMaintenance,
+		Headline: "In maintenance " + awa.CleanText(n.UntilAndWhy(moment{d.Now, end}.Clock())),
+		Note:     "It raises no alarm, and this time doesn't count toward its availability.",
+		Steps:    d.possible([]awa.Step{d.endSilence(n)}),
+	}
+	if row.NodeStatus.Verdict != awa.Online {
+		c.Sentence = row.Status + ": " + row.Notes + "."
+	}
+	return c
+}
+
+// possible returns steps without the edits that would fail.
+func (d NodeData) possible(steps []awa.Step) []awa.Step {
+	return slices.DeleteFunc(steps, func(s awa.Step) bool { return s.Edits && d.ReadOnly })
+}
+
+func (d NodeData) endSilence(n awa.Node) awa.Step { return d.maintain(n, "End the silence", "--off") }
+
+func (d NodeData) maintain(n awa.Node, purpose, flags string) awa.Step {
+	command := "awa-agent node maintain " + awa.ShellWord(n.Name) + " " + flags
+	return awa.Step{Purpose: purpose, On: d.Agent, Command: command, Edits: true}
+}
+
+// commands returns the commands that fit a node, in two columns.
+func (d NodeData) commands(n awa.Node) [][]awa.Step {
+	name := awa.ShellWord(n.Name)
+	all := []awa.Step{{Purpose: "Check it now", On: d.Agent, Command: "check_awa --node " + name}}
+	if n.UID != "" { // an agent has registered
+		own := awa.Advice{On: n.Name, Do: awa.RunInOrder("awa-agent doctor", "journalctl -u awa-agent -e")}
+		all = append(all, own.Steps()...)
+	}
+	all = d.possible(append(all,
+		awa.Step{Purpose: "List its events", On: d.Agent, Command: report.EventsCommand(name)},
+		d.maintain(n, "Silence for 2 hours", "--for 2h"),
+		d.endSilence(n),
+	))
+	return slices.Collect(slices.Chunk(all, (len(all)+1)/2))
+}
+
+// checkTable has all local checks of a node.
+type checkTable struct {
+	Summary string // "1 critical, 3 OK"
+	Rows    []checkRow
+}
+
+type checkRow struct {
+	report.Check
+	Class State
+	For   string // how long it has had its state, or "" if that is unknown
+}
+
+func (d NodeData) checkTable(n awa.NodeStatus) (t checkTable) {
+	var statuses []string
+	counts := map[string]int{}
+	for _, c := range report.Checks(n) {
+		row := checkRow{Check: c, Class: StateOf(c.Severity, true)}
+		if c.State == awa.CheckPending {
+			row.Class = Noted
+		}
+		if since := d.checkSince(c.CheckResult); !since.IsZero() {
+			row.For = awa.Ago(d.Now.Sub(since))
+		}
+		t.Rows = append(t.Rows, row)
+		if counts[c.Status] == 0 {
+			statuses = append(statuses, c.Status)
+		}
+		counts[c.Status]++
+	}
+	for i, status := range statuses {
+		statuses[i] = fmt.Sprint(counts[status], " ", strings.ToLower(status))
+		if status == "OK" {
+			statuses[i] = fmt.Sprint(counts[status], " OK")
+		}
+	}
+	t.Summary = strings.Join(statuses, ", ")
+	return t
+}
+
+// checkSince returns when a local check got its state, or zero if that is unknown.
+func (d NodeData) checkSince(c awa.CheckResult) time.Time {
+	times := d.History.Codes[c.Code()]
+	switch {
+	case c.State == awa.CheckPending, c.Flapping > 0:
+		return time.Time{}
+	case c.State == times.State && !times.Changed.IsZero():
+		return times.Changed
+	case c.State == awa.CheckOK && times.Raised.IsZero():
+		return times.Cleared
+	case c.Since != 0: // the event is not stored yet
+		return time.Unix(c.Since, 0)
+	}
+	return time.Time{}
+}
+
+// outageTable has a node's last outages.
+type outageTable struct {
+	Summary string // "3 unplanned, 3 planned"
+	Rows    []outageRow
+	None    string // replaces Rows if there are none
+	// Earlier counts the outages that are not listed. MoreURL leads to more of them, or is "".
+	Earlier int
+	MoreURL string
+}
+
+type outageRow struct {
+	Class               State
+	Began               moment
+	Lasted, Kind, Cause string
+}
+
+var outageStates = map[awa.OutageKind]State{
+	awa.OutageUnplanned: Down, awa.OutagePlanned: Planned, awa.OutageMaintenance: InMaintenance,
+}
+
+func (d NodeData) outageTable() outageTable {
+	counts := d.History.Counts
+	t := outageTable{None: "Nothing is recorded yet.", Earlier: counts.Total() - len(d.History.Outages)}
+	if !d.History.Begins.IsZero() {
+		t.None = d.Agent + " has seen none in " + report.PeriodText(d.period()) + "."
+	}
+	if !d.Query.AllEvents {
+		t.MoreURL = d.Query.WithAllEvents(true).URL() + "#outages"
+	}
+	var summary []string
+	if counts.Unplanned > 0 {
+		summary = append(summary, fmt.Sprint(counts.Unplanned, " unplanned"))
+	}
+	if planned := counts.Planned + counts.Maintenance; planned > 0 {
+		summary = append(summary, fmt.Sprint(planned, " planned"))
+	}
+	t.Summary = strings.Join(summary, ", ")
+	for _, o := range d.History.Outages {
+		row := outageRow{Class: outageStates[o.Kind], Began: moment{d.Now, o.From}, Kind: words.Capitalize(string(o.Kind)),
+			Lasted: report.LastedText(time.Duration(o.Lasted)), Cause: d.sentence(o.Text())}
+		if o.Ongoing {
+			row.Lasted += " so far"
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// sentence capitalizes a cause, unless it starts with the name of the node or of this agent.
+func (d NodeData) sentence(cause string) string {
+	cause = awa.CleanText(cause)
+	if first, _, _ := strings.Cut(cause, " "); first == d.Query.Node || first == d.Agent {
+		return cause
+	}
+	return words.Capitalize(cause)
+}
