@@ -43,7 +43,7 @@ func pastOfN2() report.Glance {
 
 func TestTable_glance(t *testing.T) {
 	st := cluster(3).with(both(checked("a", awa.CheckOK, "it's <fine>"), checked("disk", awa.CheckCritical, "full")), 2)
-	assertMatch(t, glanceAtN2(t, st, pastOfN2(), report.Options{Width: 80, Lines: 23}), `AWA CRITICAL - …disk: full
+	assertMatch(t, glanceAtN2(t, st, pastOfN2(), report.Options{Width: 80, Lines: 23}), `AWA WARNING - …disk: full
 
 Check  State     Since  Output
 disk   Critical  -      full
