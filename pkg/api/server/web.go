@@ -26,6 +26,7 @@ type Content struct {
 	Type      string            // the media type; "" for plain text
 	Header    map[string]string // further headers
 	Unhealthy bool              // a health check has failed, so the status is 503
+	NotFound  bool              // the query names something that doesn't exist, so the status is 404
 }
 
 // Limits of a web server. All its clients count as strangers.
@@ -76,6 +77,9 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 	}
 	if c.Unhealthy {
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
+	}
+	if c.NotFound {
+		ctx.SetStatusCode(fasthttp.StatusNotFound)
 	}
 	if ctx.IsOptions() { // no body, as for HEAD
 		return nil
