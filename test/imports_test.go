@@ -74,7 +74,7 @@ var allowed = map[string][]string{
 		"pkg/report",
 	},
 	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
-	"agent/web/page":        {"pkg/awa", "pkg/report"},
+	"agent/web/page":        {"agent/events", "pkg/awa", "pkg/diagnosis", "pkg/report"},
 	"check":                 {"pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
 	"packaging/manual":      {},
 	"pkg/api":               {"pkg/api/internal/wire", "pkg/awa"},

@@ -1,6 +1,8 @@
 package web
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +23,9 @@ const (
 	// pingWithin is how long a node's page waits for its ping.
 	pingWithin = 300 * time.Millisecond
 )
+
+// errNoNode comes with the page for a name that is not on the node list.
+var errNoNode = errors.New("no node has this name")
 
 // nodePage returns the page of the node that q names, or a page that says why there is none.
 func (p *pages) nodePage(s *snapshot, q page.Query) ([]byte, error) {
@@ -70,7 +75,8 @@ func (p *pages) missingNodePage(s *snapshot, q page.Query) ([]byte, error) {
 	if p.isListed(q.Node) {
 		return page.RenderBand(frame)
 	}
-	return page.RenderNoNode(frame)
+	body, err := page.RenderNoNode(frame)
+	return body, cmp.Or(err, errNoNode)
 }
 
 // pingTTL lets all visitors together cause ten pings a second at most, in a tenth of the time.

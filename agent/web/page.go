@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -32,7 +33,11 @@ func (p *pages) index(params []server.Param) (server.Content, error) {
 		header["Refresh"] = fmt.Sprint(pageRefresh.Seconds())
 	}
 	body, err := p.render(q)
-	return server.Content{Body: body, Type: page.ContentType, Header: header}, err
+	content := server.Content{Body: body, Type: page.ContentType, Header: header, NotFound: errors.Is(err, errNoNode)}
+	if content.NotFound {
+		return content, nil
+	}
+	return content, err
 }
 
 func (p *pages) render(q page.Query) ([]byte, error) {

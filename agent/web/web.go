@@ -61,7 +61,7 @@ type pages struct {
 	snapshot        cached[*snapshot]
 	overviews       map[page.Range]*cached[*overview]
 	scrape, targets cached[server.Content]
-	sweep           cached[awa.ClusterStatus]
+	sweep, pinged   cached[awa.ClusterStatus]
 	health          cached[server.Content]
 	lateSelfCheck   chan error // gets the result of a self-check that has timed out; otherwise nil
 }

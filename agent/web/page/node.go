@@ -102,8 +102,8 @@ func (d NodeData) cards(row report.Row) cards {
 }
 
 // addCheckTimes dates the card of a local check by its present state, if the check began to fail with another one.
-func (d NodeData) addCheckTimes(c *card, check string) {
-	times := d.History.Codes[awa.CheckResult{Name: check}.Code()]
+func (d NodeData) addCheckTimes(c *card, check awa.HealthCode) {
+	times := d.History.Codes[check]
 	if times.Changed.IsZero() || times.First == times.State {
 		return
 	}
