@@ -143,3 +143,12 @@ func TestWeb_Shutdown(t *testing.T) {
 	testaid.NoError(t, <-ended)
 	awaitClose(t, conn)
 }
+
+func TestWeb_notFoundKeepsItsPage(t *testing.T) {
+	missing := func([]Param) (Content, error) { return Content{Body: []byte("<p>no db9"), NotFound: true}, nil }
+	addr := testaid.Serve(t, NewWebServer(map[string]Page{"/": missing}, slog.New(slog.DiscardHandler), 0))
+	r := roundTrip(t, addr, "GET /?node=db9 HTTP/1.1\r\nHost: web1\r\n\r\n")
+	if r.StatusCode != 404 || r.ContentLength != int64(len("<p>no db9")) {
+		t.Errorf("%s with %d bytes", r.Status, r.ContentLength)
+	}
+}
