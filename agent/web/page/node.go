@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
@@ -87,10 +88,15 @@ func (d NodeData) cards(row report.Row) cards {
 	all := slices.Concat(d.Result.Explanations(), d.Result.ExplainedNotes())
 	for i := range all {
 		all[i].Steps = d.possible(all[i].Steps)
+		for _, c := range row.NodeStatus.Checks {
+			if c.Code() == all[i].Check {
+				all[i].Since = d.checkSince(c)
+			}
+		}
 	}
 	section := newCards(d.Frame, "What is wrong", all)
 	for i := range section.Shown {
-		d.addCheckTimes(&section.Shown[i], all[i].Check)
+		section.Shown[i].Facts = cmp.Or(d.firstState(all[i].Check), section.Shown[i].Facts)
 	}
 	if _, namesFirst := d.Result.NodeTitle(); namesFirst {
 		section.Shown[0].leadWithEvidence()
@@ -101,15 +107,13 @@ func (d NodeData) cards(row report.Row) cards {
 	return section
 }
 
-// addCheckTimes dates the card of a local check by its present state, if the check began to fail with another one.
-func (d NodeData) addCheckTimes(c *card, check awa.HealthCode) {
+// firstState says how a failing check began, if that was with another state: "first warning at 05:10". Otherwise it is "".
+func (d NodeData) firstState(check awa.HealthCode) string {
 	times := d.History.Codes[check]
-	if times.Changed.IsZero() || times.First == times.State {
-		return
+	if times.First == times.State || times.First == "" {
+		return ""
 	}
-	c.Began = moment{d.Now, times.Changed}
-	c.For = forText(d.Now.Sub(times.Changed), false)
-	c.Facts = fmt.Sprintf("first %s at %s", times.First, moment{d.Now, times.Raised}.Clock())
+	return fmt.Sprintf("first %s %s", times.First, diagnosis.At(times.Raised, d.Now))
 }
 
 // leadWithEvidence replaces a headline that the band already shows.
@@ -202,18 +206,14 @@ func (d NodeData) checkTable(n awa.NodeStatus) (t checkTable) {
 	return t
 }
 
-// checkSince returns when a local check got its state, or zero if that is unknown.
+// checkSince returns when a local check got its state, or zero if no event says so.
 func (d NodeData) checkSince(c awa.CheckResult) time.Time {
 	times := d.History.Codes[c.Code()]
 	switch {
-	case c.State == awa.CheckPending, c.Flapping > 0:
-		return time.Time{}
-	case c.State == times.State && !times.Changed.IsZero():
+	case c.State == times.State:
 		return times.Changed
-	case c.State == awa.CheckOK && times.Raised.IsZero():
+	case c.State == awa.CheckOK && c.Flapping == 0 && times.Raised.IsZero():
 		return times.Cleared
-	case c.Since != 0: // the event is not stored yet
-		return time.Unix(c.Since, 0)
 	}
 	return time.Time{}
 }
