@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -37,8 +38,8 @@ type ClientConfig struct {
 	// is enforced by closing idle connections. Attempts never wait. Here and for MaxOpen, a set-up that outlasts its
 	// ping counts as an idle connection.
 	MaxHeld int
-	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
-	// must be shorter than the server's idle time (3 minutes).
+	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It can be kept a sixteenth longer, and that
+	// should be within the server's idle time: 15 minutes for members, and 3 for other clients and in older agents.
 	KeepIdle time.Duration
 	// BriefStatus lets agents shorten the answers to ClusterStatus, which halves the time for a long list. Of each
 	// awa.NodeStatus.Self, only the fields that package report reads are then sure to be set.
@@ -67,6 +68,7 @@ type Client struct {
 	names     *Names
 	connector *connector // nil if every dial needs its own goroutine
 	readers   sync.Pool  // *bufio.Reader
+	lastPing  atomic.Pointer[pingHeaders]
 }
 
 // NewClient makes a client; it opens nothing yet.
@@ -75,7 +77,7 @@ func NewClient(cfg ClientConfig) *Client {
 		cfg:   cfg,
 		names: cfg.Names,
 		pool: pool{
-			idle:     map[string][]*idleConn{},
+			idle:     map[string][]idleConn{},
 			maxIdle:  cmp.Or(cfg.MaxIdle, 2000),
 			room:     cmp.Or(cfg.MaxHeld, math.MaxInt),
 			keepIdle: cmp.Or(cfg.KeepIdle, 2*time.Minute),
