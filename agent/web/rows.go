@@ -31,7 +31,7 @@ func (s *snapshot) tableNodes(problems []report.Explanation, history events.Hist
 	all := make([]page.Node, 0, len(s.status.Nodes))
 	for _, row := range s.result.Rows(byName, false) {
 		node := row.NodeStatus.Node
-		n := tableNode(row, history.Nodes[node.ID])
+		n := s.tableNode(row, history.Nodes[node.ID])
 		switch {
 		case node.InMaintenance(s.now):
 			n.State = page.InMaintenance
@@ -40,17 +40,22 @@ func (s *snapshot) tableNodes(problems []report.Explanation, history events.Hist
 		case n.Online && n.State != page.Up:
 			status, since := ailment(row, worst[node.Name], history)
 			n.Status = words.Shorten(status, maxStatus)
-			n.Since = ""
-			if !since.IsZero() {
-				n.Since = awa.Ago(s.now.Sub(since))
-			}
+			n.Since = s.ago(since)
 		}
 		all = append(all, n)
 	}
 	return all
 }
 
-func tableNode(row report.Row, history events.NodeHistory) page.Node {
+// ago returns how long ago something was, or "" for the zero time. It counts until now, as the cards do.
+func (s *snapshot) ago(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return awa.Ago(s.now.Sub(at))
+}
+
+func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.Node {
 	node := row.NodeStatus.Node
 	isOnline := row.NodeStatus.Verdict == awa.Online
 	notes := []string{row.Watched}
@@ -64,7 +69,7 @@ func tableNode(row report.Row, history events.NodeHistory) page.Node {
 		State:   page.StateOf(row.State, isOnline),
 		Online:  isOnline,
 		Status:  row.Status,
-		Since:   row.Since,
+		Since:   s.ago(row.NodeStatus.Since),
 		Note:    strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", "),
 		RTT:     row.RTT,
 		Addr:    strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),

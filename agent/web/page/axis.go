@@ -52,6 +52,7 @@ func (a axis) Ticks() (all []tick) {
 	year, month, day := a.from.Date()
 	monday := day - (int(a.from.Weekday())+6)%7
 	sinceMonday := time.Duration(day-monday)*Day + time.Duration(a.from.Hour())*time.Hour
+	previous := 0.0
 	for offset := sinceMonday.Truncate(s.step); ; offset += s.step {
 		at := time.Date(year, month, monday, 0, 0, int(offset.Seconds()), 0, a.from.Location())
 		if !at.Before(a.to) {
@@ -62,7 +63,8 @@ func (a axis) Ticks() (all []tick) {
 		if t.X > margin && t.X < 91-margin {
 			t.Label = at.Format(s.layout)
 		}
-		if t.X > 0 {
+		if t.X > previous { // an hour that the clock skips is the same time as the next one
+			previous = t.X
 			all = append(all, t)
 		}
 	}
