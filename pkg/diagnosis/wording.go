@@ -59,22 +59,26 @@ func (f Finding) Why() string {
 	if f.isWholeOutage() {
 		return "it may be cut off"
 	}
-	why := f.Brief()
+	return strings.Join(append([]string{f.Brief()}, f.Evidence()...), ", ")
+}
+
+// Evidence returns what Why adds to Brief, such as "confirmed by 3 other agents".
+func (f Finding) Evidence() (all []string) {
 	if f.Verdict == "" && !f.IsNotChecked() {
-		return why
+		return nil
 	}
 	switch {
 	case f.CutOff != "":
-		why += ", though " + f.CutOff + " itself may be cut off"
+		all = append(all, "though "+f.CutOff+" itself may be cut off")
 	case len(f.ReportedBy) > 0:
-		why += ", reported by " + words.Some(f.ReportedBy)
+		all = append(all, "reported by "+words.Some(f.ReportedBy))
 	case f.Witnesses > 0:
-		why += ", confirmed by " + words.Count(f.Witnesses, "other agent")
+		all = append(all, "confirmed by "+words.Count(f.Witnesses, "other agent"))
 	}
 	if f.Changes > 0 && !f.IsFlapping() {
-		why += ", after " + f.changes()
+		all = append(all, "after "+f.changes())
 	}
-	return why
+	return all
 }
 
 // EventDetail is Why for an event, which has the node's status in place of the headline.

@@ -18,6 +18,9 @@ type Explanation struct {
 	Check awa.HealthCode
 	// Sentence is Why as a sentence. A local check has its Output instead. Both may be "".
 	Sentence, Output string
+	// Reason and Evidence say the same as Headline and Sentence to a reader who also sees Status: "server up, agent not
+	// running" and "Confirmed by 3 other agents." They are set only for nodes that are certainly offline.
+	Reason, Evidence string
 	// Steps are the commands of Advice, followed by the command that silences the alarm. They omit changes of the node
 	// list while it is read-only.
 	Steps []awa.Step
@@ -49,6 +52,12 @@ func (r Result) explain(f finding) Explanation {
 	if f.isAbsence() {
 		i := slices.IndexFunc(r.all, func(n awa.NodeStatus) bool { return n.Node.Name == f.Name() })
 		e.Status, _ = r.statusOf(r.all[i])
+	}
+	if f.Verdict == awa.Offline && f.CutOff == "" {
+		e.Reason = words.Shorten(printable(f.Reason()), maxText)
+		if evidence := f.Evidence(); len(evidence) > 0 {
+			e.Evidence = words.Capitalize(printable(strings.Join(evidence, ", "))) + "."
+		}
 	}
 	e.Steps = append(e.Advice.Steps(), f.silence()...)
 	if r.IsReadOnly() {
