@@ -179,7 +179,7 @@ func (s *scene) withLongTexts() *scene {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		n.Node.Name += strings.Repeat("w", awa.MaxName-len(n.Node.Name))
-		n.Node.Host = strings.Repeat("w", 60) + ".example.org"
+		n.Node.Host = n.Node.Name + ".example.org"
 		n.Node.Labels["rack"] = long + n.Node.Labels["rack"]
 		for j := range 8 {
 			n.Node.Labels[fmt.Sprint(strings.Repeat("w", 60), j)] = long

@@ -1,7 +1,6 @@
 package page
 
 import (
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/report"
@@ -165,16 +164,8 @@ func (m moment) dayName() string {
 	return m.Format("Mon 2 Jan")
 }
 
-// Subject returns the node's name if Text starts with it, so that it can be emphasized.
-func (e Event) Subject() string {
-	if strings.HasPrefix(e.Text, e.Node+" ") {
-		return e.Node
-	}
-	return ""
-}
-
-// Predicate returns the text after Subject.
-func (e Event) Predicate() string { return e.Text[len(e.Subject()):] }
+// Phrase returns the text, with the node's name set off.
+func (e Event) Phrase() phrase { return phraseOf(e.Text, e.Node) }
 
 // spelledOut returns a time of less than a day as it follows "the first": "minute", "2 hours".
 func spelledOut(d time.Duration) string {
