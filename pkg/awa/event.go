@@ -27,11 +27,11 @@ const (
 	// EventStopped: the node's agent announced that it is stopping.
 	EventStopped EventKind = "stopped"
 	// EventFlapping: the verdict changed so often that its changes are not listed as events
-	// until EventSettled.
+	// until EventSettled. It is repeated every hour, and when a maintenance starts or ends.
 	EventFlapping EventKind = "flapping"
 	// EventSettled: the verdict has not changed for a while after EventFlapping.
 	EventSettled EventKind = "settled"
-	// EventMaintenance and EventMaintenanceEnded: the node's maintenance started or ended.
+	// EventMaintenance and EventMaintenanceEnded: the node's maintenance started or changed, or it ended.
 	EventMaintenance      EventKind = "maintenance"
 	EventMaintenanceEnded EventKind = "maintenance_ended"
 	// EventJoined and EventRemoved: the node was added to or removed from the list.
@@ -72,7 +72,7 @@ type Event struct {
 	// the time in which the agent was not watching. 0 means unknown.
 	Lasted Seconds `json:"lasted_s,omitempty"`
 	// Away is how long the node was not online before the event even though Before is Online, because its agent was
-	// restarting or the node was flapping.
+	// restarting. In EventSettled and a repeated EventFlapping, it is the sum since the node began to flap.
 	Away Seconds `json:"away_s,omitempty"`
 	// Why is a one-line description of the cause.
 	Why string `json:"why,omitempty"`
@@ -93,11 +93,15 @@ type Event struct {
 	SeenBy []string `json:"seen_by,omitempty"`
 	// Code is set for EventRaised and EventCleared.
 	Code HealthCode `json:"code,omitempty"`
+	// Until and Reason are the end and the reason of an EventMaintenance. Until is zero if it lasts until the node is back.
+	// Released versions set neither, so read them through Maintenance.
+	Until  time.Time `json:"until,omitzero"`
+	Reason string    `json:"reason,omitempty"`
 	// By is the author of the edit that caused the event.
 	By string `json:"by,omitempty"`
 }
 
-// Check returns an error if a field is out of range. It does not check Why and Detail; use CleanText for those.
+// Check returns an error if a field is out of range. It does not check Why, Detail and Reason; use CleanText for those.
 func (e Event) Check() error {
 	if e.Lasted < 0 || e.Away < 0 {
 		return errors.New("lasted_s and away_s must not be negative")

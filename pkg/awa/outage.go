@@ -27,7 +27,8 @@ type Outage struct {
 	// To is the time of the answer if the outage is Ongoing.
 	To      time.Time `json:"to"`
 	Ongoing bool      `json:"ongoing,omitempty"`
-	// Lasted is the time from From to To. Of a flapping node it is only the part in which the node was not online.
+	// Lasted is the time from From to To, without the time in which the agent didn't watch a node that was down. Of a
+	// flapping node it is only the time away that is known so far. It is 0 for a crash whose downtime was not seen.
 	Lasted   Seconds `json:"lasted_s"`
 	Flapping bool    `json:"flapping,omitempty"`
 

@@ -1,6 +1,9 @@
 package awa
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
 // Released agents send some facts only as English sentences. This is the only file that reads our own sentences, and it
 // does so only where the field that has the fact is empty.
@@ -84,4 +87,50 @@ func (e Event) Explanation() string {
 		return strings.TrimSpace(strings.TrimPrefix(e.Why, string(state)+":"))
 	}
 	return e.Why
+}
+
+// Maintenance returns the end and the reason of an EventMaintenance; see Event.Until.
+func (e Event) Maintenance() (until time.Time, reason string) {
+	if !e.Until.IsZero() || e.Reason != "" {
+		return e.Until, e.Reason
+	}
+	end, reason, _ := strings.Cut(strings.TrimPrefix(e.Why, "until "), ": ")
+	until, _ = time.Parse(time.RFC3339, end) // zero for "it is back online"
+	return until, reason
+}
+
+// Announced returns the reason that the node's agent gave for the stop or the outage that e reports, or "".
+func (e Event) Announced() StopReason {
+	isStop := e.Kind == EventStopped || strings.HasPrefix(e.Why, "its agent was stopped")
+	switch {
+	case e.StopReason != "" || !isStop:
+		return e.StopReason
+	case strings.Contains(e.Why, "is rebooting"):
+		return StopReboot
+	case strings.Contains(e.Why, "is shutting down"):
+		return StopShutdown
+	case strings.Contains(e.Why, "to start it again"):
+		return StopRestart
+	case strings.Contains(e.Why, "by systemd"):
+		return StopService
+	}
+	return StopSignal
+}
+
+// PingCause returns why the ping of an offline node failed, if e has no Cause. Otherwise it returns CauseOther.
+func (e Event) PingCause() Cause {
+	switch {
+	case e.Cause != "" || e.Verdict != Offline:
+		return CauseOther
+	case strings.HasPrefix(e.Why, NotRunning):
+		return CauseRefused
+	case strings.HasSuffix(e.Why, "did not ask it"):
+		return CauseNoAnswer
+	}
+	failure := e.Why
+	if i := strings.LastIndex(failure, ", "); i >= 0 && strings.HasSuffix(failure, "see it either") {
+		failure = failure[:i]
+	}
+	stage, text, _ := strings.Cut(failure, ": ")
+	return causeInText(Stage(stage), text)
 }

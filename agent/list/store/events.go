@@ -93,6 +93,41 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	return set, err
 }
 
+// ScanEvents calls f with the readable events in their order. f must not keep the pointer or use the Store. Unless nodeID
+// is 0, it skips the events of other nodes, except for awa.EventWatching.
+func (s *Store) ScanEvents(nodeID uint64, f func(*awa.Event)) error {
+	ofNode := fmt.Appendf(nil, `"node_id":%d`, nodeID)
+	var e awa.Event
+	decoder := newEventDecoder()
+	for next, more := uint64(1), true; more; {
+		more = false
+		err := s.view(func(tx *bolt.Tx) error {
+			examined := 0
+			for key, value := range entries(bucketOf(tx, bucketEvents), idKey(next)) {
+				if examined == readEvents {
+					next = idOf(key)
+					more = true
+					break
+				}
+				examined++
+				mayMatch := nodeID == 0 || bytes.Contains(value, ofNode) || bytes.Contains(value, []byte(awa.EventWatching))
+				if !mayMatch || decoder.decode(value, &e) != nil || e.Kind == "" {
+					continue
+				}
+				if nodeID == 0 || e.NodeID == nodeID || e.Kind == awa.EventWatching {
+					e.ID = idOf(key)
+					f(&e)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // timeOf returns an event's time without parsing the rest of its JSON, so that skipping 100,000 old
 // events takes milliseconds. It returns the zero time for an unreadable event.
 func timeOf(value []byte) time.Time {
