@@ -52,7 +52,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 		g.Since = began
 	}
 	st.Since = g.Since
-	return g.changes(before, st, at, restart)
+	return append(g.changes(before, st, at, restart), g.stillFlapping(st, at)...)
 }
 
 // record stores the details and the times of a result, but not its verdict. st.Since is when the result arrived.
@@ -218,6 +218,8 @@ func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 	}
 	all := []change{{status: st, event: e, logOnly: true}}
 	g.flaps.since = e.At
+	g.flaps.reportedAt = e.At
+	g.flaps.maintained = st.Node.InMaintenance(e.At)
 	e.Kind = awa.EventFlapping
 	last := string(e.Verdict)
 	if e.Why != "" {
@@ -247,6 +249,27 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 		return []change{{status: st, event: e}}
 	}
 	return nil
+}
+
+// stillFlapping repeats the event of a flapping node with its time away so far. Without it, that time could not be
+// divided among days, or between maintenance and downtime.
+func (g *sighting) stillFlapping(st *awa.NodeStatus, at time.Time) []change {
+	if !g.flaps.flapping() {
+		return nil
+	}
+	maintained := st.Node.InMaintenance(at)
+	if maintained == g.flaps.maintained && at.Sub(g.flaps.reportedAt) < flapRepeat {
+		return nil
+	}
+	g.flaps.reportedAt = at
+	g.flaps.maintained = maintained
+	e := awa.Event{At: at, Kind: awa.EventFlapping, NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
+		Lasted: awa.Seconds(at.Sub(g.flaps.since)), Away: awa.Seconds(g.flaps.away)}
+	if st.Verdict != awa.Online {
+		e.Away += awa.Seconds(at.Sub(g.Since))
+	}
+	e.Why = fmt.Sprintf("for %s, %s now", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
+	return []change{{status: st, event: e}}
 }
 
 // explainRestart adds to the event of a restart or reboot how the agent's previous process ended.

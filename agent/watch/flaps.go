@@ -15,6 +15,8 @@ const (
 	maxFlaps   = 5
 	// flapSettled is how long a verdict must stay the same for flapping to end.
 	flapSettled = 5 * time.Minute
+	// flapRepeat is how often the event of a flapping node is repeated.
+	flapRepeat = time.Hour
 )
 
 // flaps are the last changes of a node.
@@ -22,6 +24,9 @@ type flaps struct {
 	changes []time.Time // within flapWindow of the latest, at most awa.MaxFlapping
 	since   time.Time   // start of the flapping; zero if not flapping
 	away    time.Duration
+
+	reportedAt time.Time // of the last awa.EventFlapping
+	maintained bool      // the node was under maintenance then
 }
 
 // add counts a change, and returns how many there were in the window.
