@@ -1,5 +1,5 @@
 // Package events records what one agent saw happen to the nodes of a cluster (Log, Recorder), and computes their
-// uptime. This package is for the agent only.
+// History from that. This package is for the agent only.
 //
 // It owns when events are written and how many are kept. It leaves pings to package watch, causes to package diagnosis,
 // and notifications to package notify. Events do not go through Raft, and agents do not send them to each other.
@@ -13,5 +13,12 @@
 //     logged.
 //   - At most MaxEvents events are kept, and none older than MaxAge.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
-//   - Time in which the agent was not watching does not count toward uptime.
+//   - Maintenance, and time in which the agent was not watching, count neither as uptime nor as downtime.
+//   - A History is computed from the events on each call, so it costs nothing until somebody asks.
+//
+// # How a History is made
+//
+// A record reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
+// announced stops, maintenance and problems. Laying them over each other yields pieces, and a summary makes all sums,
+// spans and outages from those.
 package events

@@ -2,10 +2,10 @@ package events
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -34,6 +34,9 @@ type Store interface {
 	AppendEvents(all []awa.Event, most int, oldest time.Time) error
 	// Events returns one page of the events that match a query; see awa.EventSet.Through.
 	Events(awa.EventQuery) (awa.EventSet, error)
+	// ScanEvents calls f with the events in their order. f must not keep the pointer. Unless nodeID is 0, it may skip the
+	// events of other nodes, except for awa.EventWatching.
+	ScanEvents(nodeID uint64, f func(*awa.Event)) error
 	// SaveWatched stores the time until which this agent has watched. Watched returns it.
 	SaveWatched(until time.Time) error
 	Watched() (time.Time, error)
@@ -44,6 +47,9 @@ type Log struct {
 	store Store
 	clock func() time.Time
 	log   *slog.Logger
+
+	watching atomic.Bool // Begin was called
+	reading  sync.Mutex  // held by History, so that its memory doesn't grow with the number of callers
 
 	mu      sync.Mutex
 	pending []awa.Event
@@ -79,11 +85,13 @@ func (l *Log) Begin(node awa.Node) {
 		e.Why = "again: what happened meanwhile was not seen"
 	}
 	l.Add(e)
+	l.watching.Store(true)
 }
 
-// Run writes queued events until ctx ends, then writes the rest. It returns nil.
+// Run writes queued events until ctx ends, then writes the rest. It returns nil. It records that this agent is watching
+// only after Begin, because an agent that waits for its list sees nothing.
 func (l *Log) Run(ctx context.Context) error {
-	marked := time.Now()
+	var marked time.Time // zero at first, so that the next start knows of this one even after a crash
 	pause := flushEvery
 	stopping := false
 	for !stopping {
@@ -92,9 +100,10 @@ func (l *Log) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			stopping = true
 		}
+		watching := l.watching.Load() // before the flush, which then has the event of Begin
 		err := l.flush()
 		mustMark := stopping || time.Since(marked) >= markEvery
-		if err == nil && mustMark {
+		if err == nil && watching && mustMark {
 			err = l.store.SaveWatched(l.clock())
 			if err == nil {
 				marked = time.Now()
@@ -134,76 +143,11 @@ func (l *Log) flush() error {
 	return nil
 }
 
-// Each calls f with all events since a time, in their order.
+// Each calls f with all stored events since a time, in their order.
 func (l *Log) Each(since time.Time, f func(awa.Event)) error {
-	q := awa.EventQuery{Since: since}
-	for {
-		set, err := l.store.Events(q)
-		if err != nil {
-			return fmt.Errorf("read the events: %w", err)
+	return l.scan(0, nil, func(e *awa.Event) {
+		if !e.At.Before(since) {
+			f(*e)
 		}
-		for _, e := range set.Events {
-			f(e)
-		}
-		if set.Through == q.After {
-			return nil
-		}
-		q.After = set.Through
-	}
-}
-
-// Recent summarizes the events since some time.
-type Recent struct {
-	Spans  map[uint64][]awa.Span // verdicts over time, by node id; gaps are unknown
-	Latest []awa.Event           // the newest first
-	// Maintenance has the spans in which each node was under maintenance. They have no verdict.
-	Maintenance map[uint64][]awa.Span
-}
-
-// Recent returns each node's spans since a time, and up to limit of the latest events. current has the nodes'
-// present status.
-func (l *Log) Recent(current []awa.NodeStatus, since time.Time, limit int) (Recent, error) {
-	t := tally{now: l.clock(), spansFrom: since, nodes: map[uint64]*timeline{}}
-	r := Recent{Spans: make(map[uint64][]awa.Span, len(current)), Maintenance: map[uint64][]awa.Span{}}
-	began := map[uint64]time.Time{} // start of each node's maintenance
-	err := l.Each(since, func(e awa.Event) {
-		t.add(e)
-		switch e.Kind {
-		case awa.EventMaintenance:
-			began[e.NodeID] = e.At
-		case awa.EventMaintenanceEnded:
-			from := later(e.At.Add(-time.Duration(e.Lasted)), since)
-			r.Maintenance[e.NodeID] = append(r.Maintenance[e.NodeID], awa.Span{From: from, To: e.At})
-			delete(began, e.NodeID)
-		}
-		r.Latest = append(r.Latest, e)
-		r.Latest = r.Latest[max(0, len(r.Latest)-limit):]
 	})
-	if err != nil {
-		return Recent{}, err
-	}
-	slices.Reverse(r.Latest)
-	slices.SortStableFunc(r.Latest, func(a, b awa.Event) int { return b.At.Compare(a.At) })
-	for _, n := range current {
-		r.Spans[n.Node.ID] = t.finish(n).spans
-		if n.Node.InMaintenance(t.now) {
-			r.Maintenance[n.Node.ID] = append(r.Maintenance[n.Node.ID], awa.Span{From: later(began[n.Node.ID], since), To: t.now})
-		}
-	}
-	return r, nil
-}
-
-// Uptime returns each node's uptime for each of awa.UptimeSpans.
-func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeUptime, error) {
-	now := l.clock()
-	t := tally{now: now, spansFrom: now, nodes: map[uint64]*timeline{}}
-	longest := awa.UptimeSpans[len(awa.UptimeSpans)-1]
-	if err := l.Each(now.Add(-longest), t.add); err != nil {
-		return nil, err
-	}
-	all := make([]awa.NodeUptime, len(current))
-	for i, n := range current {
-		all[i] = awa.NodeUptime{ID: n.Node.ID, Name: n.Node.Name, Shares: t.finish(n).uptime}
-	}
-	return all, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -50,12 +49,23 @@ func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	set := awa.EventSet{Through: max(q.After, uint64(len(s.all)))}
+	if len(s.all) > 0 {
+		set.Newest = s.all[len(s.all)-1].ID
+	}
 	for _, e := range s.all {
 		if q.Wants(e) {
 			set.Events = append(set.Events, e)
 		}
 	}
 	return set, nil
+}
+
+func (s *fakeStore) ScanEvents(_ uint64, f func(*awa.Event)) error {
+	set, err := s.Events(awa.EventQuery{})
+	for _, e := range set.Events {
+		f(&e)
+	}
+	return err
 }
 
 func (s *fakeStore) SaveWatched(until time.Time) error {
@@ -125,7 +135,7 @@ func TestLog(t *testing.T) {
 			t.Errorf("it drops what is older than %v", age)
 		}
 		<-time.After(90*time.Second - 1001*time.Millisecond)
-		if since := s.sinceWatched(); since != 30*time.Second {
+		if since := s.sinceWatched(); since != 29*time.Second {
 			t.Errorf("it was written %v ago that it watches", since)
 		}
 		l.Add(awa.Event{Kind: awa.EventStopped}) // just before the end
@@ -143,6 +153,38 @@ func TestLog(t *testing.T) {
 		}
 		if log.String() != "" {
 			t.Errorf("logged: %s", log)
+		}
+	})
+}
+
+// The time in which an agent waits for its list is not watched, however long it is.
+func TestLog_waitsForList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeStore{}
+		for _, begins := range []bool{false, true, true} {
+			l, stop := startLog(t, s, &testaid.Log{})
+			<-time.After(time.Hour)
+			if begins {
+				l.Begin(awa.Node{ID: 1, Name: "n1"})
+			}
+			stop()
+		}
+		if s.all[0].Why != "for the first time" || time.Duration(s.all[1].Lasted) != time.Hour {
+			t.Errorf("it keeps %+v", s.all)
+		}
+	})
+}
+
+// An agent that is killed within its first minute has watched before.
+func TestLog_killedEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeStore{}
+		l, stop := startLog(t, s, &testaid.Log{})
+		defer stop()
+		l.Begin(awa.Node{ID: 1, Name: "n1"})
+		<-time.After(5 * time.Second)
+		if since := s.sinceWatched(); since > 5*time.Second {
+			t.Errorf("it was written %v ago that it watches", since)
 		}
 	})
 }
@@ -213,48 +255,6 @@ func TestLog_diskHangsAndFails(t *testing.T) {
 	})
 }
 
-// If a node changes its status very often, only its latest spans are kept.
-func TestLog_Recent_many(t *testing.T) {
-	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-	s := &fakeStore{}
-	verdicts := []awa.Verdict{awa.Online, awa.Offline}
-	for i := range 300 {
-		s.all = append(s.all, awa.Event{ID: uint64(i + 1), At: now.Add(time.Duration(i-300) * time.Minute), NodeID: 1,
-			Kind: awa.EventKind(verdicts[i%2]), Verdict: verdicts[i%2]})
-	}
-	node := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Offline, Since: now.Add(-time.Minute)}
-	log := events.New(s, func() time.Time { return now }, nil)
-	recent, err := log.Recent([]awa.NodeStatus{node}, now.Add(-24*time.Hour), 3)
-	testaid.NoError(t, err)
-	spans := recent.Spans[1]
-	if len(spans) != 200 || !spans[199].To.Equal(now) || !spans[0].From.Equal(now.Add(-200*time.Minute)) {
-		t.Errorf("%d spans, from %v to %v", len(spans), spans[0].From, spans[len(spans)-1].To)
-	}
-	if last := recent.Latest; len(last) != 3 || last[0].ID != 300 || last[2].ID != 298 {
-		t.Errorf("the last events are %v", last)
-	}
-}
-
-// Recent includes maintenance that has ended, that is still active, and that began before the requested period.
-func TestLog_Recent_planned(t *testing.T) {
-	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-	ago := func(hours int) time.Time { return now.Add(-time.Duration(hours) * time.Hour) }
-	s := &fakeStore{all: []awa.Event{
-		{ID: 1, At: ago(20), NodeID: 2, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(9 * time.Hour)},
-		{ID: 2, At: ago(8), NodeID: 1, Kind: awa.EventMaintenance},
-		{ID: 3, At: ago(6), NodeID: 1, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(2 * time.Hour)},
-		{ID: 4, At: ago(1), NodeID: 1, Kind: awa.EventMaintenance},
-	}}
-	one := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1", Maintenance: "2026-11-25T13:00:00Z"}, Verdict: awa.Offline}
-	two := awa.NodeStatus{Node: awa.Node{ID: 2, Name: "n2"}, Verdict: awa.Online}
-	log := events.New(s, func() time.Time { return now }, nil)
-	recent, err := log.Recent([]awa.NodeStatus{one, two}, ago(24), 3)
-	want := map[uint64][]awa.Span{1: {{From: ago(8), To: ago(6)}, {From: ago(1), To: now}}, 2: {{From: ago(24), To: ago(20)}}}
-	if err != nil || !reflect.DeepEqual(recent.Maintenance, want) {
-		t.Errorf("%v (%v), want %v", recent.Maintenance, err, want)
-	}
-}
-
 func TestLog_Shares(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
@@ -302,11 +302,11 @@ func TestLog_Shares(t *testing.T) {
 			[3]time.Duration{10*time.Hour - time.Minute, 10*time.Hour - time.Minute, 10*time.Hour - time.Minute},
 			[3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
 		},
-		"a restart that took no time, and a maintenance": {
+		"a restart that took no time, and a maintenance that has just ended": {
 			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(2 * time.Hour), Kind: awa.EventRestarted,
 				NodeID: id, Verdict: awa.Online, Before: awa.Online}, {At: ago(time.Hour), Kind: awa.EventMaintenance, NodeID: id}},
-			online, [3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
-			[3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
+			online, [3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
+			[3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
 		},
 		"it is flapping": {
 			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(time.Hour), Kind: awa.EventFlapping, NodeID: id,
@@ -317,8 +317,8 @@ func TestLog_Shares(t *testing.T) {
 		"it was flapping when nobody watched any more": {
 			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(2 * time.Hour), Kind: awa.EventFlapping,
 				NodeID: id, Verdict: awa.Offline, Before: awa.Online}, watching(ago(time.Hour), 30*time.Minute)}, online,
-			[3]time.Duration{9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute},
-			[3]time.Duration{9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute},
+			[3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
+			[3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
 		},
 		"it was removed, and its successor has another id": {
 			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(time.Hour), Kind: awa.EventRemoved, NodeID: id}},
@@ -343,28 +343,6 @@ func TestLog_Shares(t *testing.T) {
 			}
 			if err := awa.CheckShares([]awa.NodeUptime{shares}); err != nil {
 				t.Error(err)
-			}
-			since := ago(awa.UptimeSpans[0])
-			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
-			testaid.NoError(t, err)
-			if n := len(kept.all); n > 0 && (len(recent.Latest) != 1 || recent.Latest[0].ID != uint64(n)) {
-				t.Errorf("the last event is %v", recent.Latest)
-			}
-			spans := recent.Spans[c.now.Node.ID]
-			var online, watched time.Duration
-			for i, s := range spans {
-				if i > 0 && s.From.Before(spans[i-1].To) || !s.From.Before(s.To) || s.From.Before(since) || s.To.After(now) {
-					t.Errorf("the spans are %v", spans)
-				}
-				if i > 0 && s.From.Equal(spans[i-1].To) && s.Verdict == spans[i-1].Verdict {
-					t.Errorf("two spans are one: %v", spans)
-				}
-				if watched += s.To.Sub(s.From); s.Verdict == awa.Online {
-					online += s.To.Sub(s.From)
-				}
-			}
-			if online != c.online[0] || watched != c.watched[0] {
-				t.Errorf("the spans have it online for %v of %v: %v", online, watched, spans)
 			}
 		})
 	}

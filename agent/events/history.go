@@ -1,6 +1,7 @@
 package events
 
 import (
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -21,8 +22,8 @@ type Query struct {
 // History is what this agent saw of some nodes in a period. All its times are in the zone of the agent's clock.
 type History struct {
 	From, To time.Time
-	// Begins is when the record begins: the time of the oldest event. It is after From in a young cluster, or if older
-	// events were dropped. It is To if there are no events.
+	// Begins is when the record begins: after From in a young cluster, or if events were dropped for their number. It is
+	// To if there is no record.
 	Begins time.Time
 	Nodes  map[uint64]NodeHistory // by id
 	// Latest are the last events of the period, the newest first. EarlierEvents counts the others.
@@ -75,7 +76,8 @@ const (
 	Down
 	// Crashed: down, and back with an unexpected reboot.
 	Crashed
-	// Flapping: down for a part of the time. The events don't say for which part.
+	// Flapping: down for a part of the time. The events don't say for which part. The time since its last event doesn't
+	// count in any sum.
 	Flapping
 )
 
@@ -111,9 +113,85 @@ type CodeTimes struct {
 	Cleared time.Time
 }
 
-// History returns the history of some nodes, given their present status. Its cost grows with their events, so pass only
-// the nodes that are needed.
+// History returns the history of some nodes, given their present status. It reads the events each time and keeps nothing.
+// That is fastest for one node with Query.OwnEvents.
 func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
-	now := l.clock()
-	return History{From: now.Add(-q.Period), To: now, Begins: now}, nil
+	l.reading.Lock()
+	defer l.reading.Unlock()
+	now := l.clock().Round(0) // the events have only wall clock times
+	h := History{From: now.Add(-q.Period), To: now, Nodes: make(map[uint64]NodeHistory, len(current))}
+	for i := range current {
+		h.Nodes[current[i].Node.ID] = NodeHistory{}
+	}
+	count := 0
+	r, err := l.read(now, current, q.OwnEvents, func(e *awa.Event) {
+		if e.At.Before(h.From) {
+			return
+		}
+		if _, isOwn := h.Nodes[e.NodeID]; q.OwnEvents && !isOwn {
+			return
+		}
+		if count < q.Events {
+			h.Latest = append(h.Latest, *e)
+		} else if q.Events > 0 {
+			h.Latest[count%q.Events] = *e
+		}
+		count++
+	})
+	if err != nil {
+		return History{}, err
+	}
+	h.EarlierEvents = count - len(h.Latest)
+	h.sortLatest(count)
+
+	h.Begins = r.time(max(r.oldest, r.floor))
+	if r.dropped {
+		h.Begins = r.time(r.floor)
+	}
+	s := newSummary(r, q)
+	for i := range current {
+		n := s.of(&current[i])
+		h.Nodes[current[i].Node.ID] = n
+		if !n.Begins.IsZero() && n.Begins.Before(h.Begins) {
+			h.Begins = n.Begins
+		}
+	}
+	return h, nil
+}
+
+// sortLatest sorts Latest, which is a ring that count events were added to.
+func (h *History) sortLatest(count int) {
+	if len(h.Latest) == 0 {
+		return
+	}
+	oldest := count % len(h.Latest)
+	h.Latest = slices.Concat(h.Latest[oldest:], h.Latest[:oldest])
+	slices.Reverse(h.Latest)
+	slices.SortStableFunc(h.Latest, func(a, b awa.Event) int { return b.At.Compare(a.At) })
+	for i := range h.Latest {
+		h.Latest[i].At = h.Latest[i].At.In(h.To.Location())
+	}
+}
+
+// Uptime returns each node's uptime for each of awa.UptimeSpans.
+func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeUptime, error) {
+	h, err := l.History(current, Query{})
+	if err != nil {
+		return nil, err
+	}
+	all := make([]awa.NodeUptime, len(current))
+	for i, n := range current {
+		all[i] = awa.NodeUptime{ID: n.Node.ID, Name: n.Node.Name}
+		uptimes := h.Nodes[n.Node.ID].Uptimes
+		copy(all[i].Shares[:], uptimes[:]) // awa.HistorySpans begins with awa.UptimeSpans
+	}
+	return all, nil
+}
+
+// Outages returns a node's uptimes and up to limit of its last outages. It leaves Agent empty.
+func (l *Log) Outages(n awa.NodeStatus, limit int) (awa.NodeHistory, error) {
+	all, err := l.History([]awa.NodeStatus{n}, Query{Period: MaxAge, Outages: limit, OwnEvents: true})
+	h := all.Nodes[n.Node.ID]
+	return awa.NodeHistory{ID: n.Node.ID, Name: n.Node.Name, Begins: h.Begins, Uptimes: h.Uptimes, Outages: h.Outages,
+		Earlier: h.Counts.Total() - len(h.Outages)}, err
 }

@@ -17,12 +17,13 @@ type Recorder struct {
 	log  *Log
 	list List
 
-	mu               sync.Mutex
-	position         awa.Position                // of the list at the last comparison
-	names            map[uint64]string           // of the nodes at that position, by id
-	maintained       map[uint64]awa.Node         // those of the nodes that have a maintenance, even an expired one
-	maintenanceSince map[uint64]time.Time        // when each maintenance was first seen, by node id
-	conditions       map[conditionKey]*condition // nil before LoadActive
+	mu            sync.Mutex
+	position      awa.Position                 // of the list at the last comparison
+	names         map[uint64]string            // of the nodes at that position, by id
+	maintained    map[uint64]awa.Node          // those of the nodes that have a maintenance, even an expired one
+	began         time.Time                    // when Begin was called
+	inMaintenance map[uint64]activeMaintenance // by node id
+	conditions    map[conditionKey]*condition  // nil before LoadActive
 }
 
 // conditionKey identifies a health code and the agent that it affects.
@@ -52,11 +53,11 @@ type List interface {
 // NewRecorder returns a Recorder that adds its events to a Log.
 func NewRecorder(list List, log *Log) *Recorder {
 	return &Recorder{
-		log:              log,
-		list:             list,
-		names:            map[uint64]string{},
-		maintained:       map[uint64]awa.Node{},
-		maintenanceSince: map[uint64]time.Time{},
+		log:           log,
+		list:          list,
+		names:         map[uint64]string{},
+		maintained:    map[uint64]awa.Node{},
+		inMaintenance: map[uint64]activeMaintenance{},
 	}
 }
 
@@ -69,6 +70,11 @@ func (r *Recorder) Begin(name string) {
 	for _, n := range r.list.Nodes() {
 		r.compare(n.ID, &n, now)
 	}
+	r.began = now
+	for id, m := range r.inMaintenance {
+		m.fromBefore = true
+		r.inMaintenance[id] = m
+	}
 	r.mu.Unlock()
 	own, _ := r.list.Agent(r.list.Meta().UID)
 	if own.Name == "" {
@@ -78,9 +84,10 @@ func (r *Recorder) Begin(name string) {
 }
 
 // LoadActive loads the health codes that were active when this agent stopped, so that they are not raised again. Swept
-// does nothing before that.
+// does nothing before that. It also adds an event for each maintenance that has none.
 func (r *Recorder) LoadActive() {
 	active := map[conditionKey]*condition{}
+	maintenances := map[uint64]awa.Event{} // the last event of each that has not ended
 	err := r.log.Each(time.Time{}, func(e awa.Event) {
 		key := conditionKey{e.Code, e.Node}
 		switch e.Kind {
@@ -88,11 +95,16 @@ func (r *Recorder) LoadActive() {
 			active[key] = &condition{since: e.At, state: e.CheckState(), recorded: true}
 		case awa.EventCleared:
 			delete(active, key)
+		case awa.EventMaintenance:
+			maintenances[e.NodeID] = e
+		case awa.EventMaintenanceEnded:
+			delete(maintenances, e.NodeID)
 		}
 	})
 	if err != nil {
 		r.log.log.Warn("the events can't be read", "error", err)
 	}
+	r.resumeMaintenances(maintenances)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.conditions = active
@@ -117,6 +129,11 @@ func (r *Recorder) RecordEdits() {
 	var all []awa.Event
 	for _, id := range slices.Sorted(maps.Keys(edits.nodes)) {
 		for _, e := range r.compare(id, edits.nodes[id], now) {
+			// This agent may have seen the node down before it learned of an edit that it had missed.
+			if at := edits.maintainedAt[id]; e.Kind == awa.EventMaintenance && !at.IsZero() && at.Before(r.began) {
+				e.At = at
+				r.backdateMaintenance(id, at)
+			}
 			if e.Why != expired {
 				e.By = edits.authors[id]
 			}
@@ -130,20 +147,26 @@ func (r *Recorder) RecordEdits() {
 type listEdits struct {
 	nodes   map[uint64]*awa.Node // the edited nodes by id; nil for a removed one
 	authors map[uint64]string    // who edited each node last
-	end     awa.Position         // after the last change
+	// maintainedAt has the time of the edit since which each node has had a maintenance.
+	maintainedAt map[uint64]time.Time
+	end          awa.Position // after the last change
 }
 
 // readEdits reads the changes after a position up to a state, as far as they can be read. It reads the disk, so the
 // caller must not hold r.mu.
 func (r *Recorder) readEdits(from awa.Position, state uint64) listEdits {
-	edits := listEdits{nodes: map[uint64]*awa.Node{}, authors: map[uint64]string{}, end: from}
+	edits := listEdits{nodes: map[uint64]*awa.Node{}, authors: map[uint64]string{}, end: from,
+		maintainedAt: map[uint64]time.Time{}}
 	for edits.end.State < state {
 		page, err := r.list.Page(edits.end.State, int(state-edits.end.State))
 		if err != nil || len(page) == 0 {
 			break
 		}
 		for _, c := range page {
-			n, by, _, _ := c.Node() // the list has checked it
+			n, by, at, _ := c.Node() // the list has checked it
+			if old := edits.nodes[n.ID]; old == nil || !old.InMaintenance(editTime(at)) {
+				edits.maintainedAt[n.ID] = editTime(at)
+			}
 			edits.nodes[n.ID] = &n
 			if c.Action == awa.Delete {
 				edits.nodes[n.ID] = nil
@@ -174,7 +197,7 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 	delete(r.maintained, id)
 	if n == nil {
 		delete(r.names, id)
-		delete(r.maintenanceSince, id)
+		delete(r.inMaintenance, id)
 		if wasListed {
 			all = append(all, nodeEvent(awa.EventRemoved, awa.Node{ID: id, Name: name}, now, ""))
 		}
@@ -196,40 +219,6 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 // nodeEvent returns an event about n.
 func nodeEvent(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Event {
 	return awa.Event{At: now, Kind: kind, NodeID: n.ID, Node: n.Name, Why: why}
-}
-
-// expired is the cause of a maintenance that ended without an edit.
-const expired = "its time is over"
-
-// maintenanceEvents finds the nodes whose maintenance began or ended without an edit. The caller holds r.mu.
-func (r *Recorder) maintenanceEvents(now time.Time) (all []awa.Event) {
-	for _, n := range r.maintained {
-		if e, ok := r.maintenanceEvent(n, now); ok {
-			all = append(all, e)
-		}
-	}
-	slices.SortFunc(all, func(a, b awa.Event) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	return all
-}
-
-// maintenanceEvent returns an event if the maintenance of n has begun or ended since the last call. The caller holds r.mu.
-func (r *Recorder) maintenanceEvent(n awa.Node, now time.Time) (e awa.Event, ok bool) {
-	since, wasActive := r.maintenanceSince[n.ID]
-	isActive := n.InMaintenance(now)
-	if isActive == wasActive {
-		return awa.Event{}, false
-	}
-	if isActive {
-		r.maintenanceSince[n.ID] = now
-		return nodeEvent(awa.EventMaintenance, n, now, n.UntilAndWhy(n.Maintenance)), true
-	}
-	delete(r.maintenanceSince, n.ID)
-	e = nodeEvent(awa.EventMaintenanceEnded, n, now, expired)
-	if n.Maintenance == "" { // ended by an edit
-		e.Why = ""
-	}
-	e.Lasted = awa.Seconds(now.Sub(since))
-	return e, true
 }
 
 // Raised returns the event for the finding about a health code or a local check. A check is raised and cleared like a

@@ -120,3 +120,28 @@ func TestHistory_authors(t *testing.T) {
 		}
 	})
 }
+
+// A maintenance that is on the list at the start gets an event with the time of its edit, but only once.
+func TestLoadActive_maintenanceWithoutEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &list{List: awa.NewList()}
+		s := &fakeStore{}
+		edited := time.Now()
+		l.edit(t, awa.Create, "ann", fmt.Sprintf(`"name":"n1","reason":"disks","maintenance":%q,"at":%q`,
+			edited.UTC().Add(3*time.Hour).Format(time.RFC3339), edited.UTC().Format(time.RFC3339)))
+		for range 2 {
+			<-time.After(time.Hour)
+			log, stop := startLog(t, s, &testaid.Log{})
+			recorder := events.NewRecorder(l, log)
+			recorder.Begin("n1")
+			recorder.LoadActive()
+			stop()
+		}
+		if len(s.all) != 3 {
+			t.Fatalf("the events are %+v", s.all)
+		}
+		if e := s.all[1]; e.Kind != awa.EventMaintenance || !e.At.Equal(edited) || e.By != "ann" || e.Reason != "disks" {
+			t.Errorf("the event is %+v", e)
+		}
+	})
+}

@@ -333,6 +333,7 @@ func (noDisk) Notified(string) ([]byte, error)                { return nil, nil 
 func (noDisk) SaveNotified(string, []byte) error              { return nil }
 func (noDisk) AppendEvents([]awa.Event, int, time.Time) error { return nil }
 func (noDisk) Events(awa.EventQuery) (awa.EventSet, error)    { return awa.EventSet{}, nil }
+func (noDisk) ScanEvents(uint64, func(*awa.Event)) error      { return nil }
 func (noDisk) SaveWatched(time.Time) error                    { return nil }
 func (noDisk) Watched() (time.Time, error)                    { return time.Time{}, nil }
 func (noDisk) Meta() awa.Meta                                 { return awa.Meta{} }
