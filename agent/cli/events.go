@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -172,37 +173,56 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	if unknown != "" {
 		return notListed(unknown)
 	}
-	spans := [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
 	if c.Output == "json" {
 		nodes := make([]availabilityJSON, len(all))
 		for i, n := range all {
 			nodes[i] = availabilityJSON{n.ID, n.Name, map[string]awa.Uptime{}}
-			for j, span := range spans {
+			for j, span := range availabilitySpans {
 				nodes[i].Shares[span] = n.Shares[j]
 			}
 		}
 		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
 	}
-	header := "Name\t" + strings.Join(spans[:], "\t") + "\tSeen for\tPlanned\tUnplanned\tCrashes\tAgent killed"
-	return table(std.out, header, all, func(n awa.NodeUptime) []string {
+	return printAvailability(std.out, all)
+}
+
+// availabilitySpans are the names of awa.UptimeSpans.
+var availabilitySpans = [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
+
+// printAvailability prints a table of all nodes, and a second one of those that had a maintenance, a crash or a killed
+// agent. One table would not fit into 80 columns.
+func printAvailability(w io.Writer, all []awa.NodeUptime) error {
+	const month = len(awa.UptimeSpans) - 1
+	header := "Name\t" + strings.Join(availabilitySpans[:], "\t") + "\tSeen\tPlanned\tUnplanned"
+	err := table(w, header, all, func(n awa.NodeUptime) []string {
 		cells := []string{n.Name}
 		for _, share := range n.Shares {
 			cells = append(cells, percent(share))
 		}
-		month := n.Shares[len(n.Shares)-1]
-		return append(cells, spanText(time.Duration(month.Watched)), downtimeText(month.Planned),
-			downtimeText(month.Unplanned), countText(month.Crashes), countText(month.Kills))
+		u := n.Shares[month]
+		return append(cells, downtimeText(u.Watched), downtimeText(u.Planned), downtimeText(u.Unplanned))
+	})
+	eventful := slices.DeleteFunc(slices.Clone(all), func(n awa.NodeUptime) bool {
+		u := n.Shares[month]
+		return u.Maintenance == 0 && u.Crashes == 0 && u.Kills == 0
+	})
+	if err != nil || len(eventful) == 0 {
+		return err
+	}
+	if err := printf(w, "\n"); err != nil {
+		return err
+	}
+	return table(w, "Name\tMaintenance\tCrashes\tAgent killed", eventful, func(n awa.NodeUptime) []string {
+		u := n.Shares[month]
+		return []string{n.Name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills)}
 	})
 }
 
-// percent formats s as a percentage. It never rounds up to 100 %.
+// percent formats s as a percentage, rounded down.
 func percent(s awa.Uptime) string {
-	if s.Watched <= 0 {
+	p, ok := s.Percent(3)
+	if !ok {
 		return "-"
-	}
-	p := 100 * float64(s.Online) / float64(s.Watched)
-	if s.Online < s.Watched {
-		p = min(p, 99.999)
 	}
 	return strconv.FormatFloat(p, 'f', 3, 64) + " %"
 }

@@ -49,11 +49,33 @@ func TestSpanText(t *testing.T) {
 func TestPercent(t *testing.T) {
 	for want, s := range map[string]awa.Uptime{
 		"-": {}, "100.000 %": {Online: 5, Watched: 5}, "0.000 %": {Watched: 5}, "50.000 %": {Online: 1, Watched: 2},
-		"99.999 %": {Online: 1e15 - 1, Watched: 1e15},
+		"99.999 %": {Online: 1e15 - 1, Watched: 1e15}, "66.666 %": {Online: 2, Watched: 3},
 	} {
 		if got := percent(s); got != want {
 			t.Errorf("%v is %s, want %s", s, got, want)
 		}
+	}
+}
+
+// The tables fit into 80 columns with the widest figures.
+func TestPrintAvailability(t *testing.T) {
+	long := awa.Seconds(24*time.Hour - time.Minute)
+	whole := awa.Uptime{Online: long, Watched: long}
+	eventful := awa.Uptime{Online: long, Watched: 3 * long, Planned: long, Unplanned: long, Maintenance: long, Crashes: 2}
+	var out strings.Builder
+	testaid.NoError(t, printAvailability(&out, []awa.NodeUptime{
+		{Name: "prod-db-replica-012", Shares: [3]awa.Uptime{whole, whole, whole}},
+		{Name: "web1", Shares: [3]awa.Uptime{{}, whole, eventful}},
+	}))
+	const want = `Name                 24h        7d         30d        Seen    Planned  Unplanned
+prod-db-replica-012  100.000 %  100.000 %  100.000 %  23h59m  -        -
+web1                 -          100.000 %  33.333 %   2d23h   23h59m   23h59m
+
+Name  Maintenance  Crashes  Agent killed
+web1  23h59m       2        -
+`
+	if out.String() != want || strings.Index(want, "\n") > 80 {
+		t.Errorf("got\n%swant\n%s", &out, want)
 	}
 }
 
