@@ -196,7 +196,7 @@ func TestNodePage(t *testing.T) {
 		"30 days": {withFullDisk(), "node=db2&range=30d",
 			[]string{"90 days 99.91% Offline in 30 days 25 min", "Outages 1 unplanned, 1 planned"}, []string{"6 Oct"}},
 		"offline": {withDeadDB2(), "node=db2", []string{
-			"✕ db2 is offline", "Server up, agent not running, confirmed by 3 other agents Offline for 7 min",
+			"✕ db2 is offline", "Server up, agent not running Offline for 7 min",
 			"on db2 systemctl start awa-agent", "db2 --until-online", "none of 7 reporting agents", "7 min so far",
 			"Local checks Unknown",
 		}, []string{"Yes"}},
