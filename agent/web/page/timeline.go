@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
 
@@ -148,7 +148,7 @@ func newCaption(a axis, spans []Span, looks *[slots]look) caption {
 	for _, s := range named[:min(captionTries, len(named))] {
 		texts := []string{words.Shorten(s.What, maxCaption)}
 		if s.State != Up && !a.isCurrent(s) { // the status has the duration of a current span
-			texts = slices.Insert(texts, 0, texts[0]+", "+lengthText(s.Lasted))
+			texts = slices.Insert(texts, 0, texts[0]+", "+report.LastedText(s.Lasted))
 		}
 		for _, text := range texts {
 			if c, fits := placeCaption(a, s, text, looks); fits {
@@ -205,7 +205,7 @@ func summarize(a axis, spans []Span) string {
 		problems++
 		if len(described) < words.Few {
 			described = append(described, fmt.Sprintf("%s for %s from %s", words.Shorten(s.What, maxCaption),
-				lengthText(s.Lasted), moment{a.to, s.From}.Clock()))
+				report.LastedText(s.Lasted), moment{a.to, s.From}.Clock()))
 		}
 	}
 	switch {
@@ -217,13 +217,4 @@ func summarize(a axis, spans []Span) string {
 		described = append(described, words.More(problems-len(described)))
 	}
 	return strings.Join(described, "; ")
-}
-
-// lengthText is awa.Ago with the minutes of the first hours, in which they matter: "1 h 40 min".
-func lengthText(d time.Duration) string {
-	minutes := d % time.Hour
-	if d < time.Hour || d >= 10*time.Hour || minutes < time.Minute {
-		return awa.Ago(d)
-	}
-	return awa.Ago(d-minutes) + " " + awa.Ago(minutes.Truncate(time.Minute))
 }
