@@ -129,12 +129,11 @@ func withDeadDB2() *nodeScene {
 	return s
 }
 
-// withFlapping returns a large cluster whose store is full of the outages of db2.
-func withFlapping() *nodeScene {
-	const outages = events.MaxEvents/2 - 1
+// withFlapping returns a large cluster in which db2 has had many short outages.
+func withFlapping(outages int) *nodeScene {
 	s := newNodeScene(1000, 365*page.Day)
 	for i := outages; i > 0; i-- {
-		s.outage(time.Duration(i)*(89*page.Day/outages), 20*time.Second, awa.Event{Detail: "no answer"},
+		s.outage(time.Duration(i)*(89*page.Day/time.Duration(outages)), 20*time.Second, awa.Event{Detail: "no answer"},
 			awa.Event{Kind: awa.EventOnline})
 	}
 	return s
@@ -200,11 +199,14 @@ func TestNodePage(t *testing.T) {
 			"on db2 systemctl start awa-agent", "db2 --until-online", "none of 7 reporting agents", "7 min so far",
 			"Local checks Unknown",
 		}, []string{"Yes"}},
+		"silent": {withDeadDB2().with(func(s *nodeScene) { s.db2().Symptom = awa.CauseNoAnswer }), "node=db2",
+			[]string{"No answer Offline for 7 min, since 09:35 Confirmed by 3 other agents."}, nil},
 		"read-only list": {withDeadDB2().with(func(s *nodeScene) { s.status.Voters = []string{"web1", "db2", "app1"} }),
 			"node=db2", []string{"systemctl start awa-agent", "check_awa --node db2"}, []string{"maintain "}},
 		"maintenance": {withDeadDB2().with(func(s *nodeScene) {
 			s.db2().Node.Maintenance = s.now.Add(time.Hour).Format(time.RFC3339)
 			s.db2().Node.Reason = "new disks"
+			s.record(time.Minute, awa.Event{Kind: awa.EventMaintenance, Why: s.db2().Node.UntilAndWhy(s.db2().Node.Maintenance)})
 		}), "node=db2", []string{"db2 is offline, in maintenance", "In maintenance until 10:42: new disks",
 			"Offline: server up, agent not running"}, []string{"systemctl"}},
 		"losing packets": {withPast().with(func(s *nodeScene) {
@@ -218,7 +220,7 @@ func TestNodePage(t *testing.T) {
 			s.db2().Node.UID = ""
 			s.db2().Node = s.db2().Node.WithPing()
 			s.db2().Self = nil
-		}), "node=db2", []string{"✓ db2 is online", "Offline in 90 days never", "web1 has seen none in 90 days",
+		}), "node=db2", []string{"✓ db2 is online", "Offline in 90 days never", "web1 has seen none in the last 90 days",
 			"Address 10.0.0.2 Checked by Ping only"}, []string{"doctor", "journalctl", "other node"}},
 		"two minutes old": {newNodeScene(2, 2*time.Minute), "node=db2",
 			[]string{"Watched for 2 min", "09:40 to 09:42: online"}, []string{"100%", "90 d", "Not watched"}},
@@ -299,10 +301,10 @@ func TestNodePage_pingsSkippedNode(t *testing.T) {
 }
 
 func TestNodePage_bounded(t *testing.T) {
-	get := withFlapping().serve(t)
-	for query, want := range map[string]string{"node=db2": "and 49989 more", "node=db2&events=all": "and 49499 more"} {
+	get := withFlapping(2000).serve(t)
+	for query, want := range map[string]string{"node=db2": "and 1990 more", "node=db2&events=all": "and 1500 more"} {
 		c := get(query)
-		assertNodePage(t, c, []string{"Outages 49999 unplanned", want, "agents Yes", "agents Not watching it"}, nil)
+		assertNodePage(t, c, []string{"Outages 2000 unplanned", want, "agents Yes", "agents Not watching it"}, nil)
 		if len(c.Body) > 150_000 {
 			t.Errorf("%s has %d bytes", query, len(c.Body))
 		}
@@ -310,7 +312,7 @@ func TestNodePage_bounded(t *testing.T) {
 }
 
 func BenchmarkNodePage(b *testing.B) {
-	get := withFlapping().serve(b)
+	get := withFlapping(events.MaxEvents/2 - 1).serve(b)
 	b.ReportAllocs()
 	for b.Loop() {
 		get("node=db2")

@@ -91,7 +91,7 @@ func (t *table) history(r Result, g Glance) {
 	})
 	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour"))
 	if len(h.Outages) == 0 {
-		t.addSentence("", "No outage in "+PeriodText(age))
+		t.addSentence("", "No outage in the last "+PeriodText(age))
 	}
 	t.grid([]string{"Outage", "Lasted", "Type", "Cause"}, each(h.Outages, r.outageRow))
 	if h.Earlier > 0 {

@@ -99,7 +99,7 @@ func (d NodeData) cards(row report.Row) cards {
 		section.Shown[i].Facts = cmp.Or(d.firstState(all[i].Check), section.Shown[i].Facts)
 	}
 	if _, namesFirst := d.Result.NodeTitle(); namesFirst {
-		section.Shown[0].leadWithEvidence()
+		d.leadWithCause(&section.Shown[0], all[0])
 	}
 	if row.Maintenance != "" {
 		section.Shown = slices.Insert(section.Shown, 0, d.maintenanceCard(row))
@@ -116,11 +116,14 @@ func (d NodeData) firstState(check awa.HealthCode) string {
 	return fmt.Sprintf("first %s %s", times.First, diagnosis.At(times.Raised, d.Now))
 }
 
-// leadWithEvidence replaces a headline that the band already shows.
-func (c *card) leadWithEvidence() {
-	c.Headline = cmp.Or(c.Output, strings.TrimSuffix(c.Sentence, "."), c.Headline)
+// leadWithCause replaces a headline that the band already shows.
+func (d NodeData) leadWithCause(c *card, e report.Explanation) {
+	c.Headline = cmp.Or(e.Output, strings.TrimSuffix(e.Sentence, "."), e.Headline)
+	if e.Evidence != "" {
+		c.Headline = d.sentence(e.Reason)
+	}
 	c.Output = ""
-	c.Sentence = ""
+	c.Sentence = e.Evidence
 }
 
 // maintenanceCard returns the card of a node under maintenance. It has the cause of an absence, which is no finding.
@@ -242,7 +245,7 @@ func (d NodeData) outageTable() outageTable {
 	counts := d.History.Counts
 	t := outageTable{None: "Nothing is recorded yet.", Earlier: counts.Total() - len(d.History.Outages)}
 	if !d.History.Begins.IsZero() {
-		t.None = d.Agent + " has seen none in " + report.PeriodText(d.period()) + "."
+		t.None = d.Agent + " has seen none in the last " + report.PeriodText(d.period()) + "."
 	}
 	if !d.Query.AllEvents {
 		t.MoreURL = d.Query.WithAllEvents(true).URL() + "#outages"

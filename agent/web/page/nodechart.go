@@ -114,12 +114,14 @@ func (d NodeData) availability() availability {
 	case uptime.Maintenance > 0:
 		a.Remark = report.LastedText(time.Duration(uptime.Maintenance)) + " of maintenance left out"
 	}
-	a.Shares = append(a.Shares, Fact{Name: "Offline in " + report.PeriodText(d.period()), Value: downtimeText(uptime)})
+	downtime := Fact{Name: "Offline in " + report.PeriodText(d.period()), Value: downtimeText(uptime)}
 	if d.age() < youngNode {
+		downtime.Name = "Offline so far"
 		a.Chart = d.spanChart()
 	} else {
 		a.Chart = d.dayChart()
 	}
+	a.Shares = append(a.Shares, downtime)
 	return a
 }
 
@@ -283,21 +285,22 @@ func (c *nodeChart) label(text string, class State, x float64) {
 func (d NodeData) spanChart() nodeChart {
 	const minWidth = 0.4
 	begins := moment{d.Now, d.History.Begins}
-	position := func(at time.Time) float64 { return min(100, max(0, 100*float64(at.Sub(begins.at))/float64(d.age()))) }
-	chart := nodeChart{
-		Description: "The time since " + begins.Clock() + ". The outages are listed below.",
-		Texts: []chartText{
-			{Text: begins.Clock(), Y: chartAxisY, Anchor: "start"}, {Text: "now", X: 100, Y: chartAxisY, Anchor: "end"},
-		},
+	period := axis{from: begins.at.In(d.Now.Location()), to: d.Now}
+	chart := nodeChart{Description: "The time since " + begins.Clock() + ". The outages are listed below."}
+	for _, t := range period.Ticks() {
+		if t.Label != "" {
+			chart.Texts = append(chart.Texts, chartText{Text: t.Label, X: t.X, Y: chartAxisY, Anchor: "middle", Wide: t.Minor})
+		}
 	}
+	chart.Texts = append(chart.Texts, chartText{Text: "now", X: 100, Y: chartAxisY, Anchor: "end"})
 	var online []chartColumn
 	for _, span := range d.History.Spans {
 		if !span.To.After(begins.at) {
 			continue
 		}
 		column := d.spanColumn(span)
-		column.Width = hundredths(max(minWidth, position(span.To)-position(span.From)))
-		column.X = hundredths(min(position(span.From), 100-column.Width))
+		column.Width = hundredths(max(minWidth, 100*(period.share(span.To)-period.share(span.From))))
+		column.X = hundredths(min(100*period.share(span.From), 100-column.Width))
 		if span.Kind == events.Online {
 			online = append(online, column)
 			continue

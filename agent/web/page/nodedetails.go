@@ -67,7 +67,7 @@ func (d NodeData) agentDetails(row report.Row) (all []nodeDetail) {
 	self := n.Self
 	switch {
 	case n.Verdict != awa.Online: // any answer is from another agent
-		unknown := "Unknown while it doesn't answer"
+		unknown := "Unknown until it answers"
 		return []nodeDetail{{Name: "Booted", Value: unknown}, {Name: "Agent", Value: unknown},
 			{Name: "Local checks", Value: unknown}}
 	case self == nil && len(n.Checks) > 0:
