@@ -34,9 +34,9 @@ type Store interface {
 	AppendEvents(all []awa.Event, most int, oldest time.Time) error
 	// Events returns one page of the events that match a query; see awa.EventSet.Through.
 	Events(awa.EventQuery) (awa.EventSet, error)
-	// ScanEvents calls f with the events in their order. f must not keep the pointer. Unless nodeID is 0, it may skip the
-	// events of other nodes, except for awa.EventWatching.
-	ScanEvents(nodeID uint64, f func(*awa.Event)) error
+	// ScanEvents calls f with the events in their order. f must not keep the pointer. Unless wants is nil, it may skip the
+	// events of the nodes that wants refuses, except for awa.EventWatching.
+	ScanEvents(wants func(nodeID uint64) bool, f func(*awa.Event)) error
 	// SaveWatched stores the time until which this agent has watched. Watched returns it.
 	SaveWatched(until time.Time) error
 	Watched() (time.Time, error)
@@ -145,7 +145,7 @@ func (l *Log) flush() error {
 
 // Each calls f with all stored events since a time, in their order.
 func (l *Log) Each(since time.Time, f func(awa.Event)) error {
-	return l.scan(0, nil, func(e *awa.Event) {
+	return l.scan(nil, nil, func(e *awa.Event) {
 		if !e.At.Before(since) {
 			f(*e)
 		}

@@ -60,7 +60,7 @@ func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
 	return set, nil
 }
 
-func (s *fakeStore) ScanEvents(_ uint64, f func(*awa.Event)) error {
+func (s *fakeStore) ScanEvents(_ func(uint64) bool, f func(*awa.Event)) error {
 	set, err := s.Events(awa.EventQuery{})
 	for _, e := range set.Events {
 		f(&e)

@@ -26,7 +26,8 @@ type History struct {
 	// To if there is no record.
 	Begins time.Time
 	Nodes  map[uint64]NodeHistory // by id
-	// Latest are the last events of the period, the newest first. EarlierEvents counts the others.
+	// Latest are the last events of the period, the newest first. EarlierEvents counts the others, unless
+	// Query.Events is 0.
 	Latest        []awa.Event
 	EarlierEvents int
 }
@@ -114,7 +115,7 @@ type CodeTimes struct {
 }
 
 // History returns the history of some nodes, given their present status. It reads the events each time and keeps nothing.
-// That is fastest for one node with Query.OwnEvents.
+// With Query.OwnEvents or without Query.Events, it skips those of other nodes, which is faster.
 func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
 	l.reading.Lock()
 	defer l.reading.Unlock()
@@ -124,8 +125,8 @@ func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
 		h.Nodes[current[i].Node.ID] = NodeHistory{}
 	}
 	count := 0
-	r, err := l.read(now, current, q.OwnEvents, func(e *awa.Event) {
-		if e.At.Before(h.From) {
+	r, err := l.read(now, current, q.OwnEvents || q.Events == 0, func(e *awa.Event) {
+		if q.Events == 0 || e.At.Before(h.From) {
 			return
 		}
 		if _, isOwn := h.Nodes[e.NodeID]; q.OwnEvents && !isOwn {
@@ -133,7 +134,7 @@ func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
 		}
 		if count < q.Events {
 			h.Latest = append(h.Latest, *e)
-		} else if q.Events > 0 {
+		} else {
 			h.Latest[count%q.Events] = *e
 		}
 		count++
@@ -190,7 +191,7 @@ func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeUptime, error) {
 
 // Outages returns a node's uptimes and up to limit of its last outages. It leaves Agent empty.
 func (l *Log) Outages(n awa.NodeStatus, limit int) (awa.NodeHistory, error) {
-	all, err := l.History([]awa.NodeStatus{n}, Query{Period: MaxAge, Outages: limit, OwnEvents: true})
+	all, err := l.History([]awa.NodeStatus{n}, Query{Period: MaxAge, Outages: limit})
 	h := all.Nodes[n.Node.ID]
 	return awa.NodeHistory{ID: n.Node.ID, Name: n.Node.Name, Begins: h.Begins, Uptimes: h.Uptimes, Outages: h.Outages,
 		Earlier: h.Counts.Total() - len(h.Outages)}, err

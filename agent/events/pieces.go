@@ -1,6 +1,7 @@
 package events
 
 import (
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -19,7 +20,7 @@ type piece struct {
 
 // pieces lays the track's layers over each other, from the floor of the record until now. It reuses all.
 func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
-	all = all[:0]
+	all = slices.Grow(all[:0], 1+len(t.states)+len(unwatched)+len(t.planned)+len(t.maintained)+len(t.problems))
 	states := cursor[state]{rest: t.states}
 	gaps := cursor[bool]{rest: unwatched}
 	planned := cursor[bool]{rest: t.planned}

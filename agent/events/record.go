@@ -30,9 +30,9 @@ func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f fun
 	for i := range nodes {
 		r.tracks[nodes[i].Node.ID] = &track{record: r}
 	}
-	only := uint64(0)
-	if onlyTheirs && len(nodes) == 1 {
-		only = nodes[0].Node.ID
+	var wants func(nodeID uint64) bool
+	if onlyTheirs {
+		wants = func(nodeID uint64) bool { return r.tracks[nodeID] != nil }
 	}
 	l.mu.Lock()
 	pending := slices.Clone(l.pending)
@@ -47,7 +47,7 @@ func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f fun
 	case len(pending) > 0:
 		r.begin(pending[0], 0)
 	}
-	err = l.scan(only, pending, func(e *awa.Event) {
+	err = l.scan(wants, pending, func(e *awa.Event) {
 		r.add(e)
 		f(e)
 	})
@@ -55,7 +55,7 @@ func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f fun
 }
 
 // scan is like Store.ScanEvents, but ends with the pending events. It skips those that have been stored in the meantime.
-func (l *Log) scan(nodeID uint64, pending []awa.Event, f func(*awa.Event)) error {
+func (l *Log) scan(wants func(nodeID uint64) bool, pending []awa.Event, f func(*awa.Event)) error {
 	type identity struct {
 		milli  int64
 		kind   awa.EventKind
@@ -67,7 +67,7 @@ func (l *Log) scan(nodeID uint64, pending []awa.Event, f func(*awa.Event)) error
 	for i := range pending {
 		unstored[identify(&pending[i])] = true
 	}
-	err := l.store.ScanEvents(nodeID, func(e *awa.Event) {
+	err := l.store.ScanEvents(wants, func(e *awa.Event) {
 		delete(unstored, identify(e))
 		f(e)
 	})

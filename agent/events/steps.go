@@ -2,6 +2,7 @@ package events
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -24,6 +25,9 @@ func (s *steps[T]) set(at moment, value T) {
 	n := len(*s)
 	for n > 0 && (*s)[n-1].at >= at {
 		n--
+	}
+	if n == cap(*s) { // append would grow a long slice in small steps
+		*s = slices.Grow(*s, n)
 	}
 	*s = append((*s)[:n], step[T]{at, value})
 }

@@ -327,13 +327,14 @@ func (c *cluster) takeEvents() []awa.Event {
 // noDisk stores nothing. It stands in for the store of the watcher, the notifier, the event log and the page.
 type noDisk struct{}
 
+func (noDisk) ScanEvents(func(uint64) bool, func(*awa.Event)) error { return nil }
+
 func (noDisk) Sightings() ([]awa.Sighting, error)             { return nil, nil }
 func (noDisk) Remember([]awa.Sighting, []uint64) error        { return nil }
 func (noDisk) Notified(string) ([]byte, error)                { return nil, nil }
 func (noDisk) SaveNotified(string, []byte) error              { return nil }
 func (noDisk) AppendEvents([]awa.Event, int, time.Time) error { return nil }
 func (noDisk) Events(awa.EventQuery) (awa.EventSet, error)    { return awa.EventSet{}, nil }
-func (noDisk) ScanEvents(uint64, func(*awa.Event)) error      { return nil }
 func (noDisk) SaveWatched(time.Time) error                    { return nil }
 func (noDisk) Watched() (time.Time, error)                    { return time.Time{}, nil }
 func (noDisk) Meta() awa.Meta                                 { return awa.Meta{} }

@@ -59,22 +59,22 @@ func TestStore_ScanEvents(t *testing.T) {
 	st, err := Open(filepath.Join(t.TempDir(), "awa.db"))
 	noError(t, err)
 	defer st.Close()
-	scan := func(nodeID uint64) (all []awa.Event) {
-		noError(t, st.ScanEvents(nodeID, func(e *awa.Event) { all = append(all, *e) }))
+	scan := func(wants func(uint64) bool) (all []awa.Event) {
+		noError(t, st.ScanEvents(wants, func(e *awa.Event) { all = append(all, *e) }))
 		return all
 	}
-	if all := scan(0); all != nil {
+	if all := scan(nil); all != nil {
 		t.Errorf("a new store has %v", all)
 	}
 	added := eventsAt(time.Now(), readEvents+20)
 	added[4].Kind = awa.EventWatching
 	noError(t, st.AppendEvents(added, len(added), time.Time{}))
 	want := readAll(t, st, awa.EventQuery{})
-	if got := scan(0); !reflect.DeepEqual(got, want) {
+	if got := scan(nil); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %d events, which differ from the %d stored ones", len(got), len(want))
 	}
 	want = slices.DeleteFunc(want, func(e awa.Event) bool { return e.NodeID != 1 && e.Kind != awa.EventWatching })
-	if got := scan(1); !reflect.DeepEqual(got, want) {
+	if got := scan(func(id uint64) bool { return id == 1 }); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %d events of node 1, want %d", len(got), len(want))
 	}
 }

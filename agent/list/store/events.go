@@ -93,28 +93,24 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	return set, err
 }
 
-// ScanEvents calls f with the readable events in their order. f must not keep the pointer or use the Store. Unless nodeID
-// is 0, it skips the events of other nodes, except for awa.EventWatching.
-func (s *Store) ScanEvents(nodeID uint64, f func(*awa.Event)) error {
-	ofNode := fmt.Appendf(nil, `"node_id":%d`, nodeID)
+// ScanEvents calls f with the readable events in their order. f must not keep the pointer or use the Store. Unless wants
+// is nil, it skips the events of the nodes that wants refuses, except for awa.EventWatching.
+func (s *Store) ScanEvents(wants func(nodeID uint64) bool, f func(*awa.Event)) error {
 	var e awa.Event
 	decoder := newEventDecoder()
-	for next, more := uint64(1), true; more; {
-		more = false
+	for next := uint64(1); next != 0; {
+		from := idKey(next)
+		next = 0
 		err := s.view(func(tx *bolt.Tx) error {
 			examined := 0
-			for key, value := range entries(bucketOf(tx, bucketEvents), idKey(next)) {
+			for key, value := range entries(bucketOf(tx, bucketEvents), from) {
 				if examined == readEvents {
 					next = idOf(key)
-					more = true
 					break
 				}
 				examined++
-				mayMatch := nodeID == 0 || bytes.Contains(value, ofNode) || bytes.Contains(value, []byte(awa.EventWatching))
-				if !mayMatch || decoder.decode(value, &e) != nil || e.Kind == "" {
-					continue
-				}
-				if nodeID == 0 || e.NodeID == nodeID || e.Kind == awa.EventWatching {
+				isWanted := wants == nil || isWantedEvent(value, wants)
+				if isWanted && decoder.decode(value, &e) == nil && e.Kind != "" {
 					e.ID = idOf(key)
 					f(&e)
 				}
@@ -126,6 +122,16 @@ func (s *Store) ScanEvents(nodeID uint64, f func(*awa.Event)) error {
 		}
 	}
 	return nil
+}
+
+// isWantedEvent applies the filter of ScanEvents without parsing the whole event. The kind precedes the node's id.
+func isWantedEvent(value []byte, wants func(nodeID uint64) bool) bool {
+	head, rest, _ := bytes.Cut(value, []byte(`node_id":`))
+	id := uint64(0)
+	if len(rest) > 0 {
+		setNumber(&id, rest[:valueLength(rest)])
+	}
+	return wants(id) || bytes.Contains(head, []byte(awa.EventWatching+`"`))
 }
 
 // timeOf returns an event's time without parsing the rest of its JSON, so that skipping 100,000 old
