@@ -149,6 +149,24 @@ func (a *agent) Availability() ([]awa.NodeUptime, error) {
 	return a.events.Uptime(a.lastStatus().Nodes)
 }
 
+// Outages implements server.Agent.
+func (a *agent) Outages(node string, limit int) (awa.NodeHistory, error) {
+	if err := a.requireSweep(); err != nil {
+		return awa.NodeHistory{}, err
+	}
+	for _, n := range a.lastStatus().Nodes {
+		if n.Node.Key() == awa.NameKey(node) {
+			return a.events.Outages(n, limit)
+		}
+	}
+	for _, n := range a.store.Nodes() { // added or renamed since the last sweep
+		if n.Key() == awa.NameKey(node) {
+			return a.events.Outages(awa.NodeStatus{Node: n}, limit)
+		}
+	}
+	return awa.NodeHistory{}, awa.Faultf(awa.ErrUnknownNode, "the list has no node %s", node)
+}
+
 // Fits implements server.Agent.
 func (a *agent) Fits(e awa.ParsedEdit) error { return a.store.Fits(e) }
 

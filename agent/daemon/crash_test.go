@@ -1,6 +1,7 @@
 package daemon_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -107,6 +108,13 @@ func TestCrash_warnsUntilMaintenance(t *testing.T) {
 	c.startWith("second", "rebooted: its server rebooted unexpectedly (crash or power loss)", "warns")
 	if day := c.lastDay(); day.Crashes != 1 || day.Kills != 0 || day.Planned != 0 || day.Unplanned == 0 {
 		t.Errorf("the availability of n1 is %+v", day)
+	}
+	history, err := c.Client().NodeHistory(t.Context(), c.Addr(0), "N1", 1)
+	if err != nil || len(history.Outages) != 1 || !history.Outages[0].Crashed || history.Uptimes[3].Crashes != 1 {
+		t.Errorf("the history of n1 is %+v (%v)", history, err)
+	}
+	if _, err := c.Client().NodeHistory(t.Context(), c.Addr(0), "n9", 1); !errors.Is(err, awa.ErrUnknownNode) {
+		t.Errorf("the history of an unknown node: %v", err)
 	}
 	c.Stop(1)
 	c.startWith("second", "restarted: its agent was restarted", "warns")

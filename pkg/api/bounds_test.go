@@ -49,6 +49,8 @@ const (
 		`"node_id":7,"node":"n7","verdict":"offline","before":"online","lasted_s":1.5,"why":"no answer"}]}`
 	goodUptimes = `{"agent":"n1","nodes":[{"id":7,"name":"n7","shares":[{"online_s":1,"watched_s":2},` +
 		`{"online_s":1,"watched_s":2},{"online_s":1,"watched_s":2}]}]}`
+	goodOutages = `{"agent":"n1","id":7,"name":"n7","shares":[{"online_s":1,"watched_s":2}],"outages":[{"kind":"planned",` +
+		`"from":"2026-11-23T18:00:00Z","to":"2026-11-23T18:01:00Z","lasted_s":60}],"earlier":3}`
 	syncHeaders = "Awa-Cluster: c\r\nAwa-History: 1-ab\r\nAwa-State: 3\r\n"
 )
 
@@ -131,6 +133,9 @@ var allCalls = map[string]testCall{
 	"GET /v1/availability": {AvailabilityBound(), "", goodUptimes, func(ctx context.Context, c *Client) (any, error) {
 		_, all, err := c.Availability(ctx, scriptedAddr)
 		return all, err
+	}},
+	"GET /v1/outages": {OutagesBound(1), "", goodOutages, func(ctx context.Context, c *Client) (any, error) {
+		return c.NodeHistory(ctx, scriptedAddr, "n7", 1)
 	}},
 	"POST /v1/goodbye": {PushBound(), "", "{}", func(ctx context.Context, c *Client) (any, error) {
 		return nil, c.Goodbye(ctx, scriptedAddr, awa.StopSignal)

@@ -30,6 +30,7 @@ func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set
 		for i := range set.Events {
 			set.Events[i].Why = awa.CleanText(set.Events[i].Why)
 			set.Events[i].Detail = awa.CleanText(set.Events[i].Detail)
+			set.Events[i].Reason = awa.CleanText(set.Events[i].Reason)
 			set.Events[i].By = awa.CleanText(set.Events[i].By)
 		}
 		return set, set.Check(q)

@@ -39,6 +39,7 @@ var arrayPlaces = map[string][]string{
 	"GET /v1/changes":      {`{"changes":@}`, `{"changes":[{"id":3,"action":"CREATE","data":{"id":7,"configured":@}}]}`},
 	"POST /v1/changes":     {`{"node":{"configured":@}}`},
 	"GET /v1/events":       {`{"events":@}`},
+	"GET /v1/outages":      {`{"outages":@}`, `{"shares":@}`},
 	"GET /v1/availability": {`{"nodes":@}`, `{"nodes":[{"shares":@}]}`},
 }
 

@@ -53,6 +53,7 @@ func badTargets() []string {
 		expand(get("/v1/events?since=@"), "yesterday", "-24h", "24", "2026-11-23", "2026-11-23%2018:00:00Z"),
 		expand(get("/sync?state=0&limit=@"), limits...),
 		expand(get("/v1/changes?limit=@"), limits...),
+		expand(get("/v1/outages?@"), "limit=1", "node=n1&node=n2", "node=%20", "node=n1&limit=0"),
 		expand(get("/v1/events?limit=@"), limits...))
 }
 

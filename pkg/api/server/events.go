@@ -60,6 +60,29 @@ func (h *handler) availability(r *request) error {
 	return h.answerArray(r.RequestCtx, arrayOf(body, all, func(s *awa.NodeUptime) any { return s }))
 }
 
+// outages answers with the uptimes and the last outages of one node.
+func (h *handler) outages(r *request) error {
+	nodes := r.nodes()
+	limit := min(cmp.Or(r.limit(), awa.MaxOutages), awa.MaxOutages)
+	if r.err != nil {
+		return r.err
+	}
+	if len(nodes) != 1 {
+		return badInput("name one node, such as node=db1")
+	}
+	var history awa.NodeHistory
+	var err error
+	h.withCPUSlot(func() { history, err = h.agent.Outages(nodes[0], limit) })
+	if err != nil {
+		return err
+	}
+	history.Agent = r.self.Name
+	if history.Outages == nil {
+		history.Outages = []awa.Outage{}
+	}
+	return answer(r.RequestCtx, history)
+}
+
 // goodbye records that the caller is being stopped.
 func (h *handler) goodbye(r *request) error {
 	var b wire.GoodbyeBody

@@ -180,6 +180,17 @@ func (f *fakeAgent) Availability() ([]awa.NodeUptime, error) {
 	return []awa.NodeUptime{{ID: 2, Name: "n2", Shares: [3]awa.Uptime{uptime, uptime, uptime}}}, f.err
 }
 
+func (f *fakeAgent) Outages(node string, limit int) (awa.NodeHistory, error) {
+	from := time.Date(2026, 11, 23, 18, 0, 0, 0, time.UTC)
+	h := awa.NodeHistory{ID: 2, Name: node, Earlier: limit}
+	if node == "n2" {
+		h.Begins = from
+		h.Outages = []awa.Outage{{Kind: awa.OutagePlanned, From: from, To: from.Add(time.Minute),
+			Lasted: awa.Seconds(time.Minute), StopReason: awa.StopReboot, Return: awa.EventRebooted}}
+	}
+	return h, f.err
+}
+
 func (f *fakeAgent) Goodbye(awa.Caller, awa.StopReason) {}
 
 func (f *fakeAgent) Notify(context.Context, awa.Caller, awa.Notice) error { return f.err }

@@ -37,6 +37,7 @@ func TestHandler_wire(t *testing.T) {
 		expand(get("/v1/@"), "status", "nodes", "changes?since=1", "view", "availability", "notified"),
 		[]string{get("/v1/sent?channel=a")},
 		expand(get("/v1/events?@"), "since=2026-11-23T18:00:00Z&node=N2&limit=5&after=6", "node=n1"),
+		expand(get("/v1/outages?@"), "node=n2&limit=5", "node=n1&limit=1000"),
 		posts("/v1/probe", []string{`{"nodes":[2,1,4711],"within_ms":900}`, `{"nodes":[4711]}`}),
 		posts("/v1/notify", []string{exampleNotice}, ourAgent),
 		posts("/v1/goodbye", []string{`{"reason":"service"}`}, ourAgent),

@@ -47,6 +47,8 @@ type Agent interface {
 	Events(q awa.EventQuery) (awa.EventSet, error)
 	// Availability returns the fraction of time that each node was online.
 	Availability() ([]awa.NodeUptime, error)
+	// Outages returns the uptimes of a node and up to limit of its last outages.
+	Outages(node string, limit int) (awa.NodeHistory, error)
 	// Goodbye records that an agent is being stopped.
 	Goodbye(from awa.Caller, why awa.StopReason)
 	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
@@ -103,6 +105,7 @@ func routes() []route {
 		{wire.PathRaft, post, member, anAgent, (*handler).raft},
 		{wire.PathEvents, get, check, ourList, (*handler).events},
 		{wire.PathAvailability, get, check, ourList, (*handler).availability},
+		{wire.PathOutages, get, check, ourList, (*handler).outages},
 		{wire.PathGoodbye, post, member, anAgent, (*handler).goodbye},
 		{wire.PathNotify, post, member, anAgent, (*handler).notify},
 		{wire.PathSent, get, member, nothing, (*handler).sent},

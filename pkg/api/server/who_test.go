@@ -85,6 +85,9 @@ func dial(t *testing.T, d *daemon.Daemon, config *tls.Config) net.Conn {
 
 // ask makes a call, such as "GET /ping". answer has the headers and the body.
 func ask(conn net.Conn, call, body string) (status int, answer string, err error) {
+	if call == "GET /v1/outages" {
+		call += "?node=" + secretName
+	}
 	if !strings.Contains(call, "?") {
 		call += "?state=-1" // which /sync requires
 	}
