@@ -268,7 +268,7 @@ func (g *sighting) stillFlapping(st *awa.NodeStatus, at time.Time) []change {
 	if st.Verdict != awa.Online {
 		e.Away += awa.Seconds(at.Sub(g.Since))
 	}
-	e.Why = fmt.Sprintf("for %s, %s now", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
+	e.Why = fmt.Sprintf("it began %s ago, %s now", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
 	return []change{{status: st, event: e}}
 }
 
