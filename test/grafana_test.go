@@ -3,6 +3,7 @@ package test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -30,7 +31,16 @@ type dashboardPanel struct {
 	Datasource  struct{ Type, UID string }
 	Targets     []struct{ RefID, Expr string }
 	Options     map[string]any
-	FieldConfig struct{ Defaults map[string]any }
+	FieldConfig struct {
+		Defaults  fieldConfig
+		Overrides []struct {
+			Matcher    struct{ Options string }
+			Properties []struct {
+				ID    string
+				Value json.RawMessage
+			}
+		}
+	}
 }
 
 func readDashboard(t *testing.T) dashboard {
@@ -40,6 +50,26 @@ func readDashboard(t *testing.T) dashboard {
 	var d dashboard
 	testaid.NoError(t, json.Unmarshal(b, &d))
 	return d
+}
+
+// TestGrafana_metrics checks that the dashboard uses only metrics that agents export.
+func TestGrafana_metrics(t *testing.T) {
+	files, err := filepath.Glob("../agent/web/metrics/*.go")
+	testaid.NoError(t, err)
+	var exported string
+	for _, file := range files {
+		exported += fileText(t, file)
+	}
+	metric := regexp.MustCompile(`(awa_\w+)\{`)
+	for _, p := range readDashboard(t).Panels {
+		for _, q := range p.Targets {
+			for _, found := range metric.FindAllStringSubmatch(q.Expr, -1) {
+				if !strings.Contains(exported, `gauge("`+found[1]+`"`) {
+					t.Errorf("%s uses %s, which no agent exports", p.Title, found[1])
+				}
+			}
+		}
+	}
 }
 
 // TestGrafana checks that the dashboard has unique ids, no overlapping panels, and a selectable

@@ -72,16 +72,18 @@ func TestPrometheus(t *testing.T) {
 }
 
 // queryDashboard runs every dashboard query, substituting variables as Grafana does. Each must
-// return data.
+// return data, unless its panel has a text for none; TestGrafana_queries covers those.
 func queryDashboard(t *testing.T) {
 	t.Helper()
 	id, _, _ := strings.Cut(promQuery("up", "awa_cluster"), "=")
-	values := strings.NewReplacer("$cluster", id, "$agent", ".+")
+	values := dashboardVariables(id)
 	d := readDashboard(t)
 	var queries []string
 	for _, panel := range d.Panels {
 		for _, target := range panel.Targets {
-			queries = append(queries, values.Replace(target.Expr))
+			if panel.FieldConfig.Defaults.NoValue == "" {
+				queries = append(queries, values.Replace(target.Expr))
+			}
 		}
 	}
 	for _, v := range d.Templating.List { // label_values(SERIES, LABEL) is Grafana's
