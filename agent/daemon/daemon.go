@@ -262,6 +262,9 @@ func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }
 
+// Instance returns the id of this run; see awa.Self.
+func (d *Daemon) Instance() string { return d.instance }
+
 // Node returns this agent's node as configured, without an id.
 func (d *Daemon) Node() awa.Node {
 	return awa.Node{Name: d.cfg.Name, Host: d.cfg.Host, Port: d.cfg.Port, UID: d.store.Meta().UID, Labels: d.cfg.Labels,

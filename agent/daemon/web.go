@@ -14,6 +14,9 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
+// ParseWeb returns the HOST:PORT that an agent listens on for a value of Config.Web. HOST is "" for all addresses.
+func ParseWeb(web string) (string, error) { return Config{Web: web}.webAddr() }
+
 // webAddr returns the address for the web port, or "" if it is off.
 func (c Config) webAddr() (string, error) {
 	if c.Web == "" {
