@@ -89,7 +89,7 @@ func maskVarying(text string, all ...server) string {
 	return regexp.MustCompile(`version \d\S*`).ReplaceAllString(text, "version 0.1.0")
 }
 
-// TestDoctor_golden pins the full output for a healthy server with one warning, and for a badly broken one.
+// TestDoctor_golden pins the full output for a healthy server with warnings, and for a badly broken one.
 func TestDoctor_golden(t *testing.T) {
 	t.Parallel()
 	all := newServers(t)
@@ -99,7 +99,7 @@ func TestDoctor_golden(t *testing.T) {
 	p.settings["key_file"], p.settings["data_dir"], p.settings["on_event"] = "cluster.key", "data", "/bin/true"
 	p.configure()
 	p.reload()
-	healthy := awaitText(t, func() string { return p.read("awa-agent doctor") }, "exit 0")
+	healthy := awaitText(t, func() string { return p.read("awa-agent doctor") }, "!needs a reload", "exit 0")
 	testaid.Golden(t, "testdata/doctor-healthy.golden", maskVarying(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
 
 	p.Kill()

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
@@ -45,6 +46,7 @@ func (r reloading) Reload() error {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", configErr)
 		return fmt.Errorf("not reloaded: %w", errors.Join(err, configErr))
 	}
+	r.noteApplied(now.File)
 	now.File.LogIgnored(r.log)
 	if err != nil {
 		err = fmt.Errorf("not reloaded: %w", err)
@@ -55,6 +57,13 @@ func (r reloading) Reload() error {
 		err = errors.Join(err, errors.New("changed, needs a restart: "+changed))
 	}
 	return err
+}
+
+// noteApplied records the agent's settings for awa-agent doctor. latest is the file of the start or the last reload.
+func (r reloading) noteApplied(latest *config.File) {
+	if err := r.cmd.Applied(r.Instance(), latest).Save(r.cmd.DataDir); err != nil {
+		r.log.Warn("can't record the settings, so doctor can't compare them", "error", err)
+	}
 }
 
 // findKeys restarts an agent without a key if a key file has appeared.

@@ -69,7 +69,9 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 		return err
 	}
 	end.serving.Store(true)
-	stopSupervisor := supervise(ctx, reloading{d, c, log, restart}, log, hangups)
+	agent := reloading{Daemon: d, cmd: c, log: log, restart: restart}
+	agent.noteApplied(c.File)
+	stopSupervisor := supervise(ctx, agent, log, hangups)
 	defer stopSupervisor()
 	return errors.Join(d.Run(ctx), d.Close())
 }

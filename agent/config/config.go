@@ -35,6 +35,7 @@ type Config struct {
 	uid    *int              // the agent's user, if it isn't the user of this process
 	rejoin bool              // --join was on the command line
 	texts  map[string]string // the value of every key, for comparisons
+	fixed  []string          // the keys that a flag or a variable sets
 }
 
 // Load returns the settings that awa-agent run would take from a file and the environment, without the wrong ones.
@@ -90,15 +91,21 @@ func namedFile(ctx *kong.Context) string {
 
 // AfterApply is called by kong. It records the arguments, the values, and whether --join was on the command line.
 func (c *Config) AfterApply(ctx *kong.Context) error {
-	c.rejoin = slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool {
-		return p.Flag != nil && p.Flag.Name == "join" && !p.Resolved
-	})
+	flags := byKey(ctx.Flags())
+	c.rejoin = isOnCommandLine(ctx, flags["join"])
 	c.args = ctx.Args
 	c.texts = map[string]string{}
-	for key, f := range byKey(ctx.Flags()) {
+	for key, f := range flags {
 		c.texts[key] = fmt.Sprint(reflect.Indirect(f.Target)) // fmt sorts map keys, so the text is stable
+		if isOnCommandLine(ctx, f) || hasVariable(f) {
+			c.fixed = append(c.fixed, key)
+		}
 	}
 	return nil
+}
+
+func isOnCommandLine(ctx *kong.Context, f *kong.Flag) bool {
+	return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag == f && !p.Resolved })
 }
 
 // Reload parses the command line again, with the current file. It fails if the file has a mistake that the agent

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -142,6 +143,9 @@ func TestConfig_everyFlagIsAKey(t *testing.T) {
 		want, got := parseWith(t, "{}", "--"+f.Name+"="+text), parseWith(t, config)
 		if !reflect.DeepEqual(got.texts, want.texts) || reflect.DeepEqual(got.texts, defaults) {
 			t.Errorf("%s sets %v, want %v", config, got.texts, want.texts)
+		}
+		if p := pendingAfter(t, parseWith(t, "{}"), config); fmt.Sprint(slices.Concat(p.Restart, p.Reload)) != "["+Key(f)+"]" {
+			t.Errorf("after a change to %s, %+v is pending", config, p)
 		}
 		if len(got.File.Unknown)+len(got.File.Ignored) > 0 {
 			t.Errorf("%s: %v and %v are ignored", config, got.File.Unknown, got.File.Ignored)

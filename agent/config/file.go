@@ -86,12 +86,18 @@ func (f *File) decode() {
 
 // valueFor returns the file's value for a flag. It returns nil if there is none, or if a variable overrides it.
 func (f *File) valueFor(flag *kong.Flag) any {
-	for _, name := range flag.Envs {
-		if _, isSet := os.LookupEnv(name); isSet {
-			return nil
-		}
+	if hasVariable(flag) {
+		return nil
 	}
 	return f.values[Key(flag)]
+}
+
+// hasVariable reports whether the environment sets a flag.
+func hasVariable(flag *kong.Flag) bool {
+	return slices.ContainsFunc(flag.Envs, func(name string) bool {
+		_, isSet := os.LookupEnv(name)
+		return isSet
+	})
 }
 
 // resolve makes kong fill flags from the file. It fails for the first flag whose value in the file is wrong.

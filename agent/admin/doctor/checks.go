@@ -32,12 +32,10 @@ func (e *exam) localCheck(ctx context.Context, c checks.Check) []Finding {
 	if e.Ask == nil || e.local().self.UID == "" {
 		return Fine("The program of the check " + c.Name + " is " + path)
 	}
-	results := e.local().self.Checks
-	i := slices.IndexFunc(results, func(r awa.CheckResult) bool { return r.Name == c.Name })
-	if i < 0 {
+	reported, isKnown := e.resultOf(c)
+	if !isKnown {
 		return e.then("reload", Fault("The agent does not know the check "+c.Name, "Have it read its configuration"))
 	}
-	reported := results[i]
 	if !e.unit().ours || e.Broken { // other users may have written the commands in a refused configuration
 		return checkFinding(reported, "")
 	}
@@ -53,6 +51,16 @@ func (e *exam) localCheck(ctx context.Context, c checks.Check) []Finding {
 	}
 	c.Args = slices.Concat([]string{path}, c.Args[1:]) // systemd has its own search path
 	return e.explainDifference(ctx, c, reported, shell)
+}
+
+// resultOf returns the running agent's result of a check, and whether the agent knows the check.
+func (e *exam) resultOf(c checks.Check) (awa.CheckResult, bool) {
+	for _, r := range e.local().self.Checks {
+		if r.Name == c.Name {
+			return r, true
+		}
+	}
+	return awa.CheckResult{}, false
 }
 
 // explainDifference finds out why a check has another state in the service than in a shell. Often the agent just hasn't

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 )
@@ -99,6 +100,9 @@ type Server struct {
 	Member Asker
 	// CheckKeyFile has the key of Ask if this user can't read KeyFile, and is "" otherwise.
 	CheckKeyFile string
+	// Pending compares the configuration with the settings that an agent has recorded in DataDir. It is nil if the
+	// file has mistakes, which must be corrected before an agent reads it.
+	Pending func() (config.Pending, error)
 	// Stored reads the node list on the disk, while no agent runs.
 	Stored func() ([]awa.Node, error)
 	// PortUser returns the name and pid of the process that has the port of addr, or "" and 0 if this user can't see
@@ -129,8 +133,8 @@ func fileInspections() []inspection {
 func allInspections() []inspection {
 	return []inspection{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
-		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
-		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
+		{"settings", pendingSettings}, {"node list", nodeList}, {"other agents", others}, {"address", fromOutside},
+		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
 		{"reboot and loss", rebootAndLoss},
 	}
