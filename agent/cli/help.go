@@ -21,7 +21,9 @@ func vars() kong.Vars {
 		"help_role":         "Permissions: check (read only) or member (everything).",
 
 		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the host name.",
-		"help_since":       "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
+		"help_set_web": "Serve the status page and metrics, without a key: on 127.0.0.1, or :" + awa.DefaultWebPort.String() +
+			" for all addresses. This sets web in the configuration.",
+		"help_since": "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
 		"help_availability": "Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its " +
 			"planned and unplanned downtime.",
 

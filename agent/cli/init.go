@@ -10,7 +10,8 @@ import (
 // initCmd is awa-agent init.
 type initCmd struct {
 	MyHost   string `placeholder:"HOST" help:"${help_set_my_host}"`
-	ShowJoin bool   `help:"Only print the line that other servers join with."`
+	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
+	ShowJoin bool   `xor:"web" help:"Only print the line that other servers join with."`
 }
 
 // Help returns the long description for --help.
@@ -38,6 +39,9 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 			return usageError{err}
 		}
 		return printf(std.out, "%s\n", line)
+	}
+	if err := s.SetWeb(c.Web); err != nil {
+		return usageError{err}
 	}
 	err := s.Init(ctx)
 	if errors.Is(err, setup.ErrJoins) {

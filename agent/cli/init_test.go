@@ -46,8 +46,9 @@ func TestInit_bare(t *testing.T) {
 	}
 	_, port, _ := net.SplitHostPort(b.addr)
 	out := b.mustRun("", &initCmd{MyHost: "web1.example"})
-	wants := []string{"Added first to the configuration: DIR/cluster_info.json\nNo systemd runs here, so start the agent " +
-		"yourself: awa-agent run --config DIR/cluster_info.json\n", "\nawa-agent join web1.example:" + port + " awa1"}
+	wants := []string{"Added my_host and first to the configuration: DIR/cluster_info.json\n" +
+		"No systemd runs here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
+		"\nawa-agent join web1.example:" + port + " awa1"}
 	for _, want := range wants {
 		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {
 			t.Errorf("it prints\n%s\nwithout\n%s", out, want)

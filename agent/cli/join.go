@@ -22,6 +22,7 @@ type joinCmd struct {
 	Host   string   `arg:"" placeholder:"HOST[:PORT]" help:"A server of the cluster whose agent runs."`
 	Token  []string `arg:"" optional:"" help:"The token that awa-agent init prints; - reads it from standard input."`
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
+	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
 }
 
 // Help returns the long description for --help.
@@ -51,6 +52,9 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		return usageError{err}
 	}
 	if err := s.Read(c.MyHost); err != nil {
+		return usageError{err}
+	}
+	if err := s.SetWeb(c.Web); err != nil {
 		return usageError{err}
 	}
 	return s.Join(ctx, c.Host, addr, keys)

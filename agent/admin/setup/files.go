@@ -3,6 +3,7 @@ package setup
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,12 +11,14 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // write adds the missing key file and settings, prints what it did, and reports whether anything changed. If it fails
@@ -45,7 +48,14 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	case err != nil:
 		return changed, err
 	case len(missing) > 0:
-		didConfig = "Added " + missing[len(missing)-1].key + " to"
+		didConfig = "Added " + keysOf(missing) + " to"
+	}
+	if s.changesWeb() && s.file.Has("web") {
+		text, err = replace(text, setting{"web", strconv.Quote(s.web)})
+		if err != nil {
+			return changed, fmt.Errorf("%s: %w", s.ConfigFile, err)
+		}
+		didConfig = "Set " + keysOf(append(missing, setting{key: "web"})) + " in"
 	}
 	if didConfig != "Kept" {
 		for _, want := range missing {
@@ -69,6 +79,41 @@ func insert(object []byte, line string) []byte {
 		return fmt.Appendf(nil, "%s{%s%s", head, line, body)
 	}
 	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, cmp.Or(blank, " "), body)
+}
+
+// replace sets the value of a member of a JSON object, and keeps the rest of the text unchanged. If the key is repeated,
+// it sets the last value, which is the one that counts.
+func replace(object []byte, with setting) ([]byte, error) {
+	start := max(0, bytes.IndexByte(object, '{'))
+	members := json.NewDecoder(bytes.NewReader(object[start:]))
+	if _, err := members.Token(); err != nil {
+		return nil, err
+	}
+	replaced := object
+	for members.More() {
+		key, err := members.Token()
+		if err != nil {
+			return nil, err
+		}
+		var old json.RawMessage
+		if err := members.Decode(&old); err != nil {
+			return nil, err
+		}
+		if key == with.key {
+			end := start + int(members.InputOffset())
+			replaced = slices.Concat(object[:end-len(old)], []byte(with.value), object[end:])
+		}
+	}
+	return replaced, nil
+}
+
+// keysOf returns the keys of settings as a list in words.
+func keysOf(all []setting) string {
+	keys := make([]string, len(all))
+	for i, s := range all {
+		keys[i] = s.key
+	}
+	return words.First(keys, len(keys))
 }
 
 // InstallKey writes a key file for owner, or for this user if owner is nil. place moves the file to path once it is

@@ -30,14 +30,19 @@ const (
 // bringUp starts the agent and waits until the agent at addr sees it online. It then prints next and the cluster's
 // table. If the agent does not come up, it prints the findings of awa-agent doctor instead.
 func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) error {
+	awaitsPage := s.webNeedsRestart()
+	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
 			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
 				command.Quote(s.ConfigFile), next)
 			return err
 		}
+		if awaitsPage {
+			next = "No systemd runs here, so restart the agent yourself to open the page.\n" + next
+		}
 	}
-	err := s.awaitOnline(ctx, changed, addr)
+	err := s.awaitOnline(ctx, changed || awaitsPage, addr)
 	if err != nil {
 		fmt.Fprintln(s.Out)
 		s.Doctor(ctx) // its error only counts the faults that it printed

@@ -1,8 +1,8 @@
 // Package setup sets up a server for awa-agent init and join: it writes the cluster key and the configuration, starts
 // the service, and waits until the agent is online.
 //
-// It keeps what exists, and writes each file atomically. So a command that was interrupted can be run again, and does
-// the rest. Join writes nothing until it has checked the token and the cluster.
+// It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
+// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster.
 package setup
 
 import (
@@ -24,7 +24,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// Server is the server to set up. Call Read first, then Init, Join or JoinLine.
+// Server is the server to set up. Call Read and SetWeb first, then Init, Join or JoinLine.
 type Server struct {
 	// ConfigFile is the agent's configuration. Read replaces KeyFile and DataDir if that file sets them.
 	ConfigFile, KeyFile, DataDir string
@@ -50,6 +50,7 @@ type Server struct {
 	port      awa.Port
 	localAddr string    // HOST:PORT at which this server reaches its agent
 	wanted    []setting // what write adds, unless the configuration has the key
+	web       string    // the value of --web, or ""
 }
 
 // ThisServer returns the server that this process runs on. The caller sets Doctor and Printf.
