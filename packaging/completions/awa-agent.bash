@@ -15,10 +15,10 @@ _awa_agent() {
         --my-host|--join|--agent|--host)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
+        --web|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since)
+            return ;;
         --key-file|--config|--file)
             compopt -o default
-            return ;;
-        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since)
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -53,7 +53,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--web|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since|--key-file|--config|--file|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -92,8 +92,8 @@ _awa_agent() {
     if [[ $cur == -* ]]; then
         case $path in
             '') words='-h --help -V --version' ;;
-            'init') words='-h --help -V --version --my-host --show-join' ;;
-            'join') words='-h --help -V --version --my-host' ;;
+            'init') words='-h --help -V --version --my-host --web --show-join' ;;
+            'join') words='-h --help -V --version --my-host --web' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;

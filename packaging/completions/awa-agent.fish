@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --from --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --web --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --from --port --source --name --reason --since --key-file --config --file --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -49,11 +49,13 @@ complete -c awa-agent -n "__awa_agent_at ''" -l version -s V -d 'Show the versio
 complete -c awa-agent -n "__awa_agent_at 'init'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
+complete -c awa-agent -n "__awa_agent_at 'init'" -l web -x -d 'Serve the status page and metrics, without a key'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l show-join -d 'Only print the line that other servers join with'
 complete -c awa-agent -n "__awa_agent_at 'join' 0" -a '(__fish_print_hostnames)'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
+complete -c awa-agent -n "__awa_agent_at 'join'" -l web -x -d 'Serve the status page and metrics, without a key'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l key-file -r -F -d 'Key file'

@@ -51,6 +51,7 @@ _awa-agent_init() {
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
+        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
         '--show-join[Only print the line that other servers join with]'
 }
 
@@ -59,6 +60,7 @@ _awa-agent_join() {
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
+        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
         '1::HOST:_hosts' \
         '*:TOKEN:( )'
 }
