@@ -62,10 +62,19 @@ func evaluate[T any](b *browser, script string) T {
 // itself.
 func (b *browser) awaitText(texts ...string) {
 	b.t.Helper()
+	b.awaitValue(`document.body?.innerText ?? ""`, texts...)
+}
+
+// awaitValue waits until the result of a script matches the patterns.
+func (b *browser) awaitValue(script string, patterns ...string) {
+	b.t.Helper()
 	awaitText(b.t, func() string {
-		// It fails while the page is loading.
-		return fmt.Sprint(chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.body?.innerText ?? ""`)))
-	}, texts...)
+		value, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
+		if err != nil { // the page is loading
+			return err.Error()
+		}
+		return value
+	}, patterns...)
 }
 
 // emulate sets the window width and the preferred color scheme.
@@ -206,15 +215,18 @@ func TestPage_browser(t *testing.T) {
 const envPictures = "AWA_TEST_PICTURES"
 
 // picture saves a screenshot of the whole page.
-func (b *browser) picture(name string) { b.saveScreenshot(name, chromedp.FullScreenshot(100)) }
+func (b *browser) picture(name string) {
+	b.saveScreenshot(os.Getenv(envPictures), name, chromedp.FullScreenshot(100))
+}
 
 // window saves a screenshot of the visible area.
-func (b *browser) window(name string) { b.saveScreenshot(name, chromedp.CaptureScreenshot()) }
+func (b *browser) window(name string) {
+	b.saveScreenshot(os.Getenv(envPictures), name, chromedp.CaptureScreenshot())
+}
 
-// saveScreenshot saves a screenshot if envPictures is set.
-func (b *browser) saveScreenshot(name string, take chromedp.Action[[]byte]) {
+// saveScreenshot saves a screenshot in dir, unless that is "".
+func (b *browser) saveScreenshot(dir, name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
-	dir := os.Getenv(envPictures)
 	if dir == "" {
 		return
 	}

@@ -5,6 +5,7 @@ package test
 import (
 	"fmt"
 	"html"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,43 +14,80 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
-// TestScreenshots takes the README's screenshots, of a cluster with a dead database and a server
-// under maintenance. `make screenshots` saves them.
+// envGallery names a directory for screenshots of every view of the page.
+const envGallery = "AWA_TEST_GALLERY"
+
+// TestScreenshots takes the README's screenshots from real clusters. `make screenshots` saves them.
 func TestScreenshots(t *testing.T) {
 	t.Parallel()
-	c, address := startScreenshotCluster(t)
+	t.Run("terminal", screenshotTerminal)
+	if os.Getenv(envPictures) == "" && os.Getenv(envGallery) == "" {
+		return // TestPage_history checks the same pages
+	}
+	t.Run("history", func(t *testing.T) {
+		web1 := startShowcase(t)
+		web1.awaitOutput("/metrics", `awa_voters_alive 5\n`)
+		b := openBrowser(t)
+		b.do(chromedp.EmulateViewport(1200, 1020), chromedp.Navigate(web1.web()))
+		b.window("page.png")
+		b.gallery("overview", web1.web())
+		b.gallery("overview-30d", web1.web()+"/?range=30d")
+		b.gallery("node", web1.web()+"/?node=db2")
+		b.gallery("node-offline", web1.web()+"/?node=web3")
+	})
+	if os.Getenv(envGallery) == "" {
+		return
+	}
+	t.Run("young", func(t *testing.T) {
+		web1 := startYoung(t)
+		web1.awaitOutput("/metrics", `awa_voters_alive 3\n`)
+		openBrowser(t).gallery("young", web1.web())
+	})
+	t.Run("rack", func(t *testing.T) { openBrowser(t).gallery("rack", startRack(t).web()) })
+}
+
+// gallery saves a page for a telephone and a desktop, light and dark, if envGallery is set.
+func (b *browser) gallery(name, address string) {
+	b.t.Helper()
+	dir := os.Getenv(envGallery)
+	if dir == "" {
+		return
+	}
+	testaid.NoError(b.t, os.MkdirAll(dir, 0o755))
+	b.do(chromedp.Navigate(address))
+	for _, scheme := range []string{"light", "dark"} {
+		for _, width := range []int64{390, 1200} {
+			b.emulate(width, scheme)
+			b.saveScreenshot(dir, fmt.Sprintf("%s-%d-%s.png", name, width, scheme), chromedp.FullScreenshot(100))
+		}
+	}
+}
+
+// screenshotTerminal shows check_awa --watch while a database dies and a server is under maintenance.
+func screenshotTerminal(t *testing.T) {
+	c := &cluster{t: t}
+	for i, name := range []string{"web1", "web2", "web3", "db1", "db2", "mail1"} {
+		host := fmt.Sprintf("127.10.0.%d", i+1)
+		a := c.add(name, "--my-host", host, "--listen", host+":0")
+		a.mustRun(fmt.Sprintf("node set %s --label role=%s --label rack=r%d", name, strings.TrimRight(name, "0123456789"), i%3+1))
+	}
+	c.awaitVoters(5)
 	w := newWindow(t, 100, 24)
 	w.sendKeys(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].Addr()), "Enter")
 	w.awaitScreen(`^AWA OK - 6 nodes online`)
 	c.agents[0].mustRun(`node maintain mail1 --for 2h --reason "new disk"`)
 	c.agents[3].Kill() // db1
 	c.agents[5].Kill() // mail1
-	b := openBrowser(t)
-	b.do(chromedp.EmulateViewport(1200, 760), chromedp.Navigate(address))
-	b.awaitText("db1 is offline", "agent not running", "new disk", "db1 and mail1 are offline")
-	b.window("page.png")
-
 	w.awaitScreen(`^\d\d:\d\d:\d\d db1 is offline after`)
 	w.awaitScreen(`^[* ] db1 +Offline`)
 	file := filepath.Join(t.TempDir(), "watch.html")
 	write(t, file, terminalPage(w.tmux("capture-pane", "-e", "-p")))
+	b := openBrowser(t)
 	b.do(chromedp.EmulateViewport(900, 420), chromedp.Navigate("file://"+file))
 	b.window("watch.png")
-}
-
-// startScreenshotCluster starts a realistic cluster that appears to be at least a minute old.
-func startScreenshotCluster(t *testing.T) (c *cluster, address string) {
-	t.Helper()
-	c = &cluster{t: t}
-	for i, name := range []string{"web1", "web2", "web3", "db1", "db2", "mail1"} {
-		host := fmt.Sprintf("127.10.0.%d", i+1)
-		a := c.add(name, "--my-host", host, "--listen", host+":0", "--web", host+":0")
-		a.mustRun(fmt.Sprintf("node set %s --label role=%s --label rack=r%d", name, strings.TrimRight(name, "0123456789"), i%3+1))
-	}
-	c.awaitVoters(5)
-	return c, c.agents[1].web()
 }
 
 // sgr is a sequence that sets colors (ECMA-48, "Select Graphic Rendition").
