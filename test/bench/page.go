@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/past"
 )
 
-// page measures how long an agent takes to render its page with all nodes, compared with the
-// metrics for the same nodes. The other agents run in this process.
+// page measures the pages of an agent with 1,000 nodes and a year of flapping, and its memory while it is asked for
+// many different pages. The other agents run in this process.
 func page(ctx context.Context, b *bench) (err error) {
-	const nodes = 1000
 	dir := filepath.Join(b.dir, "page")
-	c, err := listed{agents: nodes, apart: true}.start(ctx, dir)
+	c, err := listed{agents: 1000, apart: true}.start(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -26,11 +26,35 @@ func page(ctx context.Context, b *bench) (err error) {
 		err = errors.Join(err, c.stop())
 		debug.FreeOSMemory()
 	}()
+	var names []string
+	for _, n := range c.nodes {
+		names = append(names, n.Name)
+	}
+	flapping := names[1:] // the agent doesn't see itself fail
+	if err := past.Write(folder(dir, 0), 365*past.Day, past.Flapping(flapping)); err != nil {
+		return err
+	}
+	for _, v := range []pageView{
+		{"the page of the node that flaps hourly", "/?node=" + flapping[0], 500},
+		{"30 days of 1000 nodes", "/?others=show&range=30d", 500},
+		{"24 hours of 1000 nodes", "/?others=show", 50},
+	} {
+		if err := b.withPage(ctx, c, dir, v.measure); err != nil {
+			return err
+		}
+	}
+	return b.withPage(ctx, c, dir, manyFilters)
+}
+
+// withPage starts the first agent of a cluster, so that it has cached nothing, and calls measure with its page's URL.
+func (b *bench) withPage(ctx context.Context, c *cluster, dir string,
+	measure func(context.Context, *bench, *agentProcess, string) error) (err error) {
 	web, err := unusedAddr()
 	if err != nil {
 		return err
 	}
-	a, err := startAgent(ctx, b, "page", nil, "--listen", c.first(), "--data-dir", folder(dir, 0), "--web", web)
+	a, err := startAgent(ctx, b, "page", nil, "--my-name", c.nodes[0].Name, "--listen", c.first(),
+		"--data-dir", folder(dir, 0), "--web", web)
 	if err != nil {
 		return err
 	}
@@ -42,28 +66,77 @@ func page(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	const (
-		all     = "/?others=show"
-		metrics = "/metrics"
-	)
-	took := map[string][]time.Duration{}
-	size := map[string]int{}
-	for range b.sweeps {
-		for _, path := range []string{all, metrics} {
-			d, n, err := get(ctx, "http://"+web+path)
-			if err != nil {
-				return err
-			}
-			took[path] = append(took[path], d)
-			size[path] = n
-		}
-		if err := sleep(ctx, 2100*time.Millisecond); err != nil { // until the cached response has expired
-			return err
-		}
+	return measure(ctx, b, a, "http://"+web)
+}
+
+// pageView is a page to measure.
+type pageView struct {
+	what, path string
+	medianAim  float64 // in milliseconds
+}
+
+func (v pageView) measure(ctx context.Context, b *bench, _ *agentProcess, web string) error {
+	first, size, err := get(ctx, web+v.path)
+	if err != nil {
+		return err
 	}
-	b.atMost(fmt.Sprintf("the page of %d nodes, median", nodes), ms(median(took[all])), 50, "%.1f ms")
-	b.atMost("its size", float64(size[all])/1000, 300, "%.0f kB")
-	b.figure("the metrics of the same nodes, median", fmt.Sprintf("%.1f ms", ms(median(took[metrics]))))
+	later, err := medianUncached(ctx, b, web+v.path)
+	if err != nil {
+		return err
+	}
+	b.atMost(v.what+", first request", ms(first), 500, "%.1f ms")
+	b.atMost("later requests, median", ms(later), v.medianAim, "%.1f ms")
+	b.atMost("its size", float64(size)/1000, 300, "%.0f kB")
+	return nil
+}
+
+// medianUncached returns the median time of requests that the agent doesn't answer with a cached response.
+func medianUncached(ctx context.Context, b *bench, url string) (time.Duration, error) {
+	var took []time.Duration
+	for range b.sweeps {
+		if err := sleep(ctx, 2100*time.Millisecond); err != nil { // until the cached response has expired
+			return 0, err
+		}
+		d, _, err := get(ctx, url)
+		if err != nil {
+			return 0, err
+		}
+		took = append(took, d)
+	}
+	return median(took), nil
+}
+
+// manyFilters compares the agent's memory after 1,000 different filters with that after 1,000 requests with a few. Idle
+// memory is not the baseline, because any load makes the heap grow to its working size.
+func manyFilters(ctx context.Context, b *bench, a *agentProcess, web string) error {
+	metrics, err := medianUncached(ctx, b, web+"/metrics")
+	if err != nil {
+		return err
+	}
+	b.figure("the metrics of the same nodes, median", fmt.Sprintf("%.1f ms", ms(metrics)))
+	idle, err := rss(a.pid())
+	if err != nil {
+		return err
+	}
+	memoryAfter := func(different int) (float64, error) {
+		for i := range 1000 {
+			if _, _, err := get(ctx, fmt.Sprintf("%s/?range=30d&q=%03d", web, i%different)); err != nil {
+				return 0, err
+			}
+		}
+		return rss(a.pid())
+	}
+	few, err := memoryAfter(10)
+	if err != nil {
+		return err
+	}
+	many, err := memoryAfter(1000)
+	if err != nil {
+		return err
+	}
+	b.figure("memory before the first page", fmt.Sprintf("%.0f MB", idle))
+	b.figure("after 1000 requests with 10 filters", fmt.Sprintf("%.0f MB", few))
+	b.atMost("after 1000 different filters", many, 1.1*few, "%.0f MB")
 	return nil
 }
 
