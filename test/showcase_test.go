@@ -71,7 +71,7 @@ func startShowcase(t *testing.T) *agent {
 	for _, name := range []string{"web3", "backup1"} {
 		c.add(name).Kill() // before it can get a vote
 	}
-	web1.mustRun(`node maintain backup1 --for 80m --reason "new disks"`)
+	web1.mustRun(`node maintain backup1 --until-online --reason "new disks"`)
 	web1.mustRun(fmt.Sprintf("node add nas1 127.10.0.20 %d --tcp --label role=nas --label rack=r2", openPort(t, "127.10.0.20")))
 	web1.mustRun("node add switch1 127.10.0.21 --ping --label role=net --label rack=r1")
 	web1.awaitOutput("check_awa", "DISK CRITICAL")
