@@ -29,12 +29,12 @@ type browser struct {
 }
 
 // openBrowser starts Chromium. It ends with the test.
-func openBrowser(t *testing.T) *browser {
+func openBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	testaid.Tool(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
 		chromedp.UserDataDir(t.TempDir()), chromedp.DisableGPU)
-	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, cancel := chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
@@ -83,6 +83,16 @@ func (b *browser) emulate(width int64, scheme string) {
 	b.do(chromedp.EmulateViewport(width, 900))
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+	})
+	testaid.NoError(b.t, err)
+}
+
+// skipTime lets the page's clock run ahead, and then stops it.
+func (b *browser) skipTime(d time.Duration) {
+	b.t.Helper()
+	budget := float64(d.Milliseconds())
+	_, err := chromedp.Call(b.ctx, emulation.SetVirtualTimePolicy, emulation.SetVirtualTimePolicyParams{
+		Policy: emulation.VirtualTimePolicyPauseIfNetworkFetchesPending, Budget: &budget,
 	})
 	testaid.NoError(b.t, err)
 }
@@ -172,37 +182,32 @@ func TestPage_browser(t *testing.T) {
 	b := openBrowser(t)
 	requests := b.requests()
 	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address)) // wide enough for the labels
-	b.awaitText("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
+	b.awaitText("2 nodes online", "(?i)maintenance", "owner=")
+	b.checkPolicy()
+	b.follow("a2")
+	b.awaitText("owner=")
+	b.checkPolicy()
+	b.checkEveryWidth()
 
-	a3.Kill()
-	b.awaitText("a3 is offline", "server up, agent not running", "a3 is offline after")
-	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
-		t.Errorf("the title is %s", title)
-	}
-	if n := evaluate[int](b, "document.querySelectorAll('script, img, iframe').length"); n != 0 {
-		t.Errorf("a label has become %d elements", n)
-	}
-
-	b.do(chromedp.Navigate(address + "?refresh=off")) // it must not change under the checker
-	for _, scheme := range []string{"light", "dark"} {
-		for _, width := range []int64{320, 800, 1280, 2560} {
-			b.emulate(width, scheme)
-			b.checkFits(width)
-			b.checkAccessible(axe)
-			b.picture(fmt.Sprintf("%s-%d.png", scheme, width))
-		}
-	}
+	// The page of another agent is a click away.
+	b.follow("Status page on a2")
+	b.awaitText("checked by a2 ")
 
 	// The first control in tab order pauses the refresh.
 	b.do(chromedp.Navigate(address), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
-	b.awaitText("refresh again")
-	a3.Start()
-	b.do(chromedp.Navigate(address))
-	b.awaitText("2 nodes online, 1 in maintenance")
+	b.awaitText(`resume.refresh`)
+	b.checkEveryWidth()
+	b.emulate(320, "dark")
+	b.checkAccessible(axe)
 
-	// The page of another agent is a click away.
-	b.do(chromedp.Click("//a[text()='a2']"))
-	b.awaitText("seen by a2 ")
+	b.do(chromedp.Navigate(address))
+	a3.Kill()
+	a1.awaitOutput("/", "a3 is offline")
+	b.skipTime(31 * time.Second)
+	b.awaitText("a3 is offline", "server up, agent not running")
+	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
+		t.Errorf("the title is %s", title)
+	}
 	for _, address := range requests() {
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "data" && (u.Hostname() != "127.0.0.1" || u.Path != "/") {
@@ -248,7 +253,7 @@ func TestPage_text(t *testing.T) {
 	write(t, a.Dir+"/page.html", a.read("/"))
 	checkValidHTML(t, a.Dir+"/page.html")
 	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "agent not running",
-		"journalctl -u awa-agent", "All nodes", "What happened")
+		"journalctl -u awa-agent", "All 2 nodes", "What happened")
 }
 
 // TestPage_scenes runs the checkers on agent/web's sample pages of troubled clusters, and takes screenshots of them.

@@ -30,7 +30,7 @@ func TestScreenshots(t *testing.T) {
 	t.Run("history", func(t *testing.T) {
 		web1 := startShowcase(t)
 		web1.awaitOutput("/metrics", `awa_voters_alive 5\n`)
-		b := openBrowser(t)
+		b := openCamera(t)
 		b.do(chromedp.EmulateViewport(1200, 1020), chromedp.Navigate(web1.web()))
 		b.window("page.png")
 		b.gallery("overview", web1.web())
@@ -44,9 +44,22 @@ func TestScreenshots(t *testing.T) {
 	t.Run("young", func(t *testing.T) {
 		web1 := startYoung(t)
 		web1.awaitOutput("/metrics", `awa_voters_alive 3\n`)
-		openBrowser(t).gallery("young", web1.web())
+		openCamera(t).gallery("young", web1.web())
 	})
-	t.Run("rack", func(t *testing.T) { openBrowser(t).gallery("rack", startRack(t).web()) })
+	t.Run("rack", func(t *testing.T) { openCamera(t).gallery("rack", startRack(t).web()) })
+}
+
+// openCamera starts a browser whose system font is Inter, which is about as wide as that of most desktops. The other
+// tests keep the wider DejaVu, with which less fits.
+func openCamera(t *testing.T) *browser {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "fonts.conf")
+	config := "<fontconfig>"
+	for _, family := range []string{"system-ui", "sans-serif", "sans"} {
+		config += `<alias binding="strong"><family>` + family + "</family><prefer><family>Inter</family></prefer></alias>"
+	}
+	write(t, file, config+"<include>/etc/fonts/fonts.conf</include></fontconfig>")
+	return openBrowser(t, chromedp.Env("FONTCONFIG_FILE="+file))
 }
 
 // gallery saves a page for a telephone and a desktop, light and dark, if envGallery is set.
