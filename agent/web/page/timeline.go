@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
 
@@ -33,6 +33,9 @@ type timeline struct {
 	Caption caption
 	Summary string // for a screen reader, and for hovering
 }
+
+// Slots returns the width of the box that the shapes are in.
+func (timeline) Slots() int { return slots }
 
 // shape is all bars that look the same.
 type shape struct {
@@ -145,7 +148,7 @@ func newCaption(a axis, spans []Span, looks *[slots]look) caption {
 	for _, s := range named[:min(captionTries, len(named))] {
 		texts := []string{words.Shorten(s.What, maxCaption)}
 		if s.State != Up && !a.isCurrent(s) { // the status has the duration of a current span
-			texts = slices.Insert(texts, 0, texts[0]+", "+awa.Ago(s.Lasted))
+			texts = slices.Insert(texts, 0, texts[0]+", "+report.LastedText(s.Lasted))
 		}
 		for _, text := range texts {
 			if c, fits := placeCaption(a, s, text, looks); fits {
@@ -202,7 +205,7 @@ func summarize(a axis, spans []Span) string {
 		problems++
 		if len(described) < words.Few {
 			described = append(described, fmt.Sprintf("%s for %s from %s", words.Shorten(s.What, maxCaption),
-				awa.Ago(s.Lasted), moment{a.to, s.From}.Clock()))
+				report.LastedText(s.Lasted), moment{a.to, s.From}.Clock()))
 		}
 	}
 	switch {
