@@ -202,17 +202,18 @@ func TestPage(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, withWeb(nil))
 	c.WaitSame()
-	awaitPage(t, c, 0, "/", "<h1>All 3 nodes are online</h1>", "seen by n0 ", `<a href="http://`+c.WebAddr(1)+`/">n1</a>`,
-		"stop refreshing")
-	awaitPage(t, c, 0, "/?refresh=off", "refresh again")
+	awaitPage(t, c, 0, "/", "<h1>All 3 nodes are online</h1>", "checked by n0 ", `<a href="?node=n1">n1</a>`,
+		"pause&nbsp;refresh")
+	awaitPage(t, c, 0, "/?node=n1", `<a href="http://`+c.WebAddr(1)+`/`)
+	awaitPage(t, c, 0, "/?refresh=off", "resume&nbsp;refresh")
 
 	_, n := c.MustEdit(0, awatest.CreateEdit("gone"))
 	awaitPage(t, c, 0, "/", "gone was added")
 	c.MustEdit(0, awatest.DeleteEdit(n.ID))
 	awaitPage(t, c, 0, "/", "gone was removed")
 	c.Kill(1)
-	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off"><th>n1<td class=s>Offline`, "n1 is offline after ",
-		"<h2>n1 is offline</h2><p>server up, agent not running")
+	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off">`, "<b>n1</b> is offline after ",
+		"n1</a>: server up, agent not running</h2>")
 }
 
 // An agent that can no longer check the nodes marks its page as stale, and doesn't show the last OK.
