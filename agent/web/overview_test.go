@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"are-we-alive/agent/events"
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
@@ -55,6 +56,9 @@ func sights() map[string]sight {
 	readOnly.Voters = []string{"app001", "app002"}
 	stale := newScene(3, 3)
 	stale.SweptAt = stale.now.Add(-10 * time.Minute)
+	longOutages := newScene(4, 4).withVerdict(awa.Offline, awa.StageConnect, late, 23*time.Hour, 2)
+	longOutages.addProblem(3, "CHECK:disk", awa.CheckWarning, 2*page.Day, 2*page.Day)
+	longOutages.addOutage(4, events.Maintenance, page.Day, 23*time.Hour, awa.Outage{})
 	unrecorded := mixedScene()
 	clear(unrecorded.codes)
 	return map[string]sight{
@@ -112,7 +116,8 @@ func sights() map[string]sight {
 		"many causes": {scene: manyCauses, has: []string{"and 8 more: ", "Show 12 earlier events"}},
 		"all events": {scene: manyCauses, params: []string{"events=all"},
 			has: []string{"app021 is offline after", "Show only the latest"}},
-		"flapping": {scene: newScene(3, 3).withFlapping(page.Day, 40), has: []string{"and 37 more", "97.22%"}},
+		"long outages": {scene: longOutages, has: []string{`<text class="on-bar"`, ">disk warning</text>"}},
+		"flapping":     {scene: newScene(3, 3).withFlapping(page.Day, 40), has: []string{"and 37 more", "97.22%"}},
 		"long texts": {scene: newScene(24, 6).withLongTexts().withSilent(7, 6),
 			has: []string{`--label 'rack="><script>alert(1)</script><img src=x onerror=alert(2)>'\''{{.}}`}},
 		"long texts in brief": {scene: newScene(60, 6).withLongTexts(), params: []string{"others=show"},

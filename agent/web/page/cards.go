@@ -24,6 +24,11 @@ type cards struct {
 	Rest  string // "and 3 more", or "" if all are shown
 }
 
+// IsWide reports whether a card has a line to itself: the first one if it needs action, or one that remains alone.
+func (c cards) IsWide(i int) bool {
+	return len(c.Shown) == 1 || (c.Shown[0].State != Noted && (i == 0 || len(c.Shown) == 2))
+}
+
 // card shows one cause.
 type card struct {
 	State    State

@@ -49,6 +49,24 @@ type caption struct {
 	State  State
 	X      float64 // percent
 	Before bool    // it ends at X
+	Inside bool    // it is within its span
+	Low    bool    // as in its span
+}
+
+// Class returns the class that makes the caption readable on what is behind it.
+func (c caption) Class() string {
+	if c.Inside && !c.Low && c.State != InMaintenance {
+		return "on-bar"
+	}
+	return cmp.Or(string(c.State), "up")
+}
+
+// Y returns the caption's baseline.
+func (c caption) Y() int {
+	if c.Inside && c.Low {
+		return 10
+	}
+	return 14
 }
 
 // look is what a slot shows. The zero look is that of a slot without a problem.
@@ -179,7 +197,7 @@ func placeCaption(a axis, s Span, text string, looks *[slots]look) (c caption, f
 	for end < slots && s.Low && looks[end].low {
 		end++
 	}
-	c = caption{Text: text, State: s.State}
+	c = caption{Text: text, State: s.State, Low: s.Low}
 	switch {
 	case isFree(end, end+width):
 		c.X = percent(float64(end) / slots)
@@ -187,6 +205,7 @@ func placeCaption(a axis, s Span, text string, looks *[slots]look) (c caption, f
 		c.X = percent(float64(first) / slots)
 		c.Before = true
 	case end-first >= width:
+		c.Inside = true
 		c.X = percent(float64(first) / slots)
 	default:
 		return caption{}, false
