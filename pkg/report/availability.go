@@ -39,12 +39,9 @@ func Availabilities(uptimes [len(awa.HistorySpans)]awa.Uptime, age time.Duration
 	return all
 }
 
-// PeriodText formats the length of a period in whole words: "5 minutes", "24 hours", "7 days".
+// PeriodText formats a period of an hour or more in whole words: "24 hours", "7 days".
 func PeriodText(d time.Duration) string {
-	switch {
-	case d < time.Hour:
-		return words.Count(max(1, int(d/time.Minute)), "minute")
-	case d < 2*day:
+	if d < 2*day {
 		return words.Count(int(d/time.Hour), "hour")
 	}
 	return words.Count(int(d.Round(day)/day), "day")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -91,7 +92,7 @@ func (t *table) history(r Result, g Glance) {
 	})
 	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour"))
 	if len(h.Outages) == 0 {
-		t.addSentence("", "No outage in the last "+PeriodText(age))
+		t.addSentence("", "No outage since "+diagnosis.Clock(r.sweptAt().Add(-age), r.at))
 	}
 	t.grid([]string{"Outage", "Lasted", "Type", "Cause"}, each(h.Outages, r.outageRow))
 	if h.Earlier > 0 {

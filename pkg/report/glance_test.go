@@ -67,10 +67,10 @@ func TestTable_glanceWithoutOutages(t *testing.T) {
 	for want, g := range map[string]report.Glance{
 		"No history from n1: too old": {Err: errors.New("too old")},
 		"No history yet":              {},
-		"Availability: shown after the first hour\nNo outage in the last 5 minutes": aged(5 * time.Minute),
-		"Availability: 3 hours 100%\nNo outage in the last 3 hours":                 aged(3 * time.Hour),
-		"Availability: 24 hours 100%\nNo outage in the last 24 hours":               aged(day + time.Minute),
-		"Availability: 24 hours 100% · 3 days 100%\nNo outage in the last 3 days":   aged(3 * day),
+		"Availability: shown after the first hour\nNo outage since 17:54":                aged(5 * time.Minute),
+		"Availability: 3 hours 100%\nNo outage since 14:59":                              aged(3 * time.Hour),
+		"Availability: 24 hours 100%\nNo outage since 2026-11-22 at 17:58":               aged(day + time.Minute),
+		"Availability: 24 hours 100% · 3 days 100%\nNo outage since 2026-11-20 at 17:59": aged(3 * day),
 	} {
 		assertMatch(t, glanceAtN2(t, cluster(3), g, report.Options{Width: 80}), "AWA OK - …:25483\n\n"+want+"\n\nleader…")
 	}

@@ -244,8 +244,11 @@ var outageStates = map[awa.OutageKind]State{
 func (d NodeData) outageTable() outageTable {
 	counts := d.History.Counts
 	t := outageTable{None: "Nothing is recorded yet.", Earlier: counts.Total() - len(d.History.Outages)}
-	if !d.History.Begins.IsZero() {
+	switch {
+	case d.age() >= youngNode:
 		t.None = d.Agent + " has seen none in the last " + report.PeriodText(d.period()) + "."
+	case d.age() > 0:
+		t.None = d.Agent + " has seen none since " + moment{d.Now, d.History.Begins}.Clock() + "."
 	}
 	if !d.Query.AllEvents {
 		t.MoreURL = d.Query.WithAllEvents(true).URL() + "#outages"

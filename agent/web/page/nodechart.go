@@ -325,7 +325,7 @@ func (d NodeData) spanColumn(span events.Span) chartColumn {
 		what = "online with a problem (" + codeText(span.Code) + ")"
 		c.Dot = problemState(span.Severity)
 	case span.Outage != nil:
-		what = awa.CleanText(span.Outage.Text())
+		what = string(span.Outage.Kind) + " (" + awa.CleanText(span.Outage.Text()) + ")"
 		c.Boxes = []chartBox{{outageStates[span.Outage.Kind], fullBox}}
 	}
 	c.Title = moment{d.Now, span.From}.Clock() + " to " + moment{d.Now, span.To}.Clock() + ": " + what
