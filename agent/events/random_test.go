@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,7 +18,7 @@ import (
 
 // The nodes of a world, by id.
 const (
-	steady          = 1 + iota // is down now and then
+	_               = 1 + iota // is down now and then
 	flaps                      // also flaps
 	flapsMaintained            // flaps, but only under maintenance
 	worldNodes      = flapsMaintained
@@ -176,7 +177,7 @@ func TestHistory_random(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed)
 			w.run(90*time.Minute, seed%3 != 0)
-			defer w.stop()
+			w.stop()
 			h, err := w.log.History(w.last, events.Query{Period: 24 * time.Hour, Spans: 1000, Outages: 1000, Days: true})
 			testaid.NoError(t, err)
 			slack := time.Duration(w.starts-1) * 10 * time.Second
@@ -185,7 +186,10 @@ func TestHistory_random(t *testing.T) {
 				want := w.truth[id]
 				lostDown := want.Down() - got.Down()
 				lostOnline := time.Duration(want.Online - got.Online)
-				mayLoseMore := slack > 0 && id != steady
+				flapped := slices.ContainsFunc(w.store.all, func(e awa.Event) bool {
+					return e.NodeID == id && e.Kind == awa.EventFlapping
+				})
+				mayLoseMore := slack > 0 && flapped
 				if lostDown < 0 || lostOnline < 0 || (!mayLoseMore && lostDown+lostOnline > slack) {
 					t.Errorf("seed %d, node %d: down for %v of %v, want %v of %v", seed, id, got.Down(),
 						time.Duration(got.Watched), want.Down(), time.Duration(want.Watched))
