@@ -62,7 +62,7 @@ func (c *Client) NodeHistory(ctx context.Context, addr, node string, limit int) 
 		return h, h.Check()
 	})
 	if errors.Is(err, wire.CodeNotFound) {
-		return history, tooOld(addr, "outages")
+		return history, awa.Faultf(wire.CodeNotFound, "the agent at %s is too old to list outages: upgrade it", addr)
 	}
 	return history, err
 }
