@@ -240,6 +240,7 @@ func TestNodePage(t *testing.T) {
 			s.db2().Self.Version = markup
 			s.outage(time.Minute, time.Second, awa.Event{Detail: markup}, awa.Event{Kind: awa.EventOnline})
 		}), "node=db2", []string{"note=" + markup, "37 min " + markup, "Unplanned " + markup, "Agent " + markup}, nil},
+		"a thousand agents": {withFlapping(2000), "node=db2", []string{"agents Yes", "agents Not watching it"}, nil},
 		"removed": {withPast(), "node=db9",
 			[]string{"db9 is not on the node list", "awa-agent events --node db9"}, []string{"Availability"}},
 		"no valid name": {withPast(), "node=x; reboot", []string{"No node has this name"}, []string{"reboot"}},
@@ -304,7 +305,7 @@ func TestNodePage_bounded(t *testing.T) {
 	get := withFlapping(2000).serve(t)
 	for query, want := range map[string]string{"node=db2": "and 1990 more", "node=db2&events=all": "and 1500 more"} {
 		c := get(query)
-		assertNodePage(t, c, []string{"Outages 2000 unplanned", want, "agents Yes", "agents Not watching it"}, nil)
+		assertNodePage(t, c, []string{"Outages 2000 unplanned", want}, nil)
 		if len(c.Body) > 150_000 {
 			t.Errorf("%s has %d bytes", query, len(c.Body))
 		}
