@@ -3,6 +3,7 @@ package web
 import (
 	"fmt"
 	"html"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/events"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
@@ -239,6 +241,34 @@ func BenchmarkPages(b *testing.B) {
 			for b.Loop() {
 				_, err := metrics.Text(s.ClusterStatus, s.now, metrics.AllNodes)
 				testaid.NoError(b, err)
+			}
+		})
+	}
+}
+
+// BenchmarkOverview_fullStore makes the page of 30 days for 1,000 nodes whose outages fill the event store.
+func BenchmarkOverview_fullStore(b *testing.B) {
+	s := newScene(1000, 40).withSilent(41, 40)
+	var all []awa.Event
+	const outages = events.MaxEvents / 2
+	for i := range outages {
+		n := s.Nodes[i%len(s.Nodes)].Node
+		at := s.now.Add(-time.Hour - time.Duration(outages-i)*(29*page.Day/outages))
+		all = append(all,
+			awa.Event{At: at, Kind: awa.EventOffline, NodeID: n.ID, Node: n.Name, Before: awa.Online, Verdict: awa.Offline},
+			awa.Event{At: at.Add(20 * time.Second), Kind: awa.EventOnline, NodeID: n.ID, Node: n.Name, Before: awa.Offline,
+				Verdict: awa.Online})
+	}
+	db, err := store.Open(filepath.Join(b.TempDir(), "awa.db"))
+	testaid.NoError(b, err)
+	defer db.Close()
+	testaid.NoError(b, db.AppendEvents(all, events.MaxEvents, time.Time{}))
+	record := events.New(db, func() time.Time { return s.now }, slog.New(slog.DiscardHandler))
+	for _, param := range []string{"others=hide", "others=show", "q=rack=r2"} {
+		b.Run(param, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				b.ReportMetric(float64(len(s.visitorWith(b, record)("range=30d", param))), "bytes")
 			}
 		})
 	}

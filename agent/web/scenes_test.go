@@ -89,9 +89,12 @@ func (noEdits) State() uint64                             { return 0 }
 func (noEdits) Changes(uint64, int) ([]awa.Change, error) { return nil, nil }
 
 // visitor returns a function that gets the scene's page for parameters such as "q=web".
-func (s *scene) visitor(t testing.TB) func(params ...string) string {
+func (s *scene) visitor(t testing.TB) func(params ...string) string { return s.visitorWith(t, s) }
+
+// visitorWith is visitor with other events than the scene's.
+func (s *scene) visitorWith(t testing.TB, record Events) func(params ...string) string {
 	index := New(Config{Ready: func() error { return nil }, Last: func() awa.ClusterStatus { return s.ClusterStatus },
-		Clock: func() time.Time { return s.now }, Events: s, List: noEdits{}})["/"]
+		Clock: func() time.Time { return s.now }, Events: record, List: noEdits{}})["/"]
 	return func(params ...string) string {
 		t.Helper()
 		var query []server.Param

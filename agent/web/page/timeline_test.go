@@ -33,7 +33,7 @@ func TestTimeline(t *testing.T) {
 		"downtime covers a failing check": {
 			spans:   []Span{span(0, time.Second, Planned, "reboot"), span(time.Second, 12*hour, Failing, "disk critical")},
 			shapes:  []shape{{"up", "M0 0H120v20H0z"}, {"bad", "M1 13H120v7H1z"}, {"plan", "M0 1H1v18H0z"}},
-			caption: caption{Text: "disk critical, 11 h", State: Failing, X: 50, Low: true},
+			caption: caption{Text: "disk critical", State: Failing, X: 50, Low: true},
 		},
 		"a long span has its caption inside": {
 			spans:   []Span{span(0, Day, Down, "no answer")},
