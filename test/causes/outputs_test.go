@@ -77,8 +77,8 @@ func (o *observer) jsonFinding(st awa.ClusterStatus, cause diagnosis.Cause) json
 }
 
 var (
-	htmlCard    = regexp.MustCompile(`(?s)<div class="card [^"]*">(.*?)</div>`)
-	htmlEndOfP  = regexp.MustCompile(`</(p|h2|h3)>`)
+	htmlCard    = regexp.MustCompile(`(?s)<div class="card [^"]*"><div>(.*?</div>.*?)</div>`)
+	htmlEndOfP  = regexp.MustCompile(`</(p|h2|li)>`)
 	htmlElement = regexp.MustCompile(`<[^>]*>`)
 )
 
@@ -92,7 +92,7 @@ func (o *observer) cards(st awa.ClusterStatus) (all []string) {
 	page, err := pages["/"](nil)
 	testaid.NoError(o.t, err)
 	for _, card := range htmlCard.FindAllStringSubmatch(string(page.Body), -1) {
-		text := htmlEndOfP.ReplaceAllString(card[1], "\n")
+		text := htmlEndOfP.ReplaceAllString(strings.ReplaceAll(card[1], "\n", ""), "\n")
 		text = htmlElement.ReplaceAllString(text, "")
 		all = append(all, strings.TrimSpace(html.UnescapeString(text)))
 	}

@@ -75,13 +75,29 @@ func (s *section) addCheckAwa(o *observer, st awa.ClusterStatus) {
 }
 
 func (s *section) addPage(o *observer, st awa.ClusterStatus) {
+	f := s.finding
+	var advice []string
+	if !f.Advice().IsOnlySteps() {
+		advice = append(advice, s.advice())
+	}
+	for _, step := range f.Advice().Steps() {
+		if !step.Edits { // the page omits the others while the list is read-only
+			advice = append(advice, "on "+step.On+" "+step.Command)
+		}
+	}
 	cards := o.cards(st)
 	if s.isMeasured() {
-		s.add("page", cards[0], s.advice())
+		s.add("page", cards[0], advice...)
 		return
 	}
-	isOther := func(card string) bool { return !strings.HasPrefix(card, s.headline()) }
-	s.add("page", strings.Join(slices.DeleteFunc(cards, isOther), "\n"), s.headline(), s.why(), s.advice())
+	headline := s.headline()
+	cause := []string{f.WhySentence()}
+	if f.Verdict == awa.Offline && f.CutOff == "" { // the band has the headline
+		headline = cmp.Or(f.Label, f.Names()) + ": " + f.Reason()
+		cause = f.Evidence()
+	}
+	isOther := func(card string) bool { return !strings.HasPrefix(card, headline) }
+	s.add("page", strings.Join(slices.DeleteFunc(cards, isOther), "\n"), slices.Concat([]string{headline}, cause, advice)...)
 }
 
 // addRecords adds the event and the log line. They are from the sweep in which the verdict changed, so they can have an
