@@ -232,7 +232,7 @@ func TestNodePage(t *testing.T) {
 				Lasted: awa.Seconds(2 * page.Day)})
 		}), "node=db2", []string{"Mon 14 Dec: 24 h not watched", "Wed 9 Dec: no outage Thu"}, []string{"8 Dec"}},
 		"stale": {withPast().with(func(s *nodeScene) { s.status.SweptAt = s.ago(time.Hour) }), "node=db2",
-			[]string{"? web1 hasn't checked the nodes for 1 h"}, []string{"db2 is online"}},
+			[]string{"? web1 hasn't checked the nodes for 1 h db2 was online"}, []string{"db2 is online"}},
 		"markup": {withFullDisk().with(func(s *nodeScene) {
 			s.db2().Node.Labels = map[string]string{"note": markup + strings.Repeat("x", 200)}
 			s.db2().Checks[0].Text = markup

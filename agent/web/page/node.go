@@ -58,6 +58,9 @@ func RenderNode(d NodeData) ([]byte, error) {
 	if since := row.NodeStatus.Since; !since.IsZero() {
 		v.Lead += " for " + awa.Ago(d.Now.Sub(since)) + ", since " + moment{d.Now, since}.Clock()
 	}
+	if d.Stale { // the title may be about this agent
+		v.Lead = row.Name + " was " + strings.ToLower(row.Status)
+	}
 	isNoProblem := func(f report.Finding) bool { return f.State == report.OK }
 	if problems := len(slices.DeleteFunc(d.Result.Findings(), isNoProblem)); problems > 1 {
 		v.Aside = "and " + words.Count(problems-1, "more problem")

@@ -11,7 +11,7 @@ import (
 
 const (
 	// reachNames limits the agent names in one row, in bytes.
-	reachNames = 120
+	reachNames = 64
 	// maxLossyRows is how many lossy paths get a row of their own.
 	maxLossyRows = 8
 )
