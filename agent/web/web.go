@@ -66,8 +66,8 @@ type pages struct {
 	lateSelfCheck   chan error // gets the result of a self-check that has timed out; otherwise nil
 }
 
-// New returns the pages of an agent by their paths. Only /check causes a sweep. Each page serves one request at a time,
-// so that all its callers together use one processor.
+// New returns the pages of an agent by their paths. Only /check causes a sweep, and a node's page at most a ping. Each
+// page serves one request at a time, so that all its callers together use one processor.
 func New(a Config) map[string]server.Page {
 	if a.Edits == nil {
 		a.Edits = func() uint64 { return 0 }

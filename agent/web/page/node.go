@@ -129,7 +129,7 @@ func (d NodeData) leadWithCause(c *card, e report.Explanation) {
 	c.Sentence = e.Evidence
 }
 
-// maintenanceCard returns the card of a node under maintenance. It has the cause of an absence, which is no finding.
+// maintenanceCard returns the card of a node under maintenance. It has the cause of an absence, which findings leave out.
 func (d NodeData) maintenanceCard(row report.Row) card {
 	n := row.NodeStatus.Node
 	end, _ := time.Parse(time.RFC3339, n.Maintenance) // it is valid while the node is under maintenance

@@ -75,7 +75,7 @@ const (
 	letterPixels = 8
 )
 
-// The classes of boxes that are no State of a node.
+// The classes that only boxes have.
 const (
 	onlineBox    State = "up"
 	unwatchedBox State = "gap"
