@@ -226,7 +226,8 @@ func TestNodePage(t *testing.T) {
 			[]string{"Watched for 2 min", "09:40 to 09:42: online"}, []string{"100%", "90 d", "Not watched"}},
 		"a day old": {newNodeScene(2, 30*time.Hour).with(func(s *nodeScene) {
 			s.outage(5*time.Hour, time.Minute, awa.Event{Detail: "no answer"}, awa.Event{Kind: awa.EventOnline})
-		}), "node=db2", []string{"24 hours 99.93% 30 hours 99.94% Offline", "04:42 to 04:43: unplanned (no answer)"}, []string{"7 days"}},
+		}), "node=db2", []string{"24 hours 99.93% 30 hours 99.94% Offline", "04:42 to 04:43: unplanned (no answer)"},
+			[]string{"7 days"}},
 		"this agent was stopped": {newNodeScene(2, 8*page.Day).with(func(s *nodeScene) {
 			s.events = append(s.events, awa.Event{At: s.ago(2 * page.Day), Kind: awa.EventWatching, NodeID: 1, Node: "web1",
 				Lasted: awa.Seconds(2 * page.Day)})
