@@ -30,6 +30,7 @@ func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set
 		for i := range set.Events {
 			set.Events[i].Why = awa.CleanText(set.Events[i].Why)
 			set.Events[i].Detail = awa.CleanText(set.Events[i].Detail)
+			set.Events[i].Reason = awa.CleanText(set.Events[i].Reason)
 			set.Events[i].By = awa.CleanText(set.Events[i].By)
 		}
 		return set, set.Check(q)
@@ -44,6 +45,26 @@ func (c *Client) Availability(ctx context.Context, addr string) (agent string, a
 		return b, cmp.Or(awa.CheckName(b.Agent), awa.CheckUptimes(b.Nodes))
 	})
 	return body.Agent, body.Nodes, eventsError(addr, err)
+}
+
+// NodeHistory returns the availability of one node and up to limit of its last outages, as seen by one agent. limit is at
+// most awa.MaxOutages, which 0 stands for. Agents of older releases refuse.
+func (c *Client) NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error) {
+	limit = pageSize(limit, awa.MaxOutages)
+	query := url.Values{"node": {node}, "limit": {strconv.Itoa(limit)}}
+	req := request{path: wire.PathOutages, query: query.Encode(), bound: OutagesBound(limit)}
+	history, err := ask(ctx, c, addr, req, func(h awa.NodeHistory, _ *response) (awa.NodeHistory, error) {
+		for i := range h.Outages {
+			h.Outages[i].Detail = awa.CleanText(h.Outages[i].Detail)
+			h.Outages[i].Reason = awa.CleanText(h.Outages[i].Reason)
+			h.Outages[i].By = awa.CleanText(h.Outages[i].By)
+		}
+		return h, h.Check()
+	})
+	if errors.Is(err, wire.CodeNotFound) {
+		return history, awa.Faultf(wire.CodeNotFound, "the agent at %s is too old to list outages: upgrade it", addr)
+	}
+	return history, err
 }
 
 // eventsError explains the refusal of an agent whose release has no events.

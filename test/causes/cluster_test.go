@@ -327,6 +327,8 @@ func (c *cluster) takeEvents() []awa.Event {
 // noDisk stores nothing. It stands in for the store of the watcher, the notifier, the event log and the page.
 type noDisk struct{}
 
+func (noDisk) ScanEvents(func(uint64) bool, func(*awa.Event)) error { return nil }
+
 func (noDisk) Sightings() ([]awa.Sighting, error)             { return nil, nil }
 func (noDisk) Remember([]awa.Sighting, []uint64) error        { return nil }
 func (noDisk) Notified(string) ([]byte, error)                { return nil, nil }

@@ -1,0 +1,137 @@
+package web
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/web/page"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
+)
+
+// maxStatus limits a node's status in the table, in bytes.
+const maxStatus = 24
+
+// tableNodes returns all nodes for the table and the map, sorted by name so that each node has a fixed place.
+func (s *snapshot) tableNodes(problems []report.Explanation, history events.History) []page.Node {
+	worst := map[string]*report.Explanation{} // by node name
+	for i, e := range slices.Backward(problems) {
+		if e.State == report.OK {
+			continue
+		}
+		for _, name := range e.Nodes {
+			worst[name] = &problems[i]
+		}
+	}
+	byName, _ := report.ParseOrder("name")
+	all := make([]page.Node, 0, len(s.status.Nodes))
+	for _, row := range s.result.Rows(byName, false) {
+		node := row.NodeStatus.Node
+		n := s.tableNode(row, history.Nodes[node.ID])
+		switch {
+		case node.InMaintenance(s.now):
+			n.State = page.InMaintenance
+			n.Status = "Maintenance"
+			n.Since = s.maintenanceEnd(node)
+		case n.Online && n.State != page.Up:
+			status, since := ailment(row, worst[node.Name], history)
+			n.Status = words.Shorten(status, maxStatus)
+			n.Since = s.ago(since)
+		}
+		all = append(all, n)
+	}
+	return all
+}
+
+// ago returns how long ago something was, or "" for the zero time. It counts until now, as the cards do.
+func (s *snapshot) ago(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return awa.Ago(s.now.Sub(at))
+}
+
+func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.Node {
+	node := row.NodeStatus.Node
+	isOnline := row.NodeStatus.Verdict == awa.Online
+	notes := []string{row.Watched}
+	if row.Probed != "" {
+		notes = append(notes, "probed "+row.Probed)
+	}
+	return page.Node{
+		ID:      node.ID,
+		Name:    row.Name,
+		Probe:   probeName(node),
+		State:   page.StateOf(row.State, isOnline),
+		Online:  isOnline,
+		Status:  row.Status,
+		Since:   s.ago(row.NodeStatus.Since),
+		Note:    strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", "),
+		RTT:     row.RTT,
+		Addr:    strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),
+		Labels:  node.Labels,
+		Uptime:  history.Uptime,
+		Outages: history.Counts.Unplanned + history.Counts.Planned,
+	}
+}
+
+// probeName says how a node without an agent is checked. It is "" for other nodes.
+func probeName(n awa.Node) string {
+	switch n.Kind() {
+	case awa.KindPing:
+		return "ping only"
+	case awa.KindTCP:
+		var ports []string
+		for _, port := range n.TCP() {
+			ports = append(ports, port.String())
+		}
+		return "TCP " + words.Some(ports)
+	}
+	return ""
+}
+
+// maintenanceEnd says until when a node is under maintenance.
+func (s *snapshot) maintenanceEnd(n awa.Node) string {
+	if _, untilOnline := n.UntilOnline(); untilOnline {
+		return "until it is back"
+	}
+	end, err := time.Parse(time.RFC3339, n.Maintenance)
+	if err != nil {
+		return ""
+	}
+	return "until " + diagnosis.Clock(end, s.now)
+}
+
+// ailment names the worst problem of an online node, and returns when it began for that node, or zero. e may be nil.
+func ailment(row report.Row, e *report.Explanation, history events.History) (status string, since time.Time) {
+	status = words.Capitalize(strings.ToLower(row.State.String()))
+	if e == nil {
+		return status, since
+	}
+	if len(e.Nodes) == 1 { // otherwise it may be the time of another node
+		since = e.Since
+	}
+	checkName, isCheck := e.Check.CheckName()
+	switch {
+	case isCheck:
+		return status + ": " + checkName, checkSince(&row.NodeStatus, e.Check, history)
+	case e.Code == awa.PacketLoss:
+		return "Losing packets", since
+	case e.Code == awa.UnexpectedReboot:
+		return "Rebooted", since
+	case e.Code != "":
+		return status + ": " + codeWords(e.Code), since
+	case e.Cause == string(diagnosis.Flapping):
+		return "Flapping", since
+	}
+	return status, since
+}
+
+// codeWords returns a health code in words: "packet loss".
+func codeWords(code awa.HealthCode) string {
+	return strings.ToLower(strings.ReplaceAll(string(code), "_", " "))
+}
