@@ -42,6 +42,8 @@ func (v *value) like(w *value) bool {
 	return v.Kind == w.Kind && slices.Equal(v.Words, w.Words)
 }
 
+func (v *value) isWord() bool { return v != nil && v.Kind == wordValue }
+
 // option describes a flag, for completion.
 type option struct {
 	Long    string
@@ -82,6 +84,14 @@ type script struct {
 	Commands bool   // it has commands, and not only flags
 	Steps    []step // the program itself, then every command
 	Valued   []valued
+	Special  []special
+}
+
+// special is a flag that accepts other words in one command than in the last command that has it.
+type special struct {
+	Path  string
+	Names []string
+	Words []string
 }
 
 // Typed returns all flags that take a value.
@@ -120,18 +130,33 @@ func (p Program) script() (script, error) {
 		for _, o := range st.Options {
 			for _, name := range o.Names() {
 				before, known := kinds[name]
-				if known && !before.like(o.Value) {
+				if known && !before.like(o.Value) && !(before.isWord() && o.Value.isWord()) {
 					return s, fmt.Errorf("%s of %s takes another kind of value than in a command before it", name, c.path)
 				}
 				kinds[name] = o.Value
-				if !known && o.Value != nil {
-					s.add(name, *o.Value)
-				}
 			}
+		}
+	}
+	for _, st := range s.Steps {
+		for _, o := range st.Options {
+			s.addOption(st.Path, o, kinds[o.Names()[0]])
 		}
 	}
 	s.Commands = len(s.Steps) > 1
 	return s, nil
+}
+
+// addOption records the value of a command's flag. usual is the flag's value in other commands.
+func (s *script) addOption(path string, o option, usual *value) {
+	if !usual.like(o.Value) {
+		s.Special = append(s.Special, special{path, o.Names(), o.Value.Words})
+		return
+	}
+	for _, name := range o.Names() {
+		if o.Value != nil && !slices.Contains(s.Typed(), name) {
+			s.add(name, *o.Value)
+		}
+	}
 }
 
 // add adds a flag to the group for its kind of value.
