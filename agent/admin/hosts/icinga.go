@@ -1,0 +1,101 @@
+package hosts
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+func icinga() Language {
+	return Language{
+		reserved:     []string{"generic-host", "awa-node-host"}, // templates and hosts share their names
+		writeGroup:   (*file).icingaGroup,
+		writeHost:    (*file).icingaHost,
+		writeService: (*file).icingaService,
+	}
+}
+
+func (f *file) icingaGroup(g group) {
+	f.printf("\nobject HostGroup %s {\n", icingaString(f.groupName(g)))
+	f.printf("\tdisplay_name = %s\n}\n", icingaString(g.key+"="+g.value))
+}
+
+// icingaHost writes a host, unless it is the server that Icinga runs on: the default configuration has that one.
+func (f *file) icingaHost(h host) {
+	f.printf("\nif (NodeName != %[1]s) { object Host %[1]s {\n", icingaString(h.name))
+	f.printf("\timport \"awa-node-host\"\n")
+	f.printf("\tmax_check_attempts = 3\n") // gives the timer a minute to drop the host of a removed node
+	if f.HostTemplate == "" {
+		f.printf("\tvars.notification.mail = { groups = [ \"icingaadmins\" ] }\n")
+	} else {
+		f.printf("\timport %s\n", icingaString(f.HostTemplate))
+	}
+	f.printf("\tcheck_command = \"awa-node\"\n")
+	switch {
+	case len(h.node.From()) > 0: // only some agents reach it, and Icinga's default rules ping every address
+	case strings.Contains(h.node.Host, ":"):
+		f.printf("\taddress6 = %s\n", icingaString(h.node.Host))
+	default:
+		f.printf("\taddress = %s\n", icingaString(h.node.Host))
+	}
+	if len(h.groups) > 0 {
+		f.printf("\tgroups += %s\n", icingaArray(h.groups))
+	}
+	f.printf("\tvars.awa_node = %s\n", icingaVariable(h.node.Name))
+	f.icingaAgents()
+	f.icingaLabels(h)
+	f.printf("} }\n")
+}
+
+func (f *file) icingaService(h host) {
+	f.printf("\nobject Service %s {\n", icingaString(serviceName))
+	f.printf("\timport \"awa-service\"\n")
+	f.printf("\tmax_check_attempts = 3\n")
+	f.printf("\tvars.awa_checks = \"critical\"\n")
+	if f.ServiceTemplate != "" {
+		f.printf("\timport %s\n", icingaString(f.ServiceTemplate))
+	}
+	f.printf("\thost_name = %s\n", icingaString(h.name))
+	f.printf("\tcheck_command = \"awa\"\n")
+	f.printf("\tvars.awa_nodes = %s\n", icingaVariable(h.node.Name))
+	f.icingaAgents()
+	f.icingaLabels(h)
+	f.printf("}\n")
+}
+
+func (f *file) icingaAgents() {
+	f.printf("\tvars.awa_agents = %s\n", icingaArray(f.Agents))
+	if f.KeyFile != nil {
+		f.printf("\tvars.awa_key_file = %s\n", icingaVariable(*f.KeyFile))
+	}
+}
+
+// icingaLabels writes the labels into a dictionary of their own. Directly in vars, a label such as os or awa_agents
+// would trigger apply rules or change the check.
+func (f *file) icingaLabels(h host) {
+	labels := h.node.Labels
+	if len(labels) == 0 {
+		return
+	}
+	f.printf("\tvars.awa_label = {\n")
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		f.printf("\t\t%s = %s\n", icingaString(key), icingaVariable(labels[key]))
+	}
+	f.printf("\t}\n")
+}
+
+// icingaString returns a line of text as a string literal.
+func icingaString(text string) string {
+	return `"` + strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`) + `"`
+}
+
+// icingaVariable is like icingaString, for a custom variable, in which Icinga expands macros.
+func icingaVariable(text string) string { return icingaString(strings.ReplaceAll(text, "$", "$$")) }
+
+func icingaArray(texts []string) string {
+	literals := make([]string, len(texts))
+	for i, text := range texts {
+		literals[i] = icingaString(text)
+	}
+	return "[ " + strings.Join(literals, ", ") + " ]"
+}
