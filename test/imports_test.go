@@ -22,6 +22,7 @@ var allowed = map[string][]string{
 		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
 		"pkg/diagnosis", "pkg/trust",
 	},
+	"agent/admin/hosts":     {"pkg/awa"},
 	"agent/admin/inventory": {"pkg/awa"},
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
@@ -33,7 +34,7 @@ var allowed = map[string][]string{
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa"},
 	"agent/cli": {
-		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
+		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
 		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
 		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
 		"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",

@@ -42,6 +42,11 @@ func vars() kong.Vars {
 		"help_set_ephemeral":   "Remove the node after it has been offline for this long, such as 72h, or \"never\".",
 		"help_label_selection": "Select nodes by label instead of by name; repeat to require several.",
 
+		"group_prefix":       defaultGroupPrefix,
+		"help_list_output":   "Form of the answer: table, json, or hosts for icinga2 or nagios (table).",
+		"help_list_existing": "Nodes that Icinga or Nagios already has as hosts get only a service; * is all; can be repeated.",
+		"help_list_replaces": "Installed output of this command; refuse an older list, or that of another cluster.",
+
 		"help_recover_data_dir": "Data directory of a stopped agent" + dataDir,
 		"help_recover_force":    "Recover even if most voters may be running, or another agent has a longer node list.",
 		"help_restore_data_dir": "Empty data directory of a stopped agent" + dataDir,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/user"
@@ -28,30 +29,16 @@ type nodeCmd struct {
 	Maintain nodeMaintainCmd `cmd:"" help:"${help_maintain}"`
 }
 
-// nodeListCmd is awa-agent node list.
-type nodeListCmd struct{ target }
-
-// Run prints the list.
-func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
-	set, err := c.nodeSet(ctx, awa.RoleCheck)
-	if err != nil {
-		return err
-	}
-	if set.OldList {
-		warnOfOldList(std)
-	}
-	all := set.Nodes
-	if c.Output == "json" {
-		return printJSON(std.out, all)
-	}
+// printNodes prints the table of awa-agent node list.
+func printNodes(w io.Writer, all []awa.Node) error {
 	now := time.Now()
-	err = table(std.out, "Id\tName\tHost\tPort\tLabels", all, func(n awa.Node) []string {
+	err := table(w, "Id\tName\tHost\tPort\tLabels", all, func(n awa.Node) []string {
 		return []string{fmt.Sprint(n.ID), n.Name, n.Host, portsOf(n), noteOf(n, now)}
 	})
 	if err != nil || !slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
 		return err
 	}
-	return printf(std.out, "* set in the configuration of the node's agent\n")
+	return printf(w, "* set in the configuration of the node's agent\n")
 }
 
 // noteOf returns the Labels column of n: labels and remarks. An asterisk marks values from its agent's configuration.
