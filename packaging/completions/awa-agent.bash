@@ -11,14 +11,19 @@ _awa_agent() {
         prev=${COMP_WORDS[COMP_CWORD-2]}
     fi
 
+    if [[ "${COMP_WORDS[*]:1}" == 'node list'' '* && $prev =~ ^(-o|--output)$ ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'table json icinga2 nagios' -- "$cur")
+        return
+    fi
+
     case $prev in
         --my-host|--join|--agent|--host)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --key-file|--config|--file)
+        --key-file|--config|--replaces|--file)
             compopt -o default
             return ;;
-        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since)
+        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since)
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -53,7 +58,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--key-file|--config|--replaces|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -100,7 +105,7 @@ _awa_agent() {
             'key check') words='-h --help -V --version --key-file --for' ;;
             'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'node') words='-h --help -V --version' ;;
-            'node list') words='-h --help -V --version --key-file --agent -o --output' ;;
+            'node list') words='-h --help -V --version --key-file --agent -o --output --label --exclude --existing --domain --prefix --host-template --service-template --replaces' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label' ;;
             'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --skip-invalid --show-all -y --yes' ;;
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;

@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --from --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --key-file --config --replaces --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -113,7 +113,15 @@ complete -c awa-agent -n "__awa_agent_at 'node list'" -l help -s h -d 'Show cont
 complete -c awa-agent -n "__awa_agent_at 'node list'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'node list'" -l key-file -r -F -d 'Key file'
 complete -c awa-agent -n "__awa_agent_at 'node list'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
-complete -c awa-agent -n "__awa_agent_at 'node list'" -l output -s o -x -a 'table json' -d 'Form of the answer'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l output -s o -x -a 'table json icinga2 nagios' -d 'Form of the answer'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l label -x -d 'Only nodes with this label'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l exclude -x -d 'No nodes whose name matches, such as test*'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l existing -x -d 'Nodes that Icinga or Nagios already has as hosts get only a service'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l domain -x -d 'Domain to append to the names of the hosts'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l prefix -x -d 'Start of the names of the host groups (awa)'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l host-template -x -d 'Your template for the hosts, which names their contacts'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l service-template -x -d 'Your template for the services'
+complete -c awa-agent -n "__awa_agent_at 'node list'" -l replaces -r -F -d 'Installed output of this command'
 complete -c awa-agent -n "__awa_agent_at 'node add' 1" -a '(__fish_print_hostnames)'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l version -s V -d 'Show the version'

@@ -183,7 +183,15 @@ _awa-agent_node_list() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)'
+        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json|icinga2|nagios:(table json icinga2 nagios)' \
+        '*--label=[Only nodes with this label]:K=V: ' \
+        '*--exclude=[No nodes whose name matches, such as test*]:GLOB: ' \
+        '*--existing=[Nodes that Icinga or Nagios already has as hosts get only a service]:GLOB: ' \
+        '--domain=[Domain to append to the names of the hosts]:DOMAIN: ' \
+        '--prefix=[Start of the names of the host groups (awa)]:TEXT: ' \
+        '--host-template=[Your template for the hosts, which names their contacts]:NAME: ' \
+        '--service-template=[Your template for the services]:NAME: ' \
+        '--replaces=[Installed output of this command]:FILE:_files'
 }
 
 _awa-agent_node_add() {
