@@ -60,7 +60,7 @@ documents() {
 	gzip -9nc CHANGELOG.md >$build/doc/changelog.gz
 	licences >$build/licences.txt # not in a pipe, which would hide its failure
 	gzip -9nc $build/licences.txt >$build/doc/third-party-licences.gz
-	for folder in nagios icinga2 nrpe telegraf prometheus grafana checkmk ansible; do
+	for folder in nagios icinga2 hosts nrpe telegraf prometheus grafana checkmk ansible; do
 		[ ! -d packaging/$folder ] || cp -r packaging/$folder $build/doc/examples/
 	done
 	cp packaging/cluster_info.json.example $build/doc/examples/cluster_info.json

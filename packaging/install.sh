@@ -34,7 +34,7 @@ files() {
 	done
 	echo "644 packaging/cluster_info.json.example $docdir/examples/cluster_info.json"
 	find packaging/nagios packaging/icinga2 packaging/nrpe packaging/telegraf packaging/prometheus packaging/grafana \
-		packaging/checkmk packaging/ansible -type f | while read -r example; do
+		packaging/checkmk packaging/ansible packaging/hosts -type f | while read -r example; do
 		echo "644 $example $docdir/examples/${example#packaging/}"
 	done
 }
