@@ -257,6 +257,7 @@ func icingaValues(online, offline, warning, critical, nodes string) map[string]s
 // icinga is a running Icinga 2.
 type icinga struct {
 	t        *testing.T
+	log      *testaid.Log // its warnings
 	client   *http.Client
 	password string    // of the API's user root
 	forced   time.Time // when checks were last asked for
@@ -266,28 +267,40 @@ type icinga struct {
 // the shipped files and the test's objects. Debian's example host and mail delivery are disabled.
 func startIcinga(t *testing.T, s site, own string) *icinga {
 	t.Helper()
-	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
-	testaid.NoError(t, syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""))
-	must(t, "/usr/lib/icinga2/prepare-dirs")
+	installIcinga(t, s)
 	must(t, "icinga2", "api", "setup", "--cn", icingaName)
 	for _, name := range []string{"apt", "downtimes", "hosts", "services"} {
 		must(t, "rm", icingaConf+"/conf.d/"+name+".conf")
 	}
+	testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/site.conf", []byte(own), 0o644))
+	wantText(t, must(t, "icinga2", "daemon", "-C"), "!warning/")
+	i := runIcinga(t, icingaName)
+	t.Cleanup(func() { wantText(t, i.log.String(), "^$") })
+	return i
+}
+
+// installIcinga adds the plugin and the shipped files to Debian's configuration, and turns notifications off.
+func installIcinga(t *testing.T, s site) {
+	t.Helper()
+	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
+	testaid.NoError(t, syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""))
+	must(t, "/usr/lib/icinga2/prepare-dirs")
 	s.installPlugin(t)
 	must(t, "sh", "-c", "install -m 644 ../packaging/icinga2/are-we-alive-*.conf "+icingaConf+"/conf.d")
 	write(t, icingaConf+"/conf.d/app.conf", `object IcingaApplication "app" { enable_notifications = false }`)
-	testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/site.conf", []byte(own), 0o644))
-	wantText(t, must(t, "icinga2", "daemon", "-C"), "!warning/")
+}
 
+// runIcinga starts Icinga, whose certificate has the given name, and waits for its API.
+func runIcinga(t *testing.T, name string) *icinga {
+	t.Helper()
 	log, _ := startServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
-	t.Cleanup(func() { wantText(t, log.String(), "^$") })
-	i := &icinga{t: t}
-	i.login()
+	i := &icinga{t: t, log: log}
+	i.login(name)
 	return i
 }
 
 // login waits for the API to come up, and reads its credentials.
-func (i *icinga) login() {
+func (i *icinga) login(name string) {
 	i.t.Helper()
 	users := fileText(i.t, icingaConf+"/conf.d/api-users.conf")
 	i.password = regexp.MustCompile(`password = "(\w+)"`).FindStringSubmatch(users)[1]
@@ -295,7 +308,7 @@ func (i *icinga) login() {
 	roots.AppendCertsFromPEM([]byte(fileText(i.t, icingaState+"/certs/ca.crt")))
 	i.client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
-		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: icingaName},
+		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: name},
 	}}
 	testaid.Await(i.t, 30*time.Second, func() error { return i.ask("status/ApiListener", "", new([]any)) })
 }

@@ -108,7 +108,7 @@ func awaitNagiosMail(t *testing.T, kind, state, output string) {
 // startNagios starts Debian's Nagios Core as the nagios user, with the shipped commands, the test's objects and the
 // named shipped object files. Unlike Debian's configuration, it counts intervals in seconds, writes mail to a file, and
 // omits the example host.
-func startNagios(t *testing.T, own string, objects ...string) {
+func startNagios(t *testing.T, own string, objects ...string) (pid int) {
 	t.Helper()
 	ownFolder(t, nagiosState, "/var/log/nagios4")
 	install(t, "../packaging/nagios/commands.cfg", "/etc/nagios-plugins/config/are-we-alive.cfg", "644")
@@ -123,11 +123,14 @@ func startNagios(t *testing.T, own string, objects ...string) {
 		"interval_length": "1", "status_update_interval": "1", "check_result_reaper_frequency": "1",
 		"service_inter_check_delay_method": "n", "host_inter_check_delay_method": "n",
 		"check_for_updates": "0", "use_syslog": "0", "temp_path": nagiosState,
+		"cached_host_check_horizon": "0", // 15 s by default, during which Nagios skips the checks of a host
 	} {
 		edit(t, main, "(?m)^"+key+"=.*$", key+"="+value)
 	}
 	wantText(t, must(t, "nagios4", "-v", main), "Total Warnings: 0\n", "Total Errors:   0\n")
-	startServer(t, asUser(t, "nagios", "nagios4", main))
+	cmd := asUser(t, "nagios", "nagios4", main)
+	startServer(t, cmd)
+	return cmd.Process.Pid
 }
 
 // edit replaces the matches of a regular expression in a file. There must be a match.

@@ -94,4 +94,7 @@ func TestDebian_examples(t *testing.T) {
 			})
 		})
 	}
+	m.t = t
+	m.checkHostsTimer("icinga2", "icinga2")
+	m.checkHostsTimer("nagios", "nagios4")
 }
