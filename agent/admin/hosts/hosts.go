@@ -21,7 +21,7 @@ import (
 // Options are the administrator's choices.
 type Options struct {
 	Agents  []string // host:port of the agents that the checks ask first
-	KeyFile *string  // absolute path of the checks' key; "" is no key, and nil leaves the search to check_awa
+	KeyFile *string  // absolute path of the checks' key; "" means none, and nil leaves the search to check_awa
 	Prefix  string   // of the names of host groups
 	Domain  string   // appended to each node's name, after a dot; "" for none
 
