@@ -115,10 +115,12 @@ func TestIcinga_hosts(t *testing.T) {
 
 	i.awaitStates(map[string]int{"db1": 0, "db1!awa-node": 2, "web2!awa-node": 0, "generic-host:node": 0})
 	i.checkOddLabels()
+	s["web1"].mustRun("node list --label role=web --exclude WEB1", "web2", "!web1", "!db1")
 	db1.Kill()
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
 	s["web1"].mustRun("node remove db1")
-	wantText(t, h.run(), "installed", "exit 0$")
+	wantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
+		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
 	awaitText(t, func() string { return i.names("hosts") }, exactly("generic-host:node web1 web2"))
 	s["web1"].Kill() // the only agent that the monitoring host names
 	i.awaitStates(map[string]int{"web1": 1, "web2!awa-node": 0})
@@ -229,8 +231,12 @@ func TestNagios_hosts(t *testing.T) {
 	s["web1"].mustRun("node remove db1")
 	h.checkRefusals(existing)
 	h.reloadWith(reload)
-	wantText(t, h.run(existing), "installed", "exit 0$")
-	awaitText(t, func() string { return fileText(t, nagiosState+"/status.dat") }, "host_name=web1\n", "!host_name=db1\n")
+	wantText(t, h.run(existing, "--host-template=linux-server", "--service-template=generic-service",
+		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
+	awaitText(t, func() string {
+		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing during a reload
+		return string(text)
+	}, "host_name=web1\n", "!host_name=db1\n")
 }
 
 // nagiosOwnHosts is a host that Nagios has before the script runs.
