@@ -124,6 +124,7 @@ var elsewhere = map[string]string{
 	"docs/monitoring.md: Set up":                          "TestDebian_examples",
 	"docs/monitoring.md: Nagios":                          "TestDebian_examples",
 	"docs/monitoring.md: Icinga 2":                        "TestDebian_examples",
+	"docs/monitoring.md: Hosts from the node list":        "TestDebian_examples",
 	"README.md: Try it":                                   ".ci/run",
 	"README.md: Install":                                  "TestDebian_setUp",
 	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",
