@@ -122,8 +122,9 @@ func TestHistory_spansAndOutages(t *testing.T) {
 		"a clock that was set back": {events: []awa.Event{at(40, offline), at(20, online), at(30, offline), at(31, online)},
 			spans: "down 30, online 31", outages: "unplanned 1 no answer", sums: "60 0 1 0 0"},
 
-		"a maintenance during an outage": {events: []awa.Event{at(10, offline), at(12, until(20)), at(20, ended(8)), at(21, online)},
-			spans: "down 10, maintenance 12, down 20, online 21", sums: "52 0 3 0 0",
+		"a maintenance during an outage": {
+			events: []awa.Event{at(10, offline), at(12, until(20)), at(20, ended(8)), at(21, online)},
+			spans:  "down 10, maintenance 12, down 20, online 21", sums: "52 0 3 0 0",
 			outages: `unplanned 1 no answer | maintenance 8 "disks", set by ann | unplanned 2 no answer`},
 		"a maintenance that expired in a gap": {events: []awa.Event{at(5, until(15)), at(20, watching(10)), at(50, offline)},
 			spans: "maintenance 5, unwatched 15, online 20, down 50", sums: "45 0 10 0 0",
@@ -131,7 +132,8 @@ func TestHistory_spansAndOutages(t *testing.T) {
 		"an extended maintenance through two gaps": {
 			events: []awa.Event{at(5, until(10)), at(6, offline), at(8, until(28)), at(15, watching(3)), at(30, watching(5)),
 				soonOnline},
-			spans: "maintenance 5, unwatched 28, online 30.05", outages: `maintenance 23 "disks", set by ann`, sums: "34.95 0 0 0 0"},
+			spans: "maintenance 5, unwatched 28, online 30.05", outages: `maintenance 23 "disks", set by ann`,
+			sums: "34.95 0 0 0 0"},
 		"a maintenance whose start was dropped": {events: []awa.Event{at(10, offline), at(20, online), at(30, ended(25))},
 			spans: "maintenance 5, online 30", outages: "maintenance 25 no reason given", sums: "35 0 0 0 0"},
 		"flapping": {
@@ -186,7 +188,8 @@ func TestHistory_spansAndOutages(t *testing.T) {
 
 // A maintenance that is older than all events covers the whole record.
 func TestHistory_oldMaintenance(t *testing.T) {
-	n := awa.NodeStatus{Verdict: awa.Offline, Since: start.AddDate(-1, 0, 0), Node: awa.Node{Maintenance: "2027-01-01T00:00:00Z"}}
+	n := awa.NodeStatus{Verdict: awa.Offline, Since: start.AddDate(-1, 0, 0),
+		Node: awa.Node{Maintenance: "2027-01-01T00:00:00Z"}}
 	h := historyOf(t, logOf(minute(60), 500, at(30, awa.Event{Kind: awa.EventWatching, Lasted: minutes(1)})), n, lastHour)
 	if want := (awa.Uptime{Maintenance: awa.Seconds(events.MaxAge)}); h.Uptimes[3] != want {
 		t.Errorf("got %+v, want %+v", h.Uptimes[3], want)

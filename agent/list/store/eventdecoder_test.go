@@ -42,8 +42,8 @@ func FuzzEventDecoder(f *testing.F) {
 		f.Add(data)
 		f.Add(data[:len(data)/2])
 	}
-	for _, data := range []string{``, `{}`, `{"why":"`, `{"why":}`, `{"new":{"a":{}},"id":1}`, `{ "id": 1 }`, `{"seen_by":["]"]}`,
-		`{"crashed":false}`, `{"why":null}`} {
+	for _, data := range []string{``, `{}`, `{"why":"`, `{"why":}`, `{"new":{"a":{}},"id":1}`, `{ "id": 1 }`,
+		`{"seen_by":["]"]}`, `{"crashed":false}`, `{"why":null}`} {
 		f.Add([]byte(data))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
