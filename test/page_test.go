@@ -87,16 +87,6 @@ func (b *browser) emulate(width int64, scheme string) {
 	testaid.NoError(b.t, err)
 }
 
-// skipTime lets the page's clock run ahead, and then stops it.
-func (b *browser) skipTime(d time.Duration) {
-	b.t.Helper()
-	budget := float64(d.Milliseconds())
-	_, err := chromedp.Call(b.ctx, emulation.SetVirtualTimePolicy, emulation.SetVirtualTimePolicyParams{
-		Policy: emulation.VirtualTimePolicyPauseIfNetworkFetchesPending, Budget: &budget,
-	})
-	testaid.NoError(b.t, err)
-}
-
 // requests starts recording the browser's requests. The returned function lists them.
 func (b *browser) requests() func() []string {
 	b.t.Helper()
@@ -179,10 +169,15 @@ func TestPage_browser(t *testing.T) {
 			t.Fatal(r.Errors)
 		}
 	}
+	wall := openBrowser(t) // which nobody touches: it waits for its refresh while the other browser works
+	wall.do(chromedp.Navigate(address))
+	wall.awaitText("2 nodes online", "(?i)maintenance")
+	a3.Kill()
+
 	b := openBrowser(t)
 	requests := b.requests()
-	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address)) // wide enough for the labels
-	b.awaitText("2 nodes online", "(?i)maintenance", "owner=")
+	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address+"?refresh=off")) // wide enough for the labels
+	b.awaitText("owner=")
 	b.checkPolicy()
 	b.follow("a2")
 	b.awaitText("owner=")
@@ -200,14 +195,8 @@ func TestPage_browser(t *testing.T) {
 	b.emulate(320, "dark")
 	b.checkAccessible(axe)
 
-	b.do(chromedp.Navigate(address))
-	a3.Kill()
-	a1.awaitOutput("/", "a3 is offline")
-	b.skipTime(31 * time.Second)
-	b.awaitText("a3 is offline", "server up, agent not running")
-	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
-		t.Errorf("the title is %s", title)
-	}
+	wall.awaitText("a3 is offline", "server up, agent not running")
+	wall.awaitValue("document.title", "^a3 is offline$")
 	for _, address := range requests() {
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "data" && (u.Hostname() != "127.0.0.1" || u.Path != "/") {
