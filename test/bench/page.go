@@ -75,8 +75,13 @@ type pageView struct {
 	medianAim  float64 // in milliseconds
 }
 
-func (v pageView) measure(ctx context.Context, b *bench, _ *agentProcess, web string) error {
-	first, size, err := get(ctx, web+v.path)
+func (v pageView) measure(ctx context.Context, b *bench, a *agentProcess, web string) error {
+	var first time.Duration
+	var size int
+	cpu, err := a.cpuDuring(func() (err error) {
+		first, size, err = get(ctx, web+v.path)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -85,6 +90,7 @@ func (v pageView) measure(ctx context.Context, b *bench, _ *agentProcess, web st
 		return err
 	}
 	b.atMost(v.what+", first request", ms(first), 500, "%.1f ms")
+	b.figure("the agent's processor time meanwhile", fmt.Sprintf("%.1f ms", ms(cpu)))
 	b.atMost("later requests, median", ms(later), v.medianAim, "%.1f ms")
 	b.atMost("its size", float64(size)/1000, 300, "%.0f kB")
 	return nil
