@@ -31,7 +31,9 @@ func TestScreenshots(t *testing.T) {
 		web1 := startShowcase(t)
 		web1.awaitOutput("/metrics", `awa_voters_alive 5\n`)
 		b := openCamera(t)
-		b.do(chromedp.EmulateViewport(1200, 1020), chromedp.Navigate(web1.web()))
+		b.do(chromedp.EmulateViewport(1200, 900), chromedp.Navigate(web1.web()))
+		tableEnd := evaluate[int64](b, `Math.round(document.querySelector("table").closest("section").getBoundingClientRect().bottom)`)
+		b.do(chromedp.EmulateViewport(1200, tableEnd+20))
 		b.window("page.png")
 		b.gallery("overview", web1.web())
 		b.gallery("overview-30d", web1.web()+"/?range=30d")
@@ -54,11 +56,10 @@ func TestScreenshots(t *testing.T) {
 func openCamera(t *testing.T) *browser {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "fonts.conf")
-	config := "<fontconfig>"
-	for _, family := range []string{"system-ui", "sans-serif", "sans"} {
-		config += `<alias binding="strong"><family>` + family + "</family><prefer><family>Inter</family></prefer></alias>"
-	}
-	write(t, file, config+"<include>/etc/fonts/fonts.conf</include></fontconfig>")
+	write(t, file, `<fontconfig><match>
+		<test qual="all" name="family" compare="not_contains"><string>mono</string></test>
+		<edit name="family" mode="prepend" binding="strong"><string>Inter</string></edit>
+	</match><include>/etc/fonts/fonts.conf</include></fontconfig>`)
 	return openBrowser(t, chromedp.Env("FONTCONFIG_FILE="+file))
 }
 

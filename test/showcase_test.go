@@ -154,7 +154,7 @@ func startYoung(t *testing.T) *agent {
 // startRack starts an agent that watches 999 ports in 25 racks, with a year of flapping. The rack r07 is down.
 func startRack(t *testing.T) *agent {
 	t.Helper()
-	a := newShowcase(t).add("mon1", "--cluster-name", "dc-fra", "--watch", "5s")
+	a := newShowcase(t).add("mon1", "--cluster-name", "dc-fra", "--watch", "5s", "--label", "rack=r25")
 	_, closed, _ := net.SplitHostPort(testaid.FreeAddr(t))
 	list := "name,host,port,rack,role\n"
 	var up []string

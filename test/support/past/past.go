@@ -160,7 +160,8 @@ func (i Incident) beginAndEnd() (begin, end []awa.Event) {
 		rebooted.Why = "its server rebooted unexpectedly (crash or power loss)"
 		return []awa.Event{silent}, []awa.Event{rebooted}
 	case Maintenance:
-		began := awa.Event{Kind: awa.EventMaintenance, Why: "until it is back online: " + i.Text, By: "root@web1"}
+		began := awa.Event{Kind: awa.EventMaintenance, Why: "until it is back online: " + i.Text, Reason: i.Text,
+			By: "root@web1"}
 		return []awa.Event{began, silent}, []awa.Event{rebooted, {Kind: awa.EventMaintenanceEnded}}
 	case CheckWarning:
 		return i.check(awa.CheckWarning)
