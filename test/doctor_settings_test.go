@@ -43,5 +43,5 @@ func TestDoctor_settings(t *testing.T) {
 	p.settings["data_dir"] = p.Data()
 	_, p.settings["my_port"], _ = net.SplitHostPort(testaid.FreeAddr(t))
 	p.configure()
-	awaitDoctor("It runs with other values of my_port. Restart it")
+	awaitDoctor("It has not applied my_port. Restart it")
 }

@@ -172,7 +172,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 			setJoin+", then start the agent", e.start(e.Open())...)
 	case errors.Is(listErr, awa.ErrInUse):
 		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
-			"It runs with "+e.otherSettings()+". Restart it", e.start()...)
+			e.otherSettings()+". Restart it", e.start()...)
 	case errors.Is(listErr, awa.ErrDamaged):
 		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"

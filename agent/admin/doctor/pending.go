@@ -68,8 +68,8 @@ func (e *exam) otherDataDir() []Finding {
 func (e *exam) otherSettings() string {
 	if e.Pending != nil {
 		if pending, err := e.Pending(); err == nil && len(pending.Restart) > 0 {
-			return "other values of " + words.First(pending.Restart, len(pending.Restart))
+			return "It has not applied " + words.First(pending.Restart, len(pending.Restart))
 		}
 	}
-	return "a different configuration"
+	return "It runs with a different configuration"
 }
