@@ -59,7 +59,7 @@ func parts() []part {
 		{"growth", "GET /v1/status of 10,000 nodes and of 1,000, in turns", growth},
 		{"detection", "deaths among awa-agent processes", detection},
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
-		{"page", "the page of an awa-agent process, all nodes on it", page},
+		{"page", "the pages of an awa-agent process: 1,000 nodes, a year of flapping", page},
 		{"plugin", "whole processes of check_awa and check_http, one after the other", plugin},
 		{"plugin-tls", "the same with TLS and a certificate on both sides", pluginTLS},
 		{"idle", "three idle awa-agent processes, all voters, default timing", idle},
