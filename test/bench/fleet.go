@@ -21,6 +21,8 @@ type fleetConfig struct {
 	tls   bool
 	port  awa.Port // of the other nodes; 0 for fakes that answer
 	flags []string // for the agent
+	// prepare, if not nil, gets the agent's data directory before the agent starts.
+	prepare func(dataDir string) error
 }
 
 func (c fleetConfig) String() string {
@@ -71,6 +73,11 @@ func (b *bench) startFleet(ctx context.Context, v version, cfg fleetConfig) (_ *
 	own := f.list[0]
 	if err := writeList(filepath.Join(dir, own.Name), f.list); err != nil {
 		return nil, err
+	}
+	if cfg.prepare != nil {
+		if err := cfg.prepare(filepath.Join(dir, own.Name)); err != nil {
+			return nil, err
+		}
 	}
 	f.agentProcess, err = v.start(ctx, dir, own.Name, k, append([]string{"--listen", own.Addr()}, cfg.flags...)...)
 	return f, err

@@ -6,59 +6,57 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"path/filepath"
-	"runtime/debug"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/past"
 )
 
-// page measures the pages of an agent with 1,000 nodes and a year of flapping, and its memory while it is asked for
-// many different pages. The other agents run in this process.
-func page(ctx context.Context, b *bench) (err error) {
-	dir := filepath.Join(b.dir, "page")
-	c, err := listed{agents: 1000, apart: true}.start(ctx, dir)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		err = errors.Join(err, c.stop())
-		debug.FreeOSMemory()
-	}()
-	var names []string
-	for _, n := range c.nodes {
-		names = append(names, n.Name)
-	}
-	flapping := names[1:] // the agent doesn't see itself fail
-	if err := past.Write(folder(dir, 0), 365*past.Day, past.Flapping(flapping)); err != nil {
-		return err
-	}
+// pageNodes is the size of the cluster whose pages are measured.
+const pageNodes = 1000
+
+// page measures the pages of an agent with a year of flapping, and its memory while it is asked for many different
+// pages.
+func page(ctx context.Context, b *bench) error {
 	for _, v := range []pageView{
-		{"the page of the node that flaps hourly", "/?node=" + flapping[0], 500},
+		{"the page of the node that flaps hourly", "/?node=" + nameOf(1), 500},
 		{"30 days of 1000 nodes", "/?others=show&range=30d", 500},
 		{"24 hours of 1000 nodes", "/?others=show", 50},
 	} {
-		if err := b.withPage(ctx, c, dir, v.measure); err != nil {
+		if err := b.withPage(ctx, v.measure); err != nil {
 			return err
 		}
 	}
-	return b.withPage(ctx, c, dir, manyFilters)
+	return b.withPage(ctx, manyFilters)
 }
 
-// withPage starts the first agent of a cluster, so that it has cached nothing, and calls measure with its page's URL.
-func (b *bench) withPage(ctx context.Context, c *cluster, dir string,
-	measure func(context.Context, *bench, *agentProcess, string) error) (err error) {
+// writeFlapping gives all nodes of a long list a past, except the agent's own.
+func writeFlapping(dataDir string) error {
+	var names []string
+	for i := 1; i < pageNodes; i++ {
+		names = append(names, nameOf(i))
+	}
+	return past.Write(dataDir, 365*past.Day, past.Flapping(names))
+}
+
+// pageMeasure measures an agent whose page has the URL web.
+type pageMeasure func(ctx context.Context, b *bench, a *agentProcess, web string) error
+
+// withPage starts a new agent, which has cached nothing, and measures it after its first sweep.
+func (b *bench) withPage(ctx context.Context, measure pageMeasure) (err error) {
 	web, err := unusedAddr()
 	if err != nil {
 		return err
 	}
-	a, err := startAgent(ctx, b, "page", nil, "--my-name", c.nodes[0].Name, "--listen", c.first(),
-		"--data-dir", folder(dir, 0), "--web", web)
+	v, err := b.current()
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, a.stop()) }()
+	f, err := b.startFleet(ctx, v, fleetConfig{nodes: pageNodes, flags: []string{"--web", web}, prepare: writeFlapping})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.stop()) }()
 	err = waitUntil(ctx, time.Minute, "the first sweep", func() bool {
 		_, _, err := get(ctx, "http://"+web+"/sd")
 		return err == nil
@@ -66,7 +64,7 @@ func (b *bench) withPage(ctx context.Context, c *cluster, dir string,
 	if err != nil {
 		return err
 	}
-	return measure(ctx, b, a, "http://"+web)
+	return measure(ctx, b, f.agentProcess, "http://"+web)
 }
 
 // pageView is a page to measure.
