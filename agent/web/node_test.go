@@ -232,7 +232,7 @@ func TestNodePage(t *testing.T) {
 				Lasted: awa.Seconds(2 * page.Day)})
 		}), "node=db2", []string{"Mon 14 Dec: 24 h not watched", "Wed 9 Dec: no outage Thu"}, []string{"8 Dec"}},
 		"stale": {withPast().with(func(s *nodeScene) { s.status.SweptAt = s.ago(time.Hour) }), "node=db2",
-			[]string{"? web1 hasn't checked the nodes for 1 h"}, []string{"db2 is online"}},
+			[]string{"? web1 hasn't checked the nodes for 1 h db2 was online"}, []string{"db2 is online"}},
 		"markup": {withFullDisk().with(func(s *nodeScene) {
 			s.db2().Node.Labels = map[string]string{"note": markup + strings.Repeat("x", 200)}
 			s.db2().Checks[0].Text = markup
@@ -240,6 +240,7 @@ func TestNodePage(t *testing.T) {
 			s.db2().Self.Version = markup
 			s.outage(time.Minute, time.Second, awa.Event{Detail: markup}, awa.Event{Kind: awa.EventOnline})
 		}), "node=db2", []string{"note=" + markup, "37 min " + markup, "Unplanned " + markup, "Agent " + markup}, nil},
+		"a thousand agents": {withFlapping(2000), "node=db2", []string{"agents Yes", "agents Not watching it"}, nil},
 		"removed": {withPast(), "node=db9",
 			[]string{"db9 is not on the node list", "awa-agent events --node db9"}, []string{"Availability"}},
 		"no valid name": {withPast(), "node=x; reboot", []string{"No node has this name"}, []string{"reboot"}},
@@ -304,7 +305,7 @@ func TestNodePage_bounded(t *testing.T) {
 	get := withFlapping(2000).serve(t)
 	for query, want := range map[string]string{"node=db2": "and 1990 more", "node=db2&events=all": "and 1500 more"} {
 		c := get(query)
-		assertNodePage(t, c, []string{"Outages 2000 unplanned", want, "agents Yes", "agents Not watching it"}, nil)
+		assertNodePage(t, c, []string{"Outages 2000 unplanned", want}, nil)
 		if len(c.Body) > 150_000 {
 			t.Errorf("%s has %d bytes", query, len(c.Body))
 		}
