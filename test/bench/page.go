@@ -30,7 +30,7 @@ func page(ctx context.Context, b *bench) error {
 	return b.withPage(ctx, manyFilters)
 }
 
-// writeFlapping gives all nodes of a long list a past, except the agent's own.
+// writeFlapping makes up a past for all nodes of a long list, except the agent's own.
 func writeFlapping(dataDir string) error {
 	var names []string
 	for i := 1; i < pageNodes; i++ {
