@@ -164,6 +164,7 @@ var variables = []struct {
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d`), "YYYY-MM-DD"},
 	{regexp.MustCompile(`\b\d\d:\d\d\b`), "HH:MM"},
+	{regexp.MustCompile(`\b\d+ [A-Z][a-z]{2} HH:MM`), "HH:MM"},                       // the page adds the date after midnight
 	{regexp.MustCompile(`(stable for|OK for|changes in|has) (\d+) `), "$1 $2\u00a0"}, // constants are kept
 	{regexp.MustCompile(`\b(\d+[hm])*\d+(\.\d+)? ?(ms|s|min|h)\b`), "<time>"},
 	{regexp.MustCompile("\u00a0"), " "},
