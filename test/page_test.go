@@ -259,15 +259,13 @@ func TestPage_scenes(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".html")
 		b.do(chromedp.Navigate("file://" + file))
-		for _, scheme := range []string{"light", "dark"} {
-			for _, width := range []int64{380, 1280, 1920} {
-				b.emulate(width, scheme)
-				b.checkFits(width)
-				if scheme == "light" && width == 380 || scheme == "dark" && width == 1280 {
-					b.checkAccessible(axe)
-				}
-				b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
-			}
+		b.do(chromedp.EmulateViewport(1920, 900))
+		b.checkFits(1920)
+		for scheme, width := range map[string]int64{"light": 320, "dark": 1280} {
+			b.emulate(width, scheme)
+			b.checkFits(width)
+			b.checkAccessible(axe)
+			b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 		}
 	}
 	checkValidHTML(t, files...)
