@@ -51,7 +51,7 @@ func TestAcknowledged_editDoesNotArrive(t *testing.T) {
 	}))
 	c.WaitSame()
 	awaitCheck(t, c, "", "AWA OK")
-	awaitPage(t, c, 1, "/", "seen by n1 ")
+	awaitPage(t, c, 1, "/", "checked by n1 ")
 	saysOld := func() map[string]bool {
 		ctx, client, addr := t.Context(), c.Client(), c.Addr(1)
 		cached, err1 := client.ClusterStatus(ctx, addr, true)

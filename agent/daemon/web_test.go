@@ -117,7 +117,7 @@ func TestWeb_noSweep(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/", "/?others=show", "/?refresh=off", "/?others=show&refresh=off", "/?x=y"} {
-		awaitPage(t, c, 0, path, "seen by n0 ")
+		awaitPage(t, c, 0, path, "checked by n0 ")
 	}
 	if n := pings.Load(); n != 0 {
 		t.Errorf("%d pings", n)
