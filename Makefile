@@ -96,7 +96,7 @@ system-test: tools ## Tests with programs from Debian, and long ones of whole cl
 	$(GO) test -vet=off ./test/bench ./test/mutate
 
 screenshots: ## The pictures of the README, again, from a real cluster (root).
-	test/install-debian.sh chromium fonts-dejavu-core tmux
+	test/install-debian.sh chromium fonts-dejavu-core fonts-inter tmux
 	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -vet=off -tags system -count 1 -run '^TestScreenshots$$' ./test
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
