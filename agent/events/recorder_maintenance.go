@@ -103,7 +103,7 @@ func (r *Recorder) resumeMaintenances(recorded map[uint64]awa.Event) {
 	}
 }
 
-// dateByLastEdit gives an event the author of a node's last edit, and its time if that is earlier. It reads the disk.
+// dateByLastEdit sets an event's author from a node's last edit, and its time if the edit is earlier. It reads the disk.
 func (r *Recorder) dateByLastEdit(e *awa.Event, n awa.Node) {
 	page, err := r.list.Page(max(n.Changed, 1)-1, 1)
 	if err != nil || len(page) == 0 || page[0].ID != n.Changed {

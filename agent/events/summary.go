@@ -132,7 +132,7 @@ func (s *summary) addSpansAndOutages(h *NodeHistory, pieces []piece) {
 	slices.Reverse(h.Spans)
 }
 
-// startOfRun returns where the outage of the last piece starts, or the last piece if it is no outage. An outage continues
+// startOfRun returns where the outage of the last piece starts, or the last piece if that is not one. An outage continues
 // through a time in which this agent was not running.
 func startOfRun(pieces []piece) int {
 	start := len(pieces) - 1

@@ -108,7 +108,7 @@ func (s *scene) visitorWith(t testing.TB, record Events) func(params ...string) 
 	}
 }
 
-// addOutage gives a node an outage that began some time ago.
+// addOutage adds a node's outage that began some time ago.
 func (s *scene) addOutage(id int, kind events.SpanKind, ago, lasted time.Duration, o awa.Outage) {
 	o.From = s.now.Add(-ago)
 	o.To = o.From.Add(lasted)
@@ -116,7 +116,7 @@ func (s *scene) addOutage(id int, kind events.SpanKind, ago, lasted time.Duratio
 	s.spans[uint64(id)] = append(s.spans[uint64(id)], events.Span{Kind: kind, From: o.From, To: o.To, Outage: &o})
 }
 
-// addProblem gives an online node a problem that began some time ago.
+// addProblem adds an online node's problem that began some time ago.
 func (s *scene) addProblem(id int, code awa.HealthCode, state awa.CheckState, ago, lasted time.Duration) {
 	from := s.now.Add(-ago)
 	span := events.Span{Kind: events.Problem, From: from, To: from.Add(lasted), Code: code, State: state,

@@ -15,7 +15,7 @@ const (
 	OutageUnplanned OutageKind = "unplanned"
 	// OutagePlanned: the node's agent announced its stop and was not overdue. It counts as downtime.
 	OutagePlanned OutageKind = "planned"
-	// OutageMaintenance: the node was under maintenance, whether it was online or not. It is no downtime.
+	// OutageMaintenance: the node was under maintenance, whether it was online or not. It is not downtime.
 	OutageMaintenance OutageKind = "maintenance"
 )
 

@@ -69,7 +69,7 @@ const (
 	Up            State = ""
 )
 
-// StateOf returns the state of a problem with a severity. isOnline tells whether its node is online.
+// StateOf returns the state of a problem with a severity. isOnline reports whether its node is online.
 func StateOf(severity report.State, isOnline bool) State {
 	switch {
 	case severity == report.OK:
