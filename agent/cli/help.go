@@ -47,7 +47,7 @@ func vars() kong.Vars {
 		"group_prefix":       defaultGroupPrefix,
 		"help_list_output":   "Form of the answer: table, json, or hosts for icinga2 or nagios (table).",
 		"help_list_existing": "Nodes that Icinga or Nagios already has as hosts get only a service; * is all; can be repeated.",
-		"help_list_replaces": "Installed output of this command; refuse an older list, or that of another cluster.",
+		"help_list_replaces": "Installed output of this command; refuse an older list, or another cluster's list.",
 
 		"help_recover_data_dir": "Data directory of a stopped agent" + dataDir,
 		"help_recover_force":    "Recover even if most voters may be running, or another agent has a longer node list.",

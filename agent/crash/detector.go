@@ -128,7 +128,7 @@ func (d *Detector) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		state := d.cfg.Store.State()
 		if d.dismissIfMaintained() || d.unsaved {
-			d.save() // if the record stays as it is, it is still that of a running agent
+			d.save() // a record that can't be replaced still says that the agent runs
 		}
 		d.wait(ctx, state)
 	}

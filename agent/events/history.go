@@ -98,7 +98,7 @@ type Span struct {
 type Day struct {
 	Start time.Time
 	awa.Uptime
-	// Problem is the time in which the node was online with a problem. Code and Severity are those of the worst one.
+	// Problem is the time in which the node was online with a problem. Code and Severity describe the worst one.
 	Problem  time.Duration
 	Code     awa.HealthCode
 	Severity awa.Severity
@@ -115,7 +115,7 @@ type CodeTimes struct {
 }
 
 // History returns the history of some nodes, given their present status. It reads the events each time and keeps nothing.
-// With Query.OwnEvents or without Query.Events, it skips those of other nodes, which is faster.
+// With Query.OwnEvents or without Query.Events, it skips the events of other nodes, which is faster.
 func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
 	l.reading.Lock()
 	defer l.reading.Unlock()

@@ -17,7 +17,7 @@ type record struct {
 	dropped       bool // older events were dropped
 	gaps          []gap
 	tracks        map[uint64]*track // by node id
-	causes        map[cause]*cause  // by what the event has; outages share them
+	causes        map[cause]*cause  // by the event's fields; outages share them
 }
 
 // gap is a time in which this agent was not running.

@@ -20,7 +20,7 @@ type Recorder struct {
 	mu            sync.Mutex
 	position      awa.Position                 // of the list at the last comparison
 	names         map[uint64]string            // of the nodes at that position, by id
-	maintained    map[uint64]awa.Node          // those of the nodes that have a maintenance, even an expired one
+	maintained    map[uint64]awa.Node          // the nodes that have a maintenance, even an expired one
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
 	conditions    map[conditionKey]*condition  // nil before LoadActive
@@ -190,7 +190,7 @@ func (r *Recorder) allNodes() map[uint64]*awa.Node {
 	return all
 }
 
-// compare remembers a node, and returns the events for what has changed. n is nil if the list has no node with the id.
+// compare remembers a node, and returns the events for its changes. n is nil if the list has no node with the id.
 // The caller holds r.mu.
 func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Event) {
 	name, wasListed := r.names[id]

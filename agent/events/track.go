@@ -127,7 +127,7 @@ func (t *track) endAtGap(at moment) {
 	}
 }
 
-// skipFirstSweep drops the verdict from before a gap, if the first sweep after the gap has another one.
+// skipFirstSweep drops the verdict from before a gap, if the first sweep after the gap disagrees.
 func (t *track) skipFirstSweep(at moment) {
 	g := t.lastGap()
 	if t.states.last().at < g.to && g.to < at && at-g.to <= firstSweep {

@@ -9,7 +9,7 @@ import (
 // direction has the samples of all paths to a node, or of all paths from it.
 type direction struct {
 	// paths are those with enough samples, apart from the outliers. An outlier loses far more than most paths, so its
-	// loss is not that of the node's link.
+	// loss doesn't come from the node's link.
 	paths    []awa.Samples
 	outliers int
 	pooled   count // of paths

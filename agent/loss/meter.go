@@ -134,7 +134,7 @@ func (m *Meter) sentTo(node uint64) awa.Samples {
 	return h.samples
 }
 
-// forget drops the samples that have expired, which includes those of removed nodes. The caller holds mu.
+// forget drops expired samples, so removed nodes need no clean-up. The caller holds mu.
 func (m *Meter) forget() {
 	maps.DeleteFunc(m.sent, func(_ uint64, h *history) bool { return m.isOlder(h.last, windowSlots*slotChecks) })
 	maps.DeleteFunc(m.received, func(_ string, r received) bool { return m.isOlder(r.at, staleChecks) })

@@ -28,7 +28,7 @@ type Path struct {
 	AgentBlamed bool
 }
 
-// Verdict is the result of Judge. The zero Verdict is that of a node whose loss is not measured.
+// Verdict is the result of Judge. The zero Verdict means that the loss is not measured.
 type Verdict struct {
 	Measured bool
 	Percent  float64 // in the worse direction

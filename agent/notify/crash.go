@@ -15,7 +15,7 @@ import (
 type crashID struct {
 	// Boot is awa.Crash.Boot.
 	Boot string `json:"boot"`
-	// Back orders the crashes. It is awa.Crash.Back, but in a record always above that of the crash before, like a stamp.
+	// Back orders the crashes. It is awa.Crash.Back, but in a record always later than the crash before, like a stamp.
 	Back int64 `json:"back"`
 }
 

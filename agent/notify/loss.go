@@ -12,7 +12,7 @@ import (
 // A node's link is one subject, and each path another. The absence of a finding doesn't show that the loss has stopped:
 // it may not be measured, or be blamed on something else for a while. The alarm then stays open, but not for ever.
 
-// The times are for the default interval between sweeps. They scale with it, like those of the measurement.
+// The times are for the default interval between sweeps. They scale with it, as the measurement does.
 const (
 	// lossWarmUp is how long a node must be online until its figure can show that it loses no packets.
 	lossWarmUp = 10 * time.Minute

@@ -22,7 +22,7 @@ const (
 	inMaintenance
 )
 
-// planCheck lets a check rely on the background sweeps, and on those of other agents even before its own first.
+// planCheck lets a check rely on the background sweeps, including other agents' reports before its own first sweep.
 func (s *sweep) planCheck() {
 	w := s.w
 	now := w.cfg.Clock()

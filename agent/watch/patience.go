@@ -172,7 +172,7 @@ func countResent(delays []time.Duration) (resent int) {
 	return resent
 }
 
-// lastAnswer returns the status from the node's last answer, in place of that of a missed ping.
+// lastAnswer returns the status from the node's last answer, to replace a missed ping.
 func (c *contact) lastAnswer(missed awa.NodeStatus) awa.NodeStatus {
 	st := c.last
 	st.Node = missed.Node

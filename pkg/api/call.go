@@ -180,7 +180,7 @@ type pingHeaders struct {
 	text   string
 }
 
-// encodePing is encode for a ping. It reuses the headers of the last one, because those of a check differ only in Host.
+// encodePing is encode for a ping. It reuses the headers of the last one, because a check's pings differ only in Host.
 func (c *Client) encodePing(host string, caller awa.Caller) ([]byte, error) {
 	const firstLine = methodGet + " " + wire.PathPing + " HTTP/1.1\r\n"
 	headers := c.lastPing.Load()

@@ -6,7 +6,7 @@
 // Without a key, anything can answer at an address. So each kind of answer has a size limit (Bound), at which reading
 // stops and the connection is closed. Every call ends with its context, and after MaxTime at the latest.
 // An answer is measured before it is decoded. It is refused if an array has more elements than a full list
-// (awa.MaxRead), or if its elements would take more memory than those of a valid answer of its size.
+// (awa.MaxRead), or if its elements would take more memory than a valid answer of its size needs.
 // A call returns at most MaxChanges changes; ask again for more.
 //
 // # Checks

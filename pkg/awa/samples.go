@@ -77,7 +77,7 @@ func (s *Samples) UnmarshalText(text []byte) error {
 
 // LossReport is what an agent tells another agent with a background ping. The zero LossReport is not sent.
 type LossReport struct {
-	// Samples are those of the caller's pings to that agent.
+	// Samples come from the caller's pings to that agent.
 	Samples Samples
 	// OwnLink is set while the caller blames its own link, which explains the lost samples.
 	OwnLink bool

@@ -170,7 +170,7 @@ func (f *Finding) addDirection(other Finding) {
 	f.Loss.HasMorePaths = f.Loss.HasMorePaths || other.Loss.HasMorePaths
 }
 
-// add merges the evidence of another finding into that of a group.
+// add merges the evidence of another finding into a group's evidence.
 func (l *Loss) add(other Loss) {
 	l.Least = min(l.Least, other.Least)
 	l.Most = max(l.Most, other.Most)

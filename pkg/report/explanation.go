@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// Explanation is a Finding with what the status page shows besides.
+// Explanation is a Finding with the extra details for the status page.
 type Explanation struct {
 	Finding
 	// Status is the status of nodes that are not online, such as "Offline". It is "" for other findings.

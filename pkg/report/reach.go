@@ -32,7 +32,7 @@ type AgentReach struct {
 // minute.
 const reportLag = 70 * time.Second
 
-// Reaches returns for each agent, except the node's own, whether it reaches a node. The order is that of the list. The
+// Reaches returns for each agent, except the node's own, whether it reaches a node. The agents are in list order. The
 // status must have all nodes.
 func (r Result) Reaches(n awa.NodeStatus) (all []AgentReach) {
 	agents := awa.CountAgents(r.all)

@@ -16,7 +16,7 @@ import (
 // firstUnprivilegedPort is the lowest port that the service's user may open.
 const firstUnprivilegedPort = 1024
 
-// SetWeb makes Init and Join set the key web. value is that of --web, or "" to keep the key. SetWeb fails if the agent
+// SetWeb makes Init and Join set the key web. value comes from --web, and is "" to keep the key. SetWeb fails if the agent
 // couldn't open the address, because a restart would then stop an agent that works.
 func (s *Server) SetWeb(value string) error {
 	s.web = value

@@ -54,7 +54,7 @@ func TestAnnounce_restartedVoterLearnsWhatIsCommitted(t *testing.T) {
 		for range 10 {
 			committed := c.agents[0].run.Load().CommitIndex()
 			testaid.NoError(t, c.agents[1].Restart(func() error { return nil }))
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // simulated
 			if got := c.agents[1].run.Load().CommitIndex(); got < committed {
 				t.Fatalf("after a second it knows of %d committed entries, want %d", got, committed)
 			}

@@ -74,10 +74,10 @@ func TestHeartbeat_stalledStreamsCauseNoElection(t *testing.T) {
 			var sent atomic.Int32
 			c.tap(func(net.Conn) {
 				if sent.Add(1) <= 2 {
-					time.Sleep(4 * time.Second)
+					time.Sleep(4 * time.Second) // simulated
 				}
 			})
-			time.Sleep(2 * calmAfter * time.Second)
+			time.Sleep(2 * calmAfter * time.Second) // simulated
 		}
 		if _, now, _ := c.agents[0].Leader(); now != term || !c.agents[0].IsLeader() {
 			t.Errorf("the term went from %d to %d\n%s", term, now, c.logs.String())
@@ -90,8 +90,8 @@ func TestHeartbeat_cutOffLeaderKeepsItsLease(t *testing.T) {
 		old := c.agents[0]
 		release := make(chan struct{})
 		defer close(release)
-		c.tap(func(net.Conn) { <-release }) // silence, without an error
-		time.Sleep(old.cfg.Timing.Heartbeat + 20*time.Millisecond)
+		c.tap(func(net.Conn) { <-release })                        // silence, without an error
+		time.Sleep(old.cfg.Timing.Heartbeat + 20*time.Millisecond) // simulated
 		if old.IsLeader() {
 			t.Error("it leads for longer than the timeout without an answer")
 		}
@@ -104,7 +104,7 @@ func TestHeartbeat_formerLeaderHasTheUsualTimeout(t *testing.T) {
 		if err := old.LeadershipTransfer().Error(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // simulated
 		want := c.agents[0].cfg.Timing.Heartbeat
 		if got := old.ReloadableConfig(); got.HeartbeatTimeout != want || got.ElectionTimeout != want {
 			t.Errorf("its timeouts are %v and %v, want %v", got.HeartbeatTimeout, got.ElectionTimeout, want)
@@ -117,7 +117,7 @@ func TestHeartbeat_failedHandOverBlocksEditsBriefly(t *testing.T) {
 		c.disconnect(1)
 		c.mustEdit("missed") // the transfer waits until agent 1 has it
 		c.agents[0].HandOver(c.agents[1].uid)
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // simulated
 		c.mustEdit("after")
 	})
 }

@@ -23,7 +23,7 @@ func (s scrape) agent() {
 	s.gauge("awa_voters", "Voters that the agent knows; a change needs a majority of them.").set(float64(len(s.Voters)))
 }
 
-// health adds the health codes: those of the status, and those of the derived findings.
+// health adds the health codes from the status and from the derived findings.
 func (s scrape) health(derived []diagnosis.Finding) {
 	active := s.gauge("awa_health",
 		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")

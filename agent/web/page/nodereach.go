@@ -78,7 +78,7 @@ func (r reachRow) forPath(path report.AgentReach) reachRow {
 	return r
 }
 
-// forObserver adds this agent's figures. A node's loss is that of all its paths, so only a loss of 0 is true of each.
+// forObserver adds this agent's figures. A node's loss covers all its paths, so only a loss of 0 is true of each.
 func (r reachRow) forObserver(node report.Row) reachRow {
 	r.Aside = "this agent"
 	if !r.Reaches {

@@ -69,7 +69,7 @@ func (c caption) Y() int {
 	return 14
 }
 
-// look is what a slot shows. The zero look is that of a slot without a problem.
+// look is what a slot shows. The zero look means no problem.
 type look struct {
 	state State
 	low   bool
