@@ -148,7 +148,11 @@ func (s *snapshot) replication() page.Fold {
 	awayVoters := s.countNodes(func(n *awa.NodeStatus) bool {
 		return n.Verdict != awa.Online && slices.Contains(st.Voters, n.Node.Name)
 	})
+	blocksEdits := func(c awa.Condition) bool { return c.Code == awa.NoMajority || c.Code == awa.NoLeader }
+	isBlocked := len(s.result.DeadVoters) > 0 || slices.ContainsFunc(st.Health, blocksEdits)
 	switch {
+	case st.Leader == "" && !isBlocked: // the other agents may well have one
+		fold.Summary = st.Agent + " knows no leader"
 	case s.result.IsReadOnly():
 		fold.Summary = "read-only"
 	case awayVoters > 0:

@@ -56,6 +56,8 @@ func sights() map[string]sight {
 	agentless.Nodes[3].ReportedBy = []string{"app002"}
 	readOnly := newScene(2, 2).withSilent(2, 1)
 	readOnly.Voters = []string{"app001", "app002"}
+	leaderless := newScene(3, 3)
+	leaderless.Leader = ""
 	stale := newScene(3, 3)
 	stale.SweptAt = stale.now.Add(-10 * time.Minute)
 	longOutages := newScene(4, 4).withVerdict(awa.Offline, awa.StageConnect, late, 23*time.Hour, 2)
@@ -108,6 +110,7 @@ func sights() map[string]sight {
 		"a cut": {scene: cut, has: []string{"app001 can't reach app004", "Unreachable for 10 min",
 			"Check routes and firewalls between app001 and app004"}},
 		"read-only": {scene: readOnly, has: []string{"Replication read-only"}, lacks: []string{"node maintain"}},
+		"no leader": {scene: leaderless, has: []string{"Replication app001 knows no leader"}, lacks: []string{"read-only"}},
 		"stale": {scene: stale, has: []string{"app001 hasn't checked the nodes for 10 min", "What is below is 10 min old",
 			"on app001 journalctl -u awa-agent -e"}},
 		"all well": {scene: well, has: []string{"All 60 nodes are online", "No node has a problem", "list all 60",
