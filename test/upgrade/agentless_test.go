@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -61,13 +62,15 @@ func TestAgentless_ping(t *testing.T) {
 		defer web.Close()
 		host, port, _ := net.SplitHostPort(web.Listener.Addr().String())
 		adds := map[string][]string{
-			"a2 would report a ping node as dead": {"node", "add", "ups1", "127.0.0.9", "--ping"},
-			"a2 would ignore --from":              {"node", "add", "bmc7", host, port, "--tcp", "--from", "site=b"},
+			"would report a ping node as dead": {"node", "add", "ups1", "127.0.0.9", "--ping"},
+			"would ignore --from":              {"node", "add", "bmc7", host, port, "--tcp", "--from", "site=b"},
 		}
 		for want, add := range adds {
 			for _, at := range c.agents {
-				if _, err := c.try(agent, at, add...); !strings.Contains(fmt.Sprint(err), want) {
-					t.Fatalf("%v at %s: %v, want %s", add, at.Name, err, want)
+				// An old agent drops the keys that show a1 to be new, so it can name a1 too, before or after a2.
+				refusal := regexp.MustCompile(`a2( and a1)? ` + want)
+				if _, err := c.try(agent, at, add...); !refusal.MatchString(fmt.Sprint(err)) {
+					t.Fatalf("%v at %s: %v, want %s", add, at.Name, err, refusal)
 				}
 			}
 		}
