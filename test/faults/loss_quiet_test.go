@@ -21,6 +21,7 @@ func TestNoLoss(t *testing.T) {
 	if duration == 0 {
 		t.Skip("set " + envNoLoss + " to a duration, such as 30m")
 	}
+	t.Parallel()
 	c := newSmallCluster(t, 5)
 	r := newReceiver(c)
 	r.subscribe()
