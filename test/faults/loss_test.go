@@ -51,13 +51,16 @@ type lossScene struct {
 func TestLoss(t *testing.T) {
 	t.Parallel()
 	const percent = 20
-	for name, c := range map[string]lossCase{
+	cases := map[string]lossCase{
 		"inbound":   {size: 5, way: inbound},
 		"outbound":  {size: 5, way: outbound},
 		"both ways": {size: 5, way: bothWays},
 		"one path":  {size: 5, way: bothWays, onePath: true},
-		"ping node": {size: 5, way: inbound, pingNode: true},
-	} {
+	}
+	if isRealInterval() {
+		cases["ping node"] = lossCase{size: 5, way: inbound, pingNode: true}
+	}
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newLossScene(t, c, 300*time.Millisecond)
