@@ -32,7 +32,7 @@ var offers = []offer{
 	{line: "awa-agent node ", all: []string{"list", "add", "import", "set", "remove", "maintain"}},
 	{line: "awa-agent key ch", all: []string{"check"}},
 	{line: "awa-agent node list --a", all: []string{"--agent"}},
-	{line: "awa-agent node list --key-file a.key -o ", all: []string{"table", "json"}},
+	{line: "awa-agent node list --key-file a.key -o ", all: []string{"table", "json", "icinga2", "nagios"}},
 	{line: "awa-agent node maintain --o", all: []string{"--off", "--output"}},
 	{line: "awa-agent node maintain --f", all: []string{"--for"}},
 	{line: "awa-agent node maintain --key-file a.key --f", all: []string{"--for"}},

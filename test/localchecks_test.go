@@ -56,8 +56,8 @@ func TestLocalChecks(t *testing.T) {
 		`"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"[^}]*},{"name":"fine"`)
 	a1.awaitOutput("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
 	a1.awaitOutput("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
-	a1.awaitOutput("/", "<h2>The disk check on web3 is critical</h2><p>CRITICAL: 4 % free",
-		"<span>The disk check on web3 is ", `<tr[^>]* class="cut"`, `!<tr[^>]* class="off"`)
+	a1.awaitOutput("/", "<h2>The disk check on <a [^>]*>web3</a> is critical</h2>", "<samp>CRITICAL: 4 % free",
+		"<span>The disk check on <b>web3</b> is ", `<tr[^>]* class="bad"`, `!<tr[^>]* class="off"`)
 	awaitSeverities("warning critical")
 
 	a.Kill()

@@ -242,7 +242,7 @@ func TestPage_text(t *testing.T) {
 	write(t, a.Dir+"/page.html", a.read("/"))
 	checkValidHTML(t, a.Dir+"/page.html")
 	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "agent not running",
-		"journalctl -u awa-agent", "All 2 nodes", "What happened")
+		"journalctl -u awa-agent", "a1 +Online", "What happened")
 }
 
 // TestPage_scenes runs the checkers on agent/web's sample pages of troubled clusters, and takes screenshots of them.
@@ -256,15 +256,18 @@ func TestPage_scenes(t *testing.T) {
 		t.Fatalf("there is no scene (%v)", err)
 	}
 	b := openBrowser(t)
-	for _, file := range files {
+	for i, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".html")
+		runsAxe := testaid.Release() || i%4 == 0 // it takes seconds for each page
 		b.do(chromedp.Navigate("file://" + file))
 		b.do(chromedp.EmulateViewport(1920, 900))
 		b.checkFits(1920)
 		for scheme, width := range map[string]int64{"light": 320, "dark": 1280} {
 			b.emulate(width, scheme)
 			b.checkFits(width)
-			b.checkAccessible(axe)
+			if runsAxe {
+				b.checkAccessible(axe)
+			}
 			b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 		}
 	}
