@@ -301,8 +301,10 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 	withCluster(t, 5, func(t *testing.T, c *cluster) {
 		c.tickUntil("all vote", c.votersAre(0, 1, 2, 3, 4))
 		for _, a := range c.agents {
-			a.cfg.Timing.Entries = 400 // compaction keeps a quarter of them
-			testaid.NoError(t, a.Restart(func() error { return nil }))
+			testaid.NoError(t, a.Restart(func() error {
+				a.cfg.Timing.Entries = 400 // compaction keeps a quarter of them
+				return nil
+			}))
 			time.Sleep(5 * time.Second)
 		}
 		c.tickUntil("one leads", func() bool { return c.leader() != nil })
