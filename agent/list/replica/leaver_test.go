@@ -46,7 +46,7 @@ func TestLab_RemovedLeader(t *testing.T) {
 			n1.stop()
 			n2.mustEdit(awa.Create, nodeJSON(1))
 			if n := strings.Count(n1.log.String(), "step=resign"); n != 1 {
-				t.Errorf("n1 resigned %d times", n)
+				t.Errorf("n1 resigned %d times:\n%s", n, n1.log.String())
 			}
 		})
 	}
