@@ -163,6 +163,8 @@ var variables = []struct {
 	with    string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d`), "YYYY-MM-DD"},
+	// Doctor's time limit doesn't grow with the ping timeout, so it may not see a second opinion on a silent node.
+	{regexp.MustCompile(`(?m)^(doctor .*: no answer), confirmed by 1 other agent`), "$1"},
 	{regexp.MustCompile(`\b\d\d:\d\d\b`), "HH:MM"},
 	{regexp.MustCompile(`\b\d+ [A-Z][a-z]{2} HH:MM`), "HH:MM"},                       // the page adds the date after midnight
 	{regexp.MustCompile(`(stable for|OK for|changes in|has) (\d+) `), "$1 $2\u00a0"}, // constants are kept
