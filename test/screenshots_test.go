@@ -32,7 +32,8 @@ func TestScreenshots(t *testing.T) {
 		web1.awaitOutput("/metrics", `awa_voters_alive 5\n`)
 		b := openCamera(t)
 		b.do(chromedp.EmulateViewport(1200, 900), chromedp.Navigate(web1.web()))
-		tableEnd := evaluate[int64](b, `Math.round(document.querySelector("table").closest("section").getBoundingClientRect().bottom)`)
+		const section = `document.querySelector("table").closest("section")`
+		tableEnd := evaluate[int64](b, "Math.round("+section+".getBoundingClientRect().bottom)")
 		b.do(chromedp.EmulateViewport(1200, tableEnd+20))
 		b.window("page.png")
 		b.gallery("overview", web1.web())

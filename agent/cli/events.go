@@ -189,7 +189,7 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 // availabilitySpans are the names of awa.UptimeSpans.
 var availabilitySpans = [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
 
-// printAvailability prints a table of all nodes, and a second one of those that had a maintenance, a crash or a killed
+// printAvailability prints a table of all nodes, and a second for the nodes that had a maintenance, a crash or a killed
 // agent. One table would not fit into 80 columns.
 func printAvailability(w io.Writer, all []awa.NodeUptime) error {
 	const month = len(awa.UptimeSpans) - 1

@@ -70,7 +70,7 @@ func (a Applied) Save(dataDir string) error {
 	return err
 }
 
-// Pending lists the keys whose values in a file differ from those that an agent has applied. Both lists are sorted.
+// Pending lists the keys whose values in a file differ from an agent's applied values. Both lists are sorted.
 type Pending struct {
 	Instance string   // of that agent's run, which may have ended
 	Restart  []string // keys that need a restart

@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Query selects what a History holds. A limit of 0 selects none, and all that is left out is counted.
+// Query selects the content of a History. A limit of 0 selects none, and all that is left out is counted.
 type Query struct {
 	// Period ends now. It is at most MaxAge.
 	Period time.Duration

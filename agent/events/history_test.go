@@ -242,11 +242,11 @@ func TestHistory_limits(t *testing.T) {
 		t.Errorf("the events are %v, and %d more", l, history.EarlierEvents)
 	}
 	if !history.Begins.Equal(start) || !h.Begins.Equal(start) {
-		t.Errorf("the record begins at %v, and that of the node at %v", history.Begins, h.Begins)
+		t.Errorf("the record begins at %v, and the node's record at %v", history.Begins, h.Begins)
 	}
 }
 
-// Days are those of the agent's zone, also if summer time shortens one or skips its midnight.
+// Days follow the agent's zone, even if summer time shortens one or skips its midnight.
 func TestHistory_days(t *testing.T) {
 	for name, day := range map[string]int{"Europe/Berlin": 29, "America/Havana": 8} {
 		zone, err := time.LoadLocation(name)

@@ -23,7 +23,7 @@ var (
 	ErrOlder        = errors.New("its node list is older than the installed file")
 )
 
-// Installed identifies the list from which a file was written. The zero value stands for no file.
+// Installed identifies the list from which a file was written. The zero value means no file.
 type Installed struct {
 	cluster string
 	history awa.History

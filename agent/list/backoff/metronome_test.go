@@ -17,9 +17,9 @@ func TestMetronome_Next(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(123 * time.Millisecond)
+				time.Sleep(123 * time.Millisecond) // simulated
 				m := backoff.NewMetronome()
-				time.Sleep(c.passed)
+				time.Sleep(c.passed) // simulated
 				if got := m.Next(c.every); got != c.want {
 					t.Errorf("Next(%v) = %v, want %v", c.every, got, c.want)
 				}
