@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -27,12 +26,10 @@ type request struct {
 	hops                int
 	bound               Bound // of its answer
 	fresh               bool
-	once                bool      // never retried by call
-	newcomer            bool      // omit the caller's cluster, history and state
-	raftTo              string    // for a Raft stream: the expected agent's uid
-	conn                net.Conn  // opened for this request; nil when there is none yet
-	dialed              time.Time // when the dial of conn began
-	answer              *awa.Self // for a ping: where its answer is stored
+	once                bool   // never retried by call
+	newcomer            bool   // omit the caller's cluster, history and state
+	raftTo              string // for a Raft stream: the expected agent's uid
+	round               int64  // of the pool when the call began
 
 	// For a ping that measures packet loss; see StartSample.
 	report awa.LossReport
@@ -47,52 +44,66 @@ const (
 	statusSwitching = 101
 )
 
-// call sends a request and passes a successful answer to read. An error from read means that the peer is not an agent.
-// If a pooled connection turns out to be dead and the request is safe to repeat, call retries once.
+// call sends a request and passes a successful answer to read, which must not keep it. An error from read means that the
+// peer is not an agent. If a pooled connection turns out to be dead and the request is safe to repeat, call retries once.
 func (c *Client) call(ctx context.Context, addr string, req request, read func(*response) error) error {
-	if end, ok := ctx.Deadline(); !ok || time.Until(end) > MaxTime { // spares each ping of a sweep a context
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, MaxTime)
-		defer cancel()
-	}
-	round := c.pool.round.Load()
-	use := func(ctx context.Context, conn net.Conn, counted sampling) error {
-		br := c.readers.Get().(*bufio.Reader)
-		defer c.readers.Put(br)
-		br.Reset(conn)
-		usable, err := c.exchange(ctx, conn, br, addr, req, read)
-		if err == nil {
-			conn = counted.answered(conn)
-		}
-		if usable && br.Buffered() == 0 {
-			c.pool.put(addr, conn, round)
-		} else {
-			conn.Close()
-		}
+	ctx, cancel := withMaxTime(ctx)
+	defer cancel()
+	req.round = c.pool.round.Load()
+	isFinal, err := c.callPooled(ctx, addr, req, read)
+	if isFinal {
 		return err
-	}
-	if conn := c.takePooled(addr, req); conn != nil {
-		err := use(ctx, conn, startSampling(conn, req.sample))
-		_, dead := errors.AsType[*awa.PingError](err)
-		// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
-		forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
-		retry := forbidden || (dead && !req.once)
-		outOfTime := ctx.Err() != nil || errors.Is(err, errNoAnswer)
-		if !retry || outOfTime {
-			return err
-		}
-	}
-	isPing := req.answer != nil
-	if isPing {
-		send := func(ctx context.Context, conn net.Conn) error { return use(ctx, conn, sampling{}) }
-		return c.pingOnNewConn(ctx, addr, req, send)
 	}
 	began := time.Now()
 	conn, waited, err := c.dial(ctx, addr, "", nil)
 	if err == nil {
-		err = use(ctx, conn, sampling{})
+		err = c.callOn(ctx, conn, addr, req, sampling{}, read)
 	}
 	return blameShortage(err, waited, began)
+}
+
+// withMaxTime returns a context that ends after MaxTime at the latest. It spares the pings of a sweep a new one.
+func withMaxTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	if end, ok := ctx.Deadline(); ok && time.Until(end) <= MaxTime {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, MaxTime)
+}
+
+// callPooled is the part of call that uses a pooled connection. Unless isFinal is set, the request needs a new connection.
+func (c *Client) callPooled(ctx context.Context, addr string, req request,
+	read func(*response) error) (isFinal bool, err error) {
+	conn := c.takePooled(addr, req)
+	if conn == nil {
+		return false, nil
+	}
+	err = c.callOn(ctx, conn, addr, req, startSampling(conn, req.sample), read)
+	if err == nil {
+		return true, nil
+	}
+	_, dead := errors.AsType[*awa.PingError](err)
+	// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
+	forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
+	retry := forbidden || (dead && !req.once)
+	outOfTime := ctx.Err() != nil || errors.Is(err, errNoAnswer)
+	return !retry || outOfTime, err
+}
+
+// callOn sends a request over conn, which it then pools or closes.
+func (c *Client) callOn(ctx context.Context, conn net.Conn, addr string, req request, counted sampling,
+	read func(*response) error) error {
+	buf := takeBuffers(conn)
+	defer buf.release()
+	usable, err := c.exchange(ctx, conn, buf, addr, req, read)
+	if err == nil {
+		conn = counted.answered(conn)
+	}
+	if usable && buf.answers.br.Buffered() == 0 {
+		c.pool.put(addr, conn, req.round)
+	} else {
+		conn.Close()
+	}
+	return err
 }
 
 // takePooled takes a connection from the pool, or returns nil. For a request that must not be repeated, it skips connections
@@ -109,10 +120,10 @@ func (c *Client) takePooled(addr string, req request) net.Conn {
 	return conn
 }
 
-// exchange writes a request and reads its answer from br, within ctx. It reports whether conn can be used further.
-func (c *Client) exchange(ctx context.Context, conn net.Conn, br *bufio.Reader, addr string, req request,
+// exchange writes a request and reads its answer, within ctx. It reports whether conn can be used further.
+func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr string, req request,
 	read func(*response) error) (usable bool, err error) {
-	raw, err := c.encode(hostOf(conn, addr), req)
+	buf.request, err = c.encode(buf.request[:0], hostOf(conn, addr), req)
 	if err != nil {
 		return false, err
 	}
@@ -122,9 +133,9 @@ func (c *Client) exchange(ctx context.Context, conn net.Conn, br *bufio.Reader, 
 	}
 	release := bindContext(ctx, conn)
 	var resp *response
-	_, err = conn.Write(raw)
+	_, err = conn.Write(buf.request)
 	if err == nil {
-		resp, err = readResponse(br, req.bound.Bytes, want)
+		resp, err = buf.answers.read(req.bound.Bytes, want)
 	}
 	released := release()
 	usable = released && err == nil && !resp.last
@@ -158,8 +169,8 @@ func refusal(resp *response) error {
 	return fault
 }
 
-// encode returns a request as it is sent.
-func (c *Client) encode(host string, req request) ([]byte, error) {
+// encode appends a request to raw, as it is sent.
+func (c *Client) encode(raw []byte, host string, req request) ([]byte, error) {
 	var caller awa.Caller
 	if c.cfg.Caller != nil {
 		caller = c.cfg.Caller()
@@ -168,10 +179,10 @@ func (c *Client) encode(host string, req request) ([]byte, error) {
 		caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
 	}
 	caller.Loss = req.report
-	if req.answer != nil && !hasControl(host) {
-		return c.encodePing(host, caller)
+	if req.path == wire.PathPing && !hasControl(host) {
+		return c.encodePing(raw, host, caller)
 	}
-	return encodeFrom(caller, host, req)
+	return encodeFrom(raw, caller, host, req)
 }
 
 // pingHeaders is what follows the Host header in the pings of a caller.
@@ -181,26 +192,29 @@ type pingHeaders struct {
 }
 
 // encodePing is encode for a ping. It reuses the headers of the last one, because a check's pings differ only in Host.
-func (c *Client) encodePing(host string, caller awa.Caller) ([]byte, error) {
+func (c *Client) encodePing(raw []byte, host string, caller awa.Caller) ([]byte, error) {
 	const firstLine = methodGet + " " + wire.PathPing + " HTTP/1.1\r\n"
 	headers := c.lastPing.Load()
 	if headers == nil || headers.caller != caller {
-		raw, err := encodeFrom(caller, "", request{path: wire.PathPing})
+		whole, err := encodeFrom(nil, caller, "", request{path: wire.PathPing})
 		if err != nil {
 			return nil, err
 		}
-		headers = &pingHeaders{caller: caller, text: string(raw[len(firstLine):])}
+		headers = &pingHeaders{caller: caller, text: string(whole[len(firstLine):])}
 		c.lastPing.Store(headers)
 	}
-	return []byte(firstLine + "Host: " + host + "\r\n" + headers.text), nil
+	for _, part := range []string{firstLine, "Host: ", host, "\r\n", headers.text} {
+		raw = append(raw, part...)
+	}
+	return raw, nil
 }
 
 func hasControl(s string) bool { return strings.ContainsFunc(s, unicode.IsControl) }
 
 // encodeFrom is encode for a given caller.
-func encodeFrom(caller awa.Caller, host string, req request) (raw []byte, err error) {
+func encodeFrom(raw []byte, caller awa.Caller, host string, req request) (_ []byte, err error) {
 	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
-	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
+	raw = fmt.Appendf(raw, "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
 	var headerErr error
 	add := func(name, value string) { // unless the value is empty
 		if hasControl(value) { // prevents header injection
@@ -240,6 +254,9 @@ func encodeFrom(caller awa.Caller, host string, req request) (raw []byte, err er
 // because older agents without a key refuse unknown ones, and an agent can't know all its aliases.
 func hostOf(conn net.Conn, addr string) string {
 	at, err := netip.ParseAddrPort(addr)
+	if err == nil && at.Addr().Is4() {
+		return addr
+	}
 	if err != nil {
 		tcp, ok := conn.RemoteAddr().(*net.TCPAddr)
 		if !ok || !tcp.AddrPort().IsValid() {

@@ -18,9 +18,10 @@ func TestClient_encodePing(t *testing.T) {
 	}{{"a:1", 1, false}, {"b:1", 1, false}, {"b:1", 2, false}, {"b:1", 2, true}, {"b:1", 2, false}} {
 		caller.State = step.state
 		req := request{path: wire.PathPing, report: awa.LossReport{OwnLink: step.ownLink}}
-		want, _ := c.encode(step.host, req)
-		req.answer = new(awa.Self)
-		if got, err := c.encode(step.host, req); err != nil || string(got) != string(want) {
+		reporting := caller
+		reporting.Loss = req.report
+		want, _ := encodeFrom(nil, reporting, step.host, req)
+		if got, err := c.encode(nil, step.host, req); err != nil || string(got) != string(want) {
 			t.Errorf("%+v: got %q (%v), want %q", step, got, err, want)
 		}
 	}

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -67,7 +65,7 @@ type Client struct {
 	pool      pool
 	names     *Names
 	connector *connector // nil if every dial needs its own goroutine
-	readers   sync.Pool  // *bufio.Reader
+	workers   workers
 	lastPing  atomic.Pointer[pingHeaders]
 }
 
@@ -84,7 +82,6 @@ func NewClient(cfg ClientConfig) *Client {
 			overtime: map[*setUp]bool{},
 		},
 	}
-	c.readers.New = func() any { return bufio.NewReader(nil) }
 	if cfg.MaxOpen > 0 {
 		c.pool.permits = semaphore.NewWeighted(int64(cfg.MaxOpen))
 	} else if cfg.Dial == nil {
@@ -116,17 +113,17 @@ func (c *Client) CloseIdle() { c.pool.close(false) }
 const harmlessBody = 1 << 10
 
 // decode reads an answer's JSON.
-func decode(r *response, to any) error {
+func decode[B any](r *response, to *B) error {
 	if len(r.body) > harmlessBody {
-		size, err := wire.Measure(r.body, to)
+		size, err := wire.Measure(r.body, (*B)(nil))
 		if err != nil {
 			return fmt.Errorf("%w (%w)", errNoAgent, err)
 		}
-		if status, ok := to.(*wire.StatusBody); ok {
+		if status, ok := any(to).(*wire.StatusBody); ok {
 			status.Nodes = make([]wire.NodeStatus, 0, size.Nodes) // growing it would take three times the memory
 		}
 	}
-	if err := json.Unmarshal(r.body, to); err != nil {
+	if err := json.UnmarshalOf(r.body, to); err != nil {
 		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
 			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(typeErr.Field),
 				awa.CleanText(typeErr.Value))
@@ -310,9 +307,10 @@ func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	stream := &streamConn{conn, bufio.NewReader(conn)}
+	buf := takeBuffers(conn) // the stream keeps them
+	stream := &streamConn{conn, buf.answers.br}
 	req := request{path: wire.PathRaft, method: methodPost, raftTo: uid, bound: RaftBound()}
-	usable, err := c.exchange(ctx, conn, stream.r, addr, req, func(r *response) error {
+	usable, err := c.exchange(ctx, conn, buf, addr, req, func(r *response) error {
 		if !strings.EqualFold(r.value("Upgrade"), wire.RaftProtocol) {
 			return errors.New("it switches to another protocol")
 		}

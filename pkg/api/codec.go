@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"are-we-alive/pkg/awa"
 )
@@ -36,18 +36,13 @@ func invalidAnswer(why error) error {
 	return fmt.Errorf("%w: %s", errNoAgent, awa.CleanText(why.Error()))
 }
 
-// response is an answer that was read whole.
+// response is an answer that was read whole. It is valid until its answerReader reads again.
 type response struct {
 	status  int
-	headers []header
+	headers []byte // as they were sent, each followed by "\n"
 	body    []byte
 	last    bool // the connection serves no further request
 }
-
-type header struct{ name, value string }
-
-// usualHeaders is the number of headers in an agent's answer to a ping, with one to spare.
-const usualHeaders = 5
 
 // value returns a header, or "".
 func (r *response) value(name string) string {
@@ -57,23 +52,34 @@ func (r *response) value(name string) string {
 
 // lookUp returns a header, and reports whether there is one. The values of a repeated header are joined by commas.
 func (r *response) lookUp(name string) (value string, ok bool) {
-	for _, h := range r.headers {
-		if len(h.name) != len(name) || !strings.EqualFold(h.name, name) {
+	for line := range bytes.Lines(r.headers) {
+		isNamed := len(line) > len(name) && line[len(name)] == ':' && bytes.EqualFold(line[:len(name)], []byte(name))
+		if !isNamed {
 			continue
 		}
 		if ok {
 			value += ","
 		}
-		value += h.value
+		value += string(bytes.Trim(line[len(name)+1:], " \t\n"))
 		ok = true
 	}
 	return value, ok
 }
 
-// readResponse reads an answer of up to most bytes. If the status is not want and the body exceeds MaxRefusal, it drops
-// the body.
-func readResponse(br *bufio.Reader, most, want int) (*response, error) {
-	in := &answerReader{br: br, left: MaxHead}
+// answerReader reads answers, and reuses its memory for each. Its methods return errTooLarge at most one buffer beyond
+// the limit.
+type answerReader struct {
+	br       *bufio.Reader
+	left     int // bytes until the limit
+	line     []byte
+	body     bytes.Buffer
+	response response
+}
+
+// read reads an answer of up to most bytes. If the status is not want and the body exceeds MaxRefusal, it drops the body.
+func (in *answerReader) read(most, want int) (*response, error) {
+	in.left = MaxHead
+	in.body.Reset()
 	r, err := in.readHead()
 	for err == nil && r.status < statusOK && r.status != statusSwitching { // a proxy may send such answers first
 		r, err = in.readHead()
@@ -106,74 +112,72 @@ func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 	return r, nil
 }
 
-// answerReader reads one answer. Its methods return errTooLarge at most one buffer beyond the limit.
-type answerReader struct {
-	br   *bufio.Reader
-	left int // bytes until the limit
-	body bytes.Buffer
-}
-
 func (in *answerReader) readHead() (*response, error) {
 	line, err := in.readLine()
 	if err != nil {
 		return nil, err
 	}
-	version, rest, _ := strings.Cut(line, " ")
-	code, _, _ := strings.Cut(rest, " ")
-	status, err := strconv.ParseUint(code, 10, 16)
+	version, rest, _ := bytes.Cut(line, []byte(" "))
+	code, _, _ := bytes.Cut(rest, []byte(" "))
+	status, err := strconv.ParseUint(string(code), 10, 16)
 	validStatus := err == nil && len(code) == 3 && status >= 100
-	validVersion := version == "HTTP/1.1" || version == "HTTP/1.0"
+	isHTTP10 := string(version) == "HTTP/1.0"
+	validVersion := isHTTP10 || string(version) == "HTTP/1.1"
 	if !validStatus || !validVersion {
 		return nil, malformed("its first line")
 	}
-	r := &response{status: int(status), headers: make([]header, 0, usualHeaders), last: version == "HTTP/1.0"}
+	r := &in.response
+	*r = response{status: int(status), headers: r.headers[:0], last: isHTTP10}
 	for {
 		line, err := in.readLine()
-		if err != nil || line == "" {
+		if err != nil || len(line) == 0 {
 			return r, err
 		}
-		name, value, ok := strings.Cut(line, ":")
-		if !ok || name == "" || strings.ContainsFunc(name, notToken) {
+		name, _, ok := bytes.Cut(line, []byte(":"))
+		if !ok || len(name) == 0 || slices.ContainsFunc(name, notToken) {
 			return nil, malformed("a header")
 		}
-		r.headers = append(r.headers, header{name: name, value: strings.Trim(value, " \t")})
+		r.headers = append(r.headers, line...)
+		r.headers = append(r.headers, '\n')
 	}
 }
 
-// notToken reports whether r is invalid in a header name (RFC 9110, 5.6.2).
-func notToken(r rune) bool {
-	if unicode.IsLetter(r) {
-		return r > unicode.MaxASCII
+// notToken reports whether c is invalid in a header name (RFC 9110, 5.6.2).
+func notToken(c byte) bool {
+	switch c {
+	case '"', '(', ')', ',', '/', ':', ';', '<', '=', '>', '?', '@', '[', '\\', ']', '{', '}':
+		return true
 	}
-	return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
+	return c <= ' ' || c > '~'
 }
 
-// readLine returns a line without its line break.
-func (in *answerReader) readLine() (line string, err error) {
+// readLine returns a line without its line break. It is valid until the next call.
+func (in *answerReader) readLine() (line []byte, err error) {
+	in.line = in.line[:0]
 	for {
 		var part []byte
 		part, err = in.br.ReadSlice('\n')
-		line += string(part)
+		in.line = append(in.line, part...)
 		in.left -= len(part)
-		if in.left < 0 || len(line) > MaxLine {
-			return "", errTooLarge
+		if in.left < 0 || len(in.line) > MaxLine {
+			return nil, errTooLarge
 		}
 		if err != bufio.ErrBufferFull {
 			break
 		}
 	}
-	line, endsWithCRLF := strings.CutSuffix(line, "\r\n")
+	line, endsWithCRLF := bytes.CutSuffix(in.line, []byte("\r\n"))
 	if err != nil {
 		return line, err
 	}
-	if !endsWithCRLF || strings.ContainsFunc(line, isControl) {
+	if !endsWithCRLF || slices.ContainsFunc(line, isControl) {
 		return line, malformed("a line of its head")
 	}
 	return line, nil
 }
 
-// isControl reports whether r is an ASCII control character other than a tab.
-func isControl(r rune) bool { return r != '\t' && (r < ' ' || r == 0x7f) }
+// isControl reports whether c is an ASCII control character other than a tab.
+func isControl(c byte) bool { return c != '\t' && (c < ' ' || c == 0x7f) }
 
 // readBody reads what belongs to the answer (RFC 9112, section 6.3).
 func (in *answerReader) readBody(r *response) error {
@@ -216,7 +220,7 @@ func (in *answerReader) readChunks() error {
 		if err != nil {
 			return err
 		}
-		size, _, _ := strings.Cut(line, ";")
+		size, _, _ := strings.Cut(string(line), ";")
 		before := in.body.Len()
 		if err := in.readBytes(size, 16); err != nil {
 			return err
@@ -229,7 +233,7 @@ func (in *answerReader) readChunks() error {
 		if err != nil {
 			return err
 		}
-		if rest != "" {
+		if len(rest) > 0 {
 			return malformed("a chunk")
 		}
 	}
@@ -239,7 +243,7 @@ func (in *answerReader) readChunks() error {
 func (in *answerReader) skipTrailer() error {
 	for {
 		line, err := in.readLine()
-		if err != nil || line == "" {
+		if err != nil || len(line) == 0 {
 			return err
 		}
 	}

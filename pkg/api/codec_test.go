@@ -49,6 +49,10 @@ var wellFormed = map[string]struct {
 		status: 200, body: "hi"},
 }
 
+func readResponse(br *bufio.Reader, most, want int) (*response, error) {
+	return (&answerReader{br: br}).read(most, want)
+}
+
 func TestReadResponse(t *testing.T) {
 	for name, test := range wellFormed {
 		t.Run(name, func(t *testing.T) {
@@ -175,14 +179,14 @@ func TestClient_requests(t *testing.T) {
 				"awa-raft/1\r\nContent-Length: 0\r\n\r\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sent, err := NewClient(ClientConfig{Caller: test.caller}).encode("h:1", test.req)
+			sent, err := NewClient(ClientConfig{Caller: test.caller}).encode(nil, "h:1", test.req)
 			if err != nil || string(sent) != test.raw {
 				t.Errorf("%q, %v\nwant\n%q", sent, err, test.raw)
 			}
 		})
 	}
 	t.Run("nothing can be smuggled into a header", func(t *testing.T) {
-		_, err := NewClient(ClientConfig{}).encode("h:1", request{path: wire.PathPing, key: "k\r\nX: y"})
+		_, err := NewClient(ClientConfig{}).encode(nil, "h:1", request{path: wire.PathChanges, key: "k\r\nX: y"})
 		if !errors.Is(err, awa.ErrBadInput) {
 			t.Error(err)
 		}

@@ -107,16 +107,7 @@ func (noAnswer) Is(target error) bool { return target == context.DeadlineExceede
 // bindContext makes reads and writes on c fail when ctx ends. release undoes that, and reports whether c is still
 // usable.
 func bindContext(ctx context.Context, c net.Conn) (release func() bool) {
-	if at, ok := ctx.Deadline(); ok {
-		c.SetDeadline(at)
-	}
-	stop := context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
-	return func() bool {
-		if !stop() {
-			return false
-		}
-		return c.SetDeadline(time.Time{}) == nil
-	}
+	return context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
 }
 
 // streamConn is a connection whose first bytes were read into a buffer.

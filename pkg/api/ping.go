@@ -17,80 +17,87 @@ import (
 // If ctx times out while a new connection is making progress, Ping fails, but the set-up continues for up to 10 s, and
 // the next call can use the connection. In that case the error wraps an awa.Overtime.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	return c.ping(ctx, addr, request{fresh: fresh})
+	return c.ping(ctx, addr, pingOptions{fresh: fresh}, newConn{})
 }
 
 // StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
 // goroutine. Connecting to an IP address needs no waiting goroutine, unless MaxOpen is set.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
-	c.startPing(ctx, addr, request{fresh: fresh}, done)
+	c.startPing(ctx, addr, pingOptions{fresh: fresh}, done)
+}
+
+// pingOptions say which connection a ping uses, and what it measures.
+type pingOptions struct {
+	fresh  bool
+	report awa.LossReport // see StartSample, also for sample
+	sample func(lost bool)
+}
+
+// newConn is a connection that was opened for a ping. It is zero if there is none yet.
+type newConn struct {
+	conn   net.Conn
+	dialed time.Time // when its dial began
 }
 
 // startPing is the part that StartPing and StartSample share.
-func (c *Client) startPing(ctx context.Context, addr string, req request, done func(awa.Self, error)) {
+func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, done func(awa.Self, error)) {
 	c.pool.reserve(1)
-	req.dialed = time.Now()
-	ping := func(conn net.Conn, err error) {
-		var self awa.Self
-		if err == nil {
-			req.conn = conn
-			req.fresh = req.fresh || conn != nil
-			self, err = c.ping(ctx, addr, req)
-		} else {
-			err = connectError(err, addr)
-		}
+	finish := func(self awa.Self, err error) {
 		c.pool.reserve(-1)
 		done(self, err)
 	}
-	usePooled := !req.fresh && c.pool.has(addr)
-	if usePooled {
-		go func() {
-			growStack()
-			ping(nil, nil)
-		}()
-		return
-	}
-	started := c.connector.start(ctx, addr, ping)
-	if !started {
-		go ping(nil, nil)
-	}
-}
-
-// growStack grows a new goroutine's stack in one step, while there is little to copy. Otherwise the stack of a ping
-// doubles several times, deep in its calls.
-//
-//go:noinline
-func growStack() {
-	var frame [10 << 10]byte
-	retain(frame[:])
-}
-
-// retain stops the compiler from removing a variable.
-//
-//go:noinline
-func retain([]byte) {}
-
-// ping sends a ping. req says only which connection to use, and what to measure.
-func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
-	var body wire.PingBody
-	req.path = wire.PathPing
-	req.bound = PingBound()
-	req.answer = &body.Status
-	err := c.call(ctx, addr, req, func(r *response) error {
-		err := decode(r, &body)
-		if err != nil || body.Status.UID == "" {
-			self, ok := c.parseOriginal(r.body)
-			if !ok {
-				return cmp.Or(err, errNoAgent)
+	usePooled := !opts.fresh && c.pool.has(addr)
+	if !usePooled {
+		dialed := time.Now()
+		started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
+			if err != nil {
+				finish(awa.Self{}, connectError(err, addr))
+				return
 			}
-			body.Status = self
+			finish(c.ping(ctx, addr, opts, newConn{conn, dialed}))
+		})
+		if started {
+			return
 		}
-		return body.Status.Check()
-	})
+	}
+	c.workers.start(func() { finish(c.ping(ctx, addr, opts, newConn{})) })
+}
+
+// ping sends a ping, over opened if that is not zero.
+func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened newConn) (self awa.Self, err error) {
+	ctx, cancel := withMaxTime(ctx)
+	defer cancel()
+	req := request{
+		path:   wire.PathPing,
+		bound:  PingBound(),
+		fresh:  opts.fresh || opened.conn != nil,
+		round:  c.pool.round.Load(),
+		report: opts.report,
+		sample: opts.sample,
+	}
+	isFinal, err := c.callPooled(ctx, addr, req, func(r *response) error { return c.readPing(r, &self) })
+	if !isFinal {
+		self, err = c.pingOnNewConn(ctx, addr, req, opened)
+	}
 	if err != nil {
 		return awa.Self{}, pingError(err)
 	}
-	return body.Status, nil
+	return self, nil
+}
+
+// readPing stores the answer to a ping in self.
+func (c *Client) readPing(r *response, self *awa.Self) error {
+	var body wire.PingBody
+	err := decode(r, &body)
+	if err != nil || body.Status.UID == "" {
+		original, ok := c.parseOriginal(r.body)
+		if !ok {
+			return cmp.Or(err, errNoAgent)
+		}
+		body.Status = original
+	}
+	*self = body.Status
+	return self.Check()
 }
 
 // parseOriginal parses a ping answer from the original program, which works only without a key. That program reports state

@@ -17,7 +17,7 @@ const dsackTime = time.Second
 // was lost. That needs Linux 4.19, and selective acknowledgments at both ends.
 func (c *Client) StartSample(ctx context.Context, addr string, report awa.LossReport, sample func(lost bool),
 	done func(awa.Self, error)) {
-	c.startPing(ctx, addr, request{report: report, sample: sample}, done)
+	c.startPing(ctx, addr, pingOptions{report: report, sample: sample}, done)
 }
 
 // tcpCounts are the kernel's counters for a connection.

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"time"
 
@@ -22,7 +21,7 @@ const maxStep = 5 * time.Second
 type setUp struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	answer *awa.Self // valid when done is closed, like err
+	answer awa.Self // valid when done is closed, like err
 	err    error
 
 	mu      sync.Mutex
@@ -32,52 +31,50 @@ type setUp struct {
 	timer   *time.Timer   // ends the overtime; nil before it
 }
 
-// pingOnNewConn is the part of call that sends a ping over a new connection, with send. If the ping goes into overtime, its
-// error wraps an overtime.
-func (c *Client) pingOnNewConn(ctx context.Context, addr string, req request,
-	send func(context.Context, net.Conn) error) error {
+// pingOnNewConn sends a ping over a new connection. If the ping goes into overtime, its error wraps an overtime.
+func (c *Client) pingOnNewConn(ctx context.Context, addr string, req request, opened newConn) (awa.Self, error) {
 	began := time.Now()
-	conn := req.conn
-	stepBegan := req.dialed
+	conn := opened.conn
+	stepBegan := opened.dialed
 	var waited time.Duration
 	if conn == nil {
 		var err error
 		conn, waited, err = c.open(ctx, addr, toAgent)
 		if err != nil {
-			return blameShortage(err, waited, began)
+			return awa.Self{}, blameShortage(err, waited, began)
 		}
 		stepBegan = began.Add(waited)
 	}
 	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s := &setUp{cancel: cancel, done: make(chan struct{}), answer: req.answer, began: stepBegan}
+	s := &setUp{cancel: cancel, done: make(chan struct{}), began: stepBegan}
 	s.advance(awa.StageTLS)
 	go func() {
 		secured, _, err := c.dial(detached, addr, "", conn)
 		if err == nil {
 			s.advance(awa.StageReply)
-			err = send(detached, secured)
+			err = c.callOn(detached, secured, addr, req, sampling{}, func(r *response) error { return c.readPing(r, &s.answer) })
 		}
 		s.finish(err)
 		c.pool.endOvertime(s)
 	}()
 	select {
 	case <-s.done:
-		return s.err
+		return s.answer, s.err
 	case <-ctx.Done():
 	}
 	timedOut := ctx.Err() == context.DeadlineExceeded
 	if timedOut {
 		continues := c.pool.beginOvertime(s)
 		if continues {
-			return blameShortage(s.timeout(overtime{s}), waited, began)
+			return awa.Self{}, blameShortage(s.timeout(overtime{s}), waited, began)
 		}
 	}
 	cancel()
 	<-s.done
 	if timedOut {
-		return blameShortage(s.result(), waited, began)
+		return s.answer, blameShortage(s.result(), waited, began)
 	}
-	return s.err
+	return s.answer, s.err
 }
 
 // advance records that a step is complete, and that the next one begins.
@@ -157,5 +154,5 @@ func (o overtime) Await(ctx context.Context) (awa.Self, error) {
 	if err := o.setUp.result(); err != nil {
 		return awa.Self{}, pingError(err)
 	}
-	return *o.setUp.answer, nil
+	return o.setUp.answer, nil
 }

@@ -67,14 +67,13 @@ func TestServer_shortage(t *testing.T) {
 
 func newcomer() awa.Caller { return awa.Caller{UID: "u"} }
 
-// closedLate is a connection that appears closed as soon as the answer has been read.
-type closedLate struct{ net.Conn }
+// closing is a connection whose other end announces that it will close it.
+type closing struct{ net.Conn }
 
-func (c closedLate) SetDeadline(at time.Time) error {
-	if at.IsZero() {
-		return net.ErrClosed
-	}
-	return c.Conn.SetDeadline(at)
+func (c closing) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	answer := strings.Replace(string(p[:n]), "Connection: Upgrade", "Connection: close", 1)
+	return copy(p, answer), err
 }
 
 // If a Raft stream is closed right after the upgrade, DialRaft returns an error that can be logged.
@@ -82,7 +81,7 @@ func TestServer_raft_closed(t *testing.T) {
 	addr, _ := serve(t, newFake(t), nil)
 	c := api.NewClient(api.ClientConfig{
 		Caller: newcomer,
-		Secure: func(_ context.Context, conn net.Conn, _, _ string) (net.Conn, error) { return closedLate{conn}, nil },
+		Secure: func(_ context.Context, conn net.Conn, _, _ string) (net.Conn, error) { return closing{conn}, nil },
 	})
 	t.Cleanup(c.Close)
 	_, err := c.DialRaft(t.Context(), addr, testUID)
