@@ -49,11 +49,12 @@ func idleLeader(ctx context.Context, b *bench) (err error) {
 		}
 		pids = append(pids, leader.pid())
 	}
+	others := clusters[len(clusters)-1].pids()
 	client.CloseIdle()
 	if err := sleep(ctx, awa.DefaultWatch); err != nil { // until all agents know the last voter
 		return err
 	}
-	rates, err := ratesOf(ctx, append(pids, serf.pids()...), b.idle)
+	rates, err := ratesOf(ctx, slices.Concat(pids, others, serf.pids()), b.idle)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,13 @@ func idleLeader(ctx context.Context, b *bench) (err error) {
 	for s, n := range sizes {
 		b.reportLeaders(n, pair[idleRate](rates[2*s:]))
 	}
-	b.reportSerf(rates[len(pids):])
+	rates = rates[len(pids):]
+	b.reportMedian("today", rates[:len(others)]) // a non-voter: what a leader would cost without Raft
+	if len(rates) == len(others) {
+		b.note("SKIPPED: there is no serf: run test/install-debian.sh serf")
+	} else {
+		b.reportMedian("Serf", rates[len(others):])
+	}
 	b.note("(over %v; a wake-up is a thread's turn on a processor)", b.idle)
 	return nil
 }
@@ -76,18 +83,14 @@ func (b *bench) reportLeaders(agents int, rates pair[idleRate]) {
 	b.bothAtMost(fmt.Sprint(agents, " agents, share of one core"), core, core[released]/2, "%.2f %%")
 }
 
-func (b *bench) reportSerf(rates []idleRate) {
-	if len(rates) == 0 {
-		b.note("SKIPPED: there is no serf: run test/install-debian.sh serf")
-		return
-	}
+func (b *bench) reportMedian(name string, rates []idleRate) {
 	var wakeups, core []float64
 	for _, r := range rates {
 		wakeups = append(wakeups, r.wakeups)
 		core = append(core, r.core)
 	}
-	b.figure(fmt.Sprintf("Serf, median of %d agents, wake-ups a second", len(rates)), fmt.Sprintf("%.0f", median(wakeups)))
-	b.figure(fmt.Sprintf("Serf, median of %d agents, share of one core", len(rates)), fmt.Sprintf("%.2f %%", median(core)))
+	b.figure(fmt.Sprintf("%s, median of %d agents, wake-ups a second", name, len(rates)), fmt.Sprintf("%.0f", median(wakeups)))
+	b.figure(fmt.Sprintf("%s, median of %d agents, share of one core", name, len(rates)), fmt.Sprintf("%.2f %%", median(core)))
 }
 
 // idleCluster is a cluster of awa-agent processes, named by nameOf.
@@ -109,6 +112,13 @@ func (c *idleCluster) start(ctx context.Context, b *bench, v version, n int) err
 		join = "--join=" + c.agents[0].addr
 	}
 	return nil
+}
+
+func (c *idleCluster) pids() (all []int) {
+	for _, a := range c.agents {
+		all = append(all, a.pid())
+	}
+	return all
 }
 
 // awaitLeader returns the leader once all agents are online and the cluster has all its voters.
