@@ -127,6 +127,9 @@ func readTarget(entry json.RawMessage) (Target, error) {
 			return Target{}, err
 		}
 	}
+	if route := t.Routes[0]; !route.Covers(awa.Node{Labels: route.Labels}) {
+		return Target{}, errors.New("covers no node, because except_label leaves out all that label selects")
+	}
 	return t, nil
 }
 
@@ -143,19 +146,22 @@ func (t *Target) readOption(key string, value json.RawMessage) (err error) {
 			err = errors.New("has a resolved that is not true or false")
 		}
 	case "label":
-		t.Routes[0].Labels, err = readLabels(value)
+		t.Routes[0].Labels, err = readLabels(key, value)
+	case "except_label":
+		t.Routes[0].Except, err = readLabels(key, value)
 	case "severity":
 		t.Routes[0].CriticalOnly, err = readSeverity(value)
 	default:
 		if !strings.HasPrefix(key, "#") {
-			err = fmt.Errorf("has the unknown key %q: use url, label, severity, after, repeat and resolved", awa.Clip(key))
+			err = fmt.Errorf("has the unknown key %q: use url, label, except_label, severity, after, repeat and resolved",
+				awa.Clip(key))
 		}
 	}
 	return err
 }
 
-// readLabels reads "KEY=VALUE", or an array of those that must all match.
-func readLabels(value json.RawMessage) (map[string]string, error) {
+// readLabels reads "KEY=VALUE", or an array of those that must all match. option is the entry's key.
+func readLabels(option string, value json.RawMessage) (map[string]string, error) {
 	texts := make([]string, 1)
 	err := json.Unmarshal(value, &texts[0])
 	if err != nil { // not a string, so try an array
@@ -171,6 +177,9 @@ func readLabels(value json.RawMessage) (map[string]string, error) {
 			return nil, fmt.Errorf("has a wrong label: %w", err)
 		}
 		if earlier, ok := labels[key]; ok && earlier != value {
+			if option == "except_label" {
+				return nil, fmt.Errorf("has two values for the label %s in except_label, and no node can have both", key)
+			}
 			return nil, fmt.Errorf("has two values for the label %s: to select either, write one entry for each", key)
 		}
 		labels[key] = value

@@ -11,15 +11,20 @@ import (
 type Route struct {
 	// Labels are those that the node must have, as with check_awa --label. Problems of the whole cluster always match.
 	Labels map[string]string
+	// Except leaves out the nodes that have all of these labels. If it is empty, it leaves out none.
+	Except map[string]string
 	// CriticalOnly leaves out warnings, and news that is not a problem.
 	CriticalOnly bool
 }
 
 // Covers reports whether the route selects problems of n.
-func (r Route) Covers(n awa.Node) bool { return n.HasLabels(r.Labels) }
+func (r Route) Covers(n awa.Node) bool {
+	isLeftOut := len(r.Except) > 0 && n.HasLabels(r.Except)
+	return n.HasLabels(r.Labels) && !isLeftOut
+}
 
 func (r Route) equal(other Route) bool {
-	return r.CriticalOnly == other.CriticalOnly && maps.Equal(r.Labels, other.Labels)
+	return r.CriticalOnly == other.CriticalOnly && maps.Equal(r.Labels, other.Labels) && maps.Equal(r.Except, other.Except)
 }
 
 // Routes select the problems that any of them selects. Without a route, that is all problems.

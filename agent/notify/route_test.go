@@ -38,3 +38,43 @@ func TestRoutes_Select(t *testing.T) {
 		t.Errorf("different options for one URL: got %v", err)
 	}
 }
+
+// An entry with except_label gets exactly the nodes that an entry with the same label leaves out.
+func TestRoutes_exceptLabel(t *testing.T) {
+	for _, label := range []string{`"env=prod"`, `["env=prod", "role=db"]`} {
+		all := targets(t, `[{"url": "ntfy://a/some", "label": `+label+`}, {"url": "ntfy://a/rest", "except_label": `+label+`}]`)
+		some := all[0].Routes
+		rest := all[1].Routes
+		for _, labels := range []map[string]string{nil, {"env": "test"}, {"env": "prod"}, {"env": "prod", "role": "db"}} {
+			n := &awa.Node{Labels: labels}
+			if some.Select(n, awa.SeverityCritical) == rest.Select(n, awa.SeverityCritical) {
+				t.Errorf("%s: a node with %v goes to both URLs or to neither", label, labels)
+			}
+		}
+		if !rest.Select(nil, awa.SeverityWarning) {
+			t.Errorf("%s: a problem of the whole cluster is left out", label)
+		}
+	}
+}
+
+func TestRoutes_labelAndExceptLabel(t *testing.T) {
+	all := targets(t, `[{"url": "ntfy://a/b", "label": "env=prod", "except_label": "role=db"},
+		{"url": "ntfy://a/b", "label": "env=prod", "except_label": "role=db", "severity": "critical"}]`)
+	for role, want := range map[string]bool{"web": true, "db": false} {
+		n := &awa.Node{Labels: map[string]string{"env": "prod", "role": role}}
+		if got := all[0].Routes.Select(n, awa.SeverityCritical); got != want {
+			t.Errorf("role=%s: got %v", role, got)
+		}
+	}
+	for entry, want := range map[string]string{
+		`"except_label": "prod"`:                          "has a wrong label",
+		`"except_label": []`:                              "has a wrong label",
+		`"except_label": ["env=a", "env=b"]`:              "has two values for the label env in except_label",
+		`"except_label": "env=prod", "label": "env=prod"`: "covers no node",
+	} {
+		err := new(notify.Config).UnmarshalText([]byte(`{"url": "ntfy://a/b", ` + entry + `}`))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", entry, err, want)
+		}
+	}
+}
