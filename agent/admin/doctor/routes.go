@@ -17,10 +17,17 @@ func Coverage(r notify.Route, nodes []awa.Node) string {
 	if r.CriticalOnly {
 		severity = ", CRITICAL only"
 	}
-	if len(r.Labels) == 0 {
+	var conditions []string
+	if len(r.Labels) > 0 {
+		conditions = append(conditions, "with "+labelsText(r.Labels))
+	}
+	if len(r.Except) > 0 {
+		conditions = append(conditions, "without "+labelsText(r.Except))
+	}
+	if len(conditions) == 0 {
 		return "Covers all nodes" + severity
 	}
-	filter := " with " + labelsText(r.Labels) + severity
+	filter := " " + strings.Join(conditions, ", but ") + severity
 	var covered []string
 	for _, n := range nodes {
 		if r.Covers(n) {
@@ -40,20 +47,26 @@ func Coverage(r notify.Route, nodes []awa.Node) string {
 func routes(_ context.Context, e *exam) (found []Finding) {
 	for _, t := range e.Targets {
 		for _, r := range t.Routes {
-			if len(r.Labels) == 0 {
-				continue
-			}
-			nodes := e.list().nodes
-			if len(nodes) == 0 || slices.ContainsFunc(nodes, r.Covers) {
-				continue
-			}
-			text := "No node has the " + verb(len(r.Labels), "label ", "labels ") + labelsText(r.Labels) +
-				", so an entry of notify for " + t.URL.String() + " covers no node"
-			found = append(found, Warning(text, "Correct the entry in "+e.configName()+", or label the nodes. "+
-				"This shows their labels", "awa-agent node list")...)
+			found = append(found, unusedLabels(e, t, r.Labels, "covers no node")...)
+			found = append(found, unusedLabels(e, t, r.Except, "leaves out no node")...)
 		}
 	}
 	return found
+}
+
+// unusedLabels warns if no node has all of the labels. effect is what that means for the target's entry.
+func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect string) []Finding {
+	if len(labels) == 0 {
+		return nil
+	}
+	nodes := e.list().nodes
+	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.HasLabels(labels) }) {
+		return nil
+	}
+	text := "No node has the " + verb(len(labels), "label ", "labels ") + labelsText(labels) +
+		", so an entry of notify for " + t.URL.String() + " " + effect
+	return Warning(text, "Correct the entry in "+e.configName()+", or label the nodes. "+
+		"This shows their labels", "awa-agent node list")
 }
 
 // labelsText returns labels as "env=prod and role=db".

@@ -25,6 +25,10 @@ func TestCoverage(t *testing.T) {
 		"Covers 0 nodes with env=prod":    {notify.Route{Labels: prod}, nodes[40:]},
 		"Covers 40 nodes with env=prod, CRITICAL only: web1, web2, web3 and 37 more": {
 			notify.Route{Labels: prod, CriticalOnly: true}, nodes},
+		"Covers nodes without env=prod":         {notify.Route{Except: prod}, nil},
+		"Covers 1 node without env=prod: web41": {notify.Route{Except: prod}, nodes[:41]},
+		"Covers nodes with env=prod, but without role=db": {
+			notify.Route{Labels: prod, Except: map[string]string{"role": "db"}}, nil},
 	} {
 		if got := Coverage(test.route, test.nodes); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -40,6 +44,9 @@ func TestLook_routes(t *testing.T) {
 		`"env=prod"`:              "",
 		`"env=prd"`:               "No node has the label env=prd, so an entry of notify for ntfy://a.example/… covers no",
 		`["env=prod", "role=db"]`: "No node has the labels env=prod and role=db,",
+
+		`"env=prod", "except_label": "role=db"`: "",
+		`"env=prod", "except_label": "role=bd"`: "No node has the label role=bd, so an entry of notify for ntfy://a.example/… leaves",
 	} {
 		var c notify.Config
 		testaid.NoError(t, c.UnmarshalText([]byte(`{"url": "ntfy://a.example/ops", "label": `+label+`}`)))
