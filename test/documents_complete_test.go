@@ -3,8 +3,12 @@ package test
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
@@ -27,6 +31,40 @@ func TestDocuments_noCommitHashes(t *testing.T) {
 			if strings.ContainsAny(word, "abcdef") { // not a number
 				t.Errorf("%s names the commit %s: move the fact to the upgrade table of docs/RELEASE.md", file, word)
 			}
+		}
+	}
+}
+
+// TestDocuments_causes checks that docs/troubleshooting.md explains every cause of the diagnosis, and no other.
+func TestDocuments_causes(t *testing.T) {
+	t.Parallel()
+	page := fileText(t, "../docs/troubleshooting.md")
+	known := diagnosis.Causes()
+	explained := map[diagnosis.Cause]bool{}
+	for section := range strings.SplitSeq(page, "\n### ") {
+		text, rest, found := strings.Cut(section, "\nCause in JSON: ")
+		if !found {
+			continue
+		}
+		line, _, _ := strings.Cut(rest, "\n")
+		if strings.Count(text, ".\n") < 2 {
+			t.Errorf("the section for %s needs two sentences: what it means, and what to do", line)
+		}
+		for name := range strings.SplitSeq(line, ", ") {
+			cause := diagnosis.Cause(strings.Trim(name, "`"))
+			explained[cause] = true
+			if !slices.Contains(known, cause) {
+				t.Errorf("the diagnosis has no cause %s", cause)
+			}
+		}
+	}
+	for _, cause := range known {
+		if slices.Contains(awa.HealthCodes(), awa.HealthCode(cause)) {
+			if link := "(health-codes.md#" + anchorOf(string(cause)) + ")"; !strings.Contains(page, link) {
+				t.Errorf("docs/troubleshooting.md has no link %s: add it to the last table", link)
+			}
+		} else if !explained[cause] {
+			t.Errorf("no section of docs/troubleshooting.md ends with \"Cause in JSON: `%s`\"", cause)
 		}
 	}
 }
