@@ -297,11 +297,15 @@ func TestHealth_everywhere(t *testing.T) {
 	for _, code := range awa.HealthCodes() {
 		state := strings.ToUpper(string(code.Severity())) + ". "
 		if code == awa.SetAside {
-			state = fmt.Sprintf("WARNING for %.0f hours, then OK.", diagnosis.SetAsideWarningPeriod.Hours())
+			state = fmt.Sprintf("WARNING for %.0f h, then OK.", diagnosis.SetAsideWarningPeriod.Hours())
 		}
 		want := "\n## " + string(code) + "\n\n" + state
 		if !strings.Contains(document, want) {
 			t.Errorf("docs/health-codes.md has no section that begins with %q", want)
+		}
+		row := fmt.Sprintf("\n| [`%s`](#%s) | %s | ", code, anchorOf(string(code)), strings.TrimRight(state, ". "))
+		if !strings.Contains(document, row) {
+			t.Errorf("the summary table of docs/health-codes.md has no row that begins with %q", row)
 		}
 		if want := "          code: " + string(code) + "\n"; !strings.Contains(rules, want) {
 			t.Errorf("no alert has the label %q", want)
