@@ -13,9 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/alecthomas/kong"
-
-	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
@@ -27,9 +24,7 @@ var update = flag.Bool("update", false, "write the man pages and completions aga
 
 // The man pages and the completions match the command line.
 func TestManual(t *testing.T) {
-	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, valueType string) {
-		return config.Key(f), config.KeyType(f)
-	}}
+	p := manual.Program{App: newParser().Model}
 	if err := manual.Files(p, filepath.Join("..", "..", "packaging"), *update, "awa-agent.8",
 		"cluster_info.json.5", "awa-http.7"); err != nil {
 		t.Error(err)

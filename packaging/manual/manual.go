@@ -1,6 +1,6 @@
 // Package manual generates the two programs' man pages and shell completions from their command
-// lines. The prose is in each page's .in file. Commands, flags, environment variables and
-// configuration keys come from kong's model.
+// lines. The prose is in each page's .in file. Commands, flags and environment variables
+// come from kong's model.
 //
 // Only tests use this package. The tests of agent and check compare its output with the files in
 // packaging/man and packaging/completions, which the packages install. So every flag is documented,
@@ -30,17 +30,14 @@ type Program struct {
 	App *kong.Application
 	// Values lists the allowed values by flag name, for flags without a kong enum.
 	Values map[string][]string
-	// Key returns a flag's key in the configuration file, "" for none, and what it may hold: "a string". Only a page that
-	// lists the keys needs it.
-	Key func(*kong.Flag) (name, holds string)
 }
 
 // shells are those that get a completion script.
 var shells = [...]string{"bash", "zsh", "fish"}
 
 // Files compares the pages and the program's completions with the files
-// man/PAGE and completions/PROGRAM.SHELL in a directory, and the table of keys with that in
-// ../docs/configuration.md; the error names those that differ. With update it writes them instead.
+// man/PAGE and completions/PROGRAM.SHELL in a directory. The error names those that differ.
+// With update it writes them instead.
 func Files(p Program, dir string, update bool, pages ...string) error {
 	texts := map[string]string{}
 	var err error
@@ -51,12 +48,6 @@ func Files(p Program, dir string, update bool, pages ...string) error {
 	}
 	for _, shell := range shells {
 		if texts[filepath.Join(dir, "completions", p.App.Name+"."+shell)], err = p.Completion(shell); err != nil {
-			return err
-		}
-	}
-	if p.Key != nil {
-		path := filepath.Join(dir, "..", "docs", "configuration.md")
-		if texts[path], err = p.withKeys(path); err != nil {
 			return err
 		}
 	}
@@ -82,7 +73,6 @@ func Files(p Program, dir string, update bool, pages ...string) error {
 //	{{commands}}       each command with its arguments and own options
 //	{{options}}        the options that several commands share
 //	{{environment}}    the variables, and which options they stand for
-//	{{keys "run"}}     the keys of the configuration file, for a command's options
 //	{{document "a.md"}}      a document, whose headings become sections (.Sh)
 //	{{part "a.md" "Title"}}  sections of one, or all, as parts of a section (.Ss)
 //
@@ -101,7 +91,6 @@ func (p Program) Page(name, docs string) (string, error) {
 		"commands":    func() string { return sections(commands) },
 		"options":     func() string { return options(commands) },
 		"environment": func() string { return environment(commands) },
-		"keys":        func(path string) (string, error) { return p.keys(commands, path) },
 		"document":    func(name string) (string, error) { return put("Sh", name, nil) },
 		"part":        func(name string, sections ...string) (string, error) { return put("Ss", name, sections) },
 	})
@@ -221,27 +210,3 @@ func placeholder(f *kong.Flag) string {
 
 // argName returns the placeholder for an argument.
 func argName(v *kong.Value) string { return strings.ToUpper(v.Name) }
-
-// keys lists the keys of the configuration file for the flags of a command:
-// its own, and not --config, because the file can't name itself.
-func (p Program) keys(commands []command, path string) (string, error) {
-	flags, err := p.keyFlags(commands, path)
-	var items []item
-	for _, f := range flags {
-		name, holds := p.Key(f)
-		items = append(items, item{"Li " + name + ` No \(em ` + holds, f.Help})
-	}
-	return list(items), err
-}
-
-// keyFlags returns the flags of a command that can be set in the configuration file.
-func (p Program) keyFlags(commands []command, path string) ([]*kong.Flag, error) {
-	i := slices.IndexFunc(commands, func(c command) bool { return c.path == path })
-	if i < 0 || p.Key == nil {
-		return nil, fmt.Errorf("there is no command %q, or nothing known of its keys", path)
-	}
-	return slices.DeleteFunc(slices.Clone(commands[i].flags), func(f *kong.Flag) bool {
-		name, _ := p.Key(f)
-		return name == ""
-	}), nil
-}

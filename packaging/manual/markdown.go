@@ -127,31 +127,6 @@ func (d *Document) lines(n ast.Node) string {
 	return b.String()
 }
 
-// withKeys returns a document with its table of configuration keys regenerated from the command
-// line.
-func (p Program) withKeys(path string) (string, error) {
-	const begin, end = "<!-- keys of run, by make manual -->\n", "<!-- end -->"
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	before, rest, found := strings.Cut(string(b), begin)
-	_, after, ended := strings.Cut(rest, end)
-	if !found || !ended {
-		return "", fmt.Errorf("%s has no place for the keys", path)
-	}
-	flags, err := p.keyFlags(p.leaves(), "run")
-	if err != nil {
-		return "", err
-	}
-	table := "\n| key | value | |\n|---|---|---|\n"
-	for _, f := range flags {
-		name, holds := p.Key(f)
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", name, holds, strings.ReplaceAll(f.Help, "|", `\|`))
-	}
-	return before + begin + table + "\n" + end + after, nil
-}
-
 // page converts a document to mdoc(7), without its title. If level 2 sections are named, it
 // converts only those, and omits the heading of a single one. head is the macro for level 2
 // headings: Sh or Ss.
