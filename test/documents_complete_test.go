@@ -1,6 +1,7 @@
 package test
 
 import (
+	"os/exec"
 	"path"
 	"regexp"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/program"
 )
 
 // TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
@@ -67,4 +69,28 @@ func TestDocuments_causes(t *testing.T) {
 			t.Errorf("no section of docs/troubleshooting.md ends with \"Cause in JSON: `%s`\"", cause)
 		}
 	}
+}
+
+// TestDocuments_cron runs the cron line of docs/compared.md as cron would: in sh, with a short PATH and no terminal.
+func TestDocuments_cron(t *testing.T) {
+	t.Parallel()
+	line := documents(t)["docs/compared.md"].CodeOf("Recurring maintenance")[0]
+	// Cron would end the command at a %.
+	entry := regexp.MustCompile(`^(?:[\d*]+ ){5}root /usr/bin/awa-agent ([^%\n]+)\n$`).FindStringSubmatch(line)
+	if entry == nil {
+		t.Fatalf("%q is not a line for /etc/cron.d with a full path and without %%", line)
+	}
+	a := newCluster(t, 1).agents[0]
+	a.mustRun("node add db1 127.0.0.2 --label role=database")
+	a.mustRun("node add db2 127.0.0.3 --label role=database")
+	a.awaitOutput("check_awa", "AWA CRITICAL")
+
+	cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", `"$0" `+entry[1], program.Path("awa-agent"))
+	cmd.Dir = t.TempDir()
+	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + cmd.Dir, "AWA_AGENT=" + a.Addr(), "AWA_KEY_FILE=" + a.key}
+	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 { // cron mails any output
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	a.wantOutput("check_awa", "AWA OK", "maintenance=2;")
+	a.mustRun("node list", "weekly backup")
 }
