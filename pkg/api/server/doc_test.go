@@ -27,7 +27,7 @@ func TestDocument_http(t *testing.T) {
 			t.Errorf("docs/http-api.md does not say %q", want)
 		}
 	}
-	_, among, _ := strings.Cut(document, "\n## Calls of agents among themselves\n")
+	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
 	for _, r := range routes() {
 		call := r.method + " " + r.path
 		if r.role == awa.RoleMember && strings.Contains(among, "| `"+call+"` |") {
@@ -57,17 +57,17 @@ func TestDocument_http(t *testing.T) {
 		t.Helper()
 		mustContain("| " + what + " | " + fmt.Sprint(bound...) + " |")
 	}
-	row("a request's head", maxHeader, " bytes")
+	row("the request line and headers", maxHeader, " bytes")
 	row("a request's body", maxBody, " bytes")
-	row("a handshake, and a whole request", readTimeout)
-	row("the time between two requests of a connection", idleTimeout)
-	row("the same with the cluster's key, or in a cluster without a key", memberIdleTimeout)
-	row("connections that have shown no key yet", all[stranger])
+	row("a handshake, and a whole request", readTimeout.Seconds(), " s")
+	row("an idle connection", idleTimeout.Minutes(), " min")
+	row("an idle connection with the cluster key, or in a cluster without a key", memberIdleTimeout.Minutes(), " min")
+	row("connections that haven't shown a key yet", all[stranger])
 	row("connections with a check key", all[awa.RoleCheck])
-	row("connections with the cluster's key", all[awa.RoleMember])
-	row("a reader who reads nothing", writeTimeout)
+	row("connections with the cluster key", all[awa.RoleMember])
+	row("a client that stops reading", writeTimeout.Seconds(), " s")
 	row("connections to the `--web` port", maxWebConns)
-	mustContain(fmt.Sprintf("at most %d of them, within `within_ms` and at most %v", maxProbe, probeTimeout))
+	mustContain(fmt.Sprintf("at most %d of them, within `within_ms` and at most %v s", maxProbe, probeTimeout.Seconds()))
 	mustContain(fmt.Sprintf("The body has at most %d bytes of data.", awa.MaxData))
 	mustContain(fmt.Sprintf("An answer holds at most %d;", maxEvents))
 }
