@@ -116,7 +116,7 @@ func parse(args []string) (cfg config, help string, err error) {
 		err = kctx.PrintUsage(false)
 		return config{}, out.String(), err
 	case f.Version:
-		return config{}, "check_awa v" + awa.Version + " (are-we-alive)\n", nil
+		return config{}, "check_awa v" + awa.BuildVersion() + " (are-we-alive)\n", nil
 	}
 	given := len(f.Host) > 0
 	f.Host = slices.DeleteFunc(splitNames(f.Host), func(host string) bool { return host == "" })

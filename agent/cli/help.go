@@ -11,7 +11,7 @@ import (
 func vars() kong.Vars {
 	const dataDir = " (" + awa.DataDir + ")."
 	return kong.Vars{
-		"version":  "awa-agent " + awa.Version,
+		"version":  "awa-agent " + awa.BuildVersion(),
 		"key_file": awa.ClusterKeyFile,
 
 		"help_agent":        "Agent to ask; with several, the first that answers. Default: check.json, or this server's agent.",
