@@ -21,7 +21,7 @@ func (t *table) advise(r Result) {
 		if len(r.findings) > 1 && advice.On == "" {
 			subjects = safe(cmp.Or(f.Label, words.Names(f.names(), maxNames))) + ": "
 		}
-		t.addSentence("", subjects+adviceText(advice))
+		t.addSentence("", subjects+t.adviceText(r, advice))
 		if f.Note != "" {
 			t.addSentence("", safe(f.Note))
 		}
@@ -46,7 +46,7 @@ func (t *table) conditions(r Result, wanted func(finding) bool) {
 			same = append(filter(same, isOwn), r.group(filter(same, isOther))...)
 		}
 		for _, f := range same {
-			t.condition(f)
+			t.condition(r, f)
 		}
 	}
 }
@@ -62,10 +62,10 @@ func (t *table) derivedCodes(all []finding) {
 }
 
 // condition adds one health code: "DISK_FULL on n4: the disk of n4 is full. Free disk space".
-func (t *table) condition(f finding) {
+func (t *table) condition(r Result, f finding) {
 	text := f.codeAndAgents() + ": " + safe(cmp.Or(f.Why(), f.Headline()))
 	if advice := f.Advice(); advice.Do != "" {
-		text += ". " + adviceText(advice)
+		text += ". " + t.adviceText(r, advice)
 	}
 	t.addSentence("", text)
 	if f.Note != "" {
@@ -75,10 +75,14 @@ func (t *table) condition(f finding) {
 
 // adviceText returns an advice for table.addSentence, which keeps each command on one line. It has no final period,
 // because the advice of a released agent may end with a command that is not marked.
-func adviceText(advice awa.Advice) string {
+func (t *table) adviceText(r Result, advice awa.Advice) string {
+	adapts := t.o.OwnCommand != nil && advice.On == r.Status.Agent
 	advice.On = plain(advice.On)
 	var text strings.Builder
 	for _, part := range advice.Parts() {
+		if part.Command && adapts {
+			part.Text = t.o.OwnCommand(part.Text)
+		}
 		harmlessText := printable(harmless.Replace(part.Text))
 		if part.Command {
 			harmlessText = strings.ReplaceAll(harmlessText, " ", noBreak)

@@ -37,6 +37,8 @@ type Options struct {
 	Order    Order
 	// Changed has the ids of the nodes whose rows are marked as new. If it is nil, there is no column for marks.
 	Changed map[uint64]bool
+	// OwnCommand, if set, adapts each command that the table advises for the queried agent's server.
+	OwnCommand func(command string) string
 	// followsPluginLine is set if the table follows a plugin's line.
 	followsPluginLine bool
 }
