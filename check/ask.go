@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
@@ -39,6 +40,11 @@ func (c config) failureResult(errs []error) (r report.Result) {
 		return report.NoAnswer(failed, report.Unknown, now)
 	case all(hasTooManyElements): // the answers were not read
 		return report.NoAnswer(failed, report.Unknown, now)
+	case c.here && !slices.ContainsFunc(errs, awa.IsTimeout) && all(isUnreached):
+		r = report.NoResult(conf.NotRunningHere(c.agents[0]), now)
+		r.Failures = failed
+		r.State = c.noAnswer
+		return r
 	case c.guess != nil && !hasAnswered: // the agent may be running at another address
 		r = report.NoResult(c.guess.Explain(c.agents[0], "-H"), now)
 		r.Failures = failed
@@ -214,6 +220,12 @@ func failures(cfg config, errs []error) []report.Failure {
 		all = append(all, report.Failure{Agent: cfg.agents[i], Err: err})
 	}
 	return all
+}
+
+// isUnreached reports whether no agent with this client's key has answered.
+func isUnreached(err error) bool {
+	_, ok := errors.AsType[*awa.PingError](err)
+	return ok
 }
 
 func hasTooManyElements(err error) bool { return errors.Is(err, api.ErrElements) }

@@ -85,6 +85,7 @@ const (
 type config struct {
 	agents          []string    // host:port, at least one
 	guess           *conf.Guess // set if agents is only a guess
+	here            bool        // agents is the agent of the working directory
 	keyFile         *string     // nil means search keyFiles; "" means no key
 	keyFiles        []string    // default paths, in search order
 	timeout         time.Duration
@@ -195,6 +196,9 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	if err := f.parseAgents(&c, bad); err != nil {
 		return config{}, cmp.Or(bad.err, err)
 	}
+	if c.here {
+		c.options.OwnCommand = commandHere
+	}
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	c.rules, c.selection, err = settings.Parse()
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
@@ -284,6 +288,7 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 	}
 	if f.Port == nil {
 		c.guess = client.Guess
+		c.here = client.Here
 	}
 	c.keyFile = client.KeyFile
 	c.keyFiles = append(conf.CheckKeyFiles(), client.AgentKeyFile)

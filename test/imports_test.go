@@ -31,7 +31,7 @@ var allowed = map[string][]string{
 		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host/command",
 		"agent/list/backoff", "agent/list/store", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
 	},
-	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/trust"},
+	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa"},
 	"agent/cli": {
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",

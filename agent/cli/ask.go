@@ -93,6 +93,8 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 			return answer, err
 		case len(found.Agents) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
+		case found.Here && system.HerePID() == 0:
+			return none, errors.New(conf.NotRunningHere(addr))
 		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
 			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
 		case found.Guess != nil:
@@ -149,4 +151,13 @@ func (f askFlags) status(ctx context.Context, cached bool) (awa.ClusterStatus, e
 	return ask(ctx, f, awa.RoleCheck, func(ctx context.Context, c *api.Client, addr string) (awa.ClusterStatus, error) {
 		return c.ClusterStatus(ctx, addr, cached)
 	})
+}
+
+// advised returns a command line as the user can paste it. The programs of an agent that runs in the working directory
+// are often not in PATH.
+func advised(line string) string {
+	if conf.HasHere() {
+		return conf.Pastable(line)
+	}
+	return line
 }

@@ -77,7 +77,7 @@ func findingsText(found []doctor.Finding, keyDenied bool) string {
 			lines = append(lines, wrap(indent, indent, f.Remedy+".")...)
 		}
 		for _, line := range f.Commands {
-			lines = append(lines, indent+"  "+line)
+			lines = append(lines, indent+"  "+advised(line))
 		}
 	}
 	if keyDenied {

@@ -23,6 +23,8 @@ func vars() kong.Vars {
 		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the host name.",
 		"help_set_web": "Serve the status page and metrics, without a key: on 127.0.0.1, or :" + awa.DefaultWebPort.String() +
 			" for all addresses. This sets web in the configuration.",
+		"help_here": "Without root or systemd: keep all files in this directory, and start an agent on 127.0.0.1 in the " +
+			"background. Commands that you run in this directory use that agent.",
 		"help_since": "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
 		"help_availability": "Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its " +
 			"planned and unplanned downtime.",

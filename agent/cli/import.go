@@ -67,7 +67,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if err := c.apply(ctx, steps, terminalOrDiscard(std.err)); err != nil {
 		return err
 	}
-	return printf(std.out, "Made %s. Next: check_awa\n", changes)
+	return printf(std.out, "Made %s. Next: %s\n", changes, advised("check_awa"))
 }
 
 // readFile reads the list, and prints why it can't be read.

@@ -3,15 +3,18 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"are-we-alive/agent/admin/setup"
+	"are-we-alive/pkg/conf"
 )
 
 // initCmd is awa-agent init.
 type initCmd struct {
-	MyHost   string `placeholder:"HOST" help:"${help_set_my_host}"`
+	MyHost   string `placeholder:"HOST" xor:"host" help:"${help_set_my_host}"`
 	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
-	ShowJoin bool   `xor:"web" help:"Only print the line that other servers join with."`
+	ShowJoin bool   `xor:"web,join" help:"Only print the line that other servers join with."`
+	Here     bool   `xor:"host,join" help:"${help_here}"`
 }
 
 // Help returns the long description for --help.
@@ -27,8 +30,12 @@ func (c *initCmd) Run(ctx context.Context, std streams) error {
 }
 
 func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
+	if c.Here {
+		return c.runHere(ctx, s)
+	}
 	if !s.Root {
-		return usageError{errors.New("awa-agent init needs root: run it with sudo: sudo awa-agent init")}
+		return usageError{fmt.Errorf("awa-agent init needs root: run it with sudo: sudo %s init\n%s",
+			conf.Program("awa-agent"), withoutRoot())}
 	}
 	if err := s.Read(c.MyHost); err != nil {
 		return usageError{err}
@@ -48,6 +55,22 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		return usageError{err}
 	}
 	return err
+}
+
+// runHere sets up and starts the agent of the working directory.
+func (c *initCmd) runHere(ctx context.Context, s *setup.Server) error {
+	if err := s.ReadHere(); err != nil {
+		return usageError{err}
+	}
+	if err := s.SetWeb(c.Web); err != nil {
+		return usageError{err}
+	}
+	return s.InitHere(ctx)
+}
+
+// withoutRoot returns the sentence for a user who can't run init or join.
+func withoutRoot() string {
+	return "To watch servers from this directory without root, run: " + conf.StartHere()
 }
 
 // thisServer returns the server that init and join set up.

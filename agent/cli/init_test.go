@@ -48,6 +48,7 @@ func TestInit_bare(t *testing.T) {
 	out := b.mustRun("", &initCmd{MyHost: "web1.example"})
 	wants := []string{"Added my_host and first to the configuration: DIR/cluster_info.json\n" +
 		"No systemd runs here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
+		": awa-agent init --here\n",
 		"\nawa-agent join web1.example:" + port + " awa1"}
 	for _, want := range wants {
 		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {
@@ -59,7 +60,8 @@ func TestInit_bare(t *testing.T) {
 		t.Errorf("the configuration is %s, want %s (%v)", text, want, err)
 	}
 	b.user = true
-	if _, err := b.run("", &initCmd{}); err == nil || !strings.HasSuffix(err.Error(), ": sudo awa-agent init") {
+	if _, err := b.run("", &initCmd{}); err == nil || !strings.Contains(err.Error(), ": sudo awa-agent init\n") ||
+		!strings.HasSuffix(err.Error(), ": awa-agent init --here") {
 		t.Errorf("a normal user gets %v", err)
 	}
 }

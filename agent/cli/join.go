@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/admin/setup"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
 
@@ -73,7 +74,8 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 		return "", nil, err
 	}
 	if !root { // suggest "-", because sudo logs all arguments
-		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo awa-agent join %s -", c.Host)
+		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -\n%s",
+			conf.Program("awa-agent"), c.Host, withoutRoot())
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {

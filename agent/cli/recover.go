@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/admin/recovery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // recoverCmd is awa-agent recover.
@@ -57,9 +58,13 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 		others = "No other agent answers. If only this server is cut off, fix the network before you start its agent.\n"
 		next = "If they are all lost"
 	}
+	start := "systemctl start awa-agent"
+	if conf.HasHere() && c.DataDir == conf.HereDir {
+		start = conf.StartHere()
+	}
 	_, err = fmt.Fprintf(std.out, "Recovered the node list (%s) up to change %d. This server is now the only "+
-		"voter.\n%s%s: systemctl start awa-agent\n"+
+		"voter.\n%s%s: %s\n"+
 		"Then reinstall the lost servers, or remove their nodes: see awa-agent node remove --help\n",
-		done.History, done.State, others, next)
+		done.History, done.State, others, next, start)
 	return err
 }

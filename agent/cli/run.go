@@ -18,11 +18,13 @@ import (
 	"golang.org/x/term"
 
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // runCmd is awa-agent run.
@@ -35,6 +37,13 @@ type runCmd struct {
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
+	if conf.IsHere(c.File.Path) {
+		lock, err := system.LockHere()
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
+	}
 	// Scripts must not inherit CAP_NET_RAW. Local checks get it explicitly, and so does the agent when it restarts.
 	ambient, err := host.ClearAmbient()
 	if err != nil {
@@ -123,6 +132,14 @@ func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daem
 		err = usageError{err}
 	}
 	return d, err
+}
+
+// restartCommand returns the command that restarts this agent.
+func (c *runCmd) restartCommand() string {
+	if conf.IsHere(c.File.Path) {
+		return system.RestartHere(os.Getpid())
+	}
+	return "systemctl restart awa-agent"
 }
 
 // isTerminal reports whether in is a terminal.

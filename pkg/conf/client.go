@@ -21,6 +21,7 @@ import (
 type Client struct {
 	Agents  []string // for ParseAgents, at least one
 	Local   bool     // Agents is the local agent, at the address from its configuration
+	Here    bool     // Agents is the agent of the working directory; see IsHere
 	KeyFile *string  // nil if none is named; "" means no key
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
@@ -31,7 +32,13 @@ type Client struct {
 // FindClient returns the agents and the key file from the command line. What is missing there comes from the user's
 // check.json, or otherwise the system-wide one. The default is the local agent, as configured. Only a bad check.json
 // causes an error.
+//
+// If no agent is named and the working directory has its own, FindClient returns that agent and its key. Those of
+// check.json and /etc belong to another cluster.
 func FindClient(agents []string, keyFile *string) (c Client, err error) {
+	if len(agents) == 0 && HasHere() {
+		return hereAgent(keyFile)
+	}
 	if len(agents) == 0 || keyFile == nil {
 		path := awa.CheckConfigFile
 		if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {
@@ -47,6 +54,17 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 	}
 	c.KeyFile = cmp.Or(keyFile, c.KeyFile)
 	return c, err
+}
+
+// hereAgent returns the Client for the agent of the working directory. It never guesses an address.
+func hereAgent(keyFile *string) (Client, error) {
+	if _, _, err := ReadAgent(""); err != nil {
+		return Client{}, err
+	}
+	c := localAgent()
+	c.Here = true
+	c.KeyFile = cmp.Or(keyFile, new(c.AgentKeyFile))
+	return c, nil
 }
 
 // setAgents replaces the local agent with agents that the user has named.

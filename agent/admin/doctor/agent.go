@@ -11,8 +11,10 @@ import (
 	"strings"
 	"syscall"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
 
@@ -88,6 +90,8 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 			"sudo awa-agent doctor")
 	case errors.Is(l.err, syscall.ECONNREFUSED):
 		return e.down(ctx)
+	case e.Here && system.HerePID() == 0:
+		return Fault("The agent is not running, and another program has port "+port, "Start it on a free port", e.start()...)
 	case errors.Is(l.err, errKeyless):
 		return e.then("reload", Fault("The agent was started without a key, so other agents refuse it",
 			"Have it read the key file"))
@@ -193,6 +197,9 @@ func (e *exam) down(ctx context.Context) []Finding {
 	if e.unit().ours {
 		return Fault(text, "Start it. If it ends again, journalctl -u awa-agent says why", e.start()...)
 	}
+	if e.Here {
+		return Fault(text, "Start it. If it ends again, "+conf.HereLogFile+" says why", e.start()...)
+	}
 	return Fault(text, "Start it", e.start()...)
 }
 
@@ -201,6 +208,8 @@ func (e *exam) start(commands ...string) []string {
 	switch {
 	case e.unit().ours:
 		return append(commands, "systemctl restart awa-agent")
+	case e.Here:
+		return append(commands, system.HereCommand(system.Restart))
 	case e.ConfigFile != "":
 		return append(commands, "awa-agent run --config "+command.Quote(e.ConfigFile))
 	}

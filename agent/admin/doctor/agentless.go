@@ -3,8 +3,10 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // pingPermission reports an agent that may not send pings. That is a fault only if it has ping nodes to watch.
@@ -23,10 +25,24 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 		return Fine("The agent can't send pings, but has no ping node to watch")
 	}
 	text := "The agent isn't permitted to send pings, so it can't check " + names(unchecked)
+	if e.Here {
+		return Fault(text, "Only root can permit that (net.ipv4.ping_group_range). Without root, use a TCP port, such as 22",
+			watchByPort(unchecked))
+	}
 	if e.unit().ours && !e.LacksNetRaw {
 		return e.then("restart", Fault(text, "Give the service CAP_NET_RAW", grantCapability()...))
 	}
 	return e.then("restart", Fault(text, "As root, allow ping sockets", openPingRange(e.User.GID)...))
+}
+
+// watchByPort returns the command that turns ping nodes into nodes that are watched by the port of ssh.
+func watchByPort(nodes []awa.Node) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, awa.ShellWord(n.Name))
+	}
+	return fmt.Sprintf(`for n in %s; do %s node set "$n" --tcp --port 22; done`, strings.Join(all, " "),
+		conf.Program("awa-agent"))
 }
 
 // grantCapability returns the commands that let the service send pings. The drop-in's name sorts last, to override

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"syscall"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -154,6 +155,10 @@ func (e *exam) onlyHere(unshared []Channel) []Finding {
 func (e *exam) reload(found []Finding) []Finding {
 	if e.unit().ours {
 		return e.then("reload", found)
+	}
+	if e.Here {
+		found[0].Commands = append(found[0].Commands, system.HereCommand(system.Reload))
+		return found
 	}
 	found[0].Remedy += ": send it SIGHUP, as systemctl reload awa-agent does for the service"
 	return found

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
-	"slices"
+	"syscall"
 	"time"
 
 	"are-we-alive/agent/admin/system"
@@ -87,11 +88,22 @@ func notSetUp() []Finding {
 		"awa-agent init")
 }
 
-// hasUnit reports whether the systemd unit is installed.
-func hasUnit() bool {
-	return slices.ContainsFunc([]string{"/etc", "/usr/local/lib", "/lib", "/usr/lib"}, func(dir string) bool {
-		return system.Exists(dir + "/systemd/system/awa-agent.service")
-	})
+// nothingHere is the finding for a user without root on a server that has no trace of an agent.
+func nothingHere() []Finding {
+	return Fault("No agent is set up on this server or in this directory",
+		"Change to the directory of your agent, or start one here", conf.StartHere())
+}
+
+// hasNoAgent reports whether nothing suggests that an agent was ever set up or started with these settings.
+func hasNoAgent(s Server) bool {
+	if s.ConfigFile != "" || s.KeyFile != "" || s.DataDir != awa.DataDir || exists(s.DataDir) {
+		return false
+	}
+	conn, err := net.DialTimeout("tcp", s.Addr, oneCall)
+	if err == nil {
+		conn.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // unreadableConfig is the finding for a configuration that can't be read.

@@ -38,6 +38,7 @@ func Describe(loaded *config.Config) Server {
 	}
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusalFindings reports errors
 	s.Addr = localAddr(c)
+	s.Here = conf.IsHere(s.ConfigFile)
 	if system.HasSystemd() {
 		s.Run = runTool
 		s.LacksNetRaw = initLacksNetRaw()

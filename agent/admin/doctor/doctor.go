@@ -79,6 +79,9 @@ type Server struct {
 	Broken     bool                       // the agent rejects the file
 	Denied     bool                       // this user can't read the file, so Addr is a guess
 
+	// Here is set for the agent of the working directory, which has no service and whose user may not have root.
+	Here bool
+
 	KeyFile  string // "" for none
 	Insecure bool
 	DataDir  string

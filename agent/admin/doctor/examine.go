@@ -42,12 +42,17 @@ func Examine(ctx context.Context, opts Options) Report {
 	testMessages := make(chan []Finding, 1)
 	report := Report{TestMessages: testMessages}
 	loaded, readErr := config.Load(opts.ConfigFile)
-	if loaded.File.Path == "" && system.HasSystemd() && hasUnit() {
+	if loaded.File.Path == "" && system.HasService() {
 		testMessages <- nil
 		report.Findings = notSetUp()
 		return report
 	}
 	s := Describe(loaded)
+	if os.Geteuid() != 0 && hasNoAgent(s) {
+		testMessages <- nil
+		report.Findings = nothingHere()
+		return report
+	}
 	s.Began = began
 	if readErr != nil {
 		report.Findings = unreadableConfig(loaded.File.Path, readErr)

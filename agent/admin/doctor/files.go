@@ -117,6 +117,8 @@ func (e *exam) copyKey(text string, commands ...string) []Finding {
 	case i >= 0:
 		return e.then(readKey, Fault(text, "Copy the key of the cluster from another server",
 			append(commands, "scp "+sshHost(all[i].node.Host)+":"+path+" "+path)...))
+	case e.Here: // init makes the missing key
+		return e.then(readKey, Fault(text, "Make a new key", commands...))
 	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
 		return e.then(readKey, Fault(text, "Make the key of this new cluster",
 			append(commands, "awa-agent key new "+path)...))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -13,12 +14,14 @@ import (
 )
 
 // then completes the remedy of a fault with the step that applies it: systemctl with verb if the agent is a service,
-// and otherwise a restart by hand.
+// a restart for the agent of the working directory, and otherwise a restart by hand.
 func (e *exam) then(verb string, found []Finding) []Finding {
 	f := &found[0]
 	switch {
 	case e.unit().ours:
 		f.Commands = append(f.Commands, "systemctl "+verb+" awa-agent")
+	case e.Here:
+		f.Commands = append(f.Commands, system.HereCommand(system.Restart))
 	case f.Remedy != restartIt:
 		f.Remedy += ", then restart the agent"
 	}

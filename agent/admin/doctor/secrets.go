@@ -23,6 +23,9 @@ func OpenSecrets(path string, c daemon.Config) string {
 		return ""
 	}
 	file := command.Quote(path)
+	if conf.IsHere(path) {
+		return "chmod 600 " + file
+	}
 	fix := "chmod 640 " + file
 	if _, err := user.LookupGroup(config.ServiceUser); err == nil {
 		fix = "chgrp " + config.ServiceUser + " " + file + " && " + fix

@@ -30,6 +30,9 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	didKey := "Kept"
 	if s.keys == nil {
 		owner, _ := user.Lookup(config.ServiceUser) // nil without the package
+		if s.isPrivate {
+			owner = nil
+		}
 		// Unlike Rename, Link never overwrites.
 		if err := InstallKey(s.KeyFile, keys, owner, os.Link); err != nil {
 			return false, err
@@ -62,7 +65,7 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 			text = insert(text, fmt.Sprintf("%q: %s", want.key, want.value))
 		}
 		changed = true
-		if err := replaceConfig(s.ConfigFile, text); err != nil {
+		if err := s.replaceConfig(text); err != nil {
 			return changed, err
 		}
 	}
@@ -134,8 +137,9 @@ func InstallKey(path string, keys []trust.Key, owner *user.User, place func(from
 	return errors.Join(place(temp, path), syncDirOf(path))
 }
 
-// replaceConfig atomically replaces a configuration file, keeping its owner and mode.
-func replaceConfig(path string, text []byte) error {
+// replaceConfig atomically replaces the configuration file, keeping its owner and mode.
+func (s *Server) replaceConfig(text []byte) error {
+	path := s.ConfigFile
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -145,6 +149,9 @@ func replaceConfig(path string, text []byte) error {
 	}
 	defer os.Remove(temp.Name())
 	mode := fs.FileMode(0o644)
+	if s.isPrivate {
+		mode = 0o600
+	}
 	if info, err := os.Stat(path); err == nil {
 		mode = info.Mode().Perm()
 		owner := info.Sys().(*syscall.Stat_t)

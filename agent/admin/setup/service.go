@@ -17,6 +17,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/diagnosis"
 )
 
@@ -34,8 +35,9 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) e
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
-			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
-				command.Quote(s.ConfigFile), next)
+			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n"+
+				"To try it out in the background instead, with its files in this directory: %s\n%s\n",
+				command.Quote(s.ConfigFile), conf.StartHere(), next)
 			return err
 		}
 		if awaitsPage {

@@ -3,6 +3,8 @@
 //
 // It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
 // interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster.
+//
+// For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
 
 import (
@@ -24,7 +26,8 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// Server is the server to set up. Call Read and SetWeb first, then Init, Join or JoinLine.
+// Server is the server to set up. Call Read and SetWeb first, then Init, Join or JoinLine. Before
+// InitHere, call ReadHere in place of Read.
 type Server struct {
 	// ConfigFile is the agent's configuration. Read replaces KeyFile and DataDir if that file sets them.
 	ConfigFile, KeyFile, DataDir string
@@ -51,6 +54,7 @@ type Server struct {
 	localAddr string    // HOST:PORT at which this server reaches its agent
 	wanted    []setting // what write adds, unless the configuration has the key
 	web       string    // the value of --web, or ""
+	isPrivate bool      // new files are for this user alone, and not for the service
 }
 
 // ThisServer returns the server that this process runs on. The caller sets Doctor and Printf.

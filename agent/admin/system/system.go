@@ -1,10 +1,11 @@
 // Package system has what set-up, doctor and the other commands all need on this server: whether systemd runs, the ids
-// of a user, and a client for the keys that they have found.
+// of a user, a client for the keys that they have found, and the process of an agent that runs in the working directory.
 package system
 
 import (
 	"os"
 	"os/user"
+	"slices"
 	"strconv"
 
 	"are-we-alive/pkg/api"
@@ -14,6 +15,13 @@ import (
 
 // HasSystemd reports whether systemd runs, as sd_booted(3) does.
 func HasSystemd() bool { return Exists("/run/systemd/system") }
+
+// HasService reports whether systemd runs and has the agent's unit.
+func HasService() bool {
+	return HasSystemd() && slices.ContainsFunc([]string{"/etc", "/usr/local/lib", "/lib", "/usr/lib"}, func(dir string) bool {
+		return Exists(dir + "/systemd/system/awa-agent.service")
+	})
+}
 
 // Exists reports whether this user can see a file at path.
 func Exists(path string) bool {

@@ -1,0 +1,62 @@
+package conf
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// The files of an agent that awa-agent init --here has set up, relative to the directory of its configuration. Relative
+// paths keep a moved or copied directory from using the files of the original.
+const (
+	HereDir      = "awa-data"
+	HereKeyFile  = HereDir + "/cluster.key"
+	HereLogFile  = HereDir + "/agent.log"
+	HereLockFile = HereDir + "/agent.lock"
+)
+
+// ShowHereLog is the command that shows the end of HereLogFile.
+const ShowHereLog = "tail -n 20 " + HereLogFile
+
+// IsHere reports whether configFile is the configuration that awa-agent init --here wrote in the working directory. It
+// doesn't read the file, so that a mistake in it never sends a command to another agent of this server.
+func IsHere(configFile string) bool {
+	return filepath.Clean(configFile) == awa.ConfigName && exists(HereDir)
+}
+
+// HasHere reports whether the working directory has an agent of its own.
+func HasHere() bool {
+	path, _, _ := ReadAgent("") // the path is set even if the file is broken
+	return IsHere(path)
+}
+
+// StartHere returns the command that sets up and starts the agent of the working directory.
+func StartHere() string { return Program("awa-agent") + " init --here" }
+
+// NotRunningHere returns the sentence for a working directory whose agent doesn't answer at addr.
+func NotRunningHere(addr string) string {
+	return "the agent of this directory doesn't answer at " + addr + ". To start it, run: " + StartHere()
+}
+
+// Program returns the shell word that runs awa-agent or check_awa. If this program was called by a path outside PATH, as
+// in a checkout or an unpacked archive, that is the path of the program beside it.
+func Program(name string) string {
+	dir, _ := filepath.Split(os.Args[0])
+	isInPath := slices.Contains(filepath.SplitList(os.Getenv("PATH")), filepath.Clean(dir))
+	if dir == "" || isInPath || !exists(dir+name) {
+		return name
+	}
+	return awa.ShellWord(dir + name)
+}
+
+// Pastable returns a command line with Program in place of a leading awa-agent or check_awa.
+func Pastable(line string) string {
+	name, _, _ := strings.Cut(line, " ")
+	if name != "awa-agent" && name != "check_awa" {
+		return line
+	}
+	return Program(name) + line[len(name):]
+}
