@@ -53,7 +53,7 @@ func (r reloading) Reload() error {
 	}
 	if changed := strings.Join(r.cmd.NeedsRestart(now), ", "); changed != "" {
 		r.log.Warn("the configuration has changed and needs a restart", "changed", changed,
-			"remedy", "systemctl restart awa-agent")
+			"remedy", r.cmd.restartCommand())
 		err = errors.Join(err, errors.New("changed, needs a restart: "+changed))
 	}
 	return err
