@@ -132,7 +132,7 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	}
 	code := exitOK
 	exited := false
-	parsed, err := newParser(
+	parser := newParser(
 		kong.Writers(std.out, std.err),
 		kong.Exit(func(n int) {
 			code = n
@@ -140,12 +140,13 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 		}),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std, end),
-	).Parse(args)
+	)
+	parsed, err := parser.Parse(args)
 	if exited { // --help, --version
 		return code
 	}
 	if err != nil {
-		err = usageError{fmt.Errorf("%w (see awa-agent --help)", err)}
+		err = usageError{withHint(err, parser.Model.Node, args)}
 	} else {
 		err = parsed.Run()
 	}

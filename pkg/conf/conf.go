@@ -95,6 +95,11 @@ func UnsetEmpty() {
 // Nearest returns the word in known of which key is probably a misspelling, or "".
 func Nearest(key string, known []string) string {
 	const maxTypos = 2 // with more typos it is a different word
+	return NearestWithin(key, known, maxTypos)
+}
+
+// NearestWithin is like Nearest, for at most maxTypos typos.
+func NearestWithin(key string, known []string, maxTypos int) string {
 	for typos := range maxTypos + 1 {
 		for _, word := range known {
 			if isNear(strings.ToLower(key), word, typos) {

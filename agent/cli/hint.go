@@ -1,0 +1,238 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/agent/admin/setup"
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+)
+
+// synonym maps the words of other programs to one command of ours, or to a verb for the agent's process.
+type synonym struct {
+	words   string // separated by spaces
+	purpose string
+	command string
+	verb    system.Verb
+}
+
+// synonyms are the words that users of Consul, Serf, docker and systemctl try. A subcommand without its group and a
+// misspelled word need no row.
+var synonyms = []synonym{
+	{words: "status check health info ping check_awa", purpose: "see which nodes are alive", command: "check_awa"},
+	{words: "watch top", purpose: "watch the nodes", command: "check_awa --watch"},
+	{words: "version -v -version", purpose: "see the version", command: "awa-agent --version"},
+	{words: "ls ps nodes members hosts peers show get inspect", command: "awa-agent node list"},
+	{words: "create register", command: "awa-agent node add"},
+	{words: "update edit rename label tags", command: "awa-agent node set"},
+	{words: "rm del delete deregister leave force-leave", command: "awa-agent node remove"},
+	{words: "maintenance silence mute downtime drain", command: "awa-agent node maintain"},
+	{words: "keygen generate create", command: "awa-agent key new"},
+	{words: "agent serve server daemon", command: "awa-agent run"},
+	{words: "setup install bootstrap", command: "awa-agent init"},
+	{words: "validate configtest config debug diagnose", command: "awa-agent doctor"},
+	{words: "snapshot save export dump", purpose: "see how to save the node list", command: "awa-agent backup --help"},
+	{words: "history", command: "awa-agent events"},
+	{words: "start up", purpose: "start the agent", verb: system.Start},
+	{words: "stop down shutdown kill", purpose: "stop the agent", verb: system.Stop},
+	{words: "restart", purpose: "restart the agent", verb: system.Restart},
+	{words: "reload", purpose: "reload the agent", verb: system.Reload},
+	{words: "logs log monitor", purpose: "read the agent's log", verb: system.ShowLog},
+}
+
+// hint is the answer to a word that is not a command. Nothing runs its command.
+type hint struct {
+	typed   string // up to the unknown word
+	purpose string // "" if the command speaks for itself
+	command string // "" if purpose says why there is none
+}
+
+// Error implements error.
+func (h hint) Error() string {
+	text := fmt.Sprintf("%q is not a command. ", h.typed)
+	switch {
+	case h.command == "":
+		return text + h.purpose
+	case h.purpose == "":
+		return text + "Did you mean: " + conf.Pastable(h.command)
+	}
+	return text + "To " + h.purpose + ", run: " + conf.Pastable(h.command)
+}
+
+// withHint returns the error for a command line that the parser has refused with err.
+func withHint(err error, root *kong.Node, args []string) error {
+	if h, ok := hintFor(root, args); ok {
+		return h
+	}
+	return fmt.Errorf("%w (see awa-agent --help)", err)
+}
+
+// hintFor returns the hint for a command line, and whether it has an unknown word whose meaning can be guessed.
+func hintFor(root *kong.Node, args []string) (hint, bool) {
+	group, known := descend(root, args)
+	if known == len(args) || group.Leaf() {
+		return hint{}, false
+	}
+	word := strings.ToLower(args[known])
+	rest := args[known+1:]
+	h := hint{typed: strings.Join(args[:known+1], " ")}
+	if word == "help" {
+		h.purpose = "see the help"
+		h.command = helpCommand(group, rest)
+		return h, true
+	}
+	meant, ok := guess(word, meaningsIn(group, root))
+	if !ok || !meant.fits(group) {
+		return hint{}, false
+	}
+	if meant.verb != "" {
+		h.purpose, h.command = control(meant, thisSetUp())
+		return h, true
+	}
+	h.purpose = meant.purpose
+	h.command = meant.command
+	if h.purpose == "" {
+		h.command = withArguments(meant.command, rest)
+	}
+	return h, true
+}
+
+// descend returns the command that the first words name, and the number of those words.
+func descend(from *kong.Node, words []string) (command *kong.Node, count int) {
+	for _, word := range words {
+		i := slices.IndexFunc(from.Children, func(c *kong.Node) bool { return c.Name == word })
+		if i < 0 {
+			break
+		}
+		from = from.Children[i]
+		count++
+	}
+	return from, count
+}
+
+// helpCommand returns the command that shows the help for the topic in words.
+func helpCommand(group *kong.Node, words []string) string {
+	topic, _ := descend(group, words)
+	return topic.FullPath() + " --help"
+}
+
+// meaningsIn returns what a word after group can mean, the most likely first.
+func meaningsIn(group, root *kong.Node) []synonym {
+	all := slices.Concat(commandsOf(group.Children), synonyms, commandsOf(root.Children), commandsOf(root.Leaves(true)))
+	fitting := slices.DeleteFunc(slices.Clone(all), func(s synonym) bool { return !s.fits(group) })
+	return append(fitting, all...) // so that a known word is never taken for a typo
+}
+
+// fits reports whether s makes sense after group: key rm is not about a node, and node stop is not about this server.
+func (s synonym) fits(group *kong.Node) bool {
+	switch {
+	case group.Parent == nil:
+		return true
+	case group.Name == "node" || group.Name == "cluster":
+		return s.verb == ""
+	}
+	return strings.HasPrefix(s.command, group.FullPath()+" ")
+}
+
+// commandsOf returns each command as a synonym of its own name.
+func commandsOf(commands []*kong.Node) (all []synonym) {
+	for _, c := range commands {
+		all = append(all, synonym{words: c.Name, command: c.FullPath()})
+	}
+	return all
+}
+
+const (
+	// minGuess is how many letters a word needs to be completed, and for each typo. Shorter words resemble too many.
+	minGuess = 3
+	maxTypos = 2
+)
+
+// guess returns the first meaning that has word, or else a word that begins with it, or else one of which it is a typo.
+func guess(word string, meanings []synonym) (synonym, bool) {
+	var known []string
+	byWord := map[string]synonym{}
+	for _, m := range meanings {
+		for _, w := range strings.Fields(m.words) {
+			if _, isTaken := byWord[w]; !isTaken {
+				byWord[w] = m
+				known = append(known, w)
+			}
+		}
+	}
+	if m, ok := byWord[word]; ok || len(word) < minGuess || word[0] == '-' {
+		return m, ok
+	}
+	if i := slices.IndexFunc(known, func(w string) bool { return strings.HasPrefix(w, word) }); i >= 0 {
+		return byWord[known[i]], true
+	}
+	m, ok := byWord[conf.NearestWithin(word, known, min(maxTypos, len(word)/minGuess))]
+	return m, ok
+}
+
+// withArguments returns command with the rest of the typed line. If they don't fit together, or the rest may have a
+// secret, it returns the command that shows the help.
+func withArguments(command string, rest []string) string {
+	words := strings.Fields(command)[1:]
+	hasSecret := slices.ContainsFunc(rest, func(arg string) bool { return setup.IsToken(arg) || strings.Contains(arg, "://") })
+	// The parser lets these two pass without nodes, because --label can select them.
+	lacksNodes := len(rest) == 0 && slices.Contains([]string{"remove", "maintain"}, words[len(words)-1])
+	if hasSecret || lacksNodes || !isCommandLine(append(words, rest...)) {
+		return command + " --help"
+	}
+	for _, arg := range rest {
+		command += " " + awa.ShellWord(arg)
+	}
+	return command
+}
+
+// isCommandLine reports whether awa-agent accepts args. It runs no command.
+func isCommandLine(args []string) bool {
+	exited := false
+	_, err := newParser(kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) { exited = true })).Parse(args)
+	return err == nil || exited
+}
+
+// setUp says how the agent that this user means is run.
+type setUp struct {
+	here       bool // in the working directory
+	service    bool
+	configured bool // there is a configuration
+	root       bool // this user is root
+}
+
+func thisSetUp() setUp {
+	path, _, _ := conf.ReadAgent("") // the path is set even if the file is broken
+	return setUp{here: conf.IsHere(path), service: system.HasService(), configured: path != "", root: os.Geteuid() == 0}
+}
+
+// control returns the purpose and the command of a hint about the agent's process.
+func control(meant synonym, s setUp) (purpose, command string) {
+	sudo := "sudo "
+	if s.root {
+		sudo = ""
+	}
+	switch {
+	case s.here && system.HereCommand(meant.verb) == "":
+		return "The agent of this directory isn't running", ""
+	case s.here:
+		return meant.purpose, system.HereCommand(meant.verb)
+	case s.service && meant.verb == system.ShowLog:
+		return meant.purpose + " on this server", sudo + "journalctl -u awa-agent -e"
+	case s.service:
+		return meant.purpose + " on this server", sudo + "systemctl " + string(meant.verb) + " awa-agent"
+	case meant.verb == system.Start && s.configured:
+		return meant.purpose, "awa-agent run"
+	case meant.verb == system.Start:
+		return "start an agent in this directory", "awa-agent init --here"
+	}
+	return "No service runs an agent on this server, and this directory has none. " +
+		"awa-agent run logs to standard error, stops at SIGTERM and reloads at SIGHUP", ""
+}

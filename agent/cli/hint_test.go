@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/agent/admin/setup"
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/pkg/trust"
+)
+
+func TestHint(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	token := setup.Token([]trust.Key{trust.NewKey()})
+	const none = "(see awa-agent --help)"
+	tests := map[string]string{ // the typed line, and how the answer ends
+		"status":                 "To see which nodes are alive, run: check_awa",
+		"check":                  ": check_awa",
+		"cluster status":         ": check_awa",
+		"stat":                   ": check_awa",
+		"version":                ": awa-agent --version",
+		"-v":                     ": awa-agent --version",
+		"help":                   ": awa-agent --help",
+		"help node":              ": awa-agent node --help",
+		"help node add db1":      ": awa-agent node add --help",
+		"node help":              ": awa-agent node --help",
+		"node rm db1":            `"node rm" is not a command. Did you mean: awa-agent node remove db1`,
+		"node delete a;b":        ": awa-agent node remove 'a;b'",
+		"node ls -o json":        ": awa-agent node list -o json",
+		"node ls --all":          ": awa-agent node list --help",
+		"list":                   ": awa-agent node list",
+		"nodes":                  ": awa-agent node list",
+		"members":                ": awa-agent node list",
+		"leave":                  ": awa-agent node remove --help",
+		"import hosts":           ": awa-agent node import hosts",
+		"import":                 ": awa-agent node import --help",
+		"maintain db1 --for 2h":  ": awa-agent node maintain db1 --for 2h",
+		"maint db1 --for 2h":     ": awa-agent node maintain db1 --for 2h",
+		"node create db1 db1":    ": awa-agent node add db1 db1",
+		"key create":             ": awa-agent key new",
+		"cluster init":           ": awa-agent init",
+		"docter":                 ": awa-agent doctor",
+		"Doctor":                 ": awa-agent doctor",
+		"ndoe list":              ": awa-agent node list",
+		"node lsit":              ": awa-agent node list",
+		"jion web1 " + token:     ": awa-agent join --help",
+		"rnu --notify-url a://b": ": awa-agent run --help",
+		"nonsense":               none,
+		"x":                      none,
+		"key rm":                 none,
+		"node stop db1":          none,
+		"doctor status":          none,
+		"--verbose":              none,
+	}
+	for line, want := range tests {
+		code, out, errs := runCommand(t, dir, strings.Fields(line)...)
+		if code != exitUsage || out != "" || !strings.HasSuffix(errs, want+"\n") {
+			t.Errorf("%s: exit code %d, %q and %q, want %q", line, code, out, errs, want)
+		}
+	}
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("the hints have made %v", left)
+	}
+}
+
+// awa-agent has every command that a hint can have.
+func TestHint_commandsParse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	root := newParser().Model.Node
+	for _, meaning := range meaningsIn(root, root) {
+		if !strings.HasPrefix(meaning.command, "awa-agent ") {
+			continue
+		}
+		args := strings.Fields(meaning.command)[1:]
+		command, known := descend(root, args)
+		for _, arg := range args[known:] {
+			isFlag := func(f *kong.Flag) bool { return "--"+f.Name == arg }
+			if !slices.ContainsFunc(slices.Concat(command.AllFlags(false)...), isFlag) {
+				t.Errorf("%s: %s is neither a command nor a flag", meaning.command, arg)
+			}
+		}
+	}
+}
+
+func TestControl(t *testing.T) {
+	t.Chdir(t.TempDir())
+	tests := []struct {
+		verb  system.Verb
+		setUp setUp
+		want  string
+	}{
+		{system.Restart, setUp{service: true, root: true}, "systemctl restart awa-agent"},
+		{system.Stop, setUp{service: true}, "sudo systemctl stop awa-agent"},
+		{system.ShowLog, setUp{service: true, root: true}, "journalctl -u awa-agent -e"},
+		{system.Start, setUp{configured: true}, "awa-agent run"},
+		{system.Start, setUp{}, "awa-agent init --here"},
+		{system.Stop, setUp{configured: true}, ""},
+		{system.Restart, setUp{here: true, service: true}, "awa-agent init --here"},
+		{system.Stop, setUp{here: true, service: true}, ""},
+		{system.ShowLog, setUp{here: true, service: true}, "tail -n 20 awa-data/agent.log"},
+	}
+	for _, test := range tests {
+		if _, got := control(synonym{verb: test.verb}, test.setUp); got != test.want {
+			t.Errorf("%s with %+v: got %q, want %q", test.verb, test.setUp, got, test.want)
+		}
+	}
+}
