@@ -48,7 +48,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	cfg, help, err := parse(args)
 	switch {
 	case err != nil:
-		return p.refuse(err.Error() + " (see check_awa -h)")
+		return p.refuse(withHint(err, args))
 	case help != "":
 		p.write([]byte(help))
 		return report.Unknown.ExitCode() // as the monitoring plugins do

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"unicode"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+)
+
+// The words that are not host names when they stand alone, besides the names of the flags.
+var (
+	statusWords = []string{"status", "check", "health", "list", "ls", "nodes", "members"}
+	agentWords  = []string{"init", "join", "run", "key", "node", "cluster", "changes", "events", "notify", "backup",
+		"restore", "doctor", "recover", "import", "start", "stop", "restart", "logs"}
+)
+
+// withHint returns the text of a mistake on the command line, with the way to correct it.
+func withHint(err error, args []string) string {
+	if !parses(args) {
+		if hint := hintFor(args); hint != "" {
+			return err.Error() + ". " + hint
+		}
+	}
+	return err.Error() + " (see check_awa -h)"
+}
+
+// hintFor returns the sentence with the command that args probably mean, or "". check_awa has only flags, so a bare word
+// is the name of a flag, a command of another program, or a host.
+func hintFor(args []string) string {
+	if len(args) > 0 && slices.Contains(agentWords, args[0]) {
+		return "For the commands of the agent, run: " + conf.Pastable("awa-agent --help")
+	}
+	var meant []string
+	lead := "Did you mean: "
+	for _, arg := range args {
+		switch {
+		case awa.ShellWord(arg) != arg: // a plugin line can't have quotes
+			return ""
+		case strings.HasPrefix(arg, "-") || parses(meant, arg):
+			meant = append(meant, arg)
+		case slices.Contains(statusWords, arg):
+			continue
+		case parses(meant, "--"+arg):
+			meant = append(meant, "--"+arg)
+		case isHost(arg):
+			meant = append(meant, "-H", arg)
+			lead = "Select a node with --node, or ask an agent with: "
+		default:
+			return ""
+		}
+	}
+	if !parses(meant) {
+		return ""
+	}
+	return lead + strings.Join(append([]string{conf.Program("check_awa")}, meant...), " ")
+}
+
+// parses reports whether args and more are flags of check_awa. It doesn't validate their values.
+func parses(args []string, more ...string) bool {
+	_, err := newParser(new(flags)).Parse(slices.Concat(args, more))
+	return err == nil
+}
+
+// isHost reports whether word is HOST[:PORT], and not the stray value of a flag, such as 5s.
+func isHost(word string) bool {
+	host, _, err := awa.ParseAddr(word, awa.DefaultPort)
+	if err != nil {
+		return false
+	}
+	_, err = netip.ParseAddr(host)
+	return err == nil || unicode.IsLetter(rune(host[0]))
+}

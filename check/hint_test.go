@@ -1,0 +1,35 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestHint(t *testing.T) {
+	const none = "(see check_awa -h)"
+	tests := map[string]string{ // the arguments, and how the answer ends
+		"status":              ": check_awa",
+		"status -o json":      ": check_awa -o json",
+		"help":                ": check_awa --help",
+		"version":             ": check_awa --version",
+		"watch":               ": check_awa --watch",
+		"web1":                ": check_awa -H web1",
+		"-t 5 web1 10.0.0.2":  ": check_awa -t 5 -H web1 -H 10.0.0.2",
+		"--node status db1:7": ": check_awa --node status -H db1:7",
+		"node list":           ": awa-agent --help",
+		"--watch 5s":          none,
+		"web1 --nonsense":     none,
+		"$(web1)":             none,
+	}
+	for args, want := range tests {
+		code, out, _ := checkWith(t, t.Context(), &fake{}, strings.Fields(args)...)
+		if code != 3 || !(strings.HasSuffix(out, want+"\n") || strings.Contains(out, want+`"`)) {
+			t.Errorf("%s: exit code %d with %q, want %q", args, code, out, want)
+		}
+		if hinted, isOurs := strings.CutPrefix(want, ": check_awa"); isOurs {
+			if _, _, err := parse(strings.Fields(hinted)); err != nil {
+				t.Errorf("%s: the hint is refused: %v", args, err)
+			}
+		}
+	}
+}
