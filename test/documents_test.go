@@ -119,7 +119,7 @@ func TestDocuments_libraries(t *testing.T) {
 // elsewhere lists the command blocks that are too slow or invasive to run here. It maps each
 // document and heading to whatever runs the block instead.
 var elsewhere = map[string]string{
-	"README.md: Try it on your own servers":               "TestDebian_checks",
+	"README.md: Try it on your own servers":               "TestWithoutRoot",
 	"docs/node-list.md: Nodes without an agent":           "TestAgentless",
 	"docs/monitoring.md: Set up":                          "TestDebian_examples",
 	"docs/monitoring.md: Nagios":                          "TestDebian_examples",

@@ -39,7 +39,7 @@ func TestDebian_checks(t *testing.T) {
 			return nil
 		})
 	}
-	first.follow(codeOf(t, "README.md", "Try it on your own servers")[0], "import", "import --yes")
+	first.follow(codeOf(t, "README.md", "Try it on your own servers")[0], "bin/", "", " --here", "")
 	await(time.Minute, "OK - 3 nodes online |")
 	first.sh("awa-agent doctor")
 
