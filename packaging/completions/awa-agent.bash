@@ -97,7 +97,7 @@ _awa_agent() {
     if [[ $cur == -* ]]; then
         case $path in
             '') words='-h --help -V --version' ;;
-            'init') words='-h --help -V --version --my-host --web --show-join' ;;
+            'init') words='-h --help -V --version --my-host --web --show-join --here' ;;
             'join') words='-h --help -V --version --my-host --web' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'key') words='-h --help -V --version' ;;

@@ -51,6 +51,7 @@ complete -c awa-agent -n "__awa_agent_at 'init'" -l version -s V -d 'Show the ve
 complete -c awa-agent -n "__awa_agent_at 'init'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l web -x -d 'Serve the status page and metrics, without a key'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l show-join -d 'Only print the line that other servers join with'
+complete -c awa-agent -n "__awa_agent_at 'init'" -l here -d 'Without root or systemd'
 complete -c awa-agent -n "__awa_agent_at 'join' 0" -a '(__fish_print_hostnames)'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l version -s V -d 'Show the version'

@@ -52,7 +52,8 @@ _awa-agent_init() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
-        '--show-join[Only print the line that other servers join with]'
+        '--show-join[Only print the line that other servers join with]' \
+        '--here[Without root or systemd]'
 }
 
 _awa-agent_join() {
