@@ -69,7 +69,7 @@ func acceptAt(t *testing.T, addr string) {
 	}()
 }
 
-// setUpJumpHost gives the guest a built checkout, on a server that has an agent of another cluster with all its files.
+// setUpJumpHost makes a built checkout for the guest, on a server that has an agent of another cluster with all its files.
 // Of the servers in /etc/hosts, db1 has a closed port.
 func setUpJumpHost(t *testing.T) {
 	t.Helper()
