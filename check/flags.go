@@ -85,6 +85,7 @@ const (
 type config struct {
 	agents          []string    // host:port, at least one
 	guess           *conf.Guess // set if agents is only a guess
+	here            bool        // agents is the agent of the working directory
 	keyFile         *string     // nil means search keyFiles; "" means no key
 	keyFiles        []string    // default paths, in search order
 	timeout         time.Duration
@@ -116,7 +117,7 @@ func parse(args []string) (cfg config, help string, err error) {
 		err = kctx.PrintUsage(false)
 		return config{}, out.String(), err
 	case f.Version:
-		return config{}, "check_awa v" + awa.Version + " (are-we-alive)\n", nil
+		return config{}, "check_awa v" + awa.BuildVersion() + " (are-we-alive)\n", nil
 	}
 	given := len(f.Host) > 0
 	f.Host = slices.DeleteFunc(splitNames(f.Host), func(host string) bool { return host == "" })
@@ -194,6 +195,9 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	f.parseOutput(&c, bad)
 	if err := f.parseAgents(&c, bad); err != nil {
 		return config{}, cmp.Or(bad.err, err)
+	}
+	if c.here {
+		c.options.OwnCommand = commandHere
 	}
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	c.rules, c.selection, err = settings.Parse()
@@ -284,6 +288,7 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 	}
 	if f.Port == nil {
 		c.guess = client.Guess
+		c.here = client.Here
 	}
 	c.keyFile = client.KeyFile
 	c.keyFiles = append(conf.CheckKeyFiles(), client.AgentKeyFile)
