@@ -28,7 +28,7 @@ var errRestart = errors.New("restarting")
 
 // Reload rereads the key file and the configuration. If either can't be read, its old values remain. If an agent
 // without a key now finds a key file, it restarts, and Reload returns errRestart. Other errors are worded for
-// the status line.
+// the status line. The agent reports awa.NotReloaded until a reload accepts both files.
 func (r reloading) Reload() error {
 	reloadKeys := r.Daemon.Reload
 	if r.cmd.noKey {
@@ -38,10 +38,17 @@ func (r reloading) Reload() error {
 	if errors.Is(err, errRestart) {
 		return err
 	}
-	now, configErr := r.cmd.Reload()
-	if configErr == nil {
-		configErr = r.Reconfigure(now.Daemon())
+	var refusals []string
+	if err != nil {
+		refusals = append(refusals, err.Error()) // errors of package trust never quote the key file
 	}
+	now, configErr := r.cmd.Reload()
+	if configErr != nil {
+		refusals = append(refusals, r.cmd.Refusal(configErr))
+	} else if configErr = r.Reconfigure(now.Daemon()); configErr != nil {
+		refusals = append(refusals, now.RangeRefusal(configErr))
+	}
+	r.SetRefusal(strings.Join(refusals, "; "))
 	if configErr != nil {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", configErr)
 		return fmt.Errorf("not reloaded: %w", errors.Join(err, configErr))

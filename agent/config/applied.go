@@ -134,11 +134,16 @@ func (f *File) absolutePath() string {
 	if f.Path == "" {
 		return ""
 	}
-	path, err := filepath.Abs(f.Path)
+	return absolute(f.Path)
+}
+
+// absolute returns the absolute form of path, or path itself if the working directory is gone.
+func absolute(path string) string {
+	full, err := filepath.Abs(path)
 	if err != nil {
-		return f.Path
+		return path
 	}
-	return path
+	return full
 }
 
 // digests returns a digest of each key's value in the file, or of its default.

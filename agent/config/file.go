@@ -131,7 +131,7 @@ func ResolveKeys(ctx *kong.Context, keys ...string) error {
 	return file.resolve(ctx, flags)
 }
 
-func (f *File) errorFor(m Mistake) error { return fmt.Errorf("%s: %s %s", f.Path, m.Key, m.Cause) }
+func (f *File) errorFor(m Mistake) error { return &valueError{f.Path, m} }
 
 // String returns only the path, because the contents can have secrets.
 func (f *File) String() string { return f.Path }

@@ -46,6 +46,9 @@ func (a *agent) Self() awa.Self {
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)
 	}
+	if self.Refusal = a.lastRefusal(); self.Refusal != "" {
+		self.Health = append(self.Health, awa.NotReloaded)
+	}
 	a.crashes.Describe(&self)
 	a.dispatcher.Describe(&self)
 	return self

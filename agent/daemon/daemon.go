@@ -81,6 +81,8 @@ type Daemon struct {
 	waiting     chan struct{}          // closed after the first failed attempt to join
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
+	refusal atomic.Pointer[string] // see SetRefusal
+
 	endProbes context.CancelFunc
 	close     func() error
 }

@@ -70,7 +70,7 @@ func (d *Daemon) diagnosisInput(sweep watch.Result) diagnosis.Agent {
 	}
 	notReached := d.watch.NotReached()
 	notReached.Foreign = host.IsForeign(notReached.Addr)
-	found := append(d.replica.Conditions(), d.notNotified(), d.replica.Acknowledged().Missing)
+	found := append(d.replica.Conditions(), d.notNotified(), d.notReloaded(), d.replica.Acknowledged().Missing)
 	return diagnosis.Agent{
 		Status: s, UID: m.UID, HasKey: d.keys != nil, Found: found, Lag: sweep.Lag,
 		NotReached: notReached, Leaderless: d.replica.Leaderless(), Compare: d.replica.Compare,

@@ -246,6 +246,16 @@ groups:
           summary: "{{ $labels.node }} can't send notifications."
           description: 'Its on_event script fails: run awa-agent doctor --notify there.'
 
+      - alert: AwaNotReloaded
+        expr: max by (awa_cluster, node) (awa_health{code="NOT_RELOADED"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+          code: NOT_RELOADED
+        annotations:
+          summary: '{{ $labels.node }} refused a reload.'
+          description: 'check_awa names the file and its mistake: fix it, then run systemctl reload awa-agent.'
+
       - alert: AwaOldList
         expr: max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
         for: 1m

@@ -37,6 +37,7 @@ func (s Self) Check() error {
 		checkRange("started", s.Started, MaxUnix),
 		checkRange("booted", s.Booted, MaxUnix),
 		checkRange("saved_at", s.SavedAt, MaxUnix),
+		checkRange("the size of refusal", len(s.Refusal), MaxText),
 		checkRange("the size of hears", len(s.Hears), MaxIDSet),
 	)
 }

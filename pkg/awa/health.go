@@ -46,6 +46,8 @@ const (
 	SetAside HealthCode = "SET_ASIDE"
 	// NotNotified: an agent can't send notifications.
 	NotNotified HealthCode = "NOT_NOTIFIED"
+	// NotReloaded: an agent refused its last reload, because its configuration or key file has a mistake.
+	NotReloaded HealthCode = "NOT_RELOADED"
 	// OtherName: an agent is listed under its server's previous name.
 	OtherName HealthCode = "OTHER_NAME"
 	// Isolated: the queried agent reaches no other agent.
@@ -99,6 +101,8 @@ var healthCodes = []healthCode{
 		"check my_host, my_port and the firewall with `awa-agent doctor`"},
 	{Unlisted, SeverityWarning, "%s says that it is not on the list", "stop the agent, or see why with `awa-agent doctor`"},
 	{NotNotified, SeverityWarning, "%s can't send notifications", "run `awa-agent doctor --notify`"},
+	{NotReloaded, SeverityWarning, "the configuration or key file of %s has a mistake",
+		"fix the file, then run `systemctl reload awa-agent`"},
 	{OldList, SeverityWarning, "the node list of %s is old", "if this lasts, run `journalctl -u awa-agent -e`"},
 	{UnexpectedReboot, SeverityWarning, "%s rebooted unexpectedly", "run `journalctl -b -1 -e`"},
 	{PacketLoss, SeverityWarning, "%s is losing packets", "check its cable and switch port"},
@@ -181,6 +185,16 @@ func NewCondition(code HealthCode, agent, detail, do string) Condition {
 		c.Text += ": " + withoutMarks(do)
 	}
 	return c
+}
+
+// NotReloadedCondition returns the NotReloaded condition of an agent. refusal is its Self.Refusal, or "" if that is
+// unknown.
+func NotReloadedCondition(agent, refusal string) Condition {
+	usual := NotReloaded.Condition(agent)
+	if refusal == "" {
+		return usual
+	}
+	return NewCondition(NotReloaded, agent, CleanText(refusal), usual.Do)
 }
 
 // MaxConditions is the most conditions in the status of a released agent.

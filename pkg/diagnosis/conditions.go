@@ -62,6 +62,9 @@ func (a Agent) Facts() []awa.Condition {
 			if code == awa.SetAside {
 				c.Since = savedAt(n)
 			}
+			if code == awa.NotReloaded && n.Self != nil {
+				c = awa.NotReloadedCondition(n.Node.Name, n.Self.Refusal)
+			}
 			all = append(all, c)
 		}
 	}

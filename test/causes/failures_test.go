@@ -280,7 +280,7 @@ func computedCodes() []failure {
 func reportedCodes() (all []failure) {
 	for _, code := range []awa.HealthCode{awa.OtherCluster, awa.OtherHistory, awa.Diverged, awa.DataDamaged,
 		awa.Duplicate, awa.DiskFull, awa.DiskReadOnly, awa.NotReached, awa.Unlisted, awa.NotNotified, awa.SetAside,
-		awa.OtherName} {
+		awa.OtherName, awa.NotReloaded} {
 		f := failure{cause: diagnosis.Cause(code), story: "db1 reports the code", doctor: agreesOnDB1,
 			begin: db1Says(func(self *awa.Self) { self.Health = []awa.HealthCode{code} })}
 		if code == awa.SetAside {

@@ -1,0 +1,63 @@
+package test
+
+import (
+	"path/filepath"
+	"regexp"
+	"syscall"
+	"testing"
+
+	"are-we-alive/test/support/program"
+)
+
+// TestReload_refused breaks the files of one agent, and asks both agents.
+func TestReload_refused(t *testing.T) {
+	t.Parallel()
+	key := program.NewKey(t)
+	ownKey := filepath.Join(t.TempDir(), "own.key")
+	write(t, ownKey, fileText(t, key))
+	first := newAgent(t, "a1", "--first", "--key-file", key)
+	first.Start()
+	second := newAgent(t, "a2", "--join", first.Addr(), "--key-file", ownKey)
+	second.Errors = []string{"as it was", "as they were"}
+	second.Start()
+	first.key = key
+	second.key = key
+	awaitAll := func(patterns ...string) {
+		t.Helper()
+		first.awaitOutput("check_awa -v", patterns...)
+		second.awaitOutput("check_awa -v", patterns...)
+	}
+	const warning, fine = `^AWA WARNING - a2 refused a reload`, "^AWA OK - 2 nodes"
+	awaitAll(fine)
+
+	second.setConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, `/cluster_info.json has a wrong value for on_event`, "NOT_RELOADED",
+		"On a2, .*systemctl reload awa-agent", "!SECRET", "exit 1$")
+
+	second.setConfig(`{"heartbeat_url": "ntfy://example.com/SECRET"}`)
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, `/cluster_info.json: heartbeat_url must be`, "!SECRET")
+
+	write(t, ownKey, "awa1 member SECRET\n")
+	second.Signal(syscall.SIGHUP)
+	badKey := regexp.QuoteMeta(ownKey) + ", line 1"
+	awaitAll(warning, badKey, "heartbeat_url", "!SECRET")
+
+	second.setConfig("{}")
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, badKey, "!heartbeat_url")
+
+	write(t, ownKey, fileText(t, key))
+	second.setConfig(`{"web_nodes": "own"}`) // a key that needs a restart is no mistake
+	second.Signal(syscall.SIGHUP)
+	awaitAll(fine)
+
+	second.setConfig("{,}")
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, "line 1, column 2")
+	second.setConfig("{}")
+	second.mustTerminate()
+	second.Start()
+	awaitAll(fine)
+}
