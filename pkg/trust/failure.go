@@ -2,6 +2,7 @@ package trust
 
 import (
 	"cmp"
+	"crypto/fips140"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -98,6 +99,9 @@ func (k *Keyring) ClientError(err error) error {
 	case notTLS && string(header.RecordHeader[:]) == "HTTP/":
 		return failure(awa.ErrPlainHTTP, err, awa.CalledKeyless+": if it is an agent, give it the cluster key and "+
 			"restart it; otherwise correct the address")
+	case fips140.Enabled() && isAlert(err, byPeer, alertHandshakeFailure):
+		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with P-256, which FIPS mode needs: if it is an agent, "+
+			"upgrade it; otherwise correct the address")
 	case notTLS, isAlert(err, byPeer, alertProtocolVersion, alertInsufficient, alertHandshakeFailure):
 		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with X25519 and Ed25519: if it is an agent, give it the "+
 			"cluster key; otherwise correct the address")

@@ -135,7 +135,9 @@ func baseConfig() *tls.Config {
 		MinVersion: tls.VersionTLS13,
 		// The hybrid with ML-KEM takes a third more processor time for a
 		// handshake, and a second packet for its longer hello.
-		CurvePreferences: []tls.CurveID{tls.X25519},
+		// FIPS mode forbids X25519, and uses P-256. Other clients send a key only for X25519, so P-256 costs them
+		// nothing, except one more round trip to an agent in FIPS mode.
+		CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256},
 		NextProtos:       []string{"http/1.1"}, // else a client may speak HTTP/2
 		// Connections are kept open, so sessions would save little. Go keys them by the server's name, which agents share.
 		SessionTicketsDisabled: true,
