@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"cmp"
+	"crypto/fips140"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -67,6 +68,10 @@ func sendLark(c *lark.Config, m message) ([]request, error) {
 	payload := object{"msg_type": "text", "content": object{"text": strings.TrimSpace(m.whole() + "\n" + c.Link)}}
 	if c.Secret != "" {
 		now := strconv.FormatInt(time.Now().Unix(), 10)
+		const minFIPSKey = 14 // bytes; HMAC panics at a shorter key
+		if fips140.Enforced() && len(now+"\n"+c.Secret) < minFIPSKey {
+			return nil, errors.New("the secret is too short for GODEBUG=fips140=only: copy all of it from Lark")
+		}
 		payload["timestamp"] = now
 		payload["sign"] = base64.StdEncoding.EncodeToString(hmac.New(sha256.New, []byte(now+"\n"+c.Secret)).Sum(nil))
 	}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"crypto/fips140"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -202,7 +203,11 @@ func (s *smtpSession) logIn() error {
 	s.begin(smtpLogIn, s.limits.step)
 	_, offered := s.client.Extension("AUTH")
 	s.offered = strings.Fields(strings.ToUpper(offered))
-	return s.client.Auth(s.authFor(s.mechanism(s.offered)))
+	mechanism := s.mechanism(s.offered)
+	if mechanism == smtpCRAMMD5 && fips140.Enforced() { // MD5 would panic
+		return smtpOwnError("GODEBUG=fips140=only forbids CRAM-MD5: use auth=plain with TLS, or fips140=on")
+	}
+	return s.client.Auth(s.authFor(mechanism))
 }
 
 func (s *smtpSession) addressMail() error {
