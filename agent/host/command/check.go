@@ -97,7 +97,7 @@ func CheckOwners(file string, uid int) error {
 		switch {
 		case stat.Uid != 0 && int(stat.Uid) != uid:
 			return &Fault{fmt.Sprintf("%s belongs to another user (uid %d), who could change it", path, stat.Uid), "chown root", path}
-		case !isLink && othersCanWrite:
+		case !isLink && othersCanWrite && !isKubernetesVolume(path):
 			return &Fault{fmt.Sprintf("other users may change %s (mode %04o)", path, info.Mode().Perm()), "chmod go-w", path}
 		case !isLink:
 			dir = path
@@ -114,6 +114,17 @@ func CheckOwners(file string, uid int) error {
 		rest = append(strings.Split(target, "/"), rest...)
 	}
 	return nil
+}
+
+// isKubernetesVolume reports whether dir is a ConfigMap or Secret in a pod, which has mode 777 but is mounted read-only.
+// Being read-only is not enough: a service's sandbox can have a read-only view of a directory that others can write to.
+func isKubernetesVolume(dir string) bool {
+	const writeOK = 2 // W_OK in access(2)
+	data, err := os.Lstat(filepath.Join(dir, "..data"))
+	if err != nil || data.Mode()&fs.ModeSymlink == 0 || data.Sys().(*syscall.Stat_t).Uid != 0 {
+		return false
+	}
+	return errors.Is(syscall.Access(dir, writeOK), syscall.EROFS)
 }
 
 // checkScript returns why the system can't run a script: it has no #!, or its interpreter is missing.
