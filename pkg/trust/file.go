@@ -27,8 +27,9 @@ const (
 
 // ReadFile reads a key file. It has one key per line, all of one role, and "#" starts a comment. The first key is used,
 // and all are accepted. Unless insecure is set, ReadFile refuses a file that its group or others can access, except a
-// root-owned check key file that one group can read. It follows symbolic links and checks their target. Invalid content
-// is an *awa.Fault with awa.ErrBadInput that names the file and line. No error reveals any part of a secret.
+// root-owned file that one group can read. A cluster key must also be mounted as a container's secret is, and this
+// process must be in that group. ReadFile follows symbolic links and checks their target. Invalid content is an
+// *awa.Fault with awa.ErrBadInput that names the file and line. No error reveals any part of a secret.
 func ReadFile(path string, insecure bool) ([]Key, error) {
 	var file fs.FileInfo
 	text, err := awa.ReadFile(path, maxKeyFile, func(info fs.FileInfo) error {
@@ -58,21 +59,47 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 }
 
 // checkReaders returns an error if too many users can read a key file. Monitoring programs can share a check key
-// through a group.
+// through a group, and Kubernetes gives a pod its secrets through one of the pod's groups.
 func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
 	mode := file.Mode().Perm()
 	owner := file.Sys().(*syscall.Stat_t)
 	switch {
 	case mode&0o077 == 0:
 		return nil
+	case isReadByOneGroup(file) && role == awa.RoleCheck:
+		return nil
+	case isReadByOneGroup(file) && isOwnGroup(owner.Gid) && isMountedSecret(path):
+		return nil
 	case role != awa.RoleCheck:
 		return badFile(path, 0, "other users may read it (its mode is %04o): run chmod 600 on it, and change the key "+
 			"if they have", mode)
-	case mode&0o077 == 0o040 && owner.Uid == 0 && !isCatchAllGroup(owner.Gid):
-		return nil
 	}
 	return badFile(path, 0, "too many users may read or write it (%s:%s, mode %04o): run chown root:%s %s, then "+
 		"chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
+}
+
+// isReadByOneGroup reports whether a file belongs to root, and the only other access is reading by a dedicated group.
+func isReadByOneGroup(file fs.FileInfo) bool {
+	owner := file.Sys().(*syscall.Stat_t)
+	return file.Mode().Perm()&0o077 == 0o040 && owner.Uid == 0 && !isCatchAllGroup(owner.Gid)
+}
+
+// isOwnGroup reports whether gid is the primary or a supplementary group of this process.
+func isOwnGroup(gid uint32) bool {
+	groups, _ := os.Getgroups() // empty on error
+	return int(gid) == os.Getegid() || slices.Contains(groups, int(gid))
+}
+
+// isMountedSecret reports whether a file is on a read-only mount, or in a directory with the link ..data of Kubernetes.
+// Anywhere else, a cluster key with a group is likely to be a copy that was given to monitoring in place of a check key.
+func isMountedSecret(path string) bool {
+	const readOnly = 1 // ST_RDONLY on Linux, MNT_RDONLY on macOS and FreeBSD
+	var mount syscall.Statfs_t
+	if syscall.Statfs(path, &mount) == nil && mount.Flags&readOnly != 0 {
+		return true
+	}
+	_, err := os.Readlink(filepath.Join(filepath.Dir(path), "..data"))
+	return err == nil
 }
 
 // isCatchAllGroup reports whether a group is a catch-all, such as users or nogroup.

@@ -294,11 +294,18 @@ func TestReadFile_group(t *testing.T) {
 		key      Key
 		uid, gid int
 		mode     os.FileMode
+		inPod    bool   // the directory has the link ..data
 		want     string // substring of the error
 	}{
 		"a group reads":      {key: k.Check(), gid: own, mode: 0o640},
 		"a group reads only": {key: k.Check(), gid: own, mode: 0o440},
 		"the cluster's key":  {key: k, gid: own, mode: 0o640, want: "(its mode is 0640): run chmod 600"},
+
+		"our group":              {key: k, gid: os.Getegid(), mode: 0o440, want: "run chmod 600"},
+		"our group in a pod":     {key: k, gid: os.Getegid(), mode: 0o440, inPod: true},
+		"another group in a pod": {key: k, gid: own, mode: 0o440, inPod: true, want: "run chmod 600"},
+		"a user's file in a pod": {key: k, uid: own, gid: os.Getegid(), mode: 0o440, inPod: true, want: "run chmod 600"},
+
 		"everybody is in the group": {key: k.Check(), gid: users, mode: 0o640, want: "root:users, mode 0640): run chown " +
 			"root:nagios FILE, then chmod 640 FILE"},
 		"the group writes": {key: k.Check(), gid: own, mode: 0o660, want: "mode 0660): run chown root:54321 FILE"},
@@ -312,6 +319,9 @@ func TestReadFile_group(t *testing.T) {
 			err := errors.Join(os.WriteFile(path, []byte(c.key.FileText()), 0o600), os.Chown(path, c.uid, c.gid),
 				os.Chmod(path, c.mode))
 			testaid.NoError(t, err)
+			if c.inPod {
+				testaid.NoError(t, os.Symlink(".", filepath.Join(filepath.Dir(path), "..data")))
+			}
 			keys, err := ReadFile(path, false)
 			asWanted := err == nil && len(keys) == 1
 			if c.want != "" {
