@@ -42,13 +42,14 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 		return Fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
 	mode := info.Mode().Perm()
-	if mode&0o077 != 0 && !e.Insecure {
+	isForGroup := mode&0o077 != 0 && isAcceptedKey(e.KeyFile)
+	if mode&0o077 != 0 && !isForGroup && !e.Insecure {
 		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
 		return e.then(readKey, Fault(text,
 			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
 			"chmod 600 "+file))
 	}
-	if !e.agentCanReadKey(ctx, mode) {
+	if !isForGroup && !e.agentCanReadKey(ctx, mode) {
 		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
 		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
@@ -61,10 +62,20 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	case keys[0].Role() == awa.RoleCheck:
 		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
 	}
+	if isForGroup {
+		return Fine("Only root and the agent's group can read the key file " + e.KeyFile)
+	}
 	if mode&0o077 != 0 {
 		return Fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
 	}
 	return Fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
+}
+
+// isAcceptedKey reports whether this process may use a key file without insecure. In a container, it has the groups of
+// the agent.
+func isAcceptedKey(path string) bool {
+	_, err := trust.ReadFile(path, false)
+	return err == nil
 }
 
 // agentCanReadKey reports whether the agent's user can read the key file, which has the given mode.
