@@ -141,7 +141,7 @@ simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
 
-release: ## The packages, SHA256SUMS and the SBOM of each program, in dist/.
+release: ## The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
 	packaging/release.sh
 
 package-test: tools ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).

@@ -7,6 +7,8 @@
 #                       before the release
 #   PACKAGE_MAINTAINER  the packages' maintainer: NAME <ADDRESS>
 #   PACKAGE_ARCHS       amd64 arm64
+#   TARBALL_TARGETS     the systems that also get a .tar.gz of the programs,
+#                       such as linux/amd64; default: none
 set -eu
 cd "$(dirname "$0")/.."
 umask 022
@@ -75,6 +77,28 @@ documents() {
 	EOF
 }
 
+# programs OS ARCH DIRECTORY compiles both programs.
+programs() {
+	for program in agent:awa-agent check:check_awa; do
+		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 $go build -buildvcs=false \
+			-ldflags '-s -w -buildid=' -o "$3/${program#*:}" ./"${program%:*}"
+	done
+}
+
+# tarball OS ARCH packs both programs and their licences.
+tarball() {
+	name=are-we-alive-$PACKAGE_VERSION-$1-$2
+	programs "$1" "$2" "$build/$name"
+	cp LICENSE "$build/$name/"
+	(
+		export CGO_ENABLED=0 GOOS="$1" GOARCH="$2" # the libraries depend on the system
+		licences >"$build/$name/third-party-licences"
+	)
+	tar --create --file "dist/$name.tar" --directory $build --format=ustar --sort=name \
+		--mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX,a-s "$name"
+	gzip -9n "dist/$name.tar"
+}
+
 PACKAGE_VERSION=${PACKAGE_VERSION:-$(version)}
 PACKAGE_MAINTAINER=${PACKAGE_MAINTAINER:-are-we-alive maintainers <maintainers@are-we-alive.example>}
 export PACKAGE_VERSION PACKAGE_MAINTAINER
@@ -83,12 +107,12 @@ mkdir -p $build
 documents
 for PACKAGE_ARCH in ${PACKAGE_ARCHS:-amd64 arm64}; do
 	export PACKAGE_ARCH
-	for program in agent:awa-agent check:check_awa; do
-		CGO_ENABLED=0 GOOS=linux GOARCH=$PACKAGE_ARCH $go build -buildvcs=false \
-			-ldflags '-s -w -buildid=' -o $build/bin/"${program#*:}" ./"${program%:*}"
-	done
+	programs linux "$PACKAGE_ARCH" $build/bin
 	for kind in deb rpm; do
 		$go run $nfpm package --config nfpm.yaml --packager $kind --target dist/
 	done
+done
+for target in ${TARBALL_TARGETS:-}; do
+	tarball "${target%/*}" "${target#*/}"
 done
 rm -rf $build

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Builds a release in dist/: the packages, a list of each program's libraries (a CycloneDX
-# SBOM in JSON), and SHA256SUMS for all of them. The build is reproducible. It takes the
-# same environment variables as build.sh. See docs/RELEASE.md for the next steps.
+# Builds a release in dist/: the packages, the tarballs, a list of each program's libraries
+# (a CycloneDX SBOM in JSON), and SHA256SUMS for all of them. The build is reproducible. It
+# takes the same environment variables as build.sh, but TARBALL_TARGETS defaults to all
+# systems. See docs/RELEASE.md for the next steps.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -12,7 +13,8 @@ version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
 programs=$(mktemp -d)
 trap 'rm -rf "$programs"' EXIT
 
-packaging/build.sh
+all="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 freebsd/amd64 freebsd/arm64"
+TARBALL_TARGETS=${TARBALL_TARGETS-$all} packaging/build.sh
 rm -f dist/*.cdx.json dist/SHA256SUMS
 for program in agent:awa-agent check:check_awa; do
 	name=${program#*:}

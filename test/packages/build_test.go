@@ -38,7 +38,8 @@ func architectures(amd64, arm64 string) []string {
 }
 
 func TestRelease_reproducible(t *testing.T) {
-	for _, kind := range append([]string{"awa-agent-*.cdx.json", "check_awa-*.cdx.json", "SHA256SUMS"}, kinds...) {
+	lists := []string{"awa-agent-*.cdx.json", "check_awa-*.cdx.json", "SHA256SUMS"}
+	for _, kind := range slices.Concat(lists, kinds, tarballs()) {
 		one, another := file(t, theStage.first, kind), file(t, theStage.again, kind)
 		a, err := os.ReadFile(one)
 		testaid.NoError(t, err)
@@ -58,7 +59,7 @@ func TestRelease_files(t *testing.T) {
 	files, err := os.ReadDir(dist)
 	testaid.NoError(t, err)
 	sums, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))
-	if err != nil || bytes.Count(sums, []byte("\n")) != len(files)-1 || len(files) != len(kinds)+3 {
+	if err != nil || bytes.Count(sums, []byte("\n")) != len(files)-1 || len(files) != len(kinds)+len(tarballs())+3 {
 		t.Errorf("%d files, and the sums are\n%s(%v)", len(files), sums, err)
 	}
 	dir := unpack(t, file(t, dist, debs[0]))

@@ -91,7 +91,8 @@ func prepare(dir string) (stage, error) {
 	group.Go(func() error {
 		var err error
 		if !testaid.Release() {
-			s.first, err = build("package", filepath.Join(dir, "here"), "022", "PACKAGE_ARCHS=amd64")
+			s.first, err = build("package", filepath.Join(dir, "here"), "022", "PACKAGE_ARCHS=amd64",
+				"TARBALL_TARGETS=linux/amd64")
 		} else if s.first, err = build("release", filepath.Join(dir, "here"), "022"); err == nil {
 			s.again, err = build("release", filepath.Join(dir, "in", "another", "folder"), "077", "TZ=Pacific/Auckland",
 				"LC_ALL=C.UTF-8")
