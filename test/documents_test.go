@@ -130,6 +130,8 @@ var elsewhere = map[string]string{
 	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",
 	"docs/install.md: The first server":                   "TestDebian_setUp",
 	"docs/install.md: Every other server":                 "TestDebian_setUp",
+	"docs/install.md: In a container":                     "TestContainer",
+	"CONTRIBUTING.md: Use the packages in your module":    "TestOtherModule",
 	"docs/from-the-original.md: How to move":              "TestDebian_fromTheOriginal",
 	"docs/when-servers-are-lost.md: Reinstall a server":   "TestDebian_lost",
 	"docs/when-servers-are-lost.md: Replace a server":     "TestDebian_lost",
