@@ -49,7 +49,7 @@ func TestReload_refused(t *testing.T) {
 	awaitAll(warning, badKey, "!heartbeat_url")
 
 	write(t, ownKey, fileText(t, key))
-	second.setConfig(`{"web_nodes": "own"}`) // a key that needs a restart is no mistake
+	second.setConfig(`{"web_nodes": "own"}`) // the agent accepts a key that needs a restart
 	second.Signal(syscall.SIGHUP)
 	awaitAll(fine)
 
