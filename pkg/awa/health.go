@@ -194,7 +194,7 @@ func NotReloadedCondition(agent, refusal string) Condition {
 	if refusal == "" {
 		return usual
 	}
-	return NewCondition(NotReloaded, agent, CleanText(refusal), usual.Do)
+	return NewCondition(NotReloaded, agent, CleanText(agent+" refused a reload: "+refusal), usual.Do)
 }
 
 // MaxConditions is the most conditions in the status of a released agent.
