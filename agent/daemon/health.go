@@ -101,7 +101,9 @@ func (d *Daemon) clusterSummary() string {
 		text += ", leader " + n.Name
 	}
 	for _, c := range d.diagnosisInput(result).Own() {
-		text += "; " + string(c.Code) + ": " + c.Text
+		if c.Code != awa.NotReloaded { // the supervisor adds the whole error
+			text += "; " + string(c.Code) + ": " + c.Text
+		}
 	}
 	return text
 }

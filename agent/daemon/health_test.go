@@ -83,6 +83,7 @@ func TestDaemon_Check(t *testing.T) {
 		if err := h.check(awatest.Patience); err != nil {
 			t.Errorf("an agent that works: %v", err)
 		}
+		h.SetRefusal("a mistake") // which the summary leaves to the supervisor
 		h.awaitSummary("1 of 1 node online, leader n1")
 		testaid.NoError(t, h.stop())
 		if h.check(awatest.Patience) == nil {

@@ -210,9 +210,11 @@ func checkKeyOwner(t *testing.T, m *machine) {
 	m.awaitStatus("1 of 1 node online, leader web1; not reloaded: key file " + key +
 		": other users may read it (its mode is 0644): run chmod 600 on it, and change the key if they have")
 	m.sh("chmod 600 " + key)
-	m.awaitOK(1) // it keeps working with the previous key
+	// It keeps working with the previous key.
+	wantText(t, "check_awa", m.run("check_awa").out, "AWA WARNING - web1 refused a reload", "1 node online")
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1")
+	m.awaitOK(1)
 }
 
 // awaitJournal waits for a line in the service's journal.
