@@ -14,6 +14,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // nextAgentDelay is how long to wait for an agent before asking the next one in parallel.
@@ -205,7 +206,7 @@ func failures(cfg config, errs []error) []report.Failure {
 			continue
 		}
 		if awa.IsTimeout(err) {
-			late := fmt.Errorf("no answer within %v", cfg.timeout)
+			late := fmt.Errorf("no answer within %v", words.Duration(cfg.timeout))
 			if ping, ok := errors.AsType[*awa.PingError](err); ok {
 				late = &awa.PingError{Stage: ping.Stage, Err: late}
 			}

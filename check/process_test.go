@@ -151,7 +151,7 @@ func TestProcess_timeout(t *testing.T) {
 	out, err := cmd.Output()
 	code := exitCode(t, err)
 	took := time.Since(start)
-	want := "AWA UNKNOWN - " + noStatus + addr + ": reply: no answer within 700ms | time=0."
+	want := "AWA UNKNOWN - " + noStatus + addr + ": reply: no answer within 700 ms | time=0."
 	if code != 3 || !strings.HasPrefix(string(out), want) {
 		t.Errorf("exit code %d with %q, want 3 with %q", code, out, want)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -172,7 +173,7 @@ func (w *watcher) frame(now time.Time) []string {
 	for _, e := range w.latest.tail.events {
 		add(&bottom, e.At.Local().Format(time.TimeOnly)+" "+report.EventText(e))
 	}
-	add(&bottom, fmt.Sprintf("%s, every %v, q quits", now.Format(time.TimeOnly), w.cfg.watch))
+	add(&bottom, fmt.Sprintf("%s, every %v, q quits", now.Format(time.TimeOnly), words.Duration(w.cfg.watch)))
 	o.Lines = max(1, lines-len(top)-len(bottom))
 	for id, at := range w.changed {
 		o.Changed[id] = now.Sub(at) < markFor

@@ -143,7 +143,7 @@ func TestDoctor_notify(t *testing.T) {
 			`     | "text":"test message of awa-agent doctor on web1"`, "     | to ops ?\n"}},
 		{"echo no mail server >&2; exit 1", 1, []string{"FAIL A test message through on_event failed: " + prog, "exit status 1",
 			"     | no mail server\n"}},
-		{"exec sleep 20", 1, []string{"did not end within 2.5s",
+		{"exec sleep 20", 1, []string{"did not end within 2.5 s",
 			"FAIL A test message through notify failed: ntfy://" + closed}},
 	} {
 		if test.script == "exec sleep 20" {

@@ -77,7 +77,7 @@ func TestWatch(t *testing.T) {
 		program.Path("check_awa"), a1.Addr(), a2.Addr()), "Enter")
 
 	screen := w.awaitScreen(`^AWA OK - 3 nodes online$`)
-	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
+	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1 s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
 		`(?m)^  a3 +Online +`, `(?m) asked a1(?:, \d+ s ago)?$`)
 	w.checkSize(screen, 80, 24)
 

@@ -14,6 +14,7 @@ import (
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // eventsCmd is awa-agent events.
@@ -107,7 +108,7 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 }
 
 // eventRow is the format of a table row: time, node, event, duration, reason.
-const eventRow = "%-19s  %-15s  %-17s  %-7s  %s\n"
+const eventRow = "%-19s  %-15s  %-17s  %-11s  %s\n"
 
 // print writes one event.
 func (c *eventsCmd) print(std streams, e awa.Event) error {
@@ -133,22 +134,16 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	return printf(std.out, "%s\n", strings.TrimRight(line, " \n"))
 }
 
-// spanText formats d in at most two units: "2d3h", "4m12s", "0.3s". It returns "" if d is unknown (0).
+// spanText formats d for a table: "2 d 3 h", "4 min 12 s", "3.5 s". It returns "" if d is unknown (0).
 func spanText(d time.Duration) string {
-	const day = 24 * time.Hour
+	const step = 100 * time.Millisecond
 	switch {
 	case d <= 0:
 		return ""
 	case d < 10*time.Second:
-		return strconv.FormatFloat(d.Seconds(), 'f', 1, 64) + "s"
-	case d < time.Minute:
-		return fmt.Sprintf("%ds", int(d.Seconds()))
-	case d < time.Hour:
-		return fmt.Sprintf("%dm%ds", int(d.Minutes()), int(d.Seconds())%60)
-	case d < day:
-		return fmt.Sprintf("%dh%dm", int(d.Hours()), int(d.Minutes())%60)
+		return words.Duration(max(step, d.Round(step)))
 	}
-	return fmt.Sprintf("%dd%dh", int(d/day), int(d%day/time.Hour))
+	return words.Duration(d.Truncate(time.Second))
 }
 
 // availabilityJSON is a node in --availability -o json.
@@ -200,7 +195,7 @@ func printAvailability(w io.Writer, all []awa.NodeUptime) error {
 			cells = append(cells, percent(share))
 		}
 		u := n.Shares[month]
-		return append(cells, downtimeText(u.Watched), downtimeText(u.Planned), downtimeText(u.Unplanned))
+		return append(cells, seenText(u.Watched), downtimeText(u.Planned), downtimeText(u.Unplanned))
 	})
 	eventful := slices.DeleteFunc(slices.Clone(all), func(n awa.NodeUptime) bool {
 		u := n.Shares[month]
@@ -225,6 +220,14 @@ func percent(s awa.Uptime) string {
 		return "-"
 	}
 	return strconv.FormatFloat(p, 'f', 3, 64) + " %"
+}
+
+// seenText formats the time for which a node was watched. It has one unit, to keep the table within 80 columns.
+func seenText(d awa.Seconds) string {
+	if d <= 0 {
+		return "-"
+	}
+	return awa.Ago(time.Duration(d))
 }
 
 // downtimeText formats a downtime. It returns "-" for 0, which a released agent sends for any downtime.

@@ -37,8 +37,9 @@ func TestParseSince(t *testing.T) {
 
 func TestSpanText(t *testing.T) {
 	for d, want := range map[time.Duration]string{
-		0: "", 300 * time.Millisecond: "0.3s", 9960 * time.Millisecond: "10.0s", 59*time.Second + 900*time.Millisecond: "59s",
-		4*time.Minute + 12*time.Second: "4m12s", 3 * time.Hour: "3h0m", 51*time.Hour + 59*time.Minute: "2d3h",
+		0: "", time.Millisecond: "100 ms", 320 * time.Millisecond: "300 ms", 9960 * time.Millisecond: "10 s",
+		59*time.Second + 900*time.Millisecond: "59 s",
+		4*time.Minute + 12*time.Second:        "4 min 12 s", 3 * time.Hour: "3 h", 51*time.Hour + 59*time.Minute: "2 d 3 h",
 	} {
 		if got := spanText(d); got != want {
 			t.Errorf("%v is %q, want %q", d, got, want)
@@ -64,15 +65,15 @@ func TestPrintAvailability(t *testing.T) {
 	eventful := awa.Uptime{Online: long, Watched: 3 * long, Planned: long, Unplanned: long, Maintenance: long, Crashes: 2}
 	var out strings.Builder
 	testaid.NoError(t, printAvailability(&out, []awa.NodeUptime{
-		{Name: "prod-db-replica-012", Shares: [3]awa.Uptime{whole, whole, whole}},
+		{Name: "prod-db-replica", Shares: [3]awa.Uptime{whole, whole, whole}},
 		{Name: "web1", Shares: [3]awa.Uptime{{}, whole, eventful}},
 	}))
-	const want = `Name                 24h        7d         30d        Seen    Planned  Unplanned
-prod-db-replica-012  100.000 %  100.000 %  100.000 %  23h59m  -        -
-web1                 -          100.000 %  33.333 %   2d23h   23h59m   23h59m
+	const want = `Name             24h        7d         30d        Seen  Planned      Unplanned
+prod-db-replica  100.000 %  100.000 %  100.000 %  23 h  -            -
+web1             -          100.000 %  33.333 %   2 d   23 h 59 min  23 h 59 min
 
 Name  Maintenance  Crashes  Agent killed
-web1  23h59m       2        -
+web1  23 h 59 min  2        -
 `
 	if out.String() != want || strings.Index(want, "\n") > 80 {
 		t.Errorf("got\n%swant\n%s", &out, want)
@@ -82,17 +83,17 @@ web1  23h59m       2        -
 func TestEventsCmd_print(t *testing.T) {
 	at := time.Date(2026, 11, 25, 12, 3, 4, 0, time.Local)
 	for want, e := range map[string]awa.Event{
-		"2026-11-25 12:03:04  web2             offline            4m12s    no answer\n": {Kind: awa.EventOffline, Node: "web2",
-			Lasted: awa.Seconds(252 * time.Second), Why: "no answer"},
-		"2026-11-25 12:03:04  web2             restarted          3.5s     its agent was restarted\n": {Kind: awa.EventRestarted,
-			Node: "web2", Lasted: awa.Seconds(time.Hour), Away: awa.Seconds(3500 * time.Millisecond),
-			Why: "its agent was restarted"},
-		"2026-11-25 12:03:04  web2             maintenance ended  2h0m     (by ops@web1)\n": {Kind: awa.EventMaintenanceEnded,
+		"2026-11-25 12:03:04  web2             offline            4 min 12 s   no answer\n": {Kind: awa.EventOffline,
+			Node: "web2", Lasted: awa.Seconds(252 * time.Second), Why: "no answer"},
+		"2026-11-25 12:03:04  web2             restarted          3.5 s        its agent was restarted\n": {
+			Kind: awa.EventRestarted, Node: "web2", Lasted: awa.Seconds(time.Hour),
+			Away: awa.Seconds(3500 * time.Millisecond), Why: "its agent was restarted"},
+		"2026-11-25 12:03:04  web2             maintenance ended  2 h          (by ops@web1)\n": {Kind: awa.EventMaintenanceEnded,
 			Node: "web2", Lasted: awa.Seconds(2 * time.Hour), By: "ops@web1"},
-		"2026-11-25 12:03:04                   raised                      NO_LEADER: there is none\n": {Kind: awa.EventRaised,
+		"2026-11-25 12:03:04                   raised                          NO_LEADER: there is none\n": {Kind: awa.EventRaised,
 			Code: awa.NoLeader, Why: "there is none"},
 		"2026-11-25 12:03:04  web2             online\n": {Kind: awa.EventOnline, Node: "web2"},
-		"2026-11-25 12:03:04  web2             offline                     a\\u001b[31m\n": {Kind: awa.EventOffline,
+		"2026-11-25 12:03:04  web2             offline                         a\\u001b[31m\n": {Kind: awa.EventOffline,
 			Node: "web2", Why: "a\x1b[31m"},
 	} {
 		e.At = at

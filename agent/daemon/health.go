@@ -38,7 +38,7 @@ func (d *Daemon) Check(ctx context.Context) error {
 		return fmt.Errorf("the agent does not answer itself at %s: %w", d.Addr(), err)
 	}
 	if late := d.watch.Overdue(); late > maxSweepDelay {
-		return fmt.Errorf("the background check should have finished %s ago", late.Round(time.Second))
+		return fmt.Errorf("the background check should have finished %s ago", words.Duration(late.Round(time.Second)))
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func TestRegister_MoveWaits(t *testing.T) {
 	c.Stop(2)
 	c.Move(2)
 	c.Start(2)
-	awaitHealth(t, c, 2, awa.NotReached, old.Addr(), c.Addr(2), "1h0m0s")
+	awaitHealth(t, c, 2, awa.NotReached, old.Addr(), c.Addr(2), "1 h")
 	if n := c.Nodes(0)["n2"]; n.Addr() != old.Addr() {
 		t.Errorf("it is at %s", n.Addr())
 	}

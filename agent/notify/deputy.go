@@ -7,6 +7,7 @@ import (
 
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // An agent that can't reach a service asks other agents in turn to send the notification. It passes only the URL's
@@ -119,7 +120,7 @@ func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error
 		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",
 			own)
 	case !ok:
-		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
+		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, words.Duration(noticeSpan))
 	}
 	err := send(ctx, textOf(n))
 	if _, isBusy := errors.AsType[*delivery.BusyError](err); isBusy {

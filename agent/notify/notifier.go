@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -134,7 +135,7 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	}
 	isSending := !n.sending.IsZero()
 	if why == "" && isSending && n.agent.Clock().Sub(n.sending) >= stuckAfter {
-		why = "a message has been waiting for its service for " + stuckAfter.String()
+		why = "a message has been waiting for its service for " + words.Duration(stuckAfter)
 	}
 	switch {
 	case n.unusable.text != "":

@@ -34,8 +34,8 @@ func TestProgram(t *testing.T) {
 		"fails":              {text: "echo I am >&2; exit 1", err: "failed: exit status 1: I am", log: `line="I am"`},
 		"does not read":      {text: "exec <&-; exit 0"},
 		"floods":             {text: "yes", err: "it wrote more than 64 KiB", log: "line=y"},
-		"hangs":              {text: "sleep 1000", err: "did not end within 500ms"},
-		"ignores signals":    {text: "trap '' TERM INT HUP; while :; do sleep 1; done", err: "did not end within 500ms"},
+		"hangs":              {text: "sleep 1000", err: "did not end within 500 ms"},
+		"ignores signals":    {text: "trap '' TERM INT HUP; while :; do sleep 1; done", err: "did not end within 500 ms"},
 		"escapes a terminal": {text: `printf 'a\033[31mb\n\n'; exit 2`, log: `line=a?[31mb`, err: "exit status 2: a?[31mb"},
 		"says too much":      {text: `printf %01000d 7; exit 2`, err: "exit status 2: " + strings.Repeat("0", 200)},
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // change is a difference between a sweep's result and the previous status.
@@ -249,7 +250,7 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 		if st.Verdict != awa.Online {
 			e.Away += awa.Seconds(stableFor)
 		}
-		e.Why = fmt.Sprintf("%s for %s", st.Verdict, stableFor.Round(time.Second))
+		e.Why = fmt.Sprintf("%s for %s", st.Verdict, words.Duration(stableFor.Round(time.Second)))
 		g.flaps = flaps{}
 		return []change{{status: st, event: e}}
 	}

@@ -118,7 +118,7 @@ func TestWatcher_Flapping(t *testing.T) {
 			s.sweepAfter(6, answers)
 		}
 		s.want("changes", s.sweepAfter(299, answers).Flapping, 24)
-		s.want("changes", s.sweepAfter(1, answers, "7m0s n2 settled after 6m30s away 54s: online for 5m0s").Flapping, 0)
+		s.want("changes", s.sweepAfter(1, answers, "7m0s n2 settled after 6m30s away 54s: online for 5 min").Flapping, 0)
 		s.sweepAfter(5, refuses, "7m5s n2 offline after 5m5s: "+down)
 	})
 }
@@ -149,7 +149,7 @@ func TestWatcher_Flapping_restarts(t *testing.T) {
 		s.sweepAfter(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 minutes, the last to online: "+
 			"its agent was restarted")
 		// It was away for 4 s before each of the last four starts, and for 5 minutes at the end.
-		s.sweepAfter(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5m0s")
+		s.sweepAfter(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5 min")
 	})
 }
 
@@ -165,7 +165,7 @@ func TestWatcher_Flapping_goodbye(t *testing.T) {
 		s.events = nil
 		s.sweepAfter(0, refuses)
 		s.sweepAfter(5, s.restarted("b", "boot1", 1))
-		s.sweepAfter(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 6m5s")
+		s.sweepAfter(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 6 min 5 s")
 	})
 }
 

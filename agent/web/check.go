@@ -12,6 +12,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // maxPatterns and maxPatternLen limit the number and byte length of a check's patterns. Unauthenticated callers can send
@@ -103,6 +104,6 @@ func (p *pages) selfCheck() error {
 		p.lateSelfCheck = nil
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("the self-check took more than %v: the disk or the port hangs", selfCheckTimeout)
+		return fmt.Errorf("the self-check took more than %v: the disk or the port hangs", words.Duration(selfCheckTimeout))
 	}
 }

@@ -135,7 +135,7 @@ func (a Agent) votersCondition() awa.Condition {
 		detail, do := lostMajority(voters, st.Agent)
 		return readOnlyCondition(awa.NoMajority, detail, do)
 	case leaderless:
-		return readOnlyCondition(awa.NoLeader, fmt.Sprintf("there has been no leader for %v", a.Leaderless.Round(time.Second)),
+		return readOnlyCondition(awa.NoLeader, fmt.Sprintf("there has been no leader for %v", words.Duration(a.Leaderless.Round(time.Second))),
 			"check the logs of "+cmp.Or(awa.Series(voters.Alive, "and"), "the voters"))
 	case voters.Spare() == 0 && countRegistered(st.Nodes) >= 3:
 		return lastMajority(voters)

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"strconv"
 	"time"
 
@@ -50,13 +49,8 @@ func PeriodText(d time.Duration) string {
 // LastedText formats a duration in up to two units: "55 s", "23 min", "1 h 12 min", "3 d 4 h".
 func LastedText(d time.Duration) string {
 	d = max(d, time.Second).Round(time.Second)
-	hours := int(d / time.Hour)
-	minutes := int(d % time.Hour / time.Minute)
-	switch {
-	case d >= 2*day && hours%24 > 0:
-		return fmt.Sprintf("%s %d h", awa.Ago(d), hours%24)
-	case d >= time.Hour && d < 2*day && minutes > 0:
-		return fmt.Sprintf("%s %d min", awa.Ago(d), minutes)
+	if d >= time.Minute {
+		d = d.Truncate(time.Minute)
 	}
-	return awa.Ago(d)
+	return words.Duration(d)
 }

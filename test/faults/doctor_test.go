@@ -303,11 +303,11 @@ func TestDoctor(t *testing.T) {
 			s.start()
 		}
 		ahead(web1)
-		web2.awaitFault(t, false, "✗ The clocks of web2 and web1 differ: web1 is 2m0s ahead On web2 and web1, run "+
+		web2.awaitFault(t, false, "✗ The clocks of web2 and web1 differ: web1 is 2 min ahead On web2 and web1, run "+
 			"timedatectl set-ntp true")
 		ahead(web3)
-		web2.awaitFault(t, false, "✗ The clock of web2 is wrong: it differs from 2 of 2 other agents. web1 is 2m0s ahead "+
-			"and web3 is 2m0s ahead On web2, run timedatectl set-ntp true")
+		web2.awaitFault(t, false, "✗ The clock of web2 is wrong: it differs from 2 of 2 other agents. web1 is 2 min ahead "+
+			"and web3 is 2 min ahead On web2, run timedatectl set-ntp true")
 		for _, s := range []server{web1, web3} {
 			s.ahead = 0
 			s.startFromFile()

@@ -61,7 +61,7 @@ func skews(nodes []awa.NodeStatus) string {
 		if n.Skew < 0 {
 			side = "behind"
 		}
-		texts[i] = fmt.Sprintf("%s is %s %s", n.Node.Name, n.Skew.Abs().Round(time.Second), side)
+		texts[i] = fmt.Sprintf("%s is %s %s", n.Node.Name, words.Duration(n.Skew.Abs().Round(time.Second)), side)
 	}
 	return words.First(texts, maxNames)
 }

@@ -15,6 +15,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // configFindings returns the findings about a readable configuration. broken means that the agent refuses it.
@@ -72,7 +73,7 @@ func refusalFindings(file *config.File, uid int) []Finding {
 		}
 		return Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(file.Path, awa.ConfigFile)))
 	case <-time.After(validateWithin):
-		return Fine("The configuration was not checked completely, because that took over " + validateWithin.String())
+		return Fine("The configuration was not checked completely, because that took over " + words.Duration(validateWithin))
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -183,7 +184,7 @@ func (insp inspection) await(ctx context.Context, e *exam, began time.Time, limi
 	case findings := <-found:
 		return findings
 	case <-time.After(time.Until(end) + limit/20):
-		return Fault("The "+insp.name+" check has not ended after "+limit.String(),
+		return Fault("The "+insp.name+" check has not ended after "+words.Duration(limit),
 			"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
 	}
 }

@@ -299,15 +299,15 @@ func TestLook(t *testing.T) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
 		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, "}, "as expected"},
 		"one clock": {4, func(w *world, _ *Server) { w.ahead["web3"] = -time.Minute },
-			[]string{"The clocks of web1 and web3 differ: web3 is 1m0s behind ✗ On web1 and " +
+			[]string{"The clocks of web1 and web3 differ: web3 is 1 min behind ✗ On web1 and " +
 				"web3, run timedatectl set-ntp true: timedatectl set-ntp true; ssh 127.1.0.4 timedatectl set-ntp " +
 				"true\n"}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
 			w.ahead["web2"], w.ahead["web3"], w.ahead["web4"] = -time.Minute, -time.Minute, -time.Minute
 		}, []string{"The clock of web1 is wrong: it differs from 3 of 3 other agents. web2 is " +
-			"1m0s behind, "}, "ssh"},
+			"1 min behind, "}, "ssh"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
-			[]string{"The clocks of web1 and web2 differ: web2 is 1h0m0s ahead ✗ "}, ""},
+			[]string{"The clocks of web1 and web2 differ: web2 is 1 h ahead ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
 		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
@@ -374,7 +374,7 @@ func TestLook_inTime(t *testing.T) {
 	if took := time.Since(began); took > testaid.Stretch(5*within) {
 		t.Errorf("it took %v", took)
 	}
-	if last := found[len(found)-1]; !last.Fault || last.Text != "The disk check has not ended after 200ms" {
+	if last := found[len(found)-1]; !last.Fault || last.Text != "The disk check has not ended after 200 ms" {
 		t.Errorf("found %s", print(found))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 	for script, want := range map[string]string{
 		"sleep 0.3":     "(on_event) got no node status",
-		"exec sleep 20": "did not end within " + notifyWithin.String(),
+		"exec sleep 20": "did not end within " + words.Duration(notifyWithin),
 	} {
 		w := newWorld(1)
 		s := w.server(t)

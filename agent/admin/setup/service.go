@@ -18,6 +18,7 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -79,7 +80,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 			return nil
 		}
 		if pauses.Wait(ctx) != nil { // err may only say that the time is up
-			return fmt.Errorf("%s isn't online after %s: %w", s.host, upWithin, cmp.Or(last, err))
+			return fmt.Errorf("%s isn't online after %s: %w", s.host, words.Duration(upWithin), cmp.Or(last, err))
 		}
 		last = err
 		if !printed && time.Since(began) > quietFor {

@@ -18,6 +18,7 @@ import (
 
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Path is the PATH that programs run with.
@@ -100,7 +101,7 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	case flood:
 		err = errFlood
 	case err != nil && !exitedInTime && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("it did not end within %s, and was killed", c.Timeout)
+		err = fmt.Errorf("it did not end within %s, and was killed", words.Duration(c.Timeout))
 	}
 	return lines, err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // An unwritable disk is not fatal. Until writes succeed again, the agent answers pings and reports the
@@ -87,7 +88,7 @@ func (d *Disk) Condition() awa.Condition {
 		return unwritable(fmt.Sprintf("the disk takes no writes, so the agent misses changes (%v)", d.err))
 	case lasted > hangsAfter: // the write may still finish, so there is nothing to retry
 		return unwritable(fmt.Sprintf("the disk hangs, so the agent misses changes (a write has lasted %v)",
-			lasted.Round(time.Second)))
+			words.Duration(lasted.Round(time.Second))))
 	}
 	return awa.Condition{}
 }

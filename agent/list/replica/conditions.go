@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // This file has the words of the conditions that a replica finds. They are read on a phone as well as on the server, so
@@ -51,7 +52,7 @@ func listedElsewhere(entry, want awa.Node) awa.Condition {
 // awaitsMove is the condition of an agent that may not register its new address yet.
 func (r *Replica) awaitsMove(entry awa.Node) awa.Condition {
 	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node),
-		fmt.Sprintf("wait: it moves after the old address has been silent for %v", r.cfg.Timing.Move))
+		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.Move)))
 }
 
 func otherAddress(entry, want awa.Node) string {
@@ -63,7 +64,7 @@ func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
 	at := r.cfg.Node.Addr()
 	detail := fmt.Sprintf("the agent at %s has the name of node %s, which is silent at %s", at, entry.Name, entry.Addr())
 	do := fmt.Sprintf("wait: it replaces the node after %v. To do that now, start it with --take-over, or run "+
-		"`awa-agent node remove %s`", r.cfg.Timing.Vacate, entry.Name)
+		"`awa-agent node remove %s`", words.Duration(r.cfg.Timing.Vacate), entry.Name)
 	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
 }
 
@@ -99,7 +100,7 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 	case namesake.UID != "":
 		detail = fmt.Sprintf("%s has the name of node %s, which is silent at %s", who, namesake.Name, namesake.Addr())
 		do = fmt.Sprintf("wait: it replaces the node after %v. To do that now, run `awa-agent node remove %s`",
-			r.cfg.Timing.Vacate, namesake.Name)
+			words.Duration(r.cfg.Timing.Vacate), namesake.Name)
 	case namesake.Name != "": // its node was added before
 		detail = who + " has not registered as node " + namesake.Name + " yet"
 		do = "see why in the log of " + name

@@ -9,6 +9,7 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Before the leader decides an edit that removes an agent, or replaces it with a reinstalled one, it
@@ -74,7 +75,7 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	keptVote := isRemoval && r.isVoter(old.UID)
 	if keptVote && len(r.list.Meta().Voters.UIDs) <= 2 && r.IsLeader() {
 		return awa.Faultf(awa.ErrConflict, "%s has the only vote: try again when another agent has been online for "+
-			"%v, or remove the others first", old.Name, r.cfg.Timing.Settle)
+			"%v, or remove the others first", old.Name, words.Duration(r.cfg.Timing.Settle))
 	}
 	return nil
 }

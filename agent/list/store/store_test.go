@@ -127,7 +127,7 @@ func TestStore_Writing(t *testing.T) {
 			t.Error("nothing is said of a write under way")
 		}
 		s.began.Store(new(time.Now().Add(-time.Minute)))
-		if err := s.SaveNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has lasted 1m0s") {
+		if err := s.SaveNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has lasted 1 min") {
 			t.Errorf("on a disk that hangs: %v", err)
 		}
 		return nil

@@ -61,7 +61,7 @@ func (s *smtpSession) explain(err error) error {
 func (s *smtpSession) interruption(err error) string {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed): // the context closes the connection
-		return fmt.Sprintf("no answer within %s at %s", time.Since(s.began).Round(time.Second), s.step)
+		return fmt.Sprintf("no answer within %s at %s", words.Duration(time.Since(s.began).Round(time.Second)), s.step)
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return fmt.Sprintf("the server hung up at %s", s.step)
 	}

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"are-we-alive/pkg/words"
 )
 
 // maxAnswer is how many bytes of an answer are read.
@@ -62,7 +64,7 @@ func (n *network) exchange(ctx context.Context, u URL, r request) (answer, error
 		return answer{}, fmt.Errorf("%s: %w", u, err)
 	}
 	got, err := n.do(req, r)
-	took := time.Since(began).Round(time.Second)
+	took := words.Duration(time.Since(began).Round(time.Second))
 	timedOut := errors.Is(context.Cause(ctx), context.DeadlineExceeded)
 	switch {
 	case err == nil:

@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // handle makes a handler that answers an error, or a panic, with a refusal.
@@ -52,7 +53,7 @@ func (s *Server) unreadable(ctx *fasthttp.RequestCtx, err error) {
 		s.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the request's head is larger than %d bytes", maxHeader))
 		ctx.SetStatusCode(fasthttp.StatusRequestHeaderFieldsTooLarge)
 	case awa.IsTimeout(err):
-		s.refuse(ctx, badInput("the request did not arrive whole within %s", readTimeout))
+		s.refuse(ctx, badInput("the request did not arrive whole within %s", words.Duration(readTimeout)))
 		ctx.SetStatusCode(fasthttp.StatusRequestTimeout)
 	default:
 		s.refuse(ctx, badInput("this is not an HTTP request that can be read: nothing was changed"))

@@ -96,7 +96,7 @@ func TestServer_slow(t *testing.T) {
 	const patience = 300 * time.Millisecond
 	addr, _ := serve(t, newFake(t), func(s *Server) { s.http.ReadTimeout = patience })
 	whole := post("/v1/changes", deleteN2+strings.Repeat(" ", 10_000)) // takes minutes to send byte by byte
-	want := refusal(408, awa.ErrBadInput, "the request did not arrive whole within 5s")
+	want := refusal(408, awa.ErrBadInput, "the request did not arrive whole within 5 s")
 	awaitClose(t, send(t, addr, ""))
 	for _, sent := range []int{1, 30, 200} { // one byte, half of the head, or part of the body
 		for _, pause := range []time.Duration{patience / 10, time.Hour} {
