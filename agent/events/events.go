@@ -79,10 +79,12 @@ func (l *Log) Begin(node awa.Node) {
 	case err != nil:
 		l.log.Warn("can't read when the agent was last running", "error", err)
 	case until.IsZero():
-		e.Why = "for the first time"
+		e.Why = "for the first time" // released programs append Why to a sentence
+		e.Detail = "first start"
 	default:
 		e.Lasted = awa.Seconds(max(0, now.Sub(until)))
 		e.Why = "again: what happened meanwhile was not seen"
+		e.Detail = "no events were recorded in the gap"
 	}
 	l.Add(e)
 	l.watching.Store(true)
@@ -112,7 +114,7 @@ func (l *Log) Run(ctx context.Context) error {
 		switch {
 		case err != nil && pause == flushEvery:
 			pause = retryAfter
-			l.log.Warn("events can't be stored, and wait in memory", "error", err)
+			l.log.Warn("can't store events: keeping them in memory", "error", err)
 		case err == nil && pause == retryAfter:
 			pause = flushEvery
 			l.log.Info("events can be stored again")

@@ -27,13 +27,17 @@ func eventText(e awa.Event, names []string) string {
 	if e.Crashed && e.Kind == awa.EventRebooted { // the verb has the rest
 		why = "crash or power loss"
 	}
+	isRestart := e.Kind == awa.EventRebooted || e.Kind == awa.EventRestarted
+	if isRestart && !e.Crashed && e.Killed == nil { // the verb has it all
+		why = ""
+	}
 	if why != "" {
 		text += ": " + safe(why)
 	}
 	if e.By != "" {
 		text += fmt.Sprintf(" (by %s)", safe(e.By))
 	}
-	return text
+	return contracted(text)
 }
 
 // eventVerbs says what happened to one node, and to several. The other kinds of events are verbs themselves.
@@ -43,6 +47,7 @@ var eventVerbs = map[awa.EventKind]struct{ one, several string }{
 	awa.EventOffline:            {"is offline", "are offline"},
 	awa.EventMismatch:           {"is not answering as expected", "are not answering as expected"},
 	awa.EventKind(awa.Unjudged): {"is not checked", "are not checked"},
+	awa.EventRestarted:          {"restarted its agent", "restarted their agents"},
 	awa.EventFlapping:           {"keeps going offline", "keep going offline"},
 	awa.EventSettled:            {"is no longer flapping", "are no longer flapping"},
 	awa.EventMaintenance:        {"is under maintenance", "are under maintenance"},
@@ -98,9 +103,9 @@ func codeEventText(e awa.Event, names []string) string {
 
 // watchingText describes an awa.EventWatching: when an agent started watching, and the gap before.
 func watchingText(e awa.Event) string {
-	text := strings.TrimSpace(safe(e.Node) + " started monitoring " + safe(e.Explanation()))
+	text := strings.TrimSpace(safe(e.Node) + " started monitoring")
 	if e.Lasted > 0 {
-		text += " (for " + awa.Ago(time.Duration(e.Lasted)) + ")"
+		text += " again after a gap of " + awa.Ago(time.Duration(e.Lasted))
 	}
 	return text
 }

@@ -30,6 +30,9 @@ var harmless = strings.NewReplacer(
 	"|", "/", `\`, "/", ";", ",", "<", "(", ">", ")", "&", "+", "$", "_",
 )
 
+// contracted restores the "can't" that plain has expanded, for a text that only people read.
+func contracted(s string) string { return strings.ReplaceAll(s, " cannot ", " can't ") }
+
 // printable replaces unprintable characters and invalid UTF-8, so that a line stays one line even for consumers that
 // don't understand escapes.
 func printable(s string) string {

@@ -32,7 +32,7 @@ const (
 //	db1   Offline  4 min  -       10.0.0.3:25483  role=db  no answer
 //	web1  Online   3 h    0.2 ms  10.0.0.1:25483  -
 //	web2  Online   3 h    0.3 ms  10.0.0.2:25483  -
-//	leader web1 · 3 voters · list 3 · asked web1, 12 ms ago
+//	leader web1 · 3 voters · change 3 · asked web1, 12 ms ago
 //
 // A result without nodes has only the summary. For health codes that need no action, see Notes.
 //
@@ -114,9 +114,17 @@ func (t *table) addLine(s string) { t.lines = append(t.lines, s) }
 
 // addSentence adds a sentence, wrapped to the terminal width.
 func (t *table) addSentence(color, s string) {
-	for _, line := range fold(s, t.o.Width) {
+	for _, line := range fold(t.spell(s), t.o.Width) {
 		t.addLine(t.paint(color, strings.ReplaceAll(line, noBreak, " ")))
 	}
+}
+
+// spell returns s with "can't" on a terminal. Any other output may reach a shell, so it has no apostrophe.
+func (t *table) spell(s string) string {
+	if t.o.Width == 0 || t.o.followsPluginLine {
+		return s
+	}
+	return contracted(s)
 }
 
 // paint colors s if Options.Color is set.
@@ -140,7 +148,7 @@ func stateColor(s State) string {
 // Paint returns a text in the color that a state has on a terminal.
 func Paint(s State, text string) string { return stateColor(s) + text + normal }
 
-// Summary returns how many of the nodes are online, who leads, how many vote, and the state of the list, in one line.
+// Summary returns how many of the nodes are online, who leads, how many vote, and the latest change, in one line.
 func (r Result) Summary([]Row) string {
 	if r.Status == nil || r.Counts.All() == 0 {
 		return r.Text()
@@ -155,7 +163,7 @@ func (r Result) facts() []string {
 	if st.Leader != "" {
 		leader = "leader " + safe(st.Leader)
 	}
-	facts := []string{leader, words.Count(len(st.Voters), "voter"), fmt.Sprintf("list %d", st.State)}
+	facts := []string{leader, words.Count(len(st.Voters), "voter"), fmt.Sprintf("change %d", st.State)}
 	if all := len(r.all); r.Counts.All() < all {
 		facts = append(facts, fmt.Sprintf("%d of %d nodes selected", r.Counts.All(), all))
 	}
@@ -190,7 +198,7 @@ func (t *table) rows(rows []Row, below []string) {
 			row.Loss = ""
 		}
 		return cells{row.Name, row.Status, row.Since, row.RTT, row.Loss, probedCell(row), row.Addr, row.Labels,
-			joinNotes(row.Why, row.Watched)}
+			t.spell(joinNotes(row.Why, row.Watched))}
 	})
 	gutter := ""
 	width := t.o.Width
