@@ -31,9 +31,9 @@ version() {
 	fi
 }
 
-# licences prints the licenses of all libraries in the programs.
-licences() {
-	echo "The programs of are-we-alive hold code of these libraries, under these licences."
+# licenses prints the licenses of all libraries in the programs.
+licenses() {
+	echo "The programs of are-we-alive contain code from these libraries, under these licenses."
 	$go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./agent ./check | sort -u |
 		while read -r module at dir; do
 			[ -n "$module" ] || continue
@@ -44,7 +44,7 @@ licences() {
 				printf '\n======== %s %s: %s\n\n' "$module" "$at" "${file##*/}"
 				cat "$file"
 			done
-			[ -n "$found" ] || { echo "$module has no licence file" >&2; exit 1; }
+			[ -n "$found" ] || { echo "$module has no license file" >&2; exit 1; }
 		done
 }
 
@@ -58,10 +58,10 @@ documents() {
 	done
 	cp -r README.md docs $build/doc/
 	gzip -9nc CHANGELOG.md >$build/doc/changelog.gz
-	licences >$build/licences.txt # not in a pipe, which would hide its failure
-	gzip -9nc $build/licences.txt >$build/doc/third-party-licences.gz
-	for folder in nagios icinga2 hosts nrpe telegraf prometheus grafana checkmk ansible; do
-		[ ! -d packaging/$folder ] || cp -r packaging/$folder $build/doc/examples/
+	licenses >$build/licenses.txt # not in a pipe, which would hide its failure
+	gzip -9nc $build/licenses.txt >$build/doc/third-party-licenses.gz
+	for directory in nagios icinga2 hosts nrpe telegraf prometheus grafana checkmk ansible; do
+		[ ! -d packaging/$directory ] || cp -r packaging/$directory $build/doc/examples/
 	done
 	cp packaging/cluster_info.json.example $build/doc/examples/cluster_info.json
 	chmod -R u=rwX,go=rX $build # ignore the file modes of the checkout

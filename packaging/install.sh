@@ -55,14 +55,14 @@ copy() {
 # remove deletes one file, and any directories under PREFIX that this leaves empty. System directories stay.
 remove() {
 	rm -f "$DESTDIR$1"
-	folder=$(dirname "$1")
-	while [ "$folder" != "$PREFIX" ]; do
-		case $PREFIX:$folder in
+	directory=$(dirname "$1")
+	while [ "$directory" != "$PREFIX" ]; do
+		case $PREFIX:$directory in
 		/usr:*/are-we-alive* | /usr/local:*/are-we-alive*) ;;
 		/usr:* | /usr/local:*) break ;;
 		esac
-		rmdir "$DESTDIR$folder" 2>/dev/null || break
-		folder=$(dirname "$folder")
+		rmdir "$DESTDIR$directory" 2>/dev/null || break
+		directory=$(dirname "$directory")
 	done
 }
 

@@ -110,7 +110,7 @@ func TestGrafana_colors(t *testing.T) {
 		"Majority":           yesOrNo,
 		"Voters down":        warnings,
 		"Changes":            {0: "blue", 500: "blue"},
-		"Oldest look":        {5: "green", 30: "orange", 120: "red"},
+		"Oldest check":       {5: "green", 30: "orange", 120: "red"},
 		"Who was down when": {0: "green online", 1: "orange unreachable", 2: "purple mismatch", 3: "red offline",
 			4: "gray not checked", 5: "blue maintenance"},
 		"Nodes": {0: "green online", 1: "orange unreachable", 2: "purple mismatch", 3: "red offline",

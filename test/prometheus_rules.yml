@@ -49,7 +49,7 @@ tests:
           - exp_labels: {severity: critical, awa_cluster: c, node: db1, verdict: offline}
             exp_annotations:
               summary: Node db1 is offline.
-              description: It answers no agent that was asked; 2 of them say so. check_awa -v shows why.
+              description: No agent reaches it, confirmed by 2 of them. check_awa -v shows why.
 
   - name: a restart in ten seconds is not an alert
     interval: 5s
@@ -140,7 +140,7 @@ tests:
           - exp_labels: {severity: warning, code: CLOCK_SKEW, awa_cluster: c, node: db1}
             exp_annotations:
               summary: The clock of db1 is 1m 30s off.
-              description: 'That is what half of the agents see, compared with their own clocks: check its NTP service.'
+              description: 'Half of the agents measure this against their own clocks: check its NTP service.'
       - alertname: AwaNodeBehind
         eval_time: 6m
         exp_alerts:

@@ -15,7 +15,7 @@
 #   web2  awa_settings='{"labels": {"role": "web"}}'
 #   db1   awa_settings='{"my_host": "10.0.0.3"}'
 
-- name: Set up servers that are new
+- name: Set up new servers
   hosts: are_we_alive
   become: true
   tags: [servers]
@@ -34,18 +34,18 @@
         path: /usr/bin/awa-agent
       register: program
 
-    - name: Has it a key already?
+    - name: Does it have a key already?
       ansible.builtin.stat:
         path: /etc/are-we-alive/cluster.key
       register: key_file
 
     # Otherwise a new server would start its own cluster under --limit, or while the others are
     # down.
-    - name: Is the cluster's key there, or does none of the servers have one?
+    - name: Is the cluster key available, or is this a new cluster?
       ansible.builtin.assert:
         that: hostvars[first].key_file.stat.exists | default(false) or
           groups['are_we_alive'] | difference(ansible_play_hosts) | length == 0
-        fail_msg: None of these servers has the cluster's key, and not all were asked. Leave out --limit, and see that all answer.
+        fail_msg: None of these servers has the cluster key, and not all were asked. Leave out --limit, and make sure that all servers answer.
 
     - name: Copy the package
       ansible.builtin.copy:
@@ -71,7 +71,7 @@
         mode: "0644"
       register: configuration
 
-    - name: Begin the cluster
+    - name: Start the cluster
       ansible.builtin.shell: awa-agent init >/dev/null # the output contains the token
       args:
         creates: /etc/are-we-alive/cluster.key
@@ -105,7 +105,7 @@
         enabled: true
         state: started
 
-- name: Upgrade, and restart what has another configuration, one server after the other
+- name: Upgrade and apply configuration changes, one server at a time
   hosts: are_we_alive
   become: true
   serial: 1
@@ -190,7 +190,7 @@
         [ ! -e $f ] || { cp -p $f $f.new && awa-agent key check >$f.new && mv $f.new $f; }
 
     - &reload
-      name: Read the key file again
+      name: Reload the key file
       ansible.builtin.systemd:
         name: awa-agent
         state: reloaded
@@ -205,7 +205,7 @@
     - *reload
 
     - <<: *write
-      name: "Step 3: the new key alone"
+      name: "Step 3: use only the new key"
       vars:
         keys: ["{{ new }}"]
 

@@ -3,13 +3,13 @@
 # file too.
 case $0 in
 */common.sh)
-	echo "$0 is not a handler: name one of those beside it in on_event" >&2
+	echo "$0 is not a handler: set on_event to another script in its directory" >&2
 	exit 1
 	;;
 esac
 
-# The file has KEY=VALUE lines. Blanks and quotes around a value are stripped. Outside quotes,
-# a # at the start of a line or after a blank starts a comment.
+# The file has KEY=VALUE lines. Spaces and quotes around a value are stripped. Outside quotes,
+# a # at the start of a line or after a space starts a comment.
 conf=/etc/are-we-alive/handler.conf
 
 # need exits unless the given programs are installed and the settings file is readable and owned

@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Node {{ $labels.node }} is offline.'
-          description: 'It answers no agent that was asked; {{ $value }} of them say so. check_awa -v shows why.'
+          description: 'No agent reaches it, confirmed by {{ $value }} of them. check_awa -v shows why.'
 
       - alert: AwaNodeMismatch
         expr: awa_cluster_node_verdict:awa_node_verdict:count{verdict="mismatch"} > 0
@@ -37,7 +37,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Something other than node {{ $labels.node }} answers at its address.'
-          description: 'Another agent, one of another cluster or none at all answers there, as {{ $value }} agents see it. check_awa -v shows which.'
+          description: 'The wrong agent or another program answers there, according to {{ $value }} agents. check_awa -v shows which.'
 
       - alert: AwaNodeUnreachable
         expr: |
@@ -48,8 +48,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'Node {{ $labels.node }} is reached by some agents only.'
-          description: '{{ $value }} agents do not reach it, while others do: check the network between them.'
+          summary: 'Node {{ $labels.node }} is reachable from only some agents.'
+          description: '{{ $value }} agents fail to reach it, but others succeed: check the network between them.'
 
       - alert: AwaNodeNotChecked
         expr: awa_cluster_node_verdict:awa_node_verdict:count{verdict="unjudged"} > 0
@@ -58,7 +58,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Node {{ $labels.node }} is not checked.'
-          description: '{{ $value }} agents may not ping it, or reach none of the agents that watch it. check_awa -v shows which.'
+          description: '{{ $value }} agents are not permitted to ping it, or reach none of the agents that watch it. check_awa -v shows which.'
 
       - alert: AwaNodeBehind
         expr: |
@@ -88,7 +88,7 @@ groups:
           code: CLOCK_SKEW
         annotations:
           summary: 'The clock of {{ $labels.node }} is {{ $value | humanizeDuration }} off.'
-          description: 'That is what half of the agents see, compared with their own clocks: check its NTP service.'
+          description: 'Half of the agents measure this against their own clocks: check its NTP service.'
 
       - alert: AwaCheckCritical
         expr: |
@@ -124,7 +124,7 @@ groups:
           code: NO_MAJORITY
         annotations:
           summary: "The node list can't be changed: too few voters are alive."
-          description: 'Nodes are still watched. check_awa -v on any server says which voters to bring back.'
+          description: 'Nodes are still checked. check_awa -v on any server shows which voters to bring back.'
 
       - alert: AwaNoLeader
         expr: max by (awa_cluster) (awa_has_leader) == 0
@@ -144,7 +144,7 @@ groups:
           code: ISOLATED
         annotations:
           summary: 'The agent of {{ $labels.instance }} reaches no other agent.'
-          description: 'Either it is cut off, or it is the last one.'
+          description: 'Either it is cut off, or all other agents are down.'
 
       - alert: AwaDuplicate
         expr: max by (awa_cluster, node) (awa_health{code="DUPLICATE"}) > 0
@@ -154,7 +154,7 @@ groups:
           code: DUPLICATE
         annotations:
           summary: 'Two agents claim node {{ $labels.node }}.'
-          description: 'check_awa names both addresses: stop the one that is wrong.'
+          description: 'check_awa shows both addresses: stop the wrong agent.'
 
       - alert: AwaOtherCluster
         expr: max by (awa_cluster, node) (awa_health{code="OTHER_CLUSTER"}) > 0
@@ -164,7 +164,7 @@ groups:
           code: OTHER_CLUSTER
         annotations:
           summary: 'An agent with our key belongs to another cluster.'
-          description: 'check_awa says which: stop the agent that is wrong, move its data directory away, and start it with join.'
+          description: 'check_awa shows which: stop the wrong agent, move its data directory away, and start it with join.'
 
       - alert: AwaOtherHistory
         expr: max by (awa_cluster, node) (awa_health{code="OTHER_HISTORY"}) > 0
@@ -174,7 +174,7 @@ groups:
           code: OTHER_HISTORY
         annotations:
           summary: 'An agent uses a different copy of the node list.'
-          description: 'check_awa says which, and what becomes of it.'
+          description: 'check_awa shows which agent, and what happens next.'
 
       - alert: AwaDiverged
         expr: max by (awa_cluster, node) (awa_health{code="DIVERGED"}) > 0
@@ -213,7 +213,7 @@ groups:
           severity: critical
           code: DISK_READONLY
         annotations:
-          summary: 'The disk of {{ $labels.node }} takes no writes.'
+          summary: 'The disk of {{ $labels.node }} is not writable.'
           description: 'Check its disk and its mounts. The agent recovers when it can write.'
 
       - alert: AwaNotReached
@@ -224,7 +224,7 @@ groups:
           code: NOT_REACHED
         annotations:
           summary: "Others can't reach the agent of {{ $labels.node }}."
-          description: 'It runs and reaches them: check_awa -H {{ $labels.node }} says at which stage they fail, and what to set.'
+          description: 'It runs and reaches them: check_awa -H {{ $labels.node }} shows at which stage they fail, and what to set.'
 
       - alert: AwaUnlisted
         expr: max by (awa_cluster, node) (awa_health{code="UNLISTED"}) > 0
@@ -233,8 +233,8 @@ groups:
           severity: warning
           code: UNLISTED
         annotations:
-          summary: 'An agent with the key of the cluster is not on its list.'
-          description: 'check_awa says where it runs: stop it, or start it with --join.'
+          summary: 'An agent has the cluster key but is not on the node list.'
+          description: 'check_awa shows where it runs: stop it, or start it with --join.'
 
       - alert: AwaNotNotified
         expr: max by (awa_cluster, node) (awa_health{code="NOT_NOTIFIED"}) > 0
@@ -315,8 +315,8 @@ groups:
           severity: info
           code: OTHER_NAME
         annotations:
-          summary: 'The server of {{ $labels.node }} has another host name now.'
-          description: 'Give its node the new one with awa-agent node set, or set my_name in its configuration.'
+          summary: 'The server of {{ $labels.node }} has a new host name.'
+          description: 'Rename its node with awa-agent node set, or set my_name in its configuration.'
 
       - alert: AwaLastMajority
         expr: max by (awa_cluster, node) (awa_health{code="LAST_MAJORITY"}) > 0
@@ -345,7 +345,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The agent of {{ $labels.instance }} has not checked the nodes for 5 minutes.'
-          description: 'What it says is old: check its log, and restart it.'
+          description: 'Its status is stale: check its log, and restart it.'
 
       # A node with another problem alerts for that problem only.
       - alert: AwaAgentDown
@@ -360,7 +360,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Prometheus does not reach the agent of {{ $labels.instance }}.'
-          description: 'Other agents do: is its --web set, and may Prometheus reach that port?'
+          description: 'Other agents reach it: check that it runs with --web, and that the port is open to Prometheus.'
 
       - alert: AwaNoAgent
         expr: sum by (awa_cluster) (up{job="are-we-alive"}) == 0 or absent(up{job="are-we-alive"})
@@ -369,4 +369,4 @@ groups:
           severity: critical
         annotations:
           summary: 'No agent answers Prometheus, so the status of the nodes is unknown.'
-          description: 'Either all are down, or Prometheus is cut off from them; after its start it needs one agent for the list.'
+          description: 'Either all are down, or Prometheus is cut off from them. After a restart, it needs one agent to get the node list.'
