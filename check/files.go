@@ -18,7 +18,7 @@ func enoughFiles() error {
 		case nil:
 			defer syscall.Close(fd)
 		case syscall.EMFILE, syscall.ENFILE:
-			return errors.New("check_awa can open too few files to ask an agent: raise the limit (ulimit -n)")
+			return errors.New("the open-file limit is too low to ask an agent: raise it (ulimit -n)")
 		}
 	}
 	return nil

@@ -219,7 +219,7 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	c.color = f.Color
 	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems,
 		NodePerfdata: f.Perfdata == perfdataNodes, Order: parseFlag(bad, "--sort", f.Sort, report.ParseOrder)}
-	unsupported := fmt.Errorf("the format %s does not have it, so leave out one of the two", c.format.Name)
+	unsupported := fmt.Errorf("the format %s doesn't support it, so leave out one of the two", c.format.Name)
 	switch {
 	case f.Color != "auto" && f.Color != "always" && f.Color != "never":
 		bad.record("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))

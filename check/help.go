@@ -13,14 +13,14 @@ import (
 const description = `Asks an agent which servers of its cluster are alive.
 
 Exit code: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN; with -o influx 0 whenever lines were printed. ` +
-	`A node under maintenance never counts. When no agent answers, that is CRITICAL,
-and UNKNOWN on a timeout. When no agent accepts the key of check_awa, or it has none, that is UNKNOWN.
+	`A node under maintenance never counts. If no agent answers, the state is CRITICAL,
+or UNKNOWN on a timeout. If the key is missing or no agent accepts it, the state is UNKNOWN.
 
 A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
 @10:20. Numbers of nodes may be percentages of the selected nodes: 10%.
 
     check_awa                           ask the agent on this server
-    check_awa --watch                   the same, in place
+    check_awa --watch                   live view
     check_awa -H n1 -H n2 -w 0 -c 25%   the first agent that answers
     check_awa -H n1 --node n3           a host check of n3
     check_awa -H n1 --label role=db     only these nodes
@@ -34,16 +34,16 @@ func explain(program *kong.Application) {
 		"hostname": {"HOST[:PORT]", "Agent to ask; with several (repeated, or with commas), the first that answers. " +
 			"Default: check.json, or this server's agent"},
 		"port":    {"PORT", "Port of an agent given without one. Default: " + awa.DefaultPort.String()},
-		"timeout": {"SECONDS", "The plugin has ended by then. Default: " + seconds(defaultTimeout)},
-		"key-file": {"FILE", "Check key or cluster key; an empty name is none. Default: " + awa.CheckKeyFile +
-			", then " + filepath.Base(awa.ClusterKeyFile) + ", where they exist"},
+		"timeout": {"SECONDS", "Maximum run time. Default: " + seconds(defaultTimeout)},
+		"key-file": {"FILE", "Check key or cluster key; use \"\" for no key. Default: " + awa.CheckKeyFile +
+			", then " + filepath.Base(awa.ClusterKeyFile) + ", if they exist"},
 		"warning": {"RANGE", "WARNING when the number of offline or mismatched nodes is outside this range, such as " +
 			"1 or 10%."},
 		"critical":             {"RANGE", "CRITICAL when that number is outside this range; ~: turns it off."},
 		"unreachable-warning":  {"RANGE", "WARNING for the number of nodes that only other agents reach."},
 		"unreachable-critical": {"RANGE", "CRITICAL for the same number."},
-		"behind-warning": {"RANGE", "WARNING for the largest number of changes that the list of an online node " +
-			"lacks."},
+		"behind-warning": {"RANGE", "WARNING for the largest number of changes that an online node is " +
+			"missing."},
 		"behind-critical": {"RANGE", "CRITICAL for the same number."},
 		"skew-warning":    {"RANGE", "WARNING for the largest clock skew of an online node, in seconds."},
 		"skew-critical":   {"RANGE", "CRITICAL for the same skew."},
@@ -61,16 +61,16 @@ func explain(program *kong.Application) {
 		"health": {"CODE=STATE", "State for an active health code, such as LAST_MAJORITY=warning; can be repeated."},
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
 			"critical; unknown for a wrong or missing key"},
-		"timeout-state": {"STATE", "State when no agent answers and the time was over for one of them. Default: unknown"},
-		"node":          {"NAME", "Only this node, as a host check does it; can be repeated."},
-		"label":         {"KEY=VALUE", "Only nodes with this label; can be repeated, then all must be there."},
-		"exclude":       {"GLOB", "No nodes whose name matches, such as test*; can be repeated."},
+		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
+		"node":          {"NAME", "Only this node, as in a host check; can be repeated."},
+		"label":         {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
+		"exclude":       {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
 		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
-		"perfdata": {"WHICH", "cluster, or nodes for the round trip of each node as well, on later lines. " +
+		"perfdata": {"WHICH", "cluster, or nodes to add each node's round trip on later lines. " +
 			"Default: cluster"},
-		"problems": {"", "Only the nodes that are a problem, in the table and as names."},
-		"sort": {"ORDER", report.Alternatives(report.OrderNames()) + ": the order of the table and of the names. " +
+		"problems": {"", "List only nodes with a problem, in the table and with -o names."},
+		"sort": {"ORDER", report.Alternatives(report.OrderNames()) + ": the sort order of the table and of -o names. " +
 			"Default: " + report.DefaultOrder().Name + " first, then by name"},
 		"color": {"WHEN", "Colors in the table: auto, always or never. Default: auto (on a terminal, without NO_COLOR)"},
 		"watch": {"", "Refresh the table every " + seconds(defaultWatch) + " s, or --watch=SECONDS, until q or " +
@@ -79,8 +79,8 @@ func explain(program *kong.Application) {
 			"result."},
 		"mesh":    {"", "Also show which agents can't reach which nodes."},
 		"verbose": {"", "Add the table of all nodes. Twice: shorten nothing, and show all health codes."},
-		"version": {"", "Print the version."},
-		"help":    {"", "Print this."},
+		"version": {"", "Show the version."},
+		"help":    {"", "Show this help."},
 	}
 	for _, f := range program.Flags {
 		f.PlaceHolder = help[f.Name].placeholder

@@ -89,7 +89,7 @@ func TestProcess_key(t *testing.T) {
 		"a directory":   {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR is a directory: name a file in it"},
 		"an empty file": {"-k DIR/empty -H " + addr, 3, "AWA UNKNOWN - key file DIR/empty: it has no key: "},
 		"a file that others read": {args: "-k DIR/open -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/open: " +
-			"other users may read it (its mode is 0644): run chmod 600 on it"},
+			"other users can read it (mode 0644): run chmod 600 on it"},
 		"two kinds of keys": {args: "-k DIR/mixed -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/mixed, line 6: " +
 			"this is a check key, and the first in the file is a member key"},
 		"no key in it": {args: "-k DIR/nonsense -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/nonsense, " +

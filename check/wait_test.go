@@ -68,9 +68,9 @@ func TestRepeat_wrong(t *testing.T) {
 		"--wait":               "--wait: its value is missing",
 		"--sort size":          `bad --sort: "size" is not an order: use problems, name, rtt or since`,
 		"--color yes":          `bad --color: "yes" is not one of auto, always or never`,
-		"--problems -o json":   "bad --problems: the format json does not have it, so leave out one of the two",
-		"--sort rtt -o influx": "bad --sort: the format influx does not have it, so leave out one of the two",
-		"--mesh -o names":      "bad --mesh: the format names does not have it, so leave out one of the two",
+		"--problems -o json":   "bad --problems: the format json doesn't support it, so leave out one of the two",
+		"--sort rtt -o influx": "bad --sort: the format influx doesn't support it, so leave out one of the two",
+		"--mesh -o names":      "bad --mesh: the format names doesn't support it, so leave out one of the two",
 	} {
 		if _, _, err := parse(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)

@@ -35,9 +35,10 @@ func TestAgentless(t *testing.T) {
 	write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
 	a.awaitOutput("awa-agent node import "+file, `keep: has an agent +a1`, "add --yes to make 29 changes", "exit 2")
 	a.awaitOutput("awa-agent node import --yes "+file, "Made 29 changes", "exit 0")
-	a.awaitOutput("awa-agent node import "+file, "like that already", "exit 0")
+	a.awaitOutput("awa-agent node import "+file, "already up to date", "exit 0")
 	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
-	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open), "like that already")
+	a.awaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open),
+		"already up to date")
 
 	const silence = `(no answer|answers ping, but not on port \d+)` // depending on whether the test's user may ping
 	const line = `AWA CRITICAL - silent is offline: ` + silence + `. closed is offline: server up, port closed. ` +
@@ -60,7 +61,7 @@ func TestAgentless(t *testing.T) {
 	a.awaitOutput("awa-agent node list", "!maintenance", `web02 .*\(no agent, from servers\)`, "!web01 .*no agent")
 
 	write(t, file, strings.Replace(well, "01:", "02:", 1))
-	a.awaitOutput("awa-agent node import --prune --source other "+file, "like that already")
+	a.awaitOutput("awa-agent node import --prune --source other "+file, "already up to date")
 	a.awaitOutput("awa-agent node import --prune --yes "+file, "Made 3 changes")
 	a.awaitOutput("check_awa", "OK - 28 nodes online")
 	told.awaitDead()

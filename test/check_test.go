@@ -99,7 +99,7 @@ func startAdvice(name string) string {
 // Patterns for the text above and below the table's rows.
 const (
 	tableHead  = "Name +Status +Since +RTT +Host:Port +Labels +Why\n"
-	tableFacts = `(?:leader \S+|no leader) · \d voters? · list \d+(?: · \d of \d nodes selected)?` +
+	tableFacts = `(?:leader \S+|no leader) · \d voters? · change \d+(?: · \d of \d nodes selected)?` +
 		` · asked \S+, \d+ m?s ago` + "\n"
 )
 

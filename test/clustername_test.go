@@ -10,7 +10,7 @@ func TestClusterName(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--cluster-name", "prod-eu", "--web", "127.0.0.1:0")
 	a, other := c.agents[0], c.add("a2", "--cluster-name", "test")
-	other.awaitLog(`"msg":"the cluster has another name","name":"prod-eu","cluster_name":"test"`)
+	other.awaitLog(`"msg":"the cluster has a different name","name":"prod-eu","cluster_name":"test"`)
 
 	other.mustRun("cluster name prod-us", `\(change 3\)`)
 	a.mustRun("backup list.json", `^Saved the list of cluster prod-us \(`)

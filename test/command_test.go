@@ -94,7 +94,7 @@ func TestNode_maintain(t *testing.T) {
 	a := startAlone(t)
 	a.mustRun("node add db1 127.0.0.3 1")
 	a.mustRun("node maintain db1 --for 2h --reason kernel")
-	a.wantOutput("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance",
+	a.wantOutput("check_awa -v", "^AWA OK - 1 node online, 1 under maintenance",
 		`db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
 	a.mustRun("node maintain db1 --off")
 	a.wantOutput("check_awa", "^AWA CRITICAL - db1 is offline: ")
@@ -122,7 +122,7 @@ func TestChanges_follow(t *testing.T) {
 	a.mustRun("node add n2 127.0.0.2 1")
 	awaitText(t, lines.String, `"addr":"127.0.0.2:1"`)
 	a.Kill() // as for an upgrade
-	f.awaitLog(". Asking again until it answers.\n")
+	f.awaitLog(". Retrying until it answers.\n")
 	a.Start()
 	a.awaitOutput("awa-agent node add n3 127.0.0.3 1", "exit 0")
 	awaitText(t, lines.String, `"addr":"127.0.0.3:1"`)

@@ -41,7 +41,7 @@ func TestConfigured_labels(t *testing.T) {
 func TestConfigured_reload(t *testing.T) {
 	t.Parallel()
 	a := startAlone(t)
-	a.Errors = []string{"stays as it was"}
+	a.Errors = []string{"keeping the old one"}
 	a.setConfig(`{"on_event_repeat": "1s"}`)
 	a.Signal(syscall.SIGHUP)
 	a.awaitLog("on_event_repeat: use 10s to 24h")

@@ -25,7 +25,7 @@ func TestDoctor_settings(t *testing.T) {
 	p.settings["checks"] = map[string]string{"up": "true hunter2"}
 	p.configure()
 	const restart = `needs a restart to apply log_level and web from \S+ Restart it`
-	awaitDoctor(restart, `needs a reload to apply checks from \S+ Have it read the file`, "!hunter2", "exit 0")
+	awaitDoctor(restart, `needs a reload to apply checks from \S+ Reload the file`, "!hunter2", "exit 0")
 	p.reload()
 	awaitDoctor(restart, "!needs a reload")
 	p.mustTerminate()

@@ -139,11 +139,11 @@ func TestDoctor_notify(t *testing.T) {
 		code   int
 		want   []string
 	}{
-		{"tr , '\\n' | grep text; echo 'to ops é'", 0, []string{"ok   " + prog + " (on_event) has taken a test",
-			`     | "text":"test message of awa-agent doctor on web1"`, "     | to ops ?\n"}},
+		{"tr , '\\n' | grep text; echo 'to ops é'", 0, []string{"ok   " + prog + " (on_event) accepted a test",
+			`     | "text":"test message from awa-agent doctor on web1"`, "     | to ops ?\n"}},
 		{"echo no mail server >&2; exit 1", 1, []string{"FAIL A test message through on_event failed: " + prog, "exit status 1",
 			"     | no mail server\n"}},
-		{"exec sleep 20", 1, []string{"did not end within 2.5 s",
+		{"exec sleep 20", 1, []string{"did not finish within 2.5 s",
 			"FAIL A test message through notify failed: ntfy://" + closed}},
 	} {
 		if test.script == "exec sleep 20" {

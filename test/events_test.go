@@ -265,7 +265,7 @@ func TestEvents_massDeath(t *testing.T) {
 	for i, script := range []string{floods, fails, vanishes} {
 		told.write(script)
 		nodes[40+i].Close()
-		awaitText(t, a.Log.String, fmt.Sprint(`running the on_event program.*"text":"[^"]*c`, 40+i))
+		awaitText(t, a.Log.String, fmt.Sprint(`running the on_event script.*"text":"[^"]*c`, 40+i))
 		sweeps := map[string]bool{}
 		c.await("15 further sweeps", func(st status) bool {
 			sweeps[st.SweptAt] = true

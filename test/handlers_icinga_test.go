@@ -141,7 +141,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	}{
 		"well":                     {"user=awa\npassword = 'x:y z'", 200, "exit 0"},
 		"both in one line":         {"user=awa password=x:y z", 200, "exit 0"},
-		"reloading":                {"user=awa\npassword=x:y z", 503, "Icinga answers with 503, as while it is reloaded\nexit 75"},
+		"reloading":                {"user=awa\npassword=x:y z", 503, "Icinga answers with 503, so it may be reloading\nexit 75"},
 		"another password":         {"user=awa\npassword=x", 200, "Icinga refuses the user awa: .*\nexit 1"},
 		"a user who may not do it": {"user=awa\npassword=x:y z", 403, "the ApiUser awa has no permission actions/.*\nexit 1"},
 		"no user":                  {"password=x", 200, "user is not set in /etc/are-we-alive/handler.conf\nexit 1"},

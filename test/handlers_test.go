@@ -120,7 +120,7 @@ func handlerSite(t *testing.T, name, settings string, flags ...string) site {
 func tryHandler(s site, name string) {
 	s["cache1"].setConfig(fmt.Sprintf(`{"my_name": "cache1", "my_host": "10.0.0.3", "listen": "10.0.0.3", "data_dir": "data",
 		"on_event": %q}`, filepath.Join(handlerFolder, name)))
-	s["cache1"].wantOutput("awa-agent doctor --notify", name+` \(on_event\) has taken a test message:\s+see`)
+	s["cache1"].wantOutput("awa-agent doctor --notify", name+` \(on_event\) accepted a test message:\s+check`)
 }
 
 // settingCases maps settings lines for KEY to the expected value. Text that a shell would treat as a command is
@@ -446,7 +446,7 @@ Server up, agent not running\. Since [^\n]*\.
 On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent
 On web1, silence it with awa-agent node maintain cache1 --until-online
 2 of 3 online\.
-A part of this may have been sent before\.$`)
+Part of this may have been sent before\.$`)
 }
 
 // TestHandlers_webhook_forms uses fake servers that parse text as each service documents. Untrusted text must be

@@ -56,7 +56,7 @@ frontend all
 		"?node=web1":                     "AWA OK - web1 online, ",
 		"?node=WEB1&node=db1":            "AWA OK - 2 nodes online",
 		"?exclude=db*":                   "AWA OK - 2 nodes online",
-		"?w=2:&c=5:":                     "503 AWA CRITICAL - 0 offline, outside of the range 5: (3 nodes online)",
+		"?w=2:&c=5:":                     "503 AWA CRITICAL - 0 offline, outside the range 5: (3 nodes online)",
 		"?node=nobody":                   "503 AWA UNKNOWN - the node list of web1 has no node nobody: ",
 		"?health=LAST_MAJORITY=critical": "503 AWA CRITICAL - One more lost voter makes the node list read-only",
 		"?critical=ten":                  `400 {"error":"critical: \"ten\" is not a range`,

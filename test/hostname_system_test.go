@@ -26,7 +26,7 @@ func TestHostname(t *testing.T) {
 			name + ") & exec " + agent}
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUTS
 	})
-	b.awaitLogLine("this server has no host name yet, and joins when it has one")
+	b.awaitLogLine("waiting for this server to get a host name before joining")
 	write(t, b.Dir+"/named", "\n")
 	b.awaitLogLine("registered")
 }

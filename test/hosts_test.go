@@ -265,7 +265,7 @@ func (h hostsScript) checkRefusals(existing string) {
 	lone := newAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].key, "--my-host", "10.0.0.4", "--listen", "10.0.0.4")
 	lone.Start()
 	lone.awaitLogLine("registered")
-	h.wantRefused("another cluster", "--agent", "10.0.0.4")
+	h.wantRefused("a different cluster", "--agent", "10.0.0.4")
 
 	installed := fileText(h.t, h.file)
 	edit(h.t, h.file, `" \d+\n`, "\" 999\n")

@@ -81,7 +81,7 @@ func TestEvents_broken(t *testing.T) {
 	write(t, told.program, strings.ReplaceAll(works, "\n", "\r\n"))
 	for _, a := range c.agents {
 		a.Signal(syscall.SIGHUP)
-		awaitText(t, a.Log.String, "can't send notifications.*has Windows line ends")
+		awaitText(t, a.Log.String, "can't send notifications.*has Windows line endings")
 	}
 	c.awaitVoters(3)
 	_, others := c.awaitLeader()

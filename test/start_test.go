@@ -107,7 +107,7 @@ func TestStart_configuration(t *testing.T) {
 	a.Env = []string{"AWA_FIRST=", "AWA_WATCH=", "AWA_LOG_LEVEL=", "AWA_JOIN=", "AWA_MY_PORT="}
 	a.setConfig("\ufeff" + `{"log_level": "debug", "# my_hosts": "a comment", "my_hots": "127.0.0.1", "quorum": 3}`)
 	a.Start()
-	a.awaitLog(`is not known, and is ignored","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
+	a.awaitLog(`ignoring an unknown configuration key","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
 	awaitText(t, a.Log.String, `"level":"DEBUG"`, `!"nearest":""`, `!"key":"#`)
 }
 
@@ -138,7 +138,7 @@ func TestStart_inUse(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	b.awaitLog(": to move it, start it with an empty data directory\n")
-	a.awaitLog("an agent of another cluster calls")
+	a.awaitLog("got a request from an agent of another cluster")
 	a.wantOutput("check_awa", `more is offline.*\(1 of 2 online\)`)
 }
 

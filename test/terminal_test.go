@@ -75,7 +75,7 @@ func (term *terminal) typeLine(line string) {
 
 const (
 	question     = "Is this the first node in the cluster? (yes/no) "
-	hostQuestion = "Host name or address of a node that runs: "
+	hostQuestion = "Host name or address of a running node: "
 	portQuestion = "Its port (25483): "
 )
 

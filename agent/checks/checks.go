@@ -149,7 +149,7 @@ func (r *Runner) repeat(ctx context.Context, c *running) {
 // attempt returns the result of a new run. The result is UNKNOWN if that run, or an earlier one, can't be killed.
 func (r *Runner) attempt(ctx context.Context, c *running) awa.CheckResult {
 	stuck := awa.CheckResult{Name: c.Name, State: awa.CheckUnknown,
-		Text: "it did not end within " + words.Duration(c.Timeout) + ", and can't be killed: look for a dead mount or disk"}
+		Text: "it did not finish within " + words.Duration(c.Timeout) + ", and can't be killed: look for a dead mount or disk"}
 	if c.busy != nil {
 		select {
 		case <-c.busy:

@@ -54,7 +54,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 		}
 		check, err := parse(name, all[name])
 		if err != nil {
-			return fmt.Errorf("has a mistake in %q: %w", awa.Clip(name), err)
+			return fmt.Errorf("has an error in %q: %w", awa.Clip(name), err)
 		}
 		c.Checks = append(c.Checks, check)
 	}

@@ -36,9 +36,9 @@ func TestCheck_run(t *testing.T) {
 		"a long line":       {line: `printf '\033%0198däh' 0`, want: "ok: ?" + strings.Repeat("0", 198)},
 
 		"hangs": {line: "sleep 1000", timeout: 100 * time.Millisecond,
-			want: "unknown: it did not end within 100 ms, and was killed"},
+			want: "unknown: it did not finish within 100 ms, and was killed"},
 		"never stops writing": {line: "yes", timeout: 100 * time.Millisecond,
-			want: "unknown: it did not end within 100 ms, and was killed"},
+			want: "unknown: it did not finish within 100 ms, and was killed"},
 		"a child keeps the output open past the timeout": {line: `sh -c 'sleep 1000 & echo full; exit 2'`,
 			timeout: 950 * time.Millisecond, want: "critical: full"},
 		"a child outlives a success": {line: `sh -c 'sleep 1000 & echo fine'`, want: "ok: fine"},

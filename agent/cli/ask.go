@@ -23,7 +23,7 @@ type askFlags struct {
 // target adds the output format to askFlags.
 type target struct {
 	askFlags
-	Output string `short:"o" enum:"table,json" default:"table" help:"Form of the answer: table or json (${default})."`
+	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json (${default})."`
 }
 
 // callTimeout bounds a command's call: an edit may wait for an election.
@@ -94,15 +94,15 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 		case len(found.Agents) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
-			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
+			return none, fmt.Errorf("can't reach the agent at %s (%w)", addr, err)
 		case found.Guess != nil:
 			return none, errors.New(found.Guess.Explain(addr, "--agent"))
 		default:
-			return none, fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?",
+			return none, fmt.Errorf("can't reach the agent at %s (%w): is it running, and is --agent right?",
 				addr, err)
 		}
 	}
-	return none, fmt.Errorf("none of the agents was reached: %s: are they running, and are their addresses right?",
+	return none, fmt.Errorf("can't reach any of the agents: %s: are they running, and are their addresses right?",
 		strings.Join(failed, ", "))
 }
 

@@ -45,7 +45,7 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 			return nil, fmt.Errorf("the node list was replaced during the backup (now %s, before %s): try again",
 				page.History, first.History)
 		case len(page.Changes) == 0:
-			return nil, fmt.Errorf("the agent says its state is %d and returns fewer changes", first.State)
+			return nil, fmt.Errorf("the agent is at change %d, but returned fewer changes", first.State)
 		}
 		for _, change := range page.Changes {
 			lastID = change.ID
@@ -67,5 +67,5 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	return printf(messages, "Saved the list of cluster %s at state %d to %s.\n", cluster, first.State, destination)
+	return printf(messages, "Saved the list of cluster %s at change %d to %s.\n", cluster, first.State, destination)
 }

@@ -97,7 +97,7 @@ func TestBackup_standard(t *testing.T) {
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 	t.Chdir(t.TempDir())
 	code, list, says := runCommand(t, "DIR", "backup", "-", "--agent", addr)
-	if code != 0 || !strings.HasPrefix(says, "Saved the list of cluster c at state ") || !strings.HasSuffix(says,
+	if code != 0 || !strings.HasPrefix(says, "Saved the list of cluster c at change ") || !strings.HasSuffix(says,
 		" to standard output.\n") {
 		t.Fatalf("exit code %d, %q", code, says)
 	}

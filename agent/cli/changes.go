@@ -16,8 +16,8 @@ import (
 // changesCmd is awa-agent changes.
 type changesCmd struct {
 	target
-	Since  int64  `placeholder:"N" default:"0" help:"Only the changes after the one with this id."`
-	Follow bool   `short:"f" help:"Wait for further changes, until interrupted."`
+	Since  int64  `placeholder:"N" default:"0" help:"Show only the changes after this change number."`
+	Follow bool   `short:"f" help:"Keep showing new changes until interrupted."`
 	File   string `placeholder:"FILE" help:"${help_changes_file}"`
 }
 
@@ -47,7 +47,7 @@ func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetc
 			return err
 		case !isAway:
 			isAway = true
-			printf(std.err, "%s. Asking again until it answers.\n", err.Error())
+			printf(std.err, "%s. Retrying until it answers.\n", err.Error())
 		}
 		if more {
 			continue
@@ -62,7 +62,7 @@ func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetc
 // previous state.
 func (c *changesCmd) Run(ctx context.Context, std streams) error {
 	if c.Since < -1 {
-		return usageError{fmt.Errorf("--since %d: use a change's id, or 0 for all", c.Since)}
+		return usageError{fmt.Errorf("--since %d: use a change number, or 0 for all", c.Since)}
 	}
 	if c.File != "" {
 		if c.Follow || c.Since != 0 {

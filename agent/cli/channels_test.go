@@ -48,7 +48,7 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 		code     int
 		want     string
 	}{
-		"the same channels": {[]awa.Channel{shared}, 0, `has taken "Test of notifications from web1"`},
+		"the same channels": {[]awa.Channel{shared}, 0, `accepted "Test of notifications from web1"`},
 		"not reloaded":      {[]awa.Channel{script}, 1, "✗ The running agent of web1 doesn't have " + url.String()},
 		"one too many":      {[]awa.Channel{shared, script}, 1, "✗ The running agent of web1 has 1 notification channel"},
 		"only on web1":      {[]awa.Channel{{ID: url.ID()}}, 0, "! No other agent is known to have " + url.String()},

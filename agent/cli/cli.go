@@ -59,15 +59,15 @@ type cli struct {
 	Init    initCmd    `cmd:"" help:"Set up the first server of a cluster."`
 	Join    joinCmd    `cmd:"" help:"Set up another server, which joins the cluster."`
 	Run     runCmd     `cmd:"" help:"Run the agent of this server."`
-	Key     keyCmd     `cmd:"" help:"Make cluster keys, check keys and certificates."`
+	Key     keyCmd     `cmd:"" help:"Create cluster keys, check keys and certificates."`
 	Node    nodeCmd    `cmd:"" help:"Read and change the node list."`
 	Cluster clusterCmd `cmd:"" help:"Name the cluster."`
 	Changes changesCmd `cmd:"" help:"Show who changed the node list, and when."`
-	Events  eventsCmd  `cmd:"" help:"Show what happened to the nodes, as the agent asked saw it."`
-	Notify  notifyCmd  `cmd:"" help:"Try the notifications that the configuration names."`
+	Events  eventsCmd  `cmd:"" help:"Show what happened to the nodes, as seen by one agent."`
+	Notify  notifyCmd  `cmd:"" help:"Test the configured notifications."`
 	Backup  backupCmd  `cmd:"" help:"Save the node list of a running agent to a file."`
 	Restore restoreCmd `cmd:"" help:"Restore the node list from a backup, on a stopped agent."`
-	Doctor  doctorCmd  `cmd:"" help:"Say why the agent doesn't work on this server, and how to fix that."`
+	Doctor  doctorCmd  `cmd:"" help:"Show why the agent doesn't work on this server, and how to fix it."`
 	Recover recoverCmd `cmd:"" help:"Make a stopped agent the only voter, if most voters are lost for good."`
 
 	Version kong.VersionFlag `short:"V" help:"Show the version."`

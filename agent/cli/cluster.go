@@ -34,11 +34,11 @@ func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
 	case m.change == 0 && c.Output == "json":
 		return printJSON(std.out, map[string]any{"cluster_name": c.NewName})
 	case m.change == 0:
-		return printf(std.out, "The name of the cluster is %s already: nothing was changed.\n", c.NewName)
+		return printf(std.out, "The cluster is already named %s: nothing was changed.\n", c.NewName)
 	case c.Output == "json":
 		return printJSON(std.out, map[string]any{"id": m.change, "cluster_name": c.NewName})
 	}
-	return c.print(std, m, "The name of the cluster is "+c.NewName)
+	return c.print(std, m, "The cluster is now named "+c.NewName)
 }
 
 // rename sets the name, unless the cluster has it already.

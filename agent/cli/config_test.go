@@ -42,8 +42,8 @@ func TestAgentFiles(t *testing.T) {
 // A user who can write a configuration with programs could run any program with the cluster key.
 func TestConfig_writableByOthers(t *testing.T) {
 	for keys, want := range map[string]string{
-		`"checks": {"up": "true"}`: "the configuration has checks, and other users may change",
-		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users may change",
+		`"checks": {"up": "true"}`: "the configuration has checks, and other users can change",
+		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users can change",
 		`"on_event": ""`:           "",
 	} {
 		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {

@@ -16,7 +16,7 @@ import (
 type notifyDrillCmd struct {
 	askFlags
 	Node   string `arg:"" help:"Node whose outage is simulated."`
-	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
+	Config string `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
 }
 
 // Run sends the notifications for a simulated outage and recovery.
@@ -37,7 +37,7 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	node := st.Nodes[i].Node
 	targets = slices.DeleteFunc(targets, func(t notify.Target) bool { return !t.Routes.Select(&node, awa.SeverityCritical) })
 	if len(targets) == 0 {
-		return fmt.Errorf("no entry of notify covers %s, so nobody would be told of its death: add one without a label, "+
+		return fmt.Errorf("no entry of notify covers %s, so its outage would go unreported: add one without a label, "+
 			"or label the node", node.Name)
 	}
 	play := func(m notify.Message) error {

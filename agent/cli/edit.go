@@ -63,7 +63,7 @@ func (t target) print(std streams, m editResult, sentence string) error {
 		return printJSON(std.out, answer)
 	}
 	if m.change == 0 {
-		return printf(std.out, "%s is like that already: nothing was changed.\n", m.node.Name)
+		return printf(std.out, "%s is already up to date: nothing was changed.\n", m.node.Name)
 	}
 	return printf(std.out, "%s (change %d).\n", sentence, m.change)
 }
@@ -124,7 +124,7 @@ func isDefinite(err error) bool {
 func unknownOutcome(addr string, lost error) error {
 	why := fmt.Sprintf("the agent at %s gave no definite answer (%v)", addr, lost)
 	if errors.Is(lost, awa.ErrUnknownOutcome) { // its text is meant for API callers that choose the edit key
-		why = fmt.Sprintf("the agent at %s did not learn in time whether a majority of the voters has it", addr)
+		why = fmt.Sprintf("the agent at %s timed out before a majority of the voters confirmed it", addr)
 	}
 	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made: %s. Repeat the command if awa-agent "+
 		"node list doesn't show it", why)

@@ -67,7 +67,7 @@ func TestEdit_outcome(t *testing.T) {
 		"lost, then no majority":            {[]string{"", string(awa.ErrNoMajority)}, editTries, 1, lost},
 		"lost, then malformed":              {[]string{"", string(awa.ErrBadInput)}, 2, 1, "so says bad_input\n"},
 		"unknown": {answers: []string{string(awa.ErrUnknownOutcome)}, tries: editTries, code: 1,
-			errs: unknown + "did not learn in time whether a majority of the voters has it" + after},
+			errs: unknown + "timed out before a majority of the voters confirmed it" + after},
 		"unknown, then made": {[]string{string(awa.ErrUnknownOutcome), made}, 2, 0, ""},
 		"an empty object": {answers: []string{`{}`}, tries: 1, code: 1, errs: unknown + "gave no definite " +
 			"answer (reply: something answers there that is not an awa-agent"},
@@ -138,9 +138,9 @@ func TestEdit_needless(t *testing.T) {
 		edits   int64
 		out     string
 	}{
-		"the same":        {5, 0, "n1 is like that already: nothing was changed.\n"},
-		"a newer one":     {6, 1, "The maintenance of n1 has ended (change 7).\n"},
-		"no leader there": {0, 1, "The maintenance of n1 has ended (change 7).\n"},
+		"the same":        {5, 0, "n1 is already up to date: nothing was changed.\n"},
+		"a newer one":     {6, 1, "n1 is out of maintenance (change 7).\n"},
+		"no leader there": {0, 1, "n1 is out of maintenance (change 7).\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var edits atomic.Int64

@@ -22,7 +22,7 @@ type eventsCmd struct {
 	target
 	Node         []string `placeholder:"NAME" sep:"none" complete:"node" help:"${help_event_node}"`
 	Since        string   `placeholder:"TIME" help:"${help_since}"`
-	Follow       bool     `short:"f" help:"Wait for further events, until interrupted."`
+	Follow       bool     `short:"f" help:"Keep showing new events until interrupted."`
 	Availability bool     `help:"${help_availability}"`
 }
 
@@ -39,7 +39,7 @@ func (c *eventsCmd) Run(ctx context.Context, std streams) error {
 	}
 	switch {
 	case c.Availability && (c.Follow || c.Since != ""):
-		return usageError{errors.New("--availability has spans of its own: leave out --follow and --since")}
+		return usageError{errors.New("--availability uses fixed periods: leave out --follow and --since")}
 	case c.Availability:
 		return c.availability(ctx, std)
 	}

@@ -16,36 +16,36 @@ func vars() kong.Vars {
 
 		"help_agent":        "Agent to ask; with several, the first that answers. Default: check.json, or this server's agent.",
 		"help_key_new":      "File to write; it must not exist (" + awa.ClusterKeyFile + "). - is standard output.",
-		"help_changes_file": "File with changes that an agent saved (SET_ASIDE); print the commands that make them again.",
+		"help_changes_file": "File with changes that an agent saved (SET_ASIDE); print the commands that repeat them.",
 		"help_key_for":      "Local user who gets the key, in a file that check_awa finds.",
 		"help_role":         "Permissions: check (read only) or member (everything).",
 
 		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the host name.",
 		"help_set_web": "Serve the status page and metrics, without a key: on 127.0.0.1, or :" + awa.DefaultWebPort.String() +
 			" for all addresses. This sets web in the configuration.",
-		"help_since": "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
+		"help_since": "Show only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
 		"help_availability": "Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its " +
 			"planned and unplanned downtime.",
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
 			defaultTCPPort + ").",
 		"help_tcp":         "The node has no agent: it is online while one of its ports is open.",
-		"help_import_port": "Ports of servers for which the file names none, such as 22,443 (" + defaultTCPPort + ").",
+		"help_import_port": "Ports for servers that have none in the file, such as 22,443 (" + defaultTCPPort + ").",
 		"help_set_tcp":     "Watch the node by its port, without an agent.",
 		"help_from":        "With --tcp or --ping: only agents with this label watch the node; repeat to require several.",
 		"help_set_from":    "Label that agents need to watch this node without an agent; K= removes it; can be repeated.",
 		"help_import_ping": "Watch the servers by ping, and ignore the ports in the file.",
 		"help_import_from": "Label that agents need to watch the servers; K= removes it; can be repeated.",
-		"help_event_node":  "Only what happened to the node of this name; can be repeated.",
-		"help_maintain": "Put nodes under maintenance for a time: they are pinged and shown, and never a " +
-			"problem.",
+		"help_event_node":  "Show only this node's events; can be repeated.",
+		"help_maintain": "Put nodes under maintenance for a time: they are still checked, but raise no " +
+			"alarm.",
 		"help_until_online": "End the maintenance and notify when the node is back, or after an hour if it never " +
 			"goes offline.",
 		"help_set_ephemeral":   "Remove the node after it has been offline for this long, such as 72h, or \"never\".",
 		"help_label_selection": "Select nodes by label instead of by name; repeat to require several.",
 
 		"group_prefix":       defaultGroupPrefix,
-		"help_list_output":   "Form of the answer: table, json, or hosts for icinga2 or nagios (table).",
+		"help_list_output":   "Output format: table, json, or hosts for icinga2 or nagios (table).",
 		"help_list_existing": "Nodes that Icinga or Nagios already has as hosts get only a service; * is all; can be repeated.",
 		"help_list_replaces": "Installed output of this command; refuse an older list, or another cluster's list.",
 

@@ -19,16 +19,16 @@ import (
 // nodeImportCmd is awa-agent node import.
 type nodeImportCmd struct {
 	askFlags
-	File   string   `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name a line; - is standard input."`
+	File   string   `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name per line; - is standard input."`
 	Port   string   `placeholder:"PORT" help:"${help_import_port}"`
 	Ping   bool     `help:"${help_import_ping}"`
 	From   fromFlag `placeholder:"K=V" sep:"none" help:"${help_import_from}"`
-	Prune  bool     `help:"Remove the nodes that were imported from this source and that it lacks now."`
+	Prune  bool     `help:"Remove imported nodes that are no longer in this source."`
 	Source string   `placeholder:"NAME" help:"Name of this list, if its path and servers don't identify it."`
 
 	SkipInvalid bool `help:"Import the valid servers, and list the skipped lines."`
 	ShowAll     bool `help:"Show every node of a large import, not a sample."`
-	Yes         bool `short:"y" help:"Don't ask."`
+	Yes         bool `short:"y" help:"Don't ask for confirmation."`
 }
 
 // Run shows the planned changes, asks for confirmation, and edits the list.
@@ -54,7 +54,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	}
 	steps := plan.edits()
 	if len(steps) == 0 {
-		return printf(std.out, "The node list is like that already: nothing was changed.\n")
+		return printf(std.out, "The node list is already up to date: nothing was changed.\n")
 	}
 	edited := addedOrChanged(steps)
 	warnOfMySQLPort(std, edited...)

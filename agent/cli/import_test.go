@@ -11,7 +11,7 @@ func TestNodeImport_groups(t *testing.T) {
 	k := newListKeeper(t)
 	k.save("list", "name,group w1,web|prod w2,web|db|prod d1,db a1,db")
 	k.run(importing+"list", `w2 .*group=web \(also in db, prod\)`, "left out groups of a1")
-	k.run(importing+"list", "like that already")
+	k.run(importing+"list", "already up to date")
 	k.run("node maintain --label group=db --for 1h", "w2", "d1", "!w1")
 	k.run("node maintain --label group=db --label group=prod --off", "w2", "!d1", "!w1")
 	k.run("node set w1 --label group=mail")
@@ -49,7 +49,7 @@ func TestNodeImport_skipInvalid(t *testing.T) {
 	k.save("list", "name,ip sw1,192.0.2.1 sw2,192.0.2.2 sw3,192.0.2.3 sw4,192.0.2.4")
 	k.run(importing + "list")
 	k.save("list", "name,ip sw1,192.0.2.1 sw2,192.0.2.2,x")
-	k.run(skipping, "Skipped line 3: ", "removes nothing", "like that already")
+	k.run(skipping, "Skipped line 3: ", "removes nothing", "already up to date")
 	k.save("list", "name,ip sw1,192.0.2.1 sw2,192.0.2.256 sw$,192.0.2.3 sw5,192.0.2.5")
 	k.run(skipping, "Skipped line 3: ", "Skipped line 4: ", "add 1, change 0, remove 1", "remove +sw4")
 }

@@ -65,7 +65,7 @@ func TestNodeImport_anotherCheckout(t *testing.T) {
 		k.save("one/"+file, "db1 db2 db3")
 		k.save("two/"+file, "db1 db2 db3")
 		k.run(importing + "one/" + file)
-		k.run(importing+"two/"+file+" --prune", "like that already", "came from .*one/"+file)
+		k.run(importing+"two/"+file+" --prune", "already up to date", "came from .*one/"+file)
 		k.save("two/"+file, "db1 db2")
 		k.run(importing+"two/"+file+" --prune", "remove +db3", "Made 1 change")
 		k.save("two/"+file, "mail")
@@ -104,10 +104,10 @@ func TestNodeImport_knownByNameOnly(t *testing.T) {
 	k.save("production/hosts", "db1 db2 db3")
 	k.refuses(importing+"production/hosts --prune", "It lacks stage1")
 	k.run(importing+"production/hosts", "add 0, change 3, remove 0")
-	k.run(importing+"production/hosts --prune", "like that already")
+	k.run(importing+"production/hosts --prune", "already up to date")
 	k.save("staging/hosts", "stage2")
 	k.run(importing+"staging/hosts --prune --source hosts", "add 1, change 0, remove 1")
-	k.run(importing+"staging/hosts --prune", "like that already")
+	k.run(importing+"staging/hosts --prune", "already up to date")
 }
 
 func TestNodeImport_standardInput(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 type initCmd struct {
 	MyHost   string `placeholder:"HOST" help:"${help_set_my_host}"`
 	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
-	ShowJoin bool   `xor:"web" help:"Only print the line that other servers join with."`
+	ShowJoin bool   `xor:"web" help:"Only print the join command for other servers."`
 }
 
 // Help returns the long description for --help.

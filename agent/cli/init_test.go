@@ -27,7 +27,7 @@ func TestInit(t *testing.T) {
 		t.Errorf("the configuration has the mode %v (%v)", info.Mode(), err)
 	}
 	if want, out := "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n"+
-		"The service runs already: awa-agent"+end, b.mustRun("", &initCmd{}); out != want {
+		"The service is already running: awa-agent"+end, b.mustRun("", &initCmd{}); out != want {
 		t.Errorf("run twice, it prints\n%s\nwant\n%s", out, want)
 	}
 	if out := b.mustRun("", &initCmd{ShowJoin: true}); out != line+setup.Token(keys)+"\n" {
@@ -47,7 +47,7 @@ func TestInit_bare(t *testing.T) {
 	_, port, _ := net.SplitHostPort(b.addr)
 	out := b.mustRun("", &initCmd{MyHost: "web1.example"})
 	wants := []string{"Added my_host and first to the configuration: DIR/cluster_info.json\n" +
-		"No systemd runs here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
+		"systemd isn't running here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
 		"\nawa-agent join web1.example:" + port + " awa1"}
 	for _, want := range wants {
 		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {

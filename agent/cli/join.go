@@ -19,7 +19,7 @@ import (
 
 // joinCmd is awa-agent join.
 type joinCmd struct {
-	Host   string   `arg:"" placeholder:"HOST[:PORT]" help:"A server of the cluster whose agent runs."`
+	Host   string   `arg:"" placeholder:"HOST[:PORT]" help:"A server of the cluster with a running agent."`
 	Token  []string `arg:"" optional:"" help:"The token that awa-agent init prints; - reads it from standard input."`
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
 	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
@@ -27,10 +27,10 @@ type joinCmd struct {
 
 // Help returns the long description for --help.
 func (c *joinCmd) Help() string {
-	return "Run it as root on every server but the first, as awa-agent init has printed it there; awa-agent init " +
-		"--show-join prints it again. It writes the cluster key and the configuration, and starts the service. Whatever is " +
-		"there already stays.\n\nThe token contains the cluster key. With - instead of it, this command asks for the token, or " +
-		"reads it from a pipe, which keeps it out of the process list, the shell's history and the log of sudo."
+	return "Run this as root on every server except the first, exactly as awa-agent init printed it; awa-agent init " +
+		"--show-join prints it again. It writes the cluster key and the configuration, and starts the service. Existing " +
+		"files are kept.\n\nThe token contains the cluster key. If you pass - instead, this command asks for the token, or " +
+		"reads it from a pipe, which keeps it out of the process list, the shell history and the sudo log."
 }
 
 // BeforeApply fails with a usage hint if there are no positional arguments.
@@ -83,11 +83,11 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 	}
 	keys = setup.ParseToken(text)
 	if keys == nil {
-		what := "isn't whole"
+		what := "is incomplete"
 		if text == "" {
 			what = "is missing"
 		}
-		return "", nil, fmt.Errorf("the token %s: copy the line again that %s prints with awa-agent init --show-join", what,
+		return "", nil, fmt.Errorf("the token %s: on %s, run awa-agent init --show-join and copy the whole line", what,
 			c.Host)
 	}
 	return awa.Addr(host, port), keys, nil

@@ -137,7 +137,7 @@ func TestJoin(t *testing.T) {
 		t.Errorf("it prints\n%s\nwant\n%s", out, want)
 	}
 	const again = "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n" +
-		"The service runs already: awa-agent\n\ncheck_awa -o table -H "
+		"The service is already running: awa-agent\n\ncheck_awa -o table -H "
 	before := dumpFiles(t, second.dir+"/cluster_info.json")
 	join := &joinCmd{Host: first.addr, Token: []string{token}}
 	if out := second.mustRun("", join); !strings.HasPrefix(out, again+first.addr) {
@@ -182,8 +182,8 @@ func TestJoin_refused(t *testing.T) {
 	first, token := startCluster(t, "web1")
 	member, otherToken := startCluster(t, "db1")
 	closed := testaid.FreeAddr(t)
-	const copyAgain = ": copy the line again that FIRST prints with awa-agent init --show-join"
-	const cut = "the token isn't whole" + copyAgain
+	const copyAgain = ": on FIRST, run awa-agent init --show-join and copy the whole line"
+	const cut = "the token is incomplete" + copyAgain
 	const oneServer = "name one server of the cluster: it knows the others"
 	const move = " To move it, first run: systemctl stop awa-agent; mv DIR/cluster.key DIR/cluster.key.old; mv " +
 		"DIR/data DIR/data.old"
@@ -222,7 +222,7 @@ func TestJoin_refused(t *testing.T) {
 		"another node list": {token: token, change: func(b *testServer) {
 			member.stop()
 			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
-		}, want: "127.0.0.1 has a node list of another cluster than FIRST." + move},
+		}, want: "127.0.0.1 has a node list of a different cluster from FIRST." + move},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newTestServer(t, "web2")

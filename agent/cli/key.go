@@ -56,9 +56,9 @@ func (f keyFlag) someKeys() ([]trust.Key, error) {
 
 // keyCmd is awa-agent key.
 type keyCmd struct {
-	New   keyNewCmd   `cmd:"" help:"Make the key of a cluster."`
+	New   keyNewCmd   `cmd:"" help:"Create a cluster key."`
 	Check keyCheckCmd `cmd:"" help:"Derive the check key, which can only read, for monitoring hosts."`
-	Cert  keyCertCmd  `cmd:"" help:"Make a certificate as PEM files, for curl, Prometheus and the like."`
+	Cert  keyCertCmd  `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
 }
 
 // keyNewCmd is awa-agent key new.
@@ -93,7 +93,7 @@ type keyCheckCmd struct {
 // Run derives a check key from each key in the file, in order. During a rotation, monitoring hosts need them all.
 func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" && c.File != "" {
-		return usageError{errors.New("--for names the file by itself: leave out " + c.File)}
+		return usageError{errors.New("--for chooses the file name: leave out " + c.File)}
 	}
 	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && system.Exists(file) { // a monitoring host
 		c.KeyFile = &file
@@ -103,7 +103,7 @@ func (c *keyCheckCmd) Run(std streams) error {
 		return err
 	}
 	if keys[0].Role() == awa.RoleCheck && c.For == "" {
-		return usageError{fmt.Errorf("key file %s: it is a check key already: copy it, or name the cluster key with "+
+		return usageError{fmt.Errorf("key file %s: it is already a check key: copy it, or name the cluster key with "+
 			"--key-file", c.path())}
 	}
 	for i := range keys {
@@ -192,9 +192,9 @@ curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
 func withWriteRemedy(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: run it as root, or name another place", err)
+		return fmt.Errorf("%w: run it as root, or choose another path", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: make the directory first, or name another place", err)
+		return fmt.Errorf("%w: make the directory first, or choose another path", err)
 	}
 	return err
 }

@@ -87,8 +87,8 @@ func TestKey_wrong(t *testing.T) {
 	writeFile(t, dir, "empty", "", 0o600)
 	writeFile(t, dir, "open", key.FileText(), 0o640)
 	const readOnly = "key file DIR/check: check key KEY can only read: this needs the cluster key"
-	const never = " exists already and is never overwritten: "
-	const noFolder = "no such file or directory: make the directory first, or name another place"
+	const never = " already exists and is never overwritten: "
+	const noFolder = "no such file or directory: make the directory first, or choose another path"
 	before := dumpFiles(t, dir)
 	for args, want := range map[string]struct {
 		code int
@@ -103,12 +103,12 @@ func TestKey_wrong(t *testing.T) {
 			"from another server, or make a cluster key with awa-agent key new"},
 		"key check --key-file DIR/cluster DIR/empty":  {1, "DIR/empty" + never + "name another path, or move it away first"},
 		"key check --key-file DIR/cluster DIR/none/k": {1, "open DIR/none/k: " + noFolder},
-		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is a check key already: copy it, or " +
+		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is already a check key: copy it, or " +
 			"name the cluster key with --key-file"},
 		"key check --key-file DIR/empty": {2, "key file DIR/empty: it has no key: copy the file from another server, " +
 			"or make one with awa-agent key new"},
-		"key check --key-file DIR/open": {2, "key file DIR/open: other users may read it (its mode is 0640): run " +
-			"chmod 600 on it, and change the key if they have"},
+		"key check --key-file DIR/open": {2, "key file DIR/open: other users can read it (mode 0640): run " +
+			"chmod 600 on it, and replace the key if anyone read it"},
 		"key check --key-file DIR": {2, "key file DIR is a directory: name a file in it"},
 		"key cert --key-file DIR/cluster --out DIR/new": {2, "missing flags: --role=ROLE (see awa-agent " +
 			"--help)"},
@@ -124,14 +124,14 @@ func TestKey_wrong(t *testing.T) {
 		"node remove n2 --key-file DIR/check --agent 127.0.0.1:1":      {2, readOnly},
 		"node list --key-file DIR/none --agent 127.0.0.1:1": {2, "key file: open DIR/none: no such file or " +
 			"directory: copy it from another server, or make a cluster key with awa-agent key new"},
-		"changes --key-file DIR/open --agent 127.0.0.1:1": {2, "key file DIR/open: other users may read it (its mode " +
-			"is 0640): run chmod 600 on it, and change the key if they have"},
+		"changes --key-file DIR/open --agent 127.0.0.1:1": {2, "key file DIR/open: other users can read it (mode " +
+			"0640): run chmod 600 on it, and replace the key if anyone read it"},
 		"backup DIR/new --key-file DIR/empty --agent 127.0.0.1:1": {2, "key file DIR/empty: it has no key: copy the " +
 			"file from another server, or make one with awa-agent key new"},
-		"backup DIR/new --key-file DIR/check --agent 127.0.0.1:1": {1, "the agent at 127.0.0.1:1 was not reached " +
+		"backup DIR/new --key-file DIR/check --agent 127.0.0.1:1": {1, "can't reach the agent at 127.0.0.1:1 " +
 			"(connect: connection refused): is it running, and is --agent right?"},
-		"node set n2 --name n3 --key-file DIR/cluster --agent 127.0.0.1:1 ": {1, "the agent at 127.0.0.1:1 was not " +
-			"reached (connect: connection refused): is it running, and is --agent right?"},
+		"node set n2 --name n3 --key-file DIR/cluster --agent 127.0.0.1:1 ": {1, "can't reach the agent at " +
+			"127.0.0.1:1 (connect: connection refused): is it running, and is --agent right?"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			code, out, errs := runCommand(t, dir, strings.Fields(args)...)
@@ -226,7 +226,7 @@ func TestKeyFile(t *testing.T) {
 					}
 					return
 				}
-				if text := "awa-agent: the agent at " + addr + " was not reached (tls: " + want; code != 1 || out != "" ||
+				if text := "awa-agent: can't reach the agent at " + addr + " (tls: " + want; code != 1 || out != "" ||
 					errs != text {
 					t.Errorf("exit code %d with %q and\n%swant\n%s", code, out, errs, text)
 				}

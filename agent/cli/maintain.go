@@ -17,9 +17,9 @@ const maxMaintenance = 366 * 24 * time.Hour
 type nodeMaintainCmd struct {
 	target
 	selection
-	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
+	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends automatically."`
 	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
-	Off    bool          `help:"End it now."`
+	Off    bool          `help:"End the maintenance now."`
 
 	UntilOnline bool `help:"${help_until_online}"`
 }
@@ -49,7 +49,7 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 		return nil
 	}
 	return c.editNodes(ctx, c.selection, awa.Update, set, func(m editResult) error {
-		sentence := "The maintenance of " + m.node.Name + " has ended"
+		sentence := m.node.Name + " is out of maintenance"
 		if !c.Off {
 			sentence = m.node.Name + " is under maintenance " + m.node.UntilAndWhy(localTime(end))
 		}
@@ -73,17 +73,17 @@ func localTime(at string) string {
 func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
 	switch {
 	case c.Off && c.For != 0:
-		return "", errors.New("--for and --off exclude each other: use one of them")
+		return "", errors.New("--for and --off can't be combined: use one of them")
 	case c.UntilOnline && (c.Off || c.For != 0):
-		return "", errors.New("--until-online excludes --for and --off: the maintenance ends when the node is back online")
+		return "", errors.New("--until-online can't be combined with --for or --off: it ends when the node is back online")
 	case c.UntilOnline:
 		return awa.MaintenanceUntilOnline(now), nil
 	case c.Off && c.Reason != "":
-		return "", errors.New("--reason and --off exclude each other: a maintenance that ends has no reason")
+		return "", errors.New("--reason and --off can't be combined: leave out --reason")
 	case c.Off:
 		return "", nil
 	case c.For == 0:
-		return "", errors.New("the time is missing: give --for, such as --for 2h, --until-online, or --off")
+		return "", errors.New("the duration is missing: give --for, such as --for 2h, --until-online, or --off")
 	case c.For < time.Second || c.For > maxMaintenance:
 		return "", errors.New("--for must be 1s to 8784h, a year")
 	}

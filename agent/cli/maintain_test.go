@@ -20,8 +20,8 @@ func TestNodeMaintain_end(t *testing.T) {
 		"a second":  {nodeMaintainCmd{For: time.Second}, "2026-11-23T19:00:02Z", ""},
 		"a year":    {nodeMaintainCmd{For: maxMaintenance}, "2027-11-24T19:00:01Z", ""},
 		"off":       {nodeMaintainCmd{Off: true}, "", ""},
-		"neither":   {nodeMaintainCmd{}, "", "the time is missing: give --for, such as --for 2h, --until-online, or --off"},
-		"both": {cmd: nodeMaintainCmd{For: time.Hour, Off: true}, text: "--for and --off exclude each other: use one " +
+		"neither":   {nodeMaintainCmd{}, "", "the duration is missing: give --for, such as --for 2h, --until-online, or --off"},
+		"both": {cmd: nodeMaintainCmd{For: time.Hour, Off: true}, text: "--for and --off can't be combined: use one " +
 			"of them"},
 		"below a second": {nodeMaintainCmd{For: time.Millisecond}, "", "--for must be 1s to 8784h, a year"},
 		"in the past":    {nodeMaintainCmd{For: -time.Hour}, "", "--for must be 1s to 8784h, a year"},

@@ -22,7 +22,7 @@ import (
 type nodeCmd struct {
 	List   nodeListCmd   `cmd:"" help:"Show the node list."`
 	Add    nodeAddCmd    `cmd:"" help:"Add a node; an agent adds itself when it starts."`
-	Import nodeImportCmd `cmd:"" help:"Add the servers of a file as nodes without an agent."`
+	Import nodeImportCmd `cmd:"" help:"Add the servers in a file as nodes without an agent."`
 	Set    nodeSetCmd    `cmd:"" help:"Change a node."`
 	Remove nodeRemoveCmd `cmd:"" help:"Remove nodes from the list."`
 
@@ -92,7 +92,7 @@ func labelText(labels map[string]string) string {
 type nodeAddCmd struct {
 	target
 	Name  string            `arg:"" help:"Name of the node."`
-	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node; its name by default."`
+	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node. Default: its name."`
 	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
 	TCP   tcpFlag           `help:"${help_tcp}"`
 	Ping  bool              `help:"The node has no agent: it is online while it answers ping."`
@@ -174,7 +174,7 @@ func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (editResult, err
 // nodeSetCmd is awa-agent node set.
 type nodeSetCmd struct {
 	target
-	Node  string            `arg:"" name:"name" complete:"node" help:"Name of the node as it is now."`
+	Node  string            `arg:"" name:"name" complete:"node" help:"Current name of the node."`
 	Name  string            `placeholder:"NAME" help:"New name."`
 	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
 	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`

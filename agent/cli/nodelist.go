@@ -24,15 +24,15 @@ type nodeListCmd struct {
 	askFlags
 	Output  string   `short:"o" enum:"table,json,icinga2,nagios" default:"table" help:"${help_list_output}"`
 	Label   []string `placeholder:"K=V" sep:"none" help:"Only nodes with this label; repeat to require several."`
-	Exclude []string `placeholder:"GLOB" help:"No nodes whose name matches, such as test*; can be repeated."`
+	Exclude []string `placeholder:"GLOB" help:"Exclude nodes whose name matches, such as test*; can be repeated."`
 	hostFlags
 }
 
 // hostFlags are the flags that only -o icinga2 and -o nagios use.
 type hostFlags struct {
 	Existing        []string `placeholder:"GLOB" help:"${help_list_existing}"`
-	Domain          string   `placeholder:"DOMAIN" help:"Domain to append to the names of the hosts."`
-	Prefix          string   `placeholder:"TEXT" help:"Start of the names of the host groups (${group_prefix})."`
+	Domain          string   `placeholder:"DOMAIN" help:"Domain to append to the host names."`
+	Prefix          string   `placeholder:"TEXT" help:"Prefix for host group names (${group_prefix})."`
 	HostTemplate    string   `placeholder:"NAME" help:"Your template for the hosts, which names their contacts."`
 	ServiceTemplate string   `placeholder:"NAME" help:"Your template for the services."`
 	Replaces        string   `placeholder:"FILE" help:"${help_list_replaces}"`

@@ -19,13 +19,13 @@ import (
 
 // notifyCmd is awa-agent notify.
 type notifyCmd struct {
-	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and show what came back."`
+	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and show the result."`
 	Drill notifyDrillCmd `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
 }
 
 // notifyTestCmd is awa-agent notify test.
 type notifyTestCmd struct {
-	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
+	Config string `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
 }
 
 // Run sends a test message from this server, as its agent would.
@@ -74,7 +74,7 @@ func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
 		return err
 	}
 	if slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Fault }) {
-		return errors.New("the running agent sends its alarms to other channels than the configuration has")
+		return errors.New("the running agent uses different channels from those in the configuration")
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func printAnswers(std streams, targets []notify.Target, answers []error, textFor
 	failed := 0
 	for i, err := range answers {
 		t := targets[i]
-		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
+		line := fmt.Sprintf("%s accepted %q", t.URL, textFor(t).Title)
 		if err != nil {
 			failed++
 			line = "FAILED: " + err.Error()
@@ -125,7 +125,7 @@ func printAnswers(std streams, targets []notify.Target, answers []error, textFor
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d of %d messages failed: correct the URL, or the way from this server to the service", failed,
+		return fmt.Errorf("%d of %d messages failed: check the URL, and this server's connection to the service", failed,
 			len(targets))
 	}
 	return nil

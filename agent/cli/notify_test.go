@@ -22,9 +22,9 @@ func TestNotify_configuration(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	for config, want := range map[string]string{
-		`"notify": ["slak://geheim"]`:        `notify has a wrong entry: number 1 names the unknown service "slak": use bark,`,
-		`"notify": {"uri": "ntfy://geheim"}`: "notify has a wrong entry: number 1 has no url",
-		`"notify": 7`:                        "notify has a wrong entry: number 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`"notify": ["slak://geheim"]`:        `notify has an invalid entry: number 1 names the unknown service "slak": use bark,`,
+		`"notify": {"uri": "ntfy://geheim"}`: "notify has an invalid entry: number 1 has no url",
+		`"notify": 7`:                        "notify has an invalid entry: number 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
 		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
 	} {
@@ -100,11 +100,11 @@ func TestNotify_test_and_drill(t *testing.T) {
 		}
 		got = nil
 	}
-	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+all+noAgent, "",
+	want(0, "notify test", shown+` accepted "Test of notifications from web1"`+"\n"+all+noAgent, "",
 		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
-	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
-		shown+` has taken "DRILL: prod: web1 is back after 1 s"`+"\n", "",
+	want(0, "notify drill WEB1"+agent, shown+` accepted "DRILL: prod: web1 is offline"`+"\n"+
+		shown+` accepted "DRILL: prod: web1 is back after 1 s"`+"\n", "",
 		"DRILL: prod: web1 is offline|No answer.\n"+
 			"Check the power and network of web1.\n"+
 			"0 of 1 online.\nThis is a drill: nothing is wrong.",
@@ -113,7 +113,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	writeFile(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
 	want(1, "notify test", "FAILED: "+shown+" answers 403 Forbidden: forbidden\n"+
 		all+noAgent,
-		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
+		"awa-agent: 1 of 1 messages failed: check the URL, and this server's connection to the service\n")
 	writeFile(t, dir, awa.ConfigName,
 		`{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
 	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",
@@ -148,7 +148,7 @@ func TestDoctor_slowService(t *testing.T) {
 	}))
 	defer server.Close()
 	writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "generic+`+server.URL+`/a"}`, 0o600)
-	if got := doctorOutput(t, "--notify"); !strings.Contains(got, "(notify) has taken a test message") {
+	if got := doctorOutput(t, "--notify"); !strings.Contains(got, "(notify) accepted a test message") {
 		t.Errorf("doctor says %s", got)
 	}
 }

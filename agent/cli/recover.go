@@ -23,7 +23,7 @@ type recoverCmd struct {
 func (c *recoverCmd) Help() string {
 	return "Use this if most voters are lost for good, so that you can't change the node list. Stop the agent " +
 		"with the longest list, run this on its server, and start the agent again. It becomes the only voter, and " +
-		"all other agents take its list. The command asks the other agents first, and refuses if it would do harm."
+		"all other agents adopt its list. The command asks the other agents first, and refuses if it would do harm."
 }
 
 // Run makes this agent the only voter.
@@ -49,7 +49,7 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 	switch {
 	case len(done.Answered) > 0:
 		answered := printable(strings.Join(done.Answered, ", "))
-		others = "These agents answer, and follow it as soon as it runs: " + answered + ".\n"
+		others = "These agents answer, and will follow it as soon as it runs: " + answered + ".\n"
 		if len(done.Silent) > 0 {
 			others += "These don't: " + printable(strings.Join(done.Silent, ", ")) + ".\n"
 		}

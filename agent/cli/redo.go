@@ -68,7 +68,7 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 		lines = append(lines, "awa-agent "+strings.Join(words, " "))
 	}
 	if strings.HasPrefix(d.By, "agent ") {
-		return []string{"# Its agent does that by itself."}
+		return []string{"# Its agent does that automatically."}
 	}
 	if d.ClusterName != "" {
 		add("cluster", "name", d.ClusterName)

@@ -43,7 +43,7 @@ func (r reloading) Reload() error {
 		configErr = r.Reconfigure(now.Daemon())
 	}
 	if configErr != nil {
-		r.log.Error("the configuration can't be read again, and stays as it was", "error", configErr)
+		r.log.Error("can't reload the configuration: keeping the old one", "error", configErr)
 		return fmt.Errorf("not reloaded: %w", errors.Join(err, configErr))
 	}
 	r.noteApplied(now.File)

@@ -91,7 +91,7 @@ func (c *runCmd) awaitOpen(ctx context.Context, std streams, log *slog.Logger) (
 		if err.Error() != logged {
 			logged = err.Error()
 			if hasNoName {
-				log.Warn("this server has no host name yet, and joins when it has one", "remedy", config.SetName)
+				log.Warn("waiting for this server to get a host name before joining", "remedy", config.SetName)
 			} else {
 				log.Warn("the agent's port is taken, trying again", "error", err)
 			}
@@ -180,7 +180,7 @@ func askFirst(ctx context.Context, std streams) (first bool, join string, err er
 		fmt.Fprintln(std.out, "Please answer yes or no.")
 	}
 	for {
-		host := ask("Host name or address of a node that runs:")
+		host := ask("Host name or address of a running node:")
 		answer := ask(fmt.Sprintf("Its port (%s):", awa.DefaultPort))
 		port, wrong := awa.ParsePort(cmp.Or(answer, awa.DefaultPort.String()))
 		wrong = cmp.Or(wrong, awa.CheckHost(host))

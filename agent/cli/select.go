@@ -22,9 +22,9 @@ type selection struct {
 func (s selection) check() error {
 	switch {
 	case len(s.Name) == 0 && len(s.Label) == 0:
-		return errors.New("the nodes are missing: give their names, or --label")
+		return errors.New("no nodes were given: name them, or use --label")
 	case len(s.Name) > 0 && len(s.Label) > 0:
-		return errors.New("names and --label exclude each other: give one of them")
+		return errors.New("names and --label can't be combined: give one of them")
 	}
 	for _, label := range s.Label {
 		if !strings.Contains(label, "=") {

@@ -32,7 +32,7 @@ func TestConfig_spellings(t *testing.T) {
 		`"labels": ["a=b"]`:                         {labels: "a:b"},
 		`"label": "a=b", "labels": {"c": "d"}`:      {labels: "a:b c:d"},
 		`"label": "a=b", "labels": {"a": "b"}`:      {labels: "a:b"},
-		`"label": "a=b", "labels": {"a": "c"}`:      {labels: "a:c", ignored: "has another value for a than labels"},
+		`"label": "a=b", "labels": {"a": "c"}`:      {labels: "a:c", ignored: "has a different value for a from labels"},
 		`"label": "frontend"`:                       {ignored: "is not a label with a value"},
 		`"label": ["a=b", "a=c"]`:                   {ignored: "has two values for a"},
 		`"label": {"a b": "c"}`:                     {ignored: "is wrong"},
@@ -43,7 +43,7 @@ func TestConfig_spellings(t *testing.T) {
 		`"notify_url": ` + a + `, "notify": ` + b:   {targets: 2},
 		`"notify_url": ` + a + `, "notify": ` + a:   {targets: 1},
 		`"notify_url": ` + a + `, "notify": ""`:     {targets: 1},
-		`"notify_url": "x://geheim", "notify":` + a: {targets: 1, ignored: "has a wrong entry: number 1"},
+		`"notify_url": "x://geheim", "notify":` + a: {targets: 1, ignored: "has an invalid entry: number 1"},
 		`"notify_url": ` + a + `, "notify": {"after": "1m", "url": ` + a + `}`: {targets: 1,
 			ignored: "can't be combined with notify"},
 	} {

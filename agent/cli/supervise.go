@@ -61,7 +61,7 @@ func supervise(ctx context.Context, d supervised, log *slog.Logger, hangups <-ch
 	}
 	limit, err := systemd.SdWatchdogEnabled(false)
 	if err != nil {
-		log.Warn("the watchdog's time can't be read", "error", err)
+		log.Warn("can't read the watchdog interval", "error", err)
 	} else if limit > 0 {
 		s.every = min(s.every, limit/3)
 	}
@@ -162,7 +162,7 @@ func (s *supervisor) hangUp() {
 func (s *supervisor) notify(state ...string) {
 	status := s.agent.Summary()
 	if s.checkErr != "" {
-		status = "not well: " + s.checkErr
+		status = "unhealthy: " + s.checkErr
 	}
 	if s.reloadErr != nil {
 		status += "; " + s.reloadErr.Error()

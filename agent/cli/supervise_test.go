@@ -123,7 +123,7 @@ func TestSupervisor_start(t *testing.T) {
 		f := &fakeAgent{check: errors.New("no answer"), summary: "1 of 1"}
 		superviseFake(t, f, func(sent func() []string, _ chan<- os.Signal, _ func()) {
 			close(f.ready)
-			wantSent(t, "at first", sent(), "STATUS=not well: no answer")
+			wantSent(t, "at first", sent(), "STATUS=unhealthy: no answer")
 			f.set(func() { f.check = nil })
 			time.Sleep(6 * time.Second)
 			wantSent(t, "then", sent(), "WATCHDOG=1", "READY=1", "STATUS=1 of 1")
@@ -143,8 +143,8 @@ func TestSupervisor_watchdog(t *testing.T) {
 				wantSent(t, "well", sent(), "WATCHDOG=1", "READY=1", "STATUS=1 of 1")
 				f.set(func() { broken(f) })
 				time.Sleep(time.Minute)
-				if got := sent(); len(got) != 1 || !strings.HasPrefix(got[0], "STATUS=not well: ") {
-					t.Errorf("not well: systemd was told %q, want the reason and no keep-alive", got)
+				if got := sent(); len(got) != 1 || !strings.HasPrefix(got[0], "STATUS=unhealthy: ") {
+					t.Errorf("unhealthy: systemd was told %q, want the reason and no keep-alive", got)
 				}
 				f.set(func() { f.check, f.hangs = nil, false })
 				time.Sleep(11 * time.Second)

@@ -25,7 +25,7 @@ var errFromNeedsKind = usageError{errors.New("--from is for nodes without an age
 func (w watching) check(ctx context.Context, agent askFlags) error {
 	switch {
 	case w.ping && w.tcp:
-		return usageError{errors.New("--ping and --tcp exclude each other: give one of them")}
+		return usageError{errors.New("--ping and --tcp can't be combined: give one of them")}
 	case w.ping && w.hasPort:
 		return usageError{errors.New("--ping uses no port: leave out the port or --ping")}
 	}

@@ -129,8 +129,8 @@ func TestNodeAdd_ping(t *testing.T) {
 	k.run("changes --since 1", `ups1: node 2 at 192.0.2.9 \(ping\)  `, `\(ping\) \(watched from site=b\)`, "!25483")
 	k.run("changes --since 1 -o json", `"addr":"2001:db8::9"`)
 
-	k.run("node add ups1 192.0.2.9 --ping", "like that already")
-	k.run("node add ups2 2001:db8::9 --ping --from site=b", "like that already")
+	k.run("node add ups1 192.0.2.9 --ping", "already up to date")
+	k.run("node add ups2 2001:db8::9 --ping --from site=b", "already up to date")
 	for _, other := range []string{"ups1 192.0.2.9", "ups1 192.0.2.9 25483 --tcp", "ups1 192.0.2.9 --ping --from site=b",
 		"ups2 2001:db8::9 --ping", "ups2 2001:db8::9 --ping --from site=c"} {
 		k.refuses("node add "+other, "is taken by node")
@@ -141,7 +141,7 @@ func TestNodeSet_kind(t *testing.T) {
 	k := newListKeeper(t)
 	k.run("node add sw1 192.0.2.2 443,80 --tcp --from site=b")
 	k.run("node set sw1 --ping", `at 192.0.2.2 \(`)
-	k.run("node set sw1 --ping", "like that already")
+	k.run("node set sw1 --ping", "already up to date")
 	k.run("node set sw1 --host 192.0.2.3 --label a=b")
 	k.run("node list -o json", `"icmp": true`, `"watch_from"`, `!"tcp"`, `!"443"`)
 	k.run("node set sw1 --tcp", "at 192.0.2.3:22 ")
@@ -162,7 +162,7 @@ func TestNodeSet_from(t *testing.T) {
 	k.run("node list", `\(watched from net=a,b\)`)
 	k.run("node set bmc7 --from net=", "!Warning")
 	k.run("node list -o json", "!watch_from")
-	k.run("node set bmc7 --from net=", "like that already")
+	k.run("node set bmc7 --from net=", "already up to date")
 }
 
 func TestNode_refusesContradictions(t *testing.T) {
@@ -171,7 +171,7 @@ func TestNode_refusesContradictions(t *testing.T) {
 	k.run("node add planned 192.0.2.4")
 	writeFile(t, k.dir, "list", "sw1\n", 0o600)
 	for line, want := range map[string]string{
-		"node add x h --ping --tcp":                       "--ping and --tcp exclude each other",
+		"node add x h --ping --tcp":                       "--ping and --tcp can't be combined",
 		"node add x h 22 --ping":                          "--ping uses no port",
 		"node add x 22 --ping":                            "--ping uses no port",
 		"node add x h --from site=b":                      "--from is for nodes without an agent",
@@ -179,7 +179,7 @@ func TestNode_refusesContradictions(t *testing.T) {
 		"node add x h --ping --from site=":                "--from site= has no value",
 		"node add x h --ping --from =b":                   "is not a name for a label",
 		"node add x h --ping --from site=a --from site=b": "--from has two values for site",
-		"node set ups1 --ping --tcp":                      "--ping and --tcp exclude each other",
+		"node set ups1 --ping --tcp":                      "--ping and --tcp can't be combined",
 		"node set ups1 --ping --port 22":                  "--ping uses no port",
 		"node set ups1 --port 22":                         "ups1 is watched by ping and has no port",
 		"node set a1 --ping":                              "a1 has an agent: remove the node and stop its agent, then add",
@@ -212,8 +212,8 @@ func TestNodeImport_ping(t *testing.T) {
 	const again = "node import --yes DIR/list"
 	writeFile(t, k.dir, "list", "sw1,192.0.2.1,3306\nsw2,192.0.2.2\n", 0o600)
 	k.run(again+" --ping", `add +sw1 +192.0.2.1 +ping`, "Ignored the ports of 1 server: ping uses none", "!Warning")
-	k.run(again+" --ping", "like that already")
-	k.run(again, "like that already", "2 ping nodes", "add --port")
+	k.run(again+" --ping", "already up to date")
+	k.run(again, "already up to date", "2 ping nodes", "add --port")
 	k.run(again+" --port 80", `change +sw1 +192.0.2.1 +3306`, `change +sw2 +192.0.2.2 +80`, "!Ignored")
 	k.run("node list -o json", `!"icmp"`)
 	k.run(again+" --ping --from site=c", `change +sw2 +192.0.2.2 +ping +\(watched from site=c\)`,

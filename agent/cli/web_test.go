@@ -38,7 +38,7 @@ func TestSetup_web(t *testing.T) {
 	web1, token := startCluster(t, "web1")
 	first := testaid.FreeAddr(t)
 	wantPage(t, web1.mustRun("", &initCmd{Web: first}), first)
-	if out := web1.mustRun("", &initCmd{Web: first}); !strings.Contains(out, "The service runs already") {
+	if out := web1.mustRun("", &initCmd{Web: first}); !strings.Contains(out, "The service is already running") {
 		t.Errorf("run twice, it prints\n%s", out)
 	}
 
@@ -90,7 +90,7 @@ func TestInit_wrongWeb(t *testing.T) {
 		"127.0.0.1:80":        "the service can't open a port below 1024",
 		"192.0.2.1":           "use an address of 127.0.0.1, or :25484 for all",
 		b.addr:                "is the agent's own port",
-		taken.Addr().String(): "another program has port",
+		taken.Addr().String(): "another program uses port",
 	} {
 		_, err := b.run("", &initCmd{Web: web})
 		if err == nil || !strings.Contains(err.Error(), want) {

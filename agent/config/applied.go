@@ -78,7 +78,7 @@ type Pending struct {
 }
 
 // ErrOtherFile means that an agent was started with another configuration file.
-var ErrOtherFile = errors.New("the agent has another configuration file")
+var ErrOtherFile = errors.New("the agent uses a different configuration file")
 
 // Pending compares the file with the record in a data directory. The error is fs.ErrNotExist if there is no record, as
 // with released versions. The environment of this process plays no part.

@@ -172,10 +172,10 @@ func (f *File) LogIgnored(log *slog.Logger) {
 		if k.Nearest != "" {
 			attrs = append(attrs, "nearest", k.Nearest)
 		}
-		log.Warn("a key of the configuration is not known, and is ignored", attrs...)
+		log.Warn("ignoring an unknown configuration key", attrs...)
 	}
 	for _, m := range f.Ignored {
-		log.Warn("a key of the configuration is wrong, and is ignored", "file", f.Path, "key", m.Key, "cause", m.Cause)
+		log.Warn("ignoring an invalid configuration key", "file", f.Path, "key", m.Key, "cause", m.Cause)
 	}
 }
 

@@ -91,7 +91,7 @@ func vars() kong.Vars {
 			"anyone can change the node list.",
 		"help_watch":   "Time between background checks (" + awa.DefaultWatch.String() + ").",
 		"help_timeout": "How long a node may take to answer (" + awa.DefaultPingTimeout.String() + ").",
-		"help_tcp_interval": "Least time between two probes of an open port by one agent (" +
+		"help_tcp_interval": "Minimum time between two probes of an open port by one agent (" +
 			awa.DefaultTCPInterval.String() + "). Less can trip a firewall's rate limit.",
 		"help_web": "Serve the status page, metrics and health checks without a key: on 127.0.0.1, or :" +
 			awa.DefaultWebPort.String() + " for all addresses. Default: off.",
@@ -103,8 +103,8 @@ func vars() kong.Vars {
 			"configuration file: other users can see a command line.",
 		"help_heartbeat_url": "URL that one agent calls every minute, for an outside watchdog. Set it on all agents.",
 		"help_checks":        `Commands that check this server, by name: {"sshd": "systemctl is-active ssh"}.`,
-		"help_log_format":    "Format of the log on stderr: text or json (" + logFormat + ").",
-		"help_log_level":     "What is logged: debug, info, warn or error (" + logLevel + ").",
+		"help_log_format":    "Log format on stderr: text or json (" + logFormat + ").",
+		"help_log_level":     "Log level: debug, info, warn or error (" + logLevel + ").",
 	}
 }
 

@@ -56,7 +56,7 @@ func combineLabels(main, second json.RawMessage) (json.RawMessage, error) {
 	more, _ := readLabels(second)
 	for _, key := range slices.Sorted(maps.Keys(more)) {
 		if value, set := all[key]; set && value != more[key] {
-			return nil, fmt.Errorf("has another value for %s than labels: keep one of them", key)
+			return nil, fmt.Errorf("has a different value for %s from labels: keep one of them", key)
 		}
 	}
 	maps.Copy(more, all)

@@ -77,11 +77,11 @@ func (d *Detector) Begin() {
 	}
 	if d.cfg.EndedFile != "" {
 		if err := remove(d.cfg.EndedFile); err != nil {
-			d.cfg.Log.Warn("can't remove systemd's note of the agent's last end", "error", err)
+			d.cfg.Log.Warn("can't remove systemd's record of the agent's last exit", "error", err)
 		}
 	}
 	if d.killed != nil {
-		d.cfg.Log.Warn("the agent's previous process was not stopped", "why", "it "+d.killed.String())
+		d.cfg.Log.Warn("the agent's previous process didn't stop cleanly", "why", "it "+d.killed.String())
 	}
 	if d.crash != nil && d.crash.Boot == now.Boot {
 		d.cfg.Log.Warn("this server rebooted unexpectedly: crash or power loss", "last_running", d.crash.At,

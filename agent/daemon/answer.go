@@ -59,7 +59,7 @@ func (a *agent) Heard(from awa.Caller) {
 		a.watch.Called(from)
 	} else if bothJoined {
 		if _, ok := a.strangers.Allow(from.UID); ok {
-			a.log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster", from.Cluster,
+			a.log.Warn("got a request from an agent of another cluster", "uid", from.UID, "its_cluster", from.Cluster,
 				"our_cluster", own, "remedy", "remove its node here, or start it with an empty data directory and join")
 		}
 	}

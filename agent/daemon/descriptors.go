@@ -86,11 +86,11 @@ func filesNeeded(n int) int { return ownFiles + spareFiles + 2*n }
 func (d *Daemon) budgetFiles() error {
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return fmt.Errorf("read the limit of open files: %w", err)
+		return fmt.Errorf("read the open-file limit: %w", err)
 	}
 	limit := int(min(files.Cur, 1<<30))
 	if limit < minFiles {
-		return awa.Faultf(awa.ErrBadInput, "the open-file limit is %d, and an agent needs at least %d, better %d: "+
+		return awa.Faultf(awa.ErrBadInput, "the open-file limit is %d, and an agent needs at least %d, preferably %d: "+
 			"raise LimitNOFILE= or ulimit -n", limit, minFiles, filesNeeded(100))
 	}
 	d.files = divideFiles(limit, d.cfg.Web != "")
@@ -101,7 +101,7 @@ func (d *Daemon) budgetFiles() error {
 func (d *Daemon) warnOfLowFileLimit() {
 	n := len(d.store.Nodes())
 	if need := filesNeeded(n); d.files.limit < need {
-		d.log.Warn("the limit of open files is low for this list, so checks are slower",
+		d.log.Warn("the open-file limit is low for this list, so checks are slower",
 			"limit", d.files.limit, "needed", need, "nodes", n,
 			"remedy", "raise LimitNOFILE= in the systemd unit, or ulimit -n in the shell")
 	}

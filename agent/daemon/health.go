@@ -35,7 +35,7 @@ func (d *Daemon) Check(ctx context.Context) error {
 		return err
 	}
 	if _, err := d.pings.Ping(ctx, d.Addr(), false); err != nil {
-		return fmt.Errorf("the agent does not answer itself at %s: %w", d.Addr(), err)
+		return fmt.Errorf("the agent can't reach itself at %s: %w", d.Addr(), err)
 	}
 	if late := d.watch.Overdue(); late > maxSweepDelay {
 		return fmt.Errorf("the background check should have finished %s ago", words.Duration(late.Round(time.Second)))

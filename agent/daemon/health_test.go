@@ -108,7 +108,7 @@ func TestDaemon_Check(t *testing.T) {
 		h := startStandalone(t, daemon.Config{First: true, Listener: deafListener{ln, make(chan struct{})}})
 		<-h.Ready()
 		err = h.check(time.Second)
-		if err == nil || !strings.HasPrefix(err.Error(), "the agent does not answer itself at "+h.Addr()+": ") {
+		if err == nil || !strings.HasPrefix(err.Error(), "the agent can't reach itself at "+h.Addr()+": ") {
 			t.Errorf("an agent that answers nobody: %v", err)
 		}
 	})

@@ -93,12 +93,12 @@ func fileEquals(path string, text []byte) bool {
 // of the cluster complete each step before any starts the next.
 func (d *Daemon) Reload() error {
 	if d.keys == nil {
-		d.log.Info("the agent has no key file to read again")
+		d.log.Info("the agent has no key file to reload")
 		return nil
 	}
 	before := d.keys.IDs()
 	if err := d.rereadKeys(); err != nil {
-		d.log.Error("the key file can't be used, the keys stay as they were", "keys", strings.Join(before, " "), "error", err)
+		d.log.Error("can't use the key file: keeping the old keys", "keys", strings.Join(before, " "), "error", err)
 		return err
 	}
 	after := d.keys.IDs()

@@ -110,7 +110,7 @@ func TestDaemon_Reload_rotation(t *testing.T) {
 		if !c.Logged(i, "keys="+key.ID()+" ", "raft_streams_closed=0") {
 			closed++
 		}
-		if c.Logged(i, "a client was not let in") {
+		if c.Logged(i, "refused a client") {
 			t.Errorf("agent %d let somebody not in", i)
 		}
 		if !c.Logged(i, "read the key file again", "keys_before=\""+key.ID()+" "+old.ID()+"\"", "keys="+key.ID()) {
@@ -140,8 +140,8 @@ func TestDaemon_Reload_bad(t *testing.T) {
 		log.Reset()
 		testaid.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		err := d.Reload()
-		if err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(log.String(), "the keys stay as they "+
-			"were\" keys="+key.ID()) {
+		if err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(log.String(), "keeping the old "+
+			"keys\" keys="+key.ID()) {
 			t.Errorf("%q: the error is %v, the log %s", text, err, log.String())
 		}
 	}
@@ -191,7 +191,7 @@ func TestNoMajority_otherKey(t *testing.T) {
 			return err
 		}
 		if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
-			return h.Code == awa.NoMajority && strings.Contains(h.Text, "have another key: n0, n1. Give all servers ")
+			return h.Code == awa.NoMajority && strings.Contains(h.Text, "have a different key: n0, n1. Give all servers ")
 		}) {
 			return fmt.Errorf("it says %+v", st.Health)
 		}

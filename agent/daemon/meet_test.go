@@ -61,7 +61,7 @@ func TestJoin_keysDiffer(t *testing.T) {
 				if !c.Logged(i, notJoined, test.joins) {
 					return errors.New("the one that joins doesn't say: " + test.joins)
 				}
-				if !c.Logged(0, "a client was not let in", "left_out", test.asked) {
+				if !c.Logged(0, "refused a client", "left_out", test.asked) {
 					return errors.New("the one that is asked doesn't say: " + test.asked)
 				}
 				return nil
@@ -162,7 +162,7 @@ func TestOpen_keys(t *testing.T) {
 	}{
 		"a check key": {func(c *daemon.Config) { c.KeyFile = check }, fmt.Sprintf("key file %s: check key %s can only "+
 			"read: this needs the cluster key", check, key.ID())},
-		"others read it": {func(c *daemon.Config) { c.KeyFile = readable }, "other users may read it (its mode is 0644): " +
+		"others read it": {func(c *daemon.Config) { c.KeyFile = readable }, "other users can read it (mode 0644): " +
 			"run chmod 600 on it"},
 		"there is none":            {func(c *daemon.Config) { c.KeyFile = missing }, "make a cluster key with awa-agent key new"},
 		"others read it, insecure": {func(c *daemon.Config) { c.KeyFile, c.Insecure = readable, true }, ""},

@@ -15,7 +15,7 @@ const saveAddressesEvery = time.Minute
 func (d *Daemon) loadAddresses() {
 	all, err := d.store.Addresses()
 	if err != nil {
-		d.log.Warn("the addresses of names can't be read", "error", err)
+		d.log.Warn("can't read the last known addresses", "error", err)
 	}
 	for host, addr := range all {
 		d.names.Remember(host, addr)

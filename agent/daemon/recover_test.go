@@ -195,7 +195,7 @@ func TestRecover_Refused(t *testing.T) {
 	c := awatest.New(t, 1)
 	nobody := func(context.Context, string) (awa.Self, error) { return awa.Self{}, errors.New("nobody") }
 	if _, err := recovery.Recover(t.Context(), c.Dir(0), nobody, true); err == nil ||
-		!strings.Contains(err.Error(), "runs: stop it first") {
+		!strings.Contains(err.Error(), "is running: stop it first") {
 		t.Errorf("beside a running agent it ends with %v", err)
 	}
 	if _, err := recovery.Recover(t.Context(), t.TempDir(), nobody, true); err == nil ||
@@ -241,11 +241,11 @@ func TestRecover_beyondReach(t *testing.T) {
 		want string
 	}{
 		"names": {awa.PingError{Stage: awa.StageResolve, Err: errors.New("no such host")},
-			" can't resolve n0 and n1, so their agents may run: fix its network, DNS or /etc/hosts, and try again"},
+			" can't resolve n0 and n1, so their agents may be running: fix its network, DNS or /etc/hosts, and try again"},
 		"no network": {awa.PingError{Stage: awa.StageConnect, Err: syscall.ENETUNREACH},
-			" has no network to n0 and n1, so their agents may run: fix that, and try again"},
+			" has no network to n0 and n1, so their agents may be running: fix that, and try again"},
 		"they hang": {awa.PingError{Stage: awa.StageReply, Err: context.DeadlineExceeded},
-			"n0 and n1 accept connections and do not answer, so their agents may run: check their logs"},
+			"n0 and n1 accept connections but don't answer, so their agents may be running: check their logs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ask := func(context.Context, string) (awa.Self, error) { return awa.Self{}, &test.err }

@@ -85,5 +85,5 @@ func TestSetAside_secondFileIsNotified(t *testing.T) {
 	testaid.NoError(t, os.Remove(first))
 	testaid.NoError(t, os.Remove(second))
 	c.Start(0)
-	server.awaitTitles(c, saved+"; "+saved+"; The saved changes of n0 are dealt with")
+	server.awaitTitles(c, saved+"; "+saved+"; The saved changes of n0 have been handled")
 }

@@ -54,7 +54,7 @@ func (d *Daemon) openWeb() error {
 		return listenError("the --web port", addr, "--web", "--web", err)
 	}
 	if at := ln.Addr().(*net.TCPAddr); !at.IP.IsLoopback() {
-		d.log.Warn("everybody who reaches the --web port can read the cluster's status", "addr", at.String(),
+		d.log.Warn("anyone who reaches the --web port can read the cluster's status", "addr", at.String(),
 			"remedy", "to keep it to this server, use --web 127.0.0.1")
 	}
 	d.web = ln

@@ -245,7 +245,7 @@ func TestPage_stale(t *testing.T) {
 		return nil
 	})
 	ahead.Store(int64(10 * time.Minute))
-	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 hasn&#39;t checked the nodes for ")
+	awaitPage(t, c, 0, "/", "This page is ", "<h1>n0 hasn&#39;t checked the nodes for ")
 	if status, body := getPage(t, c, 0, "/healthz"); status != 503 {
 		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
 	}

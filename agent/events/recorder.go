@@ -102,7 +102,7 @@ func (r *Recorder) LoadActive() {
 		}
 	})
 	if err != nil {
-		r.log.log.Warn("the events can't be read", "error", err)
+		r.log.log.Warn("can't read the events", "error", err)
 	}
 	r.resumeMaintenances(maintenances)
 	r.mu.Lock()

@@ -17,7 +17,7 @@ type activeMaintenance struct {
 }
 
 // expired is the cause of a maintenance that ended without an edit.
-const expired = "its time is over"
+const expired = "it expired"
 
 // maintenanceEvents finds the nodes whose maintenance began or ended without an edit. The caller holds r.mu.
 func (r *Recorder) maintenanceEvents(now time.Time) (all []awa.Event) {

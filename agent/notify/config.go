@@ -63,7 +63,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 	}
 	for i, entry := range entries {
 		if err := c.addEntry(entry); err != nil {
-			return fmt.Errorf("has a wrong entry: number %d %w", i+1, err)
+			return fmt.Errorf("has an invalid entry: number %d %w", i+1, err)
 		}
 	}
 	return nil
@@ -94,7 +94,7 @@ func (c *Config) add(t Target) error {
 	earlier := &c.Targets[i]
 	switch {
 	case slices.ContainsFunc(earlier.Routes, t.Routes[0].equal):
-		return errors.New("is there twice")
+		return errors.New("appears twice")
 	case earlier.After != t.After, earlier.Repeat != t.Repeat, earlier.Resolved != t.Resolved:
 		return errors.New("has the URL of an earlier entry: give both the same after, repeat and resolved")
 	}
@@ -140,7 +140,7 @@ func (t *Target) readOption(key string, value json.RawMessage) (err error) {
 		t.Repeat, err = readTime(key, value, minRepeat, maxRepeat)
 	case "resolved":
 		if json.Unmarshal(value, &t.Resolved) != nil {
-			err = errors.New("has a resolved that is not true or false")
+			err = errors.New("has an invalid resolved: use true or false")
 		}
 	case "label":
 		t.Routes[0].Labels, err = readLabels(value)
@@ -162,13 +162,13 @@ func readLabels(value json.RawMessage) (map[string]string, error) {
 		err = json.Unmarshal(value, &texts)
 	}
 	if err != nil || len(texts) == 0 {
-		return nil, errors.New(`has a wrong label: write "env=prod", or ["env=prod", "role=db"] to require both`)
+		return nil, errors.New(`has an invalid label: write "env=prod", or ["env=prod", "role=db"] to require both`)
 	}
 	labels := map[string]string{}
 	for _, text := range texts {
 		key, value, err := awa.ParseLabel(text)
 		if err != nil {
-			return nil, fmt.Errorf("has a wrong label: %w", err)
+			return nil, fmt.Errorf("has an invalid label: %w", err)
 		}
 		if earlier, ok := labels[key]; ok && earlier != value {
 			return nil, fmt.Errorf("has two values for the label %s: to select either, write one entry for each", key)
@@ -189,7 +189,7 @@ func readSeverity(value json.RawMessage) (criticalOnly bool, err error) {
 			return false, nil
 		}
 	}
-	return false, errors.New(`has a wrong severity: use "critical", or "warning" for all problems`)
+	return false, errors.New(`has an invalid severity: use "critical", or "warning" for all problems`)
 }
 
 // readTime reads a duration, which may be 0.
@@ -200,7 +200,7 @@ func readTime(key string, value json.RawMessage, least, most time.Duration) (tim
 	isInRange := least <= d && d <= most
 	isAllowed := d == 0 || isInRange
 	if jsonErr != nil || parseErr != nil || !isAllowed {
-		return 0, fmt.Errorf("has a wrong %s: use a time up to %dh, such as \"10m\" or \"4h\"", key, int(most.Hours()))
+		return 0, fmt.Errorf("has an invalid %s: use a time up to %dh, such as \"10m\" or \"4h\"", key, int(most.Hours()))
 	}
 	return d, nil
 }

@@ -120,7 +120,8 @@ func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error
 		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",
 			own)
 	case !ok:
-		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, words.Duration(noticeSpan))
+		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait",
+			own, maxNotices, words.Duration(noticeSpan))
 	}
 	err := send(ctx, textOf(n))
 	if _, isBusy := errors.AsType[*delivery.BusyError](err); isBusy {

@@ -220,7 +220,7 @@ var nodeEndings = map[endKind][2]string{
 	isOnline:      {"is online", "are online"},
 	hasRebooted:   {"has rebooted, and is online", "have rebooted, and are online"},
 	inMaintenance: {"is under maintenance", "are under maintenance"},
-	wasRenamed:    {"has another name now", "have other names now"},
+	wasRenamed:    {"was renamed", "were renamed"},
 	wasRemoved:    {"was removed from the node list", "were removed from the node list"},
 }
 

@@ -30,7 +30,7 @@ type Event struct {
 }
 
 // renamed is the Why of the event that ends a problem under an old name.
-const renamed = "it has another name now"
+const renamed = "it was renamed"
 
 // alarmEvent returns the event that raises a finding. n is the status of its node, and last the watcher's latest event
 // about a node that is the subject. since is when the state was first seen.

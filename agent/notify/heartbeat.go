@@ -54,6 +54,6 @@ func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	}
 	failedBefore := d.beatFails.Swap(fails)
 	if fails && !failedBefore {
-		d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
+		d.agent.Log.Warn("can't call the heartbeat_url", "error", err)
 	}
 }

@@ -85,7 +85,7 @@ func TestMessage(status awa.ClusterStatus, now time.Time) Message {
 		}
 	}
 	m := newMessage(story{status: status, now: now}, events, []Event{})
-	m.Text = "test message of awa-agent doctor on " + status.Agent
+	m.Text = "test message from awa-agent doctor on " + status.Agent
 	m.Test = true
 	return m
 }

@@ -32,7 +32,7 @@ func TestConfig(t *testing.T) {
 			t.Errorf("%s is %d targets, want %d", url, len(all), want)
 		}
 	}
-	const first = "has a wrong entry: number 1 "
+	const first = "has an invalid entry: number 1 "
 	for config, want := range map[string]string{
 		`17`:                                               first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`["ntfy.example/geheim"]`:                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
@@ -44,18 +44,18 @@ func TestConfig(t *testing.T) {
 		`["telegram://1:geheim@telegram"]`:                 first + "is not a URL for telegram: ",
 		`["ntfy://%zz:geheim@a/b"]`:                        first + "is not a URL",
 		`[7]`:                                              first + "must be a URL, or an object such as ",
-		`["ntfy://a/b", {"after": "2m"}]`:                  "has a wrong entry: number 2 has no url",
-		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has a wrong after: use a time up to 24h`,
-		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has a wrong repeat: use a time up to`,
-		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has a resolved that is not true or",
+		`["ntfy://a/b", {"after": "2m"}]`:                  "has an invalid entry: number 2 has no url",
+		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has an invalid after: use a time up to 24h`,
+		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has an invalid repeat: use a time up to`,
+		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has an invalid resolved: use true or",
 		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
-		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has a wrong entry: number 2 is there twice",
+		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has an invalid entry: number 2 appears twice",
 		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",
-		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has a wrong label: "prod" is not a label with a value`,
-		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has a wrong label: write "env=prod"`,
-		`[{"url": "ntfy://a/b", "label": []}]`:             first + `has a wrong label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has an invalid label: "prod" is not a label with a value`,
+		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has an invalid label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": []}]`:             first + `has an invalid label: write "env=prod"`,
 		`[{"url": "ntfy://a/b", "label": ["a=b", "a=c"]}]`: first + `has two values for the label a`,
-		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has a wrong severity: use "critical"`,
+		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has an invalid severity: use "critical"`,
 		`["ntfy://a/b"`:                                    "must be a URL, or an array of URLs and objects",
 	} {
 		err := new(notify.Config).UnmarshalText([]byte(config))

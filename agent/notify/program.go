@@ -46,7 +46,7 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 	if err := p.Check(); err != nil {
 		return err
 	}
-	p.Log.Info("running the on_event program", "program", p.Path, "events", len(m.Events), "text", m.Text)
+	p.Log.Info("running the on_event script", "program", p.Path, "events", len(m.Events), "text", m.Text)
 	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, ProgramTimeout), User: p.User}
 	lines, err := run.Run(ctx)
 	last := ""
@@ -55,7 +55,7 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 			p.Print(line)
 			continue
 		}
-		p.Log.Info("output of the on_event program", "program", p.Path, "line", line)
+		p.Log.Info("output of the on_event script", "program", p.Path, "line", line)
 		last = strings.TrimSpace(words.Shorten(strings.ToValidUTF8(line, ""), maxLine))
 	}
 	if err == nil {

@@ -34,8 +34,8 @@ func TestProgram(t *testing.T) {
 		"fails":              {text: "echo I am >&2; exit 1", err: "failed: exit status 1: I am", log: `line="I am"`},
 		"does not read":      {text: "exec <&-; exit 0"},
 		"floods":             {text: "yes", err: "it wrote more than 64 KiB", log: "line=y"},
-		"hangs":              {text: "sleep 1000", err: "did not end within 500 ms"},
-		"ignores signals":    {text: "trap '' TERM INT HUP; while :; do sleep 1; done", err: "did not end within 500 ms"},
+		"hangs":              {text: "sleep 1000", err: "did not finish within 500 ms"},
+		"ignores signals":    {text: "trap '' TERM INT HUP; while :; do sleep 1; done", err: "did not finish within 500 ms"},
 		"escapes a terminal": {text: `printf 'a\033[31mb\n\n'; exit 2`, log: `line=a?[31mb`, err: "exit status 2: a?[31mb"},
 		"says too much":      {text: `printf %01000d 7; exit 2`, err: "exit status 2: " + strings.Repeat("0", 200)},
 	} {
@@ -43,7 +43,7 @@ func TestProgram(t *testing.T) {
 			t.Parallel()
 			log := &testaid.Log{}
 			p := notify.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
-			if strings.Contains(c.err, "500ms") {
+			if strings.Contains(c.err, "500 ms") {
 				p.Timeout = 500 * time.Millisecond
 			}
 			err := p.Tell(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
@@ -151,7 +151,7 @@ func TestCheck(t *testing.T) {
 	testaid.NoError(t, os.Chmod(loose, 0o777))
 	testaid.NoError(t, os.Symlink(loose+"/program", filepath.Join(folder, "link")))
 	cases := map[string]struct{ path, want string }{
-		"a link into such":    {folder + "/link", "other users may change " + loose},
+		"a link into such":    {folder + "/link", "other users can change " + loose},
 		"good":                {at("good", 0o755), ""},
 		"for this user alone": {at("own", 0o700), ""},
 		"a name": {"program",
@@ -160,18 +160,18 @@ func TestCheck(t *testing.T) {
 		"missing":                    {folder + "/none", "there is no"},
 		"a directory":                {folder, "is not a program but a directory or a device"},
 		"not executable":             {at("text", 0o644), "is not executable: chmod 755"},
-		"writable by all":            {at("all", 0o757), "other users may change"},
-		"writable by the group":      {at("group", 0o775), "other users may change"},
+		"writable by all":            {at("all", 0o757), "other users can change"},
+		"writable by the group":      {at("group", 0o775), "other users can change"},
 		"without #!":                 {holding("bare", "echo\n"), "does not start with #!"},
 		"empty":                      {holding("empty", ""), "does not start with #!"},
-		"from Windows":               {holding("dos", "#!/bin/sh\r\necho\r\n"), "has Windows line ends, so the system can't find"},
+		"from Windows":               {holding("dos", "#!/bin/sh\r\necho\r\n"), "has Windows line endings, so the system can't"},
 		"of nothing":                 {holding("of", "#!\n"), "names no interpreter"},
 		"without its interpreter":    {holding("perl", "#!/usr/bin/perl9 -w\n"), "needs /usr/bin/perl9, which is not installed: "},
 		"without that of env":        {holding("env", "#!/usr/bin/env python9\n"), "needs python9, which is not installed: "},
 		"with that of env":           {holding("sh", "#!/usr/bin/env sh\n"), ""},
 		"machine code":               {"/bin/true", ""},
-		"below such a directory":     {loose + "/inner/program", "other users may change " + loose + " (mode 0777): chmod go-w"},
-		"in a directory of everyone": {loose + "/program", "other users may change " + loose},
+		"below such a directory":     {loose + "/inner/program", "other users can change " + loose + " (mode 0777): chmod go-w"},
+		"in a directory of everyone": {loose + "/program", "other users can change " + loose},
 	}
 	if os.Geteuid() == 0 {
 		theirs := at("theirs", 0o755)

@@ -78,7 +78,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
 		w.powerOn(w.named("n1"))
 		w.powerOn(w.named("n2"))
-		p.want(2*time.Minute, "n3: n1 and n2 are back after 4 min / Node list can be edited again after 4 min. / All 3 online.")
+		p.want(2*time.Minute, "n3: n1 and n2 are back after 4 min / Node list can be changed again after 4 min. / All 3 online.")
 	})
 	withPhone(t, 3, 1, func(w *world, p phone) { // a router answers, and the second server dies later
 		w.powerOff(w.named("n1"))
@@ -497,10 +497,10 @@ func TestEnd_underTheOldName(t *testing.T) {
 		"relabelled": {func(_ *world, s *server) { s.node.Labels, s.running = map[string]string{"ticket": "1"}, true },
 			[]string{"n1: old: t1 is back after *"}},
 		"renamed": {func(_ *world, s *server) { s.node.Name = "t9" },
-			[]string{"n1: old: t9 is offline / * / t1 has another name now. / *"}},
+			[]string{"n1: old: t9 is offline / * / t1 was renamed. / *"}},
 		"removed": {func(_ *world, s *server) { s.listed = false }, []string{"n1: old: t1 was removed from the node list / *"}},
 		"cluster renamed": {func(w *world, _ *server) { w.clusterName = "new" },
-			[]string{"n1: old: t1 has another name now / *", "n1: new: t1 is offline / *"}},
+			[]string{"n1: old: t1 was renamed / *", "n1: new: t1 is offline / *"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withWorld(t, 3, 1, func(w *world) {

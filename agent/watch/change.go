@@ -231,7 +231,7 @@ func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 	if e.Why != "" {
 		last += ": " + e.Why
 	}
-	e.Why = fmt.Sprintf("%d changes in %d minutes, the last to %s", n, int(flapWindow.Minutes()), last)
+	e.Why = fmt.Sprintf("%d changes in %d min, now %s", n, int(flapWindow.Minutes()), last)
 	return append(all, change{status: st, event: e})
 }
 
@@ -274,7 +274,7 @@ func (g *sighting) stillFlapping(st *awa.NodeStatus, at time.Time) []change {
 	if st.Verdict != awa.Online {
 		e.Away += awa.Seconds(at.Sub(g.Since))
 	}
-	e.Why = fmt.Sprintf("it began %s ago, %s now", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
+	e.Why = fmt.Sprintf("for %s so far, now %s", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
 	return []change{{status: st, event: e}}
 }
 

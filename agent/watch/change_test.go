@@ -112,7 +112,7 @@ func TestWatcher_Flapping(t *testing.T) {
 		s.sweepAfter(5, refuses, "15s n2 offline after 5s: "+down)
 		s.sweepAfter(5, answers, "20s n2 online after 5s")
 		s.sweepAfter(5, refuses, "25s n2 offline after 5s: "+down)
-		s.sweepAfter(5, answers, "30s n2 flapping after 5s: 6 changes in 10 minutes, the last to online")
+		s.sweepAfter(5, answers, "30s n2 flapping after 5s: 6 changes in 10 min, now online")
 		for range 9 {
 			s.sweepAfter(4, refuses)
 			s.sweepAfter(6, answers)
@@ -146,7 +146,7 @@ func TestWatcher_Flapping_restarts(t *testing.T) {
 			s.sweep()
 		}
 		s.events = s.events[5:]
-		s.sweepAfter(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 minutes, the last to online: "+
+		s.sweepAfter(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 min, now online: "+
 			"its agent was restarted")
 		// It was away for 4 s before each of the last four starts, and for 5 minutes at the end.
 		s.sweepAfter(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5 min")

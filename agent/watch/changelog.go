@@ -18,18 +18,18 @@ var logLines = map[awa.EventKind]struct {
 	level      slog.Level
 	text, many string
 }{
-	"": {slog.LevelInfo, "the agent of a node is being restarted",
-		"the agents of many nodes are being restarted"},
+	"": {slog.LevelInfo, "a node's agent is restarting",
+		"many agents are restarting"},
 	awa.EventOnline:    {slog.LevelInfo, "node is back online", "many nodes are back online"},
-	awa.EventRestarted: {slog.LevelInfo, "the agent of a node was restarted", "the agents of many nodes were restarted"},
+	awa.EventRestarted: {slog.LevelInfo, "a node's agent was restarted", "many agents were restarted"},
 	awa.EventRebooted:  {slog.LevelInfo, "a node's server was rebooted", "many servers were rebooted"},
-	awa.EventStopped: {slog.LevelInfo, "the agent of a node says that it is being stopped",
-		"the agents of many nodes say that they are being stopped"},
+	awa.EventStopped: {slog.LevelInfo, "a node's agent is stopping",
+		"many agents are stopping"},
 	awa.EventSettled: {slog.LevelInfo, "node has settled", "many nodes have settled"},
-	awa.EventFlapping: {slog.LevelWarn, "node is flapping: its changes are in this log alone until it has settled",
-		"many nodes are flapping: their changes are in this log alone until they have settled"},
-	awa.EventMismatch: {slog.LevelWarn, "what answers at the node's address is not accepted as its agent",
-		"what answers at the addresses of many nodes is not accepted as their agents"},
+	awa.EventFlapping: {slog.LevelWarn, "node is flapping: changes are only logged until it settles",
+		"many nodes are flapping: changes are only logged until they settle"},
+	awa.EventMismatch: {slog.LevelWarn, "node is not answering as expected",
+		"many nodes are not answering as expected"},
 	awa.EventUnreachable: {slog.LevelWarn, "node answers only other agents", "many nodes answer only other agents"},
 	awa.EventOffline:     {slog.LevelWarn, "node is offline", "many nodes are offline"},
 

@@ -105,7 +105,7 @@ func TestResult_Current(t *testing.T) {
 				s.list[i].Maintenance = ends.Add(d).Format(time.RFC3339)
 			}
 			l := s.runFor(1)
-			s.want("its time is over", l.Current(s.list).Nodes[0].Node.Maintenance == "", c.want <= 0)
+			s.want("it expired", l.Current(s.list).Nodes[0].Node.Maintenance == "", c.want <= 0)
 			for _, skew := range c.skews { // of nodes that have left the list
 				l.Nodes = append(l.Nodes, awa.NodeStatus{Verdict: awa.Online, Skew: skew * time.Hour, SkewError: 1})
 			}

@@ -47,7 +47,7 @@ func TestWatcher_Sweep_log(t *testing.T) {
 		logs(s.list[2:3], refuses, 0, "")
 		logs(s.list[2:3], answers, 1, `INFO msg="node is back online" node=n3 addr=10.0.0.3:25483 after=10s`)
 		s.answerAs(s.list[1], selfOf(s.list[0]))
-		logs(s.list[1:2], answers, 1, `WARN msg="what answers at the node's address is not accepted as its agent" node=n2 `+
+		logs(s.list[1:2], answers, 1, `WARN msg="node is not answering as expected" node=n2 `+
 			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s cause=other_agent `+
 			`remedy="Correct my_host on n2 and restart the agent."`)
 		logs(s.list[10:20], refuses, 10, start)

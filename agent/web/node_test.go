@@ -207,7 +207,7 @@ func TestNodePage(t *testing.T) {
 			s.db2().Node.Maintenance = s.now.Add(time.Hour).Format(time.RFC3339)
 			s.db2().Node.Reason = "new disks"
 			s.record(time.Minute, awa.Event{Kind: awa.EventMaintenance, Why: s.db2().Node.UntilAndWhy(s.db2().Node.Maintenance)})
-		}), "node=db2", []string{"db2 is offline, in maintenance", "In maintenance until 10:42: new disks",
+		}), "node=db2", []string{"db2 is offline, under maintenance", "Under maintenance until 10:42: new disks",
 			"Offline: server up, agent not running"}, []string{"systemctl"}},
 		"losing packets": {withPast().with(func(s *nodeScene) {
 			s.db2().Loss = &awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 3, Of: 3, Since: s.ago(time.Hour).Unix()}}

@@ -47,7 +47,7 @@ func newOverview(a Config, s *snapshot, period time.Duration) (*overview, error)
 	}
 	history, err := a.Events.History(s.status.Nodes, query)
 	if err != nil {
-		return nil, fmt.Errorf("read the history: %w", err)
+		return nil, fmt.Errorf("read the past events: %w", err)
 	}
 	o := &overview{snapshot: s, record: a.Events, period: period, joined: map[uint64]time.Time{}}
 	for _, e := range history.Latest {
@@ -144,7 +144,7 @@ func tally(c report.Counts) []page.Count {
 		{Nodes: c.Mismatch, Status: "mismatched"},
 		{Nodes: c.Unreachable, Status: "unreachable"},
 		{Nodes: c.Unjudged, Status: "not checked"},
-		{Nodes: c.Maintenance, Status: "in maintenance"},
+		{Nodes: c.Maintenance, Status: "under maintenance"},
 	}, func(count page.Count) bool { return count.Nodes == 0 })
 	if len(all) < 2 {
 		return nil

@@ -67,7 +67,7 @@ func sights() map[string]sight {
 	clear(unrecorded.codes)
 	return map[string]sight{
 		"mixed": {scene: mixedScene(), has: []string{
-			"app002 is offline and 2 more problems", "10 online 1 offline 1 in maintenance",
+			"app002 is offline and 2 more problems", "10 online 1 offline 1 under maintenance",
 			"app002: server up, agent not running Offline for 7 min, since 09:35",
 			"Start its agent on app002 systemctl start awa-agent",
 			"Silence until back online on app001 awa-agent node maintain app002 --until-online",
@@ -111,7 +111,7 @@ func sights() map[string]sight {
 			"Check routes and firewalls between app001 and app004"}},
 		"read-only": {scene: readOnly, has: []string{"Replication read-only"}, lacks: []string{"node maintain"}},
 		"no leader": {scene: leaderless, has: []string{"Replication app001 knows no leader"}, lacks: []string{"read-only"}},
-		"stale": {scene: stale, has: []string{"app001 hasn't checked the nodes for 10 min", "What is below is 10 min old",
+		"stale": {scene: stale, has: []string{"app001 hasn't checked the nodes for 10 min", "This page is 10 min old",
 			"on app001 journalctl -u awa-agent -e"}},
 		"all well": {scene: well, has: []string{"All 60 nodes are online", "No node has a problem", "list all 60",
 			"0.0.9 on app002"}},

@@ -34,7 +34,7 @@ func (o *overview) loadSpans(nodes []page.Node) error {
 	}
 	history, err := o.record.History(listed, events.Query{Period: o.period, Spans: maxSpans})
 	if err != nil {
-		return fmt.Errorf("read the history: %w", err)
+		return fmt.Errorf("read the past events: %w", err)
 	}
 	o.setSpans(listed, history)
 	return nil

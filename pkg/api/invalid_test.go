@@ -57,7 +57,7 @@ func TestClient_invalidAnswers(t *testing.T) {
 		{"GET /sync", `\"port\":\"25483\"`, `\"port\":\"25483\",\"x\":\"` + strings.Repeat("x", awa.MaxData) + `\"`,
 			"change 3"},
 		{"GET /sync", `,9,2,"k"]`, `,9,2,"k"],[4,"DELETE","{\"id\":7}"]`, "2 changes"},
-		{"GET /sync", "Awa-State: 3", "Awa-State: 2", "state is 2"},
+		{"GET /sync", "Awa-State: 3", "Awa-State: 2", "is at change 2"},
 		{"GET /sync", "Awa-State: 3", "Awa-State: x", "Awa-State"},
 		{"GET /sync", "Awa-History: 1-ab", "Awa-History: 1", "history"},
 		{"GET /v1/changes", `"id":3`, `"id":9`, "change 9"},

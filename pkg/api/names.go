@@ -187,14 +187,14 @@ func (n *Names) logRemembered(host string, h *hostName) {
 	case h.err == nil:
 		if n.outage {
 			n.outage = false
-			n.log.Info("names can be looked up again")
+			n.log.Info("name lookups work again")
 		}
 	case isNotFound(h.err):
 		n.log.Warn("the name has disappeared: its last address is used only for agents", "name", host, "addr", h.lastAnswered)
 	case !n.outage && time.Since(n.warned) > warnEvery:
 		n.outage = true
 		n.warned = time.Now()
-		n.log.Warn("names can't be looked up: their earlier addresses are used", "name", host, "error", rootCause(h.err))
+		n.log.Warn("name lookups fail: using the last known addresses", "name", host, "error", rootCause(h.err))
 	}
 }
 

@@ -221,9 +221,9 @@ func TestNames_log(t *testing.T) {
 			logged = append(logged, text)
 		}
 		want := []string{
-			`WARN msg="names can't be looked up: their earlier addresses are used" name=web1 ` +
+			`WARN msg="name lookups fail: using the last known addresses" name=web1 ` +
 				`error="name server 10.0.0.53: no answer in time"`,
-			`INFO msg="names can be looked up again"`,
+			`INFO msg="name lookups work again"`,
 			`WARN msg="the name has disappeared: its last address is used only for agents" name=web3 addr=10.0.0.1`,
 		}
 		if !slices.Equal(logged, want) {

@@ -55,7 +55,7 @@ func (c *Client) replay(ctx context.Context, addr string) (awa.NodeSet, error) {
 // apply adds the next changes to a list.
 func apply(list *awa.List, page awa.ChangeSet) error {
 	if len(page.Changes) == 0 && list.State() < page.State {
-		return fmt.Errorf("its state is %d, and it returns only %d changes", page.State, list.State())
+		return fmt.Errorf("it is at change %d, but returned only %d changes", page.State, list.State())
 	}
 	draft := list.Draft()
 	for _, change := range page.Changes {

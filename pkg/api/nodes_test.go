@@ -23,7 +23,7 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 		wrong string
 	}{
 		"two pages":            {pages: []string{n1 + "," + n2, "", removed}, want: "n2"},
-		"a part":               {pages: []string{n1, ""}, wrong: "its state is 3, and it returns only 1 changes"},
+		"a part":               {pages: []string{n1, ""}, wrong: "it is at change 3, but returned only 1 changes"},
 		"two nodes of a name":  {pages: []string{n1 + "," + again}, wrong: "the name n1 is taken by node 1"},
 		"changes out of order": {pages: []string{n2}, wrong: "got change 2, expected change 1"},
 	} {

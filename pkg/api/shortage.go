@@ -19,11 +19,11 @@ func shortageOf(err error, addr string) error {
 	case errors.Is(err, syscall.EMFILE):
 		why = "too many open files: raise LimitNOFILE= in the systemd unit, or ulimit -n"
 	case errors.Is(err, syscall.ENFILE):
-		why = "too many open files in system: raise the sysctl fs.file-max, or find their user with lsof"
+		why = "too many open files in system: raise the sysctl fs.file-max, or find what uses them with lsof"
 	case errors.Is(err, syscall.ENOBUFS), errors.Is(err, syscall.ENOMEM):
-		why = "the system has no memory left for a connection: find out who takes it"
+		why = "the system has no memory left for a connection: find out what uses it"
 	case errors.Is(err, syscall.EADDRNOTAVAIL) && hasSource(addr):
-		why = "no local port left: raise the sysctl net.ipv4.ip_local_port_range, or find their user with ss -tan"
+		why = "no local port left: raise the sysctl net.ipv4.ip_local_port_range, or find what uses them with ss -tan"
 	default:
 		return nil
 	}

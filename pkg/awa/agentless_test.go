@@ -12,7 +12,7 @@ func TestEdit_Parse_agentless(t *testing.T) {
 		`"icmp":null,"tcp":[22]`:              "",
 		`"icmp":true,"tcp":null`:              "",
 		`"icmp":"yes"`:                        "icmp must be true",
-		`"icmp":true,"tcp":[22]`:              "tcp and icmp exclude each other",
+		`"icmp":true,"tcp":[22]`:              "tcp and icmp can't be combined",
 		`"watch_from":{"site":"b"}`:           "",
 		`"watch_from":null`:                   "",
 		`"watch_from":{}`:                     "watch_from must be an object",

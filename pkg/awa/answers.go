@@ -177,7 +177,7 @@ func (s ChangeSet) Check(since uint64, limit int) error {
 		last = c.ID
 	}
 	if len(s.Changes) > 0 && s.State < last {
-		return fmt.Errorf("state is %d, but change %d was sent", s.State, last)
+		return fmt.Errorf("the agent is at change %d, but sent change %d", s.State, last)
 	}
 	return nil
 }

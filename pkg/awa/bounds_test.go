@@ -206,7 +206,7 @@ func TestChangeSet_Check(t *testing.T) {
 		"one twice":                  {func(s *ChangeSet) { s.Changes[1] = change(3) }, "change 3"},
 		"as many as allowed":         {func(s *ChangeSet) { s.Changes, s.State = append(s.Changes, change(5)), 5 }, ""},
 		"too many":                   {func(s *ChangeSet) { s.Changes = append(s.Changes, change(5), change(6)) }, "4 changes"},
-		"a state before":             {func(s *ChangeSet) { s.State = 3 }, "state is 3"},
+		"a state before":             {func(s *ChangeSet) { s.State = 3 }, "is at change 3"},
 		"a state far ahead":          {func(s *ChangeSet) { s.State = MaxNumber }, ""},
 		"no state":                   {func(s *ChangeSet) { s.State = MaxNumber + 1 }, "state"},
 		"data that is not an object": {func(s *ChangeSet) { s.Changes[1].Data = "[]" }, "change 4"},

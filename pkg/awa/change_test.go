@@ -215,7 +215,7 @@ func FuzzEdit_Check(f *testing.F) {
 		if err != nil {
 			notAFault := checked == nil && !errors.As(err, &fault)
 			if notAFault || a.State() != 1 {
-				t.Fatalf("Decide gives %v at state %d", err, a.State())
+				t.Fatalf("Decide gives %v at change %d", err, a.State())
 			}
 			return
 		}

@@ -11,7 +11,7 @@ func TestHealthCode(t *testing.T) {
 		DiskFull:     {false, SeverityCritical, "the disk of n1 is full, so it misses changes: free disk space"},
 		LastMajority: {true, SeverityOK, "n1 reports that one more lost voter blocks changes"},
 		Isolated:     {true, SeverityOK, "n1 reaches no other agent: if they are running, check its network"},
-		ClockSkew:    {true, SeverityOK, "the clocks of n1 and the agent asked differ: check NTP on both"},
+		ClockSkew:    {true, SeverityOK, "the clocks of n1 and the queried agent differ: check NTP on both"},
 		Behind: {true, SeverityOK, "the node list of n1 lacks changes: " +
 			"on n1, if this lasts, run journalctl -u awa-agent -e"},
 		NoKey: {true, SeverityOK, "n1 has no key, so anyone can change the node list: on n1, run awa-agent key new, copy " +

@@ -147,7 +147,7 @@ func checkExtraKeys(extra map[string]json.RawMessage) error {
 		marks = append(marks, row.key)
 	}
 	if len(marks) > 1 {
-		return Faultf(ErrBadInput, "%s and %s exclude each other: set one of them to null", marks[0], marks[1])
+		return Faultf(ErrBadInput, "%s and %s can't be combined: set one of them to null", marks[0], marks[1])
 	}
 	if isSet(KeyTCP) {
 		if _, err := readPorts(extra[KeyTCP]); err != nil {

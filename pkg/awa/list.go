@@ -62,7 +62,7 @@ func LoadList(state uint64, head Head, nodes []Node, keys map[string]uint64) (*L
 	}
 	for _, n := range nodes {
 		if n.ID == 0 || n.ID >= head.NextID || n.Changed > state {
-			return nil, fmt.Errorf("node %d (%s) can't be in a list of state %d whose next node is %d", n.ID, n.Name, state,
+			return nil, fmt.Errorf("node %d (%s) can't be in a list at change %d whose next node is %d", n.ID, n.Name, state,
 				head.NextID)
 		}
 		if _, taken := l.names[n.Key()]; taken {
@@ -297,7 +297,7 @@ func (d *Draft) checkID(id uint64) error {
 }
 
 func gapError(id, state uint64) error {
-	return Faultf(ErrGap, "change %d does not follow state %d", id, state)
+	return Faultf(ErrGap, "change %d does not follow change %d", id, state)
 }
 
 // Apply adds a decided change to the draft. It fails with ErrGap if c is not the next change, and with the errors
@@ -327,7 +327,7 @@ func (d *Draft) add(c Change, n Node, clusterName string) error {
 			return Faultf(ErrNameTaken, "the name %s is taken by node %d: choose another name, or change that node", n.Name, id)
 		}
 		if id := lookup(d.uids, d.list.uids, n.UID); n.UID != "" && id != 0 && id != n.ID {
-			return Faultf(ErrUIDTaken, "the uid %s belongs to node %d: every agent needs a data directory of its own", n.UID, id)
+			return Faultf(ErrUIDTaken, "the uid %s belongs to node %d: every agent needs its own data directory", n.UID, id)
 		}
 	}
 	if exists {

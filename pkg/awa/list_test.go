@@ -255,7 +255,7 @@ func TestDraft_Repeated(t *testing.T) {
 			}
 			got, repeated := l.Draft().Repeated(key)
 			if repeated != want || (repeated && got != id) {
-				t.Fatalf("at state %d, %s: got %d, %t", l.State(), key, got, repeated)
+				t.Fatalf("at change %d, %s: got %d, %t", l.State(), key, got, repeated)
 			}
 		}
 		loaded, err := LoadList(l.State(), l.Head(), l.Nodes(), window)
@@ -264,7 +264,7 @@ func TestDraft_Repeated(t *testing.T) {
 			want := l.State()-id < KeyWindow
 			got, repeated := loaded.Draft().Repeated(key)
 			if repeated != want || (repeated && got != id) {
-				t.Fatalf("loaded at state %d, %s: got %d, %t", l.State(), key, got, repeated)
+				t.Fatalf("loaded at change %d, %s: got %d, %t", l.State(), key, got, repeated)
 			}
 		}
 	}
@@ -281,7 +281,7 @@ func TestDraft_Decide_id(t *testing.T) {
 	for id, want := range map[uint64]string{
 		0: "", 3: "",
 		2: "change 2 was made already with other data: read the list up to change 2 and ask for change 3",
-		4: "change 4 does not follow state 2",
+		4: "change 4 does not follow change 2",
 	} {
 		l := listOf(t, `CREATE {"name":"n1","host":"h","port":1}`, `CREATE {"name":"n2","host":"h","port":1}`)
 		c, _, err := l.Draft().Decide(Edit{Action: Delete, Data: []byte(`{"id":1,"by":"me"}`), ID: id}, 1, 1)

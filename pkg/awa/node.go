@@ -84,7 +84,7 @@ func splitAddr(s string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(s)
 	switch {
 	case strings.ContainsAny(s, " \t"):
-		return "", "", fmt.Errorf("%q has a blank in it: put a comma between two hosts", Clip(s))
+		return "", "", fmt.Errorf("%q contains a space: separate hosts with commas", Clip(s))
 	case err == nil && port == "":
 		return "", "", fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
 	case err == nil:
@@ -154,7 +154,7 @@ func CheckHost(host string) error {
 	name, port, _ := strings.Cut(host, ":")
 	hasPort := port != "" && !strings.Contains(port, ":")
 	if hasPort && CheckHost(name) == nil {
-		return fmt.Errorf("%q is a host with a port: give the port by itself", Clip(host))
+		return fmt.Errorf("%q is a host with a port: give the port separately", Clip(host))
 	}
 	if strings.Contains(host, ":") {
 		if addr, err := netip.ParseAddr(host); err != nil || !madeOf(addr.Zone(), nameMarks) {

@@ -24,7 +24,7 @@ func TestCheckName(t *testing.T) {
 }
 
 func TestCheckHost(t *testing.T) {
-	wantError(t, CheckHost("web1:80"), "give the port by itself")
+	wantError(t, CheckHost("web1:80"), "give the port separately")
 	long := strings.Repeat(strings.Repeat("x", 49)+".", 5)
 	for _, host := range []string{"localhost", "a.example.org", "a.example.org.", "a_b", "10.0.0.1", "::1",
 		"fe80::1%eth0", "2001:db8::1", long + "xyz", strings.Repeat("x", 63)} {
@@ -76,9 +76,9 @@ func TestParseAddr(t *testing.T) {
 		"[::1]:": "the port after the colon is missing", "[::1": "write [ADDRESS] or", "[::1]80": "[ADDRESS]:PORT",
 		"a:0": `"0" is not a port`, "a:65536": `"65536" is not a port`, "a:http": `"http" is not a port`,
 		"a:+1": `"+1" is not a port`, "a:-1": `"-1" is not a port`,
-		"a:1:2": "an IPv6 address is written without", "a b": "put a comma between two hosts", "http://a:1": "is a URL: write a:1",
+		"a:1:2": "an IPv6 address is written without", "a b": "separate hosts with commas", "http://a:1": "is a URL: write a:1",
 		"https://a:1/x?y": "is a URL: write a:1", "http://": "is a URL", "http://a http://b": "is a URL: write a",
-		"a:1 b:2": "put a comma", "a\tb": "put a comma", "[a]:1:2": "[ADDRESS]:PORT",
+		"a:1 b:2": "contains a space", "a\tb": "contains a space", "[a]:1:2": "[ADDRESS]:PORT",
 	} {
 		if _, _, err := ParseAddr(text, 7); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%q: got %v, want %q", text, err, words)

@@ -74,9 +74,9 @@ func locateError(b []byte, read int, err error) (at int, cause string) {
 	case c == '/' || c == '#':
 		return at, "JSON has no comments"
 	case (c == '}' || c == ']') && bytes.HasSuffix(before, []byte(",")):
-		return at, fmt.Sprintf("the comma before the %c is one too many", c)
+		return at, fmt.Sprintf("there is an extra comma before the %c", c)
 	case strings.Contains(err.Error(), "after top-level value"):
-		return at, "more follows after the end of the object"
+		return at, "there is text after the end of the object"
 	}
 	r, _ := utf8.DecodeRune(b[at:])
 	return at, fmt.Sprintf("%q is not expected here", r)

@@ -78,7 +78,7 @@ func TestFindClient(t *testing.T) {
 		"no agent": {check: `{"agents": []}`,
 			fault: `FILE: agents must be a string or an array of strings, such as ["web1", "web2:25483"], not []`},
 		"an agent that is none": {check: `{"agents": ["a b"]}`,
-			fault: `FILE: agents: "a b" has a blank in it: put a comma between two hosts`},
+			fault: `FILE: agents: "a b" contains a space: separate hosts with commas`},
 		"key_file of a wrong type": {check: `{"key_file": 7}`, fault: "FILE: key_file must be a string, not 7"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -107,7 +107,7 @@ var (
 		"{Nodes} [was|were] not answering as expected"}
 	notChecked = title{"{Nodes} [is|are] {still}not checked", "{Nodes} [is|are] being checked again",
 		"{Nodes} [was|were] not checked"}
-	readOnly = title{"Node list is {still}read-only", "Node list can be edited again", "Node list was read-only"}
+	readOnly = title{"Node list is {still}read-only", "Node list can be changed again", "Node list was read-only"}
 
 	checkFails = title{theCheck + " [is|are] {still}{state}", theCheck + " [is|are] OK again",
 		theCheck + " [was|were] failing"}
@@ -142,7 +142,7 @@ var wordings = map[Cause]wording{
 		do: "check the routes between {prober} and {nodes}"},
 	AgentDown: {title: offline, why: "server up, agent not running", on: "{nodes}", do: startAgent},
 	PortClosed: {title: offline, why: "server up, port closed", on: "{nodes}",
-		do: "start the service on {port}. If it has another port now, correct the node list"},
+		do: "start the service on {port}. If its port has changed, correct the node list"},
 	Hung: {title: offline, why: "agent accepts connections but doesn't reply", on: "{nodes}",
 		do: "check the load, then run `systemctl restart awa-agent`"},
 	NameUnknown: {title: offline, why: "name unknown",
@@ -190,10 +190,10 @@ var wordings = map[Cause]wording{
 		do: "stop the program that has {port} on {nodes}, or {correct}"},
 	WrongKey: {title: mismatch, why: "agent has the wrong key", on: "{nodes}",
 		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent},
-	OwnKeyWrong: {title: title{"{observer} {still}has another key than {nodes}", unreachable.ended, unreachable.past},
-		why: "most agents refuse the key of {observer}", reason: "{observer} has another key", on: "{observer}",
+	OwnKeyWrong: {title: title{"{observer} {still}has a different key from {nodes}", unreachable.ended, unreachable.past},
+		why: "most agents refuse the key of {observer}", reason: "{observer} has a different key", on: "{observer}",
 		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
-	KeysDiffer: {title: mismatch, why: "agent has another key than {observer}", on: "{both}",
+	KeysDiffer: {title: mismatch, why: "agent has a different key from {observer}", on: "{both}",
 		do: "compare " + awa.ClusterKeyFile + ", replace the wrong file, " + reloadAgent},
 	OwnKeyMissing: {title: unreachable, why: "{observer} has no key", on: "{observer}",
 		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
@@ -253,9 +253,9 @@ var wordings = map[Cause]wording{
 	Cause(awa.NotNotified): code("{Nodes} {still}can't send notifications", "{Nodes} can send notifications again"),
 	Cause(awa.OldList):     code("Node list of {nodes} is {still}old", "Node list of {nodes} is up to date again"),
 	Cause(awa.SetAside): code("Changes of {nodes} were saved to a file",
-		"The saved changes of {nodes} are dealt with"),
-	Cause(awa.OtherName): code("Server of {nodes} has another name",
-		"Server of {nodes} has the name of its node again"),
+		"The saved changes of {nodes} have been handled"),
+	Cause(awa.OtherName): code("Server of {nodes} was renamed",
+		"Server of {nodes} matches its node name again"),
 	Cause(awa.LastMajority): code("One more lost voter makes the node list read-only",
 		"The node list can spare a voter again"),
 	Cause(awa.Isolated): code("{Nodes} {still}[reaches|reach] no other agent",

@@ -40,7 +40,7 @@ func TestAgent_votersCondition(t *testing.T) {
 			"them is cut. If not, bring one of them back": agentOf("n1 n2 n3", lostData("n2"), silent("n3")),
 		readOnly + "2 of 3 voters are needed, but the data of n2 and n3 is lost": agentOf("n1 n2 n3", lostData("n2"),
 			lostData("n3")),
-		readOnly + "2 of 3 voters are needed, and these have another key: n2, n3. Give all servers the same key file, and " +
+		readOnly + "2 of 3 voters are needed, and these have a different key: n2, n3. Give all servers the same key file, and " +
 			"reload their agents": agentOf("n1 n2 n3", otherKey("n2"), otherKey("n3")),
 	} {
 		if got := a.votersCondition().Text; got != want {
@@ -126,7 +126,7 @@ func TestReachAdvice(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if got := reachAdvice("n1", connect, true); !strings.Contains(got, "so it probably has another address now") {
+	if got := reachAdvice("n1", connect, true); !strings.Contains(got, "so its address has probably changed") {
 		t.Errorf("an agent that misses itself gets %q", got)
 	}
 }

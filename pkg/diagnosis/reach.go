@@ -52,8 +52,8 @@ func reachAdvice(own string, n NotReached, missesItself bool) string {
 	case n.Stage == awa.StageConnect && n.Foreign:
 		return "set my_host and my_port to an address that they can reach, because " + own + " doesn't have that address"
 	case n.Stage == awa.StageConnect && missesItself:
-		return fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so it probably has another "+
-			"address now", host, own)
+		return fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so its address has "+
+			"probably changed", host, own)
 	case n.Stage == awa.StageConnect && n.Of == 1: // with only two agents, either can be at fault
 		return "run `awa-agent doctor` and open the port in the firewall. If it is open, check the outbound rules of " +
 			n.By[0]

@@ -135,7 +135,7 @@ func (a Agent) votersCondition() awa.Condition {
 		detail, do := lostMajority(voters, st.Agent)
 		return readOnlyCondition(awa.NoMajority, detail, do)
 	case leaderless:
-		return readOnlyCondition(awa.NoLeader, fmt.Sprintf("there has been no leader for %v", words.Duration(a.Leaderless.Round(time.Second))),
+		return readOnlyCondition(awa.NoLeader, "there has been no leader for "+words.Duration(a.Leaderless.Round(time.Second)),
 			"check the logs of "+cmp.Or(awa.Series(voters.Alive, "and"), "the voters"))
 	case voters.Spare() == 0 && countRegistered(st.Nodes) >= 3:
 		return lastMajority(voters)
@@ -200,7 +200,7 @@ func lostMajority(v Voters, observer string) (detail, do string) {
 	lacking := -v.Spare()
 	switch {
 	case len(v.otherKey) >= lacking:
-		return needed + ", and these have another key: " + strings.Join(v.otherKey, ", "),
+		return needed + ", and these have a different key: " + strings.Join(v.otherKey, ", "),
 			"give all servers the same key file, and reload their agents"
 	case v.Count()-len(v.lostData) < Majority(v.Count()):
 		return needed + ", but the data of " + awa.Series(v.lostData, "and") + " is lost", ""

@@ -354,7 +354,7 @@ func (f Finding) callerHint() string {
 	if _, err := netip.ParseAddr(f.host()); err == nil || f.CallsFrom == "" {
 		return ""
 	}
-	return ". If " + f.host() + " has another address than " + f.CallsFrom + ", from which it calls, correct that name"
+	return ". If " + f.host() + " has a different address from " + f.CallsFrom + ", from which it calls, correct that name"
 }
 
 // correctAddress says how to correct an address. An agent registers its configured address at each start, which would

@@ -42,7 +42,7 @@ func ExampleTable() {
 	// Name  Status   Since  RTT     Host:Port       Labels  Why
 	// db1   Offline  4 min  -       10.0.0.3:25483  -       no answer
 	// web1  Online   -      1.0 ms  10.0.0.1:25483  -
-	// leader web1 · 1 voter · list 2 · asked web1
+	// leader web1 · 1 voter · change 2 · asked web1
 }
 
 func ExampleParseFormat() {

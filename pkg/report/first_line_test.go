@@ -57,9 +57,9 @@ func TestHeadline(t *testing.T) {
 		{web(5).with(replacedBy("db9"), 2), "",
 			"CRITICAL - web2 is not answering as expected: another agent answers there (…"},
 		{web(2).with(otherKey, 2), "",
-			"CRITICAL - web2 is not answering as expected: agent has another key than web1 (…"},
+			"CRITICAL - web2 is not answering as expected: agent has a different key from web1 (…"},
 		{web(3).with(otherKey, 2, 3), "",
-			"CRITICAL - web1 has another key than web2 and web3: most agents refuse the key of web1 (1 of 3 online)"},
+			"CRITICAL - web1 has a different key from web2 and web3: most agents refuse the key of web1 (1 of 3 online)"},
 		{app(40).withRange(13, 24, silent).with(noRoute, 13), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer (28 of 40 online)"},
 		{web(9).withRange(2, 4, both(silent, inRoom)).with(refusing, 6), "",
@@ -117,8 +117,8 @@ func TestHeadline(t *testing.T) {
 
 		// Maintenance.
 		{web(5).with(maintained, 5).with(silent, 2), "",
-			"CRITICAL - web2 is offline: no answer (3 of 4 online, 1 in maintenance)"},
-		{app(40).withRange(13, 40, both(silent, maintained)), "", "OK - 12 nodes online, 28 in maintenance"},
+			"CRITICAL - web2 is offline: no answer (3 of 4 online, 1 under maintenance)"},
+		{app(40).withRange(13, 40, both(silent, maintained)), "", "OK - 12 nodes online, 28 under maintenance"},
 		{web(3).with(both(silent, maintainedFor(0)), 2), "", "CRITICAL - … (2 of 3 online)"},
 
 		// A node without a verdict is never OK, and doesn't hide the failures of other nodes.
@@ -174,7 +174,7 @@ func TestHeadline(t *testing.T) {
 		{disk, "node=web2 node=web3", "CRITICAL - …"},
 		{disk, "node=web1", "OK - web1 online, 0.2 ms"},
 		{disk.withHealth("web1", awa.DiskFull), "exclude=web[12]", "OK - 1 node online"},
-		{disk.withHealth("web1", awa.DiskFull).with(maintained, 1, 2), "", "OK - 1 node online, 2 in maintenance"},
+		{disk.withHealth("web1", awa.DiskFull).with(maintained, 1, 2), "", "OK - 1 node online, 2 under maintenance"},
 		{disk.withHealth("web2", awa.NoMajority).withVoters("web3").with(silent, 3), "",
 			"CRITICAL - web3 is offline: no answer. Disk of web2 is full. Node list is read-only (2 of 3 online)"},
 		{web(2).withVoters("web2").with(silent, 2), "critical=1 health=NO_MAJORITY=ok", "OK - …"},
@@ -190,7 +190,7 @@ func TestHeadline(t *testing.T) {
 		{stranger, "node=web1", "OK - web1 online, 0.2 ms"},
 		{old, "node=web3", "WARNING - the node list of web1 is 2 changes old (web3 online…"},
 		{old.with(maintained, 1), "",
-			"WARNING - the node list of web1 is 2 changes old (2 nodes online, 1 in maintenance)"},
+			"WARNING - the node list of web1 is 2 changes old (2 nodes online, 1 under maintenance)"},
 
 		// Local checks.
 		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "",
@@ -234,7 +234,7 @@ func TestResult_Title(t *testing.T) {
 		"web2 and web3 are offline":           web(5).with(silent, 2, 3),
 		"web1 cannot reach web2":              web(3).with(unreachable(1), 2),
 		"web1 cannot resolve web2 and web3":   noDNS(3),
-		"2 nodes in maintenance":              web(2).with(maintained, 1, 2),
+		"2 nodes under maintenance":           web(2).with(maintained, 1, 2),
 		"2 of 3 online":                       web(3).with(stopped(awa.StopService, 0), 2),
 		"The a check on web1 is critical":     web(1).with(checked("a", "critical", ""), 1),
 		"Disk of web1 is full":                web(1).with(checked("a", "warning", ""), 1).withHealth("web1", awa.DiskFull),
@@ -252,7 +252,7 @@ func TestResult_Causes(t *testing.T) {
 
 // Summary returns a text even if there are no nodes.
 func TestResult_Summary(t *testing.T) {
-	assertMatch(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · list 3")
+	assertMatch(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · change 3")
 	assertMatch(t, judge(t, cluster(0), "").Summary(nil), "the node list of n1 is empty…")
 	assertMatch(t, report.NoAnswer(nil, report.Critical, now).Summary(nil), "no agent was asked")
 }

@@ -121,7 +121,7 @@ func (r Result) judgeCounts() (all []finding) {
 		if count > 0 || state == OK {
 			return
 		}
-		text := fmt.Sprintf("0 %s, outside of the range %s", word, limits.of(state))
+		text := fmt.Sprintf("0 %s, outside the range %s", word, limits.of(state))
 		all = append(all, finding{diagnosis.Finding{Cause: causeOutOfRange}, state, text})
 	}
 	judge("offline", r.rules.Dead, r.Counts.Dead())

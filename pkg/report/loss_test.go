@@ -63,7 +63,7 @@ func TestHeadline_halfAlive(t *testing.T) {
 		{crash, "health=UNEXPECTED_REBOOT=ok", fine + ". " + reboot},
 		{crash, "node=web2", "WARNING - " + reboot + " (web2 online, …"},
 		{crash, "exclude=web2", "OK - 11 nodes online"},
-		{crash.with(maintained, 2), "", "OK - 11 nodes online, 1 in maintenance"},
+		{crash.with(maintained, 2), "", "OK - 11 nodes online, 1 under maintenance"},
 		{crash.with(refusing, 2), "", "CRITICAL - web2 is offline: server up, agent not running. " + reboot + " (…"},
 		{crash.with(lossyLink(16), 2), "", "WARNING - " + reboot + ". " + linkLoss + " (…"},
 		{web(12).with(crashed(time.Hour+time.Second), 2), "", fine},
@@ -80,7 +80,7 @@ func TestHeadline_halfAlive(t *testing.T) {
 		{link, "loss-critical=15%", "CRITICAL - " + linkLoss + " (…"},
 		{link, "loss-warning=20 health=PACKET_LOSS=critical", fine},
 		{link, "loss-critical=15 health=PACKET_LOSS=ok", "CRITICAL - …"},
-		{link.with(maintained, 2), "loss-critical=1", "OK - 11 nodes online, 1 in maintenance"},
+		{link.with(maintained, 2), "loss-critical=1", "OK - 11 nodes online, 1 under maintenance"},
 		{link.with(lossyLink(40), 3), "loss-critical=20",
 			"CRITICAL - web3 is losing packets: about 40%…. " + linkLoss + " (…"},
 		{slight, "", fine},
@@ -97,7 +97,7 @@ func TestHeadline_halfAlive(t *testing.T) {
 		{path, "node=web2", "WARNING - " + pathLoss + " (web2 online, …"},
 		{path, "node=web3", "OK - web3 online, 0.202 ms"},
 		{path.with(inRoom, 1, 5), "label=room=a", "WARNING - " + pathLoss + " (2 nodes online)"},
-		{path.with(maintained, 1), "", "OK - 11 nodes online, 1 in maintenance"},
+		{path.with(maintained, 1), "", "OK - 11 nodes online, 1 under maintenance"},
 	} {
 		t.Run(c.settings, func(t *testing.T) { assertMatch(t, judge(t, c.st, c.settings).Headline(), "AWA "+c.want) })
 	}

@@ -128,7 +128,7 @@ const meshWidth = 80
 // agent sees, and one for each group of agents that miss the same other nodes. It needs no extra request, because each
 // ping answer lists up to awa.MaxSees missed nodes.
 //
-//	Views of 3 agents: they do not see all nodes alike
+//	Views of 3 agents: they disagree on some nodes
 //	n1 does not see n3
 //	n3 does not see n1
 func Mesh(w io.Writer, r Result, _ Options) error {
@@ -136,9 +136,9 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 		return nil
 	}
 	m := r.mesh()
-	how := "they see all nodes alike"
+	how := "they agree on all nodes"
 	if len(m.Rows) > 0 {
-		how = "they do not see all nodes alike"
+		how = "they disagree on some nodes"
 	}
 	lines := []string{"Views of " + words.Count(m.Agents, "agent") + ": " + how}
 	if len(m.Nobody) > 0 {

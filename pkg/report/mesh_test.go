@@ -18,7 +18,7 @@ func TestMesh(t *testing.T) {
 	}
 	alive, unreported := watched(2, 300)[0], watched(3+awa.MaxSees, 700)[0]
 	odd := idRange(2, 101, 199)
-	const agree, differ = " agents: they see all nodes alike\n", " agents: they do not see all nodes alike\n"
+	const agree, differ = " agents: they agree on all nodes\n", " agents: they disagree on some nodes\n"
 	for _, c := range []struct {
 		st   status
 		want string

@@ -188,7 +188,7 @@ var ErrIsolated error = unusedView("reaches no other agent")
 
 // ErrDoubtful means that another queried agent's view was preferred, because this agent is alone on its list, is not on
 // it, or has a different list than the cluster.
-var ErrDoubtful error = unusedView("is alone on its list, not on it, or has another list than the cluster")
+var ErrDoubtful error = unusedView("is alone on its list, not on it, or has a different list from the cluster")
 
 // ErrOldList means that an agent's view was not used, because another queried agent has a newer node list.
 var ErrOldList error = unusedView("has an old node list")
@@ -338,5 +338,5 @@ func (r Result) isProblem(n awa.NodeStatus) bool {
 
 // flappingText says how often a node changed lately.
 func flappingText(n awa.NodeStatus) string {
-	return fmt.Sprintf("flapping (%d changes in 10 minutes)", n.Flapping)
+	return fmt.Sprintf("flapping (%d changes in 10 min)", n.Flapping)
 }

@@ -72,7 +72,7 @@ func (g Glob) matches(name string) bool {
 func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	agent := cmp.Or(safe(st.Agent), "the agent asked")
 	if len(st.Nodes) == 0 && len(s.Names) == 0 {
-		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with " +
+		return nil, "the node list of " + agent + " is empty, so there is nothing to check: add nodes with " +
 			"awa-agent node add"
 	}
 	if len(s.Names)+len(s.Labels)+len(s.Exclude) == 0 {

@@ -40,7 +40,7 @@ const (
 //	web5 is offline: server up, agent not running (4 of 5 online)
 //	web2 and web3 are offline: no answer. Disk of web4 is full (3 of 5 online)
 //	All 40 nodes of rack=r7 are offline: no answer (260 of 300 online)
-//	4 nodes online, 1 in maintenance
+//	4 nodes online, 1 under maintenance
 func (r Result) Text() string { return r.text(maxText) }
 
 // text is Text in at most room bytes.
@@ -119,18 +119,18 @@ func (r Result) clusterPrefix() string {
 	return safe(r.Status.ClusterName) + ": "
 }
 
-// onlineText says how many nodes are online: "4 of 5 online, 1 in maintenance".
+// onlineText says how many nodes are online: "4 of 5 online, 1 under maintenance".
 func (r Result) onlineText() string {
 	c := r.Counts
 	text := words.Count(c.Nodes, "node") + " online"
 	switch {
 	case c.Nodes == 0:
-		return words.Count(c.Maintenance, "node") + " in maintenance"
+		return words.Count(c.Maintenance, "node") + " under maintenance"
 	case c.Online < c.Nodes:
 		text = fmt.Sprintf("%d of %d online", c.Online, c.Nodes)
 	}
 	if c.Maintenance > 0 {
-		text += fmt.Sprintf(", %d in maintenance", c.Maintenance)
+		text += fmt.Sprintf(", %d under maintenance", c.Maintenance)
 	}
 	return text
 }

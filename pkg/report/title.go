@@ -18,7 +18,7 @@ func (r Result) NodeTitle() (title string, namesFirst bool) {
 	title = nodeName(n.Node.Name) + " is " + strings.ToLower(status)
 	switch {
 	case n.Node.InMaintenance(r.at):
-		return title + ", in maintenance", false
+		return title + ", under maintenance", false
 	case len(r.findings) == 0 || r.findings[0].state == OK:
 		return title, false
 	case r.findings[0].isAbsence():

@@ -66,12 +66,12 @@ func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
 	case mode&0o077 == 0:
 		return nil
 	case role != awa.RoleCheck:
-		return badFile(path, 0, "other users may read it (its mode is %04o): run chmod 600 on it, and change the key "+
-			"if they have", mode)
+		return badFile(path, 0, "other users can read it (mode %04o): run chmod 600 on it, and replace the key if "+
+			"anyone read it", mode)
 	case mode&0o077 == 0o040 && owner.Uid == 0 && !isCatchAllGroup(owner.Gid):
 		return nil
 	}
-	return badFile(path, 0, "too many users may read or write it (%s:%s, mode %04o): run chown root:%s %s, then "+
+	return badFile(path, 0, "too many users can read or write it (%s:%s, mode %04o): run chown root:%s %s, then "+
 		"chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
 }
 
@@ -132,8 +132,8 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 		return nil, badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
 	}
 	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
-		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, and not what a "+
-			"terminal shows of it")
+		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, not its text "+
+			"from a terminal")
 	}
 	var keys []Key
 	for i, line := range strings.Split(string(text), "\n") {
@@ -156,7 +156,7 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 			continue
 		}
 		if len(keys) == maxKeys {
-			return nil, badFile(path, n, "this is one key too many, %d are allowed: remove unused keys", maxKeys)
+			return nil, badFile(path, n, "too many keys, at most %d are allowed: remove unused keys", maxKeys)
 		}
 		keys = append(keys, k)
 	}
@@ -184,8 +184,8 @@ func parseKey(words []string) (Key, error) {
 	role := awa.Role(words[1])
 	b, err := base64.StdEncoding.Strict().DecodeString(words[2])
 	if err != nil || len(b) != sizeOf(role) {
-		return Key{}, fmt.Errorf("the third word is not the %d bytes of a %s key in base64: copy the whole line again, "+
-			"nothing more and nothing less", sizeOf(role), role)
+		return Key{}, fmt.Errorf("the third word is not the %d bytes of a %s key in base64: copy the line again, "+
+			"exactly as it is", sizeOf(role), role)
 	}
 	return newKey(role, b), nil
 }
@@ -241,7 +241,7 @@ func writeIn(folder *os.Root, files ...newFile) error {
 // notWritten puts the full path into an os.Root error, which has only the base name.
 func notWritten(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another path, or move "+
+		return awa.Faultf(awa.ErrBadInput, "%s already exists and is never overwritten: name another path, or move "+
 			"it away first", path)
 	}
 	return &fs.PathError{Op: "open", Path: path, Err: cmp.Or(errors.Unwrap(err), err)}

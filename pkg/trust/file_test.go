@@ -48,8 +48,8 @@ func TestParseKeys_errors(t *testing.T) {
 		noKey   = "it is not a key: a key looks like awa1 member BASE64 or awa1 check BASE64"
 		other   = "it does not start with awa1: a key looks like awa1 member BASE64, and # starts a comment"
 		newer   = "this key was made by a newer version of are-we-alive: upgrade, or make a new key"
-		damaged = "the third word is not the 32 bytes of a member key in base64: copy the whole line again, nothing " +
-			"more and nothing less"
+		damaged = "the third word is not the 32 bytes of a member key in base64: copy the line again, exactly as it " +
+			"is"
 	)
 	k := NewKey()
 	line, check := k.Line(), k.Check().Line()
@@ -62,8 +62,8 @@ func TestParseKeys_errors(t *testing.T) {
 		"empty": {"", "key file k: it has no key: copy the file from another server, or make one with awa-agent key new"},
 		"comments only": {"# " + line, "key file k: it has no key: copy the file from another server, or make one " +
 			"with awa-agent key new"},
-		"UTF-16": {"\xff\xfea\x00w\x00", "key file k: it is UTF-16, and must be UTF-8: copy the file itself, and not what a " +
-			"terminal shows of it"},
+		"UTF-16": {"\xff\xfea\x00w\x00", "key file k: it is UTF-16, and must be UTF-8: copy the file itself, not its text " +
+			"from a terminal"},
 		"the base64 alone":              {"\n" + secret, "key file k, line 2: " + other},
 		"a PEM file":                    {"-----BEGIN PRIVATE KEY-----\n", line1 + other},
 		"a later version":               {"awa2 member " + secret, line1 + newer},
@@ -81,7 +81,7 @@ func TestParseKeys_errors(t *testing.T) {
 			line1 + strings.Replace(damaged, "32 bytes of a member", "64 bytes of a check", 1)},
 		"two roles": {line + "\n" + check, "key file k, line 2: this is a check key, and the first in the file is a " +
 			"member key: keep them in separate files"},
-		"too many":  {many.String(), "key file k, line 17: this is one key too many, 16 are allowed: remove unused keys"},
+		"too many":  {many.String(), "key file k, line 17: too many keys, at most 16 are allowed: remove unused keys"},
 		"too large": {strings.Repeat("#", maxKeyFile+1), "key file k: it is larger than 64 KiB: this is not a key file"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,15 +129,15 @@ func TestReadFile(t *testing.T) {
 	}{
 		"good":      {file: "good"},
 		"read-only": {file: "read-only"},
-		"the group reads": {file: "group", want: "group: other users may read it (its mode is 0640): run chmod 600 " +
-			"on it, and change the key if they have"},
+		"the group reads": {file: "group", want: "group: other users can read it (mode 0640): run chmod 600 " +
+			"on it, and replace the key if anyone read it"},
 		"insecure":    {file: "group", insecure: true},
-		"others read": {file: "others", want: "(its mode is 0604): run chmod 600 on it, and change the key if they have"},
-		"the group writes": {file: "group writes", want: "(its mode is 0620): run chmod 600 on it, and change the " +
-			"key if they have"},
+		"others read": {file: "others", want: "(mode 0604): run chmod 600 on it, and replace the key if anyone read it"},
+		"the group writes": {file: "group writes", want: "(mode 0620): run chmod 600 on it, and replace " +
+			"the key if anyone read it"},
 		"a link": {file: "link"},
-		"a link to a loose file": {file: "link to group", want: "(its mode is 0640): run chmod 600 on it, and change " +
-			"the key if they have"},
+		"a link to a loose file": {file: "link to group", want: "(mode 0640): run chmod 600 on it, and " +
+			"replace the key if anyone read it"},
 		"none": {file: "none", want: "no such file or directory: copy it from another server, or make a cluster key " +
 			"with awa-agent key new"},
 		"a link to nowhere": {file: "dangling", want: "no such file or directory: copy it from another server, or " +
@@ -190,7 +190,7 @@ func TestWriteFile(t *testing.T) {
 		testaid.NoError(t, os.Symlink("nowhere", filepath.Join(dir, "link")))
 		for _, name := range []string{"cluster.key", "link"} {
 			err := WriteFile(filepath.Join(dir, name), NewKey())
-			if !errors.Is(err, awa.ErrBadInput) || !strings.HasSuffix(err.Error(), "exists already and is never "+
+			if !errors.Is(err, awa.ErrBadInput) || !strings.HasSuffix(err.Error(), "already exists and is never "+
 				"overwritten: name another path, or move it away first") {
 				t.Error(err)
 			}
@@ -298,7 +298,7 @@ func TestReadFile_group(t *testing.T) {
 	}{
 		"a group reads":      {key: k.Check(), gid: own, mode: 0o640},
 		"a group reads only": {key: k.Check(), gid: own, mode: 0o440},
-		"the cluster's key":  {key: k, gid: own, mode: 0o640, want: "(its mode is 0640): run chmod 600"},
+		"the cluster's key":  {key: k, gid: own, mode: 0o640, want: "(mode 0640): run chmod 600"},
 		"everybody is in the group": {key: k.Check(), gid: users, mode: 0o640, want: "root:users, mode 0640): run chown " +
 			"root:nagios FILE, then chmod 640 FILE"},
 		"the group writes": {key: k.Check(), gid: own, mode: 0o660, want: "mode 0660): run chown root:54321 FILE"},

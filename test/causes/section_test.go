@@ -168,7 +168,7 @@ var variables = []struct {
 	{regexp.MustCompile(`\b\d\d:\d\d\b`), "HH:MM"},
 	{regexp.MustCompile(`\b\d+ [A-Z][a-z]{2} HH:MM`), "HH:MM"},                       // the page adds the date after midnight
 	{regexp.MustCompile(`(stable for|OK for|changes in|has) (\d+) `), "$1 $2\u00a0"}, // constants are kept
-	{regexp.MustCompile(`\b(\d+[hm])*\d+(\.\d+)? ?(ms|s|min|h)\b`), "<time>"},
+	{regexp.MustCompile(`\b(\d+[hm])*\d+(\.\d+)? ?(ms|s|min|h)\b( \d+ (s|min)\b)?`), "<time>"},
 	{regexp.MustCompile("\u00a0"), " "},
 	{regexp.MustCompile(`name server \S+: `), "name server <address>: "},
 	{regexp.MustCompile(`\b[0-9a-f]{8}\b`), "<key id>"},

@@ -27,7 +27,7 @@ func main() {
 		args = args[1:]
 	}
 	if len(args) != 1 {
-		fmt.Fprintln(os.Stderr, "usage: demo [--keep] FOLDER (with awa-agent and check_awa)")
+		fmt.Fprintln(os.Stderr, "usage: demo [--keep] DIRECTORY (with awa-agent and check_awa)")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -66,7 +66,7 @@ func run(ctx context.Context, bin string, keep bool) (err error) {
 	d := &demo{ctx: soon, bin: bin, dir: dir}
 	defer func() { err = errors.Join(err, d.end()) }()
 
-	d.say("Three agents on this machine, each for a server:")
+	d.say("Three agents on this computer, each standing in for a server:")
 	if out, err := d.command("awa-agent", "key", "new", d.key()).CombinedOutput(); err != nil {
 		return fmt.Errorf("key new: %w: %s", err, out)
 	}
@@ -99,7 +99,7 @@ func run(ctx context.Context, bin string, keep bool) (err error) {
 		return nil
 	}
 	d.say("The page for browsers: http://" + d.agents[0].web + "/")
-	fmt.Printf("To ask yourself, in another terminal:\n  export AWA_AGENT=%s AWA_KEY_FILE=%s\n  %s --watch\n"+
+	fmt.Printf("To try it yourself, in another terminal:\n  export AWA_AGENT=%s AWA_KEY_FILE=%s\n  %s --watch\n"+
 		"The cluster runs until Ctrl-C.\n", d.agents[0].addr, d.key(), filepath.Join(d.bin, "check_awa"))
 	<-ctx.Done()
 	return nil
@@ -176,7 +176,7 @@ func (d *demo) start(name string) error {
 			fmt.Fprintln(os.Stderr, log.Text())
 		}
 	}
-	return fmt.Errorf("agent %s ended before it listened", name)
+	return fmt.Errorf("agent %s exited before it started listening", name)
 }
 
 // await waits until an agent sees n nodes online.

@@ -63,7 +63,7 @@ func TestAdmin(t *testing.T) {
 		web1.wantOutput(t, "awa-agent changes", " from "+web2.host.addr)
 	}}, {"a URL, and blanks between hosts", func(t *testing.T) {
 		web1.wantOutput(t, "check_awa -H http://web1:25483/", "http://web1:25483/ is a URL: write web1:25483", "-brackets")
-		web1.wantOutput(t, "check_awa -H 'web1 web2'", "web1 web2 has a blank in it: put a comma between two hosts", "-brackets")
+		web1.wantOutput(t, "check_awa -H 'web1 web2'", "web1 web2 contains a space: separate hosts with commas", "-brackets")
 		web1.wantOutput(t, "awa-agent run --join https://web1", `"https://web1" is a URL: write web1`, "-brackets")
 	}}, {"check.json", func(t *testing.T) {
 		web1.wantOutput(t, `mkdir are-we-alive && echo '{"agents": 7}' >are-we-alive/check.json; script -qec check_awa /dev/null`,
@@ -76,8 +76,8 @@ func TestAdmin(t *testing.T) {
 		const as = "; setpriv --reuid 1 --regid 1 --clear-groups ./check_awa -k check.key -H " + subnet + "1"
 		web1.wantOutput(t, `cp "$(command -v check_awa)" . && chmod 755 . .. && awa-agent key check check.key --key-file $KEY && `+
 			"chown 0:1 check.key && chmod 640 check.key"+as, "AWA OK - ")
-		web1.wantOutput(t, "chmod 644 check.key"+as, "AWA UNKNOWN - ", "too many users may read")
-		web1.wantOutput(t, "cp $KEY check.key; chmod 640 check.key"+as, "AWA UNKNOWN - ", "other users may read it")
+		web1.wantOutput(t, "chmod 644 check.key"+as, "AWA UNKNOWN - ", "too many users can read")
+		web1.wantOutput(t, "cp $KEY check.key; chmod 640 check.key"+as, "AWA UNKNOWN - ", "other users can read it")
 	}}, {"a backup in a pipe", func(t *testing.T) {
 		web1.wantOutput(t, "awa-agent backup - 2>sentence | gzip >list.gz; cat sentence", "Saved the list of cluster ")
 		web1.wantOutput(t, `(printf '\357\273\277'; zcat list.gz) | awa-agent restore - --data-dir restored --force; ls`,

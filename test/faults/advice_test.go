@@ -222,7 +222,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			},
 			headline: "db1 cannot reach web1-web3",
 			advice:   "check the routes and outbound firewall rules of db1, then",
-			refuses: "web1, web2 and web3 ran when db1 was stopped, which could not reach them: check the firewall " +
+			refuses: "web1, web2 and web3 still ran when db1 was stopped, but it couldn't reach them: check the firewall " +
 				"and the routes of db1, and start its agent. If they have died since, let it run for a minute, " +
 				"stop it and try again",
 		},

@@ -216,7 +216,7 @@ func TestDoctor(t *testing.T) {
 		<-time.After(5 * time.Second) // long enough for two clone checks
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "run awa-agent doctor and open the port in the firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
-			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way. To keep it open after a "+
+			"firewall blocks the port Open TCP port 25483 here, and in any firewall in between. To keep it open after a "+
 			"reboot, add ")
 		web2.awaitHealthy()
 		web2.host.clearFirewall()
@@ -235,7 +235,7 @@ func TestDoctor(t *testing.T) {
 		web2.nft(t, "delete table inet wall; delete table ip extra")
 	}}, {"a firewall on the other side", func(t *testing.T) {
 		web1.host.iptables("-A", "OUTPUT", "-d", web2.host.addr, "-p", "tcp", "--dport", port, "-j", "REJECT")
-		web2.awaitFault(t, false, "No rule on web2 blocks TCP port 25483. Open it in firewalls on the way, and in the "+
+		web2.awaitFault(t, false, "No rule on web2 blocks TCP port 25483. Open it in any firewall in between, and in the "+
 			"outbound rules of web1.")
 		web1.host.clearFirewall()
 		web2.awaitHealthy()
@@ -263,9 +263,9 @@ func TestDoctor(t *testing.T) {
 		web2.settings["key_file"] = c.newKey("web2.key")
 		web2.configure()
 		web2.startFromFile()
-		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1 and web3",
+		web2.awaitAlarm(t, "AWA CRITICAL - web2 has a different key from web1 and web3",
 			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
-		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: "+
+		web2.awaitFault(t, true, "✗ web2 has a different key from web1 and web3: "+
 			"most agents refuse the key of web2 On web2, "+
 			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
@@ -290,7 +290,7 @@ func TestDoctor(t *testing.T) {
 		leaderless := time.After(15 * time.Second) // it then has no leader, but that is not the cause
 		<-leaderless
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has another address than "+subnet+"12")
+		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has a different address from "+subnet+"12")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
 		web2.startFromFile()

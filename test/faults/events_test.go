@@ -109,7 +109,7 @@ func TestEvents(t *testing.T) {
 		t.Logf("%s says of %s:\n%s", a.name, flapping, strings.Join(lines, "\n"))
 		for i, line := range lines {
 			switch {
-			case strings.HasPrefix(line, "flapping: 6 changes in 10 minutes, the last to ") && i == 5 && len(lines) == 6:
+			case strings.HasPrefix(line, "flapping: 6 changes in 10 min, now ") && i == 5 && len(lines) == 6:
 				flap++
 			case i%2 == 1 && i < 5 && line == back:
 			case i%2 == 0 && i < 5 && (strings.HasPrefix(line, "offline: ") || strings.HasPrefix(line, away)):

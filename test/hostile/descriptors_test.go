@@ -135,7 +135,7 @@ func TestDescriptors(t *testing.T) {
 			t.Errorf("check_awa at %s: %d after %v: %s%s", small.Name, r.Code, r.Took, r.Out, r.Errors)
 		}
 		t.Logf("%d of %d descriptors were open at most", most, limit)
-		warned := strings.Count(small.Log.String(), "the limit of open files is low for this list")
+		warned := strings.Count(small.Log.String(), "the open-file limit is low for this list")
 		if warned != 1 || !strings.Contains(small.Log.String(), `"limit":64`) {
 			t.Errorf("the warning stands %d times in the log", warned)
 		}

@@ -191,7 +191,7 @@ func TestLog_full(t *testing.T) {
 	p.resume(a.Log)
 	testaid.Await(t, 10*time.Second, func() error {
 		if after, ok := strings.CutPrefix(a.Log.String(), before); !ok ||
-			!strings.Contains(after, "no key file to read again") {
+			!strings.Contains(after, "no key file to reload") {
 			return fmt.Errorf("the line of SIGHUP has not come:\n%s", a.Log)
 		}
 		return nil

@@ -115,7 +115,7 @@ func TestRestore_led(t *testing.T) {
 		"awa.db is a link": {func(s *stage, dir string) {
 			s.folder(dir, serviceUser)
 			s.link(filepath.Join(s.victim, "data", "secret"), filepath.Join(dir, "awa.db"))
-		}, 1, "may not read and write it"},
+		}, 1, "can't read and write it"},
 		"awa.db is a link to what is not there": {func(s *stage, dir string) {
 			s.folder(dir, serviceUser)
 			s.link(filepath.Join(s.victim, "data", "awa.db"), filepath.Join(dir, "awa.db"))

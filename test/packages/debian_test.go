@@ -208,7 +208,7 @@ func checkKeyOwner(t *testing.T, m *machine) {
 	m.sh("chmod 644 " + key)
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1; not reloaded: key file " + key +
-		": other users may read it (its mode is 0644): run chmod 600 on it, and change the key if they have")
+		": other users can read it (mode 0644): run chmod 600 on it, and replace the key if anyone read it")
 	m.sh("chmod 600 " + key)
 	m.awaitOK(1) // it keeps working with the previous key
 	m.must("systemctl", "reload", "awa-agent")

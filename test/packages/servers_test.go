@@ -196,7 +196,7 @@ func checkStopReasons(t *testing.T, watcher, victim *machine) {
 	testaid.Await(t, bootMost, func() error { // if a sweep saw the reboot, this is its sixth change
 		lines := all()
 		if len(lines) == 2 {
-			lines[1] = strings.TrimPrefix(lines[1], "flapping: 6 changes in 10 minutes, the last to ")
+			lines[1] = strings.TrimPrefix(lines[1], "flapping: 6 changes in 10 min, now ")
 		}
 		if !slices.Equal(lines, []string{"stopped: by systemd, the server is shutting down", off}) {
 			return fmt.Errorf("%s says of %s\n%s", watcher.name, victim.name, strings.Join(all(), "\n"))
@@ -257,7 +257,7 @@ func checkLeaderUpgrade(t *testing.T, servers []*machine) {
 	leader.install(file(t, theStage.newer, debs[0]))
 	other.must("awa-agent", "node", "set", other.name, "--label", "rack=7", "--agent", other.name)
 	leader.awaitRestart(pid)
-	leader.awaitJournal("the leadership was handed over")
+	leader.awaitJournal("handed over the leadership")
 	for _, m := range servers {
 		if m == leader {
 			continue

@@ -69,19 +69,19 @@ func TestClients_edits(t *testing.T) {
 				says    string
 			}{
 				{"node add x1 " + host + " " + port, 0, "x1 is node 2 at " + host + ":" + port + " (change 2)."},
-				{"node add x1 " + host + " " + port, 0, "x1 is like that already"},
+				{"node add x1 " + host + " " + port, 0, "x1 is already up to date"},
 				{"node set x1 --label role=db --port " + other, 0, "x1 is node 2 at " + host + ":" + other + " (change 3)."},
-				{"node set x1 --port " + other, 0, "x1 is like that already"},
+				{"node set x1 --port " + other, 0, "x1 is already up to date"},
 				{"node maintain --label role=db --for 1h --reason disk", 0, ": disk (change 4)."},
 				{"node list", 0, "role=db (under maintenance until "},
-				{"node maintain x1 --off", 0, "The maintenance of x1 has ended (change 5)."},
+				{"node maintain x1 --off", 0, "x1 is out of maintenance (change 5)."},
 				{"changes", 0, "x1: port " + port + " → " + other},
 				{"cluster name", 0, "has no name"},
 				{"cluster name north", 1, old + "cluster names: upgrade it"},
 				{"node set x1 --ephemeral 1h", 1, old + "temporary nodes: upgrade it"},
 				{"events", 1, old + "events: upgrade it"},
 				{"events --availability", 1, old + "events: upgrade it"},
-				{"backup list.json", 0, "at state 5 to list.json"},
+				{"backup list.json", 0, "at change 5 to list.json"},
 				{"node remove x1", 0, "Removed x1 (change 6)."},
 				{"node remove x1", 1, "the list has no node x1"},
 			} {

@@ -50,7 +50,7 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	listIsWrong := listedIP == nil || !listedIsHere || e.Port != node.Port
 	if configIsRight && listIsWrong { // the agent has just restarted
 		return Fault(fmt.Sprintf("The node list still has %s at %s, not at %s", node.Name, node.Addr(), awa.Addr(e.Host, e.Port)),
-			"The agent corrects that within a minute. This does it at once",
+			"The agent corrects that within a minute. To do it now",
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
 	}
 	if v.Stage == awa.StageResolve {
@@ -68,11 +68,11 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 			return nil // keyFile reports this
 		}
 		return e.then("restart", Fault(cannot+node.Addr()+", where its agent does not listen",
-			"Have it listen on every address", e.Set("listen", "")))
+			"Make it listen on all addresses", e.Set("listen", "")))
 	}
 	if v.Verdict == awa.Mismatch { // something answers, so no firewall is in the way
 		return Fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
-			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
+			node.Addr(), v.Error), "Show the details", "check_awa -v -H "+by[0].Addr())
 	}
 	isIPv6 := listedIP != nil && listedIP.To4() == nil
 	remedy, commands := e.openPort(ctx, node.Port, isIPv6, who)

@@ -75,7 +75,7 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	switch {
 	case errors.Is(l.err, errNotHere):
 		return Fault("The agent can't listen on "+e.Addr+", which is not an address of "+e.Name,
-			"Have it listen on every address", e.start(e.Set("listen", ""))...)
+			"Make it listen on all addresses", e.start(e.Set("listen", ""))...)
 	case l.err == nil && e.Ask == nil:
 		return Fine("A program listens on port " + port)
 	case l.err == nil && l.self.Version != awa.Version:
@@ -90,22 +90,22 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 		return e.down(ctx)
 	case errors.Is(l.err, errKeyless):
 		return e.then("reload", Fault("The agent was started without a key, so other agents refuse it",
-			"Have it read the key file"))
+			"Load the key file"))
 	case isAgent && l.otherKey():
 		return e.changedKey()
 	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
 		return Fine("An agent with a key answers on port " + port)
 	case !isAgent:
-		return Fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (pid %d)", port, program, pid),
+		return Fault(fmt.Sprintf("Another program uses port %s, so the agent can't use it: %s (pid %d)", port, program, pid),
 			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
 			fmt.Sprintf("systemctl status %d", pid))
 	case awa.IsTimeout(l.err):
 		return e.then("restart", Fault("The agent has port "+port+" and does not answer", restartIt))
 	case program != "":
-		return e.then("restart", Fault("The agent does not answer as it should: "+l.err.Error(), restartIt))
+		return e.then("restart", Fault("The agent gives an unexpected answer: "+l.err.Error(), restartIt))
 	}
-	return Fault("Another program has port "+port+", so the agent can't use it",
-		"Stop that program. Root sees which it is", "ss -ltnp 'sport = :"+port+"'")
+	return Fault("Another program uses port "+port+", so the agent can't use it",
+		"Stop that program. As root, find it with", "ss -ltnp 'sport = :"+port+"'")
 }
 
 // otherKey reports whether the running agent's key differs from the key file.
@@ -128,14 +128,14 @@ func (e *exam) changedKey() []Finding {
 			wrong++
 		}
 	}
-	text := "The agent still uses another key than the one in " + e.KeyFile
+	text := "The agent still uses a different key from the one in " + e.KeyFile
 	switch {
 	case wrong > right:
 		return e.copyKey("The key in " + e.KeyFile + " is wrong: the agents use a different key")
 	case right > 0:
-		return e.then("reload", Fault(text, "Have it read the key file again"))
+		return e.then("reload", Fault(text, "Reload the key file"))
 	}
-	return e.then("reload", Fault(text, "If the other servers have the key of this file, have the agent read it"))
+	return e.then("reload", Fault(text, "If the other servers use this file's key, load it into the agent"))
 }
 
 // checkKeyRefused is the finding for agents that refuse this user's check key. The cluster key may still be right.
@@ -165,7 +165,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 	case blocked: // that fault's remedy restarts the service
 		return nil
 	case u.enabled == "masked":
-		return Fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
+		return Fault("The agent is not running: its service is masked, which keeps it from starting", "Unmask it, then start it",
 			"systemctl unmask awa-agent", "systemctl enable --now awa-agent")
 	case hasNoList && !e.First && len(e.Join) == 0:
 		return Fault("The agent is not running: it has no node list, and no agent to join is set",
@@ -188,10 +188,10 @@ func (e *exam) down(ctx context.Context) []Finding {
 	}
 	text := "The agent is not running"
 	if why := e.lastError(ctx); why != "" {
-		text += ". It said: " + why
+		text += ". Its last message: " + why
 	}
 	if e.unit().ours {
-		return Fault(text, "Start it. If it ends again, journalctl -u awa-agent says why", e.start()...)
+		return Fault(text, "Start it. If it exits again, journalctl -u awa-agent shows why", e.start()...)
 	}
 	return Fault(text, "Start it", e.start()...)
 }
@@ -255,11 +255,11 @@ func service(_ context.Context, e *exam) []Finding {
 	case !u.ours || u.active == "" || !e.local().runs():
 		return nil
 	case u.active != "active":
-		const text = "The agent was started by hand, and not as a service"
-		const remedy = "End that agent, then start the service"
+		const text = "The agent was started by hand, not as a service"
+		const remedy = "Stop that agent, then start the service"
 		_, pid := e.PortUser(e.Addr)
 		if pid == 0 {
-			return Fault(text, remedy+". Root sees its process", "sudo awa-agent doctor")
+			return Fault(text, remedy+". Root can see its process", "sudo awa-agent doctor")
 		}
 		return Fault(text, remedy, fmt.Sprintf("kill %d && tail --pid %[1]d -f /dev/null", pid),
 			"systemctl enable --now awa-agent")

@@ -115,7 +115,7 @@ func (e *exam) compareFlags(self awa.Self) []Finding {
 		return e.notLoaded(urls)
 	case hasNone && len(heartbeat) > 0:
 		return e.reload(Warning("The agent of "+e.Name+" doesn't report "+channelNames(heartbeat),
-			"If the URL is new, have the agent read "+e.configName()))
+			"If the URL is new, reload "+e.configName()))
 	}
 	return nil
 }
@@ -130,13 +130,13 @@ func (e *exam) notLoaded(missing []Channel) []Finding {
 		return nil
 	}
 	return e.reload(Fault("The running agent of "+e.Name+" doesn't have "+channelNames(missing),
-		"Have it read "+e.configName()))
+		"Reload "+e.configName()))
 }
 
 // notUnloaded returns the fault of channels that only the agent has.
 func (e *exam) notUnloaded(what string) []Finding {
 	return e.reload(Fault(fmt.Sprintf("The running agent of %s has %s that %s doesn't have", e.Name, what, e.configName()),
-		"Move what it gets from flags or variables into the file, and have it read the file"))
+		"Move what it gets from flags or variables into the file, and reload the file"))
 }
 
 // onlyHere warns of channels that no other agent has, if there are other agents.
@@ -145,7 +145,7 @@ func (e *exam) onlyHere(unshared []Channel) []Finding {
 	if len(unshared) == 0 || !slices.ContainsFunc(e.list().nodes, isOtherAgent) {
 		return nil
 	}
-	return Warning(fmt.Sprintf("No other agent is known to have %s, so the death of %s may go untold there",
+	return Warning(fmt.Sprintf("No other agent is known to have %s, so the death of %s may go unreported there",
 		channelNames(unshared), e.Name),
 		"Give "+verb(len(unshared), "it", "them")+" to a second server, and reload its agent")
 }

@@ -33,9 +33,9 @@ func TestLookAtChannels(t *testing.T) {
 		}
 		return self
 	}
-	const reload = " ✗ Have it read " + awa.ConfigFile + ": systemctl reload awa-agent\n"
+	const reload = " ✗ Reload " + awa.ConfigFile + ": systemctl reload awa-agent\n"
 	const unload = " that " + awa.ConfigFile + " doesn't have ✗ Move what it gets from flags or variables into the " +
-		"file, and have it read the file: systemctl reload awa-agent\n"
+		"file, and reload the file: systemctl reload awa-agent\n"
 	for name, test := range map[string]struct {
 		nodes int
 		file  []Channel
@@ -51,7 +51,7 @@ func TestLookAtChannels(t *testing.T) {
 		"a URL was removed": {3, []Channel{chat}, withChannels(2, chat, pager),
 			"The running agent of web1 has 1 notification channel" + unload},
 		"no other agent has it": {2, []Channel{pager}, withChannels(0, pager),
-			"No other agent is known to have pagerduty://… (notify), so the death of web1 may go untold there ! Give " +
+			"No other agent is known to have pagerduty://… (notify), so the death of web1 may go unreported there ! Give " +
 				"it to a second server, and reload its agent: \n"},
 		"there is no other agent":        {1, []Channel{pager}, withChannels(0, pager), ""},
 		"no other agent has a heartbeat": {3, []Channel{heartbeat}, withChannels(0, heartbeat), ""},
@@ -65,7 +65,7 @@ func TestLookAtChannels(t *testing.T) {
 		"a released agent whose URLs were removed": {3, nil, awa.Self{TCP: true, NotifyURLs: true},
 			"The running agent of web1 has URLs of notify" + unload},
 		"only a heartbeat, which a released agent may have": {3, []Channel{heartbeat}, withChannels(0),
-			"The agent of web1 doesn't report https://beat/… (heartbeat_url) ! If the URL is new, have the agent read " +
+			"The agent of web1 doesn't report https://beat/… (heartbeat_url) ! If the URL is new, reload " +
 				awa.ConfigFile + ": systemctl reload awa-agent\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -34,7 +34,7 @@ func (e *exam) localCheck(ctx context.Context, c checks.Check) []Finding {
 	}
 	reported, isKnown := e.resultOf(c)
 	if !isKnown {
-		return e.then("reload", Fault("The agent does not know the check "+c.Name, "Have it read its configuration"))
+		return e.then("reload", Fault("The agent does not know the check "+c.Name, "Reload its configuration"))
 	}
 	if !e.unit().ours || e.Broken { // other users may have written the commands in a refused configuration
 		return checkFinding(reported, "")

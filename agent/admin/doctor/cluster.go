@@ -166,7 +166,7 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	st.Health = []awa.Condition{c}
 	all := diagnosis.Diagnose(st, time.Now())
 	f := all[len(all)-1] // health codes come last
-	remedy := cmp.Or(remedyOf(f.Advice()), "See what to do")
+	remedy := cmp.Or(remedyOf(f.Advice()), "Show the details")
 	commands := commandsOf(f)
 	if f.Note != "" {
 		remedy += ". " + f.Note

@@ -84,7 +84,7 @@ func notSetUp() []Finding {
 			"awa-agent init")
 	}
 	return Fault("This server is not set up yet",
-		"To join a cluster, run the line that awa-agent init --show-join prints on one of its servers. To start a new one",
+		"To join a cluster, run the line that awa-agent init --show-join prints on one of its servers. To start a new cluster",
 		"awa-agent init")
 }
 

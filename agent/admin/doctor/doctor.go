@@ -184,8 +184,8 @@ func (insp inspection) await(ctx context.Context, e *exam, began time.Time, limi
 	case findings := <-found:
 		return findings
 	case <-time.After(time.Until(end) + limit/20):
-		return Fault("The "+insp.name+" check has not ended after "+words.Duration(limit),
-			"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
+		return Fault("The "+insp.name+" check didn't finish within "+words.Duration(limit),
+			"A disk or a program is hung. Check the kernel log", "dmesg | tail -n 20")
 	}
 }
 

@@ -216,13 +216,13 @@ func TestLook(t *testing.T) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
 		}, []string{"web3 is up but unreachable. The agent of web3 answers at 10.0.0.3, and the " +
-			"name localhost leads elsewhere ✗ Correct the name in DNS or /etc/hosts. Meanwhile, node set " +
+			"name localhost points elsewhere ✗ Correct the name in DNS or /etc/hosts. Meanwhile, node set " +
 			"corrects the node list until that agent restarts: awa-agent node set web3 --host 10.0.0.3\n"}, "firewall"},
 		"a name that leads this server alone to an old address": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host, w.online["web3"] = "localhost", true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
 		}, []string{"web1 can't reach web3: web2 reaches it. The agent of web3 answers at " +
-			"10.0.0.3, and the name localhost leads web1 elsewhere ✗ Correct the name in DNS, or write its " +
+			"10.0.0.3, and the name localhost points elsewhere on web1 ✗ Correct the name in DNS, or write its " +
 			"address into /etc/hosts: "}, "node set"},
 		"another way to an address": {3, func(w *world, _ *Server) {
 			w.online["web3"] = true
@@ -255,9 +255,9 @@ func TestLook(t *testing.T) {
 				"/etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent: scp "}, ""},
 		"this one has another key": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = otherKey, otherKey, otherKey
-		}, []string{"web1 has another key than web2-web4: most agents refuse the key of web1 ✗ "}, "ssh"},
+		}, []string{"web1 has a different key from web2-web4: most agents refuse the key of web1 ✗ "}, "ssh"},
 		"a key file that was changed rightly": {4, func(w *world, _ *Server) { w.fails["web1"] = otherKey },
-			[]string{"The agent still uses another key than the one in "}, "wrong"},
+			[]string{"The agent still uses a different key from the one in "}, "wrong"},
 		"a key file that was changed wrongly": {4, func(w *world, s *Server) {
 			for _, n := range w.nodes {
 				w.fails[n.Name] = otherKey
@@ -276,7 +276,7 @@ func TestLook(t *testing.T) {
 		"no key": {3, func(w *world, s *Server) {
 			s.KeyFile, s.Host, s.Addr = "", "web1", w.nodes[0].Addr()
 			w.fails["web2"], w.fails["web3"] = awa.ErrPlainHTTP, awa.ErrPlainHTTP
-		}, []string{"There is no key file, so no other server reaches web1 ✗ Copy the key of the cluster from " +
+		}, []string{"There is no key file, so no other server reaches web1 ✗ Copy the cluster key from " +
 			"another server, then restart the agent: scp 127.1.0.3:/etc/"}, "key new"},
 		"no key, and a node without an agent": {3, func(w *world, s *Server) {
 			s.KeyFile += ".gone"
@@ -291,7 +291,7 @@ func TestLook(t *testing.T) {
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
 			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },
-			[]string{"There is no key file, so no other server reaches web1 ✗ Make the key of this new cluster"}, ""},
+			[]string{"There is no key file, so no other server reaches web1 ✗ Create a key for this new cluster"}, ""},
 		"another agent at an address": {3, func(w *world, _ *Server) { w.uids["web3"] = "x" },
 			[]string{"web3 is not answering as expected: the agent of other answers there ✗ " +
 				"Correct my_host on web3 and restart the agent"}, "node set"},
@@ -324,7 +324,7 @@ func TestLook(t *testing.T) {
 		"voters with another key are not lost": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = otherKey, otherKey
 			w.health = []awa.Condition{{Code: awa.NoMajority, Text: "the node list can't be changed here: …"}}
-		}, []string{"web1 has another key than web2 and web3: "}, "NO_MAJORITY"},
+		}, []string{"web1 has a different key from web2 and web3: "}, "NO_MAJORITY"},
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent
@@ -374,7 +374,7 @@ func TestLook_inTime(t *testing.T) {
 	if took := time.Since(began); took > testaid.Stretch(5*within) {
 		t.Errorf("it took %v", took)
 	}
-	if last := found[len(found)-1]; !last.Fault || last.Text != "The disk check has not ended after 200 ms" {
+	if last := found[len(found)-1]; !last.Fault || last.Text != "The disk check didn't finish within 200 ms" {
 		t.Errorf("found %s", print(found))
 	}
 }
@@ -392,10 +392,11 @@ func TestLook_service(t *testing.T) {
 		"not enabled": {"LoadState=loaded\nActiveState=active\nUnitFileState=disabled\n", nil, "The service awa-agent " +
 			"does not start at boot ✗ Enable it: systemctl enable awa-agent\n"},
 		"failed": {"LoadState=loaded\nActiveState=failed\nUnitFileState=enabled\nInvocationID=7\n", syscall.ECONNREFUSED,
-			"The agent is not running. It said: no room ✗ Start it. If it ends again, journalctl -u awa-agent says why: " +
+			"The agent is not running. Its last message: no room ✗ Start it. If it exits again, " +
+				"journalctl -u awa-agent shows why: " +
 				"systemctl restart awa-agent\n"},
 		"masked": {"LoadState=masked\nActiveState=inactive\nUnitFileState=masked\n", syscall.ECONNREFUSED,
-			"The agent is not running: its service is masked, which keeps it from starting ✗ Allow it, then start it: " +
+			"The agent is not running: its service is masked, which keeps it from starting ✗ Unmask it, then start it: " +
 				"systemctl unmask awa-agent; systemctl enable --now awa-agent\n"},
 		"not installed": {"LoadState=not-found\nActiveState=inactive\n", syscall.ECONNREFUSED,
 			"The agent is not running ✗ Start it: awa-agent run\n"},

@@ -78,10 +78,10 @@ func Examine(ctx context.Context, opts Options) Report {
 // tryTargets sends a test message from the named server to each target, for awa-agent doctor.
 func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []Finding) {
 	for i, err := range SendEach(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
-		f := Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
+		f := Fine(targets[i].URL.String() + " (notify) accepted a test message: check that it arrived")
 		if err != nil {
 			f = Fault("A test message through notify failed: "+err.Error(),
-				"Correct the URL, or the way to the service, and try again", "awa-agent notify test")
+				"Check the URL and the connection to the service, and try again", "awa-agent notify test")
 		}
 		found = append(found, f...)
 	}

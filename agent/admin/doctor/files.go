@@ -39,17 +39,17 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	case errors.Is(err, fs.ErrPermission): // this user can't enter its directory
 		return nil
 	case err != nil:
-		return Fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+		return Fault("The key file can't be read: "+err.Error(), "Check its disk", "dmesg | tail -n 20")
 	}
 	mode := info.Mode().Perm()
 	if mode&0o077 != 0 && !e.Insecure {
 		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
 		return e.then(readKey, Fault(text,
-			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
+			"If anyone else may have read it, replace the key soon (man awa-agent). First let only its owner read it",
 			"chmod 600 "+file))
 	}
 	if !e.agentCanReadKey(ctx, mode) {
-		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
+		text := fmt.Sprintf("%s, the agent's user, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
 		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
 	}
@@ -81,7 +81,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
 	}
-	text := e.User.Name + ", who runs the agent, can't read the configuration " + e.ConfigFile
+	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
 	file := command.Quote(e.ConfigFile)
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
 	if hasURLs { // they have passwords
@@ -115,10 +115,10 @@ func (e *exam) copyKey(text string, commands ...string) []Finding {
 	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
 	switch {
 	case i >= 0:
-		return e.then(readKey, Fault(text, "Copy the key of the cluster from another server",
+		return e.then(readKey, Fault(text, "Copy the cluster key from another server",
 			append(commands, "scp "+sshHost(all[i].node.Host)+":"+path+" "+path)...))
 	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
-		return e.then(readKey, Fault(text, "Make the key of this new cluster",
+		return e.then(readKey, Fault(text, "Create a key for this new cluster",
 			append(commands, "awa-agent key new "+path)...))
 	}
 	return e.then(readKey, Fault(text, "First copy "+path+" from another server of the cluster"))
@@ -154,7 +154,7 @@ func (e *exam) inspectDisk() []Finding {
 	}
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {
-		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Check its disk", "dmesg | tail -n 20")
 	}
 	free := uint64(max(0, stat.Bavail)) * uint64(stat.Bsize)
 	mount := command.Quote(mountOf(dir))
@@ -167,7 +167,7 @@ func (e *exam) inspectDisk() []Finding {
 			"Delete what you don't need. The agent then recovers. This lists the largest directories",
 			"du -xh "+mount+" | sort -h | tail -n 20")
 	case stat.Files > 0 && stat.Ffree == 0:
-		return Fault("The disk of "+e.DataDir+" can't take more files (no free inodes)",
+		return Fault("The disk of "+e.DataDir+" has no free inodes",
 			"Delete files that you don't need. The agent then recovers. This lists the directories with the most",
 			"du -x --inodes "+mount+" | sort -n | tail -n 20")
 	}
@@ -176,8 +176,8 @@ func (e *exam) inspectDisk() []Finding {
 	fileOwner := statOf(path).Uid
 	dirOwner := statOf(e.DataDir).Uid
 	if exists(path) && dirOwner != 0 && fileOwner != dirOwner {
-		return e.then("restart", Fault(path+" belongs to another user than its directory, so the agent can't use it",
-			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
+		return e.then("restart", Fault(path+" has a different owner from its directory, so the agent can't use it",
+			"Give the agent's user all of its files", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
 	}
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }

@@ -21,14 +21,14 @@ type opening struct {
 
 // openPort returns the remedy and the commands that open a TCP port on this server. by names the agents that it blocks.
 func (e *exam) openPort(ctx context.Context, port awa.Port, v6 bool, by string) (remedy string, commands []string) {
-	remedy = "Open TCP port " + port.String() + " here, and in firewalls on the way"
+	remedy = "Open TCP port " + port.String() + " here, and in any firewall in between"
 	openings, readable := e.openings(ctx, port, v6)
 	if len(openings) == 0 && readable {
-		return fmt.Sprintf("No rule on %s blocks TCP port %s. Open it in firewalls on the way, and in the outbound "+
+		return fmt.Sprintf("No rule on %s blocks TCP port %s. Open it in any firewall in between, and in the outbound "+
 			"rules of %s", e.Name, port, by), nil
 	}
 	if len(openings) == 0 && os.Geteuid() != 0 {
-		return remedy + ". Root sees the rules", []string{"sudo awa-agent doctor"}
+		return remedy + ". Root can see the rules", []string{"sudo awa-agent doctor"}
 	}
 	for _, o := range openings {
 		commands = append(commands, o.command)

@@ -54,7 +54,7 @@ func (e *exam) scriptFault(ctx context.Context) []Finding {
 		return e.unfit("The agent does not run on_event", "on_event", err)
 	}
 	if !e.User.may(ctx, "-x", program) {
-		return Fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
+		return Fault(e.User.Name+", the agent's user, isn't allowed to run "+program+" (on_event)", "Let all users run it",
 			"chmod 755 "+file)
 	}
 	return nil
@@ -77,14 +77,14 @@ func (e *exam) notify(ctx context.Context) []Finding {
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
 	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
 	err := program.Tell(ctx, m)
-	found := Fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
+	found := Fine(e.OnEvent + " (on_event) accepted a test message: check that it arrived")
 	if len(m.Events) == 0 {
 		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
 			"not see " + e.Name + " online")
 	}
 	if err != nil {
 		found = Fault("A test message through on_event failed: "+err.Error(),
-			"Correct what it says, and try again", "awa-agent doctor --notify")
+			"Fix that error, and try again", "awa-agent doctor --notify")
 	}
 	found[0].Output = printed
 	return found

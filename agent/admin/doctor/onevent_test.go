@@ -15,7 +15,7 @@ import (
 func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 	for script, want := range map[string]string{
 		"sleep 0.3":     "(on_event) got no node status",
-		"exec sleep 20": "did not end within " + words.Duration(notifyWithin),
+		"exec sleep 20": "did not finish within " + words.Duration(notifyWithin),
 	} {
 		w := newWorld(1)
 		s := w.server(t)
@@ -27,7 +27,7 @@ func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 		}}
 		found := run(t.Context(), s, []inspection{stuck, {scriptInspection, onEvent}}, 50*time.Millisecond)
 		got := print(found[1:])
-		if strings.Contains(got, "check has not ended") || !strings.Contains(got, want) {
+		if strings.Contains(got, "check didn't finish") || !strings.Contains(got, want) {
 			t.Errorf("%s: it says\n%swant %q", script, got, want)
 		}
 	}

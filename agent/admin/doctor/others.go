@@ -78,7 +78,7 @@ func (e *exam) spareFailures() []Finding {
 	}
 	text := fmt.Sprintf("%s %s in join, not on the node list, and %s not answer", names(nodes),
 		verb(len(nodes), "is", "are"), verb(len(nodes), "does", "do"))
-	return Fault(text, "Name agents in join that run", e.Open())
+	return Fault(text, "List running agents in join", e.Open())
 }
 
 // shortage reports the agents that this process lacked the resources to ping.
@@ -93,7 +93,7 @@ func (e *exam) shortage() []Finding {
 		return nil
 	}
 	return Fault("This process can't ask "+names(nodesOf(unasked))+": "+unasked[0].err.Error(),
-		"Allow it more open files, and try again", "ulimit -n 65536; awa-agent doctor")
+		"Raise its open-file limit, and try again", "ulimit -n 65536; awa-agent doctor")
 }
 
 // explain returns a diagnosis as a fault, with commands that carry out its advice from this server.
@@ -179,7 +179,7 @@ func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 	case place == "", f.Cause == diagnosis.Unresolved, f.Cause == diagnosis.NameUnknown, f.Cause == diagnosis.NoNameServer:
 		return nil
 	case othersReach && isName:
-		return Fault(f.Line()+evidence+", and the name "+node.Host+" leads "+f.Observer+" elsewhere",
+		return Fault(f.Line()+evidence+", and the name "+node.Host+" points elsewhere on "+f.Observer,
 			"Correct the name in DNS, or write its address into /etc/hosts", e.hosts(f.Nodes)...)
 	case othersReach:
 		return nil
@@ -190,7 +190,7 @@ func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 	setHost := "awa-agent node set " + node.Name + " --host " + place
 	const stopgap = ". Meanwhile, node set corrects the node list until that agent restarts"
 	if isName {
-		return Fault(f.Headline()+evidence+", and the name "+node.Host+" leads elsewhere",
+		return Fault(f.Headline()+evidence+", and the name "+node.Host+" points elsewhere",
 			"Correct the name in DNS or /etc/hosts"+stopgap, setHost)
 	}
 	text := f.Line()

@@ -27,7 +27,7 @@ func pendingSettings(ctx context.Context, e *exam) []Finding {
 	}
 	unreported := slices.DeleteFunc(pending.Reload, func(key string) bool { return e.hasOwnFault(ctx, key) })
 	if len(unreported) > 0 {
-		found = append(found, e.reload(Warning(e.waitFor("a reload", unreported), "Have it read the file"))...)
+		found = append(found, e.reload(Warning(e.waitFor("a reload", unreported), "Reload the file"))...)
 	}
 	return found
 }

@@ -19,7 +19,7 @@ const (
 // Errors of Installed.Check.
 var (
 	ErrOldList      = errors.New("its node list lacks recent changes (" + string(awa.OldList) + ")")
-	ErrOtherCluster = errors.New("it belongs to another cluster than the installed file")
+	ErrOtherCluster = errors.New("it belongs to a different cluster from the installed file")
 	ErrOlder        = errors.New("its node list is older than the installed file")
 )
 

@@ -36,7 +36,7 @@ func TestRead_saysWhatItLeavesOut(t *testing.T) {
 		"name,ip\nAP 01,10.0.0.1":                    "hyphens: AP-01",
 		"name,ip\nweb1,":                             "looked up by name: web1",
 		"name,ip\nweb1,\"10.0.0.1, 10.0.0.2\"":       "first address in line 2",
-		"Hostname,IP,Switch,Port\na,10.0.0.1,sw1,12": "ports of a switch",
+		"Hostname,IP,Switch,Port\na,10.0.0.1,sw1,12": "lists switch ports",
 	} {
 		l, err := Read(strings.NewReader(text))
 		if err != nil {

@@ -9,8 +9,8 @@ import (
 )
 
 // readKinds ends every refusal of a file that is not a server list.
-const readKinds = "these kinds are read: /etc/hosts, an Ansible inventory (INI, YAML, or the output of " +
-	"ansible-inventory --list), CSV, and one name a line"
+const readKinds = "the supported formats are /etc/hosts, an Ansible inventory (INI, YAML, or the output of " +
+	"ansible-inventory --list), CSV, and one name per line"
 
 // otherKindError returns the refusal of a file of a kind that isn't read.
 func otherKindError(kind string) error { return fmt.Errorf("this looks like %s; %s", kind, readKinds) }

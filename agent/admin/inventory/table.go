@@ -85,7 +85,7 @@ func (l *List) readRows(h *header, rows []row) {
 		l.Notes = append(l.Notes, "servers without an address are looked up by name: "+words.Some(unaddressed))
 	}
 	if h.mayHaveSwitchPorts() {
-		l.Notes = append(l.Notes, "the port column is read as TCP ports. If it has the ports of a switch, rename it")
+		l.Notes = append(l.Notes, "the port column is read as TCP ports. If it lists switch ports, rename it")
 	}
 }
 
@@ -157,7 +157,7 @@ func isPorts(s string) bool { return hasDigit(s) && strings.Trim(s, "0123456789,
 
 // rowsOf splits a text at the separator that most of its lines have.
 func (l *List) rowsOf(text string) (rows []row) {
-	l.Format = "one server a line"
+	l.Format = "one server per line"
 	reader := csv.NewReader(strings.NewReader(notData.ReplaceAllString(text, "$1")))
 	most := 0
 	for _, separator := range "\t;|," { // a comma may also be within cells

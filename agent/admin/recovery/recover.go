@@ -53,7 +53,7 @@ func Recover(ctx context.Context, dataDir string, ping Ping, force bool) (done R
 	}
 	st, err := store.Open(path)
 	if errors.Is(err, awa.ErrInUse) {
-		return done, fmt.Errorf("the agent of %s runs: stop it first (systemctl stop awa-agent), then try again; "+
+		return done, fmt.Errorf("the agent of %s is running: stop it first (systemctl stop awa-agent), then try again; "+
 			"nothing was changed", dataDir)
 	}
 	if err != nil {
@@ -152,13 +152,13 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ping Ping) (s sur
 func (s surveyResult) checkReachability(ownName string) error {
 	switch {
 	case len(s.unresolved) > 0:
-		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again",
+		return fmt.Errorf("%s can't resolve %s, so their agents may be running: fix its network, DNS or /etc/hosts, and try again",
 			ownName, words.Some(s.unresolved))
 	case len(s.unrouted) > 0:
-		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", ownName,
+		return fmt.Errorf("%s has no network to %s, so their agents may be running: fix that, and try again", ownName,
 			words.Some(s.unrouted))
 	case len(s.hanging) > 0:
-		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: check their logs",
+		return fmt.Errorf("%s accept connections but don't answer, so their agents may be running: check their logs",
 			words.Some(s.hanging))
 	}
 	return nil
@@ -188,7 +188,7 @@ func (s surveyResult) checkSilentAgents(st *store.Store) error {
 	if len(ran) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: check the firewall and the routes "+
+	return fmt.Errorf("%s still ran when %s was stopped, but it couldn't reach them: check the firewall and the routes "+
 		"of %[2]s, and start its agent. If they have died since, let it run for a minute, stop it and try again",
 		words.Some(ran), name)
 }

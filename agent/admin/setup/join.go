@@ -34,7 +34,7 @@ func (s *Server) Join(ctx context.Context, peer, addr string, keys []trust.Key) 
 	case err != nil: // a member can continue while the other agent is down
 		addr = s.localAddr
 	case ownCluster != "" && ownCluster != peerCluster:
-		return fmt.Errorf("%s has a node list of another cluster than %s. %s", s.host, peer, s.howToLeave())
+		return fmt.Errorf("%s has a node list of a different cluster from %s. %s", s.host, peer, s.howToLeave())
 	}
 	if ownCluster == "" {
 		s.wanted = append(s.wanted, setting{"join", "[" + strconv.Quote(peer) + "]"})

@@ -35,12 +35,12 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) e
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
-			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
+			_, err = fmt.Fprintf(s.Out, "systemd isn't running here, so start the agent yourself: awa-agent run --config %s\n%s\n",
 				command.Quote(s.ConfigFile), next)
 			return err
 		}
 		if awaitsPage {
-			next = "No systemd runs here, so restart the agent yourself to open the page.\n" + next
+			next = "systemd isn't running here, so restart the agent yourself to open the page.\n" + next
 		}
 	}
 	err := s.awaitOnline(ctx, changed || awaitsPage, addr)
@@ -67,7 +67,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 		case started:
 			fmt.Fprintln(s.Out, "Started the service: awa-agent")
 		default:
-			fmt.Fprintln(s.Out, "The service runs already: awa-agent")
+			fmt.Fprintln(s.Out, "The service is already running: awa-agent")
 		}
 	}
 	var last error

@@ -105,7 +105,7 @@ func (s *Server) readHost(myHost string) (err error) {
 	isConfigured := s.file.Has("my_host")
 	switch {
 	case isConfigured && myHost != "" && myHost != host:
-		return fmt.Errorf("%s has another my_host, %s: change it there", s.ConfigFile, host)
+		return fmt.Errorf("%s has a different my_host, %s: change it there", s.ConfigFile, host)
 	case myHost != "":
 		if err := errors.Join(awa.CheckHost(myHost), awa.CheckReachable(myHost)); err != nil {
 			return fmt.Errorf("--my-host: %w", err)

@@ -59,7 +59,7 @@ func (s *Server) checkWeb(addr string) error {
 	if old, _ := daemon.ParseWeb(s.file.Text("web")); portOf(old) == port { // the agent has it
 		return nil
 	}
-	return fmt.Errorf("another program has port %d: stop it, or use another port", port)
+	return fmt.Errorf("another program uses port %d: stop it, or use another port", port)
 }
 
 // portOf returns the port of HOST:PORT, or 0.

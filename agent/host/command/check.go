@@ -55,7 +55,7 @@ func checkFile(program string, uid int) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return &Fault{"there is no " + program, "correct its name, or install the program", ""}
 	case errors.Is(err, fs.ErrPermission):
-		return &Fault{"the agent's user may not enter the directory of " + program, "install the program in /usr/local/bin", ""}
+		return &Fault{"the agent's user can't enter the directory of " + program, "install the program in /usr/local/bin", ""}
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
@@ -98,7 +98,7 @@ func CheckOwners(file string, uid int) error {
 		case stat.Uid != 0 && int(stat.Uid) != uid:
 			return &Fault{fmt.Sprintf("%s belongs to another user (uid %d), who could change it", path, stat.Uid), "chown root", path}
 		case !isLink && othersCanWrite:
-			return &Fault{fmt.Sprintf("other users may change %s (mode %04o)", path, info.Mode().Perm()), "chmod go-w", path}
+			return &Fault{fmt.Sprintf("other users can change %s (mode %04o)", path, info.Mode().Perm()), "chmod go-w", path}
 		case !isLink:
 			dir = path
 			continue
@@ -106,7 +106,7 @@ func CheckOwners(file string, uid int) error {
 		target, err := os.Readlink(path)
 		links++
 		if err != nil || links > maxLinks {
-			return fmt.Errorf("%s leads nowhere: %w", path, errors.Join(err, syscall.ELOOP))
+			return fmt.Errorf("%s is a broken link: %w", path, errors.Join(err, syscall.ELOOP))
 		}
 		if filepath.IsAbs(target) {
 			dir = "/"
@@ -131,9 +131,9 @@ func checkScript(program string) error {
 		return &Fault{program + " does not start with #!, so it can't run: add its interpreter, such as #!/bin/sh",
 			"sed -i '1i #!/bin/sh'", program}
 	case strings.HasSuffix(line, "\r\n"):
-		return &Fault{program + " has Windows line ends, so the system can't find its interpreter", `sed -i 's/\r$//'`, program}
+		return &Fault{program + " has Windows line endings, so the system can't find its interpreter", `sed -i 's/\r$//'`, program}
 	case len(words) == 0:
-		return &Fault{program + " names no interpreter behind #!", "sed -i '1s|.*|#!/bin/sh|'", program}
+		return &Fault{program + " names no interpreter after #!", "sed -i '1s|.*|#!/bin/sh|'", program}
 	}
 	missing := missingInterpreter(words)
 	if missing == "" {

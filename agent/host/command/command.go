@@ -101,7 +101,7 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	case flood:
 		err = errFlood
 	case err != nil && !exitedInTime && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = fmt.Errorf("it did not end within %s, and was killed", words.Duration(c.Timeout))
+		err = fmt.Errorf("it did not finish within %s, and was killed", words.Duration(c.Timeout))
 	}
 	return lines, err
 }

@@ -104,7 +104,7 @@ func TestCreate(t *testing.T) {
 			equal(t, "text", contents(t, path), string(text)+"\n")
 
 			before := contents(t, path)
-			if err := writeBackup(path, listOf(2)); err == nil || !strings.Contains(err.Error(), path+" exists already") {
+			if err := writeBackup(path, listOf(2)); err == nil || !strings.Contains(err.Error(), path+" already exists") {
 				t.Errorf("over an existing file: %v", err)
 			}
 			equal(t, "the existing file", contents(t, path), before)

@@ -52,7 +52,7 @@ func Create(path string, set awa.ChangeSet, next func() ([]awa.Change, error)) e
 func create(path string, head fileHead, next func() ([]awa.Change, error)) error {
 	err := awa.CreateFile(path, func(f *os.File) error { return writeChanges(f, head, next) })
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists already: name a new file, nothing was changed", path)
+		return fmt.Errorf("%s already exists: name a new file, nothing was changed", path)
 	}
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)

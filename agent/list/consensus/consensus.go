@@ -172,10 +172,10 @@ func (c *Consensus) HandOver(to string) {
 		transfer = func() raft.Future { return r.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)) }
 	}
 	if err := within(time.Second, transfer().Error); err != nil {
-		c.log.Info("the leadership was not handed over", "error", err)
+		c.log.Info("can't hand over the leadership", "error", err)
 		return
 	}
-	c.log.Info("the leadership was handed over")
+	c.log.Info("handed over the leadership")
 }
 
 // errSlow means that a raft future did not complete in time.

@@ -68,7 +68,7 @@ func (d *Disk) Failed(err error) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.code == "" {
-		d.log.Error("the disk takes no writes: the node list can't be updated", "health",
+		d.log.Error("can't write to the disk: the node list can't be updated", "health",
 			string(code), "error", err)
 	}
 	d.code, d.err = code, err
@@ -85,9 +85,9 @@ func (d *Disk) Condition() awa.Condition {
 		return awa.NewCondition(d.code, "", fmt.Sprintf("the disk is full, so the agent misses changes (%v)", d.err),
 			"free disk space")
 	case d.code == awa.DiskReadOnly:
-		return unwritable(fmt.Sprintf("the disk takes no writes, so the agent misses changes (%v)", d.err))
+		return unwritable(fmt.Sprintf("the disk is not writable, so the agent misses changes (%v)", d.err))
 	case lasted > hangsAfter: // the write may still finish, so there is nothing to retry
-		return unwritable(fmt.Sprintf("the disk hangs, so the agent misses changes (a write has lasted %v)",
+		return unwritable(fmt.Sprintf("the disk hangs, so the agent misses changes (a write has taken %v)",
 			words.Duration(lasted.Round(time.Second))))
 	}
 	return awa.Condition{}
@@ -131,12 +131,12 @@ func (d *Disk) probe() (recovered bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.code, d.err = "", nil
-	d.log.Info("the disk takes writes again")
+	d.log.Info("the disk is writable again")
 	return true
 }
 
 // ErrEnding is returned by Retry if the agent stops while the disk is unwritable.
-var ErrEnding = errors.New("the agent stops, and its disk takes no writes")
+var ErrEnding = errors.New("can't write to the disk while stopping")
 
 // Retry calls write until it succeeds or fails for a reason other than a full or read-only disk, so
 // that no committed entry or vote is lost.

@@ -35,7 +35,7 @@ func TestDisk(t *testing.T) {
 	}{
 		{syscall.ENOSPC, awa.DiskFull, "the disk is full, so the agent misses changes"},
 		{fmt.Errorf("write: %w", syscall.EDQUOT), awa.DiskFull, "disk quota exceeded"},
-		{syscall.EROFS, awa.DiskReadOnly, "takes no writes"},
+		{syscall.EROFS, awa.DiskReadOnly, "is not writable"},
 	} {
 		if may := d.Failed(test.err); !may {
 			t.Errorf("%v does not pass", test.err)
@@ -51,7 +51,7 @@ func TestDisk(t *testing.T) {
 	if !d.probe() || d.Condition() != (awa.Condition{}) || d.probe() {
 		t.Errorf("with room again it says %+v", d.Condition())
 	}
-	if s := log.String(); strings.Count(s, "level=ERROR") != 1 || strings.Count(s, "the disk takes writes again") != 1 {
+	if s := log.String(); strings.Count(s, "level=ERROR") != 1 || strings.Count(s, "the disk is writable again") != 1 {
 		t.Errorf("it logged\n%s", s)
 	}
 }

@@ -43,7 +43,7 @@ func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...
 	args = l.withNames(args)
 	kind := msg
 	if node, err := unreachableNode(args); err != nil { // one message for all kinds of request
-		msg = "a voter is not reached"
+		msg = "can't reach a voter"
 		args = []any{"node", node, "error", err}
 		kind = msg + " " + node
 	} else {

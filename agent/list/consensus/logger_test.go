@@ -29,8 +29,8 @@ func TestRaftLogger(t *testing.T) {
 	l.Error("failed to accept connection") // raft logs this at every shutdown
 	l.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
 	l.Error("half of a pair", "error")
-	want := `WARN "a voter is not reached" node=name-of-1 error="connect: connection refused"
-WARN "a voter is not reached" node=name-of-2 error="connect: connection refused"
+	want := `WARN "can't reach a voter" node=name-of-1 error="connect: connection refused"
+WARN "can't reach a voter" node=name-of-2 error="connect: connection refused"
 WARN "raft: failed to heartbeat to" peer=name-of-1 "backoff time"=1s error=EOF
 WARN "raft: half of a pair" !BADKEY=error
 `

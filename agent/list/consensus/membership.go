@@ -119,7 +119,7 @@ func (c *Consensus) awaitVoters(ctx context.Context, voters []string, index uint
 			return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
 		}
 		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, hasConfig); err != nil {
-			return fmt.Errorf("voter %s has not got the new configuration yet: %w", c.cfg.Name(uid), err)
+			return fmt.Errorf("voter %s doesn't have the new configuration yet: %w", c.cfg.Name(uid), err)
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func (c *Consensus) proposalError(err error) error {
 		errors.Is(err, raft.ErrEnqueueTimeout):
 		return ErrNotLeader
 	case c.Disk.Condition().Code != "":
-		return UnknownOutcome(errors.New("the disk of the leader takes no writes"))
+		return UnknownOutcome(errors.New("the leader can't write to its disk"))
 	default: // leadership lost, shutdown, time ran out
 		return UnknownOutcome(err)
 	}

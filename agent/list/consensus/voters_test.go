@@ -342,7 +342,7 @@ func TestChangeVoters_refused(t *testing.T) {
 		c.stubAnswers(leader, awa.Self{LogIndex: last})
 		begin := time.Now()
 		took, err := change(c.agentStates())
-		if !took || err == nil || !strings.Contains(err.Error(), "has not got the new configuration yet") {
+		if !took || err == nil || !strings.Contains(err.Error(), "doesn't have the new configuration yet") {
 			t.Errorf("with voters that lack the new configuration: %v, %v", took, err)
 		}
 		if d := time.Since(begin); d != 5*time.Second {

@@ -126,7 +126,7 @@ func (r *Replica) catchUp(ctx context.Context) {
 	behind := r.tryCatchUp(ctx)
 	before := r.swapCondition(&r.behind, behind)
 	if behind.Code != "" && before.Code == "" {
-		r.log.Warn("deciding no changes: another agent has a newer node list", "why", behind.Detail)
+		r.log.Warn("accepting no changes: another agent has a newer node list", "why", behind.Detail)
 	}
 }
 

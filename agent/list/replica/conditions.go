@@ -30,7 +30,7 @@ func (r *Replica) notRegistered(err error) awa.Condition {
 // wasRemoved is the condition of an agent whose node somebody has removed. by and at may be "".
 func wasRemoved(want awa.Node, by, at string) awa.Condition {
 	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
-		cmp.Or(at, "a time that is not known"))
+		cmp.Or(at, "an unknown time"))
 	do := fmt.Sprintf("stop the agent, or run `awa-agent node add %s %s %s`", want.Name, want.Host, want.Port)
 	return awa.NewCondition(awa.Unlisted, want.Name, detail, do)
 }
@@ -120,7 +120,7 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 	name := cmp.Or(l.addr, "the agent "+l.uid)
 	switch code := r.compareLists(l); code {
 	case awa.OtherHistory:
-		detail := fmt.Sprintf("%s uses another copy of the node list (%s instead of %s)", name, l.history,
+		detail := fmt.Sprintf("%s uses a different copy of the node list (%s instead of %s)", name, l.history,
 			r.list.Meta().History)
 		return awa.NewCondition(code, "", detail, r.historyAdvice(l.history))
 	case awa.OtherCluster:
@@ -163,7 +163,7 @@ func (r *Replica) oldList(newer peerList, err error) awa.Condition {
 	if n, listed := r.list.Agent(newer.uid); listed {
 		other = n.Name
 	}
-	detail := fmt.Sprintf("%s decides no changes until it has the newer node list of %s", name, other)
+	detail := fmt.Sprintf("%s accepts no changes until it has the newer node list of %s", name, other)
 	if err != nil {
 		detail += fmt.Sprintf(" (%v)", err)
 	}

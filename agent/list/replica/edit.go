@@ -56,7 +56,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 // undecidedError returns the error for an edit whose time has run out. ctx is the client's context. unknown is the error
 // of an attempt that may have succeeded, or nil.
 func (r *Replica) undecidedError(ctx context.Context, unknown error) error {
-	why := "nobody waits for it any more"
+	why := "the caller is no longer waiting"
 	if ctx.Err() == nil { // finding the reason can take seconds
 		why = r.whyUndecided()
 	}

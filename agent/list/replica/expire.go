@@ -138,7 +138,7 @@ func (r *Replica) editNode(ctx context.Context, n awa.Node, done string, action 
 		_, _, err = r.Edit(ctx, e, 0)
 	}
 	if err != nil {
-		r.log.Warn("can't edit a node, trying again", "node", n.Name, "by", fields["by"], "error", err)
+		r.log.Warn("can't change a node, trying again", "node", n.Name, "by", fields["by"], "error", err)
 		return
 	}
 	r.log.Info(done, "node", n.Name, "addr", n.Addr())

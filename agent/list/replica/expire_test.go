@@ -29,7 +29,7 @@ func TestExpired(t *testing.T) {
 		"not for long enough":   {"", map[string]Seen{testlist.UID(2): {For: time.Hour - 1}}, nil, false},
 		"it is online":          {"", map[string]Seen{testlist.UID(2): {Online: true, For: time.Hour}}, nil, false},
 		"not checked yet":       {"", nil, nil, false},
-		"in maintenance":        {`,"maintenance":"2100-01-01T00:00:00Z"`, away, nil, false},
+		"under maintenance":     {`,"maintenance":"2100-01-01T00:00:00Z"`, away, nil, false},
 		"it is not ephemeral":   {`,"ephemeral":""`, away, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {

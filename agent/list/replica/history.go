@@ -178,7 +178,7 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 	case !m.History.IsDoubtful():
 		return awa.Condition{}
 	case abandoned, earlierHasLeader && r.recoveryWasNeedless(ctx, to):
-		return r.switching(awa.OtherHistory, "a recovery made list %s without need: the voters of list %s run, "+
+		return r.switching(awa.OtherHistory, "a recovery made list %s unnecessarily: the voters of list %s are running, "+
 			"according to agent %s at %s", m.History, to.History, to.Name, addr)
 	}
 	return awa.Condition{}

@@ -106,7 +106,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 			return nil
 		}
 		wait := pauses.Next()
-		r.log.Warn("none of the agents to join was reached, trying again",
+		r.log.Warn("can't reach any agent to join, trying again",
 			"tried", strings.Join(failed, ", "), "wait", wait.Round(time.Millisecond))
 		if backoff.Wait(ctx, wait) != nil {
 			return nil

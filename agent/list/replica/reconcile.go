@@ -29,7 +29,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 		}
 	case leader == r.uid:
 		if r.raft.Overwritten() && len(r.otherLists(diverged)) > 0 {
-			r.log.Warn("this leader's node list contradicts the other voters': handing over")
+			r.log.Warn("node list conflicts with the other voters: handing over leadership")
 			r.HandOver()
 		}
 	case leaderDiffers && r.mayConflict(leaderList):
@@ -65,7 +65,7 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 			return false, nil
 		}
 	}
-	why := r.switching(awa.Diverged, "the node list of %s contradicts that of the leader (%s at %s)", r.ownName(),
+	why := r.switching(awa.Diverged, "the node list of %s conflicts with the leader's (%s at %s)", r.ownName(),
 		self.Name, addr)
 	return true, r.rebase(ctx, addr, self, why)
 }

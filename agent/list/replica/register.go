@@ -127,12 +127,12 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 	}
 	r.setUnregistered(renamed)
 	if n, ok := r.list.Agent(r.uid); ok && n.Key() != want.Key() {
-		r.log.Warn("the list has another name for this node",
+		r.log.Warn("the list has a different name for this node",
 			"name", n.Name, "my_name", want.Name,
 			"remedy", "to change it, run awa-agent node set "+n.Name+" --name "+want.Name)
 	}
 	if name := r.list.ClusterName(); r.cfg.ClusterName != "" && name != r.cfg.ClusterName {
-		r.log.Warn("the cluster has another name", "name", name,
+		r.log.Warn("the cluster has a different name", "name", name,
 			"cluster_name", r.cfg.ClusterName,
 			"remedy", "to change it, run awa-agent cluster name "+command.Quote(r.cfg.ClusterName))
 	}

@@ -199,7 +199,7 @@ func (r *Replica) Run(ctx context.Context) error {
 	}
 	r.raft.Disk.Close()
 	if err := r.raft.Stop(700 * time.Millisecond); err != nil { // acknowledged edits are already on disk
-		r.log.Info("the replication did not end in time", "error", err)
+		r.log.Info("replication didn't stop in time", "error", err)
 	}
 	if errors.Is(err, consensus.ErrEnding) { // ctx has ended
 		return nil

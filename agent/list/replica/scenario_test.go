@@ -322,8 +322,8 @@ func TestLab_Names(t *testing.T) {
 			t.Errorf("the changes are %v (%v)", changes, err)
 		}
 		for _, a := range []*labAgent{first, second, again} {
-			if log := a.log.String(); strings.Contains(log, "another name for this node") != (a == again) ||
-				strings.Contains(log, "the cluster has another name") != (a == second) {
+			if log := a.log.String(); strings.Contains(log, "a different name for this node") != (a == again) ||
+				strings.Contains(log, "the cluster has a different name") != (a == second) {
 				t.Errorf("%s logs\n%s", a.name, log)
 			}
 		}

@@ -174,7 +174,7 @@ func TestJoin(t *testing.T) {
 			cfg.Contacts = []string{"a:1", "b:1"}
 			joined, err := Join(t.Context(), cfg, syncTimeout, func([]Tried, time.Duration) bool { return false })
 			if joined != test.joined || err != nil || st.State() != test.state {
-				t.Errorf("joined: %t (%v), at state %d", joined, err, st.State())
+				t.Errorf("joined: %t (%v), at change %d", joined, err, st.State())
 			}
 		})
 	}

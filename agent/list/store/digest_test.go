@@ -28,7 +28,7 @@ func TestStore_DigestAt(t *testing.T) {
 		d, reached, err := s.DigestAt(uint64(state))
 		wrongDigest := reached && d != awa.DigestOf("c1", all[:state])
 		if err != nil || reached != (state < 4) || wrongDigest {
-			t.Errorf("at state %d: %s, %v, %v", state, d, reached, err)
+			t.Errorf("at change %d: %s, %v, %v", state, d, reached, err)
 		}
 	}
 }

@@ -168,7 +168,7 @@ const slowWriteAfter = 2 * time.Second
 // fails at once if the disk hangs, so that notifications are not delayed.
 func (s *Store) SaveNotified(channel string, value []byte) error {
 	if lasted := s.Writing(); lasted > slowWriteAfter {
-		return fmt.Errorf("the disk hangs: a write has lasted %v so far", words.Duration(lasted.Round(time.Second)))
+		return fmt.Errorf("the disk hangs: a write has taken %v so far", words.Duration(lasted.Round(time.Second)))
 	}
 	return s.putValue(bucketNotified, keyOpen+channel, value)
 }

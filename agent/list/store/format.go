@@ -115,7 +115,7 @@ func withSum(key, value []byte) []byte {
 // withoutSum reverses withSum. bucket is for the error message.
 func withoutSum(bucket string, key, stored []byte) ([]byte, error) {
 	if len(stored) < sumSize || !bytes.Equal(stored, withSum(key, stored[sumSize:])) {
-		return nil, damage("the value of %q in %s is not what was written: its sum differs", key, bucket)
+		return nil, damage("the value of %q in %s is damaged: its checksum differs", key, bucket)
 	}
 	return stored[sumSize:], nil
 }
@@ -151,7 +151,7 @@ func decodeChange(id uint64, value []byte) (c awa.Change, d awa.Digest, err erro
 		return c, d, damage("change %d can't be read: %v", id, err)
 	}
 	if v.Digest != (awa.Digest{}) && v.Sum != v.sum() {
-		return c, d, damage("change %d is not what was written: its sum differs", id)
+		return c, d, damage("change %d is damaged: its checksum differs", id)
 	}
 	return awa.Change{ID: id, Action: v.Action, Data: v.Data, Index: v.Index, Term: v.Term, Key: v.Key,
 		Asked: v.Asked}, v.Digest, nil

@@ -31,7 +31,7 @@ func (s *Store) load(tx *bolt.Tx) error {
 		case err != nil:
 			return err
 		case c.Index > high.index:
-			return damage("it is said to end at log index %d, before change %d", high.index, c.ID)
+			return damage("it claims to end at log index %d, before change %d", high.index, c.ID)
 		case !json.Valid([]byte(c.Data)): // formatPlain has no digest that shows it
 			return damage("the data of change %d can't be read", c.ID)
 		}
@@ -54,7 +54,7 @@ func (s *Store) load(tx *bolt.Tx) error {
 	case !countsMatch:
 		return damage("%d nodes and %d as the next id don't fit %d changes", len(nodes), nextID, state)
 	case m.State > state:
-		return damage("it is said to be decided up to change %d and has %d", m.State, state)
+		return damage("it claims to be decided up to change %d, but has %d", m.State, state)
 	case m.Cluster == "" && state != 0:
 		return damage("it has changes of no cluster")
 	}
@@ -80,7 +80,7 @@ func checkFormat(tx *bolt.Tx) error {
 	case version == "":
 		return damage("it has no format version")
 	case version == formatPlain && metaValue(tx, keySum) != "":
-		return damage("its format version is not what was written")
+		return damage("its format version is damaged")
 	case version != format && version != formatSummed && version != formatPlain:
 		return awa.Faultf(awa.ErrFormat, "%s has the format version %q, this program knows version %s: use "+
 			"the program that wrote it", tx.DB().Path(), version, format)
@@ -104,7 +104,7 @@ func checkSums(tx *bolt.Tx) error {
 		return nil
 	}
 	if metaValue(tx, keySum) != metaSum(tx) {
-		return damage("the bucket %s is not what was written: its sum differs", bucketMeta)
+		return damage("the bucket %s is damaged: its checksum differs", bucketMeta)
 	}
 	for _, bucket := range []string{bucketLog, bucketStable} {
 		for key, stored := range entries(bucketOf(tx, bucket), nil) {

@@ -84,7 +84,7 @@ func create(path string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("create %s: the directory %s does not exist, make it first: %w", path, folder, err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("create %s: this user (uid %d) may not write to the directory %s: %w", path, os.Geteuid(),
+		return fmt.Errorf("create %s: this user (uid %d) can't write to the directory %s: %w", path, os.Geteuid(),
 			folder, err)
 	}
 	return fmt.Errorf("create %s: %w", path, err)
@@ -146,7 +146,7 @@ func openError(path string, err error) error {
 		return awa.Faultf(awa.ErrFormat, "%s is a bbolt file of a version that this program doesn't know: use the "+
 			"program that wrote it", path)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("open %s: uid %d may not read and write it: %w: run chown -R %[2]d %[4]s", path, os.Geteuid(),
+		return fmt.Errorf("open %s: uid %d can't read and write it: %w: run chown -R %[2]d %[4]s", path, os.Geteuid(),
 			err, filepath.Dir(path))
 	case isSystem(err):
 		return fmt.Errorf("open %s: %w", path, err)

@@ -96,7 +96,7 @@ func changesAfter(tx *bolt.Tx, since uint64) iter.Seq2[awa.Change, error] {
 			case idOf(key) != id:
 				err = damage("change %d is missing", id)
 			case err == nil && !plain && digest != expected:
-				err = damage("change %d is not what was written: its digest differs", id)
+				err = damage("change %d is damaged: its digest differs", id)
 			}
 			if !yield(c, err) {
 				return

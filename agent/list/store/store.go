@@ -158,7 +158,7 @@ func (s *Store) Wait(ctx context.Context, state uint64) error {
 		select {
 		case <-moved:
 		case <-ctx.Done():
-			return fmt.Errorf("wait for state %d (it is %d): %w", state, have, ctx.Err())
+			return fmt.Errorf("wait for change %d (now at change %d): %w", state, have, ctx.Err())
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestStore_Wait(t *testing.T) {
 	mustDecide(t, s, createNode(1))
 	select {
 	case err := <-done:
-		t.Fatalf("Wait returned at state 1: %v", err)
+		t.Fatalf("Wait returned at change 1: %v", err)
 	default:
 	}
 	mustDecide(t, s, createNode(2))
@@ -127,7 +127,7 @@ func TestStore_Writing(t *testing.T) {
 			t.Error("nothing is said of a write under way")
 		}
 		s.began.Store(new(time.Now().Add(-time.Minute)))
-		if err := s.SaveNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has lasted 1 min") {
+		if err := s.SaveNotified("", nil); err == nil || !strings.Contains(err.Error(), "a write has taken 1 min") {
 			t.Errorf("on a disk that hangs: %v", err)
 		}
 		return nil

@@ -86,7 +86,7 @@ func (r request) build(ctx context.Context) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, r.method, r.url, strings.NewReader(r.body))
 	switch {
 	case err != nil:
-		return nil, errors.New("it has a character that a request can't have")
+		return nil, errors.New("it has a character that isn't allowed in a request")
 	case req.URL.Hostname() == "":
 		return nil, errors.New("it has no host")
 	case req.URL.Scheme != "http" && req.URL.Scheme != "https":
@@ -95,7 +95,7 @@ func (r request) build(ctx context.Context) (*http.Request, error) {
 	req.Header.Set("User-Agent", "are-we-alive")
 	for name, value := range r.header {
 		if strings.ContainsFunc(name+value, unicode.IsControl) || strings.ContainsAny(name, " :") {
-			return nil, errors.New("it has a character that a header can't have")
+			return nil, errors.New("it has a character that isn't allowed in a header")
 		}
 		if value != "" {
 			req.Header.Set(name, value)

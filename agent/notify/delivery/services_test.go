@@ -142,7 +142,7 @@ func TestURL_Check_refuses(t *testing.T) {
 		{"http://a/geheim", "start it with generic+http://"},
 		{"generic+ftp://a/geheim", "generic+ftp is not supported"},
 		{"generic+https://a/geheim?template=slack", "template must be json"},
-		{"generic+https://a/geheim?@a=b%0Ac", "a header can't have"},
+		{"generic+https://a/geheim?@a=b%0Ac", "isn't allowed in a header"},
 		{"generic+https://a/geheim?a=100%", "write % as %25"},
 		{"ntfy:///geheim", "no host"},
 		{"ntfy://a/geheim#b", "after # would be ignored"},

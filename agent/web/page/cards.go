@@ -139,7 +139,7 @@ func forText(age time.Duration, hasRecovered bool) string {
 func staleCards(f Frame) cards {
 	return cards{Label: "Age of this page", Shown: []card{{
 		State:    Unknown,
-		Headline: "What is below is " + awa.Ago(f.Now.Sub(f.SweptAt)) + " old",
+		Headline: "This page is " + awa.Ago(f.Now.Sub(f.SweptAt)) + " old",
 		Sentence: f.Agent + " has stopped checking the nodes. Open the page of another agent.",
 		Steps:    awa.Advice{On: f.Agent, Do: awa.RunInOrder("journalctl -u awa-agent -e")}.Steps(),
 	}}}

@@ -135,7 +135,7 @@ func (d NodeData) maintenanceCard(row report.Row) card {
 	end, _ := time.Parse(time.RFC3339, n.Maintenance) // it is valid while the node is under maintenance
 	c := card{
 		State:    InMaintenance,
-		Headline: "In maintenance " + awa.CleanText(n.UntilAndWhy(moment{d.Now, end}.Clock())),
+		Headline: "Under maintenance " + awa.CleanText(n.UntilAndWhy(moment{d.Now, end}.Clock())),
 		Note:     "It raises no alarm, and this time doesn't count toward its availability.",
 		Steps:    d.possible([]awa.Step{d.endSilence(n)}),
 	}

@@ -184,7 +184,7 @@ func dayColumn(day events.Day, length time.Duration) (c chartColumn) {
 	switch {
 	case maintenance > 0:
 		c.Boxes = []chartBox{{InMaintenance, fullBox}}
-		facts = append(facts, report.LastedText(maintenance)+" in maintenance")
+		facts = append(facts, report.LastedText(maintenance)+" under maintenance")
 	case watched == 0:
 		c.Boxes = []chartBox{{unwatchedBox, lineBox}}
 	case gap > notableGap:

@@ -33,7 +33,7 @@ func (d NodeData) details(row report.Row) []nodeDetail {
 		if d.Result.Status.Leader == n.Node.Name {
 			role = "Leader"
 		}
-		all = append(all, nodeDetail{Name: "Role", Value: role, Aside: "approves changes of the node list"})
+		all = append(all, nodeDetail{Name: "Role", Value: role, Aside: "approves node list changes"})
 	}
 	if n.Node.Ephemeral != "" {
 		all = append(all, nodeDetail{Name: "Temporary", Value: "Removed after " + n.Node.Ephemeral + " offline"})
@@ -73,7 +73,7 @@ func (d NodeData) agentDetails(row report.Row) (all []nodeDetail) {
 	case self == nil && len(n.Checks) > 0:
 		return nil
 	case self == nil:
-		return []nodeDetail{{Name: "Local checks", Value: "Unknown: " + d.Agent + " has no answer of its own from it"}}
+		return []nodeDetail{{Name: "Local checks", Value: "Unknown: " + d.Agent + " has no direct answer from it"}}
 	case self.IsOriginal():
 		return []nodeDetail{{Name: "Agent", Value: "The original program"}}
 	}

@@ -48,7 +48,7 @@ type Frame struct {
 // Count is a number of nodes with one status.
 type Count struct {
 	Nodes  int
-	Status string // "in maintenance"
+	Status string // "under maintenance"
 }
 
 // Fact is a name and a value.

@@ -32,7 +32,7 @@ func (s *Server) refuse(ctx *fasthttp.RequestCtx, err error) {
 	status := statusOf(err)
 	body := wire.ErrorBody{Error: err.Error(), Code: wire.CodeInternal}
 	if !errors.As(err, &body.Code) { // not for a client to read
-		body.Error = "the agent failed at this request: see its log"
+		body.Error = "the agent failed to handle this request: see its log"
 	}
 	if status == fasthttp.StatusInternalServerError {
 		s.log.Error("request failed", "method", string(ctx.Method()), "path", string(ctx.Path()), "error", err)
@@ -53,10 +53,10 @@ func (s *Server) unreadable(ctx *fasthttp.RequestCtx, err error) {
 		s.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the request's head is larger than %d bytes", maxHeader))
 		ctx.SetStatusCode(fasthttp.StatusRequestHeaderFieldsTooLarge)
 	case awa.IsTimeout(err):
-		s.refuse(ctx, badInput("the request did not arrive whole within %s", words.Duration(readTimeout)))
+		s.refuse(ctx, badInput("the request was still incomplete after %s", words.Duration(readTimeout)))
 		ctx.SetStatusCode(fasthttp.StatusRequestTimeout)
 	default:
-		s.refuse(ctx, badInput("this is not an HTTP request that can be read: nothing was changed"))
+		s.refuse(ctx, badInput("this is not a valid HTTP request: nothing was changed"))
 	}
 }
 

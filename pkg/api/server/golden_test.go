@@ -116,7 +116,7 @@ func TestHandler_statusWithoutChannels(t *testing.T) {
 // longTargets are the URLs whose answers grow with the list.
 var longTargets = []string{"/status", "/v1/status", "/v1/view", "/v1/nodes", "/sync?state=-1", "/v1/changes"}
 
-var internalError = refusal(500, "internal", "the agent failed at this request: see its log")
+var internalError = refusal(500, "internal", "the agent failed to handle this request: see its log")
 
 // An agent's errors are sent as refusals, and only internal errors are logged. TestDocument_http covers the HTTP status
 // of each code.

@@ -144,7 +144,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 		r.from.IP = ctx.RemoteIP().String()
 		h.agent.Heard(r.from) // before serving, because a push waits for the sync that this starts
 	} else if call.needs == anAgent {
-		return badInput("%s is for agents among themselves: the header %s is missing", call.path, wire.HeaderUID)
+		return badInput("%s is only for agents: the header %s is missing", call.path, wire.HeaderUID)
 	}
 	if call.needs >= ourList {
 		r.self = h.agent.Self()
@@ -227,7 +227,7 @@ func (h *handler) push(r *request) error {
 	}
 	c := awa.Change{ID: b.ID, Action: b.Action, Data: b.Data, Index: b.Index, Term: b.Term, Key: b.Key}
 	if c.ID == 0 {
-		return badInput("the body has no id of a change: send one such as %s", example)
+		return badInput("the body has no change number: send one such as %s", example)
 	}
 	var applied bool
 	var err error
@@ -330,7 +330,7 @@ func (h *handler) submit(r *request, e awa.Edit, hops int, forwarded bool) (wire
 
 func (h *handler) raft(r *request) error {
 	if r.header(fasthttp.HeaderUpgrade) != wire.RaftProtocol {
-		return badInput("%s is for agents among themselves: it needs the header Upgrade: %s",
+		return badInput("%s is only for agents: it needs the header Upgrade: %s",
 			wire.PathRaft, wire.RaftProtocol)
 	}
 	if to := r.header(wire.HeaderTo); to != r.self.UID {

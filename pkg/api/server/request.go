@@ -40,7 +40,7 @@ func (r *request) number(name, what string, least, most int64) int64 {
 
 // state returns a parameter that is a state. -1, 0 and a missing parameter all mean before the first change.
 func (r *request) state(name string) uint64 {
-	return uint64(max(0, r.number(name, "a state", -1, math.MaxInt64)))
+	return uint64(max(0, r.number(name, "a change number", -1, math.MaxInt64)))
 }
 
 // limit returns the most elements that the caller wants, or 0 for all.
@@ -60,7 +60,7 @@ func (r *request) nodes() (names []string) {
 // readBody decodes the JSON body. The error message shows example.
 func (r *request) readBody(to any, example string) error {
 	if body := r.PostBody(); !utf8.Valid(body) || json.Unmarshal(body, to) != nil {
-		return badInput("the body is not the JSON that is expected: send one such as %s", example)
+		return badInput("the body is not the expected JSON: send one such as %s", example)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func (s *Server) logRejected(remote net.Addr, err error) {
 			"error", err)
 		return
 	}
-	s.limited.line(slog.LevelWarn, string(code), "a client was not let in", "from", remote.String(), "error", err)
+	s.limited.line(slog.LevelWarn, string(code), "refused a client", "from", remote.String(), "error", err)
 }
 
 // Shutdown closes the listener and waits for running requests until ctx ends. Then it closes the connections that have

@@ -96,7 +96,7 @@ func TestServer_slow(t *testing.T) {
 	const patience = 300 * time.Millisecond
 	addr, _ := serve(t, newFake(t), func(s *Server) { s.http.ReadTimeout = patience })
 	whole := post("/v1/changes", deleteN2+strings.Repeat(" ", 10_000)) // takes minutes to send byte by byte
-	want := refusal(408, awa.ErrBadInput, "the request did not arrive whole within 5 s")
+	want := refusal(408, awa.ErrBadInput, "the request was still incomplete after 5 s")
 	awaitClose(t, send(t, addr, ""))
 	for _, sent := range []int{1, 30, 200} { // one byte, half of the head, or part of the body
 		for _, pause := range []time.Duration{patience / 10, time.Hour} {
@@ -130,7 +130,7 @@ func TestServer_tells_of_the_caller_before_its_push(t *testing.T) {
 	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
 	if r := roundTrip(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 2 {
-		t.Errorf("it heard of the caller at state %d: %s", agent.heardAt, r)
+		t.Errorf("it heard of the caller at change %d: %s", agent.heardAt, r)
 	}
 }
 

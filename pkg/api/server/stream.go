@@ -85,7 +85,7 @@ func (e *encoder) Read(p []byte) (int, error) {
 	if e.page.Len() == 0 && e.tail != nil {
 		e.server.withCPUSlot(e.fill)
 		if e.err != nil {
-			e.server.log.Error("a long answer ends in the middle", "error", e.err)
+			e.server.log.Error("a long answer was cut short", "error", e.err)
 			return 0, e.err
 		}
 	}

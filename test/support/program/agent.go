@@ -119,7 +119,7 @@ func (a *Agent) Start() {
 		return
 	}
 	if !strings.Contains(a.Log.String(), PortTaken) || !a.Launch("127.0.0.1:0") {
-		a.t.Fatalf("agent %s ended before it listened:\n%s", a.Name, a.Log)
+		a.t.Fatalf("agent %s exited before it started listening:\n%s", a.Name, a.Log)
 	}
 }
 
