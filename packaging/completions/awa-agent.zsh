@@ -8,15 +8,15 @@ _awa-agent() {
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
         'run:Run the agent of this server'
-        'key:Make cluster keys, check keys and certificates'
+        'key:Create cluster keys, check keys and certificates'
         'node:Read and change the node list'
         'cluster:Name the cluster'
         'changes:Show who changed the node list, and when'
-        'events:Show what happened to the nodes, as the agent asked saw it'
-        'notify:Try the notifications that the configuration names'
+        'events:Show what happened to the nodes, as seen by one agent'
+        'notify:Test the configured notifications'
         'backup:Save the node list of a running agent to a file'
         'restore:Restore the node list from a backup, on a stopped agent'
-        'doctor:Say why the agent doesn'\''t work on this server, and how to fix that'
+        'doctor:Show why the agent doesn'\''t work on this server, and how to fix it'
         'recover:Make a stopped agent the only voter, if most voters are lost for good'
     )
     _arguments -s -S -C \
@@ -52,7 +52,7 @@ _awa-agent_init() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
-        '--show-join[Only print the line that other servers join with]'
+        '--show-join[Only print the join command for other servers]'
 }
 
 _awa-agent_join() {
@@ -84,12 +84,12 @@ _awa-agent_run() {
         '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
         '--watch=[Time between background checks (5s)]:TIME: ' \
         '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
-        '--tcp-interval=[Least time between two probes of an open port by one agent (30s)]:TIME: ' \
+        '--tcp-interval=[Minimum time between two probes of an open port by one agent (30s)]:TIME: ' \
         '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
         '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
         '--on-event=[Script that one agent runs with events as JSON on standard input]:PROGRAM: ' \
-        '--log-format=[Format of the log on stderr]:text|json:(text json)' \
-        '--log-level=[What is logged]:debug|info|warn|error:(debug info warn error)' \
+        '--log-format=[Log format on stderr]:text|json:(text json)' \
+        '--log-level=[Log level]:debug|info|warn|error:(debug info warn error)' \
         '--on-event-repeat=[While a problem lasts, run the on_event script again after this time, such as 5m]:TIME: ' \
         '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
         '--heartbeat-url=[URL that one agent calls every minute, for an outside watchdog]:URL: ' \
@@ -101,9 +101,9 @@ _awa-agent_key() {
     local curcontext="$curcontext" state line
     local -A opt_args
     local -a commands=(
-        'new:Make the key of a cluster'
+        'new:Create a cluster key'
         'check:Derive the check key, which can only read, for monitoring hosts'
-        'cert:Make a certificate as PEM files, for curl, Prometheus and the like'
+        'cert:Create a certificate as PEM files, for curl, Prometheus and others'
     )
     _arguments -s -S -C \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
@@ -154,7 +154,7 @@ _awa-agent_node() {
     local -a commands=(
         'list:Show the node list'
         'add:Add a node'
-        'import:Add the servers of a file as nodes without an agent'
+        'import:Add the servers in a file as nodes without an agent'
         'set:Change a node'
         'remove:Remove nodes from the list'
         'maintain:Put nodes under maintenance for a time'
@@ -185,12 +185,12 @@ _awa-agent_node_list() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json|icinga2|nagios:(table json icinga2 nagios)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json|icinga2|nagios:(table json icinga2 nagios)' \
         '*--label=[Only nodes with this label]:K=V: ' \
-        '*--exclude=[No nodes whose name matches, such as test*]:GLOB: ' \
+        '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \
         '*--existing=[Nodes that Icinga or Nagios already has as hosts get only a service]:GLOB: ' \
-        '--domain=[Domain to append to the names of the hosts]:DOMAIN: ' \
-        '--prefix=[Start of the names of the host groups (awa)]:TEXT: ' \
+        '--domain=[Domain to append to the host names]:DOMAIN: ' \
+        '--prefix=[Prefix for host group names (awa)]:TEXT: ' \
         '--host-template=[Your template for the hosts, which names their contacts]:NAME: ' \
         '--service-template=[Your template for the services]:NAME: ' \
         '--replaces=[Installed output of this command]:FILE:_files'
@@ -202,7 +202,7 @@ _awa-agent_node_add() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '--tcp[The node has no agent]' \
         '--ping[The node has no agent]' \
         '--from=[With --tcp or --ping]:K=V: ' \
@@ -218,14 +218,14 @@ _awa-agent_node_import() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '--port=[Ports of servers for which the file names none, such as 22,443 (22)]:PORT: ' \
+        '--port=[Ports for servers that have none in the file, such as 22,443 (22)]:PORT: ' \
         '--ping[Watch the servers by ping, and ignore the ports in the file]' \
         '--from=[Label that agents need to watch the servers]:K=V: ' \
-        '--prune[Remove the nodes that were imported from this source and that it lacks now]' \
+        '--prune[Remove imported nodes that are no longer in this source]' \
         '--source=[Name of this list, if its path and servers don'\''t identify it]:NAME: ' \
         '--skip-invalid[Import the valid servers, and list the skipped lines]' \
         '--show-all[Show every node of a large import, not a sample]' \
-        '(-y --yes)'{-y,--yes}'[Don'\''t ask]' \
+        '(-y --yes)'{-y,--yes}'[Don'\''t ask for confirmation]' \
         '1::FILE:_files'
 }
 
@@ -235,7 +235,7 @@ _awa-agent_node_set() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '--name=[New name]:NAME: ' \
         '--host=[New DNS name or IP address]:HOST:_hosts' \
         '--port=[New port]:PORT: ' \
@@ -253,7 +253,7 @@ _awa-agent_node_remove() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '*--label=[Select nodes by label instead of by name]:K=V: ' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
@@ -264,11 +264,11 @@ _awa-agent_node_maintain() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '*--label=[Select nodes by label instead of by name]:K=V: ' \
         '--for=[How long from now, such as 30m, 2h or 7d]:TIME: ' \
         '--reason=[Reason, shown with the node]:TEXT: ' \
-        '--off[End it now]' \
+        '--off[End the maintenance now]' \
         '--until-online[End the maintenance and notify when the node is back, or after an hour if it never goes offline]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
@@ -300,7 +300,7 @@ _awa-agent_cluster_name() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '1::NAME:( )'
 }
 
@@ -310,9 +310,9 @@ _awa-agent_changes() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
-        '--since=[Only the changes after the one with this id]:N: ' \
-        '(-f --follow)'{-f,--follow}'[Wait for further changes, until interrupted]' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '--since=[Show only the changes after this change number]:N: ' \
+        '(-f --follow)'{-f,--follow}'[Keep showing new changes until interrupted]' \
         '--file=[File with changes that an agent saved (SET_ASIDE)]:FILE:_files'
 }
 
@@ -322,10 +322,10 @@ _awa-agent_events() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
-        '*--node=[Only what happened to the node of this name]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '--since=[Only events since this time]:TIME: ' \
-        '(-f --follow)'{-f,--follow}'[Wait for further events, until interrupted]' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '--since=[Show only events since this time]:TIME: ' \
+        '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \
         '--availability[Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime]'
 }
 
@@ -333,7 +333,7 @@ _awa-agent_notify() {
     local curcontext="$curcontext" state line
     local -A opt_args
     local -a commands=(
-        'test:Send a test message to each URL of notify, and show what came back'
+        'test:Send a test message to each URL of notify, and show the result'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
     )
     _arguments -s -S -C \
@@ -356,7 +356,7 @@ _awa-agent_notify_test() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--config=[Configuration with notify]:FILE:_files'
+        '--config=[Configuration file with notify]:FILE:_files'
 }
 
 _awa-agent_notify_drill() {
@@ -365,7 +365,7 @@ _awa-agent_notify_drill() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '--config=[Configuration with notify]:FILE:_files' \
+        '--config=[Configuration file with notify]:FILE:_files' \
         '1::NODE:( )'
 }
 
@@ -393,7 +393,7 @@ _awa-agent_doctor() {
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--config=[Check only this configuration, before an agent uses it]:FILE:_files' \
-        '--notify[Send a test message through the on_event script and the URLs of notify, and show what came back]'
+        '--notify[Send a test message through the on_event script and the URLs of notify, and show the result]'
 }
 
 _awa-agent_recover() {

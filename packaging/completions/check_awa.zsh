@@ -5,13 +5,13 @@ _check_awa() {
     _arguments -s -S \
         '*'{-H+,--hostname=}'[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-p --port)'{-p+,--port=}'[Port of an agent given without one]:PORT: ' \
-        '(-t --timeout)'{-t+,--timeout=}'[The plugin has ended by then]:SECONDS: ' \
+        '(-t --timeout)'{-t+,--timeout=}'[Maximum run time]:SECONDS: ' \
         '(-k --key-file)'{-k+,--key-file=}'[Check key or cluster key]:FILE:_files' \
         '(-w --warning)'{-w+,--warning=}'[WARNING when the number of offline or mismatched nodes is outside this range, such as 1 or 10%]:RANGE: ' \
         '(-c --critical)'{-c+,--critical=}'[CRITICAL when that number is outside this range]:RANGE: ' \
         '--unreachable-warning=[WARNING for the number of nodes that only other agents reach]:RANGE: ' \
         '--unreachable-critical=[CRITICAL for the same number]:RANGE: ' \
-        '--behind-warning=[WARNING for the largest number of changes that the list of an online node lacks]:RANGE: ' \
+        '--behind-warning=[WARNING for the largest number of changes that an online node is missing]:RANGE: ' \
         '--behind-critical=[CRITICAL for the same number]:RANGE: ' \
         '--skew-warning=[WARNING for the largest clock skew of an online node, in seconds]:RANGE: ' \
         '--skew-critical=[CRITICAL for the same skew]:RANGE: ' \
@@ -24,21 +24,21 @@ _check_awa() {
         '--checks=[Worst state that local checks can cause]:STATE: ' \
         '*--health=[State for an active health code, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
-        '--timeout-state=[State when no agent answers and the time was over for one of them]:STATE:(ok warning critical unknown)' \
-        '*--node=[Only this node, as a host check does it]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '--timeout-state=[State when no agent answers and at least one timed out]:STATE:(ok warning critical unknown)' \
+        '*--node=[Only this node, as in a host check]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
         '*--label=[Only nodes with this label]:KEY=VALUE: ' \
-        '*--exclude=[No nodes whose name matches, such as test*]:GLOB: ' \
+        '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \
         '(-o --output)'{-o+,--output=}'[nagios, table, influx, json or names]:FORMAT:(nagios table influx json names)' \
-        '--perfdata=[cluster, or nodes for the round trip of each node as well, on later lines]:WHICH:(cluster nodes)' \
-        '--problems[Only the nodes that are a problem, in the table and as names]' \
+        '--perfdata=[cluster, or nodes to add each node'\''s round trip on later lines]:WHICH:(cluster nodes)' \
+        '--problems[List only nodes with a problem, in the table and with -o names]' \
         '--sort=[problems, name, rtt or since]:ORDER:(problems name rtt since)' \
         '--color=[Colors in the table]:WHEN:(auto always never)' \
         '--mesh[Also show which agents can'\''t reach which nodes]' \
         '--watch[Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C]' \
         '--wait=[Repeat the check until it is OK, for at most this time, such as 5m or 300]:TIME: ' \
         '*'{-v,--verbose}'[Add the table of all nodes]' \
-        '(-V --version)'{-V,--version}'[Print the version]' \
-        '(-h --help)'{-h,--help}'[Print this]'
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '(-h --help)'{-h,--help}'[Show this help]'
 }
 
 _check_awa "$@"
