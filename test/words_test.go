@@ -1,6 +1,9 @@
 package test
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -160,4 +163,152 @@ func TestWords_log(t *testing.T) {
 			}
 		}
 	}
+}
+
+// stiffPhrases maps phrases that no message may have to their replacements.
+func stiffPhrases() map[string]string {
+	return map[string]string{
+		`\bcannot\b|\bcan not\b`:              "can't",
+		`\b(list|state) (%d|\d+ ·)|· list `:   "change 5",
+		`\bin maintenance`:                    "under maintenance",
+		`\bfolders?\b`:                        "directory",
+		`\blicences?[ .,]`:                    "license",
+		`\bedit(s|ed)? (of )?the list`:        "change",
+		`watches for the first time`:          "started monitoring",
+		`see it either`:                       "confirmed by 3 other agents",
+		`its own calls arrive`:                "it can still connect out",
+		`was added by agent`:                  "joined",
+		`is off the node list`:                "was removed",
+		`going up and down`:                   "keeps going offline",
+		`maintenance of \S+ has ended`:        "is out of maintenance",
+		`has not looked`:                      "hasn't checked",
+		`since this agent watches`:            "no events yet",
+		`so alarms will`:                      "this URL works",
+		`changes of the (node )?list`:         "node list changes",
+		`has another (state|name now)`:        "changed state, or was renamed",
+		`another \w+ than`:                    "a different X from",
+		`has ended by then`:                   "maximum run time",
+		`the time was over`:                   "timed out",
+		`an empty name is none`:               `use "" for no key`,
+		`print this\.`:                        "show this help",
+		`the same, in place`:                  "live view",
+		`form of the answer`:                  "output format",
+		`share of the time`:                   "percentage of the time",
+		`as the agent asked saw`:              "as seen by one agent",
+		`whatever is there`:                   "existing files are kept",
+		`\ba blank in\b`:                      "a space",
+		`minutes at last`:                     "backing off to",
+		`one more can be away`:                "can spare another server",
+		`change the key if they have`:         "replace the key if anyone read it",
+		`exclude each other`:                  "can't be combined",
+		`like that already`:                   "already up to date",
+		`\b(exists|runs) already`:             "already exists, or is already running",
+		`takes no writes`:                     "is not writable",
+		`\bhave (it|the agent) (read|listen)`: "reload, or make it listen",
+		`limit of open files`:                 "open-file limit",
+	}
+}
+
+// TestWords_messages keeps stiff phrases, and second words for one thing, out of the programs' string literals, the help
+// texts, the man pages and the example files.
+func TestWords_messages(t *testing.T) {
+	t.Parallel()
+	exempt := []string{
+		"pkg/awa/released.go", "pkg/awa/why.go", // released programs parse these texts
+		"pkg/report/plain.go", "packaging/handlers/common.sh", // a plugin's output can't have an apostrophe
+	}
+	texts := map[string]string{}
+	for _, file := range tracked(t) {
+		isProgram := !strings.HasPrefix(file, "test/") || strings.HasPrefix(file, "test/demo/")
+		switch {
+		case slices.Contains(exempt, file), strings.HasSuffix(file, "_test.go"), !isProgram:
+		case strings.HasSuffix(file, ".go"):
+			texts[file] = strings.ToLower(literals(t, file))
+		case strings.HasPrefix(file, "packaging/man/"): // generated from the documents and from the other files
+		case strings.HasPrefix(file, "packaging/"), strings.HasSuffix(file, ".html"):
+			texts[file] = strings.ToLower(contentsOf(t, file))
+		}
+	}
+	if len(texts) < 300 {
+		t.Errorf("only %d files were looked at", len(texts))
+	}
+	for pattern, instead := range stiffPhrases() {
+		stiff := regexp.MustCompile(pattern)
+		for file, text := range texts {
+			if found := stiff.FindString(text); found != "" {
+				t.Errorf("%s: “%s”: write %s", file, found, instead)
+			}
+		}
+	}
+}
+
+// TestWords_outputs checks how the golden outputs spell durations and the number of a change.
+func TestWords_outputs(t *testing.T) {
+	t.Parallel()
+	files := 0
+	for _, file := range tracked(t) {
+		if !strings.Contains(file, "testdata/") {
+			continue
+		}
+		files++
+		for _, found := range misspelled(contentsOf(t, file)) {
+			t.Errorf("%s: “%s”: use words.Duration, or write change 5", file, found)
+		}
+	}
+	if files < 300 {
+		t.Errorf("only %d files were looked at", files)
+	}
+}
+
+// misspelled returns the durations in Go's spelling, and the other names for a change, that an output has.
+func misspelled(output string) []string {
+	return misspelling.FindAllString(keptSpelling.ReplaceAllString(output, ""), -1)
+}
+
+var (
+	misspelling = regexp.MustCompile(` \d+[dhm]\d+[hms]\w*|\b(within|after|for|every|than|over)\s+[\d.]+(ms|s|m|h)\b|` +
+		`· list \d+|\bat state \d+`)
+	// keptSpelling matches the values of flags and keys, and NodeStatus.Error, which is part of the protocol.
+	keptSpelling = regexp.MustCompile(`--[a-z-]+ \d\w+|use \w+ to \w+, not \w+|no answer\s+within\s+\d`)
+)
+
+func TestWords_misspelled(t *testing.T) {
+	for output, want := range map[string]bool{
+		"web3 is 2m0s ahead":             true,
+		"did not finish within 2.5s":     true,
+		"3 voters · list 4 · asked web1": true,
+		"web3 is 2 min ahead":            false,
+		"maintain db1 --for 1h30m":       false,
+		"connect: no answer within 1s":   false,
+		"time=0.012s;;;0":                false,
+	} {
+		if got := misspelled(output); (len(got) > 0) != want {
+			t.Errorf("%q: found %q", output, got)
+		}
+	}
+}
+
+// literals returns the constant strings of a Go file, one on each line; see constant.
+func literals(t *testing.T, file string) string {
+	t.Helper()
+	f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", file), nil, 0)
+	testaid.NoError(t, err)
+	var all []string
+	ast.Inspect(f, func(n ast.Node) bool {
+		if e, ok := n.(ast.Expr); ok {
+			if s, ok := constant(e); ok {
+				all = append(all, s)
+			}
+		}
+		return true
+	})
+	return strings.Join(all, "\n")
+}
+
+// contentsOf returns the text of a file of the repository.
+func contentsOf(t *testing.T, file string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("..", file))
+	testaid.NoError(t, err)
+	return string(b)
 }
