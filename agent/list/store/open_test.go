@@ -109,7 +109,7 @@ func TestOpen_refuses(t *testing.T) {
 		}), "no cluster"},
 		"an unreadable index":    {put(bucketMeta, []byte(keyIndex), "-1"), "index"},
 		"an index that is low":   {put(bucketMeta, []byte(keyIndex), "3"), "log index 3"},
-		"decided beyond its end": {put(bucketMeta, []byte(keyProven), `{"of":5,"state":6}`), "up to change 6 and has 5"},
+		"decided beyond its end": {put(bucketMeta, []byte(keyProven), `{"of":5,"state":6}`), "up to change 6, but has 5"},
 		"unreadable voters":      {put(bucketMeta, []byte(keyVoters), "{"), "voters"},
 		"a next id that is low":  {put(bucketMeta, []byte(keyNext), "3"), "next id"},
 		"a next id that is high": {put(bucketMeta, []byte(keyNext), "5"), "next id"},
