@@ -13,7 +13,7 @@ import (
 type initCmd struct {
 	MyHost   string `placeholder:"HOST" xor:"host" help:"${help_set_my_host}"`
 	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
-	ShowJoin bool   `xor:"web,join" help:"Only print the line that other servers join with."`
+	ShowJoin bool   `xor:"web,join" help:"Only print the join command for other servers."`
 	Here     bool   `xor:"host,join" help:"${help_here}"`
 }
 

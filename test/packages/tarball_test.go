@@ -39,7 +39,7 @@ func TestBuild_tarballs(t *testing.T) {
 				listed = append(listed, fields[0]+" "+fields[1]+" "+strings.TrimPrefix(fields[5], name))
 			}
 			want := []string{"drwxr-xr-x 0/0 /", "-rw-r--r-- 0/0 /LICENSE", "-rwxr-xr-x 0/0 /awa-agent",
-				"-rwxr-xr-x 0/0 /check_awa", "-rw-r--r-- 0/0 /third-party-licences"}
+				"-rwxr-xr-x 0/0 /check_awa", "-rw-r--r-- 0/0 /third-party-licenses"}
 			if !slices.Equal(listed, want) {
 				t.Fatalf("it has %q, want %q", listed, want)
 			}

@@ -19,6 +19,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -35,13 +36,13 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) e
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
-			_, err = fmt.Fprintf(s.Out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n"+
+			_, err = fmt.Fprintf(s.Out, "systemd isn't running here, so start the agent yourself: awa-agent run --config %s\n"+
 				"To try it out in the background instead, with its files in this directory: %s\n%s\n",
 				command.Quote(s.ConfigFile), conf.StartHere(), next)
 			return err
 		}
 		if awaitsPage {
-			next = "No systemd runs here, so restart the agent yourself to open the page.\n" + next
+			next = "systemd isn't running here, so restart the agent yourself to open the page.\n" + next
 		}
 	}
 	err := s.awaitOnline(ctx, changed || awaitsPage, addr)
@@ -68,7 +69,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 		case started:
 			fmt.Fprintln(s.Out, "Started the service: awa-agent")
 		default:
-			fmt.Fprintln(s.Out, "The service runs already: awa-agent")
+			fmt.Fprintln(s.Out, "The service is already running: awa-agent")
 		}
 	}
 	var last error
@@ -81,7 +82,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 			return nil
 		}
 		if pauses.Wait(ctx) != nil { // err may only say that the time is up
-			return fmt.Errorf("%s isn't online after %s: %w", s.host, upWithin, cmp.Or(last, err))
+			return fmt.Errorf("%s isn't online after %s: %w", s.host, words.Duration(upWithin), cmp.Or(last, err))
 		}
 		last = err
 		if !printed && time.Since(began) > quietFor {

@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // This file has the words of the conditions that a replica finds. They are read on a phone as well as on the server, so
@@ -29,7 +30,7 @@ func (r *Replica) notRegistered(err error) awa.Condition {
 // wasRemoved is the condition of an agent whose node somebody has removed. by and at may be "".
 func wasRemoved(want awa.Node, by, at string) awa.Condition {
 	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
-		cmp.Or(at, "a time that is not known"))
+		cmp.Or(at, "an unknown time"))
 	do := fmt.Sprintf("stop the agent, or run `awa-agent node add %s %s %s`", want.Name, want.Host, want.Port)
 	return awa.NewCondition(awa.Unlisted, want.Name, detail, do)
 }
@@ -51,7 +52,7 @@ func listedElsewhere(entry, want awa.Node) awa.Condition {
 // awaitsMove is the condition of an agent that may not register its new address yet.
 func (r *Replica) awaitsMove(entry awa.Node) awa.Condition {
 	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node),
-		fmt.Sprintf("wait: it moves after the old address has been silent for %v", r.cfg.Timing.Move))
+		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.Move)))
 }
 
 func otherAddress(entry, want awa.Node) string {
@@ -63,7 +64,7 @@ func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
 	at := r.cfg.Node.Addr()
 	detail := fmt.Sprintf("the agent at %s has the name of node %s, which is silent at %s", at, entry.Name, entry.Addr())
 	do := fmt.Sprintf("wait: it replaces the node after %v. To do that now, start it with --take-over, or run "+
-		"`awa-agent node remove %s`", r.cfg.Timing.Vacate, entry.Name)
+		"`awa-agent node remove %s`", words.Duration(r.cfg.Timing.Vacate), entry.Name)
 	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
 }
 
@@ -99,7 +100,7 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 	case namesake.UID != "":
 		detail = fmt.Sprintf("%s has the name of node %s, which is silent at %s", who, namesake.Name, namesake.Addr())
 		do = fmt.Sprintf("wait: it replaces the node after %v. To do that now, run `awa-agent node remove %s`",
-			r.cfg.Timing.Vacate, namesake.Name)
+			words.Duration(r.cfg.Timing.Vacate), namesake.Name)
 	case namesake.Name != "": // its node was added before
 		detail = who + " has not registered as node " + namesake.Name + " yet"
 		do = "see why in the log of " + name
@@ -119,7 +120,7 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 	name := cmp.Or(l.addr, "the agent "+l.uid)
 	switch code := r.compareLists(l); code {
 	case awa.OtherHistory:
-		detail := fmt.Sprintf("%s uses another copy of the node list (%s instead of %s)", name, l.history,
+		detail := fmt.Sprintf("%s uses a different copy of the node list (%s instead of %s)", name, l.history,
 			r.list.Meta().History)
 		return awa.NewCondition(code, "", detail, r.historyAdvice(l.history))
 	case awa.OtherCluster:
@@ -162,7 +163,7 @@ func (r *Replica) oldList(newer peerList, err error) awa.Condition {
 	if n, listed := r.list.Agent(newer.uid); listed {
 		other = n.Name
 	}
-	detail := fmt.Sprintf("%s decides no changes until it has the newer node list of %s", name, other)
+	detail := fmt.Sprintf("%s accepts no changes until it has the newer node list of %s", name, other)
 	if err != nil {
 		detail += fmt.Sprintf(" (%v)", err)
 	}
