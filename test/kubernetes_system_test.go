@@ -111,21 +111,21 @@ func TestKubernetes(t *testing.T) {
 
 	for _, mode := range []os.FileMode{0o444, 0o460} {
 		secret.update(key, podFSGroup, mode)
-		wantText(t, run("check_awa"), "other users may read it", "exit 3$")
+		wantText(t, run("check_awa"), "other users can read it", "exit 3$")
 		wantText(t, run("awa-agent doctor"), "Other users can read the key file")
 	}
 	secret.update(key, foreignGroup, 0o440)
 	wantText(t, run("check_awa"), "permission denied", "exit 3$")
 	asRoot := inPod("awa-agent node list")
 	asRoot.SysProcAttr = nil
-	wantText(t, outputOf(t, asRoot), "other users may read it")
+	wantText(t, outputOf(t, asRoot), "other users can read it")
 
 	// The same directory is not safe if the pod can write to it, or if it is not the kubelet's.
 	secret.update(key, podFSGroup, 0o440)
 	must(t, "mount", "-o", "remount,bind,rw", "/etc/config")
-	wantText(t, run("awa-agent run"), "other users may change /etc/config ", "exit 2$")
+	wantText(t, run("awa-agent run"), "other users can change /etc/config ", "exit 2$")
 	must(t, "mount", "-o", "remount,bind,ro", "/etc/config")
 	must(t, "cp", "--remove-destination", configMap.source+"/..data/agent.json", configMap.source)
 	must(t, "rm", configMap.source+"/..data")
-	wantText(t, run("awa-agent run"), "other users may change /etc/config ", "exit 2$")
+	wantText(t, run("awa-agent run"), "other users can change /etc/config ", "exit 2$")
 }

@@ -67,8 +67,8 @@ func TestRoutes_labelAndExceptLabel(t *testing.T) {
 		}
 	}
 	for entry, want := range map[string]string{
-		`"except_label": "prod"`:                          "has a wrong label",
-		`"except_label": []`:                              "has a wrong label",
+		`"except_label": "prod"`:                          "has an invalid label",
+		`"except_label": []`:                              "has an invalid label",
 		`"except_label": ["env=a", "env=b"]`:              "has two values for the label env in except_label",
 		`"except_label": "env=prod", "label": "env=prod"`: "covers no node",
 	} {
