@@ -148,7 +148,10 @@ func answering(status int, body string, header ...string) http.HandlerFunc {
 	}
 }
 
-func neverAnswering(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+func neverAnswering(_ http.ResponseWriter, r *http.Request) {
+	<-r.Context().Done()
+	panic(http.ErrAbortHandler) // returning would send 200, which a client that is closing can still read
+}
 
 func mustParse(t *testing.T, address string) URL {
 	t.Helper()
