@@ -111,7 +111,7 @@ func TestDocuments_libraries(t *testing.T) {
 	}
 	for _, found := range direct {
 		if module := string(found[1]); !strings.Contains(string(page), path.Base(module)+"](") {
-			t.Errorf("docs/ARCHITECTURE.md says nothing of %s: add it under Libraries, with its reason and licence", module)
+			t.Errorf("docs/ARCHITECTURE.md says nothing of %s: add it under Libraries, with its reason and license", module)
 		}
 	}
 }
