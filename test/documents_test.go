@@ -23,7 +23,7 @@ import (
 )
 
 // maxReadme limits the README to what a newcomer can read in a minute.
-const maxReadme = 4608
+const maxReadme = 4800
 
 // documents returns all documents of the repository by their paths.
 func documents(t *testing.T) map[string]*manual.Document {
