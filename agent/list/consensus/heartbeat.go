@@ -105,8 +105,5 @@ func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress,
 	})
 	defer late.Stop()
 	first := <-answers
-	if first.err != nil {
-		t.noteTrouble()
-	}
 	return first.resp, first.err
 }

@@ -58,7 +58,7 @@ func TestHeartbeat_quickerAfterTrouble(t *testing.T) {
 		c.agents[1].DropStreams()
 		c.tick()
 		if requests, _ := c.countRequests(5); requests < 2*5 {
-			t.Errorf("after a failed heartbeat, two voters get %.1f requests a second, want at least 10", requests)
+			t.Errorf("after a failed request, two voters get %.1f requests a second, want at least 10", requests)
 		}
 		c.countRequests(calmAfter)
 		if requests, _ := c.countRequests(20); requests > 2*3.6 {

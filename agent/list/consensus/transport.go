@@ -86,6 +86,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		} else {
 			err = t.NetworkTransport.AppendEntries(id, target, req, resp)
 		}
+		if err != nil {
+			t.noteTrouble()
+		}
 		if err == nil && resp.Term > req.Term {
 			// Raft steps down without taking the term, and asks no nonvoter for a vote. A nonvoter with a
 			// later term would depose one leader after the other.
