@@ -96,9 +96,32 @@ func (n *network) kill(host int, stop func()) {
 		n.wakeDialers()
 	}
 	dies(true)
-	n.drop(func(c *conn) bool { return c.from == host || c.to == host })
+	// The kernel would still deliver the agent's last requests. Read late, they would show it alive after its death.
+	farEnds := n.farEnds(host)
+	n.drop(func(c *conn) bool { return c.from == host || c.to == host || farEnds[endsOf(c)] })
 	stop()
 	dies(false)
+}
+
+// ends identifies one end of a connection.
+type ends struct{ local, remote string }
+
+func endsOf(c net.Conn) ends {
+	return ends{local: c.LocalAddr().String(), remote: c.RemoteAddr().String()}
+}
+
+// farEnds returns the other ends of an agent's outgoing connections.
+func (n *network) farEnds(host int) map[ends]bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := map[ends]bool{}
+	for c := range n.conns {
+		if c.from == host && c.to != host {
+			near := endsOf(c)
+			all[ends{local: near.remote, remote: near.local}] = true
+		}
+	}
+	return all
 }
 
 // cut partitions some agents from all others, including those in other cuts.
