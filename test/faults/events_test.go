@@ -37,7 +37,7 @@ func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	return lines
 }
 
-// TestEvents cuts a path, then flaps a link for a minute: 5 s up, 5 s down. Each agent must record
+// TestEvents cuts a path, then flaps a link six times. Each agent must record
 // what it saw, and each event is notified once.
 func TestEvents(t *testing.T) {
 	t.Parallel()
@@ -94,9 +94,26 @@ func TestEvents(t *testing.T) {
 	})
 
 	mark(flapping)
+	awaitChanges := func(count int) {
+		t.Helper()
+		testaid.Await(t, waitMost, func() error {
+			for _, a := range c.agents[:4] {
+				if lines := since(a, flapping); len(lines) < count {
+					return fmt.Errorf("%s says of %s: %q, want %d changes", a.name, flapping, lines, count)
+				}
+			}
+			return nil
+		})
+	}
+	for outage := range 3 { // at a fixed rate, agents whose sweeps are in phase with the link would miss changes
+		c.n(5).host.cutOff()
+		awaitChanges(2*outage + 1)
+		c.n(5).host.clearFirewall()
+		awaitChanges(2*outage + 2)
+	}
 	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
-	for range 6 {
+	for range 3 { // no agent records these
 		c.n(5).host.cutOff()
 		<-tick.C
 		c.n(5).host.clearFirewall()
@@ -118,7 +135,7 @@ func TestEvents(t *testing.T) {
 			}
 		}
 	}
-	if flap < 3 { // an agent whose sweeps are in phase with the link sees fewer changes
+	if flap < 4 {
 		t.Errorf("%d of 4 agents say that %s is flapping", flap, flapping)
 	}
 	files, err := filepath.Glob(runs + "/[0-9]*")
