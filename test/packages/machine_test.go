@@ -42,25 +42,6 @@ type machine struct {
 	screen bytes.Buffer
 }
 
-// copyTree returns the test's own copy of a minimal Debian.
-func copyTree(t *testing.T, name string) string {
-	t.Helper()
-	dir := filepath.Join(t.TempDir(), name)
-	must(t, "cp", "-a", theStage.tree, dir)
-	return dir
-}
-
-// treeWith is like copyTree, with extra Debian packages from this machine's mirror.
-func treeWith(t *testing.T, name string, packages ...string) string {
-	t.Helper()
-	tree := copyTree(t, name)
-	must(t, "systemd-nspawn", "--quiet", "--pipe", "--register=no", "--keep-unit", "--suppress-sync=yes",
-		"--directory="+tree, "sh", "-c",
-		"apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "+
-			strings.Join(packages, " "))
-	return tree
-}
-
 // boot starts a minimal Debian, see bootTree.
 func boot(t *testing.T, name string, beside *machine) *machine {
 	t.Helper()

@@ -4,7 +4,7 @@
 // container, rpm, lintian and rpmlint.
 //
 // It needs root and the programs that `make package-test` installs. It works in a temporary
-// directory, and changes nothing else on the machine.
+// directory, and keeps the Debian systems that it installs in the user's cache directory.
 package packages
 
 import (
@@ -85,9 +85,12 @@ func skipReason() string {
 // prepare builds the packages in two differently named directories, and bootstraps a minimal Debian
 // in parallel.
 func prepare(dir string) (stage, error) {
-	s := stage{dir: dir, tree: filepath.Join(dir, "debian"), newer: filepath.Join(dir, "newer")}
+	s := stage{dir: dir, newer: filepath.Join(dir, "newer")}
 	var group errgroup.Group
-	group.Go(func() error { return bootstrap(s.tree) })
+	group.Go(func() (err error) {
+		s.tree, err = minimalDebian(dir)
+		return err
+	})
 	group.Go(func() error {
 		var err error
 		if !testaid.Release() {
@@ -104,29 +107,8 @@ func prepare(dir string) (stage, error) {
 		s.newer = built
 		return err
 	})
-	return s, group.Wait()
-}
-
-// bootstrap installs a minimal Debian from this machine's mirror, including Debian's default firewall.
-func bootstrap(tree string) error {
-	targets, err := command("", "apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages")
-	if err != nil {
-		return err
-	}
-	release, err := command("", "sh", "-c", ". /etc/os-release && echo $VERSION_CODENAME")
-	if err != nil {
-		return err
-	}
-	for line := range strings.Lines(targets) {
-		mirror, codename, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if codename == strings.TrimSpace(release) {
-			// The machines have no network, so they need what the package recommends from the start.
-			const include = "--include=systemd,systemd-sysv,dbus,nftables,ca-certificates"
-			_, err := command("", "debootstrap", "--variant=minbase", include, codename, tree, mirror)
-			return err
-		}
-	}
-	return fmt.Errorf("apt names no mirror for %q:\n%s", release, targets)
+	err := group.Wait()
+	return s, err
 }
 
 // build copies the source into a directory under the given umask, and runs a make target there.
