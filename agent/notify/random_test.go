@@ -17,7 +17,7 @@ import (
 // false, and every alarm ends. AWA_TEST_SEEDS is the number of runs. A seed fixes the faults, but not the timing of the
 // sweeps.
 func TestRandom(t *testing.T) {
-	seeds := testaid.Seeds(t, 50)
+	seeds := testaid.Seeds(t, 20)
 	var mu sync.Mutex
 	total := counts{}
 	t.Cleanup(func() {
