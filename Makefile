@@ -15,7 +15,7 @@ export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
 RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
-.PHONY: help demo build install uninstall test long-test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
+.PHONY: help demo build install uninstall test cluster-test long-test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
 	quiet-test loss-test tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
 
 help: ## This list.
@@ -58,28 +58,29 @@ uninstall: ## Remove what make install copied.
 # slowest packages. go vet is left to make lint. GOGC speeds up the compiler.
 GO_TEST = GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8
 
-# On a new machine, compiling takes most of make test. So it leaves agent/daemon and these tests to make long-test: those
-# of whole clusters, and those that need seconds of processor time. The HEAVY ones are too slow for the race detector.
+# On a new machine, compiling takes most of make test. So it leaves these packages to make cluster-test, and the tests that
+# need seconds of processor time to make long-test. The HEAVY ones are also too slow for the race detector.
+CLUSTERS = ./agent/daemon ./test/support/awatest
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
-CLUSTERS = TestLab_.*|TestPromise_.*|TestRun_lossyNode.*|TestDoctor_majority|TestFIPS
-RANDOM = TestRandom|TestAssigned_random|TestSimulation.*|TestConfirm_periodicPatternsSettle
+SIMULATED = TestLab_.*|TestRun_lossyNode.*|TestRandom|TestAssigned_random|TestSimulation.*|TestConfirm_periodicPatternsSettle
 EXHAUSTIVE = TestOpen_damaged_pages|TestAdvice_commandsParse|TestAnsible_LimitsItsWork|TestClient_bounds_bytes|TestStart_refused
-SLOW = $(HEAVY)|$(CLUSTERS)|$(RANDOM)|$(EXHAUSTIVE)
-TESTED = ./test ./test/causes $(shell $(GO) list ./agent/... | grep -v /daemon$$) ./check ./packaging/... ./pkg/... ./test/support/...
+SLOW = $(HEAVY)|$(SIMULATED)|$(EXHAUSTIVE)
+PACKAGES_IN = $(filter-out $(CLUSTERS),$(patsubst are-we-alive/%,./%,$(shell $(GO) list $(1))))
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
-	@$(GO_TEST) -skip '^($(SLOW))$$' $(TESTED)
-	@echo "== All quick tests passed. Before a commit: make long-test lint race. For all targets: make help"
+	@$(GO_TEST) -skip '^($(SLOW))$$' ./test ./test/causes $(call PACKAGES_IN,./agent/... ./check ./packaging/... ./pkg/... ./test/support/...)
+	@echo "== All quick tests passed. Before a commit: make cluster-test long-test lint race. For all targets: make help"
 
-long-test: ## The tests of whole clusters, and others that are too slow for make test.
-	$(GO_TEST) ./agent/daemon & daemon=$$!; \
-		$(GO_TEST) -run '^($(SLOW))$$' $(call HAVING,$(SLOW)); others=$$?; \
-		wait $$daemon && exit $$others
+cluster-test: ## Clusters of whole agents in one process.
+	$(GO_TEST) $(CLUSTERS)
 
-# The packages that have one of the given tests, apart from agent/daemon and those behind a build tag.
-HAVING = $(addprefix ./,$(filter-out agent/daemon/,$(sort $(dir $(shell \
-	grep -rlE --include '*_test.go' '^func ($(1))\W' agent check pkg test | xargs grep -L '^//go:build system')))))
+# The directories that have one of the SLOW tests outside of a build tag.
+WITH_SLOW = $(addprefix ./,$(sort $(dir $(shell \
+	grep -rlE --include '*_test.go' '^func ($(SLOW))\W' agent check pkg test | xargs grep -L '^//go:build'))))
+
+long-test: ## Tests on a simulated clock, and others that are too slow for make test.
+	$(GO_TEST) -run '^($(SLOW))$$' $(call PACKAGES_IN,$(WITH_SLOW))
 
 # The race detector makes a cluster ten times as busy, so each process runs one at a time. GORACE turns off the
 # one-second wait for remaining goroutines at exit.
@@ -95,7 +96,7 @@ RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 # Packages with long cluster tests or network namespace tests behind the "system" build tag.
 LONG = test/support/awatest agent/daemon agent/probe/echo agent/list/replica
 
-# The tests in the given directories that make test and make long-test run: those without the "system" build tag.
+# The tests in the given directories that make test and make cluster-test run: those without the "system" build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
 	xargs sed -n 's/^func \(Test[A-Za-z_]*\)(t \*testing.T) {/\1/p' | paste -s -d '|')
 
