@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,6 +82,7 @@ func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (
 func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role awa.Role,
 	do request[T]) (none T, err error) {
 	var failed []string
+	lacksKey := false
 	for _, addr := range found.Agents {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
 		answer, err := do(bounded, c, addr)
@@ -91,6 +93,8 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 			return none, interrupted(role, err)
 		case !unreached:
 			return answer, err
+		case found.KeyFile == nil && awa.CauseOf(err) == awa.CauseCallerKeyless:
+			lacksKey = true
 		case len(found.Agents) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 		case found.Here && system.HerePID() == 0:
@@ -104,8 +108,21 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 				addr, err)
 		}
 	}
+	if lacksKey {
+		return none, missingKey(conf.CheckKeyFiles())
+	}
 	return none, fmt.Errorf("can't reach any of the agents: %s: are they running, and are their addresses right?",
 		strings.Join(failed, ", "))
+}
+
+// missingKey returns the error for a command that found no key for its role, although the agents require one.
+func missingKey(checkKeyFiles []string) error {
+	if slices.ContainsFunc(checkKeyFiles, system.Exists) {
+		return errors.New("this server has only a check key, which can't change the node list: run the command on a " +
+			"server of the cluster")
+	}
+	return errors.New("this server has no key, and the agents require one: run the command on a server of the cluster, " +
+		"or name a key file with --key-file")
 }
 
 // read is like ask, for requests that need only the check role and have no result.
