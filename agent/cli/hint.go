@@ -32,10 +32,10 @@ var synonyms = []synonym{
 	{words: "ls ps nodes members hosts peers show get inspect", command: "awa-agent node list"},
 	{words: "create register", command: "awa-agent node add"},
 	{words: "update edit rename label tags", command: "awa-agent node set"},
-	{words: "rm del delete deregister leave force-leave", command: "awa-agent node remove"},
+	{words: "rm del delete deregister unregister leave force-leave", command: "awa-agent node remove"},
 	{words: "maintenance silence mute downtime drain", command: "awa-agent node maintain"},
 	{words: "keygen generate create", command: "awa-agent key new"},
-	{words: "agent serve server daemon", command: "awa-agent run"},
+	{words: "agent serve server daemon deamon", command: "awa-agent run"},
 	{words: "setup install bootstrap", command: "awa-agent init"},
 	{words: "validate configtest config debug diagnose", command: "awa-agent doctor"},
 	{words: "snapshot save export dump", purpose: "see how to save the node list", command: "awa-agent backup --help"},
@@ -45,6 +45,7 @@ var synonyms = []synonym{
 	{words: "restart", purpose: "restart the agent", verb: system.Restart},
 	{words: "reload", purpose: "reload the agent", verb: system.Reload},
 	{words: "logs log monitor", purpose: "read the agent's log", verb: system.ShowLog},
+	{words: "uninstall deinstall purge clean cleanup teardown", verb: system.Remove},
 }
 
 // hint is the answer to a word that is not a command. Nothing runs its command.
@@ -173,6 +174,11 @@ func guess(word string, meanings []synonym) (synonym, bool) {
 	if i := slices.IndexFunc(known, func(w string) bool { return strings.HasPrefix(w, word) }); i >= 0 {
 		return byWord[known[i]], true
 	}
+	for _, negation := range []string{"un", "de"} { // unmute is two typos from its opposite
+		if strings.HasPrefix(word, negation) {
+			known = slices.DeleteFunc(known, func(w string) bool { return !strings.HasPrefix(w, negation) })
+		}
+	}
 	m, ok := byWord[conf.NearestWithin(word, known, min(maxTypos, len(word)/minGuess))]
 	return m, ok
 }
@@ -206,20 +212,35 @@ type setUp struct {
 	service    bool
 	configured bool // there is a configuration
 	root       bool // this user is root
+
+	removePackage string // see system.RemovePackage
 }
 
 func thisSetUp() setUp {
 	path, _, _ := conf.ReadAgent("") // the path is set even if the file is broken
-	return setUp{here: conf.IsHere(path), service: system.HasService(), configured: path != "", root: os.Geteuid() == 0}
+	return setUp{
+		here:          conf.IsHere(path),
+		service:       system.HasService(),
+		configured:    path != "",
+		root:          os.Geteuid() == 0,
+		removePackage: system.RemovePackage(),
+	}
+}
+
+// sudo returns what this user types before a command that needs root.
+func (s setUp) sudo() string {
+	if s.root {
+		return ""
+	}
+	return "sudo "
 }
 
 // control returns the purpose and the command of a hint about the agent's process.
 func control(meant synonym, s setUp) (purpose, command string) {
-	sudo := "sudo "
-	if s.root {
-		sudo = ""
-	}
+	sudo := s.sudo()
 	switch {
+	case meant.verb == system.Remove:
+		return removal(s)
 	case s.here && system.HereCommand(meant.verb) == "":
 		return "The agent of this directory isn't running", ""
 	case s.here:
@@ -235,4 +256,23 @@ func control(meant synonym, s setUp) (purpose, command string) {
 	}
 	return "No service runs an agent on this server, and this directory has none. " +
 		"awa-agent run logs to standard error, stops at SIGTERM and reloads at SIGHUP", ""
+}
+
+// removal is like control, for removing the agent. A node that stays on the list would raise an alarm.
+func removal(s setUp) (purpose, command string) {
+	const here = "delete the agent of this directory with its node list"
+	const leave = "first run awa-agent node remove NAME on another server. Then"
+	stopHere := system.HereCommand(system.Stop)
+	switch {
+	case s.here && stopHere != "":
+		return here + ", first stop it with " + stopHere + ". Then", conf.RemoveHere
+	case s.here:
+		return here, conf.RemoveHere
+	case s.removePackage != "":
+		return "remove the package from this server, " + leave, s.sudo() + s.removePackage
+	case s.service:
+		return "turn off the agent of this server, " + leave, s.sudo() + "systemctl disable --now awa-agent"
+	}
+	return "No package or service has an agent on this server, and this directory has none. To remove the programs, " +
+		"stop any awa-agent run, then delete awa-agent and check_awa", ""
 }

@@ -103,10 +103,36 @@ func TestControl(t *testing.T) {
 		{system.Restart, setUp{here: true, service: true}, "awa-agent init --here"},
 		{system.Stop, setUp{here: true, service: true}, ""},
 		{system.ShowLog, setUp{here: true, service: true}, "tail -n 20 awa-data/agent.log"},
+		{system.Remove, setUp{here: true, removePackage: "apt purge are-we-alive"}, "rm -r cluster_info.json awa-data"},
+		{system.Remove, setUp{service: true, removePackage: "apt purge are-we-alive"}, "sudo apt purge are-we-alive"},
+		{system.Remove, setUp{service: true, root: true}, "systemctl disable --now awa-agent"},
+		{system.Remove, setUp{configured: true}, ""},
 	}
 	for _, test := range tests {
 		if _, got := control(synonym{verb: test.verb}, test.setUp); got != test.want {
 			t.Errorf("%s with %+v: got %q, want %q", test.verb, test.setUp, got, test.want)
+		}
+	}
+}
+
+// A word with un or de in front is never taken for a typo of the word itself.
+func TestGuess_noOpposites(t *testing.T) {
+	root := newParser().Model.Node
+	meanings := meaningsIn(root, root)
+	for _, meaning := range meanings {
+		for word := range strings.FieldsSeq(meaning.words) {
+			plain, _ := guess(word, meanings)
+			for _, negated := range []string{"un" + word, "de" + word} {
+				isNegatedTwice := word[:min(2, len(word))] == negated[:2]
+				if got, ok := guess(negated, meanings); ok && got == plain && !isNegatedTwice {
+					t.Errorf("%s is taken for %s", negated, word)
+				}
+			}
+		}
+	}
+	for _, word := range []string{"uninstall", "unistall", "purge", "clean"} {
+		if got, _ := guess(word, meanings); got.verb != system.Remove {
+			t.Errorf("%s is taken for %+v", word, got)
 		}
 	}
 }

@@ -21,6 +21,9 @@ const (
 // ShowHereLog is the command that shows the end of HereLogFile.
 const ShowHereLog = "tail -n 20 " + HereLogFile
 
+// RemoveHere is the command that deletes all files of a stopped agent of the working directory.
+const RemoveHere = "rm -r " + awa.ConfigName + " " + HereDir
+
 // IsHere reports whether configFile is the configuration that awa-agent init --here wrote in the working directory. It
 // doesn't read the file, so that a mistake in it never sends a command to another agent of this server.
 func IsHere(configFile string) bool {

@@ -232,8 +232,9 @@ Commands find this agent only while you are in this directory.
   See them:        %s
   Stop it:         %s
   Start it again:  %s
+  Remove it:       stop it, then %s
 %s`, text, conf.Program("awa-agent"), conf.Program("check_awa"), system.HereCommand(system.Stop), conf.StartHere(),
-		describePath())
+		conf.RemoveHere, describePath())
 	return err
 }
 

@@ -53,6 +53,7 @@ const (
 	Restart Verb = "restart"
 	Reload  Verb = "reload"
 	ShowLog Verb = "log"
+	Remove  Verb = "remove"
 )
 
 // HereCommand returns the command that does verb with the agent of the working directory. An agent that isn't running
@@ -62,6 +63,8 @@ func HereCommand(verb Verb) string {
 	switch {
 	case verb == ShowLog:
 		return conf.ShowHereLog
+	case verb == Remove:
+		return conf.RemoveHere
 	case verb == Stop && pid == 0:
 		return ""
 	case verb == Start || pid == 0:

@@ -23,6 +23,17 @@ func HasService() bool {
 	})
 }
 
+// RemovePackage returns the command that removes the installed package, or "" if no package has installed the agent.
+func RemovePackage() string {
+	switch {
+	case Exists("/var/lib/dpkg/info/are-we-alive.list"):
+		return "apt purge are-we-alive"
+	case Exists("/usr/bin/dnf") && Exists("/usr/lib/systemd/system/awa-agent.service"):
+		return "dnf remove are-we-alive"
+	}
+	return ""
+}
+
 // Exists reports whether this user can see a file at path.
 func Exists(path string) bool {
 	_, err := os.Stat(path)
