@@ -131,7 +131,22 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	}
 	warnOfMySQLPort(std, m.node)
 	c.From.warn(ctx, c.askFlags, std, m.node)
-	return c.print(std, m, locationText(m.node))
+	if err := c.print(std, m, locationText(m.node)); err != nil {
+		return err
+	}
+	if !hasNoAgent && m.change > 0 && c.Output != "json" {
+		explainAgentNode(std, m.node)
+	}
+	return nil
+}
+
+// explainAgentNode says how to watch a new node that will never have an agent. It prints to standard error, because
+// scripts read the answer of node add.
+func explainAgentNode(std streams, n awa.Node) {
+	set := advised("awa-agent node set " + n.Name)
+	printf(std.err, "%s is expected to run an agent, and is offline without one. If it has none, watch it\n"+
+		"  by a port:  %s --tcp --port %s\n"+
+		"  or by ping: %[2]s --ping\n", n.Name, set, defaultTCPPort)
 }
 
 // fields returns the fields of the edit that adds the node.
