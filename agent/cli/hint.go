@@ -78,8 +78,12 @@ func withHint(err error, root *kong.Node, args []string) error {
 // hintFor returns the hint for a command line, and whether it has an unknown word whose meaning can be guessed.
 func hintFor(root *kong.Node, args []string) (hint, bool) {
 	group, known := descend(root, args)
-	if known == len(args) || group.Leaf() {
+	if known == len(args) {
 		return hint{}, false
+	}
+	meanings := meaningsIn(group, root)
+	if group.Leaf() {
+		return hintForNodes(strings.Join(args[:known+1], " "), group.FullPath(), args[known:], meanings)
 	}
 	word := strings.ToLower(args[known])
 	rest := args[known+1:]
@@ -89,7 +93,7 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 		h.command = helpCommand(group, rest)
 		return h, true
 	}
-	meant, ok := guess(word, meaningsIn(group, root))
+	meant, ok := guess(word, meanings)
 	if !ok || !meant.fits(group) {
 		return hint{}, false
 	}
@@ -97,12 +101,37 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 		h.purpose, h.command = control(meant, thisSetUp())
 		return h, true
 	}
+	if forNodes, ok := hintForNodes(h.typed, meant.command, rest, meanings); ok {
+		return forNodes, true
+	}
 	h.purpose = meant.purpose
 	h.command = meant.command
 	if h.purpose == "" {
 		h.command = withArguments(meant.command, rest)
 	}
 	return h, true
+}
+
+// hintForNodes returns the hint for a command that shows all nodes, and whether args begin with names of nodes. A word
+// that has a meaning, as in show nodes, is not a name.
+func hintForNodes(typed, command string, args []string, meanings []synonym) (hint, bool) {
+	if command != "check_awa" && command != "awa-agent node list" {
+		return hint{}, false
+	}
+	var names []string
+	for _, arg := range args {
+		hasArg := func(m synonym) bool { return slices.Contains(strings.Fields(m.words), arg) }
+		if slices.ContainsFunc(meanings, hasArg) || awa.CheckName(arg) != nil || setup.IsToken(arg) {
+			break
+		}
+		names = append(names, arg)
+	}
+	h := hint{
+		typed:   typed,
+		purpose: "see " + strings.Join(names, ", "),
+		command: "check_awa --node " + strings.Join(names, " --node "),
+	}
+	return h, len(names) > 0
 }
 
 // descend returns the command that the first words name, and the number of those words.
@@ -190,6 +219,9 @@ func withArguments(command string, rest []string) string {
 	hasSecret := slices.ContainsFunc(rest, func(arg string) bool { return setup.IsToken(arg) || strings.Contains(arg, "://") })
 	// The parser lets these two pass without nodes, because --label can select them.
 	lacksNodes := len(rest) == 0 && slices.Contains([]string{"remove", "maintain"}, words[len(words)-1])
+	if command == "awa-agent node maintain" {
+		rest = withDuration(rest)
+	}
 	if hasSecret || lacksNodes || !isCommandLine(append(words, rest...)) {
 		return command + " --help"
 	}

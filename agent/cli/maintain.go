@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
@@ -82,10 +85,32 @@ func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
 		return "", errors.New("--reason and --off can't be combined: leave out --reason")
 	case c.Off:
 		return "", nil
+	case c.For == 0 && slices.ContainsFunc(c.Name, isDuration):
+		return "", errors.New("the duration needs its flag: write --for " + c.Name[slices.IndexFunc(c.Name, isDuration)])
 	case c.For == 0:
 		return "", errors.New("the duration is missing: give --for, such as --for 2h, --until-online, or --off")
 	case c.For < time.Second || c.For > maxMaintenance:
 		return "", errors.New("--for must be 1s to 8784h, a year")
 	}
 	return now.Add(c.For + time.Second - 1).UTC().Format(time.RFC3339), nil
+}
+
+// isDuration reports whether word is a value for --for.
+func isDuration(word string) bool {
+	d, err := time.ParseDuration(word)
+	days, isDays := config.WholeDays(word)
+	return (err == nil && d > 0) || (isDays && days > 0)
+}
+
+// withDuration returns the arguments of node maintain with --for, unless they say when the maintenance ends.
+func withDuration(args []string) []string {
+	for _, arg := range args {
+		if flag, _, _ := strings.Cut(arg, "="); flag == "--for" || flag == "--off" || flag == "--until-online" {
+			return args
+		}
+	}
+	if i := slices.IndexFunc(args, isDuration); i > 0 && !strings.HasPrefix(args[i-1], "-") {
+		return slices.Insert(slices.Clone(args), i, "--for")
+	}
+	return slices.Concat(args, []string{"--for", "2h"})
 }
