@@ -72,7 +72,36 @@ func withHint(err error, root *kong.Node, args []string) error {
 	if h, ok := hintFor(root, args); ok {
 		return h
 	}
-	return fmt.Errorf("%w (see awa-agent --help)", err)
+	command, known := descend(root, args)
+	if flag := flagWithoutValue(command, args[known:]); flag != nil {
+		err = fmt.Errorf("--%s needs a value: write --%[1]s=%s", flag.Name, placeholderOf(flag))
+	}
+	return fmt.Errorf("%w (see %s)", err, helpCommand(root, args))
+}
+
+// flagWithoutValue returns the first flag of command in args that needs a value and has none, or nil.
+func flagWithoutValue(command *kong.Node, args []string) *kong.Flag {
+	for i, arg := range args {
+		if arg == "--" {
+			break
+		}
+		hasValue := i+1 < len(args) && (args[i+1] == stdioName || !strings.HasPrefix(args[i+1], "-"))
+		for _, flag := range command.Flags {
+			isNamed := arg == "--"+flag.Name || arg == "-"+string(flag.Short)
+			if isNamed && !hasValue && !flag.IsBool() {
+				return flag
+			}
+		}
+	}
+	return nil
+}
+
+// placeholderOf returns what stands for the value of flag: its choices, or otherwise the placeholder of the help.
+func placeholderOf(flag *kong.Flag) string {
+	if flag.Enum != "" {
+		return strings.Join(flag.EnumSlice(), "|")
+	}
+	return flag.FormatPlaceHolder()
 }
 
 // hintFor returns the hint for a command line, and whether it has an unknown word whose meaning can be guessed.

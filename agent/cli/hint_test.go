@@ -61,9 +61,13 @@ func TestHint(t *testing.T) {
 		"rnu --notify-url a://b": ": awa-agent run --help",
 		"nonsense":               none,
 		"x":                      none,
-		"key rm":                 none,
-		"node stop db1":          none,
-		"doctor status":          none,
+		"key rm":                 "(see awa-agent key --help)",
+		"node stop db1":          "(see awa-agent node --help)",
+		"doctor status":          "(see awa-agent doctor --help)",
+		"node import":            "(see awa-agent node import --help)",
+		"init --here --web":      ": --web needs a value: write --web=ADDR[:PORT] (see awa-agent init --help)",
+		"init --web --here":      ": --web needs a value: write --web=ADDR[:PORT] (see awa-agent init --help)",
+		"changes -o":             ": --output needs a value: write --output=table|json (see awa-agent changes --help)",
 		"--verbose":              none,
 	}
 	for line, want := range tests {
@@ -142,6 +146,22 @@ func TestGuess_noOpposites(t *testing.T) {
 	for _, word := range []string{"uninstall", "unistall", "purge", "clean"} {
 		if got, _ := guess(word, meanings); got.verb != system.Remove {
 			t.Errorf("%s is taken for %+v", word, got)
+		}
+	}
+}
+
+// Every flag that needs a value says so in plain words.
+func TestWithHint_flagWithoutValue(t *testing.T) {
+	root := newParser().Model.Node
+	for _, command := range root.Leaves(true) {
+		for _, flag := range command.Flags {
+			if flag.IsBool() {
+				continue
+			}
+			args := append(strings.Fields(command.FullPath())[1:], "--"+flag.Name)
+			if err := withHint(os.ErrInvalid, root, args); !strings.HasPrefix(err.Error(), "--"+flag.Name+" needs a value") {
+				t.Errorf("%s: %v", args, err)
+			}
 		}
 	}
 }

@@ -247,7 +247,7 @@ func TestJoin_refused(t *testing.T) {
 // Without a host and a token, join says where to get them.
 func TestJoin_bare(t *testing.T) {
 	const want = "awa-agent: type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first " +
-		"server (see awa-agent --help)\n"
+		"server (see awa-agent join --help)\n"
 	for _, args := range [][]string{{"join"}, {"join", "--my-host", "web2"}} {
 		var out, errs strings.Builder
 		if code := run(t.Context(), args, strings.NewReader(""), &out, &errs); code != exitUsage || errs.String() != want {

@@ -96,7 +96,7 @@ func TestKey_wrong(t *testing.T) {
 	}{
 		"key new DIR/cluster": {1, "DIR/cluster" + never + "name another path, or move it away first"},
 		"key new DIR/none/k":  {1, "open DIR/none/k: " + noFolder},
-		"key new DIR/a DIR/b": {2, "unexpected argument DIR/b (see awa-agent --help)"},
+		"key new DIR/a DIR/b": {2, "unexpected argument DIR/b (see awa-agent key new --help)"},
 		"key check --key-file= DIR/new": {2, "there is no /etc/are-we-alive/cluster.key: name the key file with " +
 			"--key-file, or make a cluster's key with awa-agent key new"},
 		"key check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: copy it " +
@@ -115,7 +115,7 @@ func TestKey_wrong(t *testing.T) {
 		"key cert --key-file DIR/cluster --role check": {2, "missing flags: --out=DIR (see awa-agent " +
 			"--help)"},
 		"key cert --key-file DIR/cluster --role all --out DIR/new": {2,
-			`--role must be one of "check","member" but got "all" (see awa-agent --help)`},
+			`--role must be one of "check","member" but got "all" (see awa-agent key cert --help)`},
 		"key cert --key-file DIR/check --role member --out DIR/new": {2, readOnly},
 		"key cert --key-file DIR/empty --role check --out DIR/new": {2, "key file DIR/empty: it has no key: copy the " +
 			"file from another server, or make one with awa-agent key new"},
