@@ -107,9 +107,8 @@ func TestWithoutRoot(t *testing.T) {
 	if strings.Count(block, "\n") != 2 {
 		t.Errorf("the README needs other than three commands:\n%s", block)
 	}
-	for _, refused := range []string{"init", "join web1 -"} {
-		wantText(t, asGuest(t, "bin/awa-agent "+refused), "run: bin/awa-agent init --here\nexit 2$")
-	}
+	wantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
+	wantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
 	wantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
 
 	out := asGuest(t, "set -e\n"+block+" -o table") // a terminal gets the table without the flag

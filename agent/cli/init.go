@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"are-we-alive/agent/admin/setup"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
 
@@ -34,8 +35,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		return c.runHere(ctx, s)
 	}
 	if !s.Root {
-		return usageError{fmt.Errorf("awa-agent init needs root: run it with sudo: sudo %s init\n%s",
-			conf.Program("awa-agent"), withoutRoot())}
+		return usageError{c.needsRoot()}
 	}
 	if err := s.Read(c.MyHost); err != nil {
 		return usageError{err}
@@ -68,9 +68,24 @@ func (c *initCmd) runHere(ctx context.Context, s *setup.Server) error {
 	return s.InitHere(ctx)
 }
 
-// withoutRoot returns the sentence for a user who can't run init or join.
-func withoutRoot() string {
-	return "To watch servers from this directory without root, run: " + conf.StartHere()
+// needsRoot returns the error for a user without root. Its commands keep the flags that the user gave.
+func (c *initCmd) needsRoot() error {
+	withSudo := "awa-agent init needs root: run it with sudo: sudo " + conf.Program("awa-agent") + " init" +
+		flagText("--my-host", c.MyHost)
+	if c.ShowJoin {
+		return errors.New(withSudo + " --show-join")
+	}
+	web := flagText("--web", c.Web)
+	return fmt.Errorf("%s%s\nTo watch servers from this directory without root, run: %s%[2]s", withSudo, web,
+		conf.StartHere())
+}
+
+// flagText returns a space and the flag with its value for a shell, or "" if there is no value.
+func flagText(flag, value string) string {
+	if value == "" {
+		return ""
+	}
+	return " " + flag + " " + awa.ShellWord(value)
 }
 
 // thisServer returns the server that init and join set up.

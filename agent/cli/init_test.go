@@ -64,4 +64,18 @@ func TestInit_bare(t *testing.T) {
 		!strings.HasSuffix(err.Error(), ": awa-agent init --here") {
 		t.Errorf("a normal user gets %v", err)
 	}
+	if _, err := b.run("", &initCmd{Web: ":8080"}); err == nil || strings.Count(err.Error(), " --web :8080") != 2 {
+		t.Errorf("with --web, a normal user gets %v", err)
+	}
+}
+
+// Without systemd, join doesn't suggest init --here, which would start a separate cluster.
+func TestJoin_withoutSystemd(t *testing.T) {
+	web1, token := startCluster(t, "web1")
+	web2 := newTestServer(t, "web2")
+	web2.noSystemd = true
+	out := web2.mustRun("", &joinCmd{Host: web1.addr, Token: []string{token}})
+	if !strings.Contains(out, "start the agent yourself") || strings.Contains(out, "--here") {
+		t.Errorf("it prints\n%s", out)
+	}
 }

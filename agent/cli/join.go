@@ -74,8 +74,8 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 		return "", nil, err
 	}
 	if !root { // suggest "-", because sudo logs all arguments
-		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -\n%s",
-			conf.Program("awa-agent"), c.Host, withoutRoot())
+		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
+			conf.Program("awa-agent"), c.Host, flagText("--my-host", c.MyHost)+flagText("--web", c.Web))
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {

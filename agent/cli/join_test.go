@@ -209,7 +209,7 @@ func TestJoin_refused(t *testing.T) {
 		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
 			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
 		"a normal user": {token: token, change: func(b *testServer) { b.user = true }, want: "awa-agent join needs root: " +
-			"run this and enter the token: sudo awa-agent join FIRST -\n" + withoutRoot()},
+			"run this and enter the token: sudo awa-agent join FIRST -"},
 		"localhost": {token: token, change: func(b *testServer) {
 			b.host = "localhost.localdomain"
 			writeFile(t, b.dir, "cluster_info.json", "{}", 0o644)

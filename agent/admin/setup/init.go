@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
 
@@ -34,7 +35,12 @@ func (s *Server) Init(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	here := conf.StartHere()
+	if s.web != "" {
+		here += " --web " + awa.ShellWord(s.web)
+	}
 	return s.bringUp(ctx, changed, s.localAddr,
+		"To try it out in the background instead, with its files in this directory: "+here+"\n",
 		"\nOn every other server, install the package and run as root:\n"+s.joinLine()+"\n")
 }
 

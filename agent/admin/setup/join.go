@@ -43,7 +43,7 @@ func (s *Server) Join(ctx context.Context, peer, addr string, keys []trust.Key) 
 	if err != nil {
 		return err
 	}
-	return s.bringUp(ctx, changed, addr, "")
+	return s.bringUp(ctx, changed, addr, "", "")
 }
 
 // contactTimeout is how long the server to join at may take to answer.

@@ -17,7 +17,6 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
@@ -30,15 +29,15 @@ const (
 )
 
 // bringUp starts the agent and waits until the agent at addr sees it online. It then prints next and the cluster's
-// table. If the agent does not come up, it prints the findings of awa-agent doctor instead.
-func (s *Server) bringUp(ctx context.Context, changed bool, addr, next string) error {
+// table. If the agent does not come up, it prints the findings of awa-agent doctor instead. If nothing can start the
+// agent, it prints how to, followed by alternative.
+func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, next string) error {
 	awaitsPage := s.webNeedsRestart()
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
 			_, err = fmt.Fprintf(s.Out, "systemd isn't running here, so start the agent yourself: awa-agent run --config %s\n"+
-				"To try it out in the background instead, with its files in this directory: %s\n%s\n",
-				command.Quote(s.ConfigFile), conf.StartHere(), next)
+				"%s%s\n", command.Quote(s.ConfigFile), alternative, next)
 			return err
 		}
 		if awaitsPage {
