@@ -128,8 +128,14 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, pasteAsGuest(t, out, `(for n in .*)`), "exit 0$")
 	wantText(t, asGuest(t, "bin/check_awa --node web1"), "AWA OK")
 
+	const page = "Status page: http://127.0.0.1:25484/\n"
+	wantText(t, pasteAsGuest(t, asGuest(t, "bin/awa-agent init --here"), `Status page: +(.*)`), "Restarting", page, "exit 0$")
+	wantText(t, must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
+	wantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
+
 	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent restart"), `run: (.*)`)
-	wantText(t, out, "Started the agent", "exit 0$")
+	wantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
+	wantText(t, asGuest(t, "bin/awa-agent uninstall"), `kill \d+.* rm -r cluster_info.json awa-data\n`)
 	pasteAsGuest(t, out, `Stop it: +(.*)`)
 	testaid.Await(t, 10*time.Second, func() error { return mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running") })
 	const start = " bin/awa-agent init --here\n"

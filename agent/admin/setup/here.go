@@ -89,7 +89,7 @@ func (s *Server) InitHere(ctx context.Context) error {
 	if err := os.Mkdir(conf.HereDir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w: change to a directory of your own", err)
 	}
-	needsRestart := s.changesWeb() && system.HerePID() != 0
+	needsRestart := s.webNeedsRestart()
 	moved, err := s.choosePort()
 	if err != nil {
 		return err
@@ -104,6 +104,11 @@ func (s *Server) InitHere(ctx context.Context) error {
 	if err := s.Read(""); err != nil { // for the address that was just written
 		return err
 	}
+	if needsRestart {
+		if err := s.stopHere(ctx); err != nil {
+			return err
+		}
+	}
 	args := []string{"run", "--config", awa.ConfigName}
 	if moved { // otherwise the node list keeps the old port for 30 s
 		args = append(args, "--take-over")
@@ -114,7 +119,7 @@ func (s *Server) InitHere(ctx context.Context) error {
 		s.Doctor(ctx) // its error only counts the faults that it printed
 		return err
 	}
-	return s.describeHere(started, needsRestart)
+	return s.describeHere(started)
 }
 
 // choosePort sets my_port to a free port, if the configuration has none or another program has taken it. It reports
@@ -163,6 +168,27 @@ func isTaken(addr string) bool {
 		ln.Close()
 	}
 	return errors.Is(err, syscall.EADDRINUSE)
+}
+
+// stopHere stops the agent of the working directory if it is running, and waits until it has ended.
+func (s *Server) stopHere(ctx context.Context) error {
+	pid := system.HerePID()
+	if pid == 0 {
+		return nil
+	}
+	fmt.Fprintln(s.Out, "Restarting the agent to open the status page.")
+	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
+		return fmt.Errorf("stop the agent (process %d): %w", pid, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, upWithin)
+	defer cancel()
+	pauses := backoff.New(20*time.Millisecond, 200*time.Millisecond)
+	for system.HerePID() == pid {
+		if pauses.Wait(ctx) != nil {
+			return fmt.Errorf("the agent (process %d) hasn't stopped yet. To see why, run: %s", pid, conf.ShowHereLog)
+		}
+	}
+	return nil
 }
 
 // awaitHere waits until the agent of the working directory is online, and reports whether it had to start it with
@@ -217,24 +243,31 @@ func startInBackground(args []string) (ended <-chan error, err error) {
 }
 
 // describeHere prints where the agent of the working directory runs, and the commands for it.
-func (s *Server) describeHere(started, needsRestart bool) error {
+func (s *Server) describeHere(started bool) error {
 	state := "The agent is already running"
 	if started {
 		state = "Started the agent in the background"
 	}
-	text := fmt.Sprintf("%s, at %s. Its log: %s\n%s", state, s.localAddr, conf.HereLogFile, s.describePage())
-	if needsRestart {
-		text += "To open the page, restart the agent: " + system.HereCommand(system.Restart) + "\n"
+	text := fmt.Sprintf("%s, at %s. Its log: %s\n", state, s.localAddr, conf.HereLogFile)
+	s.web = s.file.Text("web")
+	openPage := ""
+	switch {
+	case s.web == "":
+		openPage = "  Status page:     " + conf.StartHere() + " --web " + awa.DefaultAgent + "\n"
+	case !started && s.webNeedsRestart(): // the file was edited by hand
+		openPage = "  Status page:     " + system.HereCommand(system.Restart) + "\n"
+	default:
+		text += s.describePage()
 	}
 	_, err := fmt.Fprintf(s.Out, `%s
 Commands find this agent only while you are in this directory.
   Add servers:     %s node import FILE
   See them:        %s
-  Stop it:         %s
+%s  Stop it:         %s
   Start it again:  %s
   Remove it:       stop it, then %s
-%s`, text, conf.Program("awa-agent"), conf.Program("check_awa"), system.HereCommand(system.Stop), conf.StartHere(),
-		conf.RemoveHere, describePath())
+%s`, text, conf.Program("awa-agent"), conf.Program("check_awa"), openPage, system.HereCommand(system.Stop),
+		conf.StartHere(), conf.RemoveHere, describePath())
 	return err
 }
 
