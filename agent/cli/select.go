@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // selection selects the nodes that a command edits.
@@ -36,16 +39,53 @@ func (s selection) check() error {
 
 // of returns the selected nodes in list, without duplicates. It fails if there are none, or a name is not on the list.
 func (s selection) of(list []awa.Node) ([]awa.Node, error) {
-	list = slices.DeleteFunc(list, func(n awa.Node) bool { return !s.has(n) })
+	all := list
+	list = slices.DeleteFunc(slices.Clone(all), func(n awa.Node) bool { return !s.has(n) })
 	if len(s.Label) > 0 && len(list) == 0 {
 		return nil, fmt.Errorf("no node has the label %s, so nothing was changed: awa-agent node list shows the labels",
 			strings.Join(s.Label, " "))
 	}
 	list, unknown := named(list, s.Name, func(n awa.Node) string { return n.Name })
 	if unknown != "" {
-		return nil, notListed(unknown + ", so nothing was changed")
+		return nil, fmt.Errorf("%w%s", notListed(unknown+", so nothing was changed"), suggestNames(s.Name, all))
 	}
 	return list, nil
+}
+
+// suggestNames returns a question to append to an error, with the node that each unknown name clearly means, or "".
+func suggestNames(typed []string, list []awa.Node) string {
+	var meant []string
+	for _, name := range typed {
+		key := awa.NameKey(name)
+		isListed := slices.ContainsFunc(list, func(n awa.Node) bool { return n.Key() == key })
+		similar := slices.DeleteFunc(slices.Clone(list), func(n awa.Node) bool { return !isSimilarName(key, n.Key()) })
+		if !isListed && len(similar) == 1 {
+			meant = append(meant, similar[0].Name)
+		}
+	}
+	if len(meant) == 0 {
+		return ""
+	}
+	return ". Did you mean " + strings.Join(meant, ", ") + "?"
+}
+
+// leadingZeros matches the zeros before a number, with the characters on both sides.
+var leadingZeros = regexp.MustCompile(`(^|\D)0+(\d)`)
+
+// isSimilarName reports whether two names differ only by a domain, or by leading zeros and one typo. Another number is
+// another server, and never a typo.
+func isSimilarName(a, b string) bool {
+	if strings.HasPrefix(a, b+".") || strings.HasPrefix(b, a+".") {
+		return true
+	}
+	a = leadingZeros.ReplaceAllString(a, "$1$2")
+	b = leadingZeros.ReplaceAllString(b, "$1$2")
+	hasSameNumbers := slices.Equal(numbersIn(a), numbersIn(b))
+	return hasSameNumbers && conf.NearestWithin(a, []string{b}, 1) != ""
+}
+
+func numbersIn(name string) []string {
+	return strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsDigit(r) })
 }
 
 // named returns the items that have the names, each once and in that order, or all items if there are no names. unknown
