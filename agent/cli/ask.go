@@ -104,8 +104,8 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 		case found.Guess != nil:
 			return none, errors.New(found.Guess.Explain(addr, "--agent"))
 		default:
-			return none, fmt.Errorf("can't reach the agent at %s (%w): is it running, and is --agent right?",
-				addr, err)
+			return none, fmt.Errorf("can't reach the agent at %s (%w): is it running, and is --agent right?%s",
+				addr, err, adviseCheckJSON(found))
 		}
 	}
 	if lacksKey {
@@ -113,6 +113,14 @@ func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role 
 	}
 	return none, fmt.Errorf("can't reach any of the agents: %s: are they running, and are their addresses right?",
 		strings.Join(failed, ", "))
+}
+
+// adviseCheckJSON returns a sentence to append to an error, for a server that asks itself only by default, or "".
+func adviseCheckJSON(found conf.Client) string {
+	if !found.Unconfigured {
+		return ""
+	}
+	return " This server has no agent configuration: to ask other servers, list them in " + awa.CheckConfigFile
 }
 
 // missingKey returns the error for a command that found no key for its role, although the agents require one.

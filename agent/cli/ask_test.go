@@ -45,3 +45,13 @@ func TestMissingKey(t *testing.T) {
 		t.Errorf("with a check key: %v", err)
 	}
 }
+
+func TestAsk_namesCheckJSON(t *testing.T) {
+	agents := []string{testaid.FreeAddr(t)}
+	for _, unconfigured := range []bool{false, true} {
+		err := askKeyless(t, conf.Client{Agents: agents, Local: true, Unconfigured: unconfigured})
+		if err == nil || strings.HasSuffix(err.Error(), awa.CheckConfigFile) != unconfigured {
+			t.Errorf("unconfigured is %v: %v", unconfigured, err)
+		}
+	}
+}

@@ -25,6 +25,8 @@ type Client struct {
 	KeyFile *string  // nil if none is named; "" means no key
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
+	// Unconfigured is set if Agents is the default address because this server has no agent configuration.
+	Unconfigured bool
 	// Guess is set if Agents is the default address only because the agent's configuration can't be read.
 	Guess *Guess
 }
@@ -71,6 +73,7 @@ func hereAgent(keyFile *string) (Client, error) {
 func (c *Client) setAgents(agents []string) {
 	c.Agents = agents
 	c.Local = false
+	c.Unconfigured = false
 	c.Guess = nil
 }
 
@@ -136,6 +139,7 @@ func ParseAgents(words []string, port awa.Port) ([]string, error) {
 func localAgent() Client {
 	c := Client{Agents: []string{awa.DefaultAgent}, Local: true}
 	path, fields, err := ReadAgent("")
+	c.Unconfigured = path == ""
 	if err != nil {
 		c.Guess = &Guess{File: path, Denied: errors.Is(err, fs.ErrPermission)}
 	}
