@@ -19,7 +19,7 @@ const (
 	importChange  importAction = "change"
 	importKeep    importAction = "keep"
 	keepAgent     importAction = "keep: has an agent"
-	keepElsewhere importAction = "keep: added elsewhere"
+	keepElsewhere importAction = "keep: not from this list"
 	keepSkipped   importAction = "keep: maybe skipped"
 )
 

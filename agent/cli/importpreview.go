@@ -18,7 +18,7 @@ const (
 
 // show prints the preview: the counts, what is left out or doubtful, and the nodes.
 func (p *importPlan) show(out io.Writer) error {
-	printf(out, "Read %s as %s: %s.\n", p.source.name, p.list.Format, words.Count(len(p.list.Servers), "server"))
+	printf(out, "Read %s from %s. Format: %s.\n", words.Count(len(p.list.Servers), "server"), p.source.name, p.list.Format)
 	printf(out, "Plan: %s, keep %d.\n", p.changesText(), len(p.steps)-len(p.edits()))
 	skipped := make([]string, len(p.list.Skipped))
 	for i, s := range p.list.Skipped {
@@ -149,7 +149,7 @@ func (p *importPlan) groupNotes() (notes []string) {
 	}
 	if len(unchanged) > 0 {
 		notes = append(notes, "left out groups of "+someNodes(unchanged)+
-			": an import doesn't change nodes that have an agent or were added elsewhere")
+			": an import doesn't change nodes that have an agent or are not from this list")
 	}
 	return notes
 }

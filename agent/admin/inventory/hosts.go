@@ -73,7 +73,7 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 		}
 	}
 	if len(local) > 0 {
-		l.Ignored = append(l.Ignored, "local or blocked names: "+words.Some(local))
+		l.Ignored = append(l.Ignored, "names whose address is this server itself or no server: "+words.Some(local))
 	}
 	return entries
 }

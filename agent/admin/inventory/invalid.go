@@ -81,7 +81,7 @@ func (l *List) refusal() error {
 		lines = append(lines, s.String())
 	}
 	lines = append(lines, l.problems...)
-	err := errors.New("read as " + l.Format + ":\n" + strings.Join(lines, "\n"))
+	err := errors.New("it was read as " + l.Format + ", and has errors:\n" + strings.Join(lines, "\n"))
 	switch {
 	case len(l.problems) > 0:
 		return err
