@@ -119,6 +119,7 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, asGuest(t, "bin/awa-agent node remove web1 --key-file ''"), "exit 1$")
 	wantText(t, asGuest(t, "bin/awa-agent doctor"), "awa-data has ", "The node list has 3 nodes", "exit 0$")
 	wantText(t, asGuest(t, "bin/awa-agent init --here"), "already running, at "+addr, "exit 0$")
+	wantText(t, asGuest(t, "bin/awa-agent changes"), fmt.Sprint(guestID, "@"))
 	setPath := groupOf(t, out, `by name: (.*)`)
 	wantText(t, asGuest(t, setPath+"; awa-agent node maintain db1 --for 2h && check_awa"), "AWA OK", "exit 0$")
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -231,7 +232,13 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 			warnOfMySQLPort(std, m.node)
 		}
 		c.From.warn(ctx, c.askFlags, std, m.node)
-		return c.print(std, m, locationText(m.node))
+		if err := c.print(std, m, locationText(m.node)); err != nil {
+			return err
+		}
+		if len(c.Label) == 0 || m.change == 0 || c.Output == "json" {
+			return nil
+		}
+		return printf(std.out, "Its labels: %s\n", cmp.Or(labelText(m.node.Labels), "none"))
 	})
 }
 
@@ -324,9 +331,9 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 // aliveWait is the timeout for a command's extra calls to agents other than --agent.
 const aliveWait = time.Second
 
-// editor returns the author of an edit, as user@host.
+// editor returns the author of an edit, as user@host. A user without a name appears as the uid.
 func editor() string {
-	name := "?"
+	name := strconv.Itoa(os.Getuid())
 	if u, err := user.Current(); err == nil {
 		name = u.Username
 	}

@@ -19,3 +19,11 @@ func TestNodeAdd_expectsAgent(t *testing.T) {
 	k.run("node add nas3 192.0.2.5 --tcp", "!expected")
 	k.run("node add nas4 192.0.2.6 -o json", "!expected")
 }
+
+func TestNodeSet_showsLabels(t *testing.T) {
+	k := newListKeeper(t)
+	k.run("node set a1 --label role=web", `\(change 2\)\.\nIts labels: role=web site=b\n$`)
+	k.run("node set a1 --label role= --label site=", `\nIts labels: none\n$`)
+	k.run("node set a1 --label role=db -o json", "!Its labels")
+	k.run("node set a1 --name a2", "!Its labels")
+}
