@@ -233,8 +233,11 @@ func guess(word string, meanings []synonym) (synonym, bool) {
 		return byWord[known[i]], true
 	}
 	for _, negation := range []string{"un", "de"} { // unmute is two typos from its opposite
-		if strings.HasPrefix(word, negation) {
-			known = slices.DeleteFunc(known, func(w string) bool { return !strings.HasPrefix(w, negation) })
+		opposite, isNegated := strings.CutPrefix(word, negation)
+		if isNegated {
+			known = slices.DeleteFunc(known, func(w string) bool {
+				return !strings.HasPrefix(w, negation) || byWord[w] == byWord[opposite]
+			})
 		}
 	}
 	m, ok := byWord[conf.NearestWithin(word, known, min(maxTypos, len(word)/minGuess))]

@@ -136,8 +136,7 @@ func TestGuess_noOpposites(t *testing.T) {
 		for word := range strings.FieldsSeq(meaning.words) {
 			plain, _ := guess(word, meanings)
 			for _, negated := range []string{"un" + word, "de" + word} {
-				isNegatedTwice := word[:min(2, len(word))] == negated[:2]
-				if got, ok := guess(negated, meanings); ok && got == plain && !isNegatedTwice {
+				if got, ok := guess(negated, meanings); ok && got == plain {
 					t.Errorf("%s is taken for %s", negated, word)
 				}
 			}

@@ -43,7 +43,7 @@ func HerePID() int {
 	return max(0, int(lock.Pid)) // negative for a process on another NFS client
 }
 
-// Verb is something to do with an agent's process. Its value is the verb of systemctl, if there is one.
+// Verb is something to do with an agent. Its value is the verb of systemctl, if there is one.
 type Verb string
 
 // The verbs.
