@@ -130,7 +130,8 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, asGuest(t, "bin/check_awa --node web1"), "AWA OK")
 
 	const page = "Status page: http://127.0.0.1:25484/\n"
-	wantText(t, pasteAsGuest(t, asGuest(t, "bin/awa-agent init --here"), `Status page: +(.*)`), "Restarting", page, "exit 0$")
+	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent init --here"), `Status page: +(.*)`)
+	wantText(t, out, "Restarting", page, "exit 0$")
 	wantText(t, must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
 	wantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
 
