@@ -165,7 +165,7 @@ func TestCommand_wrong(t *testing.T) {
 nonsense
 
 node
-node list x
+node list a/b
 node list -o xml
 node list --agent a:b:c
 node list --agent 127.0.0.1:
