@@ -33,7 +33,7 @@ func TestAgentFiles(t *testing.T) {
 		}
 	}
 	writeFile(t, dir, awa.ConfigName, `{"data_dir": 1}`, 0o600)
-	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent run --help)\n"
+	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent recover --help)\n"
 	if code, out, errs := runCommand(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
 		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
 	}

@@ -111,9 +111,9 @@ func TestKey_wrong(t *testing.T) {
 			"chmod 600 on it, and replace the key if anyone read it"},
 		"key check --key-file DIR": {2, "key file DIR is a directory: name a file in it"},
 		"key cert --key-file DIR/cluster --out DIR/new": {2, "missing flags: --role=ROLE (see awa-agent " +
-			"--help)"},
+			"key cert --help)"},
 		"key cert --key-file DIR/cluster --role check": {2, "missing flags: --out=DIR (see awa-agent " +
-			"--help)"},
+			"key cert --help)"},
 		"key cert --key-file DIR/cluster --role all --out DIR/new": {2,
 			`--role must be one of "check","member" but got "all" (see awa-agent key cert --help)`},
 		"key cert --key-file DIR/check --role member --out DIR/new": {2, readOnly},
