@@ -107,9 +107,8 @@ func TestWithoutRoot(t *testing.T) {
 	if strings.Count(block, "\n") != 2 {
 		t.Errorf("the README needs other than three commands:\n%s", block)
 	}
-	for _, refused := range []string{"init", "join web1 -"} {
-		wantText(t, asGuest(t, "bin/awa-agent "+refused), "run: bin/awa-agent init --here\nexit 2$")
-	}
+	wantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
+	wantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
 	wantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
 
 	out := asGuest(t, "set -e\n"+block+" -o table") // a terminal gets the table without the flag
@@ -120,6 +119,7 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, asGuest(t, "bin/awa-agent node remove web1 --key-file ''"), "exit 1$")
 	wantText(t, asGuest(t, "bin/awa-agent doctor"), "awa-data has ", "The node list has 3 nodes", "exit 0$")
 	wantText(t, asGuest(t, "bin/awa-agent init --here"), "already running, at "+addr, "exit 0$")
+	wantText(t, asGuest(t, "bin/awa-agent changes"), fmt.Sprint(guestID, "@"))
 	setPath := groupOf(t, out, `by name: (.*)`)
 	wantText(t, asGuest(t, setPath+"; awa-agent node maintain db1 --for 2h && check_awa"), "AWA OK", "exit 0$")
 
@@ -129,8 +129,15 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, pasteAsGuest(t, out, `(for n in .*)`), "exit 0$")
 	wantText(t, asGuest(t, "bin/check_awa --node web1"), "AWA OK")
 
+	const page = "Status page: http://127.0.0.1:25484/\n"
+	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent init --here"), `Status page: +(.*)`)
+	wantText(t, out, "Restarting", page, "exit 0$")
+	wantText(t, must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
+	wantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
+
 	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent restart"), `run: (.*)`)
-	wantText(t, out, "Started the agent", "exit 0$")
+	wantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
+	wantText(t, asGuest(t, "bin/awa-agent uninstall"), `kill \d+.* rm -r cluster_info.json awa-data\n`)
 	pasteAsGuest(t, out, `Stop it: +(.*)`)
 	testaid.Await(t, 10*time.Second, func() error { return mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running") })
 	const start = " bin/awa-agent init --here\n"

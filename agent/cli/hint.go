@@ -32,10 +32,10 @@ var synonyms = []synonym{
 	{words: "ls ps nodes members hosts peers show get inspect", command: "awa-agent node list"},
 	{words: "create register", command: "awa-agent node add"},
 	{words: "update edit rename label tags", command: "awa-agent node set"},
-	{words: "rm del delete deregister leave force-leave", command: "awa-agent node remove"},
+	{words: "rm del delete deregister unregister leave force-leave", command: "awa-agent node remove"},
 	{words: "maintenance silence mute downtime drain", command: "awa-agent node maintain"},
 	{words: "keygen generate create", command: "awa-agent key new"},
-	{words: "agent serve server daemon", command: "awa-agent run"},
+	{words: "agent serve server daemon deamon", command: "awa-agent run"},
 	{words: "setup install bootstrap", command: "awa-agent init"},
 	{words: "validate configtest config debug diagnose", command: "awa-agent doctor"},
 	{words: "snapshot save export dump", purpose: "see how to save the node list", command: "awa-agent backup --help"},
@@ -45,6 +45,7 @@ var synonyms = []synonym{
 	{words: "restart", purpose: "restart the agent", verb: system.Restart},
 	{words: "reload", purpose: "reload the agent", verb: system.Reload},
 	{words: "logs log monitor", purpose: "read the agent's log", verb: system.ShowLog},
+	{words: "uninstall deinstall purge clean cleanup teardown", verb: system.Remove},
 }
 
 // hint is the answer to a word that is not a command. Nothing runs its command.
@@ -71,14 +72,47 @@ func withHint(err error, root *kong.Node, args []string) error {
 	if h, ok := hintFor(root, args); ok {
 		return h
 	}
-	return fmt.Errorf("%w (see awa-agent --help)", err)
+	command, known := descend(root, args)
+	if flag := flagWithoutValue(command, args[known:]); flag != nil {
+		err = fmt.Errorf("--%s needs a value: write --%[1]s=%s", flag.Name, placeholderOf(flag))
+	}
+	return fmt.Errorf("%w (see %s)", err, helpCommand(root, args))
+}
+
+// flagWithoutValue returns the first flag of command in args that needs a value and has none, or nil.
+func flagWithoutValue(command *kong.Node, args []string) *kong.Flag {
+	for i, arg := range args {
+		if arg == "--" {
+			break
+		}
+		hasValue := i+1 < len(args) && (args[i+1] == stdioName || !strings.HasPrefix(args[i+1], "-"))
+		for _, flag := range command.Flags {
+			isNamed := arg == "--"+flag.Name || arg == "-"+string(flag.Short)
+			if isNamed && !hasValue && !flag.IsBool() {
+				return flag
+			}
+		}
+	}
+	return nil
+}
+
+// placeholderOf returns what stands for the value of flag: its choices, or otherwise the placeholder of the help.
+func placeholderOf(flag *kong.Flag) string {
+	if flag.Enum != "" {
+		return strings.Join(flag.EnumSlice(), "|")
+	}
+	return flag.FormatPlaceHolder()
 }
 
 // hintFor returns the hint for a command line, and whether it has an unknown word whose meaning can be guessed.
 func hintFor(root *kong.Node, args []string) (hint, bool) {
 	group, known := descend(root, args)
-	if known == len(args) || group.Leaf() {
+	if known == len(args) {
 		return hint{}, false
+	}
+	meanings := meaningsIn(group, root)
+	if group.Leaf() {
+		return hintForNodes(strings.Join(args[:known+1], " "), group.FullPath(), args[known:], meanings)
 	}
 	word := strings.ToLower(args[known])
 	rest := args[known+1:]
@@ -88,7 +122,7 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 		h.command = helpCommand(group, rest)
 		return h, true
 	}
-	meant, ok := guess(word, meaningsIn(group, root))
+	meant, ok := guess(word, meanings)
 	if !ok || !meant.fits(group) {
 		return hint{}, false
 	}
@@ -96,12 +130,37 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 		h.purpose, h.command = control(meant, thisSetUp())
 		return h, true
 	}
+	if forNodes, ok := hintForNodes(h.typed, meant.command, rest, meanings); ok {
+		return forNodes, true
+	}
 	h.purpose = meant.purpose
 	h.command = meant.command
 	if h.purpose == "" {
 		h.command = withArguments(meant.command, rest)
 	}
 	return h, true
+}
+
+// hintForNodes returns the hint for a command that shows all nodes, and whether args begin with names of nodes. A word
+// that has a meaning, as in show nodes, is not a name.
+func hintForNodes(typed, command string, args []string, meanings []synonym) (hint, bool) {
+	if command != "check_awa" && command != "awa-agent node list" {
+		return hint{}, false
+	}
+	var names []string
+	for _, arg := range args {
+		hasArg := func(m synonym) bool { return slices.Contains(strings.Fields(m.words), arg) }
+		if slices.ContainsFunc(meanings, hasArg) || awa.CheckName(arg) != nil || setup.IsToken(arg) {
+			break
+		}
+		names = append(names, arg)
+	}
+	h := hint{
+		typed:   typed,
+		purpose: "see " + strings.Join(names, ", "),
+		command: "check_awa --node " + strings.Join(names, " --node "),
+	}
+	return h, len(names) > 0
 }
 
 // descend returns the command that the first words name, and the number of those words.
@@ -173,6 +232,14 @@ func guess(word string, meanings []synonym) (synonym, bool) {
 	if i := slices.IndexFunc(known, func(w string) bool { return strings.HasPrefix(w, word) }); i >= 0 {
 		return byWord[known[i]], true
 	}
+	for _, negation := range []string{"un", "de"} { // unmute is two typos from its opposite
+		opposite, isNegated := strings.CutPrefix(word, negation)
+		if isNegated {
+			known = slices.DeleteFunc(known, func(w string) bool {
+				return !strings.HasPrefix(w, negation) || byWord[w] == byWord[opposite]
+			})
+		}
+	}
 	m, ok := byWord[conf.NearestWithin(word, known, min(maxTypos, len(word)/minGuess))]
 	return m, ok
 }
@@ -184,6 +251,9 @@ func withArguments(command string, rest []string) string {
 	hasSecret := slices.ContainsFunc(rest, func(arg string) bool { return setup.IsToken(arg) || strings.Contains(arg, "://") })
 	// The parser lets these two pass without nodes, because --label can select them.
 	lacksNodes := len(rest) == 0 && slices.Contains([]string{"remove", "maintain"}, words[len(words)-1])
+	if command == "awa-agent node maintain" {
+		rest = withDuration(rest)
+	}
 	if hasSecret || lacksNodes || !isCommandLine(append(words, rest...)) {
 		return command + " --help"
 	}
@@ -206,20 +276,35 @@ type setUp struct {
 	service    bool
 	configured bool // there is a configuration
 	root       bool // this user is root
+
+	removePackage string // see system.RemovePackage
 }
 
 func thisSetUp() setUp {
 	path, _, _ := conf.ReadAgent("") // the path is set even if the file is broken
-	return setUp{here: conf.IsHere(path), service: system.HasService(), configured: path != "", root: os.Geteuid() == 0}
+	return setUp{
+		here:          conf.IsHere(path),
+		service:       system.HasService(),
+		configured:    path != "",
+		root:          os.Geteuid() == 0,
+		removePackage: system.RemovePackage(),
+	}
+}
+
+// sudo returns what this user types before a command that needs root.
+func (s setUp) sudo() string {
+	if s.root {
+		return ""
+	}
+	return "sudo "
 }
 
 // control returns the purpose and the command of a hint about the agent's process.
 func control(meant synonym, s setUp) (purpose, command string) {
-	sudo := "sudo "
-	if s.root {
-		sudo = ""
-	}
+	sudo := s.sudo()
 	switch {
+	case meant.verb == system.Remove:
+		return removal(s)
 	case s.here && system.HereCommand(meant.verb) == "":
 		return "The agent of this directory isn't running", ""
 	case s.here:
@@ -235,4 +320,23 @@ func control(meant synonym, s setUp) (purpose, command string) {
 	}
 	return "No service runs an agent on this server, and this directory has none. " +
 		"awa-agent run logs to standard error, stops at SIGTERM and reloads at SIGHUP", ""
+}
+
+// removal is like control, for removing the agent. A node that stays on the list would raise an alarm.
+func removal(s setUp) (purpose, command string) {
+	const here = "delete the agent of this directory with its node list"
+	const leave = "first run awa-agent node remove NAME on another server. Then"
+	stopHere := system.HereCommand(system.Stop)
+	switch {
+	case s.here && stopHere != "":
+		return here + ", first stop it with " + stopHere + ". Then", conf.RemoveHere
+	case s.here:
+		return here, conf.RemoveHere
+	case s.removePackage != "":
+		return "remove the package from this server, " + leave, s.sudo() + s.removePackage
+	case s.service:
+		return "turn off the agent of this server, " + leave, s.sudo() + "systemctl disable --now awa-agent"
+	}
+	return "No package or service has an agent on this server, and this directory has none. To remove the programs, " +
+		"stop any awa-agent run, then delete awa-agent and check_awa", ""
 }

@@ -41,6 +41,15 @@ func TestHint(t *testing.T) {
 		"import":                 ": awa-agent node import --help",
 		"maintain db1 --for 2h":  ": awa-agent node maintain db1 --for 2h",
 		"maint db1 --for 2h":     ": awa-agent node maintain db1 --for 2h",
+		"silence db1":            ": awa-agent node maintain db1 --for 2h",
+		"silence db1 7d":         ": awa-agent node maintain db1 --for 7d",
+		"silence db1 --off":      ": awa-agent node maintain db1 --off",
+		"node maintain db1 30m":  "write --for 30m",
+		"node show db3":          "To see db3, run: check_awa --node db3",
+		"node list db3":          ": check_awa --node db3",
+		"status db3 db4":         ": check_awa --node db3 --node db4",
+		"show db3":               ": check_awa --node db3",
+		"status nodes":           ": check_awa",
 		"node create db1 db1":    ": awa-agent node add db1 db1",
 		"key create":             ": awa-agent key new",
 		"cluster init":           ": awa-agent init",
@@ -52,9 +61,13 @@ func TestHint(t *testing.T) {
 		"rnu --notify-url a://b": ": awa-agent run --help",
 		"nonsense":               none,
 		"x":                      none,
-		"key rm":                 none,
-		"node stop db1":          none,
-		"doctor status":          none,
+		"key rm":                 "(see awa-agent key --help)",
+		"node stop db1":          "(see awa-agent node --help)",
+		"doctor status":          "(see awa-agent doctor --help)",
+		"node import":            "(see awa-agent node import --help)",
+		"init --here --web":      ": --web needs a value: write --web=ADDR[:PORT] (see awa-agent init --help)",
+		"init --web --here":      ": --web needs a value: write --web=ADDR[:PORT] (see awa-agent init --help)",
+		"changes -o":             ": --output needs a value: write --output=table|json (see awa-agent changes --help)",
 		"--verbose":              none,
 	}
 	for line, want := range tests {
@@ -103,10 +116,51 @@ func TestControl(t *testing.T) {
 		{system.Restart, setUp{here: true, service: true}, "awa-agent init --here"},
 		{system.Stop, setUp{here: true, service: true}, ""},
 		{system.ShowLog, setUp{here: true, service: true}, "tail -n 20 awa-data/agent.log"},
+		{system.Remove, setUp{here: true, removePackage: "apt purge are-we-alive"}, "rm -r cluster_info.json awa-data"},
+		{system.Remove, setUp{service: true, removePackage: "apt purge are-we-alive"}, "sudo apt purge are-we-alive"},
+		{system.Remove, setUp{service: true, root: true}, "systemctl disable --now awa-agent"},
+		{system.Remove, setUp{configured: true}, ""},
 	}
 	for _, test := range tests {
 		if _, got := control(synonym{verb: test.verb}, test.setUp); got != test.want {
 			t.Errorf("%s with %+v: got %q, want %q", test.verb, test.setUp, got, test.want)
+		}
+	}
+}
+
+// A word with un or de in front is never taken for a typo of the word itself.
+func TestGuess_noOpposites(t *testing.T) {
+	root := newParser().Model.Node
+	meanings := meaningsIn(root, root)
+	for _, meaning := range meanings {
+		for word := range strings.FieldsSeq(meaning.words) {
+			plain, _ := guess(word, meanings)
+			for _, negated := range []string{"un" + word, "de" + word} {
+				if got, ok := guess(negated, meanings); ok && got == plain {
+					t.Errorf("%s is taken for %s", negated, word)
+				}
+			}
+		}
+	}
+	for _, word := range []string{"uninstall", "unistall", "purge", "clean"} {
+		if got, _ := guess(word, meanings); got.verb != system.Remove {
+			t.Errorf("%s is taken for %+v", word, got)
+		}
+	}
+}
+
+// Every flag that needs a value says so in plain words.
+func TestWithHint_flagWithoutValue(t *testing.T) {
+	root := newParser().Model.Node
+	for _, command := range root.Leaves(true) {
+		for _, flag := range command.Flags {
+			if flag.IsBool() {
+				continue
+			}
+			args := append(strings.Fields(command.FullPath())[1:], "--"+flag.Name)
+			if err := withHint(os.ErrInvalid, root, args); !strings.HasPrefix(err.Error(), "--"+flag.Name+" needs a value") {
+				t.Errorf("%s: %v", args, err)
+			}
 		}
 	}
 }

@@ -209,7 +209,7 @@ func TestJoin_refused(t *testing.T) {
 		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
 			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
 		"a normal user": {token: token, change: func(b *testServer) { b.user = true }, want: "awa-agent join needs root: " +
-			"run this and enter the token: sudo awa-agent join FIRST -\n" + withoutRoot()},
+			"run this and enter the token: sudo awa-agent join FIRST -"},
 		"localhost": {token: token, change: func(b *testServer) {
 			b.host = "localhost.localdomain"
 			writeFile(t, b.dir, "cluster_info.json", "{}", 0o644)
@@ -247,7 +247,7 @@ func TestJoin_refused(t *testing.T) {
 // Without a host and a token, join says where to get them.
 func TestJoin_bare(t *testing.T) {
 	const want = "awa-agent: type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first " +
-		"server (see awa-agent --help)\n"
+		"server (see awa-agent join --help)\n"
 	for _, args := range [][]string{{"join"}, {"join", "--my-host", "web2"}} {
 		var out, errs strings.Builder
 		if code := run(t.Context(), args, strings.NewReader(""), &out, &errs); code != exitUsage || errs.String() != want {

@@ -43,7 +43,7 @@ func HerePID() int {
 	return max(0, int(lock.Pid)) // negative for a process on another NFS client
 }
 
-// Verb is something to do with an agent's process. Its value is the verb of systemctl, if there is one.
+// Verb is something to do with an agent. Its value is the verb of systemctl, if there is one.
 type Verb string
 
 // The verbs.
@@ -53,6 +53,7 @@ const (
 	Restart Verb = "restart"
 	Reload  Verb = "reload"
 	ShowLog Verb = "log"
+	Remove  Verb = "remove"
 )
 
 // HereCommand returns the command that does verb with the agent of the working directory. An agent that isn't running
@@ -62,6 +63,8 @@ func HereCommand(verb Verb) string {
 	switch {
 	case verb == ShowLog:
 		return conf.ShowHereLog
+	case verb == Remove:
+		return conf.RemoveHere
 	case verb == Stop && pid == 0:
 		return ""
 	case verb == Start || pid == 0:
