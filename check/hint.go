@@ -33,21 +33,26 @@ func hintFor(args []string) string {
 	if len(args) > 0 && slices.Contains(agentWords, args[0]) {
 		return "For the commands of the agent, run: " + conf.Pastable("awa-agent --help")
 	}
-	var meant []string
-	lead := "Did you mean: "
+	var meant, selecting []string // selecting has --node where meant has -H for a bare host
+	areNames := true
+	add := func(arg string) {
+		meant = append(meant, arg)
+		selecting = append(selecting, arg)
+	}
 	for _, arg := range args {
 		switch {
 		case awa.ShellWord(arg) != arg: // a plugin line can't have quotes
 			return ""
 		case strings.HasPrefix(arg, "-") || parses(meant, arg):
-			meant = append(meant, arg)
+			add(arg)
 		case slices.Contains(statusWords, arg):
 			continue
 		case parses(meant, "--"+arg):
-			meant = append(meant, "--"+arg)
+			add("--" + arg)
 		case isHost(arg):
 			meant = append(meant, "-H", arg)
-			lead = "Select a node with --node, or ask an agent with: "
+			selecting = append(selecting, "--node", arg)
+			areNames = areNames && isName(arg)
 		default:
 			return ""
 		}
@@ -55,7 +60,14 @@ func hintFor(args []string) string {
 	if !parses(meant) {
 		return ""
 	}
-	return lead + strings.Join(append([]string{conf.Program("check_awa")}, meant...), " ")
+	if areNames && !slices.Equal(meant, selecting) {
+		return "Did you mean " + commandLine(selecting) + " (check the node) or " + commandLine(meant) + " (ask its agent)?"
+	}
+	return "Did you mean: " + commandLine(meant)
+}
+
+func commandLine(args []string) string {
+	return strings.Join(append([]string{conf.Program("check_awa")}, args...), " ")
 }
 
 // parses reports whether args and more are flags of check_awa. It doesn't validate their values.
@@ -72,4 +84,10 @@ func isHost(word string) bool {
 	}
 	_, err = netip.ParseAddr(host)
 	return err == nil || unicode.IsLetter(rune(host[0]))
+}
+
+// isName reports whether word looks like the name of a node, and not like an address.
+func isName(word string) bool {
+	_, err := netip.ParseAddr(word)
+	return err != nil && awa.CheckName(word) == nil
 }
