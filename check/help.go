@@ -49,9 +49,8 @@ func explain(program *kong.Application) {
 		"skew-critical":   {"RANGE", "CRITICAL for the same skew."},
 		"rtt-warning":     {"RANGE", "WARNING for the longest round trip to an online node, in seconds."},
 		"rtt-critical":    {"RANGE", "CRITICAL for the same time."},
-		"loss-warning": {"RANGE", "WARNING for the packet loss of a node or a lossy path, in percent. Default: the " +
-			"agents decide, at about 4"},
-		"loss-critical": {"RANGE", "CRITICAL for the same loss."},
+		"loss-warning":    {"RANGE", "WARNING for the packet loss of a node or a lossy path, in percent."},
+		"loss-critical":   {"RANGE", "CRITICAL for the same loss."},
 		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
 			"critical or unknown."},
 		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
@@ -82,11 +81,12 @@ func explain(program *kong.Application) {
 		"version": {"", "Show the version."},
 		"help":    {"", "Show this help."},
 	}
+	withoutRange := map[string]string{"loss-warning": "the agents decide, at about 4%"}
 	for _, f := range program.Flags {
 		f.PlaceHolder = help[f.Name].placeholder
 		f.Help = help[f.Name].text
 		if value := report.DefaultSetting(f.Name); value != "" || f.PlaceHolder == "RANGE" {
-			f.Help += " Default: " + cmp.Or(value, "none")
+			f.Help += " Default: " + cmp.Or(value, withoutRange[f.Name], "none")
 		}
 	}
 }
