@@ -50,6 +50,12 @@ func (c config) failureResult(errs []error) (r report.Result) {
 		r = report.NoResult(c.guess.Explain(c.agents[0], "-H"), now)
 		r.Failures = failed
 		return r
+	case c.unconfigured && c.forPerson && awa.CauseOf(errs[0]) == awa.CauseRefused:
+		refused := report.NoAnswer(failed, c.noAnswer, now).Text()
+		r = report.NoResult(refused+". No agent is set up on this server or in this directory: name one with -H", now)
+		r.Failures = failed
+		r.State = c.noAnswer
+		return r
 	case slices.ContainsFunc(errs, awa.IsTimeout):
 		return report.NoAnswer(failed, c.timedOut, now)
 	case all(isKeyRefused):

@@ -86,6 +86,7 @@ type config struct {
 	agents          []string    // host:port, at least one
 	guess           *conf.Guess // set if agents is only a guess
 	here            bool        // agents is the agent of the working directory
+	unconfigured    bool        // agents is the default address, because no flag or file names or sets up an agent
 	keyFile         *string     // nil means search keyFiles; "" means no key
 	keyFiles        []string    // default paths, in search order
 	timeout         time.Duration
@@ -96,6 +97,7 @@ type config struct {
 	selection       report.Selection
 	format          report.Format
 	tableOnTerminal bool // set if no format was requested
+	forPerson       bool // set if a terminal shows the table
 	glance          bool // set if a person asks about one node; see report.Glance
 	options         report.Options
 	color           string        // auto, always or never
@@ -289,12 +291,19 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 	if f.Port == nil {
 		c.guess = client.Guess
 		c.here = client.Here
+		c.unconfigured = client.Local && !hasAgentConfig()
 	}
 	c.keyFile = client.KeyFile
 	c.keyFiles = append(conf.CheckKeyFiles(), client.AgentKeyFile)
 	c.agents, err = conf.ParseAgents(client.Agents, port)
 	bad.record("-H", err)
 	return nil
+}
+
+// hasAgentConfig reports whether this server or the working directory has an agent's configuration, even a broken one.
+func hasAgentConfig() bool {
+	path, _, _ := conf.ReadAgent("")
+	return path != ""
 }
 
 // settingsOf returns the given flags that select nodes and define what is a problem.

@@ -57,8 +57,8 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	if isTerminal && cfg.tableOnTerminal {
 		cfg.format = tableFormat()
 	}
-	isForPerson := isTerminal && cfg.format.Name == tableFormat().Name
-	cfg.glance = isForPerson && len(cfg.selection.Names) == 1 && !cfg.options.Problems
+	cfg.forPerson = isTerminal && cfg.format.Name == tableFormat().Name
+	cfg.glance = cfg.forPerson && len(cfg.selection.Names) == 1 && !cfg.options.Problems
 	p.format = cfg.format
 	p.options = cfg.options
 	p.color = cfg.color

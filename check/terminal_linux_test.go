@@ -87,6 +87,42 @@ func TestProcess_example(t *testing.T) {
 	}
 }
 
+// If check_awa asked the default address only because nothing is configured, it tells a person so.
+func TestCheck_noAgentIsSetUp(t *testing.T) {
+	const advice = ". No agent is set up on this server or in this directory: name one with -H"
+	for name, test := range map[string]struct {
+		args, file, content string
+		want                bool
+	}{
+		"nothing is configured": {want: true},
+		"a plugin line":         {args: "-o nagios"},
+		"a named agent":         {args: "-H 127.0.0.1"},
+		"a named port":          {args: "-p 25483"},
+		"a stopped agent":       {file: "cluster_info.json", content: `{}`},
+		"an agent in the file":  {file: "are-we-alive/check.json", content: `{"agents": ["127.0.0.1"]}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Chdir(dir)
+			t.Setenv("XDG_CONFIG_HOME", dir)
+			t.Setenv("NO_COLOR", "1")
+			testaid.NoError(t, os.Mkdir("are-we-alive", 0o700))
+			if test.file != "" {
+				writeFile(t, dir, test.file, test.content, 0o600)
+			}
+			master, slave := openTerminal(t)
+			code := check(t.Context(), connectTo(&fake{}), strings.Fields(test.args), nil, slave, io.Discard)
+			slave.Close()
+			out, _ := io.ReadAll(master)
+			text := strings.Join(strings.Fields(string(out)), " ")
+			isRefused := strings.Contains(text, "AWA CRITICAL - no status: agent 127.0.0.1:25483 refuses connections")
+			if code != 2 || !isRefused || strings.Contains(text, advice) != test.want {
+				t.Errorf("exit code %d with %q", code, out)
+			}
+		})
+	}
+}
+
 // openTerminal opens both ends of a pseudo-terminal (pty(7)).
 func openTerminal(t *testing.T) (master, slave *os.File) {
 	t.Helper()
