@@ -98,8 +98,12 @@ func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	unknown := filter(s.Names, func(name string) bool { return !listed[awa.NameKey(name)] })
 	switch {
 	case len(unknown) > 0:
-		return nil, "the node list of " + agent + " has no node " + joinNames(unknown, maxWhy) +
-			": correct --node, or add the node (see awa-agent node list)"
+		verb := " is"
+		if len(unknown) > 1 {
+			verb = " are"
+		}
+		return nil, joinNames(unknown, maxWhy) + verb + " not on the node list of " + agent +
+			": to see the names, run awa-agent node list"
 	case len(selected) == 0:
 		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",
 			len(st.Nodes), safe(s.String()))

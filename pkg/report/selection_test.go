@@ -33,8 +33,8 @@ func TestSelection(t *testing.T) {
 		"exclude=n1* exclude=N[2-4] exclude=5":              "N5 N6 N7 N8 N9 ",
 		"node=n1 node=n2 node=n13 label=rack=r1 exclude=n2": "N1 ",
 		"node=n1 exclude=n?":                                none + "--node n1 --exclude n?: …",
-		"node=n1 node=n19":                                  "AWA UNKNOWN - the node list of N1 has no node n19: …",
-		strings.Repeat("node=x ", 99):                       "… has no node x, x, …, x and 69 more: …",
+		"node=n1 node=n19":                                  "AWA UNKNOWN - n19 is not on the node list of N1: …",
+		strings.Repeat("node=x ", 99):                       "… x, x, …, x and 69 more are not on the node list of N1: …",
 	} {
 		r := judge(t, st, settings)
 		assertMatch(t, cmp.Or(strings.ReplaceAll(render(t, "names", r, report.Options{}), "\n", " "), r.Headline()), want)
