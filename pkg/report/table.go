@@ -37,10 +37,10 @@ const (
 // A result without nodes has only the summary. For health codes that need no action, see Notes.
 //
 // On a terminal (Options.Width and Options.Lines), empty columns are omitted, wide cells are truncated and sentences
-// are wrapped. Many nodes with one cause share a row, and rows that don't fit are only counted. Otherwise nothing is
-// truncated, all columns appear, and empty cells except the last show a dash. The column Probed appears only for
-// nodes without an agent, and Loss only with -vv and if it is measured. No cell contains a |, so the table can follow a
-// plugin's line.
+// are wrapped. Many nodes with one cause share a row. Rows that don't fit are only counted, and columns that don't fit
+// are named in the last line. Otherwise nothing is truncated, all columns appear, and empty cells except the last show a
+// dash. The column Probed appears only for nodes without an agent, and Loss only with -vv and if it is measured. No cell
+// contains a |, so the table can follow a plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	if !o.followsPluginLine {
@@ -54,7 +54,9 @@ func Table(w io.Writer, r Result, o Options) error {
 		if o.Width > 0 {
 			rows = r.byCause(rows)
 		}
-		t.rows(rows, below)
+		columns, hidden := t.layOut(rows[:t.room(len(rows), below)])
+		below = append(below, t.hiddenColumns(hidden)...)
+		t.rows(rows, columns, below)
 		if r.Glance != nil && r.Counts.All() == 1 {
 			t.glance(r, below)
 		}
@@ -187,35 +189,60 @@ func (t *table) room(n int, below []string) int {
 	return max(0, room-1)
 }
 
-// rows adds the header and as many rows as fit above the lines in below.
-func (t *table) rows(rows []Row, below []string) {
-	if len(rows) == 0 {
-		return
+// cellsOf returns the texts of a row.
+func (t *table) cellsOf(row Row) cells {
+	if t.o.Verbose < 2 {
+		row.Loss = ""
 	}
-	shown := rows[:t.room(len(rows), below)]
-	all := each(shown, func(row Row) cells {
-		if t.o.Verbose < 2 {
-			row.Loss = ""
-		}
-		return cells{row.Name, row.Status, row.Since, row.RTT, row.Loss, probedCell(row), row.Addr, row.Labels,
-			t.spell(joinNotes(row.Why, row.Watched))}
-	})
-	gutter := ""
+	return cells{row.Name, row.Status, row.Since, row.RTT, row.Loss, probedCell(row), row.Addr, row.Labels,
+		t.spell(joinNotes(row.Why, row.Watched))}
+}
+
+// gutter returns the room for the marks of changed rows.
+func (t *table) gutter() string {
+	if t.o.Changed == nil {
+		return ""
+	}
+	return gap
+}
+
+// layOut returns the column widths for rows, and the names of the columns that have values but don't fit.
+func (t *table) layOut(rows []Row) (columns widths, hidden []string) {
 	width := t.o.Width
 	if t.o.Changed != nil {
-		gutter = gap
-		width = max(1, width-len(gap))
+		width = max(1, width-len(t.gutter()))
 	}
-	w := fit(all, width)
-	if len(all) > 0 {
-		t.addLine(gutter + t.paint(bright, t.cells(heads, w, "")))
+	all := each(rows, t.cellsOf)
+	columns = fit(all, width)
+	for column, w := range columns {
+		if w == 0 && slices.ContainsFunc(all, func(c cells) bool { return c[column] != "" }) {
+			hidden = append(hidden, heads[column])
+		}
 	}
-	for i, row := range shown {
-		mark := gutter
+	return columns, hidden
+}
+
+// hiddenColumns returns the lines that name the hidden columns, if there are any.
+func (t *table) hiddenColumns(names []string) []string {
+	note := table{o: t.o}
+	if len(names) > 0 {
+		note.addSentence("", "not shown: "+awa.Series(names, "and")+t.howToSeeAll())
+	}
+	return note.lines
+}
+
+// rows adds the header and as many rows as fit above the lines in below.
+func (t *table) rows(rows []Row, w widths, below []string) {
+	shown := rows[:t.room(len(rows), below)]
+	if len(shown) > 0 {
+		t.addLine(t.gutter() + t.paint(bright, t.cells(heads, w, "")))
+	}
+	for _, row := range shown {
+		mark := t.gutter()
 		if slices.ContainsFunc(row.nodes, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] }) {
 			mark = t.paint(reverse, "*") + " "
 		}
-		t.addLine(mark + t.cells(all[i], w, statusColor(row)))
+		t.addLine(mark + t.cells(t.cellsOf(row), w, statusColor(row)))
 	}
 	if len(shown) < len(rows) {
 		t.addLine(t.paint(bright, Cut(t.leftOut(rows[len(shown):]), cmp.Or(t.o.Width, math.MaxInt))))

@@ -101,6 +101,28 @@ func TestTable_options(t *testing.T) {
 	}
 }
 
+// The table names exactly the columns that have values and don't fit.
+func TestTable_namesHiddenColumns(t *testing.T) {
+	r := judge(t, rack(3).with(refusing, 3), "")
+	for _, c := range []struct {
+		o    report.Options
+		want string
+	}{
+		{report.Options{}, ""},
+		{report.Options{Width: 120}, ""},
+		{report.Options{Width: 80}, "not shown: Labels (-vv shows all)\n"},
+		{report.Options{Width: 70}, "not shown: Host:Port and Labels (-vv shows all)\n"},
+		{report.Options{Width: 70, Changed: map[uint64]bool{}}, "not shown: Host:Port and Labels\n"},
+	} {
+		_, got, _ := strings.Cut(render(t, "table", r, c.o), "asked web2\n")
+		if got != c.want {
+			t.Errorf("at %d columns, %q follows the footer, want %q", c.o.Width, got, c.want)
+		}
+	}
+	unlabeled := judge(t, cluster(3).with(refusing, 3), "")
+	assertMatch(t, render(t, "table", unlabeled, report.Options{Width: 70}), "…\nnot shown: Host:Port (-vv shows all)\n")
+}
+
 // A plugin's line, the table and the notes below it fill a terminal together.
 func TestFormat_Write_linesOfTerminal(t *testing.T) {
 	for width := 80; width < 120; width++ {
