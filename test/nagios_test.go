@@ -37,7 +37,7 @@ func TestNagios(t *testing.T) {
 	}
 	up := func(hosts ...string) {
 		for _, host := range hosts {
-			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, noTable, nagiosValues(1, 0, ";0", 0))
+			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0))
 		}
 	}
 	db1, web1 := tableRow("db1", "Online", "10.0.0.3:25483", ""), tableRow("web1", "Online", "10.0.0.1:25483", "")
@@ -57,13 +57,18 @@ func TestNagios(t *testing.T) {
 		table(startAdvice("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
 	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
 		nagiosValues(1, 1, "0;1", 1))
-	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, noTable, nagiosValues(0, 1, ";0", 2))
+	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2))
 	up("web1", "db1")
 	awaitNagiosMail(t, "PROBLEM", "CRITICAL", critical)
 
 	s["web2"].Start()
 	well()
 	awaitNagiosMail(t, "RECOVERY", "OK", `AWA OK - 3 nodes online`)
+}
+
+// nagiosAdvice returns the pattern for a long output that starts with the advice for a stopped agent.
+func nagiosAdvice(name string) string {
+	return `\tlong_plugin_output=` + strings.TrimSpace(startAdvice(name))
 }
 
 // nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.

@@ -43,6 +43,7 @@ var (
 
 // Language is the configuration language of a monitoring system.
 type Language struct {
+	needs        string   // the shipped files with the commands and templates that the objects use
 	reserved     []string // host names that are keywords, or taken in the default configuration
 	writeGroup   func(*file, group)
 	writeHost    func(*file, host)
@@ -87,7 +88,7 @@ func (l Language) Write(set awa.NodeSet, o Options) (text string, replaced int, 
 	if len(hosts) == 0 {
 		return "", 0, ErrNoneSelected
 	}
-	f.writeHeader(set)
+	f.writeHeader(set, l.needs)
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		l.writeGroup(f, groups[name])
 	}

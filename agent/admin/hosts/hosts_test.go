@@ -74,7 +74,7 @@ func TestWrite_options(t *testing.T) {
 			func(o *Options) { o.HostTemplate = "mine" }, "!icingaadmins", "!admins",
 		},
 		"service template": {
-			func(o *Options) { o.ServiceTemplate = "mine" }, `import "mine"`, " mine,are-we-alive-cluster\n",
+			func(o *Options) { o.ServiceTemplate = "mine" }, `import "mine"`, " mine,are-we-alive-node-service\n",
 		},
 	} {
 		o := testOptions()

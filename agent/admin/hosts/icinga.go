@@ -6,8 +6,18 @@ import (
 	"strings"
 )
 
+// Check attempts before Icinga notifies. Checks are 1 min apart, and 30 s after a failure.
+const (
+	// icingaHostAttempts leaves the timer a minute to drop the host of a removed node.
+	icingaHostAttempts = 3
+	// icingaServiceAttempts takes at least 3 min, and the host at most 2 min. Icinga sends no notification for a service
+	// whose host is already hard DOWN, so a dead node causes only one.
+	icingaServiceAttempts = 7
+)
+
 func icinga() Language {
 	return Language{
+		needs:        "are-we-alive-commands.conf and are-we-alive-apply.conf",
 		reserved:     []string{"generic-host", "awa-node-host"}, // templates and hosts share their names
 		writeGroup:   (*file).icingaGroup,
 		writeHost:    (*file).icingaHost,
@@ -24,7 +34,8 @@ func (f *file) icingaGroup(g group) {
 func (f *file) icingaHost(h host) {
 	f.printf("\nif (NodeName != %[1]s) { object Host %[1]s {\n", icingaString(h.name))
 	f.printf("\timport \"awa-node-host\"\n")
-	f.printf("\tmax_check_attempts = 3\n") // gives the timer a minute to drop the host of a removed node
+	f.printf("\tmax_check_attempts = %d\n", icingaHostAttempts)
+	f.printf("\tvars.awa_verbose = true\n") // adds the advice
 	if f.HostTemplate == "" {
 		f.printf("\tvars.notification.mail = { groups = [ \"icingaadmins\" ] }\n")
 	} else {
@@ -50,7 +61,8 @@ func (f *file) icingaHost(h host) {
 func (f *file) icingaService(h host) {
 	f.printf("\nobject Service %s {\n", icingaString(serviceName))
 	f.printf("\timport \"awa-service\"\n")
-	f.printf("\tmax_check_attempts = 3\n")
+	f.printf("\tmax_check_attempts = %d\n", icingaServiceAttempts)
+	f.printf("\tvars.awa_verbose = true\n")
 	f.printf("\tvars.awa_checks = \"critical\"\n")
 	if f.ServiceTemplate != "" {
 		f.printf("\timport %s\n", icingaString(f.ServiceTemplate))

@@ -13,6 +13,7 @@ const nagiosNull = "null"
 
 func nagios() Language {
 	return Language{
+		needs:        "commands.cfg and templates.cfg",
 		reserved:     []string{"localhost", nagiosNull},
 		writeGroup:   (*file).nagiosGroup,
 		writeHost:    (*file).nagiosHost,
@@ -53,9 +54,9 @@ func (f *file) nagiosHost(h host) {
 func (f *file) nagiosService(h host) {
 	f.printf("\ndefine service {\n")
 	if f.ServiceTemplate == "" {
-		f.directive("use", "are-we-alive-cluster,generic-service")
+		f.directive("use", "are-we-alive-node-service,generic-service")
 	} else {
-		f.directive("use", f.ServiceTemplate+",are-we-alive-cluster")
+		f.directive("use", f.ServiceTemplate+",are-we-alive-node-service")
 	}
 	f.directive("host_name", h.name)
 	f.directive("service_description", serviceName)
