@@ -125,6 +125,7 @@ var elsewhere = map[string]string{
 	"docs/monitoring.md: Nagios":                          "TestDebian_examples",
 	"docs/monitoring.md: Icinga 2":                        "TestDebian_examples",
 	"docs/monitoring.md: Hosts from the node list":        "TestDebian_examples",
+	"docs/monitoring.md: Hosts without systemd":           "TestIcinga_hosts",
 	"README.md: Try it":                                   ".ci/run",
 	"README.md: Install":                                  "TestDebian_setUp",
 	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",

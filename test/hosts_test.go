@@ -110,6 +110,9 @@ func TestIcinga_hosts(t *testing.T) {
 	edit(t, icingaConf+"/conf.d/app.conf", `false`, `false, enable_service_checks = false`) // only forced checks run
 	i := runIcinga(t, "web2")
 	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
+	byHand := documents(t)["docs/monitoring.md"].CodeOf("Hosts without systemd")[0]
+	must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
+	wantText(t, fileText(t, h.file), `object Host "web1"`)
 	db1 := h.join("generic-host")
 	wantText(t, h.run(), "replaced: 9", "installed", "exit 0$")
 
@@ -118,6 +121,9 @@ func TestIcinga_hosts(t *testing.T) {
 	s["web1"].mustRun("node list --label role=web --exclude WEB1", "web2", "!web1", "!db1")
 	db1.Kill()
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
+	down, err := i.record("hosts", "db1")
+	testaid.NoError(t, err)
+	wantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+startAdvice("db1"))
 	s["web1"].mustRun("node remove db1")
 	wantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
 		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
@@ -198,10 +204,15 @@ func TestNagios_hosts(t *testing.T) {
 	reload := fmt.Sprint("kill -HUP ", startNagios(t, nagiosOwnHosts, "templates.cfg"))
 	awaitNagios(t, "web2", "", "0", ".*")
 	h := newHostsScript(t, s, "nagios", nagiosConf+"/conf.d/awa-hosts.cfg", reload)
-	wantText(t, h.run(), "Duplicate definition", "--existing", "exit 1$")
+	wantText(t, h.run(), "was not created", "Duplicate definition", "--existing", "exit 1$")
 	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
 
 	const existing = "--existing=web2"
+	h.reloadWith("exit 127")
+	wantText(t, h.run(existing), "was not created: systemctl can't reload", "Hosts without systemd", "exit 1$")
+	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
+	h.reloadWith(reload)
+
 	db1 := h.join("null")
 	var outputs [2]string
 	var runs sync.WaitGroup
@@ -223,7 +234,8 @@ func TestNagios_hosts(t *testing.T) {
 	awaitNagios(t, "null:node", "", "0", "AWA OK .*")
 
 	db1.Kill()
-	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*")
+	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
+	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	s["web1"].mustRun("node maintain db1 --for 1h")
 	wantText(t, h.run(existing), "^exit 0$")
 	awaitNagios(t, "db1", "", "0", "AWA OK .*maintenance.*")
@@ -258,7 +270,7 @@ define service {
 func (h hostsScript) checkRefusals(existing string) {
 	h.t.Helper()
 	h.wantRefused("no node is selected", "--label", "role=none")
-	h.wantRefused("printed no hosts", "--help")
+	h.wantRefused("printed no hosts", "--version")
 	h.wantRefused("can't validate")
 	h.wantRefused("permission denied", existing, "--key-file", h.site["web1"].key)
 
