@@ -43,7 +43,7 @@ func Coverage(r notify.Route, nodes []awa.Node) string {
 	return "Covers " + words.Count(len(covered), "node") + filter + ": " + words.Some(covered)
 }
 
-// routes warns of labels in notify that select no node.
+// routes warns of labels in notify that select no node, and of nodes that no entry selects.
 func routes(_ context.Context, e *exam) (found []Finding) {
 	for _, t := range e.Targets {
 		for _, r := range t.Routes {
@@ -51,7 +51,28 @@ func routes(_ context.Context, e *exam) (found []Finding) {
 			found = append(found, unusedLabels(e, t, r.Except, "leaves out no node")...)
 		}
 	}
-	return found
+	return append(found, uncoveredNodes(e)...)
+}
+
+// uncoveredNodes warns of the nodes whose outage would reach no channel of the local agent. A script covers all nodes.
+func uncoveredNodes(e *exam) []Finding {
+	if len(e.Targets) == 0 || e.OnEvent != "" {
+		return nil
+	}
+	var uncovered []string
+	for _, n := range e.list().nodes {
+		covers := func(t notify.Target) bool { return t.Routes.Select(&n, awa.SeverityCritical) }
+		if !slices.ContainsFunc(e.Targets, covers) {
+			uncovered = append(uncovered, n.Name)
+		}
+	}
+	if len(uncovered) == 0 {
+		return nil
+	}
+	text := "No entry of notify covers " + words.Some(uncovered) + ", so " + e.Name + " sends no alarm for " +
+		verb(len(uncovered), "that node", "these nodes")
+	return Warning(text, "Correct label and except_label in "+e.configName()+", or add an entry without them. "+
+		"This shows the labels", "awa-agent node list")
 }
 
 // unusedLabels warns if no node has all of the labels. effect is what that means for the target's entry.

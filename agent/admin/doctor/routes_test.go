@@ -59,3 +59,34 @@ func TestLook_routes(t *testing.T) {
 		}
 	}
 }
+
+func TestLook_uncoveredNodes(t *testing.T) {
+	w := newWorld(7)
+	w.nodes[1].Labels = map[string]string{"env": "prod"}
+	w.nodes[2].Labels = map[string]string{"env": "prod"}
+	const pager, chat = `{"url": "ntfy://a.example/pager", `, `{"url": "ntfy://a.example/chat", `
+	const prod, rest = pager + `"label": "env=prod"}`, chat + `"except_label": "env=prod"}`
+	for name, test := range map[string]struct{ entries, script, want string }{
+		"no notifications":     {"", "", ""},
+		"all are covered":      {prod + "," + rest, "", ""},
+		"only critical alarms": {pager + `"severity": "critical"}`, "", ""},
+		"a script":             {prod, "/bin/true", ""},
+		"a misspelled label": {pager + `"label": "env=prdo"},` + rest, "",
+			"No entry of notify covers web2 and web3, so web1 sends no alarm for these nodes ! "},
+		"label in place of except_label": {prod + "," + chat + `"label": "env=prod"}`, "",
+			"No entry of notify covers web1, web4, web5 and 2 more, so"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var c notify.Config
+			testaid.NoError(t, c.UnmarshalText([]byte("["+test.entries+"]")))
+			s := w.server(t)
+			s.Targets = c.Targets
+			s.OnEvent = test.script
+			for _, got := range []string{print(Look(t.Context(), s)), print(InspectChannels(t.Context(), s))} {
+				if !strings.Contains(got, test.want) || strings.Contains(got, "No entry") != (test.want != "") {
+					t.Errorf("it says\n%swant %q", got, test.want)
+				}
+			}
+		})
+	}
+}
