@@ -476,7 +476,7 @@ func TestMaintenance(t *testing.T) {
 		p.want(55 * time.Second)
 		p.want(soon, "n1: t1 is offline / *")
 		w.maintain(t1, time.Hour)
-		p.want(time.Minute, "n1: t1 is under maintenance / All 3 online.")
+		p.want(time.Minute, "n1: t1 is under maintenance / 3 online, 1 under maintenance.")
 		w.powerOn(t1)
 		p.want(time.Minute, "n1: t1 is back after 2 min / *")
 		w.powerOff(t1)
@@ -485,6 +485,14 @@ func TestMaintenance(t *testing.T) {
 		p.want(time.Minute)
 		w.powerOn(t1)
 		p.want(time.Minute, "n1: t1 is back after * min / *")
+	})
+}
+
+func TestMaintenance_isCountedInAlarms(t *testing.T) {
+	withPhone(t, 3, 2, func(w *world, p phone) {
+		w.maintain(w.named("t1"), time.Hour)
+		w.powerOff(w.named("t2"))
+		p.want(time.Minute, "n1: t2 is offline / * / 3 of 4 online, 1 under maintenance.")
 	})
 }
 

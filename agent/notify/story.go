@@ -29,7 +29,7 @@ const (
 	maxLine   = 250
 	endsRoom  = 200
 	openRoom  = 200
-	countRoom = 130 // for what is left out, and how many nodes are online
+	countRoom = 155 // for what is left out, and how many nodes are online
 )
 
 // text returns the notification. It includes ends only if resolved is set, and is zero if nothing remains to be said.
@@ -248,9 +248,16 @@ func (s story) count() (online, nodes int) {
 	return online, nodes
 }
 
+// onlineText returns the last line of a message. It says "All" only if no node is left out, because that is an all-clear.
 func (s story) onlineText() string {
 	online, nodes := s.count()
-	if online == nodes && nodes > 1 {
+	maintained := len(s.status.Nodes) - nodes
+	switch {
+	case maintained > 0 && online == nodes:
+		return fmt.Sprintf("%d online, %d under maintenance.", online, maintained)
+	case maintained > 0:
+		return fmt.Sprintf("%d of %d online, %d under maintenance.", online, nodes, maintained)
+	case online == nodes && nodes > 1:
 		return fmt.Sprintf("All %d online.", nodes)
 	}
 	return fmt.Sprintf("%d of %d online.", online, nodes)
