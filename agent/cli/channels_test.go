@@ -19,6 +19,7 @@ import (
 type agentWithChannels struct {
 	staticAgent
 	channels []awa.Channel
+	other    awa.Node
 }
 
 func (n agentWithChannels) Self() awa.Self {
@@ -30,9 +31,8 @@ func (n agentWithChannels) Self() awa.Self {
 }
 
 func (n agentWithChannels) Nodes() (awa.NodeSet, error) {
-	other := awa.Node{ID: 2, Name: "web2", Host: "127.0.0.1", Port: 1, UID: awa.NewUID()}
 	self := n.staticAgent.Self()
-	return awa.NodeSet{Cluster: self.Cluster, History: self.History, State: 2, Nodes: []awa.Node{other}}, nil
+	return awa.NodeSet{Cluster: self.Cluster, History: self.History, State: 2, Nodes: []awa.Node{n.other}}, nil
 }
 
 func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
@@ -43,6 +43,14 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 	testaid.NoError(t, err)
 	shared := awa.Channel{ID: url.ID(), Others: 1}
 	script := awa.Channel{ID: delivery.ScriptID("/bin/true"), Others: 1}
+	serve := func(t *testing.T, agent agentWithChannels) string {
+		agent.staticAgent = staticAgent{&growingAgent{}}
+		return testaid.Serve(t, server.NewServer(server.Config{Log: slog.New(slog.DiscardHandler),
+			Secure: trust.PlainListener, Agent: agent}))
+	}
+	host, port, err := awa.ParseAddr(serve(t, agentWithChannels{}), awa.DefaultPort)
+	testaid.NoError(t, err)
+	web2 := awa.Node{ID: 2, Name: "web2", Host: host, Port: port, UID: awa.NewUID()}
 	for name, test := range map[string]struct {
 		channels []awa.Channel
 		code     int
@@ -55,9 +63,7 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("LC_ALL", "C.UTF-8")
-			agent := agentWithChannels{staticAgent{&growingAgent{}}, test.channels}
-			addr := testaid.Serve(t, server.NewServer(server.Config{Log: slog.New(slog.DiscardHandler),
-				Secure: trust.PlainListener, Agent: agent}))
+			addr := serve(t, agentWithChannels{channels: test.channels, other: web2})
 			dir := t.TempDir()
 			file := writeFile(t, dir, awa.ConfigName,
 				fmt.Sprintf(`{"my_name": "web1", "key_file": "", "listen": %q, "notify": %q}`, addr, secretURL), 0o600)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"syscall"
 
 	"are-we-alive/agent/admin/system"
@@ -95,7 +96,7 @@ func channels(ctx context.Context, e *exam) []Finding {
 	if len(removed) > 0 && found == nil { // one reload fixes both
 		found = e.notUnloaded(words.Count(len(removed), "notification channel"))
 	}
-	return append(found, e.onlyHere(unshared)...)
+	return append(found, e.onlyHere(ctx, unshared)...)
 }
 
 // compareFlags checks an agent that names no channels. It has none, is of a released version, or was asked with a check
@@ -141,14 +142,59 @@ func (e *exam) notUnloaded(what string) []Finding {
 }
 
 // onlyHere warns of channels that no other agent has, if there are other agents.
-func (e *exam) onlyHere(unshared []Channel) []Finding {
-	isOtherAgent := func(n awa.Node) bool { return n.UID != "" && n.UID != e.local().self.UID }
-	if len(unshared) == 0 || !slices.ContainsFunc(e.list().nodes, isOtherAgent) {
+func (e *exam) onlyHere(ctx context.Context, unshared []Channel) []Finding {
+	if len(unshared) == 0 {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(e.list().nodes), func(n awa.Node) bool {
+		return n.UID == "" || n.UID == e.local().self.UID
+	})
+	unshared = e.stillUnshared(ctx, unshared, others)
+	if len(unshared) == 0 || len(others) == 0 {
 		return nil
 	}
 	return Warning(fmt.Sprintf("No other agent is known to have %s, so the death of %s may go unreported there",
 		channelNames(unshared), e.Name),
 		"Give "+verb(len(unshared), "it", "them")+" to a second server, and reload its agent")
+}
+
+// channelPings limits the concurrent pings of stillUnshared, because pingAll needs a file for each agent meanwhile.
+const channelPings = 32
+
+// stillUnshared asks other agents for their channels, and returns those of unshared that none of them has. The local
+// agent knows only their answers to its last sweep, and they may have been reloaded since.
+func (e *exam) stillUnshared(ctx context.Context, unshared []Channel, others []awa.Node) []Channel {
+	if e.Member == nil {
+		return unshared
+	}
+	ctx, cancel := context.WithTimeout(ctx, onePing)
+	defer cancel()
+	var mu sync.Mutex // guards unshared
+	var pings sync.WaitGroup
+	slots := make(chan struct{}, channelPings)
+	for _, n := range others {
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			break
+		}
+		pings.Go(func() {
+			defer func() { <-slots }()
+			self, err := e.Member.Ping(ctx, n.Addr(), true)
+			if err != nil || self.UID != n.UID {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for _, loaded := range self.Channels {
+				unshared = slices.DeleteFunc(unshared, func(c Channel) bool { return c.ID == loaded.ID })
+			}
+			if len(unshared) == 0 {
+				cancel()
+			}
+		})
+	}
+	pings.Wait()
+	return unshared
 }
 
 // reload completes a remedy with the step that makes the agent read its configuration.

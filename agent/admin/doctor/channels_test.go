@@ -83,6 +83,42 @@ func TestLookAtChannels(t *testing.T) {
 	}
 }
 
+// reloaded is a world whose agents have the given channels, by node name. None has heard of the others' channels yet.
+type reloaded struct {
+	*world
+	channels map[string][]awa.Channel
+}
+
+// Ping implements Asker.
+func (r reloaded) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	self, err := r.world.Ping(ctx, addr, fresh)
+	self.Channels = r.channels[r.nodeAt(addr).Name]
+	return self, err
+}
+
+func TestLookAtChannels_asksOtherAgentsAfresh(t *testing.T) {
+	chat, pager := awa.Channel{ID: "1"}, awa.Channel{ID: "2"}
+	const warning = "No other agent is known to have pagerduty://… (notify), so"
+	for name, test := range map[string]struct{ hasPager, want string }{
+		"the last agent has it":      {"web100", ""},
+		"no other agent has it":      {"", warning},
+		"a stranger answers with it": {"web4", warning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(100)
+			w.fails["web2"] = connect(syscall.ECONNREFUSED)
+			w.uids["web4"] = "uid of a stranger"
+			s := w.server(t)
+			s.Channels = []Channel{{chat.ID, NotifyKey, "ntfy://chat/…"}, {pager.ID, NotifyKey, "pagerduty://…"}}
+			s.Member = reloaded{w, map[string][]awa.Channel{"web1": {chat, pager}, "web3": {chat}, test.hasPager: {pager}}}
+			got := print(InspectChannels(t.Context(), s))
+			if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
+				t.Errorf("it says\n%swant %q", got, test.want)
+			}
+		})
+	}
+}
+
 // An agent doesn't list its channels for a check key. Doctor must not conclude that it has none.
 func TestLookAtChannels_checkKey(t *testing.T) {
 	w := newWorld(3)
