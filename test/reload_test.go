@@ -32,7 +32,7 @@ func TestReload_refused(t *testing.T) {
 
 	second.setConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)
 	second.Signal(syscall.SIGHUP)
-	awaitAll(warning, `/cluster_info.json has a wrong value for on_event`, "NOT_RELOADED",
+	awaitAll(warning, `/cluster_info.json has a mistake in on_event`, "NOT_RELOADED",
 		"On a2, .*systemctl reload awa-agent", "!SECRET", "exit 1$")
 
 	second.setConfig(`{"heartbeat_url": "ntfy://example.com/SECRET"}`)

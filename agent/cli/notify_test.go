@@ -22,9 +22,9 @@ func TestNotify_configuration(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	for config, want := range map[string]string{
-		`"notify": ["slak://geheim"]`:        `notify has an invalid entry: number 1 names the unknown service "slak": use bark,`,
-		`"notify": {"uri": "ntfy://geheim"}`: "notify has an invalid entry: number 1 has no url",
-		`"notify": 7`:                        "notify has an invalid entry: number 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`"notify": ["slak://geheim"]`:        `notify has a mistake: entry 1 names the unknown service "slak": use bark,`,
+		`"notify": {"uri": "ntfy://geheim"}`: "notify has a mistake: entry 1 has no url",
+		`"notify": 7`:                        "notify has a mistake: entry 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
 		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
 	} {

@@ -43,7 +43,7 @@ func TestConfig_spellings(t *testing.T) {
 		`"notify_url": ` + a + `, "notify": ` + b:   {targets: 2},
 		`"notify_url": ` + a + `, "notify": ` + a:   {targets: 1},
 		`"notify_url": ` + a + `, "notify": ""`:     {targets: 1},
-		`"notify_url": "x://geheim", "notify":` + a: {targets: 1, ignored: "has an invalid entry: number 1"},
+		`"notify_url": "x://geheim", "notify":` + a: {targets: 1, ignored: "has a mistake: entry 1"},
 		`"notify_url": ` + a + `, "notify": {"after": "1m", "url": ` + a + `}`: {targets: 1,
 			ignored: "can't be combined with notify"},
 	} {

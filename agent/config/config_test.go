@@ -162,7 +162,7 @@ func TestConfig_reloadRefusesNewMistakes(t *testing.T) {
 	testaid.NoError(t, err)
 	writeFile(t, awa.ConfigName, `{"label": "frontend", "notify_url": "nfty://a.example/ops"}`)
 	_, err = started.Reload()
-	if err == nil || !strings.Contains(err.Error(), "notify_url has an invalid entry") {
+	if err == nil || !strings.Contains(err.Error(), "notify_url has a mistake: entry") {
 		t.Errorf("the error is %v", err)
 	}
 }

@@ -23,7 +23,7 @@ func (c *Config) Refusal(err error) string {
 		return fmt.Sprintf("%s is not JSON at line %d, column %d", absolute(syntax.Path), syntax.Line, syntax.Column)
 	}
 	if wrong, ok := errors.AsType[*valueError](err); ok {
-		return absolute(wrong.path) + " has a wrong value for " + wrong.Key
+		return absolute(wrong.path) + " has a mistake in " + wrong.Key
 	}
 	if unreadable, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Sprintf("%s can't be read: %v", absolute(unreadable.Path), unreadable.Err)
@@ -37,7 +37,7 @@ func (c *Config) Refusal(err error) string {
 		return path + " names programs, and other users can change it"
 	}
 	if key := file.unparsableKey(c.fixed); key != "" {
-		return path + " has a wrong value for " + key
+		return path + " has a mistake in " + key
 	}
 	return path + " has a mistake"
 }

@@ -26,10 +26,10 @@ func TestConfig_Refusal(t *testing.T) {
 		want string
 	}{
 		"syntax":          {"{\n\"notify\": \"a\"SECRET\"}", 0o600, "is not JSON at line 2, column 14"},
-		"type":            {`{"join": {"url": "SECRET"}}`, 0o600, "has a wrong value for join"},
-		"time":            {`{"watch": "SECRET"}`, 0o600, "has a wrong value for watch"},
-		"choice":          {`{"log_level": "SECRET"}`, 0o600, "has a wrong value for log_level"},
-		"second spelling": {`{"notify_url": "SECRET"}`, 0o600, "has a wrong value for notify_url"},
+		"type":            {`{"join": {"url": "SECRET"}}`, 0o600, "has a mistake in join"},
+		"time":            {`{"watch": "SECRET"}`, 0o600, "has a mistake in watch"},
+		"choice":          {`{"log_level": "SECRET"}`, 0o600, "has a mistake in log_level"},
+		"second spelling": {`{"notify_url": "SECRET"}`, 0o600, "has a mistake in notify_url"},
 		"writers":         {`{"on_event": "/SECRET"}`, 0o666, "names programs, and other users can change it"},
 		"missing":         {"", 0, "can't be read: no such file or directory"},
 	} {
@@ -59,7 +59,7 @@ func TestConfig_Refusal_namesEveryKeyAndNoValue(t *testing.T) {
 				continue
 			}
 			refused++
-			if got := c.Refusal(err); strings.Contains(got, "SECRET") || !strings.HasSuffix(got, " for "+key) {
+			if got := c.Refusal(err); strings.Contains(got, "SECRET") || !strings.HasSuffix(got, " in "+key) {
 				t.Errorf("the refusal for %s: %s is %q", key, value, got)
 			}
 		}

@@ -63,7 +63,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 	}
 	for i, entry := range entries {
 		if err := c.addEntry(entry); err != nil {
-			return fmt.Errorf("has an invalid entry: number %d %w", i+1, err)
+			return fmt.Errorf("has a mistake: entry %d %w", i+1, err)
 		}
 	}
 	return nil

@@ -32,7 +32,7 @@ func TestConfig(t *testing.T) {
 			t.Errorf("%s is %d targets, want %d", url, len(all), want)
 		}
 	}
-	const first = "has an invalid entry: number 1 "
+	const first = "has a mistake: entry 1 "
 	for config, want := range map[string]string{
 		`17`:                                               first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`["ntfy.example/geheim"]`:                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
@@ -44,12 +44,12 @@ func TestConfig(t *testing.T) {
 		`["telegram://1:geheim@telegram"]`:                 first + "is not a URL for telegram: ",
 		`["ntfy://%zz:geheim@a/b"]`:                        first + "is not a URL",
 		`[7]`:                                              first + "must be a URL, or an object such as ",
-		`["ntfy://a/b", {"after": "2m"}]`:                  "has an invalid entry: number 2 has no url",
+		`["ntfy://a/b", {"after": "2m"}]`:                  "has a mistake: entry 2 has no url",
 		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has an invalid after: use a time up to 24h`,
 		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has an invalid repeat: use a time up to`,
 		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has an invalid resolved: use true or",
 		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
-		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has an invalid entry: number 2 appears twice",
+		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has a mistake: entry 2 appears twice",
 		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",
 		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has an invalid label: "prod" is not a label with a value`,
 		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has an invalid label: write "env=prod"`,

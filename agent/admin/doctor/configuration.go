@@ -23,7 +23,7 @@ import (
 func configFindings(s Server, loaded *config.Config, opts Options) (found []Finding, broken bool) {
 	for _, m := range loaded.File.Wrong {
 		text := fmt.Sprintf("%s in %s %s", m.Key, s.ConfigFile, m.Cause)
-		found = append(found, Fault(text, "Correct the value", s.Edit(m.Key))...)
+		found = append(found, Fault(text, "Correct it", s.Edit(m.Key))...)
 	}
 	if found == nil {
 		uid := s.User.UID
@@ -35,7 +35,7 @@ func configFindings(s Server, loaded *config.Config, opts Options) (found []Find
 	broken = found != nil && found[0].Fault
 	for _, m := range loaded.File.Ignored {
 		text := fmt.Sprintf("The agent ignores %s in %s, which %s", m.Key, s.ConfigFile, m.Cause)
-		found = append(found, Fault(text, "Correct the value", s.Edit(m.Key))...)
+		found = append(found, Fault(text, "Correct it", s.Edit(m.Key))...)
 	}
 	for _, k := range loaded.File.Unknown {
 		found = append(found, unknownKeyFault(s, k)...)
