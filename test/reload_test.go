@@ -33,7 +33,7 @@ func TestReload_refused(t *testing.T) {
 	second.setConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)
 	second.Signal(syscall.SIGHUP)
 	awaitAll(warning, `/cluster_info.json has a mistake in on_event`, "NOT_RELOADED",
-		"On a2, .*systemctl reload awa-agent", "!SECRET", "exit 1$")
+		"On a2, run awa-agent doctor", "!refused a reload: ", "!SECRET", "exit 1$")
 
 	second.setConfig(`{"heartbeat_url": "ntfy://example.com/SECRET"}`)
 	second.Signal(syscall.SIGHUP)

@@ -102,7 +102,7 @@ var healthCodes = []healthCode{
 	{Unlisted, SeverityWarning, "%s says that it is not on the list", "stop the agent, or see why with `awa-agent doctor`"},
 	{NotNotified, SeverityWarning, "%s can't send notifications", "run `awa-agent doctor --notify`"},
 	{NotReloaded, SeverityWarning, "the configuration or key file of %s has a mistake",
-		"fix the file, then run `systemctl reload awa-agent`"},
+		"run `awa-agent doctor` to see how to fix it"},
 	{OldList, SeverityWarning, "the node list of %s is old", "if this lasts, run `journalctl -u awa-agent -e`"},
 	{UnexpectedReboot, SeverityWarning, "%s rebooted unexpectedly", "run `journalctl -b -1 -e`"},
 	{PacketLoss, SeverityWarning, "%s is losing packets", "check its cable and switch port"},
@@ -194,7 +194,9 @@ func NotReloadedCondition(agent, refusal string) Condition {
 	if refusal == "" {
 		return usual
 	}
-	return NewCondition(NotReloaded, agent, CleanText(agent+" refused a reload: "+refusal), usual.Do)
+	c := NewCondition(NotReloaded, agent, CleanText(agent+" refused a reload: "+refusal), usual.Do)
+	c.Detail = CleanText(refusal) // it follows a headline that has the rest
+	return c
 }
 
 // MaxConditions is the most conditions in the status of a released agent.
