@@ -166,6 +166,10 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	st.Health = []awa.Condition{c}
 	all := diagnosis.Diagnose(st, time.Now())
 	f := all[len(all)-1] // health codes come last
+	text := fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why())
+	if c.Code == awa.NotReloaded { // its advice is to run doctor
+		return e.refusedReload(text)
+	}
 	remedy := cmp.Or(remedyOf(f.Advice()), "Show the details")
 	commands := commandsOf(f)
 	if f.Note != "" {
@@ -174,7 +178,7 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	if len(commands) == 0 && c.Code != awa.NoMajority {
 		commands = []string{"check_awa -v"}
 	}
-	return Fault(fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why()), remedy, commands...)
+	return Fault(text, remedy, commands...)
 }
 
 // majority reports that the majority of the voters is lost. It stays silent while agents have another key: they are not
@@ -207,6 +211,8 @@ func (e *exam) isReportedElsewhere(code awa.HealthCode) bool {
 		return true
 	case awa.DiskFull, awa.DiskReadOnly:
 		return isFault(e.diskIs())
+	case awa.NotReloaded:
+		return len(e.Mistakes) > 0 || isFault(e.keyFault())
 	case awa.OldList, awa.Behind:
 		unseen := func(v outsideView) bool { return v.Verdict != awa.Online }
 		return isFault(e.diskIs()) || slices.ContainsFunc(e.views(), unseen)

@@ -79,6 +79,7 @@ type Server struct {
 	Settings   map[string]json.RawMessage // its contents
 	Broken     bool                       // the agent rejects the file
 	Denied     bool                       // this user can't read the file, so Addr is a guess
+	Mistakes   []Finding                  // why the agent rejects the file, for Look to report
 
 	// Here is set for the agent of the working directory, which has no service and whose user may not have root.
 	Here bool
@@ -136,6 +137,7 @@ func fileInspections() []inspection {
 // allInspections returns all inspections, ordered so that causes come before their effects.
 func allInspections() []inspection {
 	return []inspection{
+		{"reload", mistakes},
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"settings", pendingSettings}, {"node list", nodeList}, {"other agents", others}, {"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},

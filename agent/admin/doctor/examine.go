@@ -73,6 +73,10 @@ func Examine(ctx context.Context, opts Options) Report {
 		disconnect, err := s.Connect()
 		defer disconnect()
 		report.KeyDenied = errors.Is(err, fs.ErrPermission)
+		if s.Broken && !s.Denied {
+			s.Mistakes = report.Findings
+			report.Findings = nil
+		}
 		report.Findings = append(report.Findings, Look(ctx, s)...)
 	case readErr == nil:
 		report.Findings = append(report.Findings, InspectFiles(ctx, s)...)
