@@ -83,6 +83,9 @@ func (e Event) Explanation() string {
 	if e.Detail != "" {
 		return e.Detail
 	}
+	if e.Kind == EventStopped && e.Announced() == StopSignal { // its Why sounds like a crash
+		return "its agent was stopped"
+	}
 	if state := e.CheckState(); state != "" {
 		return strings.TrimSpace(strings.TrimPrefix(e.Why, string(state)+":"))
 	}

@@ -164,9 +164,9 @@ var wordings = map[Cause]wording{
 		why:   "no answer for {away}", reason: "not back from its reboot", do: "check the console of {nodes}"},
 	ShutDown: {title: offline, why: "shut down {announced}",
 		do: "if that wasn't planned, check the console of {nodes}"},
-	Stopped: {title: offline, why: "agent stopped {detail}", on: "{nodes}",
+	Stopped: {title: offline, why: "{detail}", on: "{nodes}",
 		do: "run `systemctl start awa-agent`"},
-	StoppedSilent: {title: offline, why: "agent stopped {detail}, and the server doesn't answer", do: checkPower},
+	StoppedSilent: {title: offline, why: "{detail}, and the server doesn't answer", do: checkPower},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls between {observer} and {nodes}"},
 	Unresolved: {title: title{"{observer} {still}can't resolve {anyOf}", unreachable.ended,

@@ -61,7 +61,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.Announced = n.Goodbye.At
 	case Stopped, StoppedSilent:
 		f.Announced = n.Goodbye.At
-		f.Detail = n.Goodbye.Reason.String()
+		f.Detail = stopText(n.Goodbye.Reason)
 	case OtherAgent:
 		f.Detail = otherAgentName(n)
 	case CantConnect, PingFails, Unexpected:
@@ -164,6 +164,14 @@ func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 		}
 	}
 	return failure
+}
+
+// stopText describes a clean stop. It doesn't mention a signal, which would sound like a crash.
+func stopText(reason awa.StopReason) string {
+	if reason == awa.StopSignal {
+		return "agent was stopped"
+	}
+	return "agent stopped " + reason.String()
 }
 
 // whyUnreachable returns the cause for a node that is running, but doesn't answer the observer.

@@ -28,6 +28,7 @@ func TestEventText(t *testing.T) {
 		"db1 is offline: web1 can't reach it":             {Kind: awa.EventOffline, Detail: "web1 can't reach it"},
 		"db1 rebooted after 1 h away":                     {Kind: awa.EventRebooted, Away: hour},
 		"db1 stopped: by systemd":                         {Kind: awa.EventStopped, Why: "by systemd"},
+		"db1 stopped: its agent was stopped":              {Kind: awa.EventStopped, Why: "by a signal"},
 		"db1 keeps going offline":                         {Kind: awa.EventFlapping},
 		"db1 is no longer flapping":                       {Kind: awa.EventSettled},
 		"db1 is under maintenance: until 19:00 (by x)":    {Kind: awa.EventMaintenance, Why: "until 19:00", By: "x"},
