@@ -107,7 +107,7 @@ var (
 		"{Nodes} [was|were] not answering as expected"}
 	notChecked = title{"{Nodes} [is|are] {still}not checked", "{Nodes} [is|are] being checked again",
 		"{Nodes} [was|were] not checked"}
-	readOnly = title{"Node list is {still}read-only", "Node list can be changed again", "Node list was read-only"}
+	readOnly = title{"Node list is {still}read-only", "Node list is writable again", "Node list was read-only"}
 
 	checkFails = title{theCheck + " [is|are] {still}{state}", theCheck + " [is|are] OK again",
 		theCheck + " [was|were] failing"}
@@ -251,7 +251,7 @@ var wordings = map[Cause]wording{
 	Cause(awa.Unlisted): code("{Nodes} [is|are] {still}not on the node list",
 		"{Nodes} [is|are] no longer missing from the node list"),
 	Cause(awa.NotNotified): code("{Nodes} {still}can't send notifications", "{Nodes} can send notifications again"),
-	Cause(awa.NotReloaded): code("{Nodes} refused a reload", "{Nodes} [has|have] valid settings again"),
+	Cause(awa.NotReloaded): code("{Nodes} refused a reload", "The settings of {nodes} were corrected"),
 	Cause(awa.OldList):     code("Node list of {nodes} is {still}old", "Node list of {nodes} is up to date again"),
 	Cause(awa.SetAside): code("Changes of {nodes} were saved to a file",
 		"The saved changes of {nodes} have been handled"),
