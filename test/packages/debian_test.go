@@ -189,7 +189,7 @@ func setUp(t *testing.T, m *machine) {
 		t.Errorf("/var/lib/are-we-alive is %s", got)
 	}
 	wantText(t, "doctor", m.must("awa-agent", "doctor"), "Only _awa-agent can read the key file",
-		"The agent web1 answers on port 25483", "The service awa-agent starts at boot", "1 of 1 agent answers")
+		"The agent web1 answers on port 25483", "The service awa-agent starts at boot", "1 agent answers")
 }
 
 // checkKeyOwner checks that the service takes ownership of a key that root copied in, on start and on

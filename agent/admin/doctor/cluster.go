@@ -144,7 +144,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	}
 	text := "The node list has " + words.Count(len(e.list().nodes), "node")
 	if status.Leader != "" {
-		text += " and the leader " + status.Leader
+		text += ", and the leader is " + status.Leader
 	}
 	return Fine(text)
 }

@@ -159,6 +159,8 @@ func TestLook(t *testing.T) {
 		want   []string // the start of each expected line
 		not    string   // must not appear
 	}{
+		"one agent": {1, func(*world, *Server) {},
+			[]string{"The node list has 1 node, and the leader is web1\n1 agent answers\n"}, "✗"},
 		"all is well": {300, func(*world, *Server) {}, []string{"300 of 300 agents answer\n",
 			"The agent web1 answers on port 7\n", "web2, web3 and web4 reach web1 at 127.1.0.2:7\n",
 			"The clock agrees with those of 299 other agents\n"}, "✗"},

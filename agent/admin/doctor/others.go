@@ -13,7 +13,6 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/words"
 )
 
 // others reports how many agents answer, and prints the diagnosis of the rest.
@@ -58,7 +57,7 @@ func (e *exam) countAnswers() []Finding {
 	if answered == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%d of %s %s", answered, words.Count(expected, "agent"), verb(expected, "answers", "answer"))
+	text := verb(expected, "1 agent answers", fmt.Sprintf("%d of %d agents answer", answered, expected))
 	if maintained > 0 {
 		text += fmt.Sprintf(" (%d more under maintenance)", maintained)
 	}
