@@ -124,7 +124,9 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 		why = strings.TrimSuffix(string(e.Code)+": "+why, ": ")
 	}
 	lasted := e.Lasted
-	if e.Away > 0 { // the downtime is more useful than the uptime before it
+	isRestart := e.Kind == awa.EventRestarted || e.Kind == awa.EventRebooted
+	lastedOnline := isRestart && e.Before == awa.Online
+	if e.Away > 0 || lastedOnline { // the uptime would be taken for the downtime
 		lasted = e.Away
 	}
 	if e.By != "" {

@@ -88,6 +88,10 @@ func TestEventsCmd_print(t *testing.T) {
 		"2026-11-25 12:03:04  web2             restarted          3.5 s        its agent was restarted\n": {
 			Kind: awa.EventRestarted, Node: "web2", Lasted: awa.Seconds(time.Hour),
 			Away: awa.Seconds(3500 * time.Millisecond), Why: "its agent was restarted"},
+		"2026-11-25 12:03:04  web2             restarted\n": {Kind: awa.EventRestarted, Node: "web2", Before: awa.Online,
+			Lasted: awa.Seconds(time.Hour)},
+		"2026-11-25 12:03:04  web2             rebooted           1 h\n": {Kind: awa.EventRebooted, Node: "web2",
+			Before: awa.Offline, Lasted: awa.Seconds(time.Hour)},
 		"2026-11-25 12:03:04  web2             maintenance ended  2 h          (by ops@web1)\n": {Kind: awa.EventMaintenanceEnded,
 			Node: "web2", Lasted: awa.Seconds(2 * time.Hour), By: "ops@web1"},
 		"2026-11-25 12:03:04                   raised                          NO_LEADER: there is none\n": {Kind: awa.EventRaised,
