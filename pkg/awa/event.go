@@ -89,6 +89,8 @@ type Event struct {
 	Crashed bool `json:"crashed,omitempty"`
 	// Killed is set on an EventRestarted or EventRebooted if the agent's previous process was killed.
 	Killed *Kill `json:"killed,omitempty"`
+	// Added is set on an EventJoined if the node has no agent, and so didn't join by itself. Released versions don't set it.
+	Added bool `json:"added,omitempty"`
 	// SeenBy are the names of agents that an unreachable node answered.
 	SeenBy []string `json:"seen_by,omitempty"`
 	// Code is set for EventRaised and EventCleared.

@@ -117,6 +117,9 @@ func (d *eventDecoder) setField(e *awa.Event, key, value []byte) bool {
 	case "crashed":
 		e.Crashed = true
 		return string(value) == "true"
+	case "added":
+		e.Added = true
+		return string(value) == "true"
 	case "killed":
 		return json.Unmarshal(value, &e.Killed) == nil
 	case "seen_by":
