@@ -116,6 +116,9 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 		return printJSONLine(std.out, e)
 	}
 	what := strings.ReplaceAll(string(e.Kind), "_", " ")
+	if e.Added {
+		what = "added"
+	}
 	why := e.Explanation()
 	if state := e.CheckState(); state != "" {
 		why = strings.TrimSuffix(string(state)+": "+why, ": ")

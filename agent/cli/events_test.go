@@ -96,6 +96,7 @@ func TestEventsCmd_print(t *testing.T) {
 			Node: "web2", Lasted: awa.Seconds(2 * time.Hour), By: "ops@web1"},
 		"2026-11-25 12:03:04                   raised                          NO_LEADER: there is none\n": {Kind: awa.EventRaised,
 			Code: awa.NoLeader, Why: "there is none"},
+		"2026-11-25 12:03:04  web2             added\n":  {Kind: awa.EventJoined, Node: "web2", Added: true},
 		"2026-11-25 12:03:04  web2             online\n": {Kind: awa.EventOnline, Node: "web2"},
 		"2026-11-25 12:03:04  web2             offline                         a\\u001b[31m\n": {Kind: awa.EventOffline,
 			Node: "web2", Why: "a\x1b[31m"},

@@ -208,7 +208,9 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 		r.maintained[id] = *n
 	}
 	if !wasListed {
-		all = append(all, nodeEvent(awa.EventJoined, *n, now, "at "+n.ShownAddr()))
+		joined := nodeEvent(awa.EventJoined, *n, now, "at "+n.ShownAddr())
+		joined.Added = n.UID == ""
+		all = append(all, joined)
 	}
 	if e, ok := r.maintenanceEvent(*n, now); ok {
 		all = append(all, e)

@@ -118,6 +118,9 @@ func TestHistory_authors(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("the events are %q, want %q", got, want)
 		}
+		if last := s.all[len(s.all)-1]; !last.Added {
+			t.Errorf("n4 has no agent, but its event is %+v", last)
+		}
 	})
 }
 

@@ -58,6 +58,10 @@ var eventVerbs = map[awa.EventKind]struct{ one, several string }{
 // nodeEventText describes an event of the nodes themselves.
 func nodeEventText(e awa.Event, names []string) string {
 	verbs := eventVerbs[e.Kind]
+	if e.Added {
+		verbs.one = "was added"
+		verbs.several = "were added"
+	}
 	subject, verb := safe(names[0]), verbs.one
 	if len(names) > 1 {
 		subject, verb = joinNames(names, maxWhy), verbs.several
@@ -162,7 +166,8 @@ func canMerge(newer, older awa.Event) bool {
 	switch {
 	case newer.Node == "", older.Node == "", newer.At.Sub(older.At) >= mergeWindow:
 		return false
-	case newer.Kind != older.Kind, newer.Code != older.Code, newer.CheckState() != older.CheckState():
+	case newer.Kind != older.Kind, newer.Code != older.Code, newer.CheckState() != older.CheckState(),
+		newer.Added != older.Added:
 		return false
 	}
 	return older.Kind == awa.EventJoined || newer.Explanation() == older.Explanation()

@@ -34,6 +34,7 @@ func TestEventText(t *testing.T) {
 		"db1 is under maintenance: until 19:00 (by x)":    {Kind: awa.EventMaintenance, Why: "until 19:00", By: "x"},
 		"db1 is out of maintenance":                       {Kind: awa.EventMaintenanceEnded},
 		"db1 joined: at 10.0.0.1:25483 (by agent db1)":    {Kind: awa.EventJoined, Why: "at 10.0.0.1:25483", By: "agent db1"},
+		"db1 was added":                                   {Kind: awa.EventJoined, Added: true},
 		"db1 was removed (by root@web1)":                  {Kind: awa.EventRemoved, By: "root@web1"},
 		"Disk of db1 is full (DISK_FULL): 0 B":            {Kind: awa.EventRaised, Code: awa.DiskFull, Why: "0 B"},
 		"Disk of db1 has space again (DISK_FULL)":         {Kind: awa.EventCleared, Code: awa.DiskFull},
@@ -75,12 +76,14 @@ func TestHappenings(t *testing.T) {
 		{At: at(5), Kind: awa.EventOnline, NodeID: 2, Node: "n2"},
 		{At: at(4), Kind: awa.EventJoined, NodeID: 2, Node: "n2", Why: "at 10.0.0.2:25483"},
 		{At: at(0), Kind: awa.EventJoined, NodeID: 1, Node: "n1", Why: "at 10.0.0.1:25483"},
+		{At: at(0), Kind: awa.EventJoined, NodeID: 6, Node: "t1", Added: true},
+		{At: at(0), Kind: awa.EventJoined, NodeID: 7, Node: "t2", Added: true},
 	}) {
 		got = append(got, h.Text)
 	}
 	want := []string{"n3 and n4 are offline", "n5 is offline", "Disk of n1 is full (DISK_FULL)",
 		"n1 and n2 are offline: no answer",
-		"n1 is online", "n1 and n2 joined"}
+		"n1 is online", "n1 and n2 joined", "t1 and t2 were added"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
