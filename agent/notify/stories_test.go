@@ -78,7 +78,8 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
 		w.powerOn(w.named("n1"))
 		w.powerOn(w.named("n2"))
-		p.want(2*time.Minute, "n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
+		p.want(2*time.Minute,
+			"n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
 	})
 	withPhone(t, 3, 1, func(w *world, p phone) { // a router answers, and the second server dies later
 		w.powerOff(w.named("n1"))
