@@ -28,9 +28,10 @@ type failure struct {
 type doctorRole int
 
 const (
-	agrees      doctorRole = iota // on web1, it has the headline and the advice of the other outputs
-	agreesOnDB1                   // likewise on db1, which has the health code
-	ownWords                      // on web1, it has other evidence than the agent, or nothing to say
+	agrees       doctorRole = iota // on web1, it has the headline and the advice of the other outputs
+	agreesOnDB1                    // likewise on db1, which has the health code
+	advisesOnDB1                   // on db1, it has the headline and its own advice, because the other outputs advise to run doctor
+	ownWords                       // on web1, it has other evidence than the agent, or nothing to say
 )
 
 var (
@@ -292,6 +293,9 @@ func reportedCodes() (all []failure) {
 		}
 		if code == awa.NotReached || code == awa.OtherName {
 			f.doctor = ownWords
+		}
+		if code == awa.NotReloaded {
+			f.doctor = advisesOnDB1
 		}
 		all = append(all, f)
 	}

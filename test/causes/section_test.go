@@ -128,6 +128,8 @@ func (s *section) addDoctor(o *observer, role doctorRole) {
 		s.add("doctor", strings.Join(o.doctor(o.web1), "\n"), s.headline(), s.advice())
 	case agreesOnDB1:
 		s.add("doctor db1", strings.Join(o.doctor(o.db1), "\n"), s.headline(), s.advice())
+	case advisesOnDB1:
+		s.add("doctor db1", strings.Join(o.doctor(o.db1), "\n"), s.headline())
 	case ownWords:
 		s.add("doctor", strings.Join(o.doctor(o.web1), "\n"))
 	}
