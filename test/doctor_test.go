@@ -228,3 +228,16 @@ func TestDoctor_wrongValues(t *testing.T) {
 		p.awaitOutput("AWA_MY_NAME=db7 awa-agent doctor", want, "only programs on db7", "web1 answers on port "+p.Port(), "exit 1")
 	}
 }
+
+// TestDoctor_refusedReload reloads a file with a misspelled key in notify.
+func TestDoctor_refusedReload(t *testing.T) {
+	t.Parallel()
+	web1 := newServer(t, "web1", map[string]any{"first": true, "key_file": program.NewKey(t)})
+	web1.Errors = []string{"can't reload the configuration"}
+	web1.startFromFile()
+	web1.awaitOutput("awa-agent doctor", "1 agent answers", "exit 0")
+	web1.settings["notify"] = map[string]string{"url": "ntfy://ntfy.example/ops", "lable": "env=prod"}
+	web1.configure()
+	web1.reload()
+	web1.awaitOutput("awa-agent doctor", `unknown\s+key\s+"lable"`, `repeat\s+the\s+reload`, "1 fault was found")
+}
