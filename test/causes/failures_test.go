@@ -30,7 +30,7 @@ type doctorRole int
 const (
 	agrees       doctorRole = iota // on web1, it has the headline and the advice of the other outputs
 	agreesOnDB1                    // likewise on db1, which has the health code
-	advisesOnDB1                   // on db1, it has the headline and its own advice, because the other outputs advise to run doctor
+	advisesOnDB1                   // on db1, it has the headline, and is what the other outputs advise
 	ownWords                       // on web1, it has other evidence than the agent, or nothing to say
 )
 
