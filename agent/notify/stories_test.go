@@ -78,7 +78,8 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
 		w.powerOn(w.named("n1"))
 		w.powerOn(w.named("n2"))
-		p.want(2*time.Minute, "n3: n1 and n2 are back after 4 min / Node list can be changed again after 4 min. / All 3 online.")
+		p.want(2*time.Minute,
+			"n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
 	})
 	withPhone(t, 3, 1, func(w *world, p phone) { // a router answers, and the second server dies later
 		w.powerOff(w.named("n1"))
@@ -476,7 +477,7 @@ func TestMaintenance(t *testing.T) {
 		p.want(55 * time.Second)
 		p.want(soon, "n1: t1 is offline / *")
 		w.maintain(t1, time.Hour)
-		p.want(time.Minute, "n1: t1 is under maintenance / All 3 online.")
+		p.want(time.Minute, "n1: t1 is under maintenance / 3 online, 1 under maintenance.")
 		w.powerOn(t1)
 		p.want(time.Minute, "n1: t1 is back after 2 min / *")
 		w.powerOff(t1)
@@ -485,6 +486,14 @@ func TestMaintenance(t *testing.T) {
 		p.want(time.Minute)
 		w.powerOn(t1)
 		p.want(time.Minute, "n1: t1 is back after * min / *")
+	})
+}
+
+func TestMaintenance_isCountedInAlarms(t *testing.T) {
+	withPhone(t, 3, 2, func(w *world, p phone) {
+		w.maintain(w.named("t1"), time.Hour)
+		w.powerOff(w.named("t2"))
+		p.want(time.Minute, "n1: t2 is offline / * / 3 of 4 online, 1 under maintenance.")
 	})
 }
 
