@@ -94,7 +94,7 @@ func TestImport_wording(t *testing.T) {
 	k.run("node add db1 192.0.2.1 --tcp")
 	writeFile(t, k.dir, "hosts", "127.0.1.1 vm\n192.0.2.1 db1\n192.0.2.2 db2\n", 0o600)
 	k.run("node import --yes DIR/hosts", `^Read 2 servers from hosts\. Format: a hosts file\.\n`,
-		`\nIgnored names whose address is this server itself or no server: vm\.\n`, `\nkeep: not from this list +db1 `)
+		`\nIgnored names with a loopback or placeholder address: vm\.\n`, `\nkeep: not from this list +db1 `)
 	writeFile(t, k.dir, "more.csv", "name,host\ndb3,192.0.2.3\na/b,192.0.2.4\n", 0o600)
 	_, text := k.output("node import DIR/more.csv")
 	if !strings.HasPrefix(text, "DIR/more.csv: it was read as CSV, and has errors:\nline 3: ") {

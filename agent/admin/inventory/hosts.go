@@ -73,7 +73,7 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 		}
 	}
 	if len(local) > 0 {
-		l.Ignored = append(l.Ignored, "names whose address is this server itself or no server: "+words.Some(local))
+		l.Ignored = append(l.Ignored, "names with a loopback or placeholder address: "+words.Some(local))
 	}
 	return entries
 }

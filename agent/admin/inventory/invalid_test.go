@@ -31,7 +31,7 @@ func TestReadValid(t *testing.T) {
 func TestRead_saysWhatItLeavesOut(t *testing.T) {
 	for text, want := range map[string]string{
 		"10.0.0.1 web1\nfd00::1 web1":                "first address of a name: web1 in line 2",
-		"127.0.1.1 me\n10.0.0.1 web1":                "this server itself or no server: me",
+		"127.0.1.1 me\n10.0.0.1 web1":                "loopback or placeholder address: me",
 		"Node,Name,Host,IP\npve1,web1,esx1,10.0.0.1": `the columns "Node" and "Host"`,
 		"name,ip\nAP 01,10.0.0.1":                    "hyphens: AP-01",
 		"name,ip\nweb1,":                             "looked up by name: web1",
