@@ -87,7 +87,7 @@ long-test: ## Tests on a simulated clock, and others that are too slow for make 
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
+	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(if $(AWA_TEST_RELEASE),$(HEAVY),$(SLOW))|TestEdit_longList)$$' \
 		$(if $(AWA_TEST_RELEASE),./...,./test/support/awatest $(addprefix ./agent/,daemon list/consensus watch probe events notify checks))
 
 # The tests that only make release-test runs.
