@@ -291,19 +291,13 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 	if f.Port == nil {
 		c.guess = client.Guess
 		c.here = client.Here
-		c.unconfigured = client.Local && !hasAgentConfig()
+		c.unconfigured = client.Unconfigured
 	}
 	c.keyFile = client.KeyFile
 	c.keyFiles = append(conf.CheckKeyFiles(), client.AgentKeyFile)
 	c.agents, err = conf.ParseAgents(client.Agents, port)
 	bad.record("-H", err)
 	return nil
-}
-
-// hasAgentConfig reports whether this server or the working directory has an agent's configuration, even a broken one.
-func hasAgentConfig() bool {
-	path, _, _ := conf.ReadAgent("")
-	return path != ""
 }
 
 // settingsOf returns the given flags that select nodes and define what is a problem.
