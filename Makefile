@@ -54,25 +54,25 @@ install: build ## Copy the programs, man pages, completions, unit and examples b
 uninstall: ## Remove what make install copied.
 	@$(FOLDERS) packaging/install.sh uninstall
 
-# Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores, and start with the
-# slowest packages. go vet is left to make lint. GOGC speeds up the compiler.
+# Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores. go vet is left
+# to make lint. GOGC speeds up the compiler.
 GO_TEST = GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8
 
 # On a new machine, compiling takes most of make test. So it leaves these packages to make cluster-test, and the tests that
 # need seconds of processor time to make long-test. The HEAVY ones are also too slow for the race detector.
-CLUSTERS = ./agent/daemon ./test/support/awatest
+CLUSTERS = ./agent/daemon ./test ./test/causes ./test/support/awatest
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 SIMULATED = TestLab_.*|TestRun_lossyNode.*|TestRandom|TestAssigned_random|TestSimulation.*|TestConfirm_periodicPatternsSettle
-EXHAUSTIVE = TestOpen_damaged_pages|TestAdvice_commandsParse|TestAnsible_LimitsItsWork|TestClient_bounds_bytes|TestStart_refused
+EXHAUSTIVE = TestOpen_damaged_pages|TestAdvice_commandsParse|TestAnsible_LimitsItsWork|TestClient_bounds_bytes
 SLOW = $(HEAVY)|$(SIMULATED)|$(EXHAUSTIVE)
 PACKAGES_IN = $(filter-out $(CLUSTERS),$(patsubst are-we-alive/%,./%,$(shell $(GO) list $(1))))
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
-	@$(GO_TEST) -skip '^($(SLOW))$$' ./test ./test/causes $(call PACKAGES_IN,./agent/... ./check ./packaging/... ./pkg/... ./test/support/...)
+	@$(GO_TEST) -skip '^($(SLOW))$$' $(call PACKAGES_IN,./agent/... ./check ./packaging/... ./pkg/... ./test/support/...)
 	@echo "== All quick tests passed. Before a commit: make cluster-test long-test lint race. For all targets: make help"
 
-cluster-test: ## Clusters of whole agents in one process.
+cluster-test: ## The whole programs, clusters of agents, and the commands of the documents.
 	$(GO_TEST) $(CLUSTERS)
 
 # The directories that have one of the SLOW tests outside of a build tag.
