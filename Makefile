@@ -58,36 +58,40 @@ uninstall: ## Remove what make install copied.
 # to make lint. GOGC speeds up the compiler.
 GO_TEST = GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8
 
-# On a new machine, compiling takes most of make test. So it leaves these packages to make cluster-test, and the tests that
-# need seconds of processor time to make long-test. The HEAVY ones are also too slow for the race detector.
-CLUSTERS = ./agent/daemon ./test ./test/causes ./test/support/awatest
-HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
+# On a new machine, compiling takes most of make test. So it leaves the packages in CLUSTERS to make cluster-test, and the
+# SLOW tests, which need seconds of processor time, to make long-test.
+CLUSTERS = ./agent/daemon ./test ./test/causes ./test/support/awatest ./agent/cli ./agent/list/replica ./agent/list/consensus
+UNITS = $(filter-out $(CLUSTERS),$(patsubst are-we-alive/%,./%,$(shell $(GO) list ./agent/... ./check ./packaging/... \
+	./pkg/... ./test/support/...)))
 SIMULATED = TestLab_.*|TestRun_lossyNode.*|TestRandom|TestAssigned_random|TestSimulation.*|TestConfirm_periodicPatternsSettle
-EXHAUSTIVE = TestOpen_damaged_pages|TestAdvice_commandsParse|TestAnsible_LimitsItsWork|TestClient_bounds_bytes
-SLOW = $(HEAVY)|$(SIMULATED)|$(EXHAUSTIVE)
-PACKAGES_IN = $(filter-out $(CLUSTERS),$(patsubst are-we-alive/%,./%,$(shell $(GO) list $(1))))
+EXHAUSTIVE = TestStore_(anyWay|Decide_forgets.*)|TestOpen_damaged_pages|TestDay|TestDraft_Repeated|TestAdvice_commandsParse
+LARGE = TestAnsible_LimitsItsWork|TestClient_bounds_bytes|TestMeasure_fullAnswer|TestNotChecked_isOneMessageWithAnEnd
+SLOW = $(SIMULATED)|$(EXHAUSTIVE)|$(LARGE)
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
-	@$(GO_TEST) -skip '^($(SLOW))$$' $(call PACKAGES_IN,./agent/... ./check ./packaging/... ./pkg/... ./test/support/...)
+	@$(GO_TEST) -skip '^($(SLOW))$$' $(UNITS)
 	@echo "== All quick tests passed. Before a commit: make cluster-test long-test lint race. For all targets: make help"
 
 cluster-test: ## The whole programs, clusters of agents, and the commands of the documents.
-	$(GO_TEST) $(CLUSTERS)
+	$(GO_TEST) -skip '^($(SLOW))$$' $(CLUSTERS)
 
 # The directories that have one of the SLOW tests outside of a build tag.
 WITH_SLOW = $(addprefix ./,$(sort $(dir $(shell \
 	grep -rlE --include '*_test.go' '^func ($(SLOW))\W' agent check pkg test | xargs grep -L '^//go:build'))))
 
 long-test: ## Tests on a simulated clock, and others that are too slow for make test.
-	$(GO_TEST) -run '^($(SLOW))$$' $(call PACKAGES_IN,$(WITH_SLOW))
+	$(GO_TEST) -run '^($(SLOW))$$' $(WITH_SLOW)
+
+# The tests that are too slow for the race detector.
+HEAVY = TestHTTPDocument|TestPromise_WithKey|TestEdit_longList|$(if $(AWA_TEST_RELEASE),$(EXHAUSTIVE),$(SLOW))
 
 # The race detector makes a cluster ten times as busy, so each process runs one at a time. GORACE turns off the
 # one-second wait for remaining goroutines at exit.
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(if $(AWA_TEST_RELEASE),$(HEAVY),$(SLOW))|TestEdit_longList)$$' \
+	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY))$$' \
 		$(if $(AWA_TEST_RELEASE),./...,./test/support/awatest $(addprefix ./agent/,daemon list/consensus watch probe events notify checks))
 
 # The tests that only make release-test runs.
@@ -96,7 +100,7 @@ RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 # Packages with long cluster tests or network namespace tests behind the "system" build tag.
 LONG = test/support/awatest agent/daemon agent/probe/echo agent/list/replica
 
-# The tests in the given directories that make test and make cluster-test run: those without the "system" build tag.
+# The tests in the given directories that the targets above run: those without the "system" build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
 	xargs sed -n 's/^func \(Test[A-Za-z_]*\)(t \*testing.T) {/\1/p' | paste -s -d '|')
 
