@@ -4,6 +4,7 @@ package system
 
 import (
 	"os"
+	"os/exec"
 	"os/user"
 	"slices"
 	"strconv"
@@ -26,7 +27,7 @@ func HasService() bool {
 // RemovePackage returns the command that removes the installed package, or "" if no package has installed the agent.
 func RemovePackage() string {
 	switch {
-	case Exists("/var/lib/dpkg/info/are-we-alive.list"):
+	case exec.Command("dpkg-query", "--status", "are-we-alive").Run() == nil:
 		return "apt purge are-we-alive"
 	case Exists("/usr/bin/dnf") && Exists("/usr/lib/systemd/system/awa-agent.service"):
 		return "dnf remove are-we-alive"
