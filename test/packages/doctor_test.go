@@ -309,8 +309,16 @@ func (c *clinic) section(a *breakage) (text, faults string) {
 	if user != "" && user != faults {
 		text += "-- as a user\n" + user
 	}
+	text = strings.ReplaceAll(text, adviceAfterSlowAnswer, adviceAfterQuickAnswer)
 	return varyingValues.ReplaceAllString(text, "${1}1") + "\n", faults
 }
+
+// The advice for a silent node depends on how long its last answer took, and so on the load of this machine.
+const (
+	adviceAfterSlowAnswer = "If the link is slow, raise ping_timeout\n" +
+		"  on all agents. If a ping is answered, a firewall blocks TCP port 25483:"
+	adviceAfterQuickAnswer = "If a ping is answered, a firewall blocks\n  TCP port 25483:"
+)
 
 // checkVoters returns an error unless exactly the three servers vote.
 func (c *clinic) checkVoters() error {
