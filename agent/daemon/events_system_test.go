@@ -110,6 +110,7 @@ func TestNotify_restartOfAll(t *testing.T) {
 	awaitAttempts()
 	c.Kill(0, 1, 2)
 	c.Start(0, 1, 2)
+	c.Leader() // until the agents have found each other, each of them may send the alarm
 	server.mu.Lock()
 	server.refuse = nil
 	server.mu.Unlock()
