@@ -246,6 +246,7 @@ func TestPage_text(t *testing.T) {
 }
 
 // TestPage_scenes runs the checkers on agent/web's sample pages of troubled clusters, and takes screenshots of them.
+// It takes minutes, so only make release-test runs it.
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
 	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
@@ -256,18 +257,15 @@ func TestPage_scenes(t *testing.T) {
 		t.Fatalf("there is no scene (%v)", err)
 	}
 	b := openBrowser(t)
-	for i, file := range files {
+	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".html")
-		runsAxe := testaid.Release() || i%4 == 0 // it takes seconds for each page
 		b.do(chromedp.Navigate("file://" + file))
 		b.do(chromedp.EmulateViewport(1920, 900))
 		b.checkFits(1920)
 		for scheme, width := range map[string]int64{"light": 320, "dark": 1280} {
 			b.emulate(width, scheme)
 			b.checkFits(width)
-			if runsAxe {
-				b.checkAccessible(axe)
-			}
+			b.checkAccessible(axe)
 			b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 		}
 	}
