@@ -80,10 +80,11 @@ func setUpJumpHost(t *testing.T) {
 	must(t, "chown", "-R", fmt.Sprint(guestID), guestHome)
 	hostName, err := os.Hostname()
 	testaid.NoError(t, err)
+	const config = `{"first": true, "my_name": "packaged", "my_host": "10.0.0.1", "data_dir": "/mnt/data"}`
 	for file, text := range map[string]string{
 		"/etc/hosts":                          "127.0.0.1 localhost\n127.0.1.1 " + hostName + "\n10.0.0.2 web1\n10.0.0.3 db1\n",
 		"/etc/are-we-alive/check.json":        `{"agents": ["10.0.0.1"], "key_file": "/etc/are-we-alive/check.key"}`,
-		"/etc/are-we-alive/cluster_info.json": `{"first": true, "my_name": "packaged", "my_host": "10.0.0.1", "data_dir": "/mnt/data"}`,
+		"/etc/are-we-alive/cluster_info.json": config,
 	} {
 		os.Remove(file) // it may be a link to a file of the machine
 		testaid.NoError(t, os.WriteFile(file, []byte(text), 0o644))

@@ -96,7 +96,7 @@ func flagWithoutValue(command *kong.Node, args []string) *kong.Flag {
 	return nil
 }
 
-// placeholderOf returns what stands for the value of flag: its choices, or otherwise the placeholder of the help.
+// placeholderOf returns a flag's allowed values, or otherwise its placeholder in the help.
 func placeholderOf(flag *kong.Flag) string {
 	if flag.Enum != "" {
 		return strings.Join(flag.EnumSlice(), "|")

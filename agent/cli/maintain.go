@@ -20,7 +20,7 @@ const maxMaintenance = 366 * 24 * time.Hour
 type nodeMaintainCmd struct {
 	target
 	selection
-	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends automatically."`
+	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
 	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
 	Off    bool          `help:"End the maintenance now."`
 

@@ -46,7 +46,8 @@ func (a *agent) Self() awa.Self {
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)
 	}
-	if self.Refusal = a.lastRefusal(); self.Refusal != "" {
+	self.Refusal = a.lastRefusal()
+	if self.Refusal != "" {
 		self.Health = append(self.Health, awa.NotReloaded)
 	}
 	a.crashes.Describe(&self)

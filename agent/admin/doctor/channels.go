@@ -161,7 +161,7 @@ func (e *exam) onlyHere(ctx context.Context, unshared []Channel) []Finding {
 // channelPings limits the concurrent pings of stillUnshared, because pingAll needs a file for each agent meanwhile.
 const channelPings = 32
 
-// stillUnshared asks other agents for their channels, and returns those of unshared that none of them has. The local
+// stillUnshared asks the other agents, and returns the channels in unshared that none of them has. The local
 // agent knows only their answers to its last sweep, and they may have been reloaded since.
 func (e *exam) stillUnshared(ctx context.Context, unshared []Channel, others []awa.Node) []Channel {
 	if e.Member == nil {

@@ -46,7 +46,8 @@ func TestLook_routes(t *testing.T) {
 		`["env=prod", "role=db"]`: "No node has the labels env=prod and role=db,",
 
 		`"env=prod", "except_label": "role=db"`: "",
-		`"env=prod", "except_label": "role=bd"`: "No node has the label role=bd, so an entry of notify for ntfy://a.example/… leaves",
+		`"env=prod", "except_label": "role=bd"`: "No node has the label role=bd, so an entry of notify for " +
+			"ntfy://a.example/… leaves",
 	} {
 		var c notify.Config
 		testaid.NoError(t, c.UnmarshalText([]byte(`{"url": "ntfy://a.example/ops", "label": `+label+`}`)))

@@ -192,7 +192,7 @@ func (s *Server) stopHere(ctx context.Context) error {
 }
 
 // awaitHere waits until the agent of the working directory is online, and reports whether it had to start it with
-// args. An agent that was just told to stop may still have the lock, so every attempt looks at it again.
+// args. A stopping agent may still have the lock, so every attempt checks the lock again.
 func (s *Server) awaitHere(ctx context.Context, args []string) (started bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, upWithin)
 	defer cancel()

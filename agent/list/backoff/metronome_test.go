@@ -17,9 +17,9 @@ func TestMetronome_Next(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(123 * time.Millisecond) // simulated
+				time.Sleep(123 * time.Millisecond) // moves synctest's clock off a whole second, without waiting
 				m := backoff.NewMetronome()
-				time.Sleep(c.passed) // simulated
+				time.Sleep(c.passed) // advances synctest's clock, without waiting
 				if got := m.Next(c.every); got != c.want {
 					t.Errorf("Next(%v) = %v, want %v", c.every, got, c.want)
 				}
