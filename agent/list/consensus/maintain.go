@@ -24,14 +24,11 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 		}
 		return nil
 	}
-	// Raft's view of its log can differ from the disk: after a failed append, and after a snapshot has
-	// replaced a longer log. In the second case, raft would forever reject the entries after the snapshot.
-	remembered := r.LastIndex() // read first, because the disk is never behind it
-	_, end, err := logEnd(c.list)
+	isMistaken, err := c.remembersDeletedEntries(r)
 	if err != nil {
 		return err
 	}
-	if recovered || remembered > end.Index {
+	if recovered || isMistaken {
 		return c.Restart(func() error { return nil })
 	}
 	return c.retireIfRemoved(ctx, r, claimed)

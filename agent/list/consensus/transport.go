@@ -23,6 +23,8 @@ type transport struct {
 	calls      chan raft.RPC   // those that Raft may see
 	forwarding sync.WaitGroup
 	troubleAt  atomic.Pointer[time.Time] // see noteTrouble
+
+	isLogReplaced atomic.Bool // see errLogReplaced
 }
 
 func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transport {
@@ -39,13 +41,23 @@ func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transpo
 			case <-t.ctx.Done():
 				return
 			case call := <-t.NetworkTransport.Consumer():
-				if !t.refuse(call) {
-					t.deliver(call)
-				}
+				t.forward(call)
 			}
 		}
 	})
 	return t
+}
+
+// forward hands Raft a call from another agent, or answers it.
+func (t *transport) forward(call raft.RPC) {
+	if t.refuse(call) {
+		return
+	}
+	if req, ok := call.Command.(*raft.InstallSnapshotRequest); ok {
+		t.receiveSnapshot(call, req)
+		return
+	}
+	t.deliver(call)
 }
 
 // Consumer implements raft.Transport.
@@ -165,6 +177,9 @@ func (t *transport) refuse(call raft.RPC) bool {
 // first entries of this agent's log if they are sent again, because it looks for the previous entry
 // only in its log. That entry is committed, so checkEntries turns the comparison off.
 func (t *transport) checkEntries(req *raft.AppendEntriesRequest) error {
+	if t.isLogReplaced.Load() {
+		return errLogReplaced
+	}
 	if len(req.Entries) == 0 {
 		return nil
 	}
