@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -67,11 +68,8 @@ func TestPromise_Partition(t *testing.T) {
 			var all sync.WaitGroup
 			for _, i := range few {
 				all.Go(func() {
-					err := editUntilRefused(c, i)
-					for _, j := range many {
-						if !errors.Is(err, awa.ErrNoMajority) || !strings.Contains(err.Error(), c.Name(j)) {
-							t.Errorf("agent %d does not say that voter %s is missing: %v", i, c.Name(j), err)
-						}
+					if err := editUntilNamed(c, i, many); err != nil {
+						t.Errorf("agent %d does not say that the voters %v are missing: %v", i, many, err)
 					}
 				})
 			}
@@ -88,18 +86,26 @@ func TestPromise_Partition(t *testing.T) {
 	}
 }
 
-// editUntilRefused sends edits to an agent without a majority until one is definitely refused. At first the
-// agent may still think it leads, and an edit that it starts to replicate has an unknown outcome.
-func editUntilRefused(c *awatest.Cluster, i int) error {
+// editUntilNamed sends edits to an agent without a majority until a refusal names all the missing voters.
+//
+// At first the agent may still think it leads, and an edit that it starts to replicate has an unknown outcome. On a busy
+// machine, a voter's late answers also look like packet loss, which excuses its silence for 20 s.
+func editUntilNamed(c *awatest.Cluster, i int, missing []int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), awatest.Patience)
 	defer cancel()
 	for n := 0; ; n++ {
 		_, _, err := c.Edit(ctx, i, awatest.CreateEdit(fmt.Sprintf("few%d-%d", i, n)))
-		if err == nil {
+		isUnnamed := func(j int) bool { return !strings.Contains(err.Error(), c.Name(j)) }
+		switch {
+		case err == nil:
 			return errors.New("the edit was made")
-		}
-		if !awatest.Unknown(err) || ctx.Err() != nil {
+		case ctx.Err() != nil:
 			return err
+		case awatest.Unknown(err):
+		case !errors.Is(err, awa.ErrNoMajority):
+			return err
+		case !slices.ContainsFunc(missing, isUnnamed):
+			return nil
 		}
 	}
 }
