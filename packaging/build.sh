@@ -20,16 +20,24 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 export LC_ALL=C TZ=UTC GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
 
+source=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
+[ -n "$source" ] || { echo "pkg/awa/version.go names no version" >&2; exit 1; }
+
+# commit prints the commit's hash, or nothing for a release.
+commit() {
+	if [ -n "$(git status --porcelain --untracked-files=no)" ]; then
+		echo "$(git rev-parse --short=7 HEAD).changed"
+	elif [ "$(git describe --tags --exact-match 2>/dev/null)" != "v$source" ]; then
+		git rev-parse --short=7 HEAD
+	fi
+}
+
 # version prints the package version.
 version() {
-	source=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
-	[ -n "$source" ] || { echo "pkg/awa/version.go names no version" >&2; exit 1; }
-	changed=""
-	[ -z "$(git status --porcelain --untracked-files=no)" ] || changed=.changed
-	if [ -z "$changed" ] && [ "$(git describe --tags --exact-match 2>/dev/null)" = "v$source" ]; then
+	if [ -z "$(commit)" ]; then
 		echo "$source"
 	else
-		echo "$source~git$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(git rev-parse --short=7 HEAD)$changed"
+		echo "$source~git$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(commit)"
 	fi
 }
 
@@ -81,7 +89,8 @@ documents() {
 programs() {
 	for program in agent:awa-agent check:check_awa; do
 		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 $go build -buildvcs=false \
-			-ldflags '-s -w -buildid=' -o "$3/${program#*:}" ./"${program%:*}"
+			-ldflags "-s -w -buildid= -X are-we-alive/pkg/awa.packagedCommit=$(commit)" \
+			-o "$3/${program#*:}" ./"${program%:*}"
 	done
 }
 

@@ -114,6 +114,20 @@ func TestBuild_version(t *testing.T) {
 	}
 }
 
+// The programs of a development build print the commit that their package is named after.
+func TestBuild_programVersion(t *testing.T) {
+	deb := file(t, theStage.first, debs[0])
+	version := strings.TrimSuffix(must(t, "dpkg-deb", "-f", deb, "Version"), "-1\n")
+	want, build, isUntagged := strings.Cut(version, "~git")
+	if isUntagged {
+		_, commit, _ := strings.Cut(build, ".")
+		want += "+" + commit
+	}
+	if got := must(t, filepath.Join(unpack(t, deb), "usr", "bin", "awa-agent"), "-V"); got != "awa-agent "+want+"\n" {
+		t.Errorf("the program of package %s prints %q", version, got)
+	}
+}
+
 // unpack unpacks a package into a directory.
 func unpack(t *testing.T, path string) string {
 	t.Helper()
