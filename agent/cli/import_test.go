@@ -93,7 +93,7 @@ func TestImport_wording(t *testing.T) {
 	k := newListKeeper(t)
 	k.run("node add db1 192.0.2.1 --tcp")
 	writeFile(t, k.dir, "hosts", "127.0.1.1 vm\n192.0.2.1 db1\n192.0.2.2 db2\n", 0o600)
-	k.run("node import --yes DIR/hosts", `^Read 2 servers from hosts\. Format: a hosts file\.\n`,
+	k.run("node import --yes DIR/hosts", `^Read 2 servers from hosts as a hosts file\.\n`,
 		`\nIgnored names with a loopback or placeholder address: vm\.\n`, `\nkeep: not from this list +db1 `)
 	writeFile(t, k.dir, "more.csv", "name,host\ndb3,192.0.2.3\na/b,192.0.2.4\n", 0o600)
 	_, text := k.output("node import DIR/more.csv")

@@ -18,7 +18,7 @@ const (
 
 // show prints the preview: the counts, what is left out or doubtful, and the nodes.
 func (p *importPlan) show(out io.Writer) error {
-	printf(out, "Read %s from %s. Format: %s.\n", words.Count(len(p.list.Servers), "server"), p.source.name, p.list.Format)
+	printf(out, "Read %s from %s as %s.\n", words.Count(len(p.list.Servers), "server"), p.source.name, p.list.Format)
 	printf(out, "Plan: %s, keep %d.\n", p.changesText(), len(p.steps)-len(p.edits()))
 	skipped := make([]string, len(p.list.Skipped))
 	for i, s := range p.list.Skipped {
