@@ -244,7 +244,7 @@ groups:
           code: NOT_NOTIFIED
         annotations:
           summary: "{{ $labels.node }} can't send notifications."
-          description: 'Its on_event script fails: run awa-agent doctor --notify there.'
+          description: 'A channel or its on_event script fails: run awa-agent doctor --notify there.'
 
       - alert: AwaNotReloaded
         expr: max by (awa_cluster, node) (awa_health{code="NOT_RELOADED"}) > 0
@@ -254,7 +254,7 @@ groups:
           code: NOT_RELOADED
         annotations:
           summary: '{{ $labels.node }} refused a reload.'
-          description: 'check_awa names the file and its mistake: fix it, then run systemctl reload awa-agent.'
+          description: 'Its configuration or key file has a mistake: run awa-agent doctor there.'
 
       - alert: AwaOldList
         expr: max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
