@@ -39,6 +39,10 @@ func minimalDebian(scratch string) (tree string, err error) {
 	return "", fmt.Errorf("apt names no mirror for %q:\n%s", release, targets)
 }
 
+// removeDownloads is a script that removes apt's package lists and archives from a tree. A machine without a network
+// can't use them, but they double the size of each copy, and apt would read the lists for seconds at every call.
+const removeDownloads = "rm -f var/lib/apt/lists/*_* var/cache/apt/*.bin var/cache/apt/archives/*.deb"
+
 // installOnce returns the directory that install has filled for a recipe, now or in an earlier run. Installing takes
 // minutes, so the directory is in the user's cache. The tests for a release use scratch, to get Debian's latest packages.
 func installOnce(scratch, recipe string, install func(tree string) error) (tree string, err error) {
@@ -46,7 +50,7 @@ func installOnce(scratch, recipe string, install func(tree string) error) (tree 
 	if cache, err := os.UserCacheDir(); err == nil && !testaid.Release() {
 		home = filepath.Join(cache, "are-we-alive", "debian")
 	}
-	tree = filepath.Join(home, fmt.Sprintf("%.8x", sha256.Sum256([]byte(recipe))))
+	tree = filepath.Join(home, fmt.Sprintf("%.8x", sha256.Sum256([]byte(recipe+removeDownloads))))
 	if isDir(tree) {
 		return tree, nil
 	}
@@ -60,6 +64,9 @@ func installOnce(scratch, recipe string, install func(tree string) error) (tree 
 	defer os.RemoveAll(unfinished)
 	root := filepath.Join(unfinished, "root")
 	if err := install(root); err != nil {
+		return "", err
+	}
+	if _, err := command(root, "sh", "-c", removeDownloads); err != nil {
 		return "", err
 	}
 	if err := os.Rename(root, tree); err != nil && !isDir(tree) { // another run may have been quicker
