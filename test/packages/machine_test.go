@@ -75,8 +75,10 @@ func (m *machine) start() {
 	for _, cgroup := range ownCgroups(t, id) {
 		into += "echo $$ >" + cgroup + "/cgroup.procs && "
 	}
+	// Without --suppress-sync, an agent waits seconds for the disk while other tests install or copy their systems. The
+	// page cache outlives a machine, so it loses nothing.
 	m.cmd = exec.Command("sh", "-c", into+`exec "$@"`, "sh", "systemd-nspawn", "--quiet", "--boot", "--register=no",
-		"--keep-unit", network,
+		"--keep-unit", "--suppress-sync=yes", network,
 		"--kill-signal=SIGRTMIN+4", "--console=pipe", "--machine=awa-"+id, "--directory="+m.dir)
 	m.cmd.Args = append(m.cmd.Args, m.flags...)
 	m.cmd.Stdout, m.cmd.Stderr = &m.screen, &m.screen
