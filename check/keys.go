@@ -30,7 +30,7 @@ func connect(cfg config) (fetcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	clientConfig := api.ClientConfig{BriefStatus: true}
+	clientConfig := api.ClientConfig{BriefStatus: true, Redial: true}
 	if path != "" {
 		ring, err := readKeys(path)
 		if err != nil {

@@ -31,9 +31,23 @@ type request struct {
 	raftTo              string // for a Raft stream: the expected agent's uid
 	round               int64  // of the pool when the call began
 
+	due time.Time // if not zero, when the agent must answer; see withTimeLeft
+
 	// For a ping that measures packet loss; see StartSample.
 	report awa.LossReport
 	sample func(lost bool)
+}
+
+// withTimeLeft adds the time until req.due to the query. Call it just before sending, because connecting can take seconds.
+func (req request) withTimeLeft() request {
+	if req.due.IsZero() {
+		return req
+	}
+	if req.query != "" {
+		req.query += "&"
+	}
+	req.query += "within_ms=" + strconv.FormatInt(max(1, time.Until(req.due).Milliseconds()), 10)
+	return req
 }
 
 // The HTTP methods and status codes that the calls use.
@@ -123,7 +137,7 @@ func (c *Client) takePooled(addr string, req request) net.Conn {
 // exchange writes a request and reads its answer, within ctx. It reports whether conn can be used further.
 func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr string, req request,
 	read func(*response) error) (usable bool, err error) {
-	buf.request, err = c.encode(buf.request[:0], hostOf(conn, addr), req)
+	buf.request, err = c.encode(buf.request[:0], hostOf(conn, addr), req.withTimeLeft())
 	if err != nil {
 		return false, err
 	}

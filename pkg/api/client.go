@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -46,6 +45,9 @@ type ClientConfig struct {
 	Names *Names
 	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
 	Dial Dial
+	// Redial opens a second connection if the first takes over 250 ms, and keeps the quicker one. It helps a caller that has
+	// only a few seconds on a lossy network. MaxOpen doesn't count the second one.
+	Redial bool
 	// Secure, if not nil, secures each new connection, for example with a TLS handshake. addr is the dialed host:port,
 	// and uid is the expected agent, or "" for any. Secure must return when ctx ends, and close conn if it fails. Its
 	// errors get awa.StageTLS. So do later read and write errors that wrap an awa.Code, because in TLS 1.3 a refusal
@@ -89,6 +91,9 @@ func NewClient(cfg ClientConfig) *Client {
 	}
 	if cfg.Dial == nil {
 		c.cfg.Dial = dialSocket
+	}
+	if cfg.Redial {
+		c.cfg.Dial = withRedial(c.cfg.Dial)
 	}
 	if c.names == nil {
 		c.names = NewNames(nil)
@@ -166,14 +171,14 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	if c.cfg.BriefStatus {
 		query.Set("brief", "1") // released agents ignore it
 	}
-	if end, ok := ctx.Deadline(); ok && !cached {
-		// A partial answer in time is better than none.
-		query.Set("within_ms", strconv.FormatInt(max(1, (time.Until(end)-replyMargin).Milliseconds()), 10))
-	}
 	if len(nodes) > 0 {
 		query["node"] = nodes
 	}
-	return ask(ctx, c, addr, request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}, readStatus)
+	req := request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}
+	if end, ok := ctx.Deadline(); ok && !cached {
+		req.due = end.Add(-replyMargin) // a partial answer in time is better than none
+	}
+	return ask(ctx, c, addr, req, readStatus)
 }
 
 // View returns an agent's last view of the cluster, with only the nodes that are not online.
