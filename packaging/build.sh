@@ -118,7 +118,7 @@ for PACKAGE_ARCH in ${PACKAGE_ARCHS:-amd64 arm64}; do
 	export PACKAGE_ARCH
 	programs linux "$PACKAGE_ARCH" $build/bin
 	for kind in deb rpm; do
-		$go run $nfpm package --config nfpm.yaml --packager $kind --target dist/
+		packaging/go-tool.sh $nfpm package --config nfpm.yaml --packager $kind --target dist/
 	done
 done
 for target in ${TARBALL_TARGETS:-}; do

@@ -20,7 +20,7 @@ for program in agent:awa-agent check:check_awa; do
 	name=${program#*:}
 	# The SBOM is read from the binary. Both architectures use the same libraries.
 	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 $go build -buildvcs=false -o "$programs/$name" ./"${program%:*}"
-	$go run $cyclonedx bin -json -std -noserial -notimestamp -version "v$version" \
+	packaging/go-tool.sh $cyclonedx bin -json -std -noserial -notimestamp -version "v$version" \
 		-output "dist/$name-$version.cdx.json" "$programs/$name"
 done
 cd dist

@@ -109,8 +109,8 @@ func shellRPM(t *testing.T) string {
 		"shell\nprovides: [/bin/sh]\n"
 	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "nfpm.yaml"), []byte(text), 0o644))
 	script := must(t, "sed", "-n", "s/^nfpm=//p", "../../packaging/build.sh")
-	must(t, "go", "run", strings.TrimSpace(script), "package", "--config", filepath.Join(dir, "nfpm.yaml"), "--packager",
-		"rpm", "--target", dir)
+	must(t, "../../packaging/go-tool.sh", strings.TrimSpace(script), "package", "--config", filepath.Join(dir, "nfpm.yaml"),
+		"--packager", "rpm", "--target", dir)
 	return file(t, dir, ".rpm")
 }
 
