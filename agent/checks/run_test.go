@@ -5,10 +5,12 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -16,10 +18,6 @@ func TestCheck_run(t *testing.T) {
 	dir := t.TempDir()
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(dir, "plain"), []byte("echo \"$1\"; exit 1\n"), 0o755))
 	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "a b.log"), nil, 0o600))
-	me, err := user.Current()
-	testaid.NoError(t, err)
-	t.Setenv("TZ", "Asia/Tokyo")
-	t.Setenv("AWA_NOTIFY", "secret")
 	const remedy = ": write the command as sh -c 'COMMAND'"
 	for name, test := range map[string]struct {
 		line, want string
@@ -47,11 +45,8 @@ func TestCheck_run(t *testing.T) {
 		"much output, and fails": {line: `sh -c 'echo degraded; seq 200000 && seq 200000 >&2 && exit 2'`,
 			want: "critical: degraded"},
 
-		"a wildcard":           {line: `basename ` + dir + `/*.log`, want: "ok: a b.log"},
-		"a wildcard, no match": {line: `printf %s/ http://localhost/?a=[1] "*" # x`, want: "ok: http://localhost/?a=[1]/*/"},
-		"the home directory":   {line: "echo ~", want: "ok: " + me.HomeDir},
-		"the environment": {line: `sh -c 'echo $USER $LOGNAME $HOME $TZ $AWA_NOTIFY'`,
-			want: "ok: " + strings.Join([]string{me.Username, me.Username, me.HomeDir, "Asia/Tokyo"}, " ")},
+		"a wildcard":            {line: `basename ` + dir + `/*.log`, want: "ok: a b.log"},
+		"a wildcard, no match":  {line: `printf %s/ http://localhost/?a=[1] "*" # x`, want: "ok: http://localhost/?a=[1]/*/"},
 		"no input":              {line: "test -c /dev/stdin", want: "ok: "},
 		"a script without #!":   {line: dir + "/plain low", want: "warning: low"},
 		"no #!, and a wildcard": {line: dir + "/plain low?", want: "warning: low?"},
@@ -63,10 +58,7 @@ func TestCheck_run(t *testing.T) {
 		"is not executable": {line: "/etc/passwd", want: "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			line, err := json.Marshal(test.line)
-			testaid.NoError(t, err)
-			c, err := parse("a", line)
-			testaid.NoError(t, err)
+			c := parseLine(t, test.line)
 			if test.timeout > 0 {
 				c.Timeout = test.timeout
 			}
@@ -75,4 +67,30 @@ func TestCheck_run(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCheck_run_environment(t *testing.T) {
+	t.Setenv("TZ", "Asia/Tokyo")
+	t.Setenv("AWA_NOTIFY", "secret")
+	const printAll = `sh -c 'echo $USER $LOGNAME $HOME $TZ $AWA_NOTIFY'`
+	outputs := map[string]string{printAll: "Asia/Tokyo"}
+	if me, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil { // a container's user may have no name
+		outputs[printAll] = strings.Join([]string{me.Username, me.Username, me.HomeDir, "Asia/Tokyo"}, " ")
+		outputs["echo ~"] = me.HomeDir
+	}
+	for line, want := range outputs {
+		if got := parseLine(t, line).run(t.Context()); got.State != awa.CheckOK || got.Text != want {
+			t.Errorf("%s: got %+v, want %s", line, got, want)
+		}
+	}
+}
+
+// parseLine returns the check that runs a command line.
+func parseLine(t *testing.T, line string) Check {
+	t.Helper()
+	text, err := json.Marshal(line)
+	testaid.NoError(t, err)
+	c, err := parse("a", text)
+	testaid.NoError(t, err)
+	return c
 }
