@@ -11,13 +11,13 @@ tool=$1
 shift
 name=${tool%@*}
 name=${name##*/}
-folder="${XDG_CACHE_HOME:-$HOME/.cache}/are-we-alive/$name-${tool#*@}-$($go env GOVERSION)"
+directory="${XDG_CACHE_HOME:-$HOME/.cache}/are-we-alive/$name-${tool#*@}-$($go env GOVERSION)"
 
-if ! [ -x "$folder/$name" ]; then
-	mkdir -p "$folder"
-	unfinished=$(mktemp -d "$folder/unfinished-XXXXXX") # another build may be installing it too
+if ! [ -x "$directory/$name" ]; then
+	mkdir -p "$directory"
+	unfinished=$(mktemp -d "$directory/unfinished-XXXXXX") # another build may be installing it too
 	GOBIN=$unfinished $go install "$tool"
-	mv "$unfinished/$name" "$folder/"
+	mv "$unfinished/$name" "$directory/"
 	rmdir "$unfinished"
 fi
-exec "$folder/$name" "$@"
+exec "$directory/$name" "$@"

@@ -31,7 +31,10 @@ func TestRedial(t *testing.T) {
 		"the first SYN is lost":    {dials: dialScript{{time.Second, nil}, {ms, nil}}, takes: attemptDelay + ms},
 		"a distant agent":          {dials: dialScript{{400 * ms, nil}, {400 * ms, nil}}, takes: 400 * ms},
 		"the second attempt fails": {dials: dialScript{{time.Second, nil}, {0, errNoFiles}}, takes: time.Second},
-		"a late refusal":           {dials: dialScript{{time.Second, errRefused}, {ms, errRefused}}, takes: time.Second, err: errRefused},
+		"a late refusal": {
+			dials: dialScript{{time.Second, errRefused}, {ms, errRefused}},
+			takes: time.Second, err: errRefused,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -61,7 +61,8 @@ func TestSnapshot_late(t *testing.T) {
 
 				var resp raft.InstallSnapshotResponse
 				to := raft.ServerID(voter.uid)
-				testaid.NoError(t, leader.run.Load().transport.InstallSnapshot(to, raft.ServerAddress(to), req, &resp, content))
+				err := leader.run.Load().transport.InstallSnapshot(to, raft.ServerAddress(to), req, &resp, content)
+				testaid.NoError(t, err)
 				if !resp.Success {
 					t.Error("the snapshot was rejected, so the leader would send it forever")
 				}
