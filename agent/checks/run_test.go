@@ -73,7 +73,7 @@ func TestCheck_run_environment(t *testing.T) {
 	t.Setenv("TZ", "Asia/Tokyo")
 	t.Setenv("AWA_NOTIFY", "secret")
 	const printAll = `sh -c 'echo $USER $LOGNAME $HOME $TZ $AWA_NOTIFY'`
-	outputs := map[string]string{printAll: "Asia/Tokyo"}
+	outputs := map[string]string{printAll: "/ Asia/Tokyo"}
 	if me, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil { // a container's user may have no name
 		outputs[printAll] = strings.Join([]string{me.Username, me.Username, me.HomeDir, "Asia/Tokyo"}, " ")
 		outputs["echo ~"] = me.HomeDir
