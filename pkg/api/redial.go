@@ -8,8 +8,8 @@ import (
 
 // withRedial returns a Dial that opens a second connection if the first is slow, and keeps the one that is ready first.
 //
-// Linux resends a lost SYN after a second, and that connection then waits about three seconds for every other lost
-// packet. A connection without a lost SYN waits 200 ms. There is no third attempt, because firewalls count them.
+// Linux normally resends a lost packet after 200 ms, but after about 3 s if the connection has also lost its SYN.
+// withRedial makes at most two attempts, because a rate-limiting firewall can block a client that makes more.
 func withRedial(dial Dial) Dial {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		ctx, cancel := context.WithCancel(ctx)

@@ -41,7 +41,7 @@ func TestRedial(t *testing.T) {
 				var dialed, open atomic.Int32
 				dial := withRedial(func(context.Context, string, string) (net.Conn, error) {
 					step := test.dials[dialed.Add(1)-1]
-					time.Sleep(step.takes)
+					time.Sleep(step.takes) // simulates a slow dial on synctest's clock, without waiting
 					if step.err != nil {
 						return nil, step.err
 					}
@@ -56,7 +56,7 @@ func TestRedial(t *testing.T) {
 				if err == nil {
 					conn.Close()
 				}
-				time.Sleep(time.Minute) // on the simulated clock, until all dials have ended
+				time.Sleep(time.Minute) // advances synctest's clock past the slower dial, without waiting
 				if int(dialed.Load()) != len(test.dials) || open.Load() != 0 {
 					t.Errorf("%d dials, and %d connections are left open", dialed.Load(), open.Load())
 				}
@@ -81,7 +81,7 @@ func TestClusterStatus_timeLeftAfterConnecting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		here, there := net.Pipe()
 		c := NewClient(ClientConfig{Dial: func(context.Context, string, string) (net.Conn, error) {
-			time.Sleep(time.Second) // on the simulated clock
+			time.Sleep(time.Second) // simulates a slow dial on synctest's clock, without waiting
 			return here, nil
 		}})
 		defer c.Close()

@@ -52,7 +52,7 @@ func (t *transport) install(call raft.RPC) {
 	}
 }
 
-// awaitIdle returns when Raft has handled all earlier calls. It takes one at a time, and this one has no effect.
+// awaitIdle returns when Raft has handled all earlier calls. It sends an empty request, which waits its turn.
 func (t *transport) awaitIdle() { t.inject(&raft.AppendEntriesRequest{RPCHeader: header}) }
 
 // remembersDeletedEntries reports whether Raft's view of its log is longer than the log on disk. That happens after a
