@@ -151,6 +151,24 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, asGuest(t, "echo { >cluster_info.json; bin/check_awa"), "UNKNOWN - cluster_info.json")
 	wantText(t, must(t, program.Path("check_awa")), "AWA OK - 1 node online")
 	wantText(t, asGuest(t, "ls -A . .."), `^\.:\nawa-data\nbin\ncluster_info.json\n\n\.\.:\ncheckout\nexit 0$`)
-	wantText(t, must(t, "find", "/tmp", "/var/tmp", "/dev/shm", "-ignore_readdir_race", "-maxdepth", "1",
-		"-uid", fmt.Sprint(guestID)), "^$")
+	wantNoGuestFiles(t, "/tmp", "/var/tmp", "/dev/shm")
+}
+
+// wantNoGuestFiles fails the test if the guest owns an entry of the directories.
+func wantNoGuestFiles(t *testing.T, dirs ...string) {
+	t.Helper()
+	for _, dir := range dirs {
+		entries, err := os.ReadDir(dir)
+		testaid.NoError(t, err)
+		for _, entry := range entries {
+			info, err := entry.Info()
+			if os.IsNotExist(err) { // another test has just removed it
+				continue
+			}
+			testaid.NoError(t, err)
+			if info.Sys().(*syscall.Stat_t).Uid == guestID {
+				t.Errorf("the guest has left %s in %s", entry.Name(), dir)
+			}
+		}
+	}
 }
