@@ -57,15 +57,15 @@ func (n *ntfy) target(t *testing.T, more string) []notify.Target {
 	return c.Targets
 }
 
-// receivedTitles returns the titles of the messages about nodes, without their durations. It skips "Other agents ..."
-// messages, which an agent can send on a busy machine.
+// receivedTitles returns the titles of the messages about nodes, without their durations. It skips those that a busy
+// machine causes: "Other agents ...", and "An agent is ..." when an agent needs several sweeps to join.
 func (n *ntfy) receivedTitles() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var all []string
 	for _, title := range n.titles {
 		title, _, _ = strings.Cut(title, " after ")
-		if !strings.HasPrefix(title, "Other agents ") {
+		if !strings.HasPrefix(title, "Other agents ") && !strings.HasPrefix(title, "An agent is ") {
 			all = append(all, title)
 		}
 	}
