@@ -23,9 +23,10 @@ const (
 	gatherSweeps = 2
 	gatherTime   = 10 * time.Second
 	// An agent that is not on duty waits standbySweeps more, and standbyStep more for each agent before it that sees the
-	// same, at most two. Each of those sweeps counts as at least the default interval.
+	// same, at most lastPlace. Each of those sweeps counts as at least the default interval.
 	standbySweeps = 3
 	standbyStep   = 2
+	lastPlace     = 2
 	// learnTime is how long it can take to learn of another agent's message.
 	learnTime = 15 * time.Second
 	// newsLasts is how long something that is not a problem is worth sending.
@@ -62,6 +63,7 @@ type wait struct {
 	state state
 	since time.Time
 	sweep int // see view.sweeps
+	place int // how many agents were before this one
 	// told is the time of the event that people had been sent last.
 	told time.Time
 }
@@ -340,14 +342,17 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		keepsTrying := m.channel.State == awa.ChannelFailing && !stepsIn
 		return m.answered() && (m.channel.State == awa.ChannelSending || keepsTrying)
 	}
-	if slices.ContainsFunc(before, isBusy) {
-		return s.newWait(c), false
-	}
 	place := len(before)
 	if isOthers {
 		place++
 	}
-	sweeps := standbySweeps + standbyStep*min(place, 2)
+	place = min(place, lastPlace)
+	// An agent before this one that sees the change later begins its wait later. The two waits must not end together.
+	if slices.ContainsFunc(before, isBusy) || place > w.place {
+		w = s.newWait(c)
+		w.place = place
+	}
+	sweeps := standbySweeps + standbyStep*place
 	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
 	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
 }

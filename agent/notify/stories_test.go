@@ -294,6 +294,19 @@ func TestAlarm_seenByOthers(t *testing.T) {
 	})
 }
 
+// Two standby agents can find the same problem at different times. If the later one is first in line, both of their waits
+// could end together.
+func TestAlarm_seenByOthers_atDifferentTimes(t *testing.T) {
+	for delay := 6 * time.Second; delay <= 18*time.Second; delay += 2 * time.Second {
+		withPhone(t, 6, 0, func(w *world, p phone) {
+			w.block(w.named("n3"), w.named("n6"), true)
+			w.advance(delay)
+			w.block(w.named("n2"), w.named("n6"), true)
+			p.want(time.Minute-delay, "n*: n* can't reach n6 / *")
+		})
+	}
+}
+
 func TestAlarm_clock(t *testing.T) {
 	withPhone(t, 3, 0, func(w *world, p phone) {
 		w.change("a clock jumps", func() { w.named("n2").skew = 90 * time.Second })
