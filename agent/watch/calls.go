@@ -55,12 +55,12 @@ func (l *callLog) before(n awa.Node, ping time.Time) (c calls, ok bool) {
 }
 
 // forgetUntil forgets the calls of a node's agent up to its first missed ping, because it may have died after them.
-func (l *callLog) forgetUntil(n awa.Node, ping time.Time) {
+func (l *callLog) forgetUntil(n awa.Node, missed time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	who := caller{n.UID, n.Addr()}
 	c := l.calls[who]
-	if c.last.After(ping) {
+	if c.last.After(missed) {
 		c.first = c.last
 		l.calls[who] = c
 	} else {
@@ -77,12 +77,16 @@ func (l *callLog) prune() {
 
 // noteCalls sets st.Calls if the agent of a node that missed the ping has called since it first missed one. A call
 // from a new process also ends the goodbye of the old process.
-func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time) {
+func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time, timedOut bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(st.Node)
 	if g == nil || g.firstMiss.IsZero() {
-		w.callLog.forgetUntil(st.Node, ping)
+		missed := ping
+		if !timedOut { // its death may be what ended the ping, so it may have called while the ping waited
+			missed = time.Now()
+		}
+		w.callLog.forgetUntil(st.Node, missed)
 		return
 	}
 	c, ok := w.callLog.before(st.Node, ping)

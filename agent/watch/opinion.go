@@ -121,7 +121,7 @@ func (s *sweep) applyOpinion(i int) {
 	st.Asked = o.asked
 	st.SeenBy = o.seenBy
 	if st.Verdict == awa.Offline && !s.pingedAt[i].IsZero() {
-		s.w.noteCalls(st, s.pingedAt[i])
+		s.w.noteCalls(st, s.pingedAt[i], s.timedOut[i])
 	}
 	onlyCalls := o.asked == 0 && st.Calls
 	if len(o.seenBy) > 0 || onlyCalls {

@@ -238,6 +238,29 @@ func TestWatcher_Sweep_callers(t *testing.T) {
 	})
 }
 
+// A slow agent still calls while a ping waits for it. If its death then breaks the ping, those calls prove nothing.
+func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
+	for name, c := range map[string]struct {
+		replies   []reply
+		wantCalls bool
+	}{
+		"the connection breaks": {[]reply{reset.delayed(time.Second), refuses}, false},
+		"the ping times out":    {[]reply{blackHole}, true},
+	} {
+		runCase(t, name, 1, func(s *scene) {
+			n1 := s.list[0]
+			s.sweep()
+			s.setReplies(n1, c.replies...)
+			time.AfterFunc(100*time.Millisecond, func() {
+				s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
+			})
+			s.sweep()
+			advance(time.Second)
+			s.want("it counts as running", s.sweep()[0].Calls, c.wantCalls)
+		})
+	}
+}
+
 // A server that returns from its reboot with a closed port is not rebooting any more.
 func TestWatcher_Sweep_callEndsGoodbye(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
