@@ -159,6 +159,9 @@ func (n *network) isPartitioned(from, to int) bool {
 	return from != outside && to != outside && n.side[from] != n.side[to]
 }
 
+// isDying reports whether an agent is being killed; the caller holds mu.
+func (n *network) isDying(host int) bool { return host != outside && n.ports[host].dies }
+
 // drop resets connections, discarding undelivered data.
 func (n *network) drop(which func(*conn) bool) {
 	n.mu.Lock()
@@ -205,7 +208,7 @@ func (n *network) route(ctx context.Context, from int, addr string) (int, error)
 	for {
 		n.mu.Lock()
 		to := n.find(addr)
-		dies := from != outside && n.ports[from].dies
+		dies := n.isDying(from)
 		refused := to < 0 || !n.bothUp(from, to)
 		parted := !refused && n.isPartitioned(from, to)
 		silent, changed := n.silent, n.changed
@@ -264,6 +267,18 @@ func (n *network) track(tcp net.Conn, from, to int) (net.Conn, error) {
 	}
 	n.conns[c] = true
 	return c, nil
+}
+
+// Write fails while the writing agent dies. Its connections are closed one by one, and in between it must not answer one
+// agent and fail another.
+func (c *conn) Write(b []byte) (int, error) {
+	c.of.mu.Lock()
+	dies := c.of.isDying(c.from)
+	c.of.mu.Unlock()
+	if dies {
+		return 0, net.ErrClosed
+	}
+	return c.TCPConn.Write(b)
 }
 
 // Close closes the connection.
