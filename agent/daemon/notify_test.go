@@ -118,24 +118,53 @@ func newMonitor(t *testing.T) *monitor {
 	return m
 }
 
-// awaitCalls waits until the monitor has had exactly this many calls.
-func (m *monitor) awaitCalls(c *awatest.Cluster, want int64) {
+// awaitCall waits for the monitor's first call.
+func (m *monitor) awaitCall(c *awatest.Cluster) {
 	c.Wait("the heartbeat is called", func() error {
-		if calls := m.calls.Load(); calls != want {
-			return fmt.Errorf("%d calls, want %d", calls, want)
+		if m.calls.Load() == 0 {
+			return errors.New("it has had no call")
 		}
 		return nil
 	})
+}
+
+// awaitTeam waits until every agent knows that all others have its only channel.
+func awaitTeam(c *awatest.Cluster) {
+	for _, i := range c.Running() {
+		c.Wait("the agents know each other's channels", func() error {
+			self, err := c.Ping(i)
+			if err == nil && self.Channels[0].Others != c.Len()-1 {
+				err = fmt.Errorf("agent %d knows of %d others", i, self.Channels[0].Others)
+			}
+			return err
+		})
+	}
 }
 
 // Only the agent on duty calls the heartbeat URL. If its call fails, another agent makes the call.
 func TestHeartbeat(t *testing.T) {
 	t.Parallel()
 	m := newMonitor(t)
-	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Heartbeat = m.url }))
+	// An agent that joins may call before it knows the leader. So the followers get the URL once they are members.
+	hasFormed := false
+	c := awatest.New(t, 3, awatest.Configure(func(i int, cfg *daemon.Config) {
+		if i == 0 || hasFormed {
+			cfg.Heartbeat = m.url
+		}
+	}))
 	c.WaitSame()
-	c.WaitVoters(3)
-	m.awaitCalls(c, 1)
+	m.awaitCall(c)
+	hasFormed = true
+	for _, follower := range []int{1, 2} {
+		c.Stop(follower)
+		c.Start(follower)
+		c.WaitSame()
+	}
+	awaitTeam(c)
+	if calls := m.calls.Load(); calls != 1 {
+		t.Fatalf("%d calls, want only the leader's", calls)
+	}
+
 	m.refused.Store(2)
 	c.Kill(c.Leader())
 	// Until there is a new leader, the agent with the lowest id is on duty. So either survivor may call first.
@@ -163,7 +192,7 @@ func TestNotify_leaderLacksChannels(t *testing.T) {
 		}
 	}))
 	c.WaitSame()
-	m.awaitCalls(c, 1)
+	m.awaitCall(c)
 	c.Kill(1)
 	server.awaitTitles(c, "n1 is offline")
 	c.Start(1)
