@@ -120,7 +120,8 @@ func adviseCheckJSON(found conf.Client) string {
 	if !found.Unconfigured {
 		return ""
 	}
-	return " This server has no agent configuration: to ask other servers, list them in " + awa.CheckConfigFile
+	return " No agent is set up on this server or in this directory. Change to the directory of your agent, " +
+		"or list other servers in " + awa.CheckConfigFile
 }
 
 // missingKey returns the error for a command that found no key for its role, although the agents require one.
