@@ -199,7 +199,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 		return config{}, cmp.Or(bad.err, err)
 	}
 	if c.here {
-		c.options.OwnCommand = commandHere
+		c.options.OwnCommand = conf.CommandHere
 	}
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	c.rules, c.selection, err = settings.Parse()

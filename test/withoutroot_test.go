@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -135,6 +136,7 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, out, "Restarting", page, "exit 0$")
 	wantText(t, must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
 	wantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
+	wantPastablePage(t, "http://127.0.0.1:25484/?node=web1")
 
 	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent restart"), `run: (.*)`)
 	wantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
@@ -152,6 +154,19 @@ func TestWithoutRoot(t *testing.T) {
 	wantText(t, must(t, program.Path("check_awa")), "AWA OK - 1 node online")
 	wantText(t, asGuest(t, "ls -A . .."), `^\.:\nawa-data\nbin\ncluster_info.json\n\n\.\.:\ncheckout\nexit 0$`)
 	wantNoGuestFiles(t, "/tmp", "/var/tmp", "/dev/shm")
+}
+
+// wantPastablePage checks that the commands on the page of a node are for the guest's directory, and pastes one.
+func wantPastablePage(t *testing.T, address string) {
+	t.Helper()
+	var html []byte
+	testaid.Await(t, 10*time.Second, func() (err error) {
+		html, err = bodyOf(client.Get(address))
+		return cmp.Or(err, mismatch(string(html), "Check it now"))
+	})
+	wantText(t, string(html), "Run commands in the directory of the agent", "!as root", "!<code>(awa-agent|check_awa)")
+	text := regexp.MustCompile(`</?span>`).ReplaceAllString(string(html), "")
+	wantText(t, pasteAsGuest(t, text, `<code>(.*check_awa --node .*?)</code>`), "AWA OK", "exit 0$")
 }
 
 // wantNoGuestFiles fails the test if the guest owns an entry of the directories.

@@ -44,7 +44,7 @@ func (p *pages) render(q page.Query) ([]byte, error) {
 	a := p.agent
 	if err := a.Ready(); err != nil {
 		return page.RenderBand(page.Frame{Query: q, Severity: report.Unknown, Title: err.Error(), Agent: a.Name(),
-			Now: a.Clock()})
+			Here: a.Here, Now: a.Clock()})
 	}
 	s, _ := p.snapshot.resetOnEdit(a.Edits()).get(pageTTL, func() (*snapshot, error) { return newSnapshot(a), nil })
 	if q.Node != "" {
@@ -59,10 +59,11 @@ type snapshot struct {
 	result report.Result
 	now    time.Time
 	stale  bool // the sweep is too old
+	here   bool // see Config.Here
 }
 
 func newSnapshot(a Config) *snapshot {
-	s := &snapshot{status: a.Last(), now: a.Clock()}
+	s := &snapshot{status: a.Last(), now: a.Clock(), here: a.Here}
 	s.stale = s.now.Sub(s.status.SweptAt) > staleAfter(a.Watch)
 	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
 	s.result = report.Evaluate(s.status, selection, rules, s.now)
@@ -73,7 +74,7 @@ func newSnapshot(a Config) *snapshot {
 // frame returns the frame of a page whose answer is title. It replaces an old OK, which says nothing about the present.
 func (s *snapshot) frame(q page.Query, severity report.State, title string) page.Frame {
 	f := page.Frame{Query: q, Severity: severity, Title: title, Cluster: s.status.ClusterName, Agent: s.status.Agent,
-		Now: s.now, SweptAt: s.status.SweptAt, Stale: s.stale}
+		Here: s.here, Now: s.now, SweptAt: s.status.SweptAt, Stale: s.stale}
 	if s.stale && severity == report.OK {
 		f.Severity = report.Unknown
 		f.Title = f.Agent + " hasn't checked the nodes for " + awa.Ago(f.Now.Sub(f.SweptAt))

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Config is what the pages need from an agent. All fields except Watch, Nodes, Edits and HasEdits must be set.
+// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Edits and HasEdits must be set.
 type Config struct {
 	Name func() string
 	// Ready returns an error until the agent has swept the nodes.
@@ -37,6 +37,8 @@ type Config struct {
 	Watch time.Duration
 	// Nodes selects the nodes that get per-node metrics, see metrics.Scope.
 	Nodes string
+	// Here is set for the agent of a directory, whose pages advise commands for that directory.
+	Here bool
 }
 
 // Events is the agent's record of what happened; see events.Log.

@@ -63,3 +63,12 @@ func Pastable(line string) string {
 	}
 	return Program(name) + line[len(name):]
 }
+
+// CommandHere returns an advised command for the agent of the working directory, which has no journal and whose
+// programs are often not in PATH.
+func CommandHere(command string) string {
+	if strings.HasPrefix(command, "journalctl -u awa-agent") {
+		return ShowHereLog
+	}
+	return Pastable(strings.TrimPrefix(command, "sudo "))
+}

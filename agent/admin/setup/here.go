@@ -231,6 +231,7 @@ func startInBackground(args []string) (ended <-chan error, err error) {
 	}
 	defer log.Close()
 	cmd := exec.Command(program, args...)
+	cmd.Args[0] = os.Args[0] // so that its page names the programs as the user does
 	cmd.Stdout = log
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -271,7 +272,7 @@ Commands find this agent only while you are in this directory.
 	return err
 }
 
-// describePath returns the line that makes the commands of documents, notifications and the page work as they are, or ""
+// describePath returns the line that makes the commands of documents and notifications work as they are, or ""
 // if the programs are in PATH.
 func describePath() string {
 	program, err := os.Executable()

@@ -65,7 +65,7 @@ func RenderNode(d NodeData) ([]byte, error) {
 	if problems := len(slices.DeleteFunc(d.Result.Findings(), isNoProblem)); problems > 1 {
 		v.Aside = "and " + words.Count(problems-1, "more problem")
 	}
-	return render("node.html", v)
+	return d.render("node.html", v)
 }
 
 // RenderNoNode returns the page for a name that is not on the node list. It sets the title.
@@ -83,7 +83,7 @@ func RenderNoNode(f Frame) ([]byte, error) {
 		f.Title = name + " is not on the node list"
 		c.Steps = append(c.Steps, awa.Step{Purpose: "List its past events", On: f.Agent, Command: report.EventsCommand(name)})
 	}
-	return render("no node", nodeView{Frame: f, Cards: cards{Label: "What to do", Shown: []card{c}}})
+	return f.render("no node", nodeView{Frame: f, Cards: cards{Label: "What to do", Shown: []card{c}}})
 }
 
 // cards returns the node's problems, its maintenance, and then the findings that need no action.

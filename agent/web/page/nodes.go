@@ -160,7 +160,7 @@ func (t *table) fill(o Overview, room int) error {
 	}
 	var rows strings.Builder
 	for _, n := range t.Nodes {
-		html, err := render(name, row{Node: n, Table: t, page: &o})
+		html, err := o.render(name, row{Node: n, Table: t, page: &o})
 		if err != nil {
 			return err
 		}

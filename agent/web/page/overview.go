@@ -73,14 +73,14 @@ func RenderOverview(o Overview) ([]byte, error) {
 		Map:          newMap(o.Nodes, o.Query),
 		Table:        newTable(o),
 	}
-	withoutRows, err := render("overview.html", view)
+	withoutRows, err := o.render("overview.html", view)
 	if err != nil {
 		return nil, err
 	}
 	if err := view.Table.fill(o, maxSize-len(withoutRows)); err != nil {
 		return nil, err
 	}
-	return render("overview.html", view)
+	return o.render("overview.html", view)
 }
 
 // age returns how long the agent's record is.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/report"
 )
 
@@ -40,6 +41,7 @@ type Frame struct {
 
 	Cluster string // its name, "" for none
 	Agent   string // the agent whose view this is
+	Here    bool   // it is the agent of a directory; see conf.IsHere
 	Now     time.Time
 	SweptAt time.Time // zero before the first sweep
 	Stale   bool      // the last sweep is too old
@@ -94,22 +96,34 @@ var style = sync.OnceValue(func() string {
 	return string(regexp.MustCompile(`(?ms)/\*.*?\*/|^ +`).ReplaceAll(all, nil))
 })
 
-var templates = sync.OnceValue(func() *template.Template {
+// The templates for a service, which shows commands as they are, and for the agent of a directory.
+var (
+	serviceTemplates = sync.OnceValue(func() *template.Template { return parse(func(c string) string { return c }) })
+	hereTemplates    = sync.OnceValue(func() *template.Template { return parse(conf.CommandHere) })
+)
+
+// parse returns all templates. They pass each command that they show through pastable.
+func parse(pastable func(command string) string) *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"style": func() template.CSS { return template.CSS(style()) },
-		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
-		"at":    func(now, at time.Time) moment { return moment{now, at} },
-		"theme": themeOf,
-		"stale": staleCards,
-		"words": commandWords,
+		"style":    func() template.CSS { return template.CSS(style()) },
+		"ago":      func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
+		"at":       func(now, at time.Time) moment { return moment{now, at} },
+		"theme":    themeOf,
+		"stale":    staleCards,
+		"words":    commandWords,
+		"pastable": pastable,
 	}).ParseFS(files, "*.html"))
-})
+}
 
 // RenderBand returns a page that has nothing but its frame.
-func RenderBand(f Frame) ([]byte, error) { return render("band", f) }
+func RenderBand(f Frame) ([]byte, error) { return f.render("band", f) }
 
 // render executes a template. That of a whole page has the name of its file.
-func render(name string, data any) ([]byte, error) {
+func (f Frame) render(name string, data any) ([]byte, error) {
+	templates := serviceTemplates
+	if f.Here {
+		templates = hereTemplates
+	}
 	var b bytes.Buffer
 	err := templates().ExecuteTemplate(&b, name, data)
 	return b.Bytes(), err
