@@ -88,6 +88,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	case l.err != nil && e.Denied:
 		return Warning("No agent answers on port "+port+", but the configuration may name another port", "Root can check",
 			"sudo awa-agent doctor")
+	case errors.Is(l.err, syscall.ECONNREFUSED) && e.lacksSettings() && e.mayRunElsewhere():
+		return Warning("No agent answers on port "+port+", but the configuration may name another address",
+			"Correct the configuration, then check again", "awa-agent doctor")
 	case errors.Is(l.err, syscall.ECONNREFUSED):
 		return e.down(ctx)
 	case e.Here && system.HerePID() == 0:
@@ -110,6 +113,17 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	}
 	return Fault("Another program uses port "+port+", so the agent can't use it",
 		"Stop that program. As root, find it with", "ss -ltnp 'sport = :"+port+"'")
+}
+
+// lacksSettings reports whether the configuration is unreadable, so that the server's settings are only the defaults.
+func (e *exam) lacksSettings() bool { return e.Broken && e.Settings == nil }
+
+// mayRunElsewhere reports whether the agent may be running although its address doesn't answer.
+func (e *exam) mayRunElsewhere() bool {
+	if e.Here {
+		return system.HerePID() != 0
+	}
+	return !e.unit().ours || e.unit().active == "active"
 }
 
 // otherKey reports whether the running agent's key differs from the key file.

@@ -106,7 +106,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 func (e *exam) noKey() []Finding {
 	ip := net.ParseIP(e.Host)
 	switch {
-	case e.Broken && e.Settings == nil: // the configuration is unreadable, so the key file is unknown
+	case e.lacksSettings(): // the key file is unknown
 		return nil
 	case e.Insecure:
 		return Fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")

@@ -3,10 +3,32 @@ package doctor
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
+
+// An agent keeps running if its file gets a syntax error, and may then be at another address than the default one.
+func TestLook_unreadableConfiguration(t *testing.T) {
+	const unknown, stopped = "No agent answers on port", "The agent is not running"
+	for systemd, want := range map[string]string{
+		"LoadState=not-found":                  unknown,
+		"LoadState=loaded\nActiveState=active": unknown,
+		"LoadState=loaded\nActiveState=failed": stopped,
+	} {
+		s := newWorld(1).server(t)
+		s.Broken = true
+		s.Settings = nil
+		s.Ask = nil
+		s.Addr = testaid.FreeAddr(t)
+		s.Run = func(context.Context, string, ...string) string { return systemd }
+		if got := print(run(t.Context(), s, []inspection{{"agent", agentHere}}, Within)); !strings.HasPrefix(got, want) {
+			t.Errorf("with %q, it says\n%swant %q", systemd, got, want)
+		}
+	}
+}
 
 func TestLook_refusedReload(t *testing.T) {
 	typo := Fault("notify has a mistake", "Correct it", "vi FILE")
