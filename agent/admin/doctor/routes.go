@@ -43,7 +43,7 @@ func Coverage(r notify.Route, nodes []awa.Node) string {
 	return "Covers " + words.Count(len(covered), "node") + filter + ": " + words.Some(covered)
 }
 
-// routes warns of labels in notify that select no node, and of nodes that no entry selects.
+// routes warns of labels in notify that select no node or miss one by its spelling, and of nodes that no entry selects.
 func routes(_ context.Context, e *exam) (found []Finding) {
 	for _, t := range e.Targets {
 		for _, r := range t.Routes {
@@ -51,7 +51,45 @@ func routes(_ context.Context, e *exam) (found []Finding) {
 			found = append(found, unusedLabels(e, t, r.Except, "leaves out no node")...)
 		}
 	}
-	return append(found, uncoveredNodes(e)...)
+	return slices.Concat(found, labelsInOtherCase(e), uncoveredNodes(e))
+}
+
+// labelsInOtherCase warns of nodes that have a label of notify with other capital letters, and so are routed like nodes
+// without it.
+func labelsInOtherCase(e *exam) (found []Finding) {
+	for _, label := range routedLabels(e.Targets) {
+		var missed []string
+		for _, n := range e.list().nodes {
+			if hasInOtherCase(n, label) {
+				missed = append(missed, n.Name)
+			}
+		}
+		if len(missed) > 0 {
+			text := "The label " + label + " in notify doesn't match " + words.Some(missed) +
+				", because upper and lower case differ"
+			found = append(found, Warning(text, "Spell it the same everywhere. This shows the labels", "awa-agent node list")...)
+		}
+	}
+	return found
+}
+
+// routedLabels returns each label that an entry of notify names once, as "env=prod".
+func routedLabels(targets []notify.Target) []string {
+	var all []string
+	for _, t := range targets {
+		for _, r := range t.Routes {
+			all = slices.Concat(all, labelTexts(r.Labels), labelTexts(r.Except))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// hasInOtherCase reports whether a node lacks a label, but has one that differs only in upper and lower case.
+func hasInOtherCase(n awa.Node, label string) bool {
+	own := labelTexts(n.Labels)
+	isAlike := func(text string) bool { return strings.EqualFold(text, label) }
+	return !slices.Contains(own, label) && slices.ContainsFunc(own, isAlike)
 }
 
 // uncoveredNodes warns of the nodes whose outage would reach no channel of the local agent. A script covers all nodes.
@@ -91,10 +129,13 @@ func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect str
 }
 
 // labelsText returns labels as "env=prod and role=db".
-func labelsText(labels map[string]string) string {
+func labelsText(labels map[string]string) string { return strings.Join(labelTexts(labels), " and ") }
+
+// labelTexts returns each label as "env=prod", in order.
+func labelTexts(labels map[string]string) []string {
 	var all []string
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		all = append(all, key+"="+labels[key])
 	}
-	return strings.Join(all, " and ")
+	return all
 }

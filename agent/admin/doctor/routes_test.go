@@ -61,6 +61,24 @@ func TestLook_routes(t *testing.T) {
 	}
 }
 
+func TestLook_labelInOtherCase(t *testing.T) {
+	w := newWorld(4)
+	w.nodes[0].Labels = map[string]string{"env": "prod"}
+	w.nodes[1].Labels = map[string]string{"env": "Prod"}
+	w.nodes[2].Labels = map[string]string{"env": "production"}
+	var c notify.Config
+	testaid.NoError(t, c.UnmarshalText([]byte(`[{"url": "ntfy://a.example/pager", "label": "env=prod"},
+		{"url": "ntfy://a.example/chat", "except_label": "env=prod"}]`)))
+	s := w.server(t)
+	s.Targets = c.Targets
+	const want = "The label env=prod in notify doesn't match web2, because upper and lower case differ ! "
+	for _, got := range []string{print(Look(t.Context(), s)), print(InspectChannels(t.Context(), s))} {
+		if strings.Count(got, want) != 1 {
+			t.Errorf("it says\n%swant %q once", got, want)
+		}
+	}
+}
+
 func TestLook_uncoveredNodes(t *testing.T) {
 	w := newWorld(7)
 	w.nodes[1].Labels = map[string]string{"env": "prod"}
