@@ -142,7 +142,7 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 		kong.Bind(std, end),
 	)
 	parsed, err := parser.Parse(args)
-	if exited { // --help, --version
+	if exited || errors.Is(err, syscall.EPIPE) { // --help or --version, perhaps piped into head
 		return code
 	}
 	if err != nil {
