@@ -47,7 +47,7 @@ sysusersdir ?= $(PREFIX)/lib/sysusers.d
 FOLDERS = DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' bindir='$(bindir)' datadir='$(datadir)' mandir='$(mandir)' docdir='$(docdir)' \
 	unitdir='$(unitdir)' sysusersdir='$(sysusersdir)'
 
-install: build ## Copy the programs, man pages, completions, unit and examples below PREFIX (/usr/local).
+install: build ## Copy the programs, man pages, completions, unit, documents and examples below PREFIX (/usr/local).
 	@$(FOLDERS) packaging/install.sh install
 	@echo "== Installed below $(DESTDIR)$(PREFIX)"
 

@@ -32,6 +32,9 @@ files() {
 	for handler in packaging/handlers/*; do
 		echo "755 $handler $datadir/are-we-alive/handlers/${handler##*/}"
 	done
+	find README.md docs -type f | while read -r document; do
+		echo "644 $document $docdir/$document"
+	done
 	echo "644 packaging/cluster_info.json.example $docdir/examples/cluster_info.json"
 	find packaging/nagios packaging/icinga2 packaging/nrpe packaging/telegraf packaging/prometheus packaging/grafana \
 		packaging/checkmk packaging/ansible packaging/hosts -type f | while read -r example; do
@@ -39,14 +42,14 @@ files() {
 	done
 }
 
-# copy installs one file. Units and examples contain the packages' program paths, which it
-# adjusts.
+# copy installs one file. Units, examples and documents contain the paths of the packages, which it adjusts.
 copy() {
 	mkdir -p "$(dirname "$3")"
 	case $2 in
-	bin/*) install -m "$1" "$2" "$3" ;;
+	bin/* | *.png) install -m "$1" "$2" "$3" ;;
 	*)
-		sed -e "s|^ExecStart=/usr/bin/|ExecStart=$bindir/|" -e "s|/usr/lib/nagios/plugins/check_awa|$bindir/check_awa|" "$2" >"$3"
+		sed -e "s|^ExecStart=/usr/bin/|ExecStart=$bindir/|" -e "s|/usr/lib/nagios/plugins/check_awa|$bindir/check_awa|" \
+			-e "s|/usr/share/doc/are-we-alive|$docdir|g" "$2" >"$3"
 		chmod "$1" "$3"
 		;;
 	esac
