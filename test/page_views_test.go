@@ -4,8 +4,10 @@ package test
 
 import (
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -60,10 +62,14 @@ func TestPage_history(t *testing.T) {
 	checkValidHTML(t, files...)
 }
 
+// pageClient waits long, because a page of 1,000 nodes with a year of history takes seconds on a busy machine. make bench
+// measures that time.
+var pageClient = &http.Client{Timeout: time.Minute, Transport: client.Transport}
+
 // fetchPage returns a page, after checking its policy and its size.
 func fetchPage(t *testing.T, address string) string {
 	t.Helper()
-	resp, err := client.Get(address)
+	resp, err := pageClient.Get(address)
 	page, err := bodyOf(resp, err)
 	testaid.NoError(t, err)
 	wantText(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'", "form-action 'self'", "!unsafe|script-src")
