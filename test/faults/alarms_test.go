@@ -62,40 +62,39 @@ const (
 	afterUplink = 50 * time.Second
 )
 
-// An agent loses its uplink, and reaches neither nodes nor the receiver. The others report it as offline and back.
-// After its return it says once that it was cut off, and nothing about the nodes that ran all along.
-func TestAlarm_uplinkLost(t *testing.T) {
+// These two take the longest. As subtests they would start after all other tests, and then run alone.
+func TestAlarm_leaderLosesUplink(t *testing.T)   { testUplinkLost(t, true) }
+func TestAlarm_followerLosesUplink(t *testing.T) { testUplinkLost(t, false) }
+
+// testUplinkLost cuts an agent off, so that it reaches neither nodes nor the receiver. The others report it as offline and
+// back. After its return it says once that it was cut off, and nothing about the nodes that ran all along.
+func testUplinkLost(t *testing.T, leads bool) {
 	t.Parallel()
-	for name, leads := range map[string]bool{"leader": true, "follower": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, r := newAlarmCluster(t, 3)
-			c.awaitVoters(3, voterMost)
-			leader := c.named(c.ask(c.n(1)).Leader)
-			others := c.except(leader)
-			cut, witness := others[0], others[1]
-			if leads {
-				cut = leader
-			}
-			from := witness.log.len()
+	c, r := newAlarmCluster(t, 3)
+	c.awaitVoters(3, voterMost)
+	leader := c.named(c.ask(c.n(1)).Leader)
+	others := c.except(leader)
+	cut, witness := others[0], others[1]
+	if leads {
+		cut = leader
+	}
+	from := witness.log.len()
 
-			cut.host.cutOff()
-			over := time.After(uplinkLoss)
-			r.awaitAlarm(cut)
-			<-over
-			cut.host.clearFirewall()
-			over = time.After(afterUplink)
-			r.awaitAllClear()
-			<-over
+	cut.host.cutOff()
+	over := time.After(uplinkLoss)
+	r.awaitAlarm(cut)
+	<-over
+	cut.host.clearFirewall()
+	over = time.After(afterUplink)
+	r.awaitAllClear()
+	<-over
 
-			r.compare()
-			r.onlyCutOff(cut)
-			// Its connections go silent first, which must not be reported as a hung agent.
-			r.neverSaid("recover", "reply: ", "doesn't reply")
-			if seen := witness.log.sightings(from); len(seen) == 0 || seen[0].Stage != "connect" {
-				t.Errorf("%s logs %+v", witness.name, seen)
-			}
-		})
+	r.compare()
+	r.onlyCutOff(cut)
+	// Its connections go silent first, which must not be reported as a hung agent.
+	r.neverSaid("recover", "reply: ", "doesn't reply")
+	if seen := witness.log.sightings(from); len(seen) == 0 || seen[0].Stage != "connect" {
+		t.Errorf("%s logs %+v", witness.name, seen)
 	}
 }
 

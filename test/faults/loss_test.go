@@ -52,12 +52,12 @@ func TestLoss(t *testing.T) {
 	t.Parallel()
 	const percent = 20
 	cases := map[string]lossCase{
-		"inbound":   {size: 5, way: inbound},
-		"outbound":  {size: 5, way: outbound},
-		"both ways": {size: 5, way: bothWays},
-		"one path":  {size: 5, way: bothWays, onePath: true},
+		"inbound":  {size: 5, way: inbound},
+		"outbound": {size: 5, way: outbound},
+		"one path": {size: 5, way: bothWays, onePath: true},
 	}
 	if isRealInterval() {
+		cases["both ways"] = lossCase{size: 5, way: bothWays} // otherwise left to TestLoss_half
 		cases["ping node"] = lossCase{size: 5, way: inbound, pingNode: true}
 	}
 	for name, c := range cases {
