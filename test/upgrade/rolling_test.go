@@ -27,15 +27,17 @@ const (
 )
 
 // TestRolling upgrades three running agents one at a time. To save time, only make release-test starts from
-// d12ac39.
+// d12ac39, and tries every order from ce9a265.
 func TestRolling(t *testing.T) {
 	t.Parallel()
-	commits := releases.Since("ce9a265")
-	if testaid.Release() {
-		commits = releases.All()
-	}
-	for place, name := range []string{"leader first", "leader between", "leader last"} {
-		t.Run(name, func(t *testing.T) {
+	for place, order := range []struct{ name, oldest string }{
+		{"leader first", "bbdfedb"}, {"leader between", "ce9a265"}, {"leader last", "bbdfedb"},
+	} {
+		commits := releases.Since(order.oldest)
+		if testaid.Release() {
+			commits = releases.All()
+		}
+		t.Run(order.name, func(t *testing.T) {
 			t.Parallel()
 			forCommits(t, commits, func(t *testing.T, commit string) {
 				rollingUpgrade(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0)
