@@ -91,8 +91,8 @@ HEAVY = TestHTTPDocument|TestPromise_WithKey|TestEdit_longList|$(if $(AWA_TEST_R
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY))$$' \
-		$(if $(AWA_TEST_RELEASE),./...,./test/support/awatest $(addprefix ./agent/,daemon list/consensus watch probe events checks))
+	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 2 -parallel 1 -skip '^($(HEAVY))$$' \
+		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./agent/,daemon list/consensus watch probe events checks) ./test/support/awatest)
 
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*|TestPage_scenes)
