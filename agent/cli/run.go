@@ -117,7 +117,9 @@ func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daem
 	began := time.Now()
 	cfg := c.Daemon()
 	cfg.Log = log
-	cfg.Here = conf.IsHere(c.File.Path)
+	if conf.IsHere(c.File.Path) {
+		cfg.CommandHere = conf.CommandHere
+	}
 	cfg.BootID = os.Getenv(envBootID)
 	cfg.EndedFile = os.Getenv(envEnded)
 	cfg.StopReason = func() awa.StopReason { return stopReason(began) }

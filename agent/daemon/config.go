@@ -59,8 +59,8 @@ type Config struct {
 	Web string
 	// WebNodes selects the nodes that get per-node metrics in /metrics: all, own or none. "" means all.
 	WebNodes string
-	// Here is set for an agent that awa-agent init --here has set up.
-	Here bool
+	// CommandHere spells the commands on the page of an agent that awa-agent init --here has set up. It is nil for others.
+	CommandHere func(command string) string
 	// Clock is the clock that this agent reports and compares with other agents' clocks; nil means time.Now. No
 	// ordering depends on it.
 	Clock func() time.Time

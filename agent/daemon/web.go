@@ -88,7 +88,7 @@ func (d *Daemon) pages() map[string]server.Page {
 		Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
 		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), d.watch.Last().Shortage) },
 		List:  d.store, Events: d.events, Clock: d.cfg.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
-		Here: d.cfg.Here,
+		Here: web.NewDirectory(d.cfg.CommandHere),
 	})
 }
 

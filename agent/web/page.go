@@ -58,8 +58,8 @@ type snapshot struct {
 	status awa.ClusterStatus
 	result report.Result
 	now    time.Time
-	stale  bool // the sweep is too old
-	here   bool // see Config.Here
+	stale  bool            // the sweep is too old
+	here   *page.Directory // see Config.Here
 }
 
 func newSnapshot(a Config) *snapshot {

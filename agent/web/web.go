@@ -38,7 +38,18 @@ type Config struct {
 	// Nodes selects the nodes that get per-node metrics, see metrics.Scope.
 	Nodes string
 	// Here is set for the agent of a directory, whose pages advise commands for that directory.
-	Here bool
+	Here *Directory
+}
+
+// Directory is the place of an agent that runs without a service.
+type Directory = page.Directory
+
+// NewDirectory returns the directory in which commands are spelled as pastable returns them, or nil if that is nil.
+func NewDirectory(pastable func(command string) string) *Directory {
+	if pastable == nil {
+		return nil
+	}
+	return page.NewDirectory(pastable)
 }
 
 // Events is the agent's record of what happened; see events.Log.

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/report"
 )
 
@@ -39,9 +38,9 @@ type Frame struct {
 	Lead, Elsewhere string
 	Tally           []Count
 
-	Cluster string // its name, "" for none
-	Agent   string // the agent whose view this is
-	Here    bool   // it is the agent of a directory; see conf.IsHere
+	Cluster string     // its name, "" for none
+	Agent   string     // the agent whose view this is
+	Here    *Directory // nil if that agent is a service
 	Now     time.Time
 	SweptAt time.Time // zero before the first sweep
 	Stale   bool      // the last sweep is too old
@@ -96,11 +95,16 @@ var style = sync.OnceValue(func() string {
 	return string(regexp.MustCompile(`(?ms)/\*.*?\*/|^ +`).ReplaceAll(all, nil))
 })
 
-// The templates for a service, which shows commands as they are, and for the agent of a directory.
-var (
-	serviceTemplates = sync.OnceValue(func() *template.Template { return parse(func(c string) string { return c }) })
-	hereTemplates    = sync.OnceValue(func() *template.Template { return parse(conf.CommandHere) })
-)
+// serviceTemplates show commands as they are.
+var serviceTemplates = sync.OnceValue(func() *template.Template { return parse(func(c string) string { return c }) })
+
+// Directory is the place of an agent that runs without a service, where commands are spelled differently.
+type Directory struct{ templates func() *template.Template }
+
+// NewDirectory returns the directory in which commands are spelled as pastable returns them.
+func NewDirectory(pastable func(command string) string) *Directory {
+	return &Directory{templates: sync.OnceValue(func() *template.Template { return parse(pastable) })}
+}
 
 // parse returns all templates. They pass each command that they show through pastable.
 func parse(pastable func(command string) string) *template.Template {
@@ -121,8 +125,8 @@ func RenderBand(f Frame) ([]byte, error) { return f.render("band", f) }
 // render executes a template. That of a whole page has the name of its file.
 func (f Frame) render(name string, data any) ([]byte, error) {
 	templates := serviceTemplates
-	if f.Here {
-		templates = hereTemplates
+	if f.Here != nil {
+		templates = f.Here.templates
 	}
 	var b bytes.Buffer
 	err := templates().ExecuteTemplate(&b, name, data)
