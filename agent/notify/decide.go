@@ -63,7 +63,9 @@ type wait struct {
 	state state
 	since time.Time
 	sweep int // see view.sweeps
-	place int // how many agents were before this one
+	place int // how many agents were before this one when it began
+	// yields is set if more agents came before this one while the shortest wait lasted.
+	yields bool
 	// told is the time of the event that people had been sent last.
 	told time.Time
 }
@@ -329,7 +331,8 @@ func later(a, b time.Time) time.Time {
 // turn returns since when a change that is ready has waited, and whether it is this agent's turn to send it.
 func (s situation) turn(c change) (w wait, isTurn bool) {
 	w, known := s.waiting[c.subject]
-	if !known || w.state.isProblem() != c.state.isProblem() {
+	isNew := !known || w.state.isProblem() != c.state.isProblem()
+	if isNew {
 		w = s.newWait(c)
 	}
 	isOthers := s.isCrashOfOthers(c)
@@ -347,14 +350,27 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		place++
 	}
 	place = min(place, lastPlace)
-	// An agent before this one that sees the change later begins its wait later. The two waits must not end together.
-	if slices.ContainsFunc(before, isBusy) || place > w.place {
+	if isNew || slices.ContainsFunc(before, isBusy) {
 		w = s.newWait(c)
 		w.place = place
 	}
+	if place <= w.place {
+		return w, s.hasWaited(w, place)
+	}
+	// An agent before this one has seen the change later, and so has begun its wait later. The two waits must not end
+	// together: if there is time left for that agent to go first, this one takes the last place, or else keeps its own.
+	w.yields = w.yields || !s.hasWaited(w, 0)
+	if w.yields {
+		return w, s.hasWaited(w, lastPlace)
+	}
+	return w, s.hasWaited(w, w.place)
+}
+
+// hasWaited reports whether a wait is over for an agent in a place.
+func (s situation) hasWaited(w wait, place int) bool {
 	sweeps := standbySweeps + standbyStep*place
 	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
-	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
+	return s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
 }
 
 func (s situation) newWait(c change) wait {

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,9 +24,14 @@ func bigCluster(agents int, observer string) awa.ClusterStatus {
 }
 
 // decideAfter returns the last situation and decision of an agent that sees the same status in sweeps 5 s apart.
-func decideAfter(sweeps int, st awa.ClusterStatus) (s situation, d decision) {
+func decideAfter(sweeps int, st awa.ClusterStatus) (situation, decision) {
+	return decideAfterAll(slices.Repeat([]awa.ClusterStatus{st}, sweeps))
+}
+
+// decideAfterAll is like decideAfter, with a status for each sweep.
+func decideAfterAll(sweeps []awa.ClusterStatus) (s situation, d decision) {
 	tracker, now := newTracker(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for range sweeps {
+	for _, st := range sweeps {
 		now = now.Add(awa.DefaultWatch)
 		st.SweptAt = now
 		v := tracker.update(Sweep{Status: st, Findings: diagnosis.Diagnose(st, now), Interval: awa.DefaultWatch}, now)
@@ -59,6 +65,27 @@ func TestDecide_reasons(t *testing.T) {
 	} {
 		if _, d := decideAfter(test.sweeps, test.st); d.reason != test.want {
 			t.Errorf("%s: the reason is %q, want %q", name, d.reason, test.want)
+		}
+	}
+}
+
+// Agents that see a problem later, and are before this one in line, don't delay it beyond the longest wait.
+func TestDecide_longestWait(t *testing.T) {
+	const longest = 9 // sweeps
+	seenBy := func(agents int) awa.ClusterStatus {
+		st := bigCluster(9, "n8")
+		for _, n := range st.Nodes[agents:7] {
+			n.Self.Sees = nil
+		}
+		return st
+	}
+	for second := range longest {
+		sweeps := slices.Repeat([]awa.ClusterStatus{seenBy(1)}, longest)
+		for i := second; i < longest; i++ {
+			sweeps[i] = seenBy(2)
+		}
+		if _, d := decideAfterAll(sweeps); d.reason != hasChanged {
+			t.Errorf("a second agent sees it after %d sweeps: the reason is %q, want %q", second, d.reason, hasChanged)
 		}
 	}
 }
