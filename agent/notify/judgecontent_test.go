@@ -56,7 +56,7 @@ func (j *judge) whatIsFalse(d arrival, e Event, before *received) string {
 		return unless(was(func(m moment) bool { return m.servers[s].check == want }), "its check has another state")
 	case e.Code != "":
 		return ""
-	case e.Verdict == awa.Online && !was(func(m moment) bool { return m.answers(d.from, s) }):
+	case e.Verdict == awa.Online && !was(func(m moment) bool { return j.mayCallOnline(m, d.from, s, before) }):
 		return "it doesn't answer"
 	case e.Verdict == awa.Online:
 		return j.falseOfDuration(d, e, before)
@@ -69,6 +69,16 @@ func (j *judge) whatIsFalse(d arrival, e Event, before *received) string {
 	}
 	fits := func(m moment) bool { return fitsCause(m, d.from, s, diagnosis.Cause(e.Cause)) }
 	return unless(was(fits), "its cause is not "+e.Cause)
+}
+
+// mayCallOnline reports whether an agent has a reason to call a node online. For a node without an agent, another agent's
+// word is one, but it doesn't end the agent's own alarm that it can't reach the node.
+func (j *judge) mayCallOnline(m moment, from, s *server, before *received) bool {
+	endsOwnAlarm := before.by == from && before.last.Verdict == awa.Unreachable
+	if s.hasAgent || endsOwnAlarm {
+		return m.answers(from, s)
+	}
+	return slices.ContainsFunc(j.agents(), func(a *server) bool { return m.answers(from, a) && m.answers(a, s) })
 }
 
 // heardGoodbye reports whether an agent saw a node online when it said goodbye, and so took note of that.
