@@ -53,6 +53,13 @@ func (s situation) isUntold(c change) bool {
 	return c.crash.Boot != told.Boot && (isCurrent || c.crash.Back > told.Back)
 }
 
+// wasTriedBeforeMaintenance reports whether a change is a crash whose failed attempt a maintenance may have replaced in
+// the ledger.
+func (s situation) wasTriedBeforeMaintenance(c change) bool {
+	sent := s.ledger.sent[c.subject]
+	return c.isCrash() && sent.state() == maintained && c.finding.Since.Before(sent.At)
+}
+
 // withCrashes adds the unexpected reboots of the nodes whose outages end, even if it is not this agent's turn.
 func (s situation) withCrashes(changes []change) []change {
 	isDue := map[subject]bool{}

@@ -176,7 +176,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	if c.isCrash() {
 		isSame = !s.isUntold(c)
 	}
-	c.maybeSent = tried || isSame || s.team.releasedLeader || s.mayHaveAlarm(c)
+	c.maybeSent = tried || isSame || s.mayBeRepeat(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
@@ -198,6 +198,14 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, true
 	}
 	return c, s.team.onDuty() && s.isNews(c)
+}
+
+// mayBeRepeat reports whether people may have been sent a change that the ledger doesn't have.
+func (s situation) mayBeRepeat(c change) bool {
+	sent := s.ledger.sent[c.subject]
+	lostItsSender := sent.state() != fine && s.team.leftWhileSending(sent)
+	endsAgain := sent.reopened && c.state == fine
+	return s.team.releasedLeader || s.mayHaveAlarm(c) || lostItsSender || endsAgain || s.wasTriedBeforeMaintenance(c)
 }
 
 // isRouted reports whether the channel gets a change of a subject that has no alarm there. For an end, the alarm that

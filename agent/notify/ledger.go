@@ -38,6 +38,8 @@ type record struct {
 
 	// learnedAt is when this agent sent or fetched the record.
 	learnedAt time.Time
+	// reopened is set for an alarm that was named as open after its end had been sent.
+	reopened bool
 }
 
 func (r record) subject() subject {
@@ -66,6 +68,14 @@ func (r record) state() state {
 // isNewerThan orders the records of a subject in the same way on all agents.
 func (r record) isNewerThan(other record) bool {
 	return cmp.Or(cmp.Compare(r.Stamp, other.Stamp), cmp.Compare(r.By, other.By)) > 0
+}
+
+// reopens reports whether r is an alarm whose end was sent, given the record that it replaces.
+func (r record) reopens(previous record) bool {
+	if previous.isAlarm() {
+		return previous.reopened && r.At.Equal(previous.At)
+	}
+	return r.isAlarm() && r.At.Before(previous.At)
 }
 
 // ledger is what a channel was told. Its maps are not modified; its methods return a new ledger.
@@ -125,6 +135,7 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 		known, ok := l.sent[key]
 		crash := laterCrash(known.Crash, r.Crash) // the newer record may repeat an earlier crash
 		if !ok || r.isNewerThan(known) {
+			r.reopened = r.reopens(known)
 			known = r
 			known.learnedAt = now
 		}

@@ -164,6 +164,12 @@ func (t team) hasRunningSender(r record) bool {
 	return ok && m.isRunning()
 }
 
+// leftWhileSending reports whether the sender of a record has gone away during another attempt.
+func (t team) leftWhileSending(r record) bool {
+	m, ok := t.mates[r.By]
+	return ok && !m.isRunning() && m.channel.State == awa.ChannelSending
+}
+
 // mayHaveSent reports whether a teammate may have sent a message after a time, of which this agent has not learned.
 func (t team) mayHaveSent(after time.Time) bool {
 	return slices.ContainsFunc(t.gone, func(m teammate) bool { return t.alone || m.status.Since.After(after) })
