@@ -232,6 +232,7 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
+		case time.Since(s.slowUntil) < sweepLag: // the next message follows the next sweep
 		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // the other agent's view was sent last
 		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < time.Minute:
 			// Another agent's message, or a late one, has just replaced the alarm.

@@ -21,6 +21,7 @@ type service struct {
 	brokenOn, missingOn *server
 	attempts            int
 	failedAt            map[*server]time.Time // the start of each server's last attempt that the service rejected
+	slowUntil           time.Time             // the end of the last attempt that the service was slow to confirm
 	inbox               []arrival
 	// delivered is called for each message, with world.mu held.
 	delivered func(arrival)
@@ -37,6 +38,9 @@ const (
 	hangs              behavior = "hangs"
 	failsAfterDelivery behavior = "delivers, and reports a failure"
 )
+
+// slowAnswer is how long a slow service takes to confirm a message.
+const slowAnswer = 20 * time.Second
 
 // arrival is a message that has arrived.
 type arrival struct {
@@ -124,6 +128,9 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	if mood == refuses || mood == hangs || mood == isBusy {
 		l.to.failedAt[l.from] = time.Now()
 	}
+	if mood == isSlow {
+		l.to.slowUntil = time.Now().Add(slowAnswer)
+	}
 	l.w.mu.Unlock()
 	switch mood {
 	case refuses:
@@ -138,7 +145,7 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	case failsAfterDelivery:
 		return errors.New("hung up")
 	case isSlow:
-		return pause(ctx, 20*time.Second)
+		return pause(ctx, slowAnswer)
 	}
 	return nil
 }
