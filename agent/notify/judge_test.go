@@ -341,13 +341,15 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, "", true) {
 			continue
 		}
+		if j.inGrace(dead, time.Minute+s.options.after) {
+			continue
+		}
 		for _, a := range j.agents() {
 			isHeld := func(m moment) bool {
 				maintained := m.servers[dead].node.InMaintenance(time.Now().Add(-time.Minute - s.options.after))
 				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained || m.isUnchecked(dead)
 			}
-			inGrace := j.inGrace(dead, time.Minute+s.options.after)
-			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
+			if slices.Contains(a.channels, s) && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
 				(t == nil || t.by == a || !j.wasOutOfTouch(a, t)) {
 				j.fail("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
 			}
