@@ -97,6 +97,15 @@ func (h hostsScript) join(agentless string) *agent {
 	return db1
 }
 
+// killVoter kills an agent once there are three voters. On the way there are two, and then the list would be read-only.
+func (h hostsScript) killVoter(a *agent) {
+	h.t.Helper()
+	for _, survivor := range h.site {
+		survivor.awaitOutput("check_awa -o json", `"voters":\s*\[(\s*"\w+",?){3}`)
+	}
+	a.Kill()
+}
+
 // TestIcinga_hosts lets the script alone keep the hosts of Debian's default configuration.
 func TestIcinga_hosts(t *testing.T) {
 	if !ownHost(t, "icinga2") {
@@ -119,7 +128,7 @@ func TestIcinga_hosts(t *testing.T) {
 	i.awaitStates(map[string]int{"db1": 0, "db1!awa-node": 2, "web2!awa-node": 0, "generic-host:node": 0})
 	i.checkOddLabels()
 	s["web1"].mustRun("node list --label role=web --exclude WEB1", "web2", "!web1", "!db1")
-	db1.Kill()
+	h.killVoter(db1)
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
 	down, err := i.record("hosts", "db1")
 	testaid.NoError(t, err)
@@ -233,7 +242,7 @@ func TestNagios_hosts(t *testing.T) {
 	awaitNagios(t, "web2", "awa-node", "0", "AWA OK .*")
 	awaitNagios(t, "null:node", "", "0", "AWA OK .*")
 
-	db1.Kill()
+	h.killVoter(db1)
 	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	s["web1"].mustRun("node maintain db1 --for 1h")
