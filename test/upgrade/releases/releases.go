@@ -6,9 +6,10 @@ import "slices"
 // All returns the released commits, oldest first. A new release needs only a row at the end.
 func All() []string {
 	return []string{
-		"d12ac39", // awa.db in format 1
-		"ce9a265", // awa.db in format 2, Raft's data in raft/
-		"bbdfedb", // awa.db in format 2, Raft's data in awa.db
+		"d12ac39",  // awa.db in format 1
+		"ce9a265",  // awa.db in format 2, Raft's data in raft/
+		"bbdfedb",  // awa.db in format 2, Raft's data in awa.db
+		"ed740e50", // awa.db in format 3
 	}
 }
 
