@@ -41,6 +41,8 @@ type Store struct {
 	writing sync.Mutex
 	began   atomic.Pointer[time.Time] // start of the current write, or nil
 	failed  error                     // why all writes now fail
+	// upgrading is the conversion from an earlier format while the disk has no room for it, or nil. See upgrade.go.
+	upgrading atomic.Pointer[bolt.Tx]
 
 	damaged atomic.Pointer[error] // the first damage found since Open
 	reads   atomic.Int64          // bytes of changes that were read since the last release
@@ -53,7 +55,7 @@ func (s *Store) Close() error {
 	s.closed = true
 	s.wake()
 	s.mu.Unlock()
-	if err := s.db.Close(); err != nil {
+	if err := errors.Join(s.abandonUpgrade(), s.db.Close()); err != nil {
 		return fmt.Errorf("close %s: %w", s.path, err)
 	}
 	return nil
@@ -204,7 +206,11 @@ func (s *Store) Room() (err error) {
 // view runs f in a read transaction. Slices that f gets from bbolt must not
 // outlive it.
 func (s *Store) view(f func(tx *bolt.Tx) error) error {
-	return s.wrap("read", s.db.View(f))
+	isUpgrading, err := s.withUpgrade(f)
+	if !isUpgrading {
+		err = s.db.View(f)
+	}
+	return s.wrap("read", err)
 }
 
 // update runs f in a write transaction, which is on disk if update returns nil. After an error,
@@ -218,6 +224,9 @@ func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	}
 	s.began.Store(new(time.Now()))
 	defer s.began.Store(nil)
+	if err := s.finishUpgrade(); err != nil {
+		return err
+	}
 	id := 0 // stays 0 if the file is closed
 	err := s.db.Update(func(tx *bolt.Tx) error {
 		id = tx.ID()
