@@ -91,7 +91,9 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	if failed == nil {
 		// Raft is stopped, so that no edit is committed during the switch.
 		err := r.raft.Restart(func() error {
-			if r.hasPrefix(compared) { // otherwise a leader's snapshot has replaced the list meanwhile
+			// Meanwhile, an edit may have added a node, or a leader's snapshot may have replaced the list.
+			mayLeave := to.Cluster == r.list.Meta().Cluster || r.isAlone()
+			if mayLeave && r.hasPrefix(compared) {
 				failed = r.switchTo(at, to, why.Detail)
 			}
 			return nil

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -85,4 +87,32 @@ func TestLab_RolledBackToOnlyVoter(t *testing.T) {
 			}
 		})
 	}
+}
+
+// editsFirst makes an edit just before an agent reads the nodes of another cluster.
+type editsFirst struct {
+	Peers
+	edit func()
+}
+
+func (p editsFirst) NodesOf(ctx context.Context, addr string) (awa.NodeSet, error) {
+	p.edit()
+	return p.Peers.NodesOf(ctx, addr)
+}
+
+// Only an agent that is alone on its list joins a cluster that calls it, also if a node is added at the last moment.
+func TestLab_editDuringChangeOfCluster(t *testing.T) {
+	withLab(t, func(l *lab) {
+		n1, _ := l.startTwo()
+		alone := l.start("n3", "10.0.0.3:1", "", func(c *Config, _ *awa.Node) {
+			own := c.Peers.(labPeers)
+			c.Peers = editsFirst{own, func() { <-own.editLater(nodeJSON(1)) }}
+		})
+		l.waitForListing(alone)
+		n1.mustEdit(awa.Create, `{"name":"n3","host":"10.0.0.3","port":1}`)
+		time.Sleep(time.Minute)
+		if !alone.hasNode("x1") {
+			l.t.Errorf("n3 has the nodes %v, want the confirmed x1 among them\n%s", alone.st.Nodes(), alone.log)
+		}
+	})
 }
