@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"are-we-alive/agent/list/backoff"
@@ -47,6 +48,9 @@ type run struct {
 	caughtUp   atomic.Bool // this agent's log has caught up with the other voters
 	askedAt    time.Time   // when retireIfRemoved last asked the other voters
 	upToDateAt time.Time   // when followNewerVoters last found the log up to date
+
+	// appending is held while an edit is handed to Raft, and throughout Extend.
+	appending *semaphore.Weighted
 }
 
 // New makes a Consensus; it starts nothing.
@@ -80,6 +84,7 @@ func (c *Consensus) Start() error {
 	}
 	streams := newStreamLayer(c.uid, c.Disk.hangs, c.cfg.Dial)
 	r := &run{streams: streams, entries: cache, started: time.Now(), upToDateAt: time.Now()}
+	r.appending = semaphore.NewWeighted(1)
 	r.transport = newTransport(c, r.streams, logger)
 	config := raftConfig(c.uid, c.cfg.Timing, logger)
 	r.Raft, err = raft.NewRaft(config, machine, cache, voteGuard{logStore, c}, machine, r.transport)

@@ -37,7 +37,11 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 		// leader further. The key includes the term because raft can leave a future open when it
 		// stops.
 		response, err, _ = c.proposals.Do(fmt.Sprint(r.CurrentTerm(), string(b)), func() (any, error) {
+			if err := r.appending.Acquire(ctx, 1); err != nil {
+				return nil, raft.ErrEnqueueTimeout
+			}
 			f := r.Apply(b, timeout)
+			r.appending.Release(1)
 			if err := f.Error(); err != nil {
 				return nil, err
 			}

@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -54,14 +55,28 @@ func (c *Consensus) followNewerVoters(r *run) (restarted bool, err error) {
 		r.upToDateAt = time.Now()
 		return false, err
 	}
-	if !r.leads() && time.Since(r.upToDateAt) < catchUpTicks*c.cfg.Timing.Tick {
+	if !r.leads() && c.mayCatchUp(r) {
 		return false, nil
 	}
 	return true, c.Restart(func() error {
+		// Until Raft stopped, it could receive the newer voters, and acknowledge edits after them.
+		if outdated, err := c.outdated(r); err != nil || !outdated {
+			return err
+		}
 		m := c.list.Meta()
 		c.log.Warn("the voters have changed without this agent: following them", "voters", c.names(m.Voters))
 		return dropOutdatedLog(c.list)
 	})
+}
+
+// mayCatchUp reports whether an outdated follower can still expect the newer voters from its leader. A log that is
+// merely short is late for as long as a leader calls.
+func (c *Consensus) mayCatchUp(r *run) bool {
+	waited := time.Since(r.upToDateAt)
+	if r.LastIndex() < c.list.Meta().Voters.Mark().Since {
+		waited = min(waited, r.silence())
+	}
+	return waited < catchUpTicks*c.cfg.Timing.Tick
 }
 
 // dropOutdatedLog ends Raft's writing of the list, and forgets the log. Raft must be stopped.
@@ -103,6 +118,9 @@ func (c *Consensus) Flush(ctx context.Context) error {
 	if !r.leads() {
 		return ErrNotLeader
 	}
+	if outdated, err := c.outdated(r); outdated || err != nil {
+		return ErrNotLeader
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*c.cfg.Timing.Heartbeat)
 	defer cancel()
 	return wait(ctx, func() error { return r.Barrier(c.cfg.Timing.Heartbeat).Error() })
@@ -111,14 +129,40 @@ func (c *Consensus) Flush(ctx context.Context) error {
 // extendWithin is how long Extend waits for a majority to take the list.
 const extendWithin = 10 * time.Second
 
-// Extend adds changes that continue the list, and that the voters have lost. This agent must lead, and decide nothing
-// meanwhile. The other voters get the list as a snapshot. Raft's log continues after the index beyond and after
-// the places of the changes, so that no agent takes the new entries for old ones.
-func (c *Consensus) Extend(ctx context.Context, changes []awa.Change, beyond uint64) error {
+// ErrListChanged means that Extend did nothing, because an edit was decided first.
+var ErrListChanged = errors.New("the node list has changed meanwhile")
+
+// Extend adds changes that continue the list from a position, and that the voters have lost. This agent must lead. The
+// other voters get the list as a snapshot. Raft's log continues after the index beyond and after the places of the
+// changes, so that no agent takes the new entries for old ones.
+func (c *Consensus) Extend(ctx context.Context, from awa.Position, changes []awa.Change, beyond uint64) error {
 	r := c.run.Load()
 	if !r.leads() {
 		return ErrNotLeader
 	}
+	for _, change := range changes {
+		beyond = max(beyond, change.Index)
+	}
+	ctx, cancel := context.WithTimeout(ctx, extendWithin)
+	defer cancel()
+	if err := r.appending.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	return wait(ctx, func() error {
+		defer r.appending.Release(1) // when Raft is done, which can be after ctx has ended
+		if err := c.Flush(ctx); err != nil {
+			return err
+		}
+		if c.list.Position() != from {
+			return ErrListChanged
+		}
+		return c.restoreWith(r, changes, beyond)
+	})
+}
+
+// restoreWith replaces Raft's log with a snapshot of the list and further changes. No edit may be in flight.
+func (c *Consensus) restoreWith(r *run, changes []awa.Change, beyond uint64) error {
+	term := r.CurrentTerm()
 	b, err := load[base](c.list, baseKey)
 	if err != nil {
 		return err
@@ -127,11 +171,9 @@ func (c *Consensus) Extend(ctx context.Context, changes []awa.Change, beyond uin
 	if err := writeSnapshot(&content, c.list, b, changes); err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
-	for _, change := range changes {
-		beyond = max(beyond, change.Index)
+	if r.CurrentTerm() != term { // another leader may have decided edits
+		return ErrNotLeader
 	}
 	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: beyond, Size: int64(content.Len())}
-	ctx, cancel := context.WithTimeout(ctx, extendWithin)
-	defer cancel()
-	return wait(ctx, func() error { return r.Restore(meta, &content, c.cfg.Timing.Heartbeat) })
+	return r.Restore(meta, &content, c.cfg.Timing.Heartbeat)
 }

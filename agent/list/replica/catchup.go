@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
 )
 
@@ -18,6 +19,8 @@ import (
 //   - a longer list: it takes the missing changes (catchUp), unless they conflict with its own;
 //   - newer voters: it stores them (learnVoters), and Raft then follows them;
 //   - a later history: it switches to it (followHistory), unless that history must give way.
+//
+// What came from the leader's own log is never news to it, although other agents often apply it first (see news).
 
 // isNewerThan reports whether a list of the same cluster has something that own lacks. A list without a digest, from the
 // first release, can't be compared.
@@ -52,7 +55,7 @@ func (r *Replica) noteList(l peerList, more func(*peer)) {
 	r.syncIfBehind(l)
 }
 
-// newerLists returns the lists that keep this agent from deciding, the most recently heard first.
+// newerLists returns the lists that are newer than ours and need not give way, the most recently heard first.
 func (r *Replica) newerLists() []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
@@ -71,13 +74,28 @@ func (r *Replica) newerLists() []peerList {
 	})
 }
 
-// mayDecide returns an error that matches awa.ErrNoMajority while another agent has something newer.
-func (r *Replica) mayDecide() error {
-	newer := r.newerLists()
-	if len(newer) == 0 {
-		return nil
+// news returns the newer lists that did not come from this leader's own log. If it has heard of any, it first applies its
+// whole log, which fails unless it still leads. Lists that it hears of meanwhile may come from later entries, and are
+// left to the next call.
+func (r *Replica) news(ctx context.Context) ([]peerList, error) {
+	heard := r.newerLists()
+	if len(heard) == 0 {
+		return nil, nil
 	}
-	return awa.Faultf(awa.ErrNoMajority, "%s", r.oldList(newer[0], nil).Text)
+	if err := r.raft.Flush(ctx); err != nil {
+		return nil, consensus.ErrNotLeader
+	}
+	own := ownList(r.list)
+	return slices.DeleteFunc(heard, func(l peerList) bool { return !l.isNewerThan(own) }), nil
+}
+
+// mayDecide returns an error that matches awa.ErrNoMajority while another agent has news for this leader.
+func (r *Replica) mayDecide(ctx context.Context) error {
+	news, err := r.news(ctx)
+	if len(news) == 0 {
+		return err
+	}
+	return awa.Faultf(awa.ErrNoMajority, "%s", r.oldList(news[0], nil).Text)
 }
 
 // learnVoters stores the newest voters that any agent has reported.
@@ -132,18 +150,15 @@ func (r *Replica) catchUp(ctx context.Context) {
 
 // tryCatchUp implements catchUp. It returns the condition for a failed attempt, and otherwise the zero Condition.
 func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
-	if !r.IsLeader() || len(r.newerLists()) == 0 {
+	if !r.IsLeader() {
 		return awa.Condition{}
 	}
-	if err := r.raft.Flush(ctx); err != nil { // its own log may have the changes
+	news, err := r.news(ctx)
+	if err != nil || len(news) == 0 {
 		return awa.Condition{}
 	}
-	newer := r.newerLists()
-	if len(newer) == 0 {
-		return awa.Condition{}
-	}
-	if err := r.takeChanges(ctx, newer[0]); err != nil {
-		return r.oldList(newer[0], err)
+	if err := r.takeChanges(ctx, news[0]); err != nil {
+		return r.oldList(news[0], err)
 	}
 	return awa.Condition{}
 }
@@ -168,7 +183,11 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 		return err
 	}
 	r.resetUnheardRound()
-	if err := r.raft.Extend(ctx, changes, max(from.LogIndex, from.VoterSet().Index)); err != nil {
+	err = r.raft.Extend(ctx, own.Position, changes, max(from.LogIndex, from.VoterSet().Index))
+	if errors.Is(err, consensus.ErrListChanged) { // the next round compares the lists again
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("pass its changes to the voters: %w", err)
 	}
 	r.log.Warn("the node list was rolled back: fetched the missing changes", "from", from.addr, "state", own.State,

@@ -23,6 +23,8 @@
 //
 //   - A leader decides nothing while it hears of a longer list, newer voters or a later history from
 //     any agent, unless that list conflicts with its own or that history must give way (see catchup.go).
+//   - No repair runs in a healthy cluster, however slow a disk or link is. A repair that drops changes or log entries
+//     first stops the edits, and then checks its reason again.
 //   - An agent accepts no Raft stream from an agent whose voters are older than its own.
 //   - Every list becomes a prefix of the list of the newest voters' leader. If the digests differ, the
 //     other agent drops its conflicting changes, after saving them to a file.

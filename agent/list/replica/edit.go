@@ -88,7 +88,7 @@ func (r *Replica) editOnce(ctx, deadlineCtx context.Context, e awa.ParsedEdit, h
 // decide proposes an edit to the voters. This agent must be their leader.
 func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
 	r.askUnheard(ctx)
-	if err := r.mayDecide(); err != nil {
+	if err := r.mayDecide(ctx); err != nil {
 		return 0, awa.Node{}, err
 	}
 	if err := r.prepareVoters(e); err != nil {
