@@ -120,14 +120,15 @@ screenshots: ## The pictures of the README, again, from a real cluster (root).
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
 	test/install-debian.sh iproute2 iptables nftables
-	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|ChaosGrowth|Detection|Failover|Quiet)$$' ./test/faults
+	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|ChaosGrowth|ChaosLoad|Detection|Failover|Quiet)$$' ./test/faults
 
 fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).
 	test/install-debian.sh iproute2 iptables serf
 	$(GO) test -vet=off -tags system -count 1 -v -run '^Test(Detection|Failover)$$' ./test/faults
 
 chaos-test: ## Random faults in a cluster of five, and old snapshots in one that grows and shrinks, for CHAOS (4m) (root).
-	test/install-debian.sh iproute2 iptables
+	test/install-debian.sh iproute2 iptables strace
+	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestChaosLoad$$' ./test/faults
 	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -parallel 2 -v -run '^TestChaos(Growth)?$$' ./test/faults
 
 quiet-test: ## Seven agents watch sshd, ufw and MariaDB unnoticed for QUIET (5m); then the servers die (root).

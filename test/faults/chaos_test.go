@@ -56,15 +56,20 @@ func newChaos(t *testing.T, servers int) *chaos {
 		unlisted:  map[*agent][]span{},
 	}
 	t.Logf("The chaos lasts %v; its seed is %d (%s=%[2]d has it happen again).", c.lasts, seed, envSeed)
-	var err error
-	c.client, err = newClient(c.clusterKey(), c.monitor)
-	testaid.NoError(t, err)
-	t.Cleanup(c.client.Close)
+	c.connect()
 	for _, a := range c.agents {
 		a.log.expected = true                              // it logs an error when it abandons its history
 		a.onTmpfs(16<<20 + int(c.lasts/time.Minute)*4<<20) // 2,000 changes a minute
 	}
 	return c
+}
+
+// connect makes the client on the monitor.
+func (c *chaos) connect() {
+	var err error
+	c.client, err = newClient(c.clusterKey(), c.monitor)
+	testaid.NoError(c.t, err)
+	c.t.Cleanup(c.client.Close)
 }
 
 // event is an injected fault.

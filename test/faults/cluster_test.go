@@ -53,6 +53,8 @@ type agent struct {
 	log   *logBook
 	cmd   *exec.Cmd
 	ended chan struct{} // closed when the process has ended
+
+	syncDelay time.Duration // how much longer its disk takes for each sync
 }
 
 // newCluster starts five agents, and waits until all see each other and all vote.
@@ -151,9 +153,10 @@ func (a *agent) addr() string { return a.host.addr + ":" + port }
 func (a *agent) command(args ...string) *exec.Cmd {
 	data := a.data()
 	if a.ahead == 0 {
-		return a.host.command(program.Path("awa-agent"), append([]string{
-			"run", "--my-name", a.name, "--my-host", a.at, "--data-dir", data, "--key-file", a.key, "--log-format", "json"},
-			args...)...)
+		run := []string{program.Path("awa-agent"), "run", "--my-name", a.name, "--my-host", a.at, "--data-dir", data,
+			"--key-file", a.key, "--log-format", "json"}
+		line := slices.Concat(slowSync(a.syncDelay), run, args)
+		return a.host.command(line[0], line[1:]...)
 	}
 	self, err := os.Executable()
 	testaid.NoError(a.c.t, err)

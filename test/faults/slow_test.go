@@ -4,6 +4,7 @@ package faults
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"sync"
@@ -39,6 +40,15 @@ func (n *network) slow(h *host, delay time.Duration) (stop func()) {
 		n.bridge.ip("link", "del", "slow0")
 		n.bridge.ip("link", "set", h.name, "master", "br0")
 	}
+}
+
+// slowSync returns the words before a command that delay each of its syncs. The command keeps its process id.
+func slowSync(delay time.Duration) []string {
+	if delay == 0 {
+		return nil
+	}
+	return []string{"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull, "-e", "trace=fdatasync",
+		"-e", fmt.Sprint("inject=fdatasync:delay_exit=", delay.Microseconds())}
 }
 
 // tap opens an interface for reading and writing frames. Each frame has a header with the kernel's
