@@ -18,7 +18,7 @@ type answer struct {
 	host   string // the server that was asked
 	status int
 	header http.Header
-	body   string
+	body   string // "" if the status is enough
 	fields object // nil unless the body is a JSON object
 }
 
@@ -29,11 +29,9 @@ func (a answer) judge(u URL, r request) error {
 	case a.status/100 == 3:
 		return fmt.Errorf("%s, a redirect to %s: use the final address, and one that needs no login", said,
 			u.quote(a.target(), a.host))
-	case a.succeeded() && r.confirms == nil:
-		return nil
 	case a.succeeded() && a.isPage():
 		return fmt.Errorf("%s with a web page: check the address, and that it needs no login", said)
-	case a.succeeded() && r.confirms(a):
+	case a.succeeded() && (r.confirms == nil || r.confirms(a)):
 		return nil
 	case a.succeeded():
 		said += ", but doesn't confirm the message"

@@ -266,8 +266,8 @@ func TestSender_Send_redirects(t *testing.T) {
 		{307, "/geheim/?a=1", true},
 		{308, "https://hook.test/geheim/?a=1", true},
 		{302, "/geheim/?a=1", false}, // turns the POST into a GET
-		{307, "/login?a=1", false},
-		{307, "/geheim/?login=1", false},
+		{307, "/v2/alerts", true},
+		{308, "https://hook.test:443/v2/alerts?b=2", true},
 		{307, "https://login.test/geheim/?a=1", false},
 		{307, "https://hook.test:8443/geheim/?a=1", false},
 		{307, "http://hook.test/geheim/?a=1", false},
@@ -288,6 +288,22 @@ func TestSender_Send_redirects(t *testing.T) {
 		if last := requests[len(requests)-1]; !strings.Contains(last, "Authorization: key") ||
 			!strings.Contains(last, "web2 is offline") {
 			t.Errorf("after %d, the request is\n%s", c.status, last)
+		}
+	}
+}
+
+func TestSender_Send_redirectToWebPage(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.Handle("/guarded", answering(307, "", "Location", "/page"))
+	mux.Handle("/moved", answering(308, "", "Location", "https://hook.test/page"))
+	mux.Handle("/page", answering(200, loginPage))
+	m := newMock(t, "hook.test", mux.ServeHTTP)
+	wantFailure(t, m.sender(t, "generic://hook.test/guarded").Send(t.Context(), alarm()), "needs no login")
+	for _, address := range []string{"generic://me:geheim@hook.test/page", "generic://me:geheim@hook.test/moved"} {
+		testaid.NoError(t, m.sender(t, address).Send(t.Context(), alarm()))
+		requests := m.take()
+		if last := requests[len(requests)-1]; !strings.Contains(last, basicAuth("me", "geheim")) {
+			t.Errorf("the last request for %s is\n%s\nwant one with the login", address, last)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -101,7 +102,7 @@ func (n *network) do(req *http.Request, r request) (answer, error) {
 	}
 	defer res.Body.Close()
 	got := answer{status: res.StatusCode, header: res.Header, host: req.URL.Hostname()}
-	statusIsEnough := got.succeeded() && r.confirms == nil
+	statusIsEnough := got.succeeded() && r.confirms == nil && !isDetour(req, res.Request)
 	if statusIsEnough || r.follows {
 		return got, nil
 	}
@@ -116,21 +117,36 @@ func (n *network) do(req *http.Request, r request) (answer, error) {
 	return got, nil
 }
 
-// checkRedirect follows only a redirect that repeats the request at the same address, with https or another trailing
-// slash. Any other target could be a login page, whose 200 would count as a success.
+// checkRedirect follows only a redirect that repeats the request on the same server, so no other gets its secrets.
 func checkRedirect(next *http.Request, via []*http.Request) error {
-	const most = 2 // one for https, and one for the slash
+	const most = 10 // as in net/http
 	from := via[len(via)-1].URL
 	to := next.URL
 	status := next.Response.StatusCode
 	keepsBody := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
-	sameServer := to.Scheme == from.Scheme && to.Host == from.Host
-	addsTLS := from.Scheme == "http" && to.Scheme == "https" && to.Hostname() == from.Hostname()
-	samePage := strings.TrimSuffix(to.Path, "/") == strings.TrimSuffix(from.Path, "/") && to.RawQuery == from.RawQuery
-	if keepsBody && (sameServer || addsTLS) && samePage && len(via) <= most {
-		return nil
+	sameHost := strings.EqualFold(to.Hostname(), from.Hostname())
+	samePort := to.Scheme == from.Scheme && portOf(to) == portOf(from)
+	addsTLS := from.Scheme == "http" && to.Scheme == "https"
+	sameServer := sameHost && (samePort || addsTLS)
+	if !keepsBody || !sameServer || len(via) >= most {
+		return http.ErrUseLastResponse
 	}
-	return http.ErrUseLastResponse
+	to.User = cmp.Or(to.User, from.User) // net/http keeps the login only for a relative address
+	return nil
+}
+
+func portOf(address *url.URL) string {
+	if address.Scheme == "http" {
+		return cmp.Or(address.Port(), "80")
+	}
+	return cmp.Or(address.Port(), "443")
+}
+
+// isDetour reports whether a temporary redirect has led to another page, as it does to a login.
+func isDetour(first, last *http.Request) bool {
+	page := func(r *http.Request) string { return strings.TrimSuffix(r.URL.Path, "/") + "?" + r.URL.RawQuery }
+	temporary := last.Response != nil && last.Response.StatusCode == http.StatusTemporaryRedirect
+	return temporary && page(first) != page(last)
 }
 
 // checkTunnel returns an error like that for an unreachable proxy if the proxy refuses a tunnel.
