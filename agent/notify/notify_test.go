@@ -39,7 +39,6 @@ func TestConfig(t *testing.T) {
 		`["slak://geheim"]`:                                first + `names the unknown service "slak": use bark, `,
 		`["logger://"]`:                                    first + `names the unknown service "logger": use bark, `,
 		`["ntfy://ntfy.example"]`:                          first + "is not a URL for ntfy: topic is required",
-		`["ntfy://a/geheim?x=topf"]`:                       first + "is not a URL for ntfy: not a valid config key: x",
 		`["slack://geheim"]`:                               first + "is not a URL for slack: ",
 		`["telegram://1:geheim@telegram"]`:                 first + "is not a URL for telegram: ",
 		`["ntfy://%zz:geheim@a/b"]`:                        first + "is not a URL",

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,8 +33,9 @@ import (
 
 func sendDiscord(c *discord.Config, m message) ([]request, error) {
 	if c.JSON {
-		return nil, errors.New("messages are text, not JSON: remove /raw and json")
+		m.ignored.add("the JSON mode", "remove /raw and json")
 	}
+	m.drop("colordebug", removeIt)
 	color := c.Color
 	if m.query.Has(bySeverity(m, "colorerror", "colorwarn", "colorinfo")) {
 		color = bySeverity(m, c.ColorError, c.ColorWarn, c.ColorInfo)
@@ -58,7 +60,8 @@ func sendDiscord(c *discord.Config, m message) ([]request, error) {
 
 // sendGoogleChat passes the whole query on, because Google has more keys than the library knows, such as threadKey.
 func sendGoogleChat(m message) ([]request, error) {
-	if m.query.Get("key") == "" || m.query.Get("token") == "" {
+	lacksSecret := m.query.Get("key") == "" || m.query.Get("token") == ""
+	if lacksSecret && m.url.Hostname() == "chat.googleapis.com" { // a relay may need neither
 		return nil, errors.New("key or token is missing")
 	}
 	return []request{postJSON(m.at(m.url.Path)+"?"+m.query.Encode(), object{"text": m.whole()}, isResult)}, nil
@@ -83,8 +86,11 @@ func sendLark(c *lark.Config, m message) ([]request, error) {
 }
 
 func sendMattermost(c *mattermost.Config, m message) ([]request, error) {
-	if len(m.segments()) > 2 || c.Token == "hooks" {
+	if c.Token == "hooks" {
 		return nil, errors.New("the path must be the token and at most a channel, without /hooks")
+	}
+	if len(m.segments()) > 2 {
+		m.ignored.add("the path after the channel", removeIt)
 	}
 	payload := mattermost.JSON{Text: m.whole(), UserName: c.UserName, Channel: c.Channel}
 	payload.SetIcon(c.Icon)
@@ -96,12 +102,10 @@ func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {
 		return nil, errors.New("the key is missing")
 	}
 	content := object{"text": notifiarr.TextPayload{Title: m.Title, Description: m.details()}}
-	if c.Channel != "" {
-		channel, err := strconv.ParseUint(c.Channel, 10, 64)
-		if err != nil {
-			return nil, errors.New("channel must be a number")
-		}
+	if channel, err := strconv.ParseUint(c.Channel, 10, 64); err == nil {
 		content["ids"] = object{"channel": channel}
+	} else {
+		m.drop("channel", "use a number")
 	}
 	if c.Color != "" {
 		content["color"] = c.Color
@@ -114,19 +118,17 @@ func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {
 }
 
 func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
-	path := m.segments()
-	if m.url.Fragment != "" {
-		path = append(path, "#"+m.url.Fragment)
-	}
-	if c.TokenB == "" || c.TokenA == "hooks" || len(path) > 3 {
+	if len(m.segments()) < 2 || c.TokenB == "" || c.TokenA == "hooks" {
 		return nil, errors.New("the path must be the two parts of the token and at most a channel, without /hooks")
 	}
 	payload := rocketchat.JSON{Text: m.whole(), UserName: c.UserName}
-	if len(path) == 3 {
-		payload.Channel = path[2]
-		if !strings.ContainsAny(path[2][:1], "#@") {
-			payload.Channel = "#" + path[2]
-		}
+	channels := m.segments()[2:]
+	if m.url.Fragment != "" {
+		channels = slices.Insert(channels, 0, "#"+m.url.Fragment)
+	}
+	payload.Channel = m.ignored.first("the channel", channels)
+	if payload.Channel != "" && !strings.ContainsAny(payload.Channel[:1], "#@") {
+		payload.Channel = "#" + payload.Channel
 	}
 	return []request{postJSON(m.at("/hooks/"+c.TokenA+"/"+c.TokenB), payload, isResult)}, nil
 }
@@ -194,16 +196,15 @@ func sendTelegram(c *telegram.Config, m message) (requests []request, _ error) {
 		id, topic, hasTopic := strings.Cut(chat, ":")
 		payload := object{"chat_id": id, "text": text, "parse_mode": mode, "disable_web_page_preview": !c.Preview,
 			"disable_notification": !c.Notification}
-		if hasTopic {
-			number, err := strconv.Atoi(topic)
-			if err != nil {
-				return nil, errors.New("the topic after a chat's colon must be a number")
-			}
+		if number, err := strconv.Atoi(topic); err == nil {
 			payload["message_thread_id"] = number
+		} else if hasTopic {
+			m.ignored.add("the topic after a chat's colon", "use a number")
 		}
 		requests = append(requests, postJSON("https://"+host+"/bot"+c.Token+"/sendMessage", payload, fieldIs("ok", true)))
 	}
-	return requests, m.checkPlaceholder(host)
+	m.ignoreOtherHost(host)
+	return requests, nil
 }
 
 func sendWeCom(c *wecom.Config, m message) ([]request, error) {
@@ -219,7 +220,8 @@ func sendZulip(c *zulip.Config, m message) ([]request, error) {
 	case c.Stream == "":
 		return nil, errors.New("stream is missing")
 	case utf8.RuneCountInString(c.Topic) > 60:
-		return nil, errors.New("topic must have at most 60 characters")
+		m.drop("topic", "use at most 60 characters")
+		c.Topic = ""
 	}
 	form := map[string]string{"type": "stream", "to": c.Stream, "topic": cmp.Or(c.Topic, "are-we-alive"),
 		"content": m.whole()}

@@ -4,8 +4,8 @@
 //
 // # The rule
 //
-// A text is sent when the service has said so. Every part of a URL has its effect, or is refused with the reason. The
-// exceptions are redundant keys that earlier releases accepted, because a refused URL keeps the agent from starting.
+// A text is sent when the service has said so. Only a URL that can't work is refused. A part that can't be used is
+// ignored, and URL.Ignored names it.
 //
 // # HTTP services
 //

@@ -14,6 +14,8 @@ import (
 // genericKeys are the query keys that configure a generic webhook, and aren't passed on to it.
 var genericKeys = []string{"contenttype", "messagekey", "method", "template", "titlekey"}
 
+const needsJSON = "add template=json, or remove the key"
+
 // sendGeneric sends text or JSON to any webhook, for which every 2xx status is a success. The library keeps its reading of
 // this URL private, so it is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a reserved key on.
 func sendGeneric(m message) ([]request, error) {
@@ -21,7 +23,8 @@ func sendGeneric(m message) ([]request, error) {
 	header := map[string]string{}
 	fields := map[string]string{}
 	passed := url.Values{}
-	for key, values := range m.query {
+	for _, key := range slices.Sorted(maps.Keys(m.query)) {
+		values := m.query[key]
 		unescaped := strings.TrimPrefix(key, "__")
 		reserved := slices.Contains(genericKeys, unescaped) || unescaped == "title" || unescaped == "disabletls"
 		isField := len(key) > 1 && key[0] == '$'
@@ -32,12 +35,10 @@ func sendGeneric(m message) ([]request, error) {
 			header[headerName(key[1:])] = strings.Join(values, ", ")
 		case !reserved && !isField:
 			passed[key] = values
-		case len(slices.Compact(values)) > 1:
-			return nil, repeatedKey(key)
 		case reserved:
-			own[key] = values[0]
+			own[key] = m.ignored.first(key, values)
 		default:
-			fields[key[1:]] = values[0]
+			fields[key[1:]] = m.ignored.first("a $ key", values)
 		}
 	}
 	webhook := url.URL{Scheme: m.scheme, User: m.url.User, Host: m.url.Host, Path: m.url.Path, RawPath: m.url.RawPath,
@@ -49,7 +50,9 @@ func sendGeneric(m message) ([]request, error) {
 	r.url = webhook.String()
 	r.method = cmp.Or(own["method"], r.method)
 	textAsJSON := own["template"] == "" && strings.Contains(strings.ToLower(own["contenttype"]), "json")
-	if own["contenttype"] != "" && !textAsJSON { // a webhook would refuse the text as invalid JSON
+	if textAsJSON { // a webhook would refuse the text as invalid JSON
+		m.drop("contenttype", needsJSON)
+	} else if own["contenttype"] != "" {
 		r.header["Content-Type"] = own["contenttype"]
 	}
 	r.header["Accept"] = r.header["Content-Type"]
@@ -63,11 +66,16 @@ func genericBody(m message, own, fields map[string]string) (request, error) {
 	titleKey := own["titlekey"]
 	switch {
 	case own["template"] == "":
+		m.drop("messagekey", needsJSON)
+		m.drop("titlekey", needsJSON)
+		if len(fields) > 0 {
+			m.ignored.add("a $ key", needsJSON)
+		}
 		return post("", "text/plain", m.whole(), nil), nil
 	case !strings.EqualFold(own["template"], "json"):
 		return request{}, errors.New("template must be json: to pass a template to the webhook, write __template")
 	case fields[messageKey] != "":
-		return request{}, errors.New("a $ key would replace the message: remove it, or change messagekey")
+		m.ignored.add("the $ key that would replace the message", "remove it, or change messagekey")
 	}
 	fields[messageKey] = m.whole()
 	if titleKey != "" && fields[titleKey] == "" {

@@ -5,11 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
@@ -61,10 +60,6 @@ func sendPagerDuty(m message) ([]request, error) {
 	if err := m.read(&c, nil); err != nil {
 		return nil, err
 	}
-	event, err := pagerDutyEvent(&c, m)
-	if err != nil {
-		return nil, err
-	}
 	key := m.incidentKey(c.DedupKey)
 	send := func(action string, event object) request {
 		event["routing_key"] = routingKey
@@ -72,7 +67,7 @@ func sendPagerDuty(m message) ([]request, error) {
 		event["event_action"] = action
 		return postJSON(m.at("/v2/enqueue"), event, fieldIs("status", "success"))
 	}
-	trigger := send("trigger", event)
+	trigger := send("trigger", pagerDutyEvent(&c, m))
 	resolve := send("resolve", object{})
 	if m.Escalates { // PagerDuty only logs a trigger for an open incident, so a new one must wake the person
 		resolve.prepares = true
@@ -82,29 +77,24 @@ func sendPagerDuty(m message) ([]request, error) {
 }
 
 // pagerDutyEvent returns the fields that only a trigger has.
-func pagerDutyEvent(c *pagerduty.Config, m message) (event object, err error) {
-	severity := cmp.Or(m.query.Get("severity"), bySeverity(m, "critical", "warning", "info"))
-	switch {
-	case c.Action != "trigger":
-		return nil, errors.New("the agent opens and resolves incidents itself: remove action")
-	case !slices.Contains([]string{"critical", "error", "warning", "info"}, severity):
-		return nil, errors.New("severity must be critical, error, warning or info")
+func pagerDutyEvent(c *pagerduty.Config, m message) object {
+	severity := m.choice("severity", []string{"critical", "error", "warning", "info"},
+		bySeverity(m, "critical", "warning", "info"))
+	if c.Action != "trigger" {
+		m.drop("action", "remove it, because the agent opens and resolves incidents itself")
 	}
 	details := object{}
-	if c.Details != "" {
-		if details, err = parseObject("details", c.Details); err != nil {
-			return nil, err
-		}
-	}
+	maps.Copy(details, m.object("details"))
 	details["message"] = m.details()
-	event = object{"client": c.Client, "client_url": c.ClientURL, "payload": object{"summary": m.Title,
+	event := object{"client": c.Client, "client_url": c.ClientURL, "payload": object{"summary": m.Title,
 		"severity": severity, "source": cmp.Or(m.query.Get("source"), defaultSource), "custom_details": details}}
-	return event, addContexts(event, details, c.Contexts)
+	addContexts(event, details, c.Contexts, m.ignored)
+	return event
 }
 
 // addContexts adds links and images to an event, and texts to its details. The text is a JSON array, or a list such as
 // "link:URL,image:URL,text:TEXT".
-func addContexts(event, details object, text string) error {
+func addContexts(event, details object, text string, ignored *ignoredParts) {
 	var contexts []pagerduty.PagerDutyContext
 	if json.Unmarshal([]byte(text), &contexts) != nil {
 		for _, item := range items([]string{text}, ",") {
@@ -127,30 +117,17 @@ func addContexts(event, details object, text string) error {
 			earlier, _ := details["context"].(string)
 			details["context"] = strings.TrimSpace(earlier + "\n" + c.Text)
 		default:
-			return errors.New("contexts must be like link:URL,image:URL,text:TEXT")
+			ignored.add("an item of contexts", "write it like link:URL, image:URL or text:TEXT")
 		}
 	}
-	return nil
-}
-
-// parseObject reads the value of a query key that must be a JSON object.
-func parseObject(key, text string) (object, error) {
-	var value object
-	if json.Unmarshal([]byte(text), &value) != nil || value == nil {
-		return nil, fmt.Errorf("%s must be a JSON object", key)
-	}
-	return value, nil
 }
 
 // sendOpsgenie uses the Alert API v2.
 func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
-	priority := cmp.Or(strings.ToUpper(c.Priority), bySeverity(m, "P1", "P3", "P5"))
-	switch {
-	case len(m.segments()) != 1:
+	if len(m.segments()) != 1 {
 		return nil, errors.New("the path must be the API key")
-	case !slices.Contains([]string{"P1", "P2", "P3", "P4", "P5"}, priority):
-		return nil, errors.New("priority must be from P1 to P5")
 	}
+	priority := m.choice("priority", []string{"P1", "P2", "P3", "P4", "P5"}, bySeverity(m, "P1", "P3", "P5"))
 	m.url.Host = cmp.Or(m.url.Host, "api.opsgenie.com")
 	alias := m.incidentKey(c.Alias)
 	source := cmp.Or(c.Source, defaultSource)

@@ -14,11 +14,10 @@ package delivery
 //   - transport.go and answer.go: they detect ErrUnconfirmed and BusyError, and refuse redirects.
 //   - incident.go: the library refuses PagerDuty keys that aren't hexadecimal, and can't close an Opsgenie alert.
 //   - sendPushover: the library doesn't send retry and expire.
-//   - mergeKeys and checkParts: the library ignores repeated keys and the URL parts that it doesn't need.
+//   - mergeKeys and ignoreUnusedParts: the library refuses unknown keys, and doesn't name the parts that it ignores.
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"net/url"
 	"reflect"
@@ -75,9 +74,12 @@ func (m *message) read(c types.ServiceConfig, own []string) error {
 			return err
 		}
 	}
-	var err error
-	if m.query, err = mergeKeys(m.query, keys); err != nil {
-		return err
+	m.query = mergeKeys(m.query, keys, m.ignored)
+	trial := resolver.Bind(reflect.New(reflect.TypeOf(c).Elem()).Interface().(types.ServiceConfig))
+	for _, name := range slices.Sorted(maps.Keys(m.query)) {
+		if !slices.Contains(own, name) && trial.Set(name, m.query.Get(name)) != nil {
+			m.drop(name, "correct its value")
+		}
 	}
 	query := maps.Clone(m.query)
 	maps.DeleteFunc(query, func(name string, _ []string) bool { return slices.Contains(own, name) })
@@ -98,33 +100,26 @@ type queryKey struct {
 	separator string // between the items of a list, or "" if it takes one value
 }
 
-// mergeKeys returns a query with one value for each key. It joins the values of a list, and refuses an unknown key or
-// two values for any other key.
-func mergeKeys(query url.Values, keys map[string]queryKey) (url.Values, error) {
+// mergeKeys returns a query with one value for each key. It joins the values of a list, and ignores an unknown key or
+// a second value for any other key.
+func mergeKeys(query url.Values, keys map[string]queryKey, ignored *ignoredParts) url.Values {
 	merged := url.Values{}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		key, known := keys[strings.ToLower(name)]
 		if !known {
 			valid := append(slices.Collect(maps.Keys(keys)), "title")
 			slices.Sort(valid)
-			return nil, fmt.Errorf("not a valid config key: %s (use %s)", awa.Clip(awa.CleanText(name)),
-				awa.Series(slices.Compact(valid), "or"))
+			ignored.addPair(name, query.Get(name), "use "+awa.Series(slices.Compact(valid), "or"))
+			continue
 		}
 		values := slices.Concat(merged[key.name], query[name])
 		if key.separator == "" {
-			if len(slices.Compact(values)) > 1 {
-				return nil, repeatedKey(key.name)
-			}
-			merged.Set(key.name, values[0])
+			merged.Set(key.name, ignored.first(key.name, values))
 		} else if all := items(values, key.separator); len(all) > 0 {
 			merged.Set(key.name, strings.Join(all, key.separator))
 		}
 	}
-	return merged, nil
-}
-
-func repeatedKey(name string) error {
-	return fmt.Errorf("%s has two values: keep one", awa.Clip(awa.CleanText(name)))
+	return merged
 }
 
 // items returns the items of lists, without spaces around them and without empty ones.

@@ -80,7 +80,7 @@ func (u URL) sendMail(ctx context.Context, text Text) error {
 }
 
 func (u URL) smtpSession() (*smtpSession, error) {
-	settings, err := u.mailSettings()
+	settings, err := u.mailSettings(new(ignoredParts))
 	if err != nil {
 		return nil, err
 	}

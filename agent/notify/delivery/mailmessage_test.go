@@ -18,7 +18,7 @@ import (
 // mailComposed returns the mail for a URL with further keys, after checking that any server can carry it.
 func mailComposed(t *testing.T, keys string, text Text) *mail.Message {
 	t.Helper()
-	settings, err := mailURL(t, "smtp://h/?from=a@x.test&to=b@x.test"+keys).mailSettings()
+	settings, err := mailURL(t, "smtp://h/?from=a@x.test&to=b@x.test"+keys).mailSettings(new(ignoredParts))
 	testaid.NoError(t, err)
 	raw := settings.message(text, time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	if regexp.MustCompile(`[^\x00-\x7f]|[^\r]\n|[^\n]{999}`).Match(raw) {

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-
-	"are-we-alive/pkg/awa"
 )
 
 // mailSettings is what an smtp URL says. The keys and their meaning are those of shoutrrr v0.13.2.
@@ -48,9 +46,9 @@ const (
 )
 
 // checkMail validates an smtp URL without using the network. Errors quote no value.
-func (u URL) checkMail() error {
-	if _, err := u.mailSettings(); err != nil {
-		return fmt.Errorf("is not a URL for smtp: %w", err)
+func (u URL) checkMail(ignored *ignoredParts) error {
+	if _, err := u.mailSettings(ignored); err != nil {
+		return fmt.Errorf("is not a URL for smtp: %w", ignored.explain(err))
 	}
 	return nil
 }
@@ -77,7 +75,7 @@ func (u URL) eachRecipient() []URL {
 		query.Set(recipient.key, recipient.value)
 		parsed.RawQuery = query.Encode()
 		query.Del(recipient.key)
-		all = append(all, URL{new(parsed.String())})
+		all = append(all, URL{secret: new(parsed.String()), unsplit: u.secret})
 	}
 	return all
 }
@@ -115,8 +113,12 @@ func mailTakeRecipients(query url.Values) (all []mailRecipient) {
 	return all
 }
 
-// mailAddress returns the address in a query's value, whose spaces were written as +.
+// mailName matches the start of "Name <address>".
+var mailName = regexp.MustCompile(`^[^<@]+<`)
+
+// mailAddress returns the address in a query's value, whose spaces were written as +. It leaves out a name.
 func mailAddress(value string) string {
+	value = mailName.ReplaceAllString(value, "")
 	value = strings.Trim(strings.TrimRight(value, " "), "<>")
 	return strings.ReplaceAll(value, " ", "+")
 }
@@ -129,7 +131,7 @@ func mailKey(key string) string {
 }
 
 // mailSettings parses an smtp URL.
-func (u URL) mailSettings() (mailSettings, error) {
+func (u URL) mailSettings(ignored *ignoredParts) (mailSettings, error) {
 	parsed, err := url.Parse(u.open())
 	if err != nil {
 		return mailSettings{}, errors.New("it can't be parsed")
@@ -144,53 +146,55 @@ func (u URL) mailSettings() (mailSettings, error) {
 	s.password, _ = parsed.User.Password()
 	port, portErr := strconv.ParseUint(s.port, 10, 16)
 	s.implicitTLS = port == 465
-	query, queryErr := url.ParseQuery(parsed.RawQuery)
 	switch {
 	case parsed.Scheme != "smtp":
 		return s, errors.New("it must start with smtp://")
-	case parsed.Fragment != "":
-		return s, errors.New("it contains a #: write %23 instead")
-	case strings.Trim(parsed.Path, "/") != "":
-		return s, errors.New("it has a path: remove it, or write %2F for a / in the password")
-	case portErr != nil, port == 0:
+	case portErr != nil:
+		ignored.add("the port", "use a number from 1 to 65535")
+		s.port = "25"
+	case port == 0:
 		return s, errors.New("the port must be between 1 and 65535")
-	case queryErr != nil:
-		return s, errors.New("it contains a ; or a stray %: separate recipients with commas, and write %3B or %25 in text")
 	}
-	if err := s.setAll(query); err != nil {
+	if parsed.Fragment != "" {
+		ignored.addFragment()
+	}
+	if strings.Trim(parsed.Path, "/") != "" {
+		ignored.add("the path", removeIt)
+	}
+	if err := s.setAll(readablePairs(parsed.RawQuery, ignored), ignored); err != nil {
 		return s, err
 	}
 	if s.auth == smtpAuto && s.user == "" {
 		s.auth = smtpNoAuth
 	}
-	return s, s.checkAddresses()
+	return s, s.checkAddresses(ignored)
 }
 
-func (s *mailSettings) setAll(query url.Values) error {
+func (s *mailSettings) setAll(query url.Values, ignored *ignoredParts) error {
 	for _, recipient := range mailTakeRecipients(query) {
 		s.to = append(s.to, recipient.address())
 	}
-	seen := map[string]string{}
+	values := url.Values{}
 	for _, written := range slices.Sorted(maps.Keys(query)) {
 		key := mailKey(written)
-		for _, value := range query[written] {
-			if err := s.set(key, value); err != nil {
-				return err
-			}
-			earlier, repeated := seen[key]
-			if repeated && earlier != value {
-				return fmt.Errorf("%s has two values: remove one", key)
-			}
-			seen[key] = value
+		values[key] = append(values[key], query[written]...)
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if err := s.set(key, ignored.first(key, values[key]), ignored); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (s *mailSettings) set(key, value string) error {
+// set applies one key. A wrong value for the login or for TLS is an error, because the default may protect less.
+func (s *mailSettings) set(key, value string, ignored *ignoredParts) error {
 	switch key {
 	case "from":
 		s.from = mailAddress(value)
+		if mailName.MatchString(value) {
+			ignored.add("the name in from", "put it in fromname")
+		}
 	case "fromname":
 		s.fromName = value
 	case "subject":
@@ -206,23 +210,25 @@ func (s *mailSettings) set(key, value string) error {
 	case "skiptlsverify":
 		return mailSetBool(&s.skipTLSVerify, key, value)
 	case "usehtml":
-		return mailSetBool(&s.html, key, value)
+		if mailSetBool(&s.html, key, value) != nil {
+			ignored.addKey(key, "use yes or no")
+		}
 	case "clienthost":
 		if strings.ContainsFunc(value, unicode.IsControl) {
-			return errors.New("clienthost must be a host name")
-		}
-		if !strings.EqualFold(value, "auto") {
+			ignored.addKey(key, "use a host name")
+		} else if !strings.EqualFold(value, "auto") {
 			s.clientHost = value
 		}
 	case "timeout":
 		timeout, err := time.ParseDuration(value)
 		if err != nil || timeout <= 0 {
-			return errors.New("timeout must be a duration, such as 30s")
+			ignored.addKey(key, "use a duration, such as 30s")
+			return nil
 		}
 		s.timeout = timeout
 	default:
-		return fmt.Errorf("the key %q is unknown: use from, fromname, to, subject, auth, encryption, usestarttls, "+
-			"requirestarttls, skiptlsverify, usehtml, clienthost or timeout", awa.Clip(awa.CleanText(key)))
+		ignored.addPair(key, value, "use from, fromname, to, subject, auth, encryption, usestarttls, "+
+			"requirestarttls, skiptlsverify, usehtml, clienthost or timeout")
 	}
 	return nil
 }
@@ -263,11 +269,12 @@ func mailSetBool(field *bool, key, value string) error {
 }
 
 // checkAddresses refuses only what would break a command or a header. The server judges the rest: "root" can be valid.
-func (s *mailSettings) checkAddresses() error {
+func (s *mailSettings) checkAddresses(ignored *ignoredParts) error {
 	breaks := func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune("<>,;", r) }
 	unusable := func(address string) bool {
 		return address == "" || strings.ContainsFunc(address, breaks) || strings.Count(address, "@") > 1
 	}
+	usable := slices.DeleteFunc(slices.Clone(s.to), unusable)
 	switch {
 	case s.from == "":
 		return errors.New("the sender is missing: add from=ADDRESS")
@@ -275,9 +282,12 @@ func (s *mailSettings) checkAddresses() error {
 		return errors.New("the recipient is missing: add to=ADDRESS")
 	case unusable(s.from):
 		return errors.New("from must be one address, such as awa@example.org: put a name in fromname")
-	case slices.ContainsFunc(s.to, unusable):
-		return errors.New("to must be addresses without names, separated by commas")
+	case len(usable) == 0:
+		return errors.New("to must be addresses, separated by commas")
+	case len(usable) < len(s.to):
+		ignored.add("a recipient that is not an address", "separate addresses with commas")
 	}
+	s.to = usable
 	return nil
 }
 

@@ -49,7 +49,7 @@ func TestURL_mailSettings(t *testing.T) {
 		want := mailSettings{host: "h", port: "25", auth: smtpNoAuth, startTLS: true, from: "a@x.test"}
 		want.to = []string{"b@x.test"}
 		change(&want)
-		got, err := mailURL(t, "smtp://"+rest).mailSettings()
+		got, err := mailURL(t, "smtp://"+rest).mailSettings(new(ignoredParts))
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s means %+v (%v), want %+v", rest, got, err, want)
 		}
@@ -58,26 +58,20 @@ func TestURL_mailSettings(t *testing.T) {
 
 func TestURL_checkMail(t *testing.T) {
 	const usual = "smtp://u:hush@h/?from=a@x.test&to=b@x.test"
-	testaid.NoError(t, mailURL(t, usual).checkMail())
+	testaid.NoError(t, mailURL(t, usual).Check())
 	for text, want := range map[string]string{
-		"smtp://h/?to=b@x.test":                    "add from=ADDRESS",
-		"smtp://h/?from=a@x.test&to=,":             "add to=ADDRESS",
-		"smtp://h/?from=hush+<a@x.test>&to=b":      "put a name in fromname",
-		"smtp://h:65536/?from=a&to=b":              "between 1 and 65535",
-		"smtp+tls://h/?from=a&to=b":                "must start with smtp://",
-		usual + ";hush@x.test":                     "separate recipients with commas",
-		usual + "+hush@x.test":                     "separated by commas",
-		usual + "%0D%0ABcc:hush":                   "to must be addresses",
-		usual + "&fromaddress=hush@x.test":         "from has two values",
-		usual + "&cc=hush":                         `the key "cc" is unknown: use from, `,
-		usual + "&auth=hush":                       "auth must be auto, ",
-		usual + "&encryption=hush":                 "encryption must be auto, ",
-		usual + "&usehtml=hush":                    "usehtml must be yes or no",
-		usual + "&timeout=hush":                    "timeout must be a duration",
-		usual + "&timeout=0s":                      "timeout must be a duration",
-		usual + "&clienthost=hush%0D%0ARSET%0D%0A": "clienthost must be a host name",
+		"smtp://h/?to=b@x.test":             "add from=ADDRESS",
+		"smtp://h/?from=a@x.test&to=,":      "add to=ADDRESS",
+		"smtp://h/?from=hush,a@x.test&to=b": "put a name in fromname",
+		"smtp://h:0/?from=a&to=b":           "between 1 and 65535",
+		"smtp+tls://h/?from=a&to=b":         "must start with smtp://",
+		usual + ";hush@x.test":              "separate recipients with commas",
+		usual + "+hush@x.test":              "separated by commas",
+		usual + "%0D%0ABcc:hush":            "to must be addresses",
+		usual + "&auth=hush":                "auth must be auto, ",
+		usual + "&encryption=hush":          "encryption must be auto, ",
 	} {
-		err := mailURL(t, text).checkMail()
+		err := mailURL(t, text).Check()
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s is refused with %v, want %q", text, err, want)
 		}

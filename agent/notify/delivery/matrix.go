@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 )
@@ -13,6 +14,9 @@ import (
 func sendMatrix(c *matrix.Config, m message) ([]request, error) {
 	if c.Password == "" {
 		return nil, errors.New("the password or access token is missing")
+	}
+	if len(c.Rooms) == 0 && m.url.Fragment != "" && endsWithRooms.MatchString(m.url.RawQuery) {
+		return nil, errors.New("the room is missing") // without one, all of the user's rooms would get the text
 	}
 	session := matrixSession{api: m.at("/_matrix/client/v3/"), token: c.Password, text: m.whole()}
 	if c.User == "" {
@@ -27,6 +31,9 @@ func sendMatrix(c *matrix.Config, m message) ([]request, error) {
 	}
 	return []request{login}, nil
 }
+
+// endsWithRooms matches a query that the # of a room's alias has cut off.
+var endsWithRooms = regexp.MustCompile(`(?i)\brooms?=$`)
 
 // matrixSession builds the requests of a user who is logged in.
 type matrixSession struct{ api, token, text string }

@@ -1,10 +1,10 @@
 package delivery
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"path"
 	"strconv"
@@ -39,22 +39,20 @@ func sendGotify(c *gotify.Config, m message) ([]request, error) {
 	if c.Token == "" {
 		return nil, errors.New("the token is missing")
 	}
+	var validator gotify.DefaultValidator
+	if validator.ValidatePriority(c.Priority) != nil {
+		m.drop("priority", "use a number from -2 to 10")
+	}
 	if !m.query.Has("priority") {
 		c.Priority = bySeverity(m, 8, 5, 2) // the app makes a sound at 4 or more, and pops up at 8 or more
 	}
-	var validator gotify.DefaultValidator
-	if validator.ValidatePriority(c.Priority) != nil {
-		return nil, errors.New("priority must be from -2 to 10")
-	}
 	date, err := validator.ValidateDate(c.Date)
 	if err != nil {
-		return nil, errors.New("date must be like 2026-01-31T12:00:00Z")
+		m.drop("date", "write it like 2026-01-31T12:00:00Z")
 	}
 	payload := object{"title": m.Title, "message": m.details(), "priority": c.Priority, "date": date}
-	if extras := m.query.Get("extras"); extras != "" {
-		if payload["extras"], err = parseObject("extras", extras); err != nil {
-			return nil, err
-		}
+	if extras := m.object("extras"); extras != nil {
+		payload["extras"] = extras
 	}
 	r := postJSON(m.at(path.Join("/", c.Path, "message")), payload, isResult)
 	if c.UseHeader {
@@ -88,7 +86,8 @@ func sendJoin(c *join.Config, m message) ([]request, error) {
 	query := encode(map[string]string{"apikey": c.APIKey, "deviceIds": strings.Join(c.Devices, ","), "title": m.Title,
 		"text": m.details(), "icon": c.Icon})
 	r := post("https://"+host+"/_ah/api/messaging/v1/sendPush?"+query, "text/plain", "", fieldIs("success", true))
-	return []request{r}, m.checkPlaceholder(host)
+	m.ignoreOtherHost(host)
+	return []request{r}, nil
 }
 
 func sendNtfy(c *ntfy.Config, m message) ([]request, error) {
@@ -132,19 +131,15 @@ func sendPushbullet(c *pushbullet.Config, m message) (requests []request, _ erro
 
 func sendPushover(c *pushover.Config, m message) ([]request, error) {
 	const emergency = 2
-	retry, retryErr := strconv.Atoi(cmp.Or(m.query.Get("retry"), "60"))
-	expire, expireErr := strconv.Atoi(cmp.Or(m.query.Get("expire"), "3600"))
-	repeats := m.query.Has("retry") || m.query.Has("expire")
-	switch {
-	case c.Priority < -2 || c.Priority > emergency:
-		return nil, errors.New("priority must be from -2 to 2")
-	case repeats && c.Priority != emergency:
-		return nil, errors.New("retry and expire need priority=2")
-	case retryErr != nil || retry < 30:
-		return nil, errors.New("retry must be 30 seconds or more")
-	case expireErr != nil || expire < 1 || expire > 10800:
-		return nil, errors.New("expire must be from 1 to 10800 seconds")
+	if c.Priority < -2 || c.Priority > emergency {
+		m.drop("priority", "use a number from -2 to 2")
 	}
+	if c.Priority != emergency {
+		m.drop("retry", "set priority=2, or remove the key")
+		m.drop("expire", "set priority=2, or remove the key")
+	}
+	retry := m.number("retry", 30, math.MaxInt32, 60)
+	expire := m.number("expire", 1, 10800, 3600)
 	endsEmergency := c.Priority == emergency && m.Severity == awa.SeverityOK
 	if !m.query.Has("priority") || endsEmergency {
 		c.Priority = bySeverity[int8](m, 1, 0, -1)

@@ -18,7 +18,7 @@ type request struct {
 	// header omits the fields whose value is "".
 	header map[string]string
 	// confirms reports whether an answer with a 2xx status is the service's own success. If it is nil, the status is
-	// enough.
+	// enough, unless a detour ends at a web page.
 	confirms func(answer) bool
 	// then, if not nil, returns the requests to send after this one has succeeded.
 	then func(answer) []request
@@ -87,14 +87,14 @@ func (r request) build(ctx context.Context) (*http.Request, error) {
 	switch {
 	case err != nil:
 		return nil, errors.New("it has a character that isn't allowed in a request")
-	case req.URL.Hostname() == "":
+	case req.URL.Host == "": // a port alone means this server
 		return nil, errors.New("it has no host")
 	case req.URL.Scheme != "http" && req.URL.Scheme != "https":
 		return nil, errors.New("its scheme must be https or http")
 	}
 	req.Header.Set("User-Agent", "are-we-alive")
 	for name, value := range r.header {
-		if strings.ContainsFunc(name+value, unicode.IsControl) || strings.ContainsAny(name, " :") {
+		if strings.ContainsFunc(name+value, breaksHeader) || strings.ContainsAny(name, " \t:") {
 			return nil, errors.New("it has a character that isn't allowed in a header")
 		}
 		if value != "" {
@@ -106,3 +106,5 @@ func (r request) build(ctx context.Context) (*http.Request, error) {
 	}
 	return req, nil
 }
+
+func breaksHeader(r rune) bool { return r <= unicode.MaxASCII && unicode.IsControl(r) && r != '\t' }

@@ -49,8 +49,7 @@ func (u URL) hideExcept(text, host string) string {
 	between := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	user, _ := url.PathUnescape(parsed.User.String())
 	texts := []string{user, parsed.Host, parsed.Path, parsed.Fragment}
-	query, _ := parseQuery(parsed) // a URL with this error is never sent
-	for key, values := range query {
+	for key, values := range parseQuery(parsed, new(ignoredParts)) {
 		texts = append(texts, values...)
 		if values[0] == "" { // some webhooks have a bare token as their query
 			texts = append(texts, key)

@@ -17,11 +17,13 @@ const (
 )
 
 // Check validates a notify URL without using the network. The error continues a sentence whose subject is the URL.
-func (u URL) Check() error {
+func (u URL) Check() error { return u.check(new(ignoredParts)) }
+
+func (u URL) check(ignored *ignoredParts) error {
 	if u.service() == "smtp" {
-		return u.checkMail()
+		return u.checkMail(ignored)
 	}
-	_, err := u.requests(Test("check"))
+	_, err := u.requests(Test("check"), ignored)
 	return err
 }
 
@@ -39,7 +41,7 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	if s.URL.service() == "smtp" {
 		return s.URL.sendMail(ctx, text)
 	}
-	requests, err := s.URL.requests(text)
+	requests, err := s.URL.requests(text, new(ignoredParts))
 	if err != nil {
 		return fmt.Errorf("%s %w", s.URL, err)
 	}

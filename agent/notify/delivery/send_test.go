@@ -84,6 +84,8 @@ func examples() map[string]example {
 			`{"ok":false,"error":"no"}`},
 		"teams": {"teams+https://prod-1.westus.logic.azure.com:443/workflows/geheim/invoke?sig=geheim2&sp=%2Frun",
 			"prod-1.westus.logic.azure.com:443/workflows/geheim/invoke?sig=geheim2&sp=%2Frun", 202, "", "no"},
+		"teams connector": {"teams://a@b/geheim/c/d?host=e.webhook.office.com",
+			"e.webhook.office.com:443/webhookb2/a@b/IncomingWebhook/geheim/c/d", 200, "1", "delivery failed"},
 		"teams Power Platform": {"teams://a.environment.api.powerplatform.com/geheim/invoke?api-version=1&sig=geheim2",
 			"a.environment.api.powerplatform.com:443/geheim/invoke?api-version=1&sig=geheim2", 202, "", "no"},
 		"telegram": {"telegram://1:geheim@telegram?chats=@ops", "api.telegram.org:443/bot1:geheim/sendMessage", 200,

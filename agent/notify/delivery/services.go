@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 type service struct {
 	// form is the usual URL, for errors.
 	form string
-	// parts are the optional parts of a URL that the service uses. The others are refused.
+	// parts are the optional parts of a URL that the service uses. The others are ignored.
 	parts parts
 	build builder
 }
@@ -85,19 +86,22 @@ type message struct {
 	url    *url.URL
 	query  url.Values // without title and disabletls, which mean the same for all services
 	scheme string     // https or http
+
+	ignored *ignoredParts
 }
 
 // requests returns the requests that deliver a text. The error continues a sentence whose subject is the URL.
-func (u URL) requests(text Text) ([]request, error) {
+func (u URL) requests(text Text, ignored *ignoredParts) ([]request, error) {
 	name := u.service()
 	s, known := services()[name]
 	if !known {
 		return nil, u.unknownService()
 	}
-	m := message{Text: text, secret: u, scheme: "https"}
+	m := message{Text: text, secret: u, scheme: "https", ignored: ignored}
 	requests, err := m.requests(s)
 	if err != nil {
-		return nil, fmt.Errorf("is not a URL for %s: %w. The usual form is %s://%s", name, err, name, s.form)
+		return nil, fmt.Errorf("is not a URL for %s: %w. The usual form is %s://%s", name, ignored.explain(err),
+			name, s.form)
 	}
 	return requests, nil
 }
@@ -119,18 +123,16 @@ func (m message) requests(s service) ([]request, error) {
 	if m.url, err = url.Parse(m.secret.open()); err != nil {
 		return nil, errors.New("it can't be read")
 	}
-	if m.query, err = parseQuery(m.url); err != nil {
-		return nil, err
-	}
+	m.query = parseQuery(m.url, m.ignored)
 	if err := m.readScheme(); err != nil {
 		return nil, err
 	}
-	if err := m.checkParts(s.parts); err != nil {
-		return nil, err
+	m.ignoreUnusedParts(s.parts)
+	if port, err := strconv.ParseUint(cmp.Or(m.url.Port(), "443"), 10, 16); err != nil || port == 0 {
+		return nil, errors.New("the port must be from 1 to 65535")
 	}
-	if err := m.readCommonKeys(s.parts); err != nil {
-		return nil, err
-	}
+	m.readTitle()
+	m.readDisableTLS(s.parts)
 	requests, err := s.build(m)
 	if err != nil {
 		return nil, err
@@ -145,16 +147,19 @@ func (m message) requests(s service) ([]request, error) {
 
 // readScheme reads the part after the "+" of a scheme, which says that the rest is a webhook's own address.
 func (m *message) readScheme() error {
-	switch m.url.Scheme {
-	case m.secret.service(), "generic+https", "teams+https":
-	case "generic+http":
+	switch name := m.secret.service(); {
+	case slices.Contains([]string{name, "generic+https", "teams+https"}, m.url.Scheme):
+	case m.url.Scheme == "generic+http":
 		m.scheme = "http"
-	case "notifiarr+https":
-		key, found := strings.CutPrefix(m.url.Path, "/api/v1/notification/passthrough/")
-		if !found || m.url.Host != "notifiarr.com" {
+	case name == "generic":
+		m.ignored.add("the scheme after +", "start the URL with generic+https://")
+	case name == "notifiarr":
+		_, rest, found := strings.Cut(m.url.Path, "/passthrough/")
+		if !found {
 			return errors.New("it is not a passthrough address of notifiarr.com")
 		}
-		m.url.Host = strings.TrimSuffix(key, "/")
+		m.ignoreOtherHost("notifiarr.com")
+		m.url.Host, _, _ = strings.Cut(rest, "/")
 		m.url.Path = ""
 	default:
 		return fmt.Errorf("the scheme %s is not supported", awa.Clip(m.url.Scheme))
@@ -162,75 +167,46 @@ func (m *message) readScheme() error {
 	return nil
 }
 
-// checkParts refuses the parts of the URL that would have no effect.
-func (m message) checkParts(used parts) error {
-	password, _ := m.url.User.Password()
-	port, err := strconv.ParseUint(m.url.Port(), 10, 16)
-	hasPort := m.url.Port() != ""
-	wrongPort := err != nil || port == 0
-	switch {
-	case m.url.Fragment != "" && used&withFragment == 0:
-		return errors.New("the part after # would be ignored: write # as %23, or remove that part")
-	case password != "" && used&withPassword == 0:
-		return errors.New("the password would be ignored: remove it")
-	case m.url.User.Username() != "" && used&withUser == 0:
-		return errors.New("the user name would be ignored: remove it")
-	case hasPort && used&withPort == 0:
-		return errors.New("the port would be ignored: remove it")
-	case hasPort && wrongPort:
-		return errors.New("the port must be from 1 to 65535")
-	case len(m.segments()) > 0 && used&withPath == 0:
-		return errors.New("the path would be ignored: remove it")
+// ignoreUnusedParts notes the parts of the URL that the service doesn't use.
+func (m message) ignoreUnusedParts(used parts) {
+	if m.url.Fragment != "" && used&withFragment == 0 {
+		m.ignored.addFragment()
 	}
-	return nil
+	if password, _ := m.url.User.Password(); password != "" && used&withPassword == 0 {
+		m.ignored.add("the password", removeIt)
+	}
+	if m.url.User.Username() != "" && used&withUser == 0 {
+		m.ignored.add("the user name", removeIt)
+	}
+	if m.url.Port() != "" && used&withPort == 0 {
+		m.ignored.add("the port", removeIt)
+		m.url.Host = m.url.Hostname()
+	}
+	if len(m.segments()) > 0 && used&withPath == 0 {
+		m.ignored.add("the path", removeIt)
+	}
 }
 
-// readCommonKeys applies title and disabletls, and removes them from the query.
-func (m *message) readCommonKeys(used parts) error {
-	prefix, err := m.take("title")
-	if err != nil {
-		return err
-	}
-	if prefix != "" {
+// readTitle applies the key title, and removes it from the query.
+func (m *message) readTitle() {
+	if prefix := m.take("title"); prefix != "" {
 		prefix = words.Shorten(awa.CleanText(prefix), maxPrefix)
 		m.Title = words.Shorten(prefix+": "+m.Title, MaxTitle)
 	}
-	value, err := m.take("disabletls")
-	if err != nil || value == "" {
-		return err
-	}
-	plain, ok := parseYes(value)
-	if !ok {
-		return errors.New("disabletls must be yes or no")
-	}
-	hasScheme := strings.Contains(m.url.Scheme, "+")
-	switch {
-	case plain && used&plainHTTP == 0:
-		return errors.New("the service needs TLS: remove disabletls")
-	case plain && !hasScheme:
-		m.scheme = "http"
-	}
-	return nil
 }
 
-// take removes a key from the query and returns its value. Case doesn't matter, except for a generic webhook, which
-// gets the other spellings as its own keys.
-func (m message) take(key string) (string, error) {
-	var values []string
-	for name := range m.query {
-		otherSpelling := strings.EqualFold(name, key) && m.secret.service() != "generic"
-		if name == key || otherSpelling {
-			values = append(values, m.query[name]...)
-			delete(m.query, name)
-		}
+// readDisableTLS applies the key disabletls, and removes it from the query.
+func (m *message) readDisableTLS(used parts) {
+	plain, ok := parseYes(cmp.Or(m.take("disabletls"), "no"))
+	switch {
+	case !ok:
+		m.ignored.addKey("disabletls", "use yes or no")
+	case !plain, m.scheme == "http":
+	case used&plainHTTP == 0, strings.Contains(m.url.Scheme, "+"):
+		m.ignored.addKey("disabletls", removeIt)
+	default:
+		m.scheme = "http"
 	}
-	if len(slices.Compact(values)) > 1 {
-		return "", repeatedKey(key)
-	}
-	if len(values) == 0 {
-		return "", nil
-	}
-	return values[0], nil
 }
 
 // segments returns the parts of the URL's path.
@@ -241,12 +217,11 @@ func (m message) at(path string) string {
 	return (&url.URL{Scheme: m.scheme, Host: m.url.Host, Path: path}).String()
 }
 
-// checkPlaceholder refuses a server's name in a URL whose host is only a word, because the messages go to host.
-func (m message) checkPlaceholder(host string) error {
+// ignoreOtherHost notes a server's name in the URL of a service whose messages always go to host.
+func (m message) ignoreOtherHost(host string) {
 	if strings.Contains(m.url.Host, ".") && m.url.Host != host {
-		return fmt.Errorf("the host would be ignored: messages go to %s", host)
+		m.ignored.add("the host", "write "+host+", where the messages go")
 	}
-	return nil
 }
 
 // whole returns the headline and the body as one text.

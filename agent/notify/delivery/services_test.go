@@ -14,7 +14,7 @@ import (
 func built(t *testing.T, address string, severity awa.Severity) string {
 	t.Helper()
 	text := Text{Title: "db_1 is down", Body: "One.\nTwo.", Severity: severity, Incident: "abc"}
-	requests, err := mustParse(t, address).requests(text)
+	requests, err := mustParse(t, address).requests(text, new(ignoredParts))
 	testaid.NoError(t, err)
 	var all strings.Builder
 	for _, r := range requests {
@@ -114,7 +114,6 @@ func TestURL_requests_partsHaveAnEffect(t *testing.T) {
 	}
 }
 
-// Earlier releases delivered to these URLs, so refusing one would keep an agent from starting after an upgrade.
 func TestURL_requests_acceptsRedundantKeys(t *testing.T) {
 	for _, c := range [][2]string{
 		{"discord://a@1?colorDebug=0x0", "/webhooks/1/a?"},
@@ -140,38 +139,19 @@ func TestURL_Check_refuses(t *testing.T) {
 		{"logger://", "unknown service"},
 		{"https://a/geheim", "start it with generic+https://"},
 		{"http://a/geheim", "start it with generic+http://"},
-		{"generic+ftp://a/geheim", "generic+ftp is not supported"},
 		{"generic+https://a/geheim?template=slack", "template must be json"},
 		{"generic+https://a/geheim?@a=b%0Ac", "isn't allowed in a header"},
-		{"generic+https://a/geheim?a=100%", "write % as %25"},
 		{"ntfy:///geheim", "no host"},
-		{"ntfy://a/geheim#b", "after # would be ignored"},
 		{"ntfy://a:0/geheim", "port must be"},
-		{"ntfy://a/geheim?priority=1&Priority=2", "priority has two values"},
-		{"ntfy://a/geheim?delay=1m&in=2m", "delay has two values"},
-		{"ntfy://a/geheim?title=a&title=b", "title has two values"},
 		{"ntfy://a/geheim?scheme=ftp", "https or http"},
 		{"matrix://:geheim@a?rooms=#ops:a", "write # as %23"},
-		{"matrix://:geheim@a/b", "path would be ignored"},
 		{"mattermost://a/hooks/geheim", "without /hooks"},
-		{"mattermost://a:geheim@b/c", "password would be ignored"},
-		{"gotify://a@b/geheim", "user name would be ignored"},
-		{"gotify://a/geheim?priority=11", "from -2 to 10"},
-		{"rocketchat://a/geheim/b?channel=c", "not a valid config key: channel"},
 		{"zulip://a:geheim@b", "stream is missing"},
-		{"discord://geheim@1/raw", "not JSON"},
-		{"discord://geheim@1?disabletls=yes", "needs TLS"},
-		{"telegram://1:geheim@telegram:8081?chats=1", "port would be ignored"},
-		{"telegram://1:geheim@bots.test?chats=1", "host would be ignored"},
 		{"telegram://x:geheim@telegram?chats=1", "invalid telegram token"},
-		{pushover + "?priority=3", "from -2 to 2"},
-		{pushover + "?retry=60", "need priority=2"},
 		{"pagerduty://geheim", "integration key"},
-		{pagerDutyURL + "?action=resolve", "remove action"},
-		{pagerDutyURL + "?severity=high", "severity must be"},
-		{"opsgenie:///geheim?priority=high", "P1 to P5"},
-		{"teams://a@b/geheim/c/d?host=e.webhook.office.com", "retired"},
-		{"teams+https://e.webhook.office.com/webhookb2/a@b/geheim", "retired"},
+		{"teams+https://e.webhook.office.com/webhookb2/a@b/geheim", "whole connector address"},
+		{"telegram://1:geheim@telegram?chat=1", "the key chat is ignored: use channels, chats"},
+		{"googlechat://chat.googleapis.com/a?key=geheim", "token is missing"},
 		{"teams+https://a.logic.azure.com/geheim", "sig="},
 	} {
 		wantFailure(t, mustParse(t, c[0]).Check(), c[1])

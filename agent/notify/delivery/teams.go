@@ -1,19 +1,61 @@
 package delivery
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"strings"
 )
 
-// sendTeams posts an Adaptive Card to a Power Automate webhook. Its address is the URL itself, or the value of host.
+// connectorDomain ends the host name of a connector's webhook.
+const connectorDomain = ".webhook.office.com"
+
+// sendTeams sends to either kind of webhook.
 func sendTeams(m message) ([]request, error) {
+	isConnector := strings.HasSuffix(m.url.Hostname(), connectorDomain)
+	for key, values := range m.query {
+		if strings.EqualFold(key, "host") && strings.HasSuffix(values[0], connectorDomain) {
+			isConnector = true
+		}
+	}
+	if isConnector {
+		return sendTeamsConnector(m)
+	}
+	return sendTeamsWorkflow(m)
+}
+
+// sendTeamsConnector posts a message card to a connector. The URL is its address, or has the form
+// teams://GROUP@TENANT/ID/OWNER/EXTRA?host=HOST.
+func sendTeamsConnector(m message) ([]request, error) {
+	const length = 6 // of webhookb2/GROUP@TENANT/IncomingWebhook/ID/OWNER/EXTRA; older addresses lack EXTRA
+	query := mergeKeys(m.query, map[string]queryKey{"host": {name: "host"}, "color": {name: "color"}}, m.ignored)
+	path := m.segments()
+	if m.url.User != nil && !strings.HasSuffix(m.url.Hostname(), connectorDomain) {
+		path = append([]string{"webhookb2", m.url.User.Username() + "@" + m.url.Hostname(), "IncomingWebhook"}, path...)
+	}
+	webhook := url.URL{Scheme: "https", Host: cmp.Or(query.Get("host"), m.url.Host)}
+	switch {
+	case len(path) < length-1, !strings.HasSuffix(webhook.Hostname(), connectorDomain):
+		return nil, errors.New("it is not a whole connector address: put teams+ before the address that Teams shows")
+	case len(path) > length:
+		m.ignored.add("the end of the path", "put teams+ before the address that Teams shows")
+		path = path[:length]
+	}
+	webhook.Path = strings.Join(path, "/")
+	var sections []object
+	for line := range strings.SplitSeq(m.whole(), "\n") {
+		sections = append(sections, object{"text": line})
+	}
+	card := object{"@type": "MessageCard", "@context": "http://schema.org/extensions", "summary": m.Title,
+		"themeColor": query.Get("color"), "sections": sections}
+	confirms := func(a answer) bool { return a.body == "1" || isOK(a) } // a failure can be a sentence with status 200
+	return []request{postJSON(webhook.String(), card, confirms)}, nil
+}
+
+// sendTeamsWorkflow posts an Adaptive Card to Power Automate. Its address is the URL itself, or the value of host.
+func sendTeamsWorkflow(m message) ([]request, error) {
 	webhook := &url.URL{Scheme: "https", Host: m.url.Host, Path: m.url.Path, RawQuery: m.query.Encode()}
 	host := m.query.Get("host")
-	if strings.HasSuffix(host, ".office.com") || strings.HasSuffix(webhook.Hostname(), ".office.com") {
-		return nil, errors.New("it is for a connector, which Microsoft has retired: create a webhook with Workflows in " +
-			"Teams, and put teams+ before its address")
-	}
 	if webhook.Host == "" && host != "" {
 		var err error
 		webhook, err = url.Parse(host)

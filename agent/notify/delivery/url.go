@@ -16,12 +16,15 @@ import (
 // URL is an address that contains secrets. Printing it shows only its service and host. The text is behind a
 // pointer, which fmt prints as a number, so it also stays hidden in unexported fields. The zero URL means no
 // address.
-type URL struct{ secret *string }
+type URL struct {
+	secret  *string
+	unsplit *string // the address that Each took this one from, or nil
+}
 
 // ParseURL parses an address. Errors never quote it.
 func ParseURL(text string) (URL, error) {
 	text = strings.TrimSpace(text)
-	u := URL{&text}
+	u := URL{secret: &text}
 	parsed, err := url.Parse(text)
 	unreadable := err != nil && strings.Contains(text, "@")
 	switch {
@@ -43,28 +46,42 @@ func (u URL) hasCutPassword(parsed *url.URL) bool {
 	if !hasPassword && !strings.Contains(parsed.Host, ":") {
 		return false
 	}
-	firstKey, _, _ := strings.Cut(parsed.RawQuery, "=")
-	firstKey, _, _ = strings.Cut(firstKey, "&")
 	path := parsed.EscapedPath()
-	if slices.Contains([]string{"http", "https", "generic", "teams"}, u.service()) { // their paths can have an @
-		path, _, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
-		if strings.Contains(parsed.Host, ".") {
-			path = ""
-		}
+	webhooks := []string{"http", "https", "generic", "mattermost", "rocketchat", "teams"}
+	pathTakesAt := slices.Contains(webhooks, u.service())
+	looksLikeServer := strings.ContainsAny(parsed.Host, ".[") || parsed.Hostname() == "localhost"
+	if looksLikeServer && path != "" {
+		return !pathTakesAt && hostAfterAt.MatchString(path)
 	}
-	return hostAfterAt.MatchString(path) || hostAfterAt.MatchString(firstKey) || strings.Contains(parsed.EscapedFragment(), "@")
+	if pathTakesAt {
+		path, _, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	}
+	firstKey, _, hasValue := strings.Cut(parsed.RawQuery, "=")
+	firstKey, _, _ = strings.Cut(firstKey, "&")
+	cutAtHash := !hasValue && strings.Contains(parsed.EscapedFragment(), "@")
+	return hostAfterAt.MatchString(path) || hostAfterAt.MatchString(firstKey) || cutAtHash
 }
 
 // hostAfterAt matches an @ that doesn't start a path segment or a key, as those of chat users and headers do.
 var hostAfterAt = regexp.MustCompile(`[^/]@|^/@`)
 
-// parseQuery is like parsed.Query, but keeps the values that have a semicolon, and reports those that can't be read.
-func parseQuery(parsed *url.URL) (url.Values, error) {
-	query, err := url.ParseQuery(strings.ReplaceAll(parsed.RawQuery, ";", "%3B"))
-	if err != nil {
-		return nil, errors.New("its query can't be read: write % as %25")
+// parseQuery is like parsed.Query, but keeps the values that have a semicolon.
+func parseQuery(parsed *url.URL, ignored *ignoredParts) url.Values {
+	return readablePairs(strings.ReplaceAll(parsed.RawQuery, ";", "%3B"), ignored)
+}
+
+// readablePairs returns a query without the pairs that have a semicolon or a stray %.
+func readablePairs(rawQuery string, ignored *ignoredParts) url.Values {
+	for pair := range strings.SplitSeq(rawQuery, "&") {
+		key, value, _ := strings.Cut(pair, "=")
+		if strings.Contains(pair, ";") {
+			ignored.addPair(key, value, "write ; as %3B, and separate recipients with commas")
+		} else if _, err := url.QueryUnescape(pair); err != nil {
+			ignored.addPair(key, value, "write % as %25")
+		}
 	}
-	return query, nil
+	query, _ := url.ParseQuery(rawQuery) // its error is about the pairs above
+	return query
 }
 
 // open returns the address with its secrets.
@@ -86,7 +103,7 @@ func (u URL) ID() string {
 
 // ScriptID returns the id of an on_event script as a channel, which is like that of a URL. Scripts with different paths
 // are different channels.
-func ScriptID(path string) string { return URL{&path}.ID() }
+func ScriptID(path string) string { return URL{secret: &path}.ID() }
 
 // scheme returns the scheme in lower case.
 func (u URL) scheme() string {
@@ -138,7 +155,7 @@ func (u URL) split(keys []string) (all []URL) {
 	if err != nil {
 		return []URL{u}
 	}
-	query, _ := parseQuery(parsed) // Check reports the error
+	query := parseQuery(parsed, new(ignoredParts))
 	rest := maps.Clone(query)
 	maps.DeleteFunc(rest, func(key string, _ []string) bool { return slices.Contains(keys, strings.ToLower(key)) })
 	for _, key := range slices.Sorted(maps.Keys(query)) {
@@ -150,7 +167,7 @@ func (u URL) split(keys []string) (all []URL) {
 			one.Set(key, recipient)
 			parsed.RawQuery = one.Encode()
 			text := parsed.String()
-			all = append(all, URL{&text})
+			all = append(all, URL{secret: &text, unsplit: u.secret})
 		}
 	}
 	if len(all) < 2 {

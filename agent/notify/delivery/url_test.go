@@ -32,7 +32,9 @@ func TestParseURL_password(t *testing.T) {
 		}
 	}
 	for _, valid := range []string{"smtp://me@a.test:p@ss%23@a.test:587/?from=c@d.test", "smtp://a.test:25?from=c@d.test",
-		"generic://a:80/b?@X=y", "generic://a.test:80/b@c", "mattermost://a:80/b/@me"} {
+		"generic://a:80/b?@X=y", "generic://a.test:80/b@c", "mattermost://a:80/b/@me", "mattermost://a:80/b/me@c.test",
+		"generic://localhost:80/b@c", "generic://a.test:80/b?c@d", "generic://a:80/b?c=#d&@X=y",
+		"ntfy://a.test:80/b#c@d"} {
 		mustParse(t, valid)
 	}
 }
