@@ -46,6 +46,7 @@ func configFindings(s Server, loaded *config.Config, opts Options) (found []Find
 			"Let only root and the agent read it", fix)...)
 	}
 	found = append(found, hiddenAddr(s.ConfigFile, cfg)...)
+	found = append(found, ignoredURLParts(s)...)
 	switch {
 	case found != nil:
 		return found, broken
