@@ -29,7 +29,7 @@ type Check struct {
 	Timeout  time.Duration // of one run, at most Interval
 	Attempts int           // consecutive runs needed to confirm a new state
 
-	patterns, refusal string // see commandLine
+	patterns string // see commandLine
 }
 
 // Config is the value of checks in the configuration.
@@ -84,14 +84,12 @@ func parse(name string, value json.RawMessage) (c Check, err error) {
 	switch {
 	case err != nil:
 		return c, err
-	case line.refusal != "":
-		long.Args = []string{""}
 	case len(long.Args) == 0 || long.Args[0] == "":
 		return c, errors.New("name a program")
 	case long.Attempts < 1 || long.Attempts > maxAttempts:
 		return c, fmt.Errorf("set attempts to a number from 1 to %d", maxAttempts)
 	}
-	c = Check{Name: name, Args: long.Args, Attempts: long.Attempts, patterns: line.patterns, refusal: line.refusal}
+	c = Check{Name: name, Args: long.Args, Attempts: long.Attempts, patterns: line.patterns}
 	if c.Interval, err = parseTime("interval", long.Interval, defaultInterval, maxInterval); err == nil {
 		c.Timeout, err = parseTime("timeout", long.Timeout, min(defaultTimeout, c.Interval), c.Interval)
 	}

@@ -28,9 +28,6 @@ func (c Check) Program(uid int) (string, error) {
 
 // find is like Program, and also reports whether the program is a script without #!.
 func (c Check) find(uid int) (path string, needsShell bool, err error) {
-	if c.refusal != "" {
-		return "", false, &command.Fault{Cause: c.refusal, Remedy: useShell}
-	}
 	name := c.Args[0]
 	path, found := command.Find(name)
 	switch {

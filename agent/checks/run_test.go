@@ -51,7 +51,7 @@ func TestCheck_run(t *testing.T) {
 		"a script without #!":   {line: dir + "/plain low", want: "warning: low"},
 		"no #!, and a wildcard": {line: dir + "/plain low?", want: "warning: low?"},
 
-		"a variable": {line: "echo $HOME", want: "unknown: " + hasSubstitution + remedy},
+		"a variable": {line: "echo $HOME", want: "ok: $HOME"},
 		"a keyword":  {line: "! true", want: "unknown: ! is part of the shell and needs sh -c" + remedy},
 		"is missing": {line: "check_x", want: "unknown: there is no program check_x: install it, or name it " +
 			"with its directory"},

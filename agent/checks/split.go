@@ -4,153 +4,121 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+
+	"are-we-alive/agent/host/command"
 )
 
 // useShell is the remedy for a command that only a shell can run.
 const useShell = "write the command as sh -c 'COMMAND'"
 
-// errSyntax is the error for a command line that stops the agent from starting.
+// errSyntax is the error for a command line that can't be split.
 var errSyntax = errors.New("no shell runs the command: close its quotes, and quote ; & | < > ( ) or " + useShell)
 
-// Reasons why a command line is not run. They don't stop the agent, because bbdfedb starts with these lines.
-const (
-	hasSubstitution = "$ or ` outside single quotes needs sh -c"
-	hasAssignment   = "a variable assignment before the program needs sh -c"
-	hasWildProgram  = "a wildcard or ~ in the program's name needs sh -c"
-	hasManyLines    = "a command of several lines needs sh -c"
-	hasNoProgram    = "the command is only a comment"
-)
+// substitution matches $(…) and `…` at the start of a text.
+var substitution = regexp.MustCompile(`(?s)^(\$\((\\.|[^\\()])*\)|\x60(\\.|[^\\\x60])*\x60)`)
 
-var (
-	// assignment matches a word that sets a variable, if the word is the first one.
-	assignment = regexp.MustCompile(`^[A-Za-z_](\w|\\\n)*=`)
-	// substitution matches where sh inserts a value, inside double quotes too. Any other $ is an ordinary character.
-	substitution = regexp.MustCompile("^(`|" + `\$(\\\n)*[\w@*#?$!{(\[-])`)
-	// dollarQuote matches $'…' and $"…", which mean different things in different shells.
-	dollarQuote = regexp.MustCompile(`^\$(\\\n)*['"]`)
-)
+// space has the characters that separate words.
+const space = " \t\n"
 
-// commandLine is a command, split into words by the rules of POSIX sh (Shell Command Language, 2.2 and 2.3).
+// commandLine is a command, split into words by the rules of POSIX sh (Shell Command Language, 2.2 and 2.3). Unlike in
+// sh, nothing is substituted for $ and backticks, and a line break is a space.
 type commandLine struct {
 	words []string
-	// patterns is the text after the program, if sh may expand it to file names or a home directory.
+	// patterns has the arguments as text for sh, if sh may expand them to file names or a home directory.
 	patterns string
-	// refusal is why the command can't be run. If it is set, the other fields are empty.
-	refusal string
 }
 
 // split splits a command line. It returns errSyntax for an operator or an open quote.
 func split(text string) (commandLine, error) {
-	s := splitter{rest: text}
-	s.skipSpace(" \t\n")
-	afterComment := strings.Contains(text[:len(text)-len(s.rest)], "#")
-	line, err := s.command()
-	switch {
-	case afterComment && err != nil: // bbdfedb accepts this if a quote in the comment closes it
-		return commandLine{refusal: hasManyLines}, nil
-	case afterComment && len(line.words) == 0 && line.refusal == "":
-		return commandLine{refusal: hasNoProgram}, nil
-	}
-	return line, err
-}
-
-// splitter reads a command line from left to right.
-type splitter struct {
-	rest    string // the text that is still to read
-	wild    bool   // an unquoted wildcard, brace or ~ was read
-	refusal string
-}
-
-// command reads the rest of the text, which starts with the program.
-func (s *splitter) command() (commandLine, error) {
 	var line commandLine
-	if assignment.MatchString(s.rest) {
-		return commandLine{refusal: hasAssignment}, nil
-	}
-	arguments := ""
-	for s.rest != "" && s.rest[0] != '\n' {
-		word, err := s.word()
-		if err != nil || s.refusal != "" {
-			return commandLine{refusal: s.refusal}, err
+	wild := false
+	for text = skipSpace(text); text != ""; text = skipSpace(text) {
+		w, rest, err := cutWord(text)
+		if err != nil {
+			return commandLine{}, err
 		}
-		if len(line.words) == 0 {
-			if s.wild && word != "[" {
-				return commandLine{refusal: hasWildProgram}, nil
-			}
-			arguments = s.rest
-			s.wild = false
+		if len(line.words) > 0 {
+			line.patterns += " " + string(w.pattern)
+			wild = wild || w.wild
 		}
-		line.words = append(line.words, word)
-		s.skipSpace(" \t")
+		line.words = append(line.words, string(w.value))
+		text = rest
 	}
-	s.skipSpace(" \t\n")
-	if s.rest != "" {
-		return commandLine{refusal: hasManyLines}, nil
-	}
-	if s.wild {
-		line.patterns = arguments
+	if !wild {
+		line.patterns = ""
 	}
 	return line, nil
 }
 
-// skipSpace skips the characters in space, line continuations and comments.
-func (s *splitter) skipSpace(space string) {
+// skipSpace returns text without its leading spaces, line continuations and comments.
+func skipSpace(text string) string {
 	for {
-		s.rest = strings.TrimLeft(s.rest, space)
+		text = strings.TrimLeft(text, space)
 		switch {
-		case strings.HasPrefix(s.rest, "\\\n"):
-			s.rest = s.rest[2:]
-		case strings.HasPrefix(s.rest, "#"):
-			comment, _, _ := strings.Cut(s.rest, "\n")
-			s.rest = s.rest[len(comment):]
+		case strings.HasPrefix(text, "\\\n"):
+			text = text[2:]
+		case strings.HasPrefix(text, "#"):
+			_, text, _ = strings.Cut(text, "\n")
 		default:
-			return
+			return text
 		}
 	}
 }
 
-// word reads one word and removes its quotes. It stops early if it sets s.refusal.
-func (s *splitter) word() (string, error) {
-	var word strings.Builder
+// word is one word of a command line.
+type word struct {
+	value   []byte // without its quotes
+	pattern []byte // as it was written, but with $ and backticks quoted
+	wild    bool   // it has an unquoted wildcard, brace or ~
+}
+
+func (w *word) add(value, pattern string) {
+	w.value = append(w.value, value...)
+	w.pattern = append(w.pattern, pattern...)
+}
+
+// cutWord returns the word that text starts with, and the text after it.
+func cutWord(text string) (w word, rest string, err error) {
 	quoted := false // inside double quotes
-	for s.rest != "" {
-		c := s.rest[0]
-		size := 1
-		shellSpecific := !quoted && dollarQuote.MatchString(s.rest)
-		switch {
-		case shellSpecific, substitution.MatchString(s.rest):
-			s.refusal = hasSubstitution
-			return "", nil
+	for text != "" {
+		piece := text[:1]
+		switch c := text[0]; {
 		case c == '"':
 			quoted = !quoted
-		case s.rest == `\`:
-			return "", errSyntax
+			w.add("", piece)
+		case text == `\`:
+			return word{}, "", errSyntax
 		case c == '\\':
-			word.WriteString(unescape(s.rest[:2], quoted))
-			size = 2
+			piece = text[:2]
+			w.add(unescape(piece, quoted), piece)
+		case !quoted && substitution.MatchString(text):
+			piece = substitution.FindString(text)
+			w.add(piece, command.Quote(piece))
+		case isOneOf(c, "$`"):
+			w.add(piece, `\`+piece)
 		case quoted:
-			word.WriteByte(c)
+			w.add(piece, piece)
 		case c == '\'':
-			literal, _, closed := strings.Cut(s.rest[1:], "'")
+			literal, _, closed := strings.Cut(text[1:], "'")
 			if !closed {
-				return "", errSyntax
+				return word{}, "", errSyntax
 			}
-			word.WriteString(literal)
-			size = len(literal) + 2
-		case isOneOf(c, " \t\n"):
-			return word.String(), nil
+			piece = text[:len(literal)+2]
+			w.add(literal, piece)
+		case isOneOf(c, space):
+			return w, text, nil
 		case isOneOf(c, ";&|<>()"):
-			return "", errSyntax
+			return word{}, "", errSyntax
 		default:
-			s.wild = s.wild || isOneOf(c, "*?[{~")
-			word.WriteByte(c)
+			w.wild = w.wild || isOneOf(c, "*?[{~")
+			w.add(piece, piece)
 		}
-		s.rest = s.rest[size:]
+		text = text[len(piece):]
 	}
 	if quoted {
-		return "", errSyntax
+		return word{}, "", errSyntax
 	}
-	return word.String(), nil
+	return w, "", nil
 }
 
 // unescape returns the meaning of pair, a backslash and the next byte, inside or outside double quotes.

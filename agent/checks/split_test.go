@@ -31,26 +31,39 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-// bbdfedb starts with all of these commands.
-func TestSplit_refusesWithoutStoppingTheAgent(t *testing.T) {
-	for text, want := range map[string]string{
-		`p $HOME`:      hasSubstitution,
-		`p "a${b}"`:    hasSubstitution,
-		`p $(a | b)`:   hasSubstitution,
-		"p `a; b`":     hasSubstitution,
-		`p $'\n'`:      hasSubstitution,
-		"p $\\\nHOME":  hasSubstitution,
-		`LANG=C p`:     hasAssignment,
-		`~/p`:          hasWildProgram,
-		`/opt/*/p`:     hasWildProgram,
-		"p\nq":         hasManyLines,
-		"p # '\n;'":    hasManyLines,
-		"# it's\np 'a": hasManyLines,
-		"# p":          hasNoProgram,
+func TestSplit_substitutesNothing(t *testing.T) {
+	for text, want := range map[string][]string{
+		`p $HOME "a${b}" MSSQL$EXPRESS`: {"p", "$HOME", "a${b}", "MSSQL$EXPRESS"},
+		`sh -c "test $(cat f) -lt 100"`: {"sh", "-c", "test $(cat f) -lt 100"},
+		`p x$(a | "b" \) *)y`:           {"p", `x$(a | "b" \) *)y`},
+		"p `a; 'b` \"`\"":               {"p", "`a; 'b`", "`"},
+		`p $'\n' $"a"`:                  {"p", `$\n`, "$a"},
+		"p -a # one\n  -b\n":            {"p", "-a", "-b"},
+		`/opt/[1]/p~`:                   {"/opt/[1]/p~"},
 	} {
 		got, err := split(text)
-		if err != nil || got.refusal != want {
-			t.Errorf("%q: got %q, %v", text, got, err)
+		if err != nil || !slices.Equal(got.words, want) || got.patterns != "" {
+			t.Errorf("split(%q) = %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+// A wildcard sends the arguments through sh, which must change nothing else.
+func TestSplit_patternsKeepTheWords(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	var patterns, words []string
+	for len(patterns) < 5000 {
+		text := "p * " + randomArguments(random, "$", "$", "$(", ")", "`", "`", "\n")
+		line, err := split(text)
+		if err == nil && !strings.ContainsAny(text, "~,") { // these expand in an empty directory too
+			patterns = append(patterns, "p"+line.patterns)
+			words = append(words, quoteAll(line.words))
+		}
+	}
+	got := argumentsInSh(t, t.TempDir(), patterns)
+	for i, want := range argumentsInSh(t, t.TempDir(), words) {
+		if got[i] != want {
+			t.Fatalf("sh makes %q of %q, want %q", got[i], patterns[i], want)
 		}
 	}
 }
@@ -63,7 +76,7 @@ func TestSplit_syntaxErrors(t *testing.T) {
 	}
 }
 
-// Every line that split accepts gives the program the same arguments as sh does.
+// Without $ and backticks, every single line that split accepts gives the program the same arguments as sh does.
 func TestSplit_agreesWithSh(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"a", "ab", "n"} { // for wildcards to match
@@ -75,7 +88,8 @@ func TestSplit_agreesWithSh(t *testing.T) {
 		for len(texts) < 1000 {
 			text := "p " + randomArguments(random)
 			line, err := split(text)
-			if err != nil || line.refusal != "" {
+			endsLine := strings.Contains(text, "\n") && (strings.Contains(text, "#") || strings.Contains(text, "\\\\\n"))
+			if err != nil || endsLine {
 				continue
 			}
 			texts = append(texts, text)
@@ -96,10 +110,11 @@ func TestSplit_agreesWithSh(t *testing.T) {
 
 // randomArguments returns text that is rich in special characters. It can't name a program or a file outside the
 // working directory, in case split wrongly accepts it.
-func randomArguments(random *rand.Rand) string {
-	pieces := []string{"a", "b", "n", "t", "1", "ä", "日", "\u00a0", "\r", "\t", "\n", "\\\n", " ", " ", " ", " "}
-	pieces = append(pieces, strings.Fields("\\ \\ \\ ' ' \" \" # $ $ ` * ? [ ] { } , ~ = ! % - ; |")...)
+func randomArguments(random *rand.Rand, more ...string) string {
+	pieces := []string{"a", "b", "n", "t", "1", "ä", "日", "\u00a0", "\r", "\t", "\\\n", " ", " ", " ", " "}
+	pieces = append(pieces, strings.Fields("\\ \\ \\ ' ' \" \" # * ? [ ] { } , ~ = ! % - ; |")...)
 	pieces = append(pieces, `''`, `""`)
+	pieces = append(pieces, more...)
 	var text strings.Builder
 	for range random.IntN(14) {
 		text.WriteString(pieces[random.IntN(len(pieces))])
@@ -140,8 +155,7 @@ func FuzzSplit(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		line, err := split(text)
-		refused := err != nil || line.refusal != ""
-		if refused && len(line.words) > 0 {
+		if err != nil && len(line.words) > 0 {
 			t.Fatalf("a refused line has the words %q", line.words)
 		}
 		again, err := split(quoteAll(line.words))
