@@ -69,6 +69,35 @@ func TestCheck_run(t *testing.T) {
 	}
 }
 
+func TestCheck_run_namesNoArgument(t *testing.T) {
+	for value, want := range map[string]string{
+		`{"args": ["check_db -p SECRET"]}`:                   "check_db",
+		`{"args": ["check_db -p a/SECRET"]}`:                 "check_db",
+		`{"args": ["check_db,-p,SECRET"]}`:                   "check_db",
+		`{"args": ["/bin/true\t-pSECRET"]}`:                  "/bin/true",
+		`{"args": ["/bin/true\u00a0SECRET"]}`:                "/bin/true",
+		`{"args": ["/bin/true\u0000SECRET"]}`:                "/bin/true",
+		`{"args": ["/bin/true", "SECRET\u0000"]}`:            "/bin/true",
+		`{"args": ["/etc/passwd/p SECRET"]}`:                 "/etc/passwd/p",
+		`"'/bin/true` + strings.Repeat(" SECRET", 50) + `'"`: "/bin/true",
+		`"PGPASSWORD=SECRET psql"`:                           "PGPASSWORD",
+		`"/etc/passwd SECRET*"`:                              "/etc/passwd",
+	} {
+		got := mustParse(t, `{"a": `+value+`}`)[0].run(t.Context())
+		if got.State != awa.CheckUnknown || !strings.Contains(got.Text, want) || strings.Contains(got.Text, "SECRET") {
+			t.Errorf("the check %s gives %+v, want unknown with only the name %s", value, got, want)
+		}
+	}
+}
+
+func TestCheck_run_spaceInTheProgram(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "my check")
+	testaid.NoError(t, testaid.WriteProgram(path, []byte("#!/bin/sh\n"), 0o755))
+	if got := parseLine(t, "'"+path+"'").run(t.Context()); got.State != awa.CheckOK {
+		t.Errorf("the check %q gives %+v, want ok", path, got)
+	}
+}
+
 func TestCheck_run_environment(t *testing.T) {
 	t.Setenv("TZ", "Asia/Tokyo")
 	t.Setenv("AWA_NOTIFY", "secret")
