@@ -202,6 +202,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 		c.options.OwnCommand = conf.CommandHere
 	}
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
+	settings.IgnorePast = f.Wait != ""
 	c.rules, c.selection, err = settings.Parse()
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}

@@ -58,6 +58,28 @@ func TestWait(t *testing.T) {
 	}
 }
 
+// wantExitCodes runs check_awa with each command line against an agent that always answers st.
+func wantExitCodes(t *testing.T, st awa.ClusterStatus, want map[string]int) {
+	t.Helper()
+	for args, code := range want {
+		f := &fake{agents: agents{"127.0.0.1:25483": answerAfter(0, st)}}
+		if got, out, _ := checkWith(t, t.Context(), f, strings.Fields(args)...); got != code {
+			t.Errorf("check_awa %s exits with %d, want %d: %s", args, got, code, out)
+		}
+	}
+}
+
+func TestWait_ignoresOnlyThePast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st := cluster(3)
+		st.Nodes[1].Crash = &awa.Crash{Back: st.SweptAt.Unix()}
+		wantExitCodes(t, st, map[string]int{"": 1, "--wait 5": 0, "--wait 5 --node n2": 0,
+			"--wait 5 --health UNEXPECTED_REBOOT=warning": 1})
+		st.Health = []awa.Condition{awa.NotNotified.Condition("n2")}
+		wantExitCodes(t, st, map[string]int{"--wait 5": 1})
+	})
+}
+
 func TestRepeat_wrong(t *testing.T) {
 	for args, want := range map[string]string{
 		"--watch=0.1":          "bad --watch: 0.1 is not from 0.5 to 3600 seconds",

@@ -32,6 +32,7 @@ func (p *pages) check(query []server.Param) (server.Content, error) {
 	if err != nil {
 		return server.Content{}, err
 	}
+	settings.IgnorePast = true // or a load balancer would drop every server after a power cut
 	rules, selection, err := settings.Parse()
 	if err != nil {
 		return server.Content{}, awa.Faultf(awa.ErrBadInput, "%v", err)

@@ -84,6 +84,10 @@ const (
 // Causes returns all causes that this version knows, including the health codes, in alphabetical order.
 func Causes() []Cause { return slices.Sorted(maps.Keys(wordings)) }
 
+// IsPast reports whether the cause is something that has happened and is over, so that it says nothing about whether a
+// server works now.
+func (c Cause) IsPast() bool { return wordings[c].isPast }
+
 // wording has the words for a cause, as templates; see Finding.expand. They have no possessives, because a plugin's
 // output can't have apostrophes.
 type wording struct {
@@ -92,6 +96,7 @@ type wording struct {
 	reason string // replaces why if the title is not shown; may be ""
 	on     string // the server of the advice
 	do     string
+	isPast bool // see Cause.IsPast
 }
 
 // title has the headlines of a problem: while it lasts, when it ends, and in retrospect. past may be "".
@@ -223,7 +228,7 @@ var wordings = map[Cause]wording{
 
 	Crashed: {title: title{"{Nodes} rebooted unexpectedly",
 		"The unexpected [reboot|reboots] of {nodes} [is|are] no longer a warning", ""},
-		why: "crash or power loss{downtime}", on: "{nodes}", do: "run `journalctl -b -1 -e`"},
+		why: "crash or power loss{downtime}", on: "{nodes}", do: "run `journalctl -b -1 -e`", isPast: true},
 	LosesPackets: {title: title{"{Nodes} [is|are] {still}losing packets", "{Nodes} [has|have] stopped losing packets",
 		"{Nodes} [was|were] losing packets"},
 		why: "{loss}", do: "check the cable and switch port of {nodes}"},
@@ -253,8 +258,8 @@ var wordings = map[Cause]wording{
 	Cause(awa.NotNotified): code("{Nodes} {still}can't send notifications", "{Nodes} can send notifications again"),
 	Cause(awa.NotReloaded): code("{Nodes} refused a reload", "The settings of {nodes} were corrected"),
 	Cause(awa.OldList):     code("Node list of {nodes} is {still}old", "Node list of {nodes} is up to date again"),
-	Cause(awa.SetAside): code("Changes of {nodes} were saved to a file",
-		"The saved changes of {nodes} have been handled"),
+	Cause(awa.SetAside): {title: title{"Changes of {nodes} were saved to a file",
+		"The saved changes of {nodes} have been handled", ""}, why: "{detail}", isPast: true},
 	Cause(awa.OtherName): code("Server of {nodes} was renamed",
 		"Server of {nodes} matches its node name again"),
 	Cause(awa.LastMajority): code("One more lost voter makes the node list read-only",

@@ -7,10 +7,14 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Settings are a check's unparsed options, from check_awa's flags or from URL parameters with the same names.
 type Settings struct {
+	// IgnorePast makes OK the default state of warnings about the past, such as a crash.
+	IgnorePast bool
+
 	lists map[string][]string // by name; for a single-valued setting the last value wins
 }
 
@@ -115,7 +119,7 @@ func (s Settings) Parse() (Rules, Selection, error) {
 	if *r.Stopped == Critical {
 		r.Stopped = nil
 	}
-	if err := r.parseHealth(s.lists[settingHealth], isHostCheck); err != nil {
+	if err := r.parseHealth(s, isHostCheck); err != nil {
 		return Rules{}, Selection{}, &SettingError{settingHealth, err}
 	}
 	sel, err := s.selection()
@@ -145,7 +149,7 @@ func (e setting) parse(r *Rules, value string) error {
 
 // parseHealth parses CODE=STATE values. In a host check no code is CRITICAL by default, because the monitoring system
 // would consider the host down and suppress its service alerts, such as the disk check.
-func (r *Rules) parseHealth(texts []string, isHostCheck bool) error {
+func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 	r.Health = DefaultHealth()
 	for code, state := range r.Health {
 		if isHostCheck && state == Critical {
@@ -154,7 +158,12 @@ func (r *Rules) parseHealth(texts []string, isHostCheck bool) error {
 	}
 	r.Health[awa.NoMajority] = r.NoMajority
 	delete(r.Health, awa.SetAside) // its severity depends on its age
-	for _, text := range texts {
+	for _, code := range awa.HealthCodes() {
+		if s.IgnorePast && diagnosis.Cause(code).IsPast() {
+			r.Health[code] = OK
+		}
+	}
+	for _, text := range s.lists[settingHealth] {
 		name, value, ok := strings.Cut(text, "=")
 		code := awa.HealthCode(strings.ToUpper(name))
 		if !ok {
