@@ -19,6 +19,11 @@ import (
 const (
 	// hurry divides the interval of a check that is not OK or is changing state.
 	hurry = 4
+	// firstRetry is the pause after the first failures of a check that has never been OK. The pause then grows, so a
+	// service that starts late is soon OK, and one that stays down isn't flooded.
+	firstRetry = time.Second
+	// maxPending is how long a failing check can stay pending, however slow or many its attempts are.
+	maxPending = 5 * time.Second
 	// killTime is how long a run has to end after it was killed.
 	killTime = 2 * time.Second
 )
@@ -39,6 +44,9 @@ type running struct {
 	result awa.CheckResult   // the confirmed result
 	recent []awa.CheckResult // the last attempts, oldest first
 	slot   time.Time         // an OK check runs at slot plus whole intervals, to spread the checks out
+
+	// failingSince is when the first run failed. It is zero once the check has been OK.
+	failingSince time.Time
 
 	// busy is closed when the last run has ended, and is nil before the first run. Only the check's loop uses it.
 	busy chan struct{}
@@ -177,14 +185,24 @@ func (r *Runner) attempt(ctx context.Context, c *running) awa.CheckResult {
 func (r *Runner) note(c *running, result awa.CheckResult) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if len(c.recent) == 0 {
+		c.failingSince = time.Now()
+	}
 	c.recent = append(c.recent[max(0, len(c.recent)+1-memory*c.Attempts):], result)
 	shown := confirm(c.result, c.recent, c.Attempts)
+	if shown.State == awa.CheckPending && time.Since(c.failingSince) >= maxPending {
+		shown = result
+	}
 	if shown.State != c.result.State {
 		r.log.Info("local check changed state", "check", c.Name, "state", string(shown.State), "text", shown.Text)
 	}
 	c.result = shown
-	if result.State == awa.CheckOK && shown.State == awa.CheckOK {
+	switch {
+	case result.State == awa.CheckOK && shown.State == awa.CheckOK:
+		c.failingSince = time.Time{}
 		return c.Interval - time.Since(c.slot)%c.Interval
+	case !c.failingSince.IsZero():
+		return min(c.Interval/hurry, max(firstRetry, time.Since(c.failingSince)/hurry))
 	}
 	return c.Interval / hurry
 }

@@ -179,3 +179,39 @@ func TestRunner_Run_endsDespiteAnUnkillableCheck(t *testing.T) {
 		}
 	})
 }
+
+func TestRunner_firstFailure(t *testing.T) {
+	for name, test := range map[string]struct {
+		takes    time.Duration // one run
+		okFrom   int           // second
+		seconds  time.Duration
+		want     awa.CheckState
+		mostRuns int
+	}{
+		"healthy":       {seconds: 600, want: awa.CheckOK, mostRuns: 1},
+		"during a blip": {okFrom: 2, seconds: 1, want: awa.CheckPending, mostRuns: 2},
+		"after a blip":  {okFrom: 2, seconds: 2, want: awa.CheckOK, mostRuns: 3},
+		"fails":         {okFrom: 9999, seconds: 2, want: awa.CheckCritical, mostRuns: 3},
+		"fails slowly":  {takes: 30 * time.Second, okFrom: 9999, seconds: 61, want: awa.CheckCritical, mostRuns: 2},
+		"starts late":   {okFrom: 20, seconds: 40, want: awa.CheckOK, mostRuns: 15},
+		"stays down":    {okFrom: 9999, seconds: 3600, want: awa.CheckCritical, mostRuns: 35},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const hourly = `{"a": {"args": ["p"], "interval": "1h"}}`
+				r, runs := start(t, hourly, func(_ context.Context, _ Check, second int) awa.CheckState {
+					<-time.After(test.takes)
+					if second < test.okFrom {
+						return awa.CheckCritical
+					}
+					return awa.CheckOK
+				})
+				pass(test.seconds)
+				got := r.Results()[0]
+				if got.State != test.want || len(strings.Fields(runs.String())) > test.mostRuns {
+					t.Errorf("got %s after the runs %s, want %s in %d runs", got.State, runs, test.want, test.mostRuns)
+				}
+			})
+		})
+	}
+}
