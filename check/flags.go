@@ -204,6 +204,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	settings.IgnorePast = f.Wait != ""
 	c.rules, c.selection, err = settings.Parse()
+	c.rules.AwaitChecks = f.Wait != ""
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)

@@ -80,6 +80,17 @@ func TestWait_ignoresOnlyThePast(t *testing.T) {
 	})
 }
 
+func TestWait_pendingCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st := cluster(3)
+		st.Nodes[1].Checks = []awa.CheckResult{{Name: "db", State: awa.CheckPending}}
+		wantExitCodes(t, st, map[string]int{"": 0, "--wait 5": 3, "--wait 5 --node n2": 1, "--wait 5 --node n1": 0,
+			"--wait 5 --checks ok": 0})
+		st.Nodes[1].Checks[0].Text = "connection refused"
+		wantExitCodes(t, st, map[string]int{"": 3, "-v": 3, "-o json": 3, "--node n2": 1, "--checks ok": 0})
+	})
+}
+
 func TestRepeat_wrong(t *testing.T) {
 	for args, want := range map[string]string{
 		"--watch=0.1":          "bad --watch: 0.1 is not from 0.5 to 3600 seconds",

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"slices"
 
 	"are-we-alive/pkg/awa"
@@ -11,7 +12,7 @@ import (
 const memory = 4
 
 // confirm returns the result to show, given the result shown so far and the recent attempts, oldest first. The result
-// is the newest attempt with the confirmed state, or shown if the check is still pending.
+// is the newest attempt with the confirmed state, or a pending one with the text of the newest failure.
 func confirm(shown awa.CheckResult, recent []awa.CheckResult, attempts int) awa.CheckResult {
 	var states []awa.CheckState
 	for _, attempt := range recent {
@@ -23,6 +24,7 @@ func confirm(shown awa.CheckResult, recent []awa.CheckResult, attempts int) awa.
 			return attempt
 		}
 	}
+	shown.Text = cmp.Or(recent[len(recent)-1].Text, "it failed")
 	return shown
 }
 

@@ -27,7 +27,7 @@ func play(t *testing.T, results string, attempts int) string {
 		shown = confirm(shown, all[oldest:], attempts)
 		got = append(got, shown.State[0])
 		source := strings.LastIndexByte(results[:i+1], shown.State[0])
-		stillPending := shown.State == awa.CheckPending && len(all) < attempts
+		stillPending := shown.State == awa.CheckPending && len(all) < attempts && shown.Text == all[i].Text
 		isRecent := source >= oldest && shown == all[source]
 		if !stillPending && !isRecent {
 			t.Fatalf("%d attempts: %s shows %+v", attempts, results[:i+1], shown)

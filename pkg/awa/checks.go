@@ -16,7 +16,8 @@ const (
 // CheckState is the state of a local check.
 type CheckState string
 
-// The states. A check is pending after its agent's start, until it has succeeded once or failed in all attempts.
+// The states. A check is pending after its agent's start, until it has succeeded once or its failure is confirmed.
+// A pending check has a text only if it has failed.
 const (
 	CheckOK       CheckState = "ok"
 	CheckWarning  CheckState = "warning"

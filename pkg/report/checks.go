@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // failedCheck is a local check in a state that is a problem.
@@ -20,20 +21,30 @@ func (r Rules) checkState(s awa.CheckState) State {
 	return r.Checks
 }
 
-// pendingChecks returns a remark about the nodes whose local checks have no result yet, if there are any.
-func (r Result) pendingChecks() []string {
+// judgePending adds a sentence about the nodes with pending local checks, if there are any. It is a finding if such a
+// check has failed so far or the rules wait for it, and otherwise a remark.
+func (r *Result) judgePending() {
 	isPending := func(c awa.CheckResult) bool { return c.State == awa.CheckPending }
+	hasFailed := func(c awa.CheckResult) bool { return isPending(c) && c.Text != "" }
+	isProblem := r.rules.AwaitChecks
 	var names []string
 	for i := range r.Status.Nodes {
 		n := &r.Status.Nodes[i]
 		if slices.ContainsFunc(n.Checks, isPending) && r.isInService(*n) {
 			names = append(names, n.Node.Name)
+			isProblem = isProblem || slices.ContainsFunc(n.Checks, hasFailed)
 		}
 	}
 	if len(names) == 0 || r.rules.Checks == OK {
-		return nil
+		return
 	}
-	return []string{"Checks pending on " + joinNames(names, maxNames)}
+	text := "Checks pending on " + joinNames(names, maxNames)
+	if !isProblem {
+		r.remarks = append(r.remarks, text)
+		return
+	}
+	state := r.rules.checkState(awa.CheckUnknown)
+	r.findings = append(r.findings, finding{diagnosis.Finding{Cause: causeCheckPending}, state, text})
 }
 
 // checkNote describes a local check in a node's row. If many nodes fail the check, it has the state in place of the

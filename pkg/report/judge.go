@@ -8,10 +8,11 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// The causes of findings that only a threshold can make.
+// The causes of findings that only the rules can make.
 const (
-	causeOutOfRange diagnosis.Cause = "out_of_range"
-	causeSlow       diagnosis.Cause = "slow"
+	causeOutOfRange   diagnosis.Cause = "out_of_range"
+	causeSlow         diagnosis.Cause = "slow"
+	causeCheckPending diagnosis.Cause = "check_pending"
 )
 
 // nodeKey identifies a node of a status.
@@ -27,6 +28,7 @@ func (r *Result) judge(diagnosed []diagnosis.Finding) {
 	shown := slices.DeleteFunc(r.selectFindings(diagnosed), func(f finding) bool { return !f.isShown() })
 	r.findings = slices.Concat(r.judgeCounts(), r.group(shown), r.judgeReadings(),
 		r.judgeVoters())
+	r.judgePending()
 	sortFindings(r.findings)
 	slices.SortStableFunc(r.health, func(a, b finding) int { return worstFirst(a.state, b.state) })
 	for _, all := range [][]finding{r.findings, r.health} {

@@ -106,6 +106,8 @@ type Rules struct {
 	Health map[awa.HealthCode]State
 	// Checks is the worst state that local checks can cause.
 	Checks State
+	// AwaitChecks makes a local check Unknown until its first run has ended.
+	AwaitChecks bool
 }
 
 // Counts has the number of selected nodes in each status.
@@ -218,7 +220,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		diagnosed = append(diagnosed, diagnosis.UnblamedLosses(st, now)...)
 	}
 	r.judge(diagnosed)
-	r.remarks = slices.Concat(r.pendingChecks(), r.splitMesh())
+	r.remarks = append(r.remarks, r.splitMesh()...)
 	return r
 }
 

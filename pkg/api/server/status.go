@@ -94,7 +94,7 @@ func trimmed(n awa.NodeStatus, long bool) awa.NodeStatus {
 	if long {
 		n.Checks = slices.Clone(n.Checks)
 		for i, c := range n.Checks {
-			if !c.State.Fails() {
+			if c.State == awa.CheckOK {
 				n.Checks[i].Text = ""
 			}
 		}
