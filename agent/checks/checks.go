@@ -72,6 +72,11 @@ func (r *Runner) Set(checks []Check) {
 		one.slot = now.Add(-c.Interval * time.Duration(i) / time.Duration(len(checks)))
 		r.all = append(r.all, one)
 	}
+	for _, old := range before {
+		if !slices.ContainsFunc(checks, func(c Check) bool { return c.Name == old.Name }) {
+			r.log.Info("local check was removed", "check", old.Name)
+		}
+	}
 	select {
 	case r.changed <- struct{}{}:
 	default:

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // codes is the layer of a track that has its health codes and local checks.
@@ -48,7 +49,11 @@ func (t *track) raise(e *awa.Event, at moment) {
 
 // clear adds an awa.EventCleared.
 func (t *track) clear(e *awa.Event, at moment) {
-	t.update(e.Code, CodeTimes{Cleared: t.time(at)}, nil, at)
+	var times CodeTimes
+	if e.Cause != string(diagnosis.CheckRemoved) {
+		times.Cleared = t.time(at)
+	}
+	t.update(e.Code, times, nil, at)
 }
 
 // update replaces the times and the problem of a code. p is nil if it has none.

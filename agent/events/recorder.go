@@ -38,6 +38,7 @@ type condition struct {
 	ended    time.Time      // zero while it is active
 	state    awa.CheckState // of a local check
 	recorded bool           // an EventRaised was added
+	removed  bool           // its local check no longer exists
 }
 
 // List is the node list.
@@ -266,6 +267,7 @@ func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 		if n != nil && diagnosis.Undecided(n, key.code) {
 			continue
 		}
+		c.removed = c.removed || diagnosis.IsRemovedCheck(n, key.code)
 		switch {
 		case !c.recorded: // it was active for only one sweep
 			delete(r.conditions, key)
@@ -275,6 +277,10 @@ func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 			delete(r.conditions, key)
 			e := awa.Event{At: c.ended, Kind: awa.EventCleared, Code: key.code, Node: key.agent, NodeID: idOf(n)}
 			e.Lasted = awa.Seconds(max(0, c.ended.Sub(c.since)))
+			if c.removed {
+				e.Cause = string(diagnosis.CheckRemoved)
+				e.Why = "the check was removed"
+			}
 			r.log.Add(e)
 		}
 	}
@@ -297,6 +303,7 @@ func (r *Recorder) raise(key conditionKey, f diagnosis.Finding, n *awa.NodeStatu
 		r.log.Add(e)
 	}
 	c.ended = time.Time{}
+	c.removed = false
 	c.recorded = true
 	c.state = f.CheckState
 }

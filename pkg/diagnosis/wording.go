@@ -23,6 +23,9 @@ func (f Finding) StillHeadline() string { return f.expand(f.title().present, "st
 
 // EndHeadline says that the problem is over: "db1 is back after 4 min". lasted is 0 if it is unknown.
 func (f Finding) EndHeadline(lasted time.Duration) string {
+	if f.Cause == CheckRemoved {
+		return f.expand(checkRemoved, "")
+	}
 	if f.Lapsed {
 		return f.expand(setAsideLapsed, "")
 	}

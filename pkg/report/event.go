@@ -31,7 +31,7 @@ func eventText(e awa.Event, names []string) string {
 	if isRestart && !e.Crashed && e.Killed == nil { // the verb has it all
 		why = ""
 	}
-	if why != "" {
+	if why != "" && e.Cause != string(diagnosis.CheckRemoved) {
 		text += ": " + safe(why)
 	}
 	if e.By != "" {
@@ -90,6 +90,8 @@ func codeEventText(e awa.Event, names []string) string {
 	switch {
 	case isCheck && (e.Kind == awa.EventFlapping || e.Kind == awa.EventSettled):
 		f.Cause = diagnosis.CheckFlapping
+	case e.Cause == string(diagnosis.CheckRemoved):
+		f.Cause = diagnosis.CheckRemoved
 	case isCheck:
 		f.Cause = diagnosis.CheckFails
 	case e.Cause == string(diagnosis.LossyPath):

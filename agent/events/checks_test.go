@@ -1,0 +1,46 @@
+package events_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
+)
+
+func TestRecorder_Swept_endOfAFailingCheck(t *testing.T) {
+	db1 := func(self *awa.Self, checks ...awa.CheckResult) []awa.NodeStatus {
+		return []awa.NodeStatus{{Node: awa.Node{ID: 2, Name: "db1"}, Verdict: awa.Online, Self: self, Checks: checks}}
+	}
+	answer := &awa.Self{}
+	failing := db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckCritical})
+	for name, test := range map[string]struct {
+		then []awa.NodeStatus
+		want string
+	}{
+		"recovers":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckOK}), "is OK again"},
+		"restarts":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckPending}), "is critical"},
+		"is renamed":       {db1(answer, awa.CheckResult{Name: "md", State: awa.CheckOK}), "was removed"},
+		"is removed":       {db1(answer), "was removed"},
+		"loses its node":   {nil, "was removed"},
+		"reported healthy": {db1(nil), "is OK again"},
+	} {
+		s := &fakeStore{}
+		log, stop := startLog(t, s, &testaid.Log{})
+		recorder := events.NewRecorder(&list{List: awa.NewList()}, log)
+		recorder.Begin("web1")
+		recorder.LoadActive()
+		for _, nodes := range [][]awa.NodeStatus{failing, failing, test.then, test.then} {
+			recorder.Swept(nodes, diagnosis.Diagnose(awa.ClusterStatus{Nodes: nodes}, time.Now()))
+		}
+		stop()
+		want := "The raid check on db1 " + test.want
+		if got := report.EventText(s.all[len(s.all)-1]); !strings.HasPrefix(got, want) {
+			t.Errorf("%s: the last event is %q, want %q", name, got, want)
+		}
+	}
+}
