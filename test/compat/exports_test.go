@@ -5,6 +5,8 @@ package compat
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
@@ -17,19 +19,31 @@ import (
 // public lists the packages that third-party programs may import.
 var public = []string{"./pkg/api", "./pkg/awa", "./pkg/report", "./pkg/trust"}
 
+// clashes lists the names of a release that a later release has with another type. The later type stays.
+var clashes = map[string][]string{
+	"d12ac39": {
+		"api.(*Client).ClusterStatus: changed",
+		"api.(*Client).Sync: changed",
+		"awa.LoadList: changed",
+		"awa.Self: old is comparable",
+		"report.Rules: old is comparable",
+		"report.Table: changed",
+	},
+}
+
 // TestExports compares the exported names of the public packages with the released ones.
-// The packages are public since ce9a265.
 func TestExports(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	testaid.NoError(t, err)
 	now := load(t, root)
-	for _, commit := range releases.Since("ce9a265") {
+	for _, commit := range releases.All() {
 		t.Run(commit, func(t *testing.T) {
-			for i, old := range load(t, unpack(t, root, commit)) {
-				for _, change := range apidiff.Changes(old.Types, now[i].Types).Changes {
-					if !change.Compatible {
-						t.Errorf(`%s: %s: programs of others use it, so keep it as a thin "Deprecated:" one`,
-							public[i], change.Message)
+			for name, old := range load(t, unpack(t, root, commit)) {
+				for _, change := range apidiff.Changes(old.Types, now[name].Types).Changes {
+					message := name + "." + change.Message
+					explains := func(clash string) bool { return strings.HasPrefix(message, clash) }
+					if !change.Compatible && !slices.ContainsFunc(clashes[commit], explains) {
+						t.Errorf(`%s: programs of others use it, so keep it as a thin "Deprecated:" one`, message)
 					}
 				}
 			}
@@ -54,13 +68,17 @@ func unpack(t *testing.T, root, commit string) string {
 	return dir
 }
 
-// load returns the public packages of a source tree, in order.
-func load(t *testing.T, dir string) []*packages.Package {
+// load returns the public packages of a source tree, by name.
+func load(t *testing.T, dir string) map[string]*packages.Package {
 	t.Helper()
 	found, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, public...)
 	testaid.NoError(t, err)
 	if packages.PrintErrors(found) > 0 || len(found) != len(public) {
 		t.Fatalf("%d of the %d packages of %s can be read", len(found), len(public), dir)
 	}
-	return found
+	byName := map[string]*packages.Package{}
+	for _, p := range found {
+		byName[p.Name] = p
+	}
+	return byName
 }
