@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -13,10 +15,14 @@ const standardInput = "standard input"
 // maxPath is how many bytes of a path each node stores.
 const maxPath = 200
 
+// mktempDir matches a directory as mktemp -d names it with BusyBox, BSD and GNU.
+var mktempDir = regexp.MustCompile(`/tmp\.([[:alnum:]]{6}|[[:alnum:]]{8}|[[:alnum:]]{10})/`)
+
 // importFile says where an imported list was. For a pipe, all fields are empty.
 type importFile struct {
 	Server string `json:"server,omitempty"` // host name
 	Path   string `json:"path,omitempty"`   // absolute, without symlinks
+	Typed  string `json:"typed,omitempty"`  // absolute, with its symlinks; "" from ed740e50
 	// Tail is the end of Path that a copy of the file would have too: the path within its checkout, or otherwise its
 	// directory and its name.
 	Tail string `json:"tail,omitempty"`
@@ -30,7 +36,11 @@ func locateFile(name string) importFile {
 	}
 	full := realPath(name)
 	server, _ := os.Hostname() // without it, the path alone decides
-	return importFile{Server: server, Path: pathEnd(full), Tail: pathEnd(tailOf(full))}
+	typed, err := filepath.Abs(name)
+	if err != nil || realPath(typed) != full { // ".." after a symlink
+		typed = full
+	}
+	return importFile{Server: server, Path: pathEnd(full), Typed: pathEnd(typed), Tail: pathEnd(tailOf(full))}
 }
 
 // realPath returns the absolute path of a file without symlinks, as far as it can be resolved.
@@ -62,6 +72,19 @@ func tailOf(full string) string {
 func pathEnd(full string) string { return strings.ToValidUTF8(full[max(0, len(full)-maxPath):], "?") }
 
 func (f importFile) isPipe() bool { return f.Path == "" }
+
+// isLinked reports whether the file was reached through a symlink.
+func (f importFile) isLinked() bool { return f.Typed != "" && f.Typed != f.Path }
+
+// way returns what stays the same when a job passes a new file each time: the server and the typed path, without the
+// random names of mktemp. All pipes come one way.
+func (f importFile) way() string {
+	typed := cmp.Or(f.Typed, f.Path)
+	for mktempDir.MatchString(typed) { // nested directories share a slash
+		typed = mktempDir.ReplaceAllString(typed, "/tmp.*/")
+	}
+	return f.Server + ":" + typed
+}
 
 // is reports whether f and other are certainly one file. Nothing is certain of a pipe.
 func (f importFile) is(other importFile) bool {

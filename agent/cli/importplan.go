@@ -125,7 +125,7 @@ func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, erro
 	switch {
 	case old.UID != "":
 		return importStep{what: keepAgent, server: s, node: old}, nil
-	case old.ID != 0 && !p.source.mayChange(old):
+	case old.ID != 0 && !p.source.mayChange(old, s.Host):
 		return importStep{what: keepElsewhere, server: s, node: old}, nil
 	}
 	step := importStep{what: importAdd, server: s, edit: nodeEdit{awa.Create, p.fieldsFor(s, old), old.Changed}}

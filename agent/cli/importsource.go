@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -16,18 +17,17 @@ import (
 
 // importSource is a list whose nodes an import may change and remove.
 type importSource struct {
-	name string      // see awa.Node.Imported; no other source has it
-	file *importFile // where the list was first imported from; nil if only its name is known
-	// adopts names a source without a file, or is "". Those of its nodes that the list has move to this source.
-	adopts string
+	name   string      // see awa.Node.Imported; no other source has it
+	file   *importFile // where the list was first imported from; nil if only its name is known
+	adopts []string    // sources of earlier releases, from which the list takes the nodes that it has
 }
 
 // owns reports whether n belongs to the source.
 func (s importSource) owns(n awa.Node) bool { return n.Imported() == s.name }
 
-// mayChange reports whether the source may change n, which its list has.
-func (s importSource) mayChange(n awa.Node) bool {
-	isAdopted := s.adopts != "" && n.Imported() == s.adopts
+// mayChange reports whether the source may change n, which its list has at host.
+func (s importSource) mayChange(n awa.Node, host string) bool {
+	isAdopted := slices.Contains(s.adopts, n.Imported()) && strings.EqualFold(host, n.Host)
 	return s.owns(n) || isAdopted
 }
 
@@ -39,8 +39,19 @@ type knownSource struct {
 	missing []string // nodes that it lacks
 }
 
-// sourceFinder decides which source a list is. A path alone can't tell a copy of a file from another file, so it also
-// compares the servers. It never guesses: a wrong guess would let --prune remove the nodes of another file.
+// lost returns how many nodes the list lacks or has at another address.
+func (k *knownSource) lost() int { return k.moved + len(k.missing) }
+
+// isHalfListed reports whether the list has at least half of the nodes.
+func (k *knownSource) isHalfListed() bool { return k.same >= k.lost() }
+
+// sourceFinder decides which source a list is.
+//
+// A list updates a source if it is the same file, or if it comes the same way (a pipe, the same symlink, a directory
+// of mktemp) and still has one of the source's servers. Any other file is a new source, unless it is a copy: the same
+// path in another checkout or on another server, with mostly the same servers.
+//
+// Shared servers alone never join two files, because production and staging may share their gateways.
 type sourceFinder struct {
 	file     importFile
 	baseName string // as typed; all that bbdfedb recorded
@@ -76,8 +87,8 @@ func (f *sourceFinder) count(n awa.Node, host string) {
 		f.known[name] = &knownSource{importSource: importSource{name: name}}
 	}
 	source := f.known[name]
-	if source.file == nil {
-		source.file = recordOf(n).File
+	if source.file == nil || source.file.Typed == "" {
+		source.file = cmp.Or(recordOf(n).File, source.file)
 	}
 	switch {
 	case host == "":
@@ -95,62 +106,89 @@ func (f *sourceFinder) named(name string) importSource {
 	if known := f.known[source.name]; known != nil {
 		source = known.importSource
 	}
-	if source.file == nil && f.isBaseName(source.name) {
-		source.file = &f.file
+	if f.isBaseName(source.name) {
+		source.file = f.fileFor(source)
 	}
 	return source
 }
 
 // find returns the source of the list, which may be new. If that is ambiguous, the error asks for --source.
 func (f *sourceFinder) find() (importSource, error) {
-	var certain, copies, doubtful []*knownSource
-	var unplaced *knownSource // known by the base name only
-	for _, k := range f.namesakes() {
-		switch {
-		case k.file == nil:
-			unplaced = k
-		case f.file.is(*k.file):
-			certain = append(certain, k)
-		case f.file.isPlacedLike(*k.file) && f.resembles(k):
-			copies = append(copies, k)
-		case f.mightBe(k):
-			doubtful = append(doubtful, k)
-		}
+	source, err := f.choose()
+	if err != nil {
+		return importSource{}, err
 	}
-	matches := certain
-	if len(certain) == 0 {
-		matches = copies
+	source.file = f.fileFor(source)
+	for _, k := range f.sources(f.adoptsFrom) {
+		source.adopts = append(source.adopts, k.name)
 	}
-	switch {
-	case len(matches) == 1:
-		source := matches[0].importSource
-		if unplaced != nil && unplaced.moved == 0 {
-			source.adopts = unplaced.name
-		}
-		return source, nil
-	case len(matches) > 1:
-		return importSource{}, f.ambiguous(matches[0])
-	case len(doubtful) > 0:
-		return importSource{}, f.ambiguous(doubtful[0])
-	case unplaced != nil:
-		return f.successorOf(unplaced)
-	}
-	return importSource{name: f.freeName(), file: &f.file}, nil
+	return source, nil
 }
 
-// namesakes returns the sources whose file has the name of this one, sorted.
-func (f *sourceFinder) namesakes() (sources []*knownSource) {
-	for _, name := range slices.Sorted(maps.Keys(f.known)) {
-		k := f.known[name]
-		isNamesake := f.isBaseName(name)
-		if k.file != nil {
-			isNamesake = f.file.hasNameOf(*k.file)
-		}
-		if isNamesake {
-			sources = append(sources, k)
+// choose applies the rule of sourceFinder.
+func (f *sourceFinder) choose() (importSource, error) {
+	for _, matches := range []func(*knownSource) bool{f.isSameFile, f.isNextVersion, f.isCopy, f.inherits} {
+		if found := f.sources(matches); len(found) > 0 {
+			closest := slices.MaxFunc(found, func(a, b *knownSource) int { return cmp.Compare(a.same, b.same) })
+			return closest.importSource, nil
 		}
 	}
-	return sources
+	if found := f.sources(f.mightBe); len(found) > 0 {
+		return importSource{}, f.ambiguous(found[0])
+	}
+	return importSource{name: f.freeName()}, nil
+}
+
+// sources returns the sources that match, sorted by name.
+func (f *sourceFinder) sources(matches func(*knownSource) bool) (found []*knownSource) {
+	for _, name := range slices.Sorted(maps.Keys(f.known)) {
+		if matches(f.known[name]) {
+			found = append(found, f.known[name])
+		}
+	}
+	return found
+}
+
+func (f *sourceFinder) isSameFile(k *knownSource) bool { return k.file != nil && f.file.is(*k.file) }
+
+// isNextVersion reports whether the list comes the same way as k, and still has one of its servers. If several sources
+// come that way, one server doesn't tell them apart.
+func (f *sourceFinder) isNextVersion(k *knownSource) bool {
+	if k.same == 0 || !f.comesLike(k) {
+		return false
+	}
+	return k.isHalfListed() || len(f.sources(f.comesLike)) == 1
+}
+
+func (f *sourceFinder) isCopy(k *knownSource) bool { return f.isPlacedLike(k) && f.resembles(k) }
+
+// mightBe reports whether either the place or the servers of the list suggest that it is k. As a new source, such a
+// list would silently stop updating its nodes.
+func (f *sourceFinder) mightBe(k *knownSource) bool {
+	if f.comesLike(k) || f.isPlacedLike(k) {
+		return f.prune || k.same+k.moved > 0
+	}
+	if k.file == nil {
+		return f.isNamesake(k) && k.moved > k.same
+	}
+	return f.isNamesake(k) && f.resembles(k)
+}
+
+// comesLike reports whether the list comes the same way as k did.
+func (f *sourceFinder) comesLike(k *knownSource) bool {
+	if k.file == nil {
+		return f.isNamesake(k) && f.file.isPipe()
+	}
+	return f.file.way() == k.file.way()
+}
+
+func (f *sourceFinder) isPlacedLike(k *knownSource) bool {
+	return k.file != nil && f.file.isPlacedLike(*k.file)
+}
+
+// isNamesake reports whether k, or its file, has the base name of the list.
+func (f *sourceFinder) isNamesake(k *knownSource) bool {
+	return f.isBaseName(k.name) || k.file != nil && f.file.hasNameOf(*k.file)
 }
 
 // isBaseName reports whether name is that of the file, or of the symlink to it.
@@ -164,33 +202,25 @@ func (f *sourceFinder) isBaseName(name string) bool {
 // resembles reports whether the list and k have more servers in common than not. A tie counts only if the list has just
 // grown or just shrunk, because two lists that each have servers of their own may merely share a few gateways.
 func (f *sourceFinder) resembles(k *knownSource) bool {
-	lost := k.moved + len(k.missing)
+	lost := k.lost()
 	if lost == 0 || f.unlisted == 0 {
 		return k.same >= lost+f.unlisted
 	}
 	return k.same > lost+f.unlisted
 }
 
-// mightBe reports whether either the place or the servers of the list suggest that it is k. If they have no name in
-// common, that matters only to --prune.
-func (f *sourceFinder) mightBe(k *knownSource) bool {
-	if f.file.isPlacedLike(*k.file) {
-		return f.prune || k.same+k.moved > 0
+// fileFor returns the file that the nodes of source record. It stays the first one, so that a new path doesn't change
+// every node, unless it lacks the typed path by which the next import finds the source.
+func (f *sourceFinder) fileFor(source importSource) *importFile {
+	if source.file == nil {
+		return &f.file
 	}
-	return f.resembles(k)
-}
-
-// successorOf returns the source that takes the list's nodes from k, which is known by its base name only. The other
-// nodes of k may be those of another file with that name.
-func (f *sourceFinder) successorOf(k *knownSource) (importSource, error) {
-	keepsAnAddress := k.same > 0
-	switch {
-	case len(k.missing) == 0 && keepsAnAddress:
-		return importSource{name: k.name, file: &f.file}, nil
-	case f.prune, k.moved > k.same:
-		return importSource{}, f.ambiguous(k)
+	isFirstLink := f.file.isLinked() && !source.file.isLinked()
+	isIncomplete := source.file.Typed == "" && !f.file.is(*source.file) && f.file.way() == source.file.way()
+	if isIncomplete || isFirstLink && f.file.Server == source.file.Server {
+		return &f.file
 	}
-	return importSource{name: f.freeName(), file: &f.file, adopts: k.name}, nil
+	return source.file
 }
 
 // freeName returns a name for a new source: the shortest end of the file's path that no source has.
@@ -233,10 +263,11 @@ func (f *sourceFinder) notes(source importSource) (notes []string) {
 	if source.file != nil && !source.file.isPipe() && !f.file.is(*source.file) {
 		notes = append(notes, fmt.Sprintf("this list updates the source %q, which came from %s", source.name, source.file))
 	}
-	for _, k := range f.namesakes() {
+	isRelated := func(k *knownSource) bool { return f.isNamesake(k) || f.adoptsFrom(k) }
+	for _, k := range f.sources(isRelated) {
 		if f.prune && k.name != source.name && len(k.missing) > 0 {
-			notes = append(notes, fmt.Sprintf("--prune keeps %s of the other source %q",
-				words.Count(len(k.missing), "node"), k.name))
+			notes = append(notes, fmt.Sprintf("--prune keeps %s of the other source %q: %s",
+				words.Count(len(k.missing), "node"), k.name, words.Some(k.missing)))
 		}
 	}
 	return notes

@@ -55,6 +55,53 @@ func TestNodeImport_sameFileByAnotherPath(t *testing.T) {
 	k.run("node import --yes --prune hosts", "remove +db2")
 }
 
+// link points a symlink below the keeper's directory at target.
+func (k *listKeeper) link(name, target string) {
+	k.t.Helper()
+	testaid.NoError(k.t, os.RemoveAll(filepath.Join(k.dir, name)))
+	testaid.NoError(k.t, os.Symlink(target, filepath.Join(k.dir, name)))
+}
+
+func TestNodeImport_symlinkToNewFiles(t *testing.T) {
+	k := newListKeeper(t)
+	const job = importing + "latest --prune"
+	k.save("monday", "db1 db2 db3")
+	k.run(importing + "monday")
+	k.link("latest", "monday")
+	k.run(job)
+	k.save("tuesday", "db1 db4")
+	k.link("latest", "tuesday")
+	k.run(job, "add 1, change 0, remove 2")
+	k.run(job, "already up to date")
+	k.save("staging", "stage1 db1,192.0.2.1")
+	k.link("latest", "staging")
+	k.refuses(job, "add --source monday")
+}
+
+func TestNodeImport_sharedServersDontJoinTwoFiles(t *testing.T) {
+	for production, staging := range map[string]string{
+		"prod":                "stage",
+		"dc1":                 "dc2",
+		"tmp.production":      "tmp.staging",
+		"tmp.AAAAAAAAAA/prod": "tmp.BBBBBBBBBB/stage",
+		"current/prod":        "current/stage",
+		"v0":                  "current",
+	} {
+		t.Run(production, func(t *testing.T) {
+			k := newListKeeper(t)
+			k.save("v1/hosts", "")
+			k.link("current", "v1")
+			k.save(production+"/hosts", "gw1 gw2 db1")
+			k.run(importing + production + "/hosts --prune")
+			testaid.NoError(t, os.Remove(filepath.Join(k.dir, production, "hosts")))
+			k.save(staging+"/hosts", "gw1 gw2 stage1")
+			k.run(importing+staging+"/hosts --prune", "add 1, change 0, remove 0")
+			k.save(production+"/hosts", "gw1 gw2 db2")
+			k.run(importing+production+"/hosts --prune", "add 1, change 0, remove 1", "remove +db1")
+		})
+	}
+}
+
 func TestNodeImport_anotherCheckout(t *testing.T) {
 	for _, file := range []string{"production/hosts", "hosts"} {
 		k := newListKeeper(t)
@@ -102,8 +149,8 @@ func TestNodeImport_knownByNameOnly(t *testing.T) {
 
 	k.importedByName("hosts", "db1", "db2", "db3", "stage1")
 	k.save("production/hosts", "db1 db2 db3")
-	k.refuses(importing+"production/hosts --prune", "It lacks stage1")
-	k.run(importing+"production/hosts", "add 0, change 3, remove 0")
+	k.save("staging/hosts", "stage1")
+	k.run(importing+"production/hosts --prune", "add 0, change 3, remove 0", `keeps 1 node of .*"hosts": stage1`)
 	k.run(importing+"production/hosts --prune", "already up to date")
 	k.save("staging/hosts", "stage2")
 	k.run(importing+"staging/hosts --prune --source hosts", "add 1, change 0, remove 1")
@@ -121,8 +168,10 @@ func TestNodeImport_standardInput(t *testing.T) {
 			t.Errorf("%s: want %s in\n%s", lines, want, &out)
 		}
 	}
-	pipe("db1 db2 db3", "add 3", "--prune")
+	pipe("db1 db4 db5", "add 3", "--prune")
+	pipe("db1 db2 db3", "add 2, change 0, remove 2", "--prune")
 	pipe("sw1", "--source 'standard input'", "--prune")
 	pipe("sw1", "add 1")
+	pipe("sw2 db1", "nothing was changed", "--prune")
 	pipe("db1 db2", "add 0, change 0, remove 1", "--prune")
 }
