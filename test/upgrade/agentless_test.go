@@ -49,8 +49,7 @@ func TestAgentless(t *testing.T) {
 // --ping and --from are refused while a release without them answers. If it returns, it never reports such a node as
 // dead, and keeps the node's keys when it edits the list.
 func TestAgentless_ping(t *testing.T) {
-	releasesWithoutPing := append(releases.Before("bbdfedb"), "bbdfedb")
-	forCommits(t, releasesWithoutPing, func(t *testing.T, commit string) {
+	forCommits(t, releases.Before("ed740e50"), func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 2)
 		c.start(1)
 		upgraded, old := c.agents[0], c.agents[1]

@@ -11,15 +11,19 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// TestBack goes from a release to today's program, back, and forward again, one agent at a time. No release opens
-// today's data, so an agent that goes back joins with an empty data directory.
+// TestBack goes from a release to today's program, back, and forward again, one agent at a time. An agent that goes
+// back to a release with an older format joins with an empty data directory.
 func TestBack(t *testing.T) {
 	t.Parallel()
 	forCommits(t, releases.Since("ce9a265"), func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 3)
 		c.start(3)
 		nodes := len(c.agents)
-		for _, restart := range []func(*program.Agent){c.upgrade, c.downgrade, c.upgrade} {
+		back := c.downgrade
+		if hasTodaysFormat(commit) {
+			back = c.downgradeInPlace
+		}
+		for _, restart := range []func(*program.Agent){c.upgrade, back, c.upgrade} {
 			for _, a := range c.agents {
 				restart(a)
 				c.awaitHealthy(a)

@@ -160,6 +160,14 @@ func (c *cluster) downgrade(a *program.Agent) {
 	a.Start()
 }
 
+// downgradeInPlace stops an agent and starts the released program on its data.
+func (c *cluster) downgradeInPlace(a *program.Agent) {
+	c.t.Helper()
+	c.stop(a)
+	a.Change = c.useRelease
+	a.Start()
+}
+
 // stop stops an agent if it runs, and fails the test unless it exits with 0.
 func (c *cluster) stop(a *program.Agent) {
 	c.t.Helper()

@@ -5,12 +5,17 @@ package upgrade
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
+
+// hasTodaysFormat reports whether a release must be able to open today's awa.db.
+func hasTodaysFormat(commit string) bool { return slices.Contains(releases.Since("ed740e50"), commit) }
 
 // TestFormat starts each release on the data of today's agent. The release must read the same list, or refuse the file
 // for its format version and leave it unchanged. If it does anything else, the store needs a new format number.
@@ -41,6 +46,9 @@ func TestFormat(t *testing.T) {
 				t.Errorf("the release takes the file for damaged:\n%s", said)
 			}
 			return
+		}
+		if hasTodaysFormat(commit) {
+			t.Fatalf("the release refuses a file of its own format:\n%s", a.Log)
 		}
 		if said := a.Log.String(); !strings.Contains(said, "has the format version") || strings.Contains(said, "damaged") {
 			t.Fatalf("the release neither reads the file nor names its format version:\n%s", said)

@@ -25,8 +25,11 @@ func TestNotify_one_agent(t *testing.T) {
 			t.Parallel()
 			forCommits(t, releases.Since(firstWithNotify), func(t *testing.T, commit string) {
 				c, in := newNotifyingCluster(t, commit, 1)
-				c.start(1)
 				a := c.agents[0]
+				if commit != firstWithNotify { // which probes ports at every check
+					a.Args = append(a.Args, "--tcp-interval", "1s")
+				}
+				c.start(1)
 				host, port := unusedAddr(t)
 				device := listen(t, host, port)
 				c.run(c.agent, a, "node", "add", "switch1", host, port, "--tcp")

@@ -26,12 +26,12 @@ const (
 	envSeed = "AWA_TEST_SEED"
 )
 
-// TestRolling upgrades three running agents one at a time. To save time, only make release-test starts from
-// d12ac39, and tries every order from ce9a265.
+// TestRolling upgrades three running agents one at a time. To save time, only make release-test tries every order
+// from every release.
 func TestRolling(t *testing.T) {
 	t.Parallel()
 	for place, order := range []struct{ name, oldest string }{
-		{"leader first", "bbdfedb"}, {"leader between", "ce9a265"}, {"leader last", "bbdfedb"},
+		{"leader first", "ed740e50"}, {"leader between", "ce9a265"}, {"leader last", "ed740e50"},
 	} {
 		commits := releases.Since(order.oldest)
 		if testaid.Release() {
