@@ -158,6 +158,8 @@ overrides:
 deb:
   compression: gzip
 rpm:
+  scripts:
+    posttrans: packaging/scripts/rpm/posttrans
   compression: gzip
   summary: Tells which servers of a cluster are alive
   group: System Environment/Daemons
