@@ -37,17 +37,16 @@ func TestConfigured_labels(t *testing.T) {
 	asked.mustRun("changes", exactly(before)) // a start with the same configuration changes nothing
 }
 
-// A reload refuses the values that a start refuses.
+// A reload checks values as a start does.
 func TestConfigured_reload(t *testing.T) {
 	t.Parallel()
 	a := startAlone(t)
-	a.Errors = []string{"keeping the old one"}
 	a.setConfig(`{"on_event_repeat": "1s"}`)
 	a.Signal(syscall.SIGHUP)
-	a.awaitLog("on_event_repeat: use 10s to 24h")
+	a.awaitLog("on_event_repeat is wrong: use 10s to 24h")
 	a.setConfig(`{"heartbeat_url": "ntfy://127.0.0.1/awa"}`)
 	a.Signal(syscall.SIGHUP)
-	a.awaitLog(`"error":"heartbeat_url`)
+	a.awaitLog("heartbeat_url is wrong")
 }
 
 // TestConfigured_name checks that an agent whose node has a different name on the list reports that

@@ -222,7 +222,7 @@ func TestDoctor_wrongValues(t *testing.T) {
 	p := newServer(t, "web1", map[string]any{"first": true})
 	p.startFromFile()
 	for value, want := range map[any]string{5: "watch in cluster_info.json must be a string", "5": `"5" is not a time`,
-		"1ms": "watch: use 100ms to 1h"} {
+		"1ms": "is wrong: use 100ms to 1h"} {
 		p.settings["watch"] = value
 		p.configure()
 		p.awaitOutput("AWA_MY_NAME=db7 awa-agent doctor", want, "only programs on db7", "web1 answers on port "+p.Port(), "exit 1")
@@ -233,11 +233,10 @@ func TestDoctor_wrongValues(t *testing.T) {
 func TestDoctor_refusedReload(t *testing.T) {
 	t.Parallel()
 	web1 := newServer(t, "web1", map[string]any{"first": true, "key_file": program.NewKey(t)})
-	web1.Errors = []string{"can't reload the configuration"}
 	web1.startFromFile()
 	web1.awaitOutput("awa-agent doctor", "1 agent answers", "exit 0")
 	web1.settings["notify"] = map[string]string{"url": "ntfy://ntfy.example/ops", "lable": "env=prod"}
 	web1.configure()
 	web1.reload()
-	web1.awaitOutput("awa-agent doctor", `unknown\s+key\s+"lable"`, `repeat\s+the\s+reload`, "1 fault was found")
+	web1.awaitOutput("awa-agent doctor", `unknown\s+key\s+"lable"`, `then\s+reload`, "1 fault was found")
 }

@@ -32,7 +32,7 @@ var allowed = map[string][]string{
 		"agent/list/backoff", "agent/list/store", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
-	"agent/checks":       {"agent/host/command", "pkg/awa"},
+	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},
 	"agent/cli": {
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
 		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
@@ -63,7 +63,7 @@ var allowed = map[string][]string{
 	"agent/list/store": {"agent/list/backup", "pkg/awa"},
 	"agent/loss":       {"pkg/awa"},
 	"agent/notify": {
-		"agent/events", "agent/host/command", "agent/notify/delivery", "pkg/awa", "pkg/diagnosis",
+		"agent/events", "agent/host/command", "agent/notify/delivery", "pkg/awa", "pkg/conf", "pkg/diagnosis",
 		"pkg/ratelog",
 	},
 	"agent/notify/delivery": {"pkg/awa"},

@@ -123,9 +123,9 @@ func TestKubernetes(t *testing.T) {
 	// The same directory is not safe if the pod can write to it, or if it is not the kubelet's.
 	secret.update(key, podFSGroup, 0o440)
 	must(t, "mount", "-o", "remount,bind,rw", "/etc/config")
-	wantText(t, run("awa-agent run"), "other users can change /etc/config ", "exit 2$")
+	wantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "chmod go-w /etc/config\n", "exit 1$")
 	must(t, "mount", "-o", "remount,bind,ro", "/etc/config")
 	must(t, "cp", "--remove-destination", configMap.source+"/..data/agent.json", configMap.source)
 	must(t, "rm", configMap.source+"/..data")
-	wantText(t, run("awa-agent run"), "other users can change /etc/config ", "exit 2$")
+	wantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "chmod go-w /etc/config\n", "exit 1$")
 }

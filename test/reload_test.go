@@ -27,17 +27,17 @@ func TestReload_refused(t *testing.T) {
 		first.awaitOutput("check_awa -v", patterns...)
 		second.awaitOutput("check_awa -v", patterns...)
 	}
-	const warning, fine = `^AWA WARNING - a2 refused a reload`, "^AWA OK - 2 nodes"
+	const warning, fine = `^AWA WARNING - a2 cannot use a setting`, "^AWA OK - 2 nodes"
 	awaitAll(fine)
 
 	second.setConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)
 	second.Signal(syscall.SIGHUP)
 	awaitAll(warning, `/cluster_info.json has a mistake in on_event`, "NOT_RELOADED",
-		"On a2, run awa-agent doctor", "!refused a reload: ", "!SECRET", "exit 1$")
+		"On a2, run awa-agent doctor", "!use a setting: ", "!SECRET", "exit 1$")
 
 	second.setConfig(`{"heartbeat_url": "ntfy://example.com/SECRET"}`)
 	second.Signal(syscall.SIGHUP)
-	awaitAll(warning, `/cluster_info.json: heartbeat_url must be`, "!SECRET")
+	awaitAll(warning, `/cluster_info.json has a mistake in heartbeat_url`, "!SECRET")
 
 	write(t, ownKey, "awa1 member SECRET\n")
 	second.Signal(syscall.SIGHUP)

@@ -2,7 +2,10 @@ package test
 
 import (
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -45,12 +48,11 @@ func TestStart_refused(t *testing.T) {
 --web 25484
 --web 127.0.0.1:
 --web []
---web 192.0.2.1:0
 --fast
 now
 --my-name
 `)
-	for _, env := range []string{"AWA_CONFIG=other.json", "AWA_MY_PORT=http", "AWA_WEB=127.0.0.1:http", "AWA_FIRST=maybe"} {
+	for _, env := range []string{"AWA_CONFIG=other.json", "AWA_MY_PORT=http"} {
 		tr.runLines(env+" ", usual)
 	}
 
@@ -61,11 +63,8 @@ now
 		"{\n  \"my_näme\": \"n1\",\n}\n", `{"my_näme": "n1" "first": true}`, "\xff\xfe{\x00}\x00", `["n1"]`, `null`, `{}{}`,
 		// Wrong types.
 		`{"my_name":7}`, `{"my_host":["h"]}`, `{"my_port":true}`, `{"my_port":null}`, `{"listen":25483}`, `{"data_dir":{}}`,
-		`{"first":"yes"}`, `{"join":[7]}`, `{"insecure":1}`, `{"watch":5}`, `{"ping_timeout":false}`, `{"log_format":{}}`,
-		`{"web":25484}`,
 		// Wrong values.
-		`{"watch":"5"}`, `{"log_level":"loud"}`, `{"my_name":"a b"}`, `{"my_port":65536}`, `{"my_port":1.5}`, `{"watch":"24h"}`,
-		`{"ping_timeout":"0s"}`, `{"web":"a b"}`,
+		`{"my_name":"a b"}`, `{"my_port":65536}`, `{"my_port":1.5}`,
 	} {
 		fmt.Fprintf(&tr, "# %s is %#q\n", file, text)
 		tr.runLines(usual, "")
@@ -109,6 +108,23 @@ func TestStart_configuration(t *testing.T) {
 	a.Start()
 	a.awaitLog(`ignoring an unknown configuration key","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
 	awaitText(t, a.Log.String, `"level":"DEBUG"`, `!"nearest":""`, `!"key":"#`)
+}
+
+// TestStart_mistakes starts an agent with wrong entries. It runs and warns, and its good channel hears of that.
+func TestStart_mistakes(t *testing.T) {
+	t.Parallel()
+	var heard testaid.Log
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(&heard, r.Body)
+	}))
+	t.Cleanup(receiver.Close)
+	a := newAgent(t, "n1", "--first")
+	a.Env = []string{"AWA_TCP_INTERVAL=5"}
+	a.setConfig(`{"notify": ["slak://SECRET", "generic+` + receiver.URL + `"], "web": "192.0.2.1:0"}`)
+	a.Start()
+	a.awaitOutput("check_awa -v", "^AWA WARNING", `notify \(entry 1\), AWA_TCP_INTERVAL`, "address in web", "!SECRET")
+	awaitText(t, heard.String, `notify \(entry 1\)`, "!SECRET")
+	awaitText(t, a.Log.String, "unknown service", "!SECRET")
 }
 
 // TestStart_inUse starts a second agent on a data directory, with the same name, and from another cluster.

@@ -6,12 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // The defaults and limits of a Check.
@@ -37,33 +38,76 @@ type Config struct {
 	Checks []Check // sorted by name
 }
 
-// UnmarshalText parses a JSON object of checks. Its errors are worded to follow the word "checks". They never quote a
-// command, which may contain a password.
+// UnmarshalText adds the valid checks of a JSON object, and joins a *conf.EntryError for each mistake. Errors are
+// worded to follow the word "checks". They never quote a command, which may contain a password.
 func (c *Config) UnmarshalText(text []byte) error {
-	var all map[string]json.RawMessage
-	if json.Unmarshal(text, &all) != nil {
+	if json.Unmarshal(text, new(map[string]json.RawMessage)) != nil {
 		return errors.New(`must be an object such as {"sshd": "systemctl is-active ssh"}`)
 	}
-	if len(all) > awa.MaxChecks {
-		return fmt.Errorf("has %d entries: keep at most %d", len(all), awa.MaxChecks)
-	}
-	c.Checks = nil
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if strings.HasPrefix(name, "#") { // a comment, as at the top level of the file
+	var wrong []error
+	for i, m := range conf.Members(text) {
+		key, err := c.addEntry(m.Key, m.Value)
+		if err == nil {
 			continue
 		}
-		check, err := parse(name, all[name])
-		if err != nil {
-			return fmt.Errorf("has an error in %q: %w", awa.Clip(name), err)
+		entry := m.Key
+		if !isName(entry) { // it may be a command
+			entry = fmt.Sprintf("entry %d", i+1)
 		}
-		c.Checks = append(c.Checks, check)
+		err = fmt.Errorf("has an error in %s: %w", entry, err)
+		wrong = append(wrong, &conf.EntryError{Entry: entry, Key: key, Err: err})
 	}
-	return nil
+	return errors.Join(wrong...)
 }
+
+// addEntry adds one check. If its name or one of its keys appears twice, the later value counts. key is the misspelled
+// or repeated key that err is about, or "".
+func (c *Config) addEntry(name string, value json.RawMessage) (key string, err error) {
+	members := conf.Members(value)
+	for i := range members {
+		members[i].Key = strings.ToLower(members[i].Key) // as parse reads them
+	}
+	if key := conf.Misspelled(members, []string{"args", "interval", "timeout", "attempts"}); key != "" {
+		return key, fmt.Errorf("replace the key %q with args, interval, timeout or attempts", key)
+	}
+	check, err := parse(name, value)
+	if err != nil {
+		return "", err
+	}
+	isTaken := slices.ContainsFunc(c.Checks, func(o Check) bool {
+		return o.Name == name && !reflect.DeepEqual(o, check)
+	})
+	if !c.Put(check) {
+		return "", fmt.Errorf("keep at most %d checks", awa.MaxChecks)
+	}
+	if isTaken {
+		return "", errors.New("two checks have this name, so rename one")
+	}
+	if key := conf.Repeated(members); key != "" {
+		return key, fmt.Errorf("set %s only once", key)
+	}
+	return "", nil
+}
+
+// Put adds a check, or replaces the one with its name. It reports whether there was room.
+func (c *Config) Put(check Check) bool {
+	i, found := slices.BinarySearchFunc(c.Checks, check, func(a, b Check) int { return cmp.Compare(a.Name, b.Name) })
+	switch {
+	case found:
+		c.Checks[i] = check
+	case len(c.Checks) == awa.MaxChecks:
+		return false
+	default:
+		c.Checks = slices.Insert(c.Checks, i, check)
+	}
+	return true
+}
+
+func isName(name string) bool { return awa.CheckName(name) == nil && len(name) <= awa.MaxCheckName }
 
 // parse parses one check, given as a command line or as an object.
 func parse(name string, value json.RawMessage) (c Check, err error) {
-	if awa.CheckName(name) != nil || len(name) > awa.MaxCheckName {
+	if !isName(name) {
 		return c, fmt.Errorf("name it with 1 to %d letters, digits, dots, dashes and underscores", awa.MaxCheckName)
 	}
 	long := struct {

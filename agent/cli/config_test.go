@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
 
-	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
@@ -42,18 +40,14 @@ func TestAgentFiles(t *testing.T) {
 // A user who can write a configuration with programs could run any program with the cluster key.
 func TestConfig_writableByOthers(t *testing.T) {
 	for keys, want := range map[string]string{
-		`"checks": {"up": "true"}`: "the configuration has checks, and other users can change",
-		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users can change",
+		`"checks": {"up": "true"}`: "is ignored, because other users can change",
+		`"on_event": "/bin/true"`:  "The configuration has on_event, and other users can change",
 		`"on_event": ""`:           "",
 	} {
 		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {
 			t.Chdir(t.TempDir())
 			writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 			testaid.NoError(t, os.Chmod(name, mode))
-			_, err := config.Parse([]string{"run"}) // as at a start and at a reload
-			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%s with %s of mode %o: %v, want %q", keys, name, mode, err, want)
-			}
 			got := doctorOutput(t)
 			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
 				t.Errorf("%s with %s of mode %o: doctor says %s", keys, name, mode, got)

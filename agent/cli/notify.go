@@ -88,8 +88,8 @@ func loadTargets(named string) (*config.Config, []notify.Target, error) {
 	if err != nil {
 		return nil, nil, usageError{err}
 	}
-	targets, err := loaded.File.NotifyTargets()
-	if err != nil {
+	targets := loaded.Notify.Targets
+	if err := loaded.WrongValue("notify"); err != nil { // so that a test can't miss a channel
 		return nil, nil, usageError{err}
 	}
 	if len(targets) == 0 {

@@ -25,19 +25,13 @@ func TestNotify_configuration(t *testing.T) {
 		`"notify": ["slak://geheim"]`:        `notify has a mistake: entry 1 names the unknown service "slak": use bark,`,
 		`"notify": {"uri": "ntfy://geheim"}`: "notify has a mistake: entry 1 has no url",
 		`"notify": 7`:                        "notify has a mistake: entry 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
-		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
-		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
+		`"heartbeat_url": ["geheim"]`:        "heartbeat_url must be a string",
+		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url is wrong: it must be a URL that starts with https://",
 	} {
 		writeFile(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
-		for _, args := range [][]string{{"run", "--data-dir", dir + "/data"}, {"doctor", "--config", awa.ConfigName}} {
-			code, out, errs := runCommand(t, dir, args...)
-			text := strings.Join(strings.Fields(out+errs), " ")
-			if key, rest, _ := strings.Cut(want, " "); args[0] == "doctor" && !strings.Contains(text, want) {
-				want = key + " in " + awa.ConfigName + " " + rest
-			}
-			if code == 0 || !strings.Contains(text, want) || strings.Contains(text, "geheim") {
-				t.Errorf("%s: %s: exit code %d with %s, want %s", config, args[0], code, text, want)
-			}
+		want = strings.Replace(want, " ", " in "+awa.ConfigName+" ", 1)
+		if text := doctorOutput(t); !strings.Contains(text, want) || strings.Contains(text, "geheim") {
+			t.Errorf("%s: doctor prints %s, want %s", config, text, want)
 		}
 	}
 	writeFile(t, dir, awa.ConfigName,

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 
@@ -17,8 +16,9 @@ import (
 // configuration changes, which need a restart.
 type reloading struct {
 	*daemon.Daemon
-	cmd *runCmd
-	log *slog.Logger
+	cmd    *runCmd
+	latest *config.Config // of the start or the last reload
+	log    *slog.Logger
 	// restart stops the agent so that it starts again in the same process.
 	restart context.CancelCauseFunc
 }
@@ -27,9 +27,9 @@ type reloading struct {
 var errRestart = errors.New("restarting")
 
 // Reload rereads the key file and the configuration. If either can't be read, its old values remain. If an agent
-// without a key now finds a key file, it restarts, and Reload returns errRestart. Other errors are worded for
-// the status line. The agent reports awa.NotReloaded until a reload accepts both files.
-func (r reloading) Reload() error {
+// without a key now finds a key file, it restarts, and Reload returns errRestart. Any other error names the
+// keys that need a restart, for the status line. The agent reports awa.NotReloaded while either file has a mistake.
+func (r *reloading) Reload() error {
 	reloadKeys := r.Daemon.Reload
 	if r.cmd.noKey {
 		reloadKeys = r.findKeys
@@ -42,39 +42,37 @@ func (r reloading) Reload() error {
 	if err != nil {
 		refusals = append(refusals, err.Error()) // errors of package trust never quote the key file
 	}
-	now, configErr := r.cmd.Reload()
-	if configErr != nil {
-		refusals = append(refusals, r.cmd.Refusal(configErr))
-	} else if configErr = r.Reconfigure(now.Daemon()); configErr != nil {
-		refusals = append(refusals, now.RangeRefusal(configErr))
+	now, err := r.latest.Reload()
+	if err != nil {
+		r.SetRefusal(strings.Join(append(refusals, config.Refusal(err)), "; "))
+		r.log.Error("can't reload the configuration: keeping the old one", "error", err)
+		return nil
+	}
+	r.latest = now
+	r.Reconfigure(now.Daemon())
+	if warning := now.Warning(); warning != "" {
+		refusals = append(refusals, warning)
 	}
 	r.SetRefusal(strings.Join(refusals, "; "))
-	if configErr != nil {
-		r.log.Error("can't reload the configuration: keeping the old one", "error", configErr)
-		return fmt.Errorf("not reloaded: %w", errors.Join(err, configErr))
-	}
 	r.noteApplied(now.File)
-	now.File.LogIgnored(r.log)
-	if err != nil {
-		err = fmt.Errorf("not reloaded: %w", err)
-	}
+	now.LogMistakes(r.log)
 	if changed := strings.Join(r.cmd.NeedsRestart(now), ", "); changed != "" {
 		r.log.Warn("the configuration has changed and needs a restart", "changed", changed,
 			"remedy", r.cmd.restartCommand())
-		err = errors.Join(err, errors.New("changed, needs a restart: "+changed))
+		return errors.New("changed, needs a restart: " + changed)
 	}
-	return err
+	return nil
 }
 
 // noteApplied records the agent's settings for awa-agent doctor. latest is the file of the start or the last reload.
-func (r reloading) noteApplied(latest *config.File) {
+func (r *reloading) noteApplied(latest *config.File) {
 	if err := r.cmd.Applied(r.Instance(), latest).Save(r.cmd.DataDir); err != nil {
 		r.log.Warn("can't record the settings, so doctor can't compare them", "error", err)
 	}
 }
 
 // findKeys restarts an agent without a key if a key file has appeared.
-func (r reloading) findKeys() error {
+func (r *reloading) findKeys() error {
 	path := r.cmd.KeyPath()
 	if path == "" {
 		r.log.Warn("no key file found", "looked_for", awa.ClusterKeyFile)

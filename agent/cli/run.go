@@ -35,6 +35,9 @@ type runCmd struct {
 
 // Run runs the agent until ctx ends. It restarts with exec, to keep the process id that systemd tracks.
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
+	if err := c.Fatal(); err != nil {
+		return usageError{err}
+	}
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
 	if conf.IsHere(c.File.Path) {
@@ -69,7 +72,7 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	})
 	defer lines.close()
 	log := slog.New(c.logHandler(lines, isJournal(std.err)))
-	c.File.LogIgnored(log)
+	c.LogMistakes(log)
 	if fix := doctor.OpenSecrets(c.File.Path, c.Daemon()); fix != "" {
 		log.Warn("all users can read the URLs of notify in the configuration", "file", c.File.Path, "remedy", fix)
 	}
@@ -78,7 +81,8 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 		return err
 	}
 	end.serving.Store(true)
-	agent := reloading{Daemon: d, cmd: c, log: log, restart: restart}
+	agent := &reloading{Daemon: d, cmd: c, latest: &c.Config, log: log, restart: restart}
+	agent.SetRefusal(c.Warning())
 	agent.noteApplied(c.File)
 	stopSupervisor := supervise(ctx, agent, log, hangups)
 	defer stopSupervisor()
@@ -154,7 +158,7 @@ func isTerminal(in io.Reader) bool {
 // logHandler returns the handler that writes the log to w. journal means that w leads to systemd's journal.
 func (c *runCmd) logHandler(w io.Writer, journal bool) slog.Handler {
 	var level slog.Level
-	level.UnmarshalText([]byte(c.LogLevel)) // kong has validated the level
+	level.UnmarshalText([]byte(c.LogLevel)) // package config has validated the level
 	switch {
 	case c.LogFormat == "json":
 		return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level})

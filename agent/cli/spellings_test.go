@@ -32,9 +32,9 @@ func TestConfig_spellings(t *testing.T) {
 		`"labels": ["a=b"]`:                         {labels: "a:b"},
 		`"label": "a=b", "labels": {"c": "d"}`:      {labels: "a:b c:d"},
 		`"label": "a=b", "labels": {"a": "b"}`:      {labels: "a:b"},
-		`"label": "a=b", "labels": {"a": "c"}`:      {labels: "a:c", ignored: "has a different value for a from labels"},
+		`"label": "a=b", "labels": {"a": "c"}`:      {labels: "a:c", ignored: "has two values for a"},
 		`"label": "frontend"`:                       {ignored: "is not a label with a value"},
-		`"label": ["a=b", "a=c"]`:                   {ignored: "has two values for a"},
+		`"label": ["a=b", "a=c"]`:                   {labels: "a:c", ignored: "has two values for a"},
 		`"label": {"a b": "c"}`:                     {ignored: "is wrong"},
 		`"label": 7`:                                {ignored: "must be an object of strings"},
 		`"notify_url": ""`:                          {},
@@ -45,7 +45,7 @@ func TestConfig_spellings(t *testing.T) {
 		`"notify_url": ` + a + `, "notify": ""`:     {targets: 1},
 		`"notify_url": "x://geheim", "notify":` + a: {targets: 1, ignored: "has a mistake: entry 1"},
 		`"notify_url": ` + a + `, "notify": {"after": "1m", "url": ` + a + `}`: {targets: 1,
-			ignored: "can't be combined with notify"},
+			ignored: "has the URL of an earlier entry"},
 	} {
 		writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 		cmd, err := config.Parse([]string{"run"})
@@ -54,7 +54,7 @@ func TestConfig_spellings(t *testing.T) {
 			t.Errorf("%s: labels %v, notify %v", keys, cmd.Label, cmd.Notify)
 		}
 		var log strings.Builder
-		cmd.File.LogIgnored(slog.New(slog.NewTextHandler(&log, nil)))
+		cmd.LogMistakes(slog.New(slog.NewTextHandler(&log, nil)))
 		if (log.Len() > 0) != (want.ignored != "") {
 			t.Errorf("%s: it logs %q", keys, log.String())
 		}
@@ -71,10 +71,10 @@ func TestDoctor_keys(t *testing.T) {
 	const url = `"ntfy://a.example/geheim"`
 	for keys, want := range map[string]string{
 		`"notify_url": ` + url:                           "All users can read the URLs of notify",
-		`"notify-url": ` + url:                           "Write notify_url,",
-		`"--notify-url": ` + url:                         "Write notify_url,",
+		`"notify-url": ` + url:                           "Write notify_url:",
+		`"--notify-url": ` + url:                         "Write notify_url:",
 		`"notfy": ` + url + `, "notify": ` + url:         "Move its value into notify,",
-		`"heartbeat": "https://a.example/geheim"`:        "Write heartbeat_url,",
+		`"heartbeat": "https://a.example/geheim"`:        "Write heartbeat_url:",
 		`"lables": {"a": "b"}, "labels": {"role": "db"}`: "Move its value into labels,",
 	} {
 		writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o644)

@@ -149,7 +149,7 @@ func absolute(path string) string {
 // digests returns a digest of each key's value in the file, or of its default.
 func (f *File) digests(salt string) map[string]string {
 	all := map[string]string{}
-	for key, flag := range byKey(allFlags()) {
+	for key, flag := range f.flags {
 		mac := hmac.New(sha256.New, []byte(salt))
 		fmt.Fprintf(mac, "%s=%s", key, f.canonical(flag))
 		all[key] = hex.EncodeToString(mac.Sum(nil))
@@ -158,22 +158,18 @@ func (f *File) digests(salt string) map[string]string {
 }
 
 // canonical returns a text for a flag's value that doesn't depend on how the file spells it. The text can be secret.
-// It overwrites the flag's target.
 func (f *File) canonical(flag *kong.Flag) string {
-	value := f.values[Key(flag)]
-	if value == nil && flag.HasDefault {
-		value = flag.Default
-	}
-	if value != nil {
-		flag.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), flag.Target) // the agent refuses a wrong value
-	}
 	text := fmt.Sprintf("%v", reflect.Indirect(flag.Target))
 	_, hidesSecrets := flag.Target.Addr().Interface().(encoding.TextUnmarshaler)
 	if !hidesSecrets || flag.Target.IsZero() {
 		return text
 	}
-	var decoded any
-	json.Unmarshal(f.combined[Key(flag)], &decoded) // decode has checked it
-	sorted, _ := json.Marshal(decoded)
-	return string(sorted)
+	var all []byte
+	for _, m := range f.members[Key(flag)] {
+		var decoded any
+		json.Unmarshal(m.Value, &decoded) // ReadFile has checked it
+		sorted, _ := json.Marshal(decoded)
+		all = append(all, sorted...)
+	}
+	return string(all)
 }

@@ -2,9 +2,11 @@
 // keys, each with its flag, variable, default and help, and whether a reload applies it.
 //
 // A flag overrides a variable, a variable overrides the file, and the file overrides the default. A list or a map is
-// replaced as a whole. The file is read and decoded once, into a File. awa-agent run embeds a Config, which kong fills
-// and which refuses the first mistake. Commands that must also work with a broken file call Load, which skips wrong
-// values and lists them.
+// replaced as a whole. The file is read and decoded once, into a File. awa-agent run embeds a Config, which kong
+// fills, and other commands call Load.
+//
+// A mistake in one entry costs that entry: a Config has the usable values, and lists each Mistake. Only an unreadable
+// file, a wrong command line or a mistake in a vital key keeps the agent from starting.
 //
 // Package conf finds the file and checks its syntax, because check_awa needs that too. daemon.Config validates ranges
 // and addresses, because tests start agents without a file.
@@ -23,16 +25,20 @@ import (
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 )
 
 // Config is the agent's settings, and the file that they were read with.
 type Config struct {
 	Settings
-	File *File `kong:"-"`
+	File     *File     `kong:"-"`
+	Mistakes []Mistake `kong:"-"`
+	// OpenScript is set if the file has on_event, and other users can change the file. See CheckWriters.
+	OpenScript *command.Fault `kong:"-"`
 
 	args   []string          // the command line, which a reload parses again
-	uid    *int              // the agent's user, if it isn't the user of this process
+	kept   []Mistake         // the mistakes whose entries a reload has kept in their last good form
 	rejoin bool              // --join was on the command line
 	texts  map[string]string // the value of every key, for comparisons
 	fixed  []string          // the keys that a flag or a variable sets
@@ -40,16 +46,11 @@ type Config struct {
 
 // Load returns the settings that awa-agent run would take from a file and the environment, without the wrong ones.
 // If named is "", it reads the file that the agent would read. If that fails, Load returns the error and a Config with
-// variables and defaults.
+// variables and defaults. Call CheckWriters before you run its checks.
 func Load(named string) (*Config, error) {
 	file, err := ReadFile(orVariable(named))
 	c := &Config{File: file}
-	for _, f := range flagsOf(newParser(c)) {
-		f.Reset() // to the variable or the default
-		if value := file.valueFor(f); value != nil {
-			f.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), f.Target)
-		}
-	}
+	c.fill(byKey(flagsOf(newParser(c))))
 	return c, err
 }
 
@@ -62,43 +63,97 @@ func Parse(args []string) (*Config, error) {
 	return c, nil
 }
 
-// BeforeResolve is called by kong. It uses the file for flags that are not on the command line or in the environment.
-func (c *Config) BeforeResolve(ctx *kong.Context) error {
-	if c.File == nil {
-		file, err := ReadFile(namedFile(ctx))
-		if err != nil {
-			return err
-		}
-		c.File = file
-	}
-	if err := c.File.resolve(ctx, ctx.Flags()); err != nil {
+// AfterApply is called by kong. It fills the flags that are not on the command line.
+func (c *Config) AfterApply(ctx *kong.Context) (err error) {
+	c.File, err = ReadFile(c.ConfigFile)
+	if err != nil {
 		return err
 	}
-	uid := os.Geteuid()
-	if c.uid != nil {
-		uid = *c.uid
-	}
-	return c.File.checkWriters(uid)
-}
-
-// namedFile returns the value of --config or its variable.
-func namedFile(ctx *kong.Context) string {
-	flags := ctx.Flags()
-	i := slices.IndexFunc(flags, func(f *kong.Flag) bool { return f.Name == "config" })
-	path, _ := ctx.FlagValue(flags[i]).(string)
-	return path
-}
-
-// AfterApply is called by kong. It records the arguments, the values, and whether --join was on the command line.
-func (c *Config) AfterApply(ctx *kong.Context) error {
 	flags := byKey(ctx.Flags())
 	c.rejoin = isOnCommandLine(ctx, flags["join"])
 	c.args = ctx.Args
-	c.texts = map[string]string{}
 	for key, f := range flags {
-		c.texts[key] = fmt.Sprint(reflect.Indirect(f.Target)) // fmt sorts map keys, so the text is stable
-		if isOnCommandLine(ctx, f) || hasVariable(f) {
+		if isOnCommandLine(ctx, f) {
 			c.fixed = append(c.fixed, key)
+		}
+	}
+	c.fill(flags)
+	c.CheckWriters(os.Geteuid())
+	return nil
+}
+
+// fill sets the flags of c that are not fixed yet, from the environment and the file.
+func (c *Config) fill(flags map[string]*kong.Flag) {
+	c.Mistakes = slices.Clone(c.File.mistakes)
+	c.texts = map[string]string{}
+	environment, variables := defaults()
+	for _, key := range slices.Sorted(maps.Keys(flags)) {
+		f := flags[key]
+		switch name := variableOf(f); {
+		case slices.Contains(c.fixed, key):
+		case name != "":
+			err := environment.set(variables[key], os.Getenv(name))
+			c.Mistakes = append(c.Mistakes, Mistake{Key: key, Name: name, Fatal: f.Tag.Has("vital")}.each(err)...)
+			c.fixed = append(c.fixed, key)
+			f.Target.Set(variables[key].Target)
+		default:
+			f.Target.Set(c.File.flags[key].Target)
+		}
+		c.texts[key] = fmt.Sprint(reflect.Indirect(f.Target)) // fmt sorts map keys, so the text is stable
+	}
+	c.Checks.Checks = slices.Clone(c.Checks.Checks) // a reload changes them, but not the File
+	c.Mistakes = append(c.Mistakes, Mistake{Key: "notify", Name: "--notify-url"}.each(c.Notify.wrong)...)
+	if len(c.Join) == 0 && c.WrongValue("join") != nil {
+		c.First = false // or a new server would start a second cluster
+	}
+}
+
+// CheckWriters drops the checks of the file if a user other than root and uid can change it. That user could run any
+// command with access to the cluster key. on_event stays, because it may be the only channel, takes no arguments, and
+// runs only if the script itself is protected.
+func (c *Config) CheckWriters(uid int) {
+	hasChecks := len(c.Checks.Checks) > 0 && !slices.Contains(c.fixed, "checks")
+	hasScript := c.OnEvent != "" && !slices.Contains(c.fixed, "on_event")
+	if !hasChecks && !hasScript {
+		return
+	}
+	err := command.CheckOwners(c.File.absolutePath(), uid)
+	if err == nil {
+		return
+	}
+	fault := &command.Fault{Cause: err.Error()}
+	errors.As(err, &fault) // replaces fault if err has a remedy
+	if !hasChecks {
+		c.OpenScript = fault
+		return
+	}
+	c.Checks.Checks = nil
+	c.Mistakes = append(c.Mistakes, Mistake{Key: "checks", Name: "checks", File: c.File.Path, Unsafe: *fault,
+		Cause: "is ignored, because " + fault.Cause})
+}
+
+// variableOf returns the name of the variable that sets a flag, or "" if none does.
+func variableOf(flag *kong.Flag) string {
+	for _, name := range flag.Envs {
+		if _, isSet := os.LookupEnv(name); isSet {
+			return name
+		}
+	}
+	return ""
+}
+
+// hideWrongVariables keeps kong from reading the wrong variables of run, for which it would refuse to start. fill
+// reports them.
+func hideWrongVariables(ctx *kong.Context) error {
+	for _, node := range ctx.Model.Children {
+		if node.Name != "run" {
+			continue
+		}
+		for _, f := range node.Flags {
+			isWrong := f.Reset() != nil || (f.Enum != "" && !f.EnumMap()[f.Target.String()])
+			if isWrong {
+				f.Tag.Envs = nil
+			}
 		}
 	}
 	return nil
@@ -106,34 +161,6 @@ func (c *Config) AfterApply(ctx *kong.Context) error {
 
 func isOnCommandLine(ctx *kong.Context, f *kong.Flag) bool {
 	return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag == f && !p.Resolved })
-}
-
-// Reload parses the command line again, with the current file. It fails if the file has a mistake that the agent
-// didn't start with, even in a key that a start would ignore. Otherwise a typo in notify_url would take a working URL
-// away.
-func (c *Config) Reload() (*Config, error) {
-	now, err := Parse(c.args)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range now.File.Ignored {
-		if !slices.Contains(c.File.Ignored, m) {
-			return nil, now.File.errorFor(m)
-		}
-	}
-	return now, nil
-}
-
-// NeedsRestart returns the keys that have another value in now, and that a reload doesn't apply. They are sorted.
-func (c *Config) NeedsRestart(now *Config) []string {
-	var changed []string
-	flags := byKey(allFlags())
-	for _, key := range slices.Sorted(maps.Keys(flags)) {
-		if !flags[key].Tag.Has("reload") && now.texts[key] != c.texts[key] {
-			changed = append(changed, key)
-		}
-	}
-	return changed
 }
 
 // SetName says how to give a server a host name. It is not a whole command, because only the reader knows the name.
@@ -149,7 +176,7 @@ func IsHostName(host string) bool {
 	return host != "" && host != "(none)" && !strings.EqualFold(first, "localhost")
 }
 
-// Check returns the first mistake in the settings, and in cfg, which Daemon has made of them.
+// Check returns why the agent can't start with cfg, which Daemon has made of the settings, or nil.
 func (c *Config) Check(cfg daemon.Config) error {
 	lacksName := c.MyName == "" && !IsHostName(cfg.Name)
 	lacksHost := c.MyHost == "" && !IsHostName(cfg.Host)
@@ -168,13 +195,8 @@ func (c *Config) Check(cfg daemon.Config) error {
 	return cfg.Validate()
 }
 
-// CheckAs returns the error with which awa-agent run would refuse the file as user uid, or nil. It doesn't look at the
-// key file.
-func (f *File) CheckAs(uid int) error {
-	c := &Config{File: f, uid: &uid}
-	if _, err := newParser(c).Parse([]string{"run"}); err != nil {
-		return err
-	}
+// CheckWithoutKey is like Check, but doesn't look at the key file.
+func (c *Config) CheckWithoutKey() error {
 	cfg := c.Daemon()
 	cfg.KeyFile = ""
 	cfg.KeySought = ""
@@ -190,6 +212,17 @@ func newParser(c *Config) *kong.Kong {
 		panic(err) // a mistake in the struct tags
 	}
 	return parser
+}
+
+// defaults returns a Config that has only the defaults, and its flags by key.
+func defaults() (*Config, map[string]*kong.Flag) {
+	c := &Config{}
+	flags := byKey(flagsOf(newParser(c)))
+	for _, f := range flags {
+		f.Tag.Envs = nil
+		f.Reset() // the defaults are valid
+	}
+	return c, flags
 }
 
 // flagsOf returns the flags of a parser from newParser.

@@ -26,7 +26,7 @@ func TestConfig_precedence(t *testing.T) {
 		"flag over file":     {file: `"watch": "6s"`, flags: "--watch=8s", want: "watch=8s"},
 		"flag over both":     {file: `"watch": "6s"`, variable: "AWA_WATCH=7s", flags: "--watch=8s", want: "watch=8s"},
 		"each key by itself": {file: `"watch": "6s", "my_name": "a"`, variable: "AWA_MY_NAME=b", want: "watch=6s name=b"},
-		"days":               {file: `"watch": "1d"`, want: "watch=24h0m0s"},
+		"days":               {file: `"ephemeral": "1d"`, want: "ephemeral=24h0m0s"},
 		"port as a number":   {file: `"my_port": 7`, want: "port=7"},
 		"true in the file":   {file: `"first": true`, want: "first=true"},
 		"false variable":     {file: `"first": true`, variable: "AWA_FIRST=false", want: "first=false"},
@@ -68,26 +68,14 @@ func wantSettings(t *testing.T, command string, c *Config, want string) {
 	t.Helper()
 	cfg := c.Daemon()
 	all := map[string]any{"watch": cfg.Watch, "name": cfg.Name, "port": cfg.Port, "first": cfg.First, "key": cfg.KeyFile,
-		"join": strings.Join(cfg.Join, ","), "rejoin": cfg.Rejoin, "labels": cfg.Labels, "targets": len(cfg.Notify)}
+		"join": strings.Join(cfg.Join, ","), "rejoin": cfg.Rejoin, "labels": cfg.Labels, "targets": len(cfg.Notify),
+		"ephemeral": cfg.Ephemeral}
 	for setting := range strings.FieldsSeq(want) {
 		name, value, _ := strings.Cut(setting, "=")
 		if got := strings.ReplaceAll(fmt.Sprint(all[name]), " ", ","); got != value {
 			t.Errorf("%s has %s=%s, want %s", command, name, got, value)
 		}
 	}
-}
-
-// A value of the wrong type stops the agent even if a flag overrides it. Doctor uses the default instead.
-func TestConfig_wrongValue(t *testing.T) {
-	t.Chdir(t.TempDir())
-	writeFile(t, awa.ConfigName, `{"watch": 6, "my_name": "a"}`)
-	_, err := Parse([]string{"run", "--watch=8s"})
-	if want := awa.ConfigName + ": watch must be a string, not 6"; fmt.Sprint(err) != want {
-		t.Errorf("the error is %v, want %s", err, want)
-	}
-	loaded, err := Load("")
-	testaid.NoError(t, err)
-	wantSettings(t, "doctor", loaded, "watch=5s name=a")
 }
 
 func TestReadConfig_files(t *testing.T) {
@@ -125,7 +113,8 @@ func TestReadConfig_files(t *testing.T) {
 func TestConfig_everyFlagIsAKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	samples := map[string]string{"notify-url": "ntfy://a.example/ops", "heartbeat-url": "https://a.example/beat",
-		"checks": `{"up": "true"}`, "label": "role=db", "web-nodes": "own", "log-format": "json", "log-level": "warn"}
+		"checks": `{"up": "true"}`, "label": "role=db", "web-nodes": "own", "log-format": "json", "log-level": "warn",
+		"ping-timeout": "7s"}
 	defaults := parseWith(t, "{}").texts
 	for _, f := range allFlags() {
 		if f.Name == "config" {
@@ -147,23 +136,9 @@ func TestConfig_everyFlagIsAKey(t *testing.T) {
 		if p := pendingAfter(t, parseWith(t, "{}"), config); fmt.Sprint(slices.Concat(p.Restart, p.Reload)) != "["+Key(f)+"]" {
 			t.Errorf("after a change to %s, %+v is pending", config, p)
 		}
-		if len(got.File.Unknown)+len(got.File.Ignored) > 0 {
-			t.Errorf("%s: %v and %v are ignored", config, got.File.Unknown, got.File.Ignored)
+		if len(got.File.Unknown)+len(got.Mistakes) > 0 {
+			t.Errorf("%s: %v and %v are ignored", config, got.File.Unknown, got.Mistakes)
 		}
-	}
-}
-
-// A typo must not take a working URL from a running agent.
-func TestConfig_reloadRefusesNewMistakes(t *testing.T) {
-	t.Chdir(t.TempDir())
-	started := parseWith(t, `{"label": "frontend", "notify_url": "ntfy://a.example/ops"}`)
-	writeFile(t, awa.ConfigName, `{"label": "frontend"}`)
-	_, err := started.Reload()
-	testaid.NoError(t, err)
-	writeFile(t, awa.ConfigName, `{"label": "frontend", "notify_url": "nfty://a.example/ops"}`)
-	_, err = started.Reload()
-	if err == nil || !strings.Contains(err.Error(), "notify_url has a mistake: entry") {
-		t.Errorf("the error is %v", err)
 	}
 }
 
@@ -176,6 +151,7 @@ func TestReload_changed(t *testing.T) {
 	for file, want := range map[string]string{
 		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`:                "",
 		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "labels, web",
+		`{"labels": 1, "join": "b,c"}`: "",
 		`{"watch": "1s", "join": "b"}`: "join, labels, watch",
 	} {
 		writeFile(t, awa.ConfigName, file)
@@ -184,10 +160,6 @@ func TestReload_changed(t *testing.T) {
 		if keys := strings.Join(first.NeedsRestart(now), ", "); keys != want {
 			t.Errorf("%s: %v, want %q", file, keys, want)
 		}
-	}
-	writeFile(t, awa.ConfigName, `{"watch": 1}`)
-	if _, err := first.Reload(); err == nil || !strings.Contains(err.Error(), "watch must be a string") {
-		t.Error(err)
 	}
 }
 

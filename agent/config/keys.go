@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"os"
 	"strings"
 	"time"
@@ -19,20 +20,22 @@ import (
 //
 // Besides kong's tags, a field can have these:
 //   - reload: a reload applies the key. Any other key needs a restart.
+//   - vital: a wrong value stops the agent. With any other mistake, it runs and warns.
+//   - entries: the value has entries that are valid or wrong each by itself, and a repeated key adds more.
 //   - key: the key, if it differs from the flag's name.
 //   - number: the file can have a number instead of a string.
 //   - accepts: the JSON types of a field that decodes itself, for errors and the manual.
 type Settings struct {
 	// KeyFile is nil if it is not set. "" means no key.
-	KeyFile *string `placeholder:"FILE" env:"AWA_KEY_FILE" help:"${help_key_file}"`
+	KeyFile *string `placeholder:"FILE" env:"AWA_KEY_FILE" vital:"" help:"${help_key_file}"`
 
 	ConfigFile  string        `name:"config" placeholder:"FILE" env:"AWA_CONFIG" help:"${help_config}"`
-	MyName      string        `placeholder:"NAME" env:"AWA_MY_NAME" help:"Name of this node. Default: the host name."`
-	MyHost      string        `placeholder:"HOST" env:"AWA_MY_HOST" help:"${help_my_host}"`
-	MyPort      string        `placeholder:"PORT" env:"AWA_MY_PORT" number:"" help:"${help_my_port}"`
+	MyName      string        `placeholder:"NAME" env:"AWA_MY_NAME" vital:"" help:"Name of this node. Default: the host name."`
+	MyHost      string        `placeholder:"HOST" env:"AWA_MY_HOST" vital:"" help:"${help_my_host}"`
+	MyPort      string        `placeholder:"PORT" env:"AWA_MY_PORT" vital:"" number:"" help:"${help_my_port}"`
 	Ephemeral   time.Duration `placeholder:"TIME" type:"span" env:"AWA_EPHEMERAL" help:"${help_ephemeral}"`
-	Listen      string        `placeholder:"ADDR[:PORT]" env:"AWA_LISTEN" help:"${help_listen}"`
-	DataDir     string        `placeholder:"DIR" default:"${data_dir}" env:"AWA_DATA_DIR" help:"${help_data_dir}"`
+	Listen      string        `placeholder:"ADDR[:PORT]" env:"AWA_LISTEN" vital:"" help:"${help_listen}"`
+	DataDir     string        `placeholder:"DIR" default:"${data_dir}" env:"AWA_DATA_DIR" vital:"" help:"${help_data_dir}"`
 	First       bool          `env:"AWA_FIRST" help:"${help_first}"`
 	ClusterName string        `placeholder:"NAME" env:"AWA_CLUSTER_NAME" help:"${help_cluster_name}"`
 	Join        []string      `placeholder:"HOST[:PORT]" env:"AWA_JOIN" help:"${help_join}"`
@@ -49,13 +52,26 @@ type Settings struct {
 
 	OnEventRepeat time.Duration `placeholder:"TIME" type:"span" env:"AWA_ON_EVENT_REPEAT" reload:"" help:"${help_on_event_repeat}"`
 
-	Notify notify.Config `name:"notify-url" placeholder:"URL" env:"AWA_NOTIFY" key:"notify" reload:"" accepts:"a URL, or an array of URLs and objects" help:"${help_notify}"`
+	Notify channels `name:"notify-url" placeholder:"URL" env:"AWA_NOTIFY" key:"notify" entries:"" reload:"" accepts:"a URL, or an array of URLs and objects" help:"${help_notify}"`
 
 	HeartbeatURL delivery.URL `placeholder:"URL" env:"AWA_HEARTBEAT_URL" reload:"" help:"${help_heartbeat_url}"`
 
-	Checks checks.Config `placeholder:"JSON" reload:"" accepts:"an object" help:"${help_checks}"`
+	Checks checks.Config `placeholder:"JSON" entries:"" reload:"" accepts:"an object" help:"${help_checks}"`
 
-	Label map[string]string `placeholder:"K=V" mapsep:"none" key:"labels" help:"${help_label}"`
+	Label map[string]string `placeholder:"K=V" mapsep:"none" key:"labels" entries:"" help:"${help_label}"`
+}
+
+// channels is the value of notify. A wrong entry is not a usage error even on the command line, because an upgrade can
+// make it wrong, for example when a service is retired.
+type channels struct {
+	notify.Config
+	wrong error // of the command line
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (c *channels) UnmarshalText(text []byte) error {
+	c.wrong = errors.Join(c.wrong, c.Config.UnmarshalText(text))
+	return nil
 }
 
 // vars returns the ${…} variables in the tags of Settings: defaults and help texts.

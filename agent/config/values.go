@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-json"
+
+	"are-we-alive/agent/checks"
 )
 
 // Key returns a flag's main key in the configuration file, or "" if the file can't set it. See also spellings.
@@ -54,23 +57,70 @@ func KeyType(f *kong.Flag) string {
 	return "a string"
 }
 
-// flagValue converts a JSON value to the flag's command-line form.
-func flagValue(f *kong.Flag, value json.RawMessage) (any, error) {
+// setJSON is like set, for a value of the file.
+func (c *Config) setJSON(f *kong.Flag, value json.RawMessage) error {
+	if f.Target.Kind() == reflect.Map {
+		return c.addLabels(value)
+	}
+	text, err := flagText(f, value)
+	if err != nil {
+		return err
+	}
+	return c.set(f, text)
+}
+
+// set parses a flag of c from its command-line form. It leaves out wrong entries, and ignores a wrong value. The
+// other settings of c must be valid. The error continues a sentence whose subject is the key.
+func (c *Config) set(f *kong.Flag, text string) error {
+	switch entries := f.Target.Addr().Interface().(type) {
+	case *channels:
+		return entries.Config.UnmarshalText([]byte(text))
+	case *checks.Config:
+		return entries.UnmarshalText([]byte(text))
+	}
+	before := c.Settings
+	f.Target.SetZero()
+	err := c.decode(f, text)
+	if err != nil {
+		c.Settings = before
+	}
+	return err
+}
+
+// decode sets a flag that has a single value, and checks it.
+func (c *Config) decode(f *kong.Flag, text string) error {
+	if secret, ok := f.Target.Addr().Interface().(encoding.TextUnmarshaler); ok {
+		if err := secret.UnmarshalText([]byte(text)); err != nil {
+			return err
+		}
+	} else if err := f.Parse(kong.Scan().PushTyped(text, kong.FlagValueToken), f.Target); err != nil {
+		return fmt.Errorf("is wrong: %w", cmp.Or(errors.Unwrap(err), err)) // without the name of the flag
+	}
+	switch {
+	case f.Enum != "" && !f.EnumMap()[text]:
+		return fmt.Errorf("must be one of %s", strings.Join(f.EnumSlice(), ", "))
+	case f.Tag.Type == "span" && f.HasDefault && f.Target.IsZero():
+		return errors.New("must not be 0: leave it out for the default")
+	}
+	if _, err := c.Daemon().WrongOption(); err != nil {
+		return fmt.Errorf("is wrong: %w", err)
+	}
+	return nil
+}
+
+// flagText converts a JSON value to the flag's command-line form.
+func flagText(f *kong.Flag, value json.RawMessage) (string, error) {
 	var v any
 	if err := json.Unmarshal(value, &v); err != nil {
 		return "", errors.New("can't be read")
 	}
-	if secret, ok := reflect.New(f.Target.Type()).Interface().(encoding.TextUnmarshaler); ok { // notify, checks
-		text, isText := v.(string)
-		if !isText {
-			text = string(value)
+	if f.Tag.Has("entries") {
+		if text, isText := v.(string); isText {
+			return text, nil
 		}
-		return text, secret.UnmarshalText([]byte(text)) // its errors never quote the value, which may be secret
+		return string(value), nil
 	}
 	kind := f.Target.Kind()
-	if kind == reflect.Map {
-		return labelsValue(value)
-	}
 	notText := func(e any) bool { return reflect.ValueOf(e).Kind() != reflect.String }
 	switch v := v.(type) {
 	case bool:
@@ -91,22 +141,24 @@ func flagValue(f *kong.Flag, value json.RawMessage) (any, error) {
 			return strings.Join(parts, ","), nil
 		}
 	}
-	return "", fmt.Errorf("must be %s, not %s", KeyType(f), value)
+	return "", fmt.Errorf("must be %s, not %s", KeyType(f), shown(value))
 }
 
-// labelsValue converts labels to the form in which kong takes a map.
-func labelsValue(value json.RawMessage) (any, error) {
-	labels, err := readLabels(value)
-	all := map[string]any{}
-	for key, text := range labels {
-		all[key] = text
+// shown returns a value for an error. It omits the contents of arrays and objects, which are often commands or URLs.
+func shown(value json.RawMessage) string {
+	switch value[0] {
+	case '[':
+		return "[...]"
+	case '{':
+		return "{...}"
 	}
-	return all, err
+	return string(value)
 }
 
 // Options returns what a kong parser needs for the tags of Settings: their variables, and the type span.
 func Options() []kong.Option {
-	return []kong.Option{vars(), kong.NamedMapper("span", kong.MapperFunc(readSpan))}
+	return []kong.Option{vars(), kong.NamedMapper("span", kong.MapperFunc(readSpan)),
+		kong.WithBeforeReset(hideWrongVariables)}
 }
 
 // readSpan reads a flag of type span: a duration, or whole days such as 7d.

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -106,42 +107,15 @@ func (c Config) Validate() error {
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return bad("my_host: %v", err)
 	}
-	if c.ClusterName != "" {
-		if err := awa.CheckClusterName(c.ClusterName); err != nil {
-			return bad("cluster_name: %v", err)
-		}
-	}
-	if err := awa.CheckLabels(c.Labels); err != nil {
-		return bad("labels: %v", err)
-	}
-	if c.Ephemeral != "" {
-		if err := awa.CheckEphemeral(c.Ephemeral); err != nil {
-			return bad("%v", err)
-		}
+	if key, err := c.WrongOption(); err != nil {
+		return bad("%s: %v", key, err)
 	}
 	if c.DataDir == "" {
 		return bad("data_dir is empty: name the directory for the node list")
 	}
-	for _, addr := range c.Join {
-		if _, _, err := awa.ParseAddr(addr, awa.DefaultPort); err != nil {
-			return bad("join: %v", err)
-		}
-	}
 	if diagnosis.IsLoopbackHost(c.Host) && c.JoinsOthers() {
 		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
 			c.Host, strings.Join(c.Join, ", "))
-	}
-	if !isZeroOrBetween(c.Watch, 100*time.Millisecond, time.Hour) {
-		return bad("watch: use 100ms to 1h, not %s", c.Watch)
-	}
-	if !isZeroOrBetween(c.PingTimeout, 10*time.Millisecond, 10*time.Second) {
-		return bad("ping_timeout: use 10ms to 10s, not %s", c.PingTimeout)
-	}
-	if !isZeroOrBetween(c.TCPInterval, 100*time.Millisecond, time.Hour) {
-		return bad("tcp_interval: use 100ms to 1h, not %s", c.TCPInterval)
-	}
-	if err := c.validateReloadable(); err != nil {
-		return err
 	}
 	if err := c.requireOldKey(); err != nil {
 		return err
@@ -149,21 +123,42 @@ func (c Config) Validate() error {
 	if _, err := c.listenAddr(); err != nil {
 		return bad("listen: %v", err)
 	}
-	if _, err := c.webAddr(); err != nil {
-		return bad("web: %v", err)
-	}
 	return nil
 }
 
-// validateReloadable is the part of Validate that a reload needs too.
-func (c Config) validateReloadable() error {
-	if !isZeroOrBetween(c.OnEventRepeat, 10*time.Second, 24*time.Hour) {
-		return awa.Faultf(awa.ErrBadInput, "on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
+// WrongOption returns the first invalid setting that an agent can run without. Zero values are valid.
+func (c Config) WrongOption() (key string, err error) {
+	if err := awa.CheckClusterName(c.ClusterName); c.ClusterName != "" && err != nil {
+		return "cluster_name", err
+	}
+	if err := awa.CheckLabels(c.Labels); err != nil {
+		return "labels", err
+	}
+	if err := awa.CheckEphemeral(c.Ephemeral); c.Ephemeral != "" && err != nil {
+		return "ephemeral", err
+	}
+	for _, addr := range c.Join {
+		if _, _, err := awa.ParseAddr(addr, awa.DefaultPort); err != nil {
+			return "join", err
+		}
+	}
+	if _, err := c.webAddr(); err != nil {
+		return "web", err
 	}
 	if err := c.Heartbeat.CheckHTTP(); err != nil {
-		return awa.Faultf(awa.ErrBadInput, "heartbeat_url %v", err)
+		return "heartbeat_url", fmt.Errorf("it %w", err)
 	}
-	return nil
+	switch {
+	case !isZeroOrBetween(c.Watch, 100*time.Millisecond, time.Hour):
+		return "watch", fmt.Errorf("use 100ms to 1h, not %s", c.Watch)
+	case !isZeroOrBetween(c.PingTimeout, 10*time.Millisecond, 10*time.Second):
+		return "ping_timeout", fmt.Errorf("use 10ms to 10s, not %s", c.PingTimeout)
+	case !isZeroOrBetween(c.TCPInterval, 100*time.Millisecond, time.Hour):
+		return "tcp_interval", fmt.Errorf("use 100ms to 1h, not %s", c.TCPInterval)
+	case !isZeroOrBetween(c.OnEventRepeat, 10*time.Second, 24*time.Hour):
+		return "on_event_repeat", fmt.Errorf("use 10s to 24h, not %s", c.OnEventRepeat)
+	}
+	return "", nil
 }
 
 // isZeroOrBetween reports whether d is unset, or within the limits, which are inclusive.
@@ -171,17 +166,8 @@ func isZeroOrBetween(d, least, most time.Duration) bool {
 	return d == 0 || (least <= d && d <= most)
 }
 
-// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If
-// one of them is invalid, it changes nothing and returns an awa.ErrBadInput.
-func (d *Daemon) Reconfigure(cfg Config) error {
-	if err := cfg.validateReloadable(); err != nil {
-		return err
-	}
-	d.configure(cfg)
-	return nil
-}
-
-func (d *Daemon) configure(cfg Config) {
+// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields.
+func (d *Daemon) Reconfigure(cfg Config) {
 	d.checks.Set(cfg.Checks)
 	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
 }

@@ -81,7 +81,8 @@ type Daemon struct {
 	waiting     chan struct{}          // closed after the first failed attempt to join
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
-	refusal atomic.Pointer[string] // see SetRefusal
+	refusal  atomic.Pointer[string] // see SetRefusal
+	lacksWeb atomic.Bool            // the agent can't listen on the address of the web port
 
 	endProbes context.CancelFunc
 	close     func() error
@@ -125,9 +126,7 @@ func Open(cfg Config) (*Daemon, error) {
 	if err := d.listen(); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
-	if err := d.openWeb(); err != nil {
-		return nil, errors.Join(err, d.ln.Close(), st.Close())
-	}
+	d.openWeb()
 	if d.cfg.Port == 0 {
 		d.cfg.Port = awa.Port(d.ln.Addr().(*net.TCPAddr).Port)
 	}
@@ -222,7 +221,7 @@ func (d *Daemon) wire() {
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
 		Log: d.log,
 	})
-	d.configure(d.cfg)
+	d.Reconfigure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {
 		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})

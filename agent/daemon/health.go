@@ -101,9 +101,7 @@ func (d *Daemon) clusterSummary() string {
 		text += ", leader " + n.Name
 	}
 	for _, c := range d.diagnosisInput(result).Own() {
-		if c.Code != awa.NotReloaded { // the supervisor adds the whole error
-			text += "; " + string(c.Code) + ": " + c.Text
-		}
+		text += "; " + string(c.Code) + ": " + c.Text
 	}
 	return text
 }

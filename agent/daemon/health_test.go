@@ -83,8 +83,10 @@ func TestDaemon_Check(t *testing.T) {
 		if err := h.check(awatest.Patience); err != nil {
 			t.Errorf("an agent that works: %v", err)
 		}
-		h.SetRefusal("a mistake") // which the summary leaves to the supervisor
 		h.awaitSummary("1 of 1 node online, leader n1")
+		h.SetRefusal("a mistake")
+		h.awaitSummary("1 of 1 node online, leader n1; NOT_RELOADED: n1 can't use a setting: a mistake: on n1, run " +
+			"awa-agent doctor to see how to fix it")
 		testaid.NoError(t, h.stop())
 		if h.check(awatest.Patience) == nil {
 			t.Error("an agent that has ended passes for one that works")

@@ -1,22 +1,29 @@
 package daemon
 
-import "are-we-alive/pkg/awa"
+import (
+	"strings"
 
-// SetRefusal records why the last reload was refused, or "" if it wasn't. The agent reports the text with
+	"are-we-alive/pkg/awa"
+)
+
+// SetRefusal records which settings the agent can't use, or "" for none. The agent reports the text with
 // awa.NotReloaded, also on the status page, so it must have no secrets.
 func (d *Daemon) SetRefusal(text string) {
-	text = awa.CleanText(text)
 	d.refusal.Store(&text)
 }
 
 func (d *Daemon) lastRefusal() string {
-	if text := d.refusal.Load(); text != nil {
-		return *text
+	var all []string
+	if text := d.refusal.Load(); text != nil && *text != "" {
+		all = append(all, *text)
 	}
-	return ""
+	if d.lacksWeb.Load() {
+		all = append(all, "the agent can't listen on the address in web, and needs a restart if you change it")
+	}
+	return awa.CleanText(strings.Join(all, "; "))
 }
 
-// notReloaded returns the awa.NotReloaded condition if the last reload was refused, and otherwise zero.
+// notReloaded returns the awa.NotReloaded condition if a setting has a mistake, and otherwise zero.
 func (d *Daemon) notReloaded() awa.Condition {
 	refusal := d.lastRefusal()
 	if refusal == "" {

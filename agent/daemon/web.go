@@ -36,29 +36,31 @@ func (c Config) webAddr() (string, error) {
 	return net.JoinHostPort(name, port), nil
 }
 
-// openWeb opens the web port, if it is configured.
-func (d *Daemon) openWeb() error {
-	addr, err := d.cfg.webAddr()
-	if err != nil {
-		return err
-	}
+// openWeb opens the web port, if it is configured. If that fails, the agent runs without it and keeps trying.
+func (d *Daemon) openWeb() {
+	addr, _ := d.cfg.webAddr() // Validate has checked it
 	if addr == "" {
-		return nil
+		return
 	}
 	ln, err := net.Listen("tcp", addr)
-	if host.IsTaken(err) { // keep watching the cluster until the port is free
-		d.log.Warn("the --web port is taken, trying again", "error", listenError("the --web port", addr, "--web", "--web", err))
-		ln, err = host.ListenLate(addr, func() { d.log.Info("the --web port is open now", "addr", addr) })
-	}
 	if err != nil {
-		return listenError("the --web port", addr, "--web", "--web", err)
+		why := listenError("the --web port", addr, "--web", "--web", err)
+		if host.IsTaken(err) {
+			d.log.Warn("the --web port is taken, trying again", "error", why)
+		} else {
+			d.log.Warn("can't open the --web port, trying again", "error", why)
+			d.lacksWeb.Store(true)
+		}
+		ln = host.ListenLate(addr, func() {
+			d.lacksWeb.Store(false)
+			d.log.Info("the --web port is open now", "addr", addr)
+		})
 	}
 	if at := ln.Addr().(*net.TCPAddr); !at.IP.IsLoopback() {
 		d.log.Warn("anyone who reaches the --web port can read the cluster's status", "addr", at.String(),
 			"remedy", "to keep it to this server, use --web 127.0.0.1")
 	}
 	d.web = ln
-	return nil
 }
 
 // pagePort returns the web port to advertise in awa.Self, or 0 if other servers can't reach it.

@@ -38,11 +38,11 @@ func Join(first, second net.Listener) net.Listener {
 // retryEvery is how often ListenLate tries.
 const retryEvery = time.Second
 
-// ListenLate returns a listener that opens addr as soon as the port is free. It calls onOpen once the port is open.
-func ListenLate(addr string, onOpen func()) (net.Listener, error) {
+// ListenLate returns a listener that opens addr as soon as it can. It calls onOpen once the port is open.
+func ListenLate(addr string, onOpen func()) net.Listener {
 	at, err := net.ResolveTCPAddr("tcp", addr)
 	if err != nil {
-		return nil, err
+		at = &net.TCPAddr{} // the name may resolve later
 	}
 	l := newListener(at)
 	l.running.Go(func() {
@@ -59,7 +59,7 @@ func ListenLate(addr string, onOpen func()) (net.Listener, error) {
 			}
 		}
 	})
-	return l, nil
+	return l
 }
 
 // acceptFrom forwards the connections from ln, and closes ln when l is closed.

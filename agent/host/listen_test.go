@@ -54,8 +54,8 @@ func TestListeners(t *testing.T) {
 	}
 	first, also := open(), open()
 	opened := make(chan struct{})
-	late, err := ListenLate(also.Addr().String(), func() { close(opened) })
-	testaid.NoError(t, errors.Join(err, also.Close()))
+	late := ListenLate(also.Addr().String(), func() { close(opened) })
+	testaid.NoError(t, also.Close())
 	both := Join(first, late)
 	<-opened
 	if both.Addr() != first.Addr() {

@@ -2,16 +2,19 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // Target is one entry of the notify setting: a URL and its options.
@@ -41,10 +44,9 @@ const (
 // String implements fmt.Stringer, without secrets.
 func (c Config) String() string { return fmt.Sprint(c.Targets) }
 
-// UnmarshalText parses a bare URL or JSON: a URL string, an object, or an array of these. Errors are one sentence
-// about the setting and contain no secrets.
+// UnmarshalText adds the valid entries of a bare URL or of JSON: a URL string, an object, or an array of these. It
+// joins a *conf.EntryError for each wrong entry. Each error is one sentence about the setting, without secrets.
 func (c *Config) UnmarshalText(text []byte) error {
-	c.Targets = nil
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return nil
@@ -58,24 +60,69 @@ func (c *Config) UnmarshalText(text []byte) error {
 	} else if err := json.Unmarshal(text, &entries); err != nil {
 		return errors.New("must be a URL, or an array of URLs and objects")
 	}
+	var wrong []error
 	if len(entries) > maxTargets {
-		return fmt.Errorf("has %d entries: at most %d are allowed", len(entries), maxTargets)
+		wrong = append(wrong, fmt.Errorf("has %d entries: at most %d are allowed", len(entries), maxTargets))
+		entries = entries[:maxTargets]
 	}
 	for i, entry := range entries {
-		if err := c.addEntry(entry); err != nil {
-			return fmt.Errorf("has a mistake: entry %d %w", i+1, err)
+		if key, err := c.addEntry(entry); err != nil {
+			place := fmt.Sprintf("entry %d", i+1)
+			err = fmt.Errorf("has a mistake: %s %w", place, err)
+			wrong = append(wrong, &conf.EntryError{Entry: place, Key: key, Err: err})
 		}
 	}
-	return nil
+	return errors.Join(wrong...)
 }
 
-// addEntry adds a target for each recipient of an entry.
-func (c *Config) addEntry(entry json.RawMessage) error {
-	t, err := readTarget(entry)
+// addEntry adds the valid URLs of an entry. If a key appears twice, the later value counts. key is a misspelled or
+// repeated key of a wrong entry, or "".
+func (c *Config) addEntry(entry json.RawMessage) (key string, err error) {
+	members := conf.Members(entry)
+	t, urls, err := readTarget(entry)
 	if err != nil {
+		known := []string{"url", "label", "except_label", "severity", "after", "repeat", "resolved"}
+		return conf.Misspelled(members, known), err
+	}
+	for _, url := range splitURLs(urls) {
+		err = cmp.Or(err, c.addURL(t, url))
+	}
+	if key := conf.Repeated(members); key != "" && err == nil {
+		return key, fmt.Errorf("has %s twice: keep one, or write two entries", key)
+	}
+	return "", err
+}
+
+var (
+	// nextURL matches a separator and the scheme after it.
+	nextURL = regexp.MustCompile(`[,;\s]+([a-zA-Z][a-zA-Z0-9+]*)://`)
+	// endsInLink matches a URL that ends with the scheme of a link in its query: a web page, or any action of ntfy.
+	endsInLink = regexp.MustCompile(`(?is)(\?.*[,;\s]https?|[?&]actions=[^&]*)://$`)
+)
+
+// splitURLs splits a list of URLs. Read as one URL, it would send the secrets of the others to the first service.
+func splitURLs(text string) (urls []string) {
+	text = strings.TrimSpace(text)
+	start := 0
+	for _, at := range nextURL.FindAllStringSubmatchIndex(text, -1) {
+		if !endsInLink.MatchString(text[start:at[1]]) {
+			urls = append(urls, text[start:at[0]])
+			start = at[2]
+		}
+	}
+	return append(urls, text[start:])
+}
+
+// addURL adds a target with the options of t for each recipient of a URL.
+func (c *Config) addURL(t Target, text string) error {
+	url, err := delivery.ParseURL(text)
+	if err != nil {
+		return fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
+	}
+	if err := url.Check(); err != nil {
 		return err
 	}
-	for _, recipient := range t.URL.Each() {
+	for _, recipient := range url.Each() {
 		t.URL = recipient
 		if err := c.add(t); err != nil {
 			return err
@@ -92,45 +139,36 @@ func (c *Config) add(t Target) error {
 		return nil
 	}
 	earlier := &c.Targets[i]
-	switch {
-	case slices.ContainsFunc(earlier.Routes, t.Routes[0].equal):
-		return errors.New("appears twice")
-	case earlier.After != t.After, earlier.Repeat != t.Repeat, earlier.Resolved != t.Resolved:
+	if earlier.After != t.After || earlier.Repeat != t.Repeat || earlier.Resolved != t.Resolved {
 		return errors.New("has the URL of an earlier entry: give both the same after, repeat and resolved")
 	}
-	earlier.Routes = slices.Concat(earlier.Routes, t.Routes)
+	if !slices.ContainsFunc(earlier.Routes, t.Routes[0].equal) {
+		earlier.Routes = slices.Concat(earlier.Routes, t.Routes)
+	}
 	return nil
 }
 
-// readTarget reads one entry.
-func readTarget(entry json.RawMessage) (Target, error) {
-	var text string
+// readTarget returns the options of one entry, and the text of its url.
+func readTarget(entry json.RawMessage) (t Target, url string, err error) {
 	fields := map[string]json.RawMessage{}
-	if err := json.Unmarshal(entry, &text); err == nil {
+	if err := json.Unmarshal(entry, &url); err == nil {
 		fields["url"] = entry
 	} else if err := json.Unmarshal(entry, &fields); err != nil {
-		return Target{}, errors.New(`must be a URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
+		return t, "", errors.New(`must be a URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
 	}
-	if err := json.Unmarshal(fields["url"], &text); err != nil || text == "" {
-		return Target{}, errors.New("has no url")
+	if err := json.Unmarshal(fields["url"], &url); err != nil || url == "" {
+		return t, "", errors.New("has no url")
 	}
-	url, err := delivery.ParseURL(text)
-	if err != nil {
-		return Target{}, fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
-	}
-	if err := url.Check(); err != nil {
-		return Target{}, err
-	}
-	t := Target{URL: url, Resolved: true, Routes: Routes{{}}}
+	t = Target{Resolved: true, Routes: Routes{{}}}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		if err := t.readOption(key, fields[key]); err != nil {
-			return Target{}, err
+			return t, "", err
 		}
 	}
 	if route := t.Routes[0]; !route.Covers(awa.Node{Labels: route.Labels}) {
-		return Target{}, errors.New("covers no node, because except_label leaves out all that label selects")
+		return t, "", errors.New("covers no node, because except_label leaves out all that label selects")
 	}
-	return t, nil
+	return t, url, nil
 }
 
 // readOption reads one key of an entry.

@@ -110,7 +110,7 @@ func (n *notifier) recordTrouble(t *trouble, err error, began time.Time) {
 	}
 	text := err.Error()
 	if fault, ok := errors.AsType[*command.Fault](err); ok && fault.On != "" {
-		text = fault.Cause // a plugin's output would mangle the command, which doctor and the log have
+		text = fault.Brief()
 	}
 	if t.text != text {
 		n.agent.Log.Warn("can't send notifications", "error", err)

@@ -48,7 +48,6 @@ func TestConfig(t *testing.T) {
 		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has an invalid repeat: use a time up to`,
 		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has an invalid resolved: use true or",
 		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
-		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has a mistake: entry 2 appears twice",
 		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",
 		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has an invalid label: "prod" is not a label with a value`,
 		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has an invalid label: write "env=prod"`,

@@ -253,7 +253,7 @@ groups:
           severity: warning
           code: NOT_RELOADED
         annotations:
-          summary: '{{ $labels.node }} refused a reload.'
+          summary: "{{ $labels.node }} can't use a setting."
           description: 'Its configuration or key file has a mistake: run awa-agent doctor there.'
 
       - alert: AwaOldList

@@ -46,7 +46,7 @@ const (
 	SetAside HealthCode = "SET_ASIDE"
 	// NotNotified: an agent can't send notifications.
 	NotNotified HealthCode = "NOT_NOTIFIED"
-	// NotReloaded: an agent refused its last reload, because its configuration or key file has a mistake.
+	// NotReloaded: an agent's configuration or key file had a mistake at its start or its last reload.
 	NotReloaded HealthCode = "NOT_RELOADED"
 	// OtherName: an agent is listed under its server's previous name.
 	OtherName HealthCode = "OTHER_NAME"
@@ -194,7 +194,7 @@ func NotReloadedCondition(agent, refusal string) Condition {
 	if refusal == "" {
 		return usual
 	}
-	c := NewCondition(NotReloaded, agent, CleanText(agent+" refused a reload: "+refusal), usual.Do)
+	c := NewCondition(NotReloaded, agent, CleanText(agent+" can't use a setting: "+refusal), usual.Do)
 	c.Detail = CleanText(refusal) // it follows a headline that has the rest
 	return c
 }

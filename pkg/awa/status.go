@@ -91,7 +91,7 @@ type Self struct {
 	// SavedAt is when the agent wrote its newest file of saved changes (SetAside), in Unix seconds by its clock. It is
 	// 0 if there is no file. Released versions omit it.
 	SavedAt int64 `json:"saved_at,omitempty"`
-	// Refusal is set with NotReloaded. It names the file and its mistake, and has nothing of the file's content.
+	// Refusal is set with NotReloaded. It names the file and its mistake, and quotes no value.
 	Refusal string `json:"refusal,omitempty"`
 	// Notifies is set if the agent has an on_event program or notify URLs, and all of them currently work.
 	Notifies bool `json:"notifies,omitempty"`

@@ -162,20 +162,26 @@ const agentExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "254
 // the path "" if none does. It ignores the working directory if this user can't enter it, or another user could have
 // planted the file there.
 func ReadAgent(named string) (path string, fields map[string]json.RawMessage, err error) {
+	path, _, fields, err = ReadAgentText(named)
+	return path, fields, err
+}
+
+// ReadAgentText is like ReadAgent, and also returns the text of the file, for Members.
+func ReadAgentText(named string) (path string, text []byte, fields map[string]json.RawMessage, err error) {
 	if named != "" {
-		fields, err = Read(named, agentExample)
-		return named, fields, err
+		text, fields, err = read(named, agentExample)
+		return named, text, fields, err
 	}
 	for _, path := range []string{awa.ConfigName, awa.ConfigFile} {
 		isUnusable := isPlanted(path) || closedDir(path) != ""
 		if path == awa.ConfigName && isUnusable {
 			continue
 		}
-		if fields, err := Read(path, agentExample); !errors.Is(err, fs.ErrNotExist) {
-			return path, fields, err
+		if text, fields, err := read(path, agentExample); !errors.Is(err, fs.ErrNotExist) {
+			return path, text, fields, err
 		}
 	}
-	return "", nil, nil
+	return "", nil, nil, nil
 }
 
 // isPlanted reports whether path is in a world-writable directory and is owned by neither root nor this user.

@@ -21,14 +21,25 @@ const MaxSize = 1 << 20
 // Read returns the members of the JSON object in a file. Syntax errors show example as a valid file. The error is a
 // *SyntaxError or wraps an error from awa.ReadFile.
 func Read(path, example string) (map[string]json.RawMessage, error) {
+	_, fields, err := read(path, example)
+	return fields, err
+}
+
+// read is like Read, and also returns the text of a valid file.
+func read(path, example string) ([]byte, map[string]json.RawMessage, error) {
 	b, err := awa.ReadFile(path, MaxSize, nil)
 	if errors.Is(err, fs.ErrPermission) {
 		err = fmt.Errorf("%w: let all users read it (chmod 644)", err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the configuration can't be read: %w", err)
+		return nil, nil, fmt.Errorf("the configuration can't be read: %w", err)
 	}
-	return parse(path, bytes.TrimPrefix(b, []byte("\ufeff")), example)
+	b = bytes.TrimPrefix(b, []byte("\ufeff"))
+	fields, err := parse(path, b, example)
+	if err != nil {
+		return nil, nil, err
+	}
+	return b, fields, nil
 }
 
 // SyntaxError says where a file is not a JSON object, and why.

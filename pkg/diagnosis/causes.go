@@ -256,7 +256,7 @@ var wordings = map[Cause]wording{
 	Cause(awa.Unlisted): code("{Nodes} [is|are] {still}not on the node list",
 		"{Nodes} [is|are] no longer missing from the node list"),
 	Cause(awa.NotNotified): code("{Nodes} {still}can't send notifications", "{Nodes} can send notifications again"),
-	Cause(awa.NotReloaded): code("{Nodes} refused a reload", "The settings of {nodes} were corrected"),
+	Cause(awa.NotReloaded): code("{Nodes} can't use a setting", "The settings of {nodes} were corrected"),
 	Cause(awa.OldList):     code("Node list of {nodes} is {still}old", "Node list of {nodes} is up to date again"),
 	Cause(awa.SetAside): {title: title{"Changes of {nodes} were saved to a file",
 		"The saved changes of {nodes} have been handled", ""}, why: "{detail}", isPast: true},

@@ -207,11 +207,12 @@ func checkKeyOwner(t *testing.T, m *machine) {
 
 	m.sh("chmod 644 " + key)
 	m.must("systemctl", "reload", "awa-agent")
-	m.awaitStatus("1 of 1 node online, leader web1; not reloaded: key file " + key +
-		": other users can read it (mode 0644): run chmod 600 on it, and replace the key if anyone read it")
+	m.awaitStatus("1 of 1 node online, leader web1; NOT_RELOADED: web1 can't use a setting: key file " + key +
+		": other users can read it (mode 0644): run chmod 600 on it, and replace the key if anyone read it" +
+		": on web1, run awa-agent doctor to see how to fix it")
 	m.sh("chmod 600 " + key)
 	// It keeps working with the previous key.
-	wantText(t, "check_awa", m.run("check_awa").out, "AWA WARNING - web1 refused a reload", "1 node online")
+	wantText(t, "check_awa", m.run("check_awa").out, "AWA WARNING - web1 cannot use a setting", "1 node online")
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1")
 	m.awaitOK(1)
@@ -327,6 +328,17 @@ func checkUpgrade(t *testing.T, m *machine) {
 	if exe := m.sh("readlink /proc/" + m.property("MainPID") + "/exe"); exe != "/usr/bin/awa-agent\n" {
 		t.Errorf("it runs %s", exe)
 	}
+	wantFailedRestart(t, m, "dpkg -i "+m.copyIn(file(t, theStage.newer, debs[0])))
+}
+
+// wantFailedRestart checks that a command that installs the package says so if the agent doesn't come back.
+func wantFailedRestart(t *testing.T, m *machine, install string) {
+	t.Helper()
+	const config = "/etc/are-we-alive/cluster_info.json"
+	m.sh("sed -i '1i broken' " + config)
+	wantText(t, install, m.sh(install+" 2>&1"), "awa-agent did not start")
+	m.sh("sed -i 1d " + config + " && systemctl restart awa-agent")
+	m.awaitOK(1)
 }
 
 // checkUpgradeWhileStopped checks that a stopped agent stays stopped, whether or not it is enabled.

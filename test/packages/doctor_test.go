@@ -58,8 +58,8 @@ pid() { systemctl show --value -p MainPID awa-agent; }
 var breakages = []breakage{
 	{name: "the configuration is gone", breaks: "rm $C; restart"},
 	{name: "no JSON", breaks: `echo '{"join": ["web1"],}' >$C; restart`, person: "usual"},
-	{name: "a value of a wrong type", breaks: `setting '"first": "yes"'; restart`, person: "usual"},
-	{name: "a value that is refused", breaks: `setting '"watch": "1ms"'; restart`, person: "usual"},
+	{name: "a value of a wrong type", breaks: `setting '"data_dir": 7'; restart`, person: "usual"},
+	{name: "a value out of range", breaks: `setting '"watch": "1ms"'; restart`, person: "usual"},
 	{name: "unknown settings", breaks: `setting '"wach": "5s", "quorum": 3'`},
 	{name: "a configuration for root alone", breaks: "chmod 600 $C; restart"},
 

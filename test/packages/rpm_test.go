@@ -83,6 +83,7 @@ func TestRPM_service(t *testing.T) {
 	if after := m.must("awa-agent", "node", "list"); after != list {
 		t.Errorf("after the upgrade the list is\n%s\nit was\n%s", after, list)
 	}
+	wantFailedRestart(t, m, "dnf --releasever=1 -y reinstall "+newer)
 	m.sh("systemctl stop awa-agent")
 	dnf("reinstall " + newer)
 	if state := m.property("ActiveState") + " " + m.property("UnitFileState"); state != "inactive enabled" {

@@ -63,7 +63,7 @@ func usableChannels(ctx context.Context, e *exam) []Finding {
 
 // channels checks that the local agent has the channels of the configuration, and that other agents have them too.
 func channels(ctx context.Context, e *exam) []Finding {
-	if e.Broken || e.Ask == nil || !e.local().runs() {
+	if e.Broken || len(e.Mistakes) > 0 || e.Ask == nil || !e.local().runs() {
 		return nil
 	}
 	self := e.local().self

@@ -36,7 +36,7 @@ func (e *exam) localCheck(ctx context.Context, c checks.Check) []Finding {
 	if !isKnown {
 		return e.then("reload", Fault("The agent does not know the check "+c.Name, "Reload its configuration"))
 	}
-	if !e.unit().ours || e.Broken { // other users may have written the commands in a refused configuration
+	if !e.unit().ours || e.Broken {
 		return checkFinding(reported, "")
 	}
 	if !e.User.canRunAs() {

@@ -19,26 +19,22 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// configFindings returns the findings about a readable configuration. broken means that the agent refuses it.
-func configFindings(s Server, loaded *config.Config, opts Options) (found []Finding, broken bool) {
-	for _, m := range loaded.File.Wrong {
-		text := fmt.Sprintf("%s in %s %s", m.Key, s.ConfigFile, m.Cause)
-		found = append(found, Fault(text, "Correct it", s.Edit(m.Key))...)
+// configFindings returns the findings about a readable configuration. broken means that the agent can't start.
+func configFindings(s Server, loaded *config.Config) (found []Finding, broken bool) {
+	broken = loaded.Fatal() != nil
+	if !broken {
+		found = refusalFindings(loaded)
+		broken = isFault(found)
 	}
-	if found == nil {
-		uid := s.User.UID
-		if opts.ConfigFile != "" && os.Geteuid() != 0 { // a user's own draft
-			uid = os.Geteuid()
-		}
-		found = refusalFindings(loaded.File, uid)
-	}
-	broken = found != nil && found[0].Fault
-	for _, m := range loaded.File.Ignored {
-		text := fmt.Sprintf("The agent ignores %s in %s, which %s", m.Key, s.ConfigFile, m.Cause)
-		found = append(found, Fault(text, "Correct it", s.Edit(m.Key))...)
+	for _, m := range loaded.Mistakes {
+		found = append(found, mistakeFault(s, m)...)
 	}
 	for _, k := range loaded.File.Unknown {
 		found = append(found, unknownKeyFault(s, k)...)
+	}
+	if f := loaded.OpenScript; f != nil && f.On != "" {
+		found = append(found, Warning("The configuration has on_event, and "+f.Cause, "Correct that",
+			f.Remedy+" "+command.Quote(f.On))...)
 	}
 	cfg := loaded.Daemon()
 	if fix := OpenSecrets(s.ConfigFile, cfg); fix != "" {
@@ -56,24 +52,35 @@ func configFindings(s Server, loaded *config.Config, opts Options) (found []Find
 	return Fine("The configuration " + s.ConfigFile + " has no errors"), false
 }
 
+// mistakeFault returns the fault of an entry that the agent can't use.
+func mistakeFault(s Server, m config.Mistake) []Finding {
+	text := fmt.Sprintf("%s in %s %s", m.Name, m.File, m.Cause)
+	switch {
+	case m.Misspelled:
+		return nil // see unknownKeyFault
+	case m.File == "":
+		return Fault(m.Error(), "Correct the variable")
+	case m.Unsafe.On != "":
+		return Fault(text, "Correct that", m.Unsafe.Remedy+" "+command.Quote(m.Unsafe.On))
+	}
+	return Fault(text, "Correct it", s.Edit(m.Name))
+}
+
 // validateWithin is the timeout for validating a configuration, which looks up names if my_host is a loopback address.
 const validateWithin = 2 * time.Second
 
-// refusalFindings validates a configuration as awa-agent run does for user uid, and returns nil if it is valid. It
+// refusalFindings validates a configuration as awa-agent run does, and returns nil if the agent can start. It
 // ignores a missing key file, which has its own finding.
-func refusalFindings(file *config.File, uid int) []Finding {
+func refusalFindings(loaded *config.Config) []Finding {
 	refused := make(chan error, 1)
-	go func() { refused <- file.CheckAs(uid) }()
+	go func() { refused <- loaded.CheckWithoutKey() }()
 	select {
 	case err := <-refused:
 		if err == nil {
 			return nil
 		}
 		text := "The agent refuses its configuration: " + err.Error()
-		if f, ok := errors.AsType[*command.Fault](err); ok && f.On != "" {
-			return Fault(text, "Correct that", f.Remedy+" "+command.Quote(f.On))
-		}
-		return Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(file.Path, awa.ConfigFile)))
+		return Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(loaded.File.Path, awa.ConfigFile)))
 	case <-time.After(validateWithin):
 		return Fine("The configuration was not checked completely, because that took over " + words.Duration(validateWithin))
 	}
@@ -128,12 +135,12 @@ func unreadableConfig(path string, err error) []Finding {
 func unknownKeyFault(s Server, k config.UnknownKey) []Finding {
 	text := fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.Key, s.ConfigFile)
 	if s.Settings[k.Nearest] != nil && k.Nearest != "" {
-		return Fault(text, "Move its value into "+k.Nearest+", delete it, then restart the agent", s.Open())
+		return Fault(text, "Move its value into "+k.Nearest+", and delete it", s.Open())
 	}
 	remedy := "Turn it into a comment"
 	newKey := "#" + k.Key
 	if k.Nearest != "" {
-		remedy = "Write " + k.Nearest + ", then restart the agent"
+		remedy = "Write " + k.Nearest
 		newKey = k.Nearest
 	}
 	editor := "vi"

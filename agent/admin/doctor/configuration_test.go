@@ -27,12 +27,15 @@ func TestRefusal_agentOwnsFile(t *testing.T) {
 	}
 	const nobody = 65534
 	t.Chdir(t.TempDir())
-	const text = `{"first": true, "my_host": "127.0.0.1", "on_event": "/bin/true"}`
+	const text = `{"first": true, "my_host": "127.0.0.1", "checks": {"a": "true"}}`
 	testaid.NoError(t, os.WriteFile(awa.ConfigName, []byte(text), 0o600))
 	testaid.NoError(t, os.Chown(awa.ConfigName, nobody, nobody))
-	file, err := config.ReadFile(awa.ConfigName)
-	testaid.NoError(t, err)
-	if own, other := refusalFindings(file, nobody), refusalFindings(file, 1); own != nil || other == nil {
-		t.Errorf("the findings are %v for its owner, and %v for another user", own, other)
+	for uid, want := range map[int]int{nobody: 1, 1: 0} {
+		loaded, err := config.Load(awa.ConfigName)
+		testaid.NoError(t, err)
+		loaded.CheckWriters(uid)
+		if got := len(loaded.Checks.Checks); got != want {
+			t.Errorf("CheckWriters(%d) leaves %d checks, want %d", uid, got, want)
+		}
 	}
 }

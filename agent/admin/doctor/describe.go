@@ -33,9 +33,7 @@ func Describe(loaded *config.Config) Server {
 		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
 		Callers: host.Callers, Firewall: runTool}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
-	if len(loaded.File.Ignored) == 0 {
-		s.Pending = func() (config.Pending, error) { return loaded.File.Pending(c.DataDir) }
-	}
+	s.Pending = func() (config.Pending, error) { return loaded.File.Pending(c.DataDir) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusalFindings reports errors
 	s.Addr = localAddr(c)
 	s.Here = conf.IsHere(s.ConfigFile)

@@ -79,7 +79,7 @@ type Server struct {
 	Settings   map[string]json.RawMessage // its contents
 	Broken     bool                       // the agent rejects the file
 	Denied     bool                       // this user can't read the file, so Addr is a guess
-	Mistakes   []Finding                  // why the agent rejects the file, for Look to report
+	Mistakes   []Finding                  // the findings of a file with mistakes, for Look to report
 
 	// Here is set for the agent of the working directory, which has no service and whose user may not have root.
 	Here bool

@@ -59,7 +59,13 @@ func Examine(ctx context.Context, opts Options) Report {
 		s.Broken = true
 		s.Denied = errors.Is(readErr, fs.ErrPermission)
 	} else {
-		report.Findings, s.Broken = configFindings(s, loaded, opts)
+		uid := s.User.UID
+		if opts.ConfigFile != "" && os.Geteuid() != 0 { // a user's own draft
+			uid = os.Geteuid()
+		}
+		loaded.CheckWriters(uid)
+		s.Checks = loaded.Checks.Checks
+		report.Findings, s.Broken = configFindings(s, loaded)
 	}
 	var targets []notify.Target
 	if opts.Notify {
@@ -73,7 +79,7 @@ func Examine(ctx context.Context, opts Options) Report {
 		disconnect, err := s.Connect()
 		defer disconnect()
 		report.KeyDenied = errors.Is(err, fs.ErrPermission)
-		if s.Broken && !s.Denied {
+		if (s.Broken || len(loaded.Mistakes) > 0) && !s.Denied {
 			s.Mistakes = report.Findings
 			report.Findings = nil
 		}

@@ -14,7 +14,7 @@ import (
 // can't read the agent's record of them, or the agent is of a released version, which keeps none.
 func pendingSettings(ctx context.Context, e *exam) []Finding {
 	instance := e.local().self.Instance
-	if e.Pending == nil || e.Broken || !e.local().runs() || instance == "" {
+	if e.Pending == nil || e.Broken || len(e.Mistakes) > 0 || !e.local().runs() || instance == "" {
 		return nil
 	}
 	pending, err := e.Pending()

@@ -38,9 +38,10 @@ func TestLook_refusedReload(t *testing.T) {
 		want     string
 	}{
 		"no reload yet": {typo, false, "notify has a mistake ✗ Correct it: vi FILE\n"},
-		"the mistake is in the file": {typo, true, "notify has a mistake ✗ Correct it, then repeat the reload that the " +
-			"agent refused: vi FILE; systemctl reload awa-agent\n"},
-		"the file was corrected": {nil, true, "web1 refused a reload (NOT_RELOADED): FILE has a mistake in notify ✗ " +
+		"the mistake is in the file": {typo, true, "notify has a mistake ✗ Correct it, then reload the " +
+			"agent: vi FILE; systemctl reload awa-agent\n"},
+		"the file was corrected": {nil, true, "web1 can't use a setting (NOT_RELOADED): " +
+			"FILE has a mistake in notify ✗ " +
 			"Correct the file if you haven't yet, then reload the agent: systemctl reload awa-agent\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

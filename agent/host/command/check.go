@@ -23,6 +23,17 @@ type Fault struct {
 // Error implements error.
 func (f *Fault) Error() string { return strings.TrimSpace(f.Cause + ": " + f.Remedy + " " + f.On) }
 
+// Brief is like Error, for a plugin's output. It omits a command that needs quotes, which that output would lose.
+func (f *Fault) Brief() string {
+	switch {
+	case f.On == "":
+		return f.Error()
+	case strings.Contains(f.Remedy+Quote(f.On), "'"):
+		return f.Cause
+	}
+	return f.Cause + ", so run " + f.Remedy + " " + f.On + " as root"
+}
+
 // CheckAs returns an error if user uid can't or must not run program: it is missing, the system can't run it, or a user
 // other than root and uid could change it.
 func CheckAs(program string, uid int) error {
