@@ -24,7 +24,7 @@ func TestConfigFindings_ignoredURLParts(t *testing.T) {
 		testaid.NoError(t, os.WriteFile(path, text, 0o600))
 		loaded, err := config.Load(path)
 		testaid.NoError(t, err)
-		found, _ := configFindings(Describe(loaded), loaded, Options{ConfigFile: path})
+		found, _ := configFindings(Describe(loaded), loaded)
 		got := ""
 		for _, f := range found {
 			if f.Warning {
