@@ -64,7 +64,7 @@ func (c *chaos) editAtOnce(lasts time.Duration) []sentEdit {
 					return
 				}
 				confirmed[i] = append(confirmed[i], sentEdit{Key: key, Change: change})
-				sleepBetween(0, 20*time.Millisecond)
+				sleepBetween(0, 100*time.Millisecond)
 			}
 		})
 	}
