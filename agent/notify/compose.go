@@ -239,6 +239,9 @@ func (s situation) endOf(c change, e Event) end {
 			result.event.Why = renamed
 		}
 	}
+	if e.Cause == string(diagnosis.CheckRemoved) {
+		result.finding.Cause = diagnosis.CheckRemoved
+	}
 	if c.code == awa.PacketLoss {
 		return s.view.endOfLoss(c.subject, result)
 	}

@@ -73,7 +73,7 @@ func (e end) kind(sender string) endKind {
 		return hasRebooted
 	case f.Verdict != "" && (isOthersView || missedFlapping):
 		return isOnline
-	case e.expected:
+	case e.expected, f.Cause == diagnosis.CheckRemoved:
 		return recovered
 	case f.CutOff == sender && !e.restarted():
 		return wasCutOff

@@ -114,6 +114,9 @@ func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
 		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.node, Code: key.code, Node: key.name}}
 	n := v.nodes[key.name]
 	switch {
+	case diagnosis.IsRemovedCheck(n, key.code):
+		e.Kind = awa.EventCleared
+		e.Cause = string(diagnosis.CheckRemoved)
 	case key.code != "":
 		e.Kind = awa.EventCleared
 	case n != nil && n.Node.ID == key.node && key.cluster == v.ClusterName:

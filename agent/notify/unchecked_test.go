@@ -119,3 +119,12 @@ func TestNotChecked_interruptsAnOutage(t *testing.T) {
 		p.want(soon, "n1: t1 is back / All 4 online.")
 	})
 }
+
+func TestAlarm_failingCheckIsRemoved(t *testing.T) {
+	withPhone(t, 3, 0, func(w *world, p phone) {
+		w.setCheck(w.named("n2"), awa.CheckCritical)
+		p.want(time.Minute, "n1: The raid check on n2 is critical / *")
+		w.setCheck(w.named("n2"), "")
+		p.want(time.Minute, "n1: The raid check on n2 was removed / All 3 online.")
+	})
+}
