@@ -110,6 +110,9 @@ func (all checkRecords) complete(results []awa.CheckResult) []awa.CheckResult {
 		if record != nil && record.flaps.flapping() {
 			c.Flapping = len(record.flaps.changes)
 		}
+		if record != nil && record.state.Fails() && c.State == awa.CheckPending && c.Text == "" {
+			c.Text = "it failed before the restart" // which keeps it from counting as OK
+		}
 	}
 	return results
 }
