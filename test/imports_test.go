@@ -47,7 +47,7 @@ var allowed = map[string][]string{
 	"agent/daemon": {
 		"agent/checks", "agent/crash", "agent/events", "agent/host", "agent/list/consensus",
 		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
-		"agent/probe/echo", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
+		"agent/probe/echo", "agent/status", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
 		"pkg/diagnosis", "pkg/ratelog", "pkg/trust",
 	},
 	"agent/events":         {"pkg/awa", "pkg/diagnosis"},
@@ -69,6 +69,7 @@ var allowed = map[string][]string{
 	"agent/notify/delivery": {"pkg/awa"},
 	"agent/probe":           {"pkg/awa"},
 	"agent/probe/echo":      {"pkg/awa"},
+	"agent/status":          {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
 	"agent/watch":           {"agent/loss", "agent/probe", "pkg/awa", "pkg/diagnosis"},
 	"agent/web": {
 		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/diagnosis",

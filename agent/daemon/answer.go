@@ -7,10 +7,8 @@ import (
 
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
-	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/ratelog"
 )
 
@@ -75,43 +73,11 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	if err := a.requireList(); err != nil {
 		return awa.ClusterStatus{}, err
 	}
-	acknowledged := a.Acknowledged()
-	result := a.sweepFor(q)
-	if result.Shortage != nil {
-		return awa.ClusterStatus{}, awa.Faultf(awa.ErrShortage,
-			"agent %s can't check all nodes: %v", a.cfg.Name, result.Shortage)
+	st, err := a.status.Check(q)
+	if err != nil {
+		return st, awa.Faultf(awa.ErrShortage, "agent %s can't check all nodes: %v", a.cfg.Name, err)
 	}
-	if len(q.Nodes) == 0 {
-		return a.status(result, acknowledged), nil
-	}
-	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
-	// pinged: in the last sweep, other nodes may have had these names.
-	pinged := result.Nodes
-	result.Nodes = watch.Merge(a.watch.Last().Nodes, pinged)
-	s := a.status(result, acknowledged)
-	s.Nodes = slices.DeleteFunc(diagnosis.WithPathsAtBothEnds(s, a.cfg.Clock()), func(n awa.NodeStatus) bool {
-		isRequested := slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() })
-		if !isRequested {
-			return true
-		}
-		wasPinged := slices.ContainsFunc(pinged, func(p awa.NodeStatus) bool { return p.Node.ID == n.Node.ID })
-		return !wasPinged
-	})
-	return s, nil
-}
-
-// sweepFor returns the last background sweep if q accepts it and there is one. Otherwise it pings the nodes of q.
-func (a *agent) sweepFor(q awa.StatusQuery) watch.Result {
-	if q.Cached {
-		last := a.watch.Last()
-		if !last.At.IsZero() || last.Shortage != nil {
-			return last
-		}
-	}
-	if len(q.Nodes) > 0 {
-		return a.watch.SweepNamed(a.store.State(), q.Nodes, q.Within)
-	}
-	return a.watch.SweepShared(a.store.State(), q.Within)
+	return st, nil
 }
 
 // Changes implements server.Agent.
@@ -150,7 +116,7 @@ func (a *agent) Availability() ([]awa.NodeUptime, error) {
 	if err := a.requireSweep(); err != nil {
 		return nil, err
 	}
-	return a.events.Uptime(a.lastStatus().Nodes)
+	return a.events.Uptime(a.status.Last().Nodes)
 }
 
 // Outages implements server.Agent.
@@ -158,7 +124,7 @@ func (a *agent) Outages(node string, limit int) (awa.NodeHistory, error) {
 	if err := a.requireSweep(); err != nil {
 		return awa.NodeHistory{}, err
 	}
-	for _, n := range a.lastStatus().Nodes {
+	for _, n := range a.status.Last().Nodes {
 		if n.Node.Key() == awa.NameKey(node) {
 			return a.events.Outages(n, limit)
 		}

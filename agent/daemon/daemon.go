@@ -27,6 +27,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/probe/echo"
+	"are-we-alive/agent/status"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
@@ -70,6 +71,7 @@ type Daemon struct {
 	store      *store.Store
 	replica    *replica.Replica
 	watch      *watch.Watcher
+	status     status.Source
 	checks     *checks.Runner
 	crashes    *crash.Detector
 	events     *events.Log
@@ -216,6 +218,9 @@ func (d *Daemon) wire() {
 	})
 	d.replica = replica.New(d.replicaConfig())
 	d.agent.Replica = d.replica
+	d.status = status.Source{
+		Watcher: d.watch, List: d.store, Own: d.ownState, Acknowledged: d.replica.Acknowledged, Clock: d.cfg.Clock,
+	}
 	d.recorder = events.NewRecorder(d.store, d.events)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
@@ -244,8 +249,8 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
-		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.whyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
-		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
+		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
+		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }
 

@@ -100,7 +100,7 @@ func (d *Daemon) clusterSummary() string {
 	} else if n, ok := d.store.Agent(uid); ok {
 		text += ", leader " + n.Name
 	}
-	for _, c := range d.diagnosisInput(result).Own() {
+	for _, c := range d.status.After(result).Own() {
 		text += "; " + string(c.Code) + ": " + c.Text
 	}
 	return text

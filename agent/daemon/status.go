@@ -1,11 +1,7 @@
 package daemon
 
 import (
-	"slices"
-	"time"
-
 	"are-we-alive/agent/host"
-	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
@@ -24,44 +20,18 @@ func (d *Daemon) onSweep(result watch.Result) {
 	if result.Interim {
 		return
 	}
-	result = result.Current(d.store.Nodes())
-	input := d.diagnosisInput(result)
-	status := input.Status
-	status.Health = input.Facts() // without the advice on lost voters, which may be stale when it is read
-	findings := diagnosis.Diagnose(status, d.cfg.Clock())
+	status, findings := d.status.Diagnose(result)
 	d.recorder.Swept(status.Nodes, findings)
 	d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
 }
 
-// lastStatus returns what the last background sweep saw.
-func (d *Daemon) lastStatus() awa.ClusterStatus {
-	acknowledged := d.replica.Acknowledged()
-	return d.status(d.watch.Last(), acknowledged)
-}
-
-// status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
-// It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
-func (d *Daemon) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
-	missing := d.replica.Acknowledged().Missing // the edit may have arrived during the sweep
-	list := d.store.Nodes()
-	result, unchecked := result.Edited(list, acknowledged.State)
-	input := d.diagnosisInput(result.Current(list))
-	input.Found = append(input.Found, missing, input.Unchecked(unchecked))
-	s := input.Status
-	s.Health = input.Conditions()
-	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf
-	return s
-}
-
-// diagnosisInput returns the input for package diagnosis after a sweep.
-func (d *Daemon) diagnosisInput(sweep watch.Result) diagnosis.Agent {
+// ownState returns what this agent knows without a sweep.
+func (d *Daemon) ownState() diagnosis.Agent {
 	m := d.store.Meta()
 	s := awa.ClusterStatus{
 		Cluster: m.Cluster, ClusterName: d.store.ClusterName(), History: m.History, Agent: d.listedName(),
-		State: d.store.State(), Insecure: d.cfg.insecure(), Isolated: sweep.Isolated, SweptAt: sweep.At,
-		Took: sweep.Took, Nodes: sweep.Nodes,
+		State: d.store.State(), Insecure: d.cfg.insecure(),
 	}
-	s.Answered = diagnosis.Answered(s)
 	if n, ok := d.store.Agent(d.replica.Leader()); ok {
 		s.Leader = n.Name
 	}
@@ -72,7 +42,7 @@ func (d *Daemon) diagnosisInput(sweep watch.Result) diagnosis.Agent {
 	notReached.Foreign = host.IsForeign(notReached.Addr)
 	found := append(d.replica.Conditions(), d.notNotified(), d.notReloaded(), d.replica.Acknowledged().Missing)
 	return diagnosis.Agent{
-		Status: s, UID: m.UID, HasKey: d.keys != nil, Found: found, Lag: sweep.Lag,
+		Status: s, UID: m.UID, HasKey: d.keys != nil, Found: found,
 		NotReached: notReached, Leaderless: d.replica.Leaderless(), Compare: d.replica.Compare,
 	}
 }
@@ -93,16 +63,6 @@ func (d *Daemon) nameOf(uid string) string {
 		return n.Name
 	}
 	return uid + " (not on the list any more)"
-}
-
-// whyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
-// lost majority, because that sweep may be older than the fault.
-func (d *Daemon) whyNoLeader() string {
-	why, lost := d.diagnosisInput(d.watch.Last().Current(d.store.Nodes())).WhyNoLeader()
-	if !lost {
-		why, _ = d.diagnosisInput(d.watch.SweepShared(d.store.State(), 3*time.Second).Current(d.store.Nodes())).WhyNoLeader()
-	}
-	return why
 }
 
 // requireList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask

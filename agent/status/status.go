@@ -1,0 +1,121 @@
+// Package status puts an agent's answer to a check together: the result of a sweep, the edits since, and the agent's own
+// health. It leaves verdicts to package watch, and causes to package diagnosis. This package is for the agent only.
+package status
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// List is the node list.
+type List interface {
+	// Nodes returns the nodes, sorted by id. They are not modified.
+	Nodes() []awa.Node
+	State() uint64
+}
+
+// Source answers for one agent. All fields must be set. It is safe for concurrent use.
+type Source struct {
+	Watcher *watch.Watcher
+	List    List
+	// Own returns what the agent knows without a sweep.
+	Own          func() diagnosis.Agent
+	Acknowledged func() replica.Acknowledged
+	Clock        func() time.Time
+}
+
+// Check answers a caller. The error is awa.ErrShortage if the agent lacked the resources to ping all nodes.
+func (s *Source) Check(q awa.StatusQuery) (awa.ClusterStatus, error) {
+	acknowledged := s.Acknowledged()
+	result := s.sweepFor(q)
+	if result.Shortage != nil {
+		return awa.ClusterStatus{}, result.Shortage
+	}
+	if len(q.Nodes) == 0 {
+		return s.statusOf(result, acknowledged), nil
+	}
+	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
+	// pinged: in the last sweep, other nodes may have had these names.
+	pinged := result.Nodes
+	result.Nodes = watch.Merge(s.Watcher.Last().Nodes, pinged)
+	st := s.statusOf(result, acknowledged)
+	st.Nodes = slices.DeleteFunc(diagnosis.WithPathsAtBothEnds(st, s.Clock()), func(n awa.NodeStatus) bool {
+		isRequested := slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() })
+		if !isRequested {
+			return true
+		}
+		wasPinged := slices.ContainsFunc(pinged, func(p awa.NodeStatus) bool { return p.Node.ID == n.Node.ID })
+		return !wasPinged
+	})
+	return st, nil
+}
+
+// sweepFor returns the last background sweep if q accepts it and there is one. Otherwise it pings the nodes of q.
+func (s *Source) sweepFor(q awa.StatusQuery) watch.Result {
+	if q.Cached {
+		last := s.Watcher.Last()
+		if !last.At.IsZero() || last.Shortage != nil {
+			return last
+		}
+	}
+	if len(q.Nodes) > 0 {
+		return s.Watcher.SweepNamed(s.List.State(), q.Nodes, q.Within)
+	}
+	return s.Watcher.SweepShared(s.List.State(), q.Within)
+}
+
+// Last returns what the last background sweep saw.
+func (s *Source) Last() awa.ClusterStatus {
+	acknowledged := s.Acknowledged()
+	return s.statusOf(s.Watcher.Last(), acknowledged)
+}
+
+// Diagnose returns the status and the findings of a background sweep, for events and notifications.
+func (s *Source) Diagnose(result watch.Result) (awa.ClusterStatus, []diagnosis.Finding) {
+	agent := s.After(result.Current(s.List.Nodes()))
+	st := agent.Status
+	st.Health = agent.Facts() // without the advice on lost voters, which may be stale when it is read
+	return st, diagnosis.Diagnose(st, s.Clock())
+}
+
+// statusOf combines a sweep's result with the agent's own state. It omits nodes that were removed since the sweep.
+// It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
+func (s *Source) statusOf(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+	missing := s.Acknowledged().Missing // the edit may have arrived during the sweep
+	list := s.List.Nodes()
+	result, unchecked := result.Edited(list, acknowledged.State)
+	agent := s.After(result.Current(list))
+	agent.Found = append(agent.Found, missing, agent.Unchecked(unchecked))
+	st := agent.Status
+	st.Health = agent.Conditions()
+	isUnlisted := func(voter string) bool { return awa.CheckName(voter) != nil } // it has a note in place of a name
+	st.Voters = slices.DeleteFunc(st.Voters, isUnlisted)
+	return st
+}
+
+// After returns what the agent knows after a sweep.
+func (s *Source) After(sweep watch.Result) diagnosis.Agent {
+	agent := s.Own()
+	agent.Lag = sweep.Lag
+	agent.Status.Isolated = sweep.Isolated
+	agent.Status.SweptAt = sweep.At
+	agent.Status.Took = sweep.Took
+	agent.Status.Nodes = sweep.Nodes
+	agent.Status.Answered = diagnosis.Answered(agent.Status)
+	return agent
+}
+
+// WhyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
+// lost majority, because that sweep may be older than the fault.
+func (s *Source) WhyNoLeader() string {
+	why, lost := s.After(s.Watcher.Last().Current(s.List.Nodes())).WhyNoLeader()
+	if !lost {
+		why, _ = s.After(s.Watcher.SweepShared(s.List.State(), 3*time.Second).Current(s.List.Nodes())).WhyNoLeader()
+	}
+	return why
+}
