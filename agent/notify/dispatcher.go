@@ -59,25 +59,32 @@ func NewDispatcher(agent Agent) *Dispatcher {
 	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), tracker: newTracker()}
 }
 
-// channel is the configuration of a notifier.
-type channel struct {
-	id          string
-	releasedKey string // see newNotifier
-	to          Receiver
-	options     options
+// Channel is a Receiver with its settings.
+type Channel struct {
+	ID     string // the same on all agents that have the channel
+	To     Receiver
+	After  time.Duration // how long a problem must last
+	Repeat time.Duration // the time between reminders, 0 for none
+	Routes Routes        // which alarms it gets
+	// IsScript is set for on_event, which no other agent can run in this agent's place.
+	IsScript bool
+}
+
+// releasedKey returns where released versions store the channel's open problems.
+func (c Channel) releasedKey() string {
+	if c.IsScript {
+		return ""
+	}
+	return c.ID
 }
 
 // Set replaces all channels. script is the on_event script, or "" for none, and repeat the interval between its reminders
 // of open problems, or 0 for none. heartbeat may be zero. Set must not be called concurrently with itself.
 func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat delivery.URL) {
-	var channels []channel
+	var channels []Channel
 	if script != "" {
 		to := Program{Path: script, Log: d.agent.Log}
-		channels = append(channels, channel{
-			id:      delivery.ScriptID(script),
-			to:      to,
-			options: options{repeat: repeat, noDeputies: true},
-		})
+		channels = append(channels, Channel{ID: delivery.ScriptID(script), To: to, Repeat: repeat, IsScript: true})
 	}
 	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }
 	senders := map[string]sender{heartbeat.ID(): beat}
@@ -89,14 +96,9 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
 		}
 		senders[id] = to.Send
-		channels = append(channels, channel{
-			id:          id,
-			releasedKey: id,
-			to:          to,
-			options:     options{after: t.After, repeat: t.Repeat, routes: t.Routes},
-		})
+		channels = append(channels, Channel{ID: id, To: to, After: t.After, Repeat: t.Repeat, Routes: t.Routes})
 	}
-	d.setChannels(channels)
+	d.SetChannels(channels)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.senders = senders
@@ -104,15 +106,15 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	d.heartbeat = heartbeat
 }
 
-// setChannels replaces the notifiers, and keeps those whose channels remain.
-func (d *Dispatcher) setChannels(channels []channel) {
+// SetChannels is like Set for any Receivers. A channel that remains keeps its ledger.
+func (d *Dispatcher) SetChannels(channels []Channel) {
 	var notifiers []*notifier
 	for _, c := range channels {
-		n := d.notifier(c.id)
+		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.id, c.releasedKey, d.agent, d.latest)
+			n = newNotifier(c.ID, c.releasedKey(), d.agent, d.latest)
 		}
-		n.set(c.to, c.options)
+		n.set(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, noDeputies: c.IsScript})
 		notifiers = append(notifiers, n)
 	}
 	d.mu.Lock()

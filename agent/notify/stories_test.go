@@ -561,7 +561,7 @@ func TestAlarm_many(t *testing.T) {
 func TestReleased(t *testing.T) {
 	withWorld(t, 1, 2, func(w *world) {
 		p, n1 := w.newPhone(service{}), w.named("n1")
-		n1.disk.SaveNotified("released "+p.name, []byte(`[`+
+		n1.disk.SaveNotified(p.name, []byte(`[`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":2,"node":"t1","verdict":"offline","severity":"critical"},`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":3,"node":"t2","verdict":"offline","severity":"critical"},`+
 			`{"at":"1999-12-31T23:00:00Z","event":"raised","node":"n1","code":"CHECK:raid","why":"warning: x",`+

@@ -209,11 +209,11 @@ func (w *world) install(s *server) {
 	a := &agent{instance: fmt.Sprint("i", time.Now().UnixNano()), started: time.Now()}
 	log, net := slog.New(slog.DiscardHandler), network{w, s, a}
 	a.dispatcher = NewDispatcher(Agent{UID: s.node.UID, Store: s.disk, Fetch: net.fetch, Clock: time.Now, Log: log})
-	var channels []channel
+	var channels []Channel
 	for _, c := range s.channels {
-		channels = append(channels, channel{c.name, "released " + c.name, link{w, s, c}, c.options})
+		channels = append(channels, Channel{c.name, link{w, s, c}, c.options.after, c.options.repeat, c.options.routes, c.isScript})
 	}
-	a.dispatcher.setChannels(channels)
+	a.dispatcher.SetChannels(channels)
 	a.watcher = watch.New(watch.Config{
 		Pinger: net, Prober: net, Agentless: probe.Table{awa.KindTCP: net.connect},
 		Nodes: w.list, Memory: s.disk, Clock: time.Now, Log: log,

@@ -105,6 +105,8 @@ type Config struct {
 	// Busy reports whether this process is overloaded, in which case a sweep does not increase its concurrency. nil
 	// means that the Go scheduler's metrics decide.
 	Busy func() bool
+	// Random returns a number in [0,1), by which Run varies its pauses. nil means math/rand.
+	Random func() float64
 	// Events is called with each sweep's changes and with each goodbye. It is called concurrently and must
 	// not block.
 	Events func([]awa.Event)
@@ -154,6 +156,9 @@ func New(cfg Config) *Watcher {
 	cfg.InFlight = min(cmp.Or(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
 	if cfg.Busy == nil {
 		cfg.Busy = processors.busy
+	}
+	if cfg.Random == nil {
+		cfg.Random = rand.Float64
 	}
 	w := &Watcher{
 		cfg:          cfg,
@@ -388,7 +393,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 		if len(result.Nodes) > 0 { // interval takes 0 for an empty list
 			pinged = max(pinged, 1)
 		}
-		next := began.Add(interval(every, pinged, rand.Float64()))
+		next := began.Add(interval(every, pinged, w.cfg.Random()))
 		w.setDue(next)
 		select {
 		case <-ctx.Done():

@@ -80,6 +80,12 @@ func NewNames(log *slog.Logger) *Names {
 	}
 }
 
+// UseLookup replaces the system's resolver. Call it before any other method.
+func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
+	n.lookup = lookup
+	n.strictLookup = lookup
+}
+
 // Close ends the lookups that are under way, and all later ones.
 func (n *Names) Close() { n.close() }
 

@@ -34,7 +34,7 @@ func (r *Replica) expire(ctx context.Context) error {
 			lastRound = time.Now()
 			continue
 		}
-		for _, n := range r.returnedNodes(began) {
+		for _, n := range ReturnedNodes(r.list.Nodes(), r.cfg.Seen, began) {
 			fields := map[string]any{
 				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn,
 			}
@@ -109,16 +109,16 @@ const (
 	maxOnlineInMaintenance = time.Hour
 )
 
-// returnedNodes returns the nodes whose maintenance lasts until they are back, and that are back. began is
-// when this agent started watching. If that was after the maintenance started, it knows that a node
+// ReturnedNodes returns the nodes whose maintenance lasts until they are back, and that are back. seen is Config.Seen.
+// began is when this agent started watching. If that was after the maintenance started, it knows that a node
 // was away only if it saw the node come back.
-func (r *Replica) returnedNodes(began time.Time) (all []awa.Node) {
-	for _, n := range r.list.Nodes() {
+func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began time.Time) (all []awa.Node) {
+	for _, n := range nodes {
 		from, ok := n.UntilOnline()
 		if !ok {
 			continue
 		}
-		s, known := r.cfg.Seen(n)
+		s, known := seen(n)
 		onlineSince := time.Now().Add(-s.For)
 		isStable := known && s.Online && s.For >= minOnline
 		overdue := time.Since(from) >= maxOnlineInMaintenance

@@ -26,6 +26,9 @@ func cantPing(cause error) error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%w: %w", awa.ErrCantPing, cause)}
 }
 
+// SendError returns the error of a ping whose requests the system refuses to send.
+func SendError(cause error) error { return cantPing(cause) }
+
 // lookupError returns the error of a ping whose host name can't be looked up.
 func lookupError(err error) error {
 	if failed, ok := errors.AsType[*awa.PingError](err); ok {

@@ -92,7 +92,7 @@ func (l *loop) send(p *ping) {
 		}
 	}
 	if p.firstSent.IsZero() && !worthRetrying {
-		l.finish(p, 0, cantPing(p.failure))
+		l.finish(p, 0, SendError(p.failure))
 	}
 	if l.unreadWrites >= writesPerRead {
 		l.receive(0)
