@@ -1,0 +1,114 @@
+package sim
+
+import (
+	"maps"
+	"time"
+
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/pkg/awa"
+)
+
+// Edits of the node list. All agents have them at once.
+
+// list implements status.List.
+type list struct{ w *World }
+
+func (l list) Nodes() []awa.Node { return l.w.now().list() }
+func (l list) State() uint64     { return l.w.now().listState }
+
+func (w *World) edit(s *server, change func(st *state)) {
+	w.change(func(m *moment) {
+		m.listState++
+		m.states[s.index] = new(*m.of(s))
+		m.of(s).node.Changed = m.listState
+		change(m.of(s))
+	})
+}
+
+// Label gives nodes a label. The label "site" also says where they stand.
+func (w *World) Label(key, value string, names ...string) {
+	w.tell("Label", key, value, names)
+	for _, name := range names {
+		w.edit(w.named(name), func(st *state) {
+			labels := map[string]string{}
+			maps.Copy(labels, st.node.Labels)
+			labels[key] = value
+			st.node.Labels = labels
+		})
+	}
+}
+
+// WatchFrom lets only the agents of a site probe a node.
+func (w *World) WatchFrom(name, site string) {
+	w.tell("WatchFrom", name, site)
+	w.edit(w.named(name), func(st *state) {
+		st.onlyFrom = site
+		st.node = st.node.WithFrom(map[string]string{"site": site})
+	})
+}
+
+// UseHostName lists a node by its name in the DNS.
+func (w *World) UseHostName(name string) {
+	w.tell("UseHostName", name)
+	s := w.named(name)
+	w.edit(s, func(st *state) { st.node.Host = s.hostName() })
+}
+
+// SetListed removes a node from the list, or adds it again.
+func (w *World) SetListed(name string, listed bool) {
+	w.tell("SetListed", name, listed)
+	w.edit(w.named(name), func(st *state) { st.listed = listed })
+}
+
+// Rename gives a node another name on the list. The methods of World still take its first name.
+func (w *World) Rename(name, to string) {
+	w.tell("Rename", name, to)
+	w.edit(w.named(name), func(st *state) { st.node.Name = to })
+}
+
+// NameCluster sets the name of the cluster.
+func (w *World) NameCluster(name string) {
+	w.tell("NameCluster", name)
+	w.change(func(m *moment) { m.clusterName = name })
+}
+
+// Maintain puts a node under maintenance for a time, or ends that if it is 0.
+func (w *World) Maintain(name string, d time.Duration) {
+	w.tell("Maintain", name, d)
+	w.maintain(w.named(name), d)
+}
+
+func (w *World) maintain(s *server, d time.Duration) {
+	w.edit(s, func(st *state) {
+		st.untilOnline = false
+		st.maintainedUntil = time.Now().Add(d)
+		st.node.Maintenance = st.maintainedUntil.UTC().Format(time.RFC3339)
+	})
+}
+
+// MaintainUntilOnline puts a node under a maintenance that the leader ends when the node is back.
+func (w *World) MaintainUntilOnline(name string) {
+	w.tell("MaintainUntilOnline", name)
+	w.edit(w.named(name), func(st *state) {
+		st.untilOnline = true
+		st.maintainedUntil = time.Now().AddDate(1, 0, 0)
+		st.node.Maintenance = awa.MaintenanceUntilOnline(time.Now())
+	})
+}
+
+// endMaintenances lets the leader end the maintenance of the nodes that are back.
+func (w *World) endMaintenances() {
+	m := w.now()
+	if m.leader == nil {
+		return
+	}
+	leader := m.of(m.leader).process
+	seen := func(n awa.Node) (replica.Seen, bool) {
+		seen, ok := leader.watcher.Seen(n)
+		return replica.Seen(seen), ok
+	}
+	for _, n := range replica.ReturnedNodes(m.list(), seen, leader.started) {
+		w.remark("%s ends the maintenance of %s", m.leader.name, n.Name)
+		w.maintain(w.servers[n.ID-1], 0)
+	}
+}

@@ -1,0 +1,214 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+)
+
+// This part of the judge checks who is called alive.
+
+// answer is what an agent says after a sweep.
+type answer struct {
+	awa.ClusterStatus
+	by     *process
+	within time.Duration // the time that a caller gave it, or 0 for a background sweep
+}
+
+func (a answer) isHasty() bool { return a.within > 0 && a.within < Usual }
+
+// checkResult checks a run of check_awa that took a time.
+func (j *Judge) checkResult(a answer, took time.Duration, result report.Result) {
+	if !j.lately(took).always(a.by.runsIn) { // the caller gets nothing
+		return
+	}
+	j.Counts["checks"]++
+	if took > a.within {
+		j.fail("the check at %s took %v, want at most %v", a.Agent, took, a.within)
+	}
+	j.checkVerdicts(a)
+	for _, n := range a.Nodes {
+		wasMaintained := func(m *moment) bool { return m.states[n.Node.ID-1].isMaintained(a.SweptAt) }
+		if result.State == report.OK && n.Verdict != awa.Online && !j.before(a, time.Second).ever(wasMaintained) {
+			j.fail("%s is %s, and the check at %s says %q", n.Node.Name, n.Verdict, a.Agent, result.Text())
+		}
+	}
+}
+
+// checkVerdicts compares each verdict of an answer with the truth.
+func (j *Judge) checkVerdicts(a answer) {
+	j.Counts["verdicts compared with the truth"] += len(a.Nodes)
+	for i := range a.Nodes {
+		n := &a.Nodes[i]
+		node := j.servers[n.Node.ID-1]
+		if node == a.by.server {
+			continue
+		}
+		if mistake := j.mistakeIn(a, n, node); mistake != "" {
+			what := fmt.Sprintf("%s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v", a.Agent,
+				node.name, n.Verdict, n.Error, n.Asked, n.Told, n.Age, a.Took, a.within)
+			j.noteMistake(mistake, node, j.circumstancesOf(a, n, node), what)
+		}
+	}
+}
+
+// before returns the moments of an answer's sweep, and of a time before it.
+func (j *Judge) before(a answer, d time.Duration) period {
+	return j.during(a.SweptAt.Add(-d), time.Now())
+}
+
+// mistakeIn returns what is wrong with a verdict, or "".
+func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
+	isCalledAlive := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
+	switch {
+	case isCalledAlive && j.isSurelyDead(a, n, node):
+		return DeadIsAlive
+	case n.Verdict == awa.Unreachable && j.isSurelyReached(a, n, node):
+		return ReachedIsMissed
+	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node):
+		return NeedlesslyUnjudged
+	case isCalledAlive, n.Verdict == awa.Unjudged:
+		return ""
+	case j.isSurelyReached(a, n, node), j.isSurelyReachedByOthers(a, node):
+		return AliveIsDead
+	}
+	return ""
+}
+
+// lagOf returns how much older than its sweep the facts behind a verdict can be.
+func (j *Judge) lagOf(a answer, n *awa.NodeStatus, node *server) time.Duration {
+	lag := j.lag(a.by.server, node)
+	if n.Background && j.mayLackTime(a) {
+		lag += resultLasts
+	}
+	return lag
+}
+
+// mayLackTime reports whether a check may have had no time for some nodes.
+func (j *Judge) mayLackTime(a answer) bool {
+	wasBusy := j.before(a, 0).ever(func(m *moment) bool { return m.of(a.by.server).busy })
+	return a.isHasty() || j.hasLongList() || wasBusy
+}
+
+// isSurelyDead reports whether a node has answered no agent for longer than a verdict may overlook.
+func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
+	agent := a.by.server
+	if j.now().mayAnswer(agent, node) {
+		return false
+	}
+	lag := j.lagOf(a, n, node)
+	if n.Verdict == awa.Unreachable {
+		lag = max(lag, resultLasts)
+	}
+	isOff := func(m *moment) bool { return !m.of(node).powered }
+	if node.kind == awa.KindTCP && !n.Background && j.before(a, silentPortWithin).always(isOff) {
+		return true
+	}
+	return !j.before(a, lag).ever(func(m *moment) bool {
+		calls := node.hasAgent() && m.of(node).works() && m.reaches(node, agent)
+		return j.isAlive(m, node) || (calls && n.Verdict == awa.Unreachable)
+	})
+}
+
+// isSurelyReached reports whether a node has answered the agent itself for longer than a verdict may overlook.
+func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool {
+	lag := max(j.lagOf(a, n, node), j.searchTime(node))
+	return j.before(a, lag).always(func(m *moment) bool { return m.answers(a.by.server, node) })
+}
+
+// isSurelyReachedByOthers reports whether an agent that can be asked has long been reaching a node.
+func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
+	if j.hasLongList() { // only a few agents are asked
+		return false
+	}
+	lately := j.before(a, max(resultLasts+sweepEvery, j.searchTime(node)))
+	hasChanged := func(agent *server) bool {
+		return lately.ever(func(m *moment) bool { return m.answers(agent, node) != j.now().answers(agent, node) })
+	}
+	if j.options.Agents > 1+agentsAsked && j.anyAgent(hasChanged) { // those that are asked first may have lost it too
+		return false
+	}
+	return j.anyAgent(func(witness *server) bool {
+		vouches := func(m *moment) bool { return m.answers(a.by.server, witness) && m.answers(witness, node) }
+		return witness != node && lately.always(vouches)
+	})
+}
+
+// searchTime returns how long it can take until each agent has had its turn at a port, or 0 for other nodes.
+func (j *Judge) searchTime(node *server) time.Duration {
+	if node.kind != awa.KindTCP {
+		return 0
+	}
+	spares := max(0, j.options.Agents+j.options.StandIns-portWatchers)
+	return time.Duration(1+spares) * (portPause + 2*sweepEvery)
+}
+
+// canBeJudged reports whether there was time for a node, and an agent that could be asked to probe it.
+func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
+	mayTry := func(m *moment) bool { return m.mayTry(a.by.server, node) }
+	if n.Symptom == awa.CauseCantPing && j.before(a, time.Second).always(mayTry) {
+		return true
+	}
+	lately := j.before(a, resultLasts+sweepEvery)
+	if lacksTime := n.Symptom == awa.CauseOther; lacksTime {
+		// A check doesn't wait for a node under maintenance, and another agent's answer can get lost.
+		isMaintained := lately.ever(func(m *moment) bool { return m.of(node).isMaintained(a.SweptAt) })
+		isDisturbed := j.anyAgent(func(other *server) bool {
+			return !lately.always(func(m *moment) bool { return m.answers(a.by.server, other) && !m.of(other).busy })
+		})
+		if j.mayLackTime(a) || isMaintained || isDisturbed {
+			return false
+		}
+	}
+	return j.anyAgent(func(prober *server) bool {
+		return lately.always(func(m *moment) bool { return m.answers(a.by.server, prober) && m.mayTry(prober, node) })
+	})
+}
+
+// checkMaintenances checks that a maintenance until a node is back ends, if it began while the node was dead.
+func (j *Judge) checkMaintenances() {
+	leader := j.now().leader
+	for _, node := range j.servers {
+		if !j.now().of(node).untilOnline || leader == nil || j.hasLongList() {
+			continue
+		}
+		p := j.now().of(leader).process
+		wasDead := func(m *moment) bool { return p.runsIn(m) && m.of(node).untilOnline && !j.isAlive(m, node) }
+		lately := j.lately(2*resultLasts + j.searchTime(node))
+		isBack := j.anyAgent(func(witness *server) bool {
+			return witness != node && lately.always(func(m *moment) bool {
+				return m.leader == leader && m.answers(leader, witness) && m.answers(witness, node)
+			})
+		})
+		began := j.now().of(node).maintainedUntil.AddDate(-1, 0, 0)
+		if isBack && j.during(began, time.Now()).longest(wasDead) > closedPortWithin {
+			circumstances := j.circumstancesOf(answer{by: p}, &awa.NodeStatus{}, node)
+			j.noteMistake(EndlessMaintenance, node, circumstances, leader.name+" keeps "+node.name+" under maintenance")
+		}
+	}
+}
+
+// circumstancesOf returns what was unusual about a verdict.
+func (j *Judge) circumstancesOf(a answer, n *awa.NodeStatus, node *server) (all []Circumstance) {
+	agent := a.by.server
+	was := j.lately(resultLasts + sweepEvery).ever
+	for circumstance, holds := range map[Circumstance]bool{
+		Haste:          a.isHasty(),
+		EarlierResult:  n.Background || n.Age > 0,
+		Distance:       was(func(m *moment) bool { return m.siteDelay > 0 }),
+		CantTry:        was(func(m *moment) bool { return !m.mayTry(agent, node) }),
+		RouteWithdrawn: was(func(m *moment) bool { return m.of(node).unrouted }),
+		PingLimit:      was(func(m *moment) bool { return m.of(node).pingLimit > 0 }),
+		NoNameServer:   n.Stage == awa.StageResolve,
+		OnlyOthers:     was(func(m *moment) bool { return !m.answers(agent, node) }),
+	} {
+		if holds {
+			all = append(all, circumstance)
+		}
+	}
+	slices.Sort(all)
+	return all
+}

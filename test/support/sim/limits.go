@@ -1,0 +1,64 @@
+package sim
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// The limits that the documents state, for the default settings. They are repeated here, so that a change of the product
+// can't move them.
+const (
+	// sweepEvery is the longest time between two background checks.
+	sweepEvery = 6 * time.Second
+	// resultLasts is how long an earlier answer, report or second opinion may count.
+	resultLasts = 30 * time.Second
+	// A node that is watched by a port is offline within silentPortWithin if its server is silent, and otherwise within
+	// closedPortWithin. A port that refuses is left alone for portPause.
+	silentPortWithin = 45 * time.Second
+	closedPortWithin = 80 * time.Second
+	portPause        = 35 * time.Second
+	// agentsAsked is how many agents are asked for a second opinion.
+	agentsAsked = 3
+	// portWatchers is how many agents probe a port all the time.
+	portWatchers = 3
+	// longList is the number of agents above which they share the work.
+	longList = 250
+	// lossRemembered is how long after its end packet loss can still be blamed.
+	lossRemembered = 15 * time.Minute
+	crashWarnsFor  = time.Hour
+
+	// sentWithin is the time in which a problem of check_awa is sent.
+	sentWithin = time.Minute
+	// viewAge is how old the sweep behind a message can be when its sender composes it.
+	viewAge = 15 * time.Second
+	// longestRetry is the longest pause after a message has failed.
+	longestRetry = 5 * time.Minute
+	// flapWindow is how long a node must be stable until it has stopped flapping.
+	flapWindow = 10 * time.Minute
+)
+
+// graceOf returns how long an announced absence raises no alarm.
+func graceOf(why awa.StopReason) time.Duration {
+	return map[awa.StopReason]time.Duration{awa.StopRestart: 30 * time.Second, awa.StopReboot: 15 * time.Minute}[why]
+}
+
+func (w *World) hasLongList() bool { return w.options.Agents+w.options.StandIns > longList }
+
+// lag returns how much older than a sweep the facts behind its verdict on a node can be.
+func (w *World) lag(agent, node *server) time.Duration {
+	switch {
+	case node.kind == awa.KindTCP:
+		return closedPortWithin
+	case w.hasLongList(), w.now().of(node).onlyFrom != "", w.wasLossy(agent, node):
+		return resultLasts
+	}
+	return time.Second // the precision of the history
+}
+
+// wasLossy reports whether there can be signs of packet loss between two servers.
+func (w *World) wasLossy(a, b *server) bool {
+	return w.lately(lossRemembered).ever(func(m *moment) bool {
+		return m.isLossy(a, b) || m.of(b).pingLimit > 0 || m.roundTrip(a, b) != w.now().roundTrip(a, b)
+	})
+}

@@ -1,0 +1,171 @@
+package sim
+
+import (
+	"context"
+	"net"
+	"syscall"
+	"time"
+
+	"are-we-alive/agent/probe/echo"
+	"are-we-alive/pkg/awa"
+)
+
+// Packets, as the server of one process sends them. They are repeated after the times that Linux and package echo use.
+
+const (
+	resendSYN     = time.Second + time.Millisecond
+	resendSegment = 204 * time.Millisecond
+)
+
+// pause waits in simulated time.
+func pause(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func failed(stage awa.Stage, err error) error { return &awa.PingError{Stage: stage, Err: err} }
+
+// arrives sends a packet of this process's connection to a server along a route, and reports whether it gets there.
+func (p *process) arrives(to *server, along route) bool {
+	m := p.w.now()
+	if !p.runsIn(m) || !m.reaches(p.server, to) {
+		return false
+	}
+	loss := m.lossOf(along.from, along.to)
+	if loss == 0 {
+		return true
+	}
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	return p.w.random.Float64() >= loss
+}
+
+func (p *process) there(to *server) route { return route{p.server, to} }
+func (p *process) back(to *server) route  { return route{to, p.server} }
+
+func (p *process) roundTrip(to *server) time.Duration { return p.w.now().roundTrip(p.server, to) }
+
+// deliver sends a segment of a connection until it arrives, and reports whether it was sent more than once.
+func (p *process) deliver(ctx context.Context, to *server, along route) (resent bool, err error) {
+	for wait := p.roundTrip(to) + resendSegment; !p.arrives(to, along); wait *= 2 {
+		resent = true
+		if err := pause(ctx, wait); err != nil {
+			return resent, err
+		}
+	}
+	return resent, pause(ctx, p.roundTrip(to)/2)
+}
+
+// lookUp asks the name server.
+func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
+	for range 2 {
+		if !p.w.now().dnsIsDown && p.state().linked {
+			return []string{p.w.byHost[host].ip}, nil
+		}
+		pause(ctx, 5*time.Second)
+	}
+	return nil, &net.DNSError{Err: "i/o timeout", Name: host, IsTimeout: true}
+}
+
+// resolve returns the server that has a name or an address.
+func (p *process) resolve(ctx context.Context, host string) (*server, error) {
+	if s := p.w.byHost[host]; s.ip == host {
+		return s, nil
+	}
+	addrs, err := p.names.Addresses(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	return p.w.byHost[addrs[0]], nil
+}
+
+// connect opens a TCP connection.
+func (p *process) connect(ctx context.Context, host string) error {
+	to, err := p.resolve(ctx, host)
+	if err != nil {
+		return err
+	}
+	if p.w.now().of(to).unrouted {
+		return failed(awa.StageConnect, syscall.EHOSTUNREACH)
+	}
+	for wait := resendSYN; !p.arrives(to, p.there(to)) || !p.arrives(to, p.back(to)); wait *= 2 {
+		if err := pause(ctx, wait); err != nil {
+			return failed(awa.StageConnect, err)
+		}
+	}
+	isOpen := p.w.now().of(to).running
+	if err := pause(ctx, p.roundTrip(to)); err != nil {
+		return failed(awa.StageConnect, err)
+	}
+	if !isOpen {
+		return failed(awa.StageConnect, syscall.ECONNREFUSED)
+	}
+	p.server.disk.rememberName(host, to.ip)
+	return nil
+}
+
+// startConnect implements probe.Connect.
+func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(error)) {
+	go func() { done(p.connect(ctx, host)) }()
+}
+
+// startEcho implements probe.Echo.
+func (p *process) startEcho(ctx context.Context, host string, done func(time.Duration, bool, error)) {
+	go func() { done(p.echo(ctx, host)) }()
+}
+
+func (p *process) echo(ctx context.Context, host string) (rtt time.Duration, lost bool, err error) {
+	to, err := p.resolve(ctx, host)
+	switch {
+	case err != nil:
+		return 0, false, err
+	case p.state().cantPing:
+		return 0, false, echo.SendError(syscall.EACCES)
+	case p.w.now().of(to).unrouted:
+		return 0, false, echo.SendError(syscall.EHOSTUNREACH)
+	}
+	pauses := []time.Duration{300 * time.Millisecond, 400 * time.Millisecond, 800 * time.Millisecond, 1600 * time.Millisecond}
+	for request := 0; ctx.Err() == nil; request++ {
+		isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
+		if isAnswered && pause(ctx, p.roundTrip(to)) == nil {
+			return p.roundTrip(to), request > 0, nil
+		}
+		pause(ctx, pauses[min(request, len(pauses)-1)])
+	}
+	return 0, false, failed(awa.StageConnect, ctx.Err())
+}
+
+// acceptsPing reports whether the firewall of a server lets a ping in.
+func (w *World) acceptsPing(s *server) bool {
+	st := w.now().of(s)
+	if st.pingLimit == 0 || st.dropsPing {
+		return !st.dropsPing
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return s.pings.take(st.pingLimit)
+}
+
+// bucket is the token bucket of iptables' --limit, with its default burst.
+type bucket struct {
+	used float64
+	at   time.Time
+}
+
+func (b *bucket) take(perSecond int) bool {
+	const burst = 5
+	b.used = max(0, b.used-time.Since(b.at).Seconds()*float64(perSecond))
+	b.at = time.Now()
+	if b.used+1 > burst {
+		return false
+	}
+	b.used++
+	return true
+}

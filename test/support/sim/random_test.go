@@ -1,0 +1,212 @@
+package sim_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// knownFaults are the mistakes that the product still makes. Delete a row when its fault is mended.
+var knownFaults = []sim.KnownFault{
+	{Mistake: sim.DeadIsAlive, Circumstance: sim.EarlierResult},
+	{Mistake: sim.NeedlesslyUnjudged, Circumstance: sim.RouteWithdrawn},
+	{Mistake: sim.NeedlesslyUnjudged, Circumstance: sim.CantTry},
+	{Mistake: sim.EndlessMaintenance, Circumstance: sim.OnlyOthers},
+	{Mistake: sim.AliveIsDead, Circumstance: sim.PingLimit},
+	{Mistake: sim.AliveIsDead, Circumstance: sim.NoNameServer},
+	{Mistake: sim.AliveIsDead, Circumstance: sim.Distance},
+	{Mistake: sim.ReachedIsMissed, Circumstance: sim.PingLimit},
+	{Mistake: sim.ReachedIsMissed, Circumstance: sim.NoNameServer},
+	{Mistake: sim.ReachedIsMissed, Circumstance: sim.Distance},
+}
+
+// Random faults must not break these rules: no verdict is wrong for longer than the documents allow, a problem that
+// check_awa has shown for a minute has been sent, no message is false, and every alarm ends.
+func TestRandom(t *testing.T) {
+	seeds := testaid.Seeds(t, 40)
+	if testing.Short() {
+		seeds = min(seeds, 4)
+	}
+	var mu sync.Mutex
+	total := map[string]int{}
+	t.Cleanup(func() {
+		for _, what := range slices.Sorted(maps.Keys(total)) {
+			t.Logf("%8d %s", total[what], what)
+		}
+		if twice, all := total[sim.RepeatedEvents], total[sim.AllEvents]; all > 2000 && twice*5 > all {
+			t.Errorf("%d of %d events told people nothing new, want at most a fifth", twice, all)
+		}
+	})
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			counts := playSeed(t, seed)
+			mu.Lock()
+			defer mu.Unlock()
+			for what, n := range counts {
+				total[what] += n
+			}
+		})
+	}
+}
+
+// playSeed plays the story of a seed, and returns the judge's statistics.
+func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
+	random := rand.New(rand.NewPCG(seed, 50))
+	options := sim.Options{Agents: 1 + random.IntN(7), Ports: random.IntN(4), Pings: random.IntN(4), Seed: seed}
+	lasts := 12 * time.Minute
+	switch {
+	case seed%20 == 19: // the agents share the work
+		options.Agents = 1 + 2*random.IntN(2)
+		options.StandIns = 260
+		lasts = 3 * time.Minute
+	case seed%10 == 4: // more nodes than a check pings at first
+		options.Agents = 1 + random.IntN(3)
+		options.Pings = 40
+		lasts = 6 * time.Minute
+	}
+	sim.Run(t, options, func(w *sim.World) {
+		f := &fate{World: w, Rand: random, options: options, nodes: w.Names(), sites: map[string][]string{},
+			agenda: map[int][]func(){}, busyUntil: map[string]int{}}
+		f.agents = f.nodes[:options.Agents]
+		f.arrangeNodes()
+		f.arrangeChannels()
+		counts = w.Judge(knownFaults...).Counts
+		w.Begin()
+		f.play(t, int(lasts.Seconds()))
+		if seed%40 != 10 { // the warning's hour makes a run four times as long
+			w.DismissCrashes()
+		}
+		if !t.Failed() {
+			w.Finish()
+		}
+	})
+	return counts
+}
+
+// fate causes faults in a world, and repairs them.
+type fate struct {
+	*sim.World
+	*rand.Rand
+	options       sim.Options
+	nodes, agents []string
+	sites         map[string][]string // the nodes of each
+
+	second int
+	agenda map[int][]func() // by second
+	// busyUntil has the second until which a server, or another thing, has a fault.
+	busyUntil map[string]int
+}
+
+func oneOf[T any](f *fate, all ...T) T { return all[f.IntN(len(all))] }
+
+func (f *fate) oneIn(n int) bool { return f.IntN(n) == 0 }
+func (f *fate) anyNode() string  { return oneOf(f, f.nodes...) }
+func (f *fate) anyAgent() string { return oneOf(f, f.agents...) }
+func (f *fate) anySite() string  { return oneOf(f, "a", "b") }
+
+// devices returns the nodes without an agent.
+func (f *fate) devices() []string { return f.nodes[len(f.agents):][:f.options.Ports+f.options.Pings] }
+
+// arrangeNodes spreads the nodes over two sites, and gives some of them a peculiarity.
+func (f *fate) arrangeNodes() {
+	for i, name := range f.nodes {
+		site := []string{"a", "b"}[i%2]
+		f.sites[site] = append(f.sites[site], name)
+	}
+	f.Label("site", "a", f.sites["a"]...)
+	f.Label("site", "b", f.sites["b"]...)
+	f.SetSiteDelay(oneOf[time.Duration](f, 0, 0, 0, 20, 80, 300, 700) * time.Millisecond)
+	for _, name := range f.agents {
+		if !f.oneIn(5) {
+			f.NoteCrashes(name)
+		}
+		if f.oneIn(2) {
+			f.SetCheck(name, awa.CheckOK)
+		}
+	}
+	for i, name := range f.devices() {
+		if f.oneIn(4) && len(f.agents) > 1 {
+			f.WatchFrom(name, f.anySite())
+		}
+		if f.oneIn(3) && i < f.options.Ports {
+			f.DropPing(name, true)
+		}
+	}
+	for range f.IntN(3) {
+		f.UseHostName(f.anyNode())
+	}
+}
+
+func (f *fate) arrangeChannels() {
+	f.AddChannel(sim.Channel{Name: "script", IsScript: true, Repeat: oneOf(f, 0, 2*time.Minute)}, f.holders()...)
+	f.AddChannel(sim.Channel{Name: "chat", Routes: f.routes(3)}, f.holders()...)
+	pager := sim.Channel{Name: "pager", After: oneOf(f, 0, 90*time.Second), Repeat: oneOf(f, 0, 0, 3*time.Minute)}
+	pager.Routes = f.routes(1)
+	f.AddChannel(pager, f.holders()...)
+}
+
+// routes returns one or two random routes with a probability of 1/oneIn, and otherwise nil.
+func (f *fate) routes(oneIn int) (all notify.Routes) {
+	if !f.oneIn(oneIn) {
+		return nil
+	}
+	for range 1 + f.IntN(2) {
+		r := notify.Route{CriticalOnly: f.oneIn(2)}
+		if !f.oneIn(3) {
+			r.Labels = map[string]string{"site": f.anySite()}
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// holders chooses the agents that get a channel: all of them, or some.
+func (f *fate) holders() []string {
+	if f.oneIn(2) {
+		return nil
+	}
+	all := slices.Clone(f.agents)
+	f.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:1+f.IntN(len(all))]
+}
+
+// play causes faults for some seconds, and then waits until the last one is repaired. Meanwhile it runs check_awa, most
+// often just after a change.
+func (f *fate) play(t *testing.T, seconds int) {
+	faults := f.faults()
+	pace := seconds / (6 + f.IntN(20)) // the mean time between faults
+	for ; (f.second < seconds || len(f.agenda) > 0) && !t.Failed(); f.second++ {
+		if f.second < seconds && f.oneIn(pace) {
+			oneOf(f, faults...)()
+		}
+		steps := f.agenda[f.second]
+		delete(f.agenda, f.second)
+		for _, step := range steps {
+			step()
+		}
+		f.Advance(time.Second)
+		if (len(steps) > 0 && f.oneIn(2)) || f.oneIn(30) {
+			f.check()
+		}
+	}
+}
+
+func (f *fate) check() {
+	within := oneOf(f, sim.Usual, sim.Usual, sim.Usual, 9*time.Second, 1800*time.Millisecond, 800*time.Millisecond,
+		200*time.Millisecond)
+	if f.oneIn(3) {
+		f.StartCheck(f.anyAgent(), within, f.anyNode())
+	} else {
+		f.StartCheck(f.anyAgent(), within)
+	}
+}

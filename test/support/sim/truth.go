@@ -1,0 +1,194 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// moment is the state of a world. It is not modified once it is the present.
+type moment struct {
+	states    []*state // by the index of the server
+	paths     map[route]path
+	siteDelay time.Duration // the round trip between servers whose labels "site" differ
+	sitesCut  bool
+	dnsIsDown bool
+
+	clusterName string
+	leader      *server // may be nil
+	listState   uint64
+	list        func() []awa.Node
+}
+
+// state is the state of a server.
+type state struct {
+	node            awa.Node
+	listed          bool
+	onlyFrom        string    // the site whose agents watch it, or "" for all
+	maintainedUntil time.Time // far ahead if the maintenance lasts until it is back
+	untilOnline     bool
+
+	powered   bool
+	linked    bool
+	unrouted  bool    // no other server has a route to it
+	loss      float64 // of the packets on its link, in each direction
+	dropsPing bool
+	pingLimit int // how many pings a second it answers, or 0 for all
+
+	running  bool // its agent, or the service on its port
+	hung     bool
+	busy     bool     // its processors are overloaded
+	process  *process // the latest, or nil
+	cantPing bool
+	skew     time.Duration
+	check    awa.CheckState // "" for none
+	diskFull bool
+
+	boots int
+	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that
+	// agent ended without a clean stop, and ranIn the boot in which it did.
+	notesCrashes bool
+	ranUntil     time.Time
+	ranIn        int
+	lastCrash    *awa.Crash
+	blame        Blame // "" if its agent measures the loss itself
+}
+
+func (st *state) works() bool                    { return st.powered && st.running && !st.hung }
+func (st *state) site() string                   { return st.node.Labels["site"] }
+func (st *state) isMaintained(at time.Time) bool { return at.Before(st.maintainedUntil) }
+
+// route is the direction of a connection or a packet.
+type route struct{ from, to *server }
+
+// path is the state of a route.
+type path struct {
+	blocked bool // for the connections that are opened along it
+	loss    float64
+}
+
+func (m *moment) of(s *server) *state { return m.states[s.index] }
+
+func (m *moment) listedNodes() (all []awa.Node) {
+	for _, st := range m.states {
+		if st.listed {
+			all = append(all, st.node)
+		}
+	}
+	return all
+}
+
+// reaches reports whether packets can get from one server to another and back.
+func (m *moment) reaches(from, to *server) bool {
+	if from == to {
+		return true
+	}
+	a, b := m.of(from), m.of(to)
+	areConnected := a.linked && b.powered && b.linked && !b.unrouted
+	isCut := m.sitesCut && a.site() != b.site()
+	return areConnected && !isCut && !m.paths[route{from, to}].blocked
+}
+
+func (m *moment) roundTrip(from, to *server) time.Duration {
+	if m.siteDelay == 0 || m.of(from).site() == m.of(to).site() {
+		return 0
+	}
+	return m.siteDelay
+}
+
+// lossOf returns the share of the packets from one server to another that is lost.
+func (m *moment) lossOf(from, to *server) float64 {
+	if from == to {
+		return 0
+	}
+	return 1 - (1-m.of(from).loss)*(1-m.of(to).loss)*(1-m.paths[route{from, to}].loss)
+}
+
+func (m *moment) isLossy(a, b *server) bool { return m.lossOf(a, b)+m.lossOf(b, a) > 0 }
+
+// mayTry reports whether an agent is able and allowed to probe a node.
+func (m *moment) mayTry(agent, node *server) bool {
+	site := m.of(node).onlyFrom
+	isAllowed := site == "" || site == m.of(agent).site()
+	isAble := node.kind != awa.KindPing || !m.of(agent).cantPing
+	return isAllowed && isAble
+}
+
+// mayAnswer reports whether a node would answer an agent's probe, unless packets are lost.
+func (m *moment) mayAnswer(agent, node *server) bool {
+	if node.kind == awa.KindPing {
+		return m.reaches(agent, node) && !m.of(node).dropsPing
+	}
+	return m.reaches(agent, node) && m.of(node).works()
+}
+
+// answers reports whether an agent runs, and each of its probes of a node gets an answer.
+func (m *moment) answers(agent, node *server) bool {
+	return m.of(agent).works() && m.mayTry(agent, node) && m.mayAnswer(agent, node) && !m.isLossy(agent, node)
+}
+
+// period is the moments of a stretch of time, one for each second.
+type period []*moment
+
+func (p period) ever(holds func(*moment) bool) bool {
+	for i, m := range p {
+		isNew := i == 0 || m != p[i-1]
+		if isNew && holds(m) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p period) always(holds func(*moment) bool) bool {
+	return !p.ever(func(m *moment) bool { return !holds(m) })
+}
+
+// longest returns the longest time for which something held without a break.
+func (p period) longest(holds func(*moment) bool) (most time.Duration) {
+	var run time.Duration
+	for _, m := range p {
+		run += time.Second
+		if !holds(m) {
+			run = 0
+		}
+		most = max(most, run)
+	}
+	return most
+}
+
+// second returns the second of the world's history in which a time lies.
+func (w *World) second(t time.Time) int { return int(t.Sub(w.began) / time.Second) }
+
+// recordHistory extends the history to the present. The caller holds w.mu.
+func (w *World) recordHistory() {
+	second := w.second(time.Now())
+	for len(w.history) <= second {
+		w.history = append(w.history, w.now())
+	}
+	w.history[second] = w.now()
+}
+
+// during returns the moments from one time to another. The caller holds w.mu.
+func (w *World) during(from, to time.Time) period {
+	w.recordHistory()
+	index := func(second int) int { return max(0, min(second, len(w.history))) }
+	first := index(w.second(from))
+	return w.history[first:max(first, index(w.second(to)+1))]
+}
+
+// lately returns the moments of the last stretch of time. The caller holds w.mu.
+func (w *World) lately(d time.Duration) period { return w.during(time.Now().Add(-d), time.Now()) }
+
+// anyAgent reports whether something holds for a real agent.
+func (w *World) anyAgent(holds func(agent *server) bool) bool {
+	return slices.ContainsFunc(w.agents(), holds)
+}
+
+// isAlive reports whether a node may answer any agent but its own.
+func (w *World) isAlive(m *moment, node *server) bool {
+	return slices.ContainsFunc(w.servers, func(agent *server) bool {
+		return agent.hasAgent() && agent != node && m.of(agent).works() && m.mayAnswer(agent, node)
+	})
+}
