@@ -95,7 +95,10 @@ func (p *process) connect(ctx context.Context, host string) error {
 	if p.w.now().of(to).unrouted {
 		return failed(awa.StageConnect, syscall.EHOSTUNREACH)
 	}
-	for wait := resendSYN; !p.arrives(to, p.there(to)) || !p.arrives(to, p.back(to)); wait *= 2 {
+	isAnswered := func() bool {
+		return !p.w.now().of(to).dropsTCP && p.arrives(to, p.there(to)) && p.arrives(to, p.back(to))
+	}
+	for wait := resendSYN; !isAnswered(); wait *= 2 {
 		if err := pause(ctx, wait); err != nil {
 			return failed(awa.StageConnect, err)
 		}

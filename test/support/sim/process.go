@@ -140,6 +140,13 @@ func (m *moment) selfOf(s *server) awa.Self {
 	if st.check != "" {
 		self.Checks = []awa.CheckResult{{Name: "raid", State: st.check, Text: "md0 is " + string(st.check)}}
 	}
+	if st.check == awa.CheckPending {
+		self.Checks[0].Text = "" // it has not run yet
+	}
+	if st.savedAt != 0 {
+		self.SavedAt = st.savedAt
+		self.Health = append(self.Health, awa.SetAside)
+	}
 	if st.diskFull {
 		self.Health = append(self.Health, awa.DiskFull)
 	}

@@ -108,11 +108,26 @@ func (s *Service) Attempts() int {
 
 // Take lets time pass, and returns the messages since the last call. A URL gets none that are only for scripts.
 func (s *Service) Take(after time.Duration) []Arrival {
+	return slices.DeleteFunc(s.TakeAll(after), func(a Arrival) bool { return a.Title == "" && !s.IsScript })
+}
+
+// TakeAll is like Take, but includes the messages that are only for scripts and incident services.
+func (s *Service) TakeAll(after time.Duration) []Arrival {
 	s.w.Advance(after)
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	all := slices.DeleteFunc(s.inbox, func(a Arrival) bool { return a.Title == "" && !s.IsScript })
+	all := s.inbox
 	s.inbox = nil
+	return all
+}
+
+// TakeSome is like TakeAll, but ends the test if there is no message.
+func (s *Service) TakeSome(after time.Duration) []Arrival {
+	s.w.t.Helper()
+	all := s.TakeAll(after)
+	if len(all) == 0 {
+		s.w.t.Fatalf("%s got nothing within %v, want a message", s.Name, after)
+	}
 	return all
 }
 

@@ -34,6 +34,7 @@ type state struct {
 	unrouted  bool    // no other server has a route to it
 	loss      float64 // of the packets on its link, in each direction
 	dropsPing bool
+	dropsTCP  bool
 	pingLimit int // how many pings a second it answers, or 0 for all
 
 	running  bool // its agent, or the service on its port
@@ -44,6 +45,7 @@ type state struct {
 	skew     time.Duration
 	check    awa.CheckState // "" for none
 	diskFull bool
+	savedAt  int64 // see awa.Self
 
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that
