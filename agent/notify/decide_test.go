@@ -96,7 +96,7 @@ func TestDecide_releasedLeader(t *testing.T) {
 	st.Nodes[0].Self.Channels, st.Nodes[0].Self.Notifies = nil, true
 	s, d := decideAfter(2, st)
 	if m, _, _ := s.compose(d); d.reason != hasChanged || !m.Again {
-		t.Errorf("the reason is %q, and the message %+v", d.reason, m)
+		t.Errorf("decide gives %q and the message %+v, want a change with Again", d.reason, m)
 	}
 }
 
@@ -109,6 +109,75 @@ func TestDecide_worstFirst(t *testing.T) {
 	s, d := decideAfter(2, st)
 	m, _, _ := s.compose(d)
 	if m.Title != "n10000 is offline" || len(m.Events) != MaxEvents || m.More != 10_000-MaxEvents {
-		t.Errorf("the message is %q, with %d events and %d more", m.Title, len(m.Events), m.More)
+		t.Errorf("compose gives %q with %d events and %d more, want n10000 first in a full message",
+			m.Title, len(m.Events), m.More)
+	}
+}
+
+// A slow message of another agent has named an alarm as open, so its sender ends it a second time.
+func TestAgain_reopenedAlarm(t *testing.T) {
+	s, d := decideAfter(2, bigCluster(3, "n1"))
+	_, changed, _ := s.compose(d)
+	alarm := changed[0]
+
+	recovered := bigCluster(3, "n1")
+	recovered.Nodes[2].Verdict = awa.Online
+	s, _ = decideAfter(6, recovered)
+	s.ledger = s.ledger.withSent([]record{alarm}, alarm.At)
+	m, end, _ := s.compose(decide(s))
+	if len(end) != 1 || m.Again {
+		t.Fatalf("the first end is %+v, want one end without Again", m)
+	}
+
+	alarm.Stamp = end[0].Stamp + 1
+	s.ledger = s.ledger.withSent(end, alarm.At).withSent([]record{alarm}, alarm.At)
+	if m, end, _ = s.compose(decide(s)); len(end) != 1 || !m.Again {
+		t.Errorf("the second end is %+v, want one end with Again", m)
+	}
+}
+
+func TestSituation_isUntold(t *testing.T) {
+	key := subject{code: awa.UnexpectedReboot, name: "db1"}
+	told := ledger{sent: map[subject]record{key: {Crash: &crashID{Boot: "a", Back: 1000}}}}
+	for name, test := range map[string]struct {
+		crash  crashID
+		answer *awa.Self
+		want   bool
+	}{
+		"the same, by a clock that is ahead": {crashID{"a", 1300}, &awa.Self{}, false},
+		"another, by a clock that is behind": {crashID{"b", 900}, &awa.Self{}, true},
+		"a later one, from an old answer":    {crashID{"b", 1030}, nil, true},
+		"an earlier one, from an old answer": {crashID{"b", 900}, nil, false},
+	} {
+		s := situation{ledger: told, view: &view{nodes: map[string]*awa.NodeStatus{"db1": {Self: test.answer}}}}
+		c := change{subject: key, observation: observation{state: raised, crash: test.crash}}
+		if got := s.isUntold(c); got != test.want {
+			t.Errorf("%s: isUntold = %v, want %v", name, got, test.want)
+		}
+		s.ledger = told.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.name, Code: key.code},
+			Severity: awa.SeverityWarning})}, time.Now())
+		if s.isUntold(c) {
+			t.Errorf("%s: it would be sent again and again", name)
+		}
+	}
+}
+
+// An agent that was out of touch names the node's previous crash as open, so its record is the newer one.
+func TestLedger_keepsTheLatestCrash(t *testing.T) {
+	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot}, Severity: awa.SeverityWarning}
+	second := record{Event: e, Stamp: 1, Crash: &crashID{Back: 2000}}
+	first := record{Event: e, Stamp: 2, Crash: &crashID{Back: 1000}}
+	for _, records := range [][]record{{first, second}, {second, first}} {
+		got := ledger{}.withSent(records, time.Now()).sent[first.subject()]
+		if got.Stamp != first.Stamp || got.Crash != second.Crash {
+			t.Errorf("withSent keeps the stamp %d and the crash %v, want the later of each", got.Stamp, got.Crash)
+		}
+	}
+}
+
+func TestNodeEvent_hasNoPortForPing(t *testing.T) {
+	n := awa.NodeStatus{Node: awa.Node{Name: "ups1", Port: awa.DefaultPort}.WithPing(), Verdict: awa.Offline}
+	if e := nodeEvent(&n, awa.Event{}, time.Now()); e.Port != nil {
+		t.Errorf("nodeEvent gives a ping node the port %v, want none", *e.Port)
 	}
 }

@@ -31,10 +31,11 @@ func TestAskOthers_hangs(t *testing.T) {
 		began := time.Now()
 		err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent")
 		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > delivery.MaxSend+5*time.Second {
-			t.Errorf("the first attempt ends after %s with %v", took, err)
+			t.Errorf("the first askOthers ends after %s with %v, want an error just after %s",
+				took, err, delivery.MaxSend)
 		}
 		if err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent"); err != nil {
-			t.Errorf("the second attempt: %v", err)
+			t.Errorf("the second askOthers: %v, want no error", err)
 		}
 	})
 }

@@ -21,10 +21,10 @@ func TestConfig(t *testing.T) {
 		"repeat": "4h", "#": "night"}, {"url": "matrix://ops:secret@matrix.example/?rooms=a", "resolved": false}]`)
 	if len(all) != 3 || !all[0].Resolved || all[1].After != 2*time.Minute || all[1].Repeat != 4*time.Hour ||
 		!all[1].Resolved || all[2].Resolved {
-		t.Errorf("the targets are %+v", all)
+		t.Errorf("UnmarshalText gives the targets %+v, want three with the options of their entries", all)
 	}
 	if one := targets(t, "ntfy://ntfy.example/ops"); len(one) != 1 || one[0].URL.ID() != all[0].URL.ID() {
-		t.Errorf("the target is %+v", one)
+		t.Errorf("UnmarshalText of a bare URL gives %+v, want one target with the same id as in an array", one)
 	}
 	for url, want := range map[string]int{"smtp://mail.example/?from=a@b.example&to=c@b.example,+d@b.example,": 2,
 		"telegram://1:geheim@telegram?chats=@a,@b,@c": 3, "ntfy://ntfy.example/ops?tags=a,b": 1} {

@@ -48,17 +48,17 @@ func TestProgram(t *testing.T) {
 			}
 			err := p.Tell(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
-				t.Errorf("it ends with %v", err)
+				t.Errorf("Tell: %v, want the error %q", err, c.err)
 			}
 			if !strings.Contains(log.String(), c.log) {
-				t.Errorf("logged: %s", log)
+				t.Errorf("Tell logged %q, want %q in it", log, c.log)
 			}
 			if strings.Contains(log.String(), "SECRET") {
 				t.Errorf("it sees the agent's environment: %s", log)
 			}
 			if name == "well" {
 				if b, err := os.ReadFile(folder + "/in"); err != nil || len(b) < 300_000 {
-					t.Errorf("it read %d bytes, %v", len(b), err)
+					t.Errorf("the script read %d bytes (%v), want at least 300000", len(b), err)
 				}
 			}
 		})
@@ -102,7 +102,7 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			cancel()
 			b, err := os.ReadFile(pids)
 			if err != nil || len(strings.Fields(string(b))) == 0 {
-				t.Fatalf("its children are %q, %v", b, err)
+				t.Fatalf("the script noted the children %q (%v), want at least one", b, err)
 			}
 			for _, text := range strings.Fields(string(b)) {
 				pid, err := strconv.Atoi(text)
@@ -125,7 +125,7 @@ func TestProgram_end(t *testing.T) {
 	began := time.Now()
 	err := notify.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, notify.Message{})
 	if err == nil || time.Since(began) > testaid.Stretch(10*time.Second) {
-		t.Errorf("it ends with %v after %v", err, time.Since(began))
+		t.Errorf("a canceled Tell ends with %v after %v, want an error at once", err, time.Since(began))
 	}
 }
 
@@ -146,7 +146,7 @@ func TestCheck(t *testing.T) {
 	testaid.NoError(t, os.Mkdir(loose, 0o755))
 	if err := errors.Join(os.Mkdir(loose+"/inner", 0o755), os.WriteFile(loose+"/program", nil, 0o755),
 		os.WriteFile(loose+"/inner/program", nil, 0o755)); err != nil {
-		t.Fatal(err)
+		t.Fatalf("can't write the test's files: %v", err)
 	}
 	testaid.NoError(t, os.Chmod(loose, 0o777))
 	testaid.NoError(t, os.Symlink(loose+"/program", filepath.Join(folder, "link")))
@@ -182,7 +182,7 @@ func TestCheck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			err := command.CheckAs(c.path, os.Geteuid())
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%v, want %s", err, c.want)
+				t.Errorf("CheckAs: %v, want the error %q", err, c.want)
 			}
 		})
 	}
@@ -200,16 +200,16 @@ func TestProgram_user(t *testing.T) {
 	program := filepath.Join(folder, "program")
 	if err := errors.Join(os.Chmod(folder, 0o755), testaid.WriteProgram(program, []byte("#!/bin/sh\nid -u\n"),
 		0o755)); err != nil {
-		t.Fatal(err)
+		t.Fatalf("can't write the test's files: %v", err)
 	}
 	log := &testaid.Log{}
 	p := notify.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
 		User: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	if err := p.Tell(t.Context(), notify.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
-		t.Errorf("%v, logged: %s", err, log)
+		t.Errorf("Tell as nobody: %v, and it logged %q; want no error and the uid 65534", err, log)
 	}
 	testaid.NoError(t, os.Chown(program, nobody, nobody))
 	if mine, theirs := command.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
-		t.Errorf("a program of nobody's: %v for root, %v for nobody", mine, theirs)
+		t.Errorf("checking nobody's program: %v for root, %v for nobody; want an error only for root", mine, theirs)
 	}
 }

@@ -44,7 +44,7 @@ func titles(texts []delivery.Text) (all []string) {
 func wantTexts(t *testing.T, got []delivery.Text, want ...string) {
 	t.Helper()
 	if !slices.Equal(titles(got), want) {
-		t.Errorf("got %q, want %q", titles(got), want)
+		t.Errorf("the service gets %q, want %q", titles(got), want)
 	}
 }
 
@@ -58,7 +58,8 @@ func TestMessage_TextsFor(t *testing.T) {
 	drill := slices.Concat(alarm.TextsFor(incidentTarget), recovery.TextsFor(incidentTarget))
 	wantTexts(t, drill, "critical: db1 is offline", "ok: db1 is back after 1 s")
 	if drill[0].Incident != drill[1].Incident || drill[0].Incident == real[0].Incident || real[0].Incident == real[1].Incident {
-		t.Errorf("the incidents are %v, and those of the drill %v", real, drill)
+		t.Errorf("TextsFor gives %v, and %v for the drill; want an incident for each node, and one for the drill",
+			real, drill)
 	}
 }
 
@@ -92,7 +93,7 @@ func TestURLReceiver_obeysRetryAfter(t *testing.T) {
 			<-time.After(20 * time.Second)
 		}
 		if err := r.Tell(t.Context(), m); err != nil || *askedOthers > 0 {
-			t.Errorf("after the pause: %v, and other agents were asked %d times", err, *askedOthers)
+			t.Errorf("Tell after the pause: %v, and other agents were asked %d times; want neither", err, *askedOthers)
 		}
 		wantTexts(t, *got, "critical: db1 is offline", "critical: db2 is offline", "critical: db2 is offline",
 			"warning: web1 can't reach n1")
@@ -104,7 +105,8 @@ func TestURLReceiver_asksOthersAtSecondSilence(t *testing.T) {
 	r, _, askedOthers := fakeService(chatTarget, delivery.ErrUnconfirmed, delivery.ErrUnconfirmed)
 	for attempt := range 2 {
 		if err := r.Tell(t.Context(), outage()); err == nil || *askedOthers != attempt {
-			t.Errorf("attempt %d: %v, and other agents were asked %d times", attempt+1, err, *askedOthers)
+			t.Errorf("Tell %d: %v, and other agents were asked %d times; want an error and %d",
+				attempt+1, err, *askedOthers, attempt)
 		}
 	}
 }

@@ -30,12 +30,12 @@ func TestRoutes_Select(t *testing.T) {
 		"of the whole cluster": {nil, awa.SeverityWarning, true},
 	} {
 		if got := all[0].Routes.Select(c.node, c.severity); got != c.want {
-			t.Errorf("%s: got %v", name, got)
+			t.Errorf("%s: Select = %v, want %v", name, got, c.want)
 		}
 	}
 	err := new(notify.Config).UnmarshalText([]byte(`["ntfy://a/b", {"url": "ntfy://a/b", "label": "a=b", "after": "1m"}]`))
 	if err == nil || !strings.Contains(err.Error(), "give both the same after") {
-		t.Errorf("different options for one URL: got %v", err)
+		t.Errorf("UnmarshalText with different options for one URL: %v, want the advice to make them the same", err)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestRoutes_labelAndExceptLabel(t *testing.T) {
 	for role, want := range map[string]bool{"web": true, "db": false} {
 		n := &awa.Node{Labels: map[string]string{"env": "prod", "role": role}}
 		if got := all[0].Routes.Select(n, awa.SeverityCritical); got != want {
-			t.Errorf("role=%s: got %v", role, got)
+			t.Errorf("role=%s: Select = %v, want %v", role, got, want)
 		}
 	}
 	for entry, want := range map[string]string{

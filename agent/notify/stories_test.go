@@ -1,296 +1,249 @@
-package notify
+package notify_test
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
 )
 
-// phone is a service whose messages a test reads.
-type phone struct {
-	*service
-	w *world
-}
-
-// newPhone is like addService, but returns a phone.
-func (w *world) newPhone(s service, holders ...*server) phone {
-	s.name = fmt.Sprint("phone", len(w.services)+1)
-	return phone{w.addService(&s, holders...), w}
-}
-
-// withPhone runs a test in a world whose agents all have one notify URL.
-func withPhone(t *testing.T, agents, agentless int, test func(w *world, p phone)) {
-	withWorld(t, agents, agentless, func(w *world) {
-		p := w.newPhone(service{})
-		w.begin()
-		test(w, p)
-	})
-}
-
-// want advances the clock, and compares the messages since the last call. A pattern is
-// "SENDER: TITLE / LINE / LINE", in which * is any text. It returns the messages.
-func (p phone) want(within time.Duration, patterns ...string) []arrival {
-	p.w.t.Helper()
-	p.w.advance(within)
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	all := slices.DeleteFunc(p.inbox, func(d arrival) bool { return d.Title == "" && !p.isScript })
-	p.inbox = nil
-	var got []string
-	for _, d := range all {
-		got = append(got, d.Agent+": "+d.Title+" / "+strings.ReplaceAll(d.Body, "\n", " / "))
-	}
-	fits := func(text, pattern string) bool {
-		return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$").MatchString(text)
-	}
-	if !slices.EqualFunc(got, patterns, fits) {
-		p.w.t.Fatalf("the messages are\n\t%s\nwant\n\t%s", strings.Join(got, "\n\t"), strings.Join(patterns, "\n\t"))
-	}
-	return all
-}
-
-// soon is the time in which the agent on duty sends a change.
-const soon = 20 * time.Second
-
 func TestAlarm_andItsEnd(t *testing.T) {
-	withPhone(t, 5, 0, func(w *world, p phone) {
-		w.kill(w.named("n4"))
-		p.want(4*time.Minute+20*time.Second, "n1: n4 is offline / Server up, agent not running. Since 00:00. / "+
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		w.Kill("n4")
+		p.Want(4*time.Minute+20*time.Second, "n1: n4 is offline / Server up, agent not running. Since 00:00. / "+
 			"On n4, run journalctl -u awa-agent -e, then systemctl start awa-agent / "+
 			"On n1, silence it with awa-agent node maintain n4 --until-online / 4 of 5 online.")
-		w.start(w.named("n4"))
-		p.want(5*time.Minute, "n1: n4 is back after 4 min / All 5 online.")
-		w.hang(w.named("n4"))
-		p.want(soon, "n1: n4 is offline / Agent accepts connections but doesn't reply. * then run systemctl restart awa-agent / *")
+		w.Start("n4")
+		p.Want(5*time.Minute, "n1: n4 is back after 4 min / All 5 online.")
+		w.Hang("n4")
+		p.Want(soon, "n1: n4 is offline / Agent accepts connections but doesn't reply. * then run systemctl restart awa-agent / *")
 	})
 }
 
 func TestAlarm_twoOfThreeLosePower(t *testing.T) {
-	withPhone(t, 3, 0, func(w *world, p phone) {
-		w.powerOff(w.named("n1"))
-		w.powerOff(w.named("n2"))
-		p.want(4*time.Minute+20*time.Second, "n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.PowerOff("n1")
+		w.PowerOff("n2")
+		p.Want(4*time.Minute+20*time.Second, "n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
 			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
-		w.powerOn(w.named("n1"))
-		w.powerOn(w.named("n2"))
-		p.want(2*time.Minute,
+		w.PowerOn("n1")
+		w.PowerOn("n2")
+		p.Want(2*time.Minute,
 			"n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
 	})
-	withPhone(t, 3, 1, func(w *world, p phone) { // a router answers, and the second server dies later
-		w.powerOff(w.named("n1"))
-		p.want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
-		w.powerOff(w.named("n3"))
-		p.want(time.Minute, "n2: n3 is offline / No answer. * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
+	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) { // a router answers, and the second server dies later
+		w.PowerOff("n1")
+		p.Want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
+		w.PowerOff("n3")
+		p.Want(time.Minute, "n2: n3 is offline / No answer. * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
 	})
 }
 
 func TestAlarm_uplinkLost(t *testing.T) {
-	withWorld(t, 1, 30, func(w *world) {
-		p := w.newPhone(service{})
-		w.begin()
-		n1 := w.named("n1")
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
+	sim.Run(t, sim.Options{Agents: 1, Ports: 30}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		w.Begin()
 		for _, outage := range []time.Duration{95, 100, 105, 110} { // the link returns in each phase of an attempt
-			w.setLink(n1, false)
-			p.want(outage * time.Second)
-			w.setLink(n1, true)
-			p.want(11*time.Minute, "n1: n1 was cut off for 1 min / It reached nothing from 00:* to 00:*. / "+
+			w.SetLink("n1", false)
+			p.Want(outage * time.Second)
+			w.SetLink("n1", true)
+			p.Want(11*time.Minute, "n1: n1 was cut off for 1 min / It reached nothing from 00:* to 00:*. / "+
 				"Check the network of n1 if this happens again. / All 31 online.")
 		}
-		w.setLink(n1, false)
-		w.powerOff(w.named("t7"))
-		p.want(20 * time.Minute)
-		w.setLink(n1, true)
-		p.want(40*time.Second, "n1: t7 is offline / * / n1 was cut off for * min: it reached nothing from *. / 30 of 31 online.")
+		w.SetLink("n1", false)
+		w.PowerOff("t7")
+		p.Want(20 * time.Minute)
+		w.SetLink("n1", true)
+		p.Want(40*time.Second, "n1: t7 is offline / * / n1 was cut off for * min: it reached nothing from *. / 30 of 31 online.")
 	})
 }
 
 // An agent that reaches the service and nothing else says so, and doesn't call nodes back that were never away.
 func TestAlarm_cutOffFromNodes(t *testing.T) {
-	withPhone(t, 1, 30, func(w *world, p phone) {
+	withPhone(t, sim.Options{Agents: 1, Ports: 30}, func(w *sim.World, p *sim.Service) {
 		cut := func(blocked bool) {
-			for _, s := range w.servers[1:] {
-				w.block(w.named("n1"), s, blocked)
+			for _, s := range w.Names()[1:] {
+				w.Block("n1", s, blocked)
 			}
 		}
 		cut(true)
-		p.want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / "+
+		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / "+
 			"Check the network of n1 first. / *")
 		cut(false)
-		p.want(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
+		p.Want(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
 	})
 }
 
 func TestAlarm_flapsThenDies(t *testing.T) {
-	withPhone(t, 3, 1, func(w *world, p phone) {
-		t1 := w.named("t1")
+	withPhone(t, sim.Options{Agents: 3, Ports: 1, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		blink := func(times int) {
 			for range times {
-				w.kill(t1)
-				w.advance(15 * time.Second)
-				w.start(t1)
-				w.advance(15 * time.Second)
+				w.PowerOff("t1")
+				w.Advance(15 * time.Second)
+				w.PowerOn("t1")
+				w.Advance(15 * time.Second)
 			}
 		}
 		blink(3)
 		alarm, end := "n1: t1 is offline / *", "n1: t1 is back after *"
-		p.want(0, alarm, end, alarm, end, alarm, "n1: t1 keeps going offline / 6 changes in 10 min, online now. / *")
+		p.Want(0, alarm, end, alarm, end, alarm, "n1: t1 keeps going offline / 6 changes in 10 min, online now. / *")
 		blink(5)
-		p.want(0)
-		w.powerOff(t1)
-		p.want(50*time.Second, "n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
-		w.powerOn(t1)
-		p.want(time.Minute, "n1: t1 keeps going offline / *")
-		p.want(5*time.Minute, "n1: t1 has been stable for 5 min / All 4 online.")
+		p.Want(0)
+		w.PowerOff("t1")
+		p.Want(50*time.Second, "n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
+		w.PowerOn("t1")
+		p.Want(time.Minute, "n1: t1 keeps going offline / *")
+		p.Want(5*time.Minute, "n1: t1 has been stable for 5 min / All 4 online.")
 	})
 }
 
 func TestAlarm_checkFlaps(t *testing.T) {
-	withPhone(t, 2, 0, func(w *world, p phone) {
-		n2 := w.named("n2")
+	withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
 		for range 10 {
-			w.setCheck(n2, awa.CheckCritical)
-			w.advance(15 * time.Second)
-			w.setCheck(n2, awa.CheckOK)
-			w.advance(15 * time.Second)
+			w.SetCheck("n2", awa.CheckCritical)
+			w.Advance(15 * time.Second)
+			w.SetCheck("n2", awa.CheckOK)
+			w.Advance(15 * time.Second)
 		}
 		alarm, end := "n1: The raid check on n2 is critical / md0 is critical / Since *",
 			"n1: The raid check on n2 is OK again after *"
-		p.want(0, alarm, end, alarm, end, alarm, "n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
-		w.setCheck(n2, awa.CheckWarning)
-		p.want(50*time.Second, "n1: The raid check on n2 has a warning / *")
-		w.setCheck(n2, awa.CheckPending) // as after a restart of its agent
-		p.want(time.Minute)
+		p.Want(0, alarm, end, alarm, end, alarm, "n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
+		w.SetCheck("n2", awa.CheckWarning)
+		p.Want(50*time.Second, "n1: The raid check on n2 has a warning / *")
+		w.SetCheck("n2", awa.CheckPending) // as after a restart of its agent
+		p.Want(time.Minute)
 	})
 }
 
 func TestAlarm_announced(t *testing.T) {
-	withWorld(t, 3, 0, func(w *world) {
-		p, script := w.newPhone(service{}), w.newPhone(service{isScript: true})
-		w.begin()
-		n2 := w.named("n2")
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		script := w.AddChannel(sim.Channel{Name: "script", IsScript: true})
+		w.Begin()
 		for range 8 {
-			w.stop(n2, awa.StopRestart)
-			w.advance(12 * time.Second)
-			w.start(n2)
-			w.advance(12 * time.Second)
+			w.Stop("n2", awa.StopRestart)
+			w.Advance(12 * time.Second)
+			w.Start("n2")
+			w.Advance(12 * time.Second)
 		}
 		reboot := func(takes time.Duration, messages ...string) {
-			w.stop(n2, awa.StopReboot)
-			w.powerOff(n2)
-			p.want(takes, messages...)
-			w.powerOn(n2)
+			w.Stop("n2", awa.StopReboot)
+			w.PowerOff("n2")
+			p.Want(takes, messages...)
+			w.PowerOn("n2")
 		}
 		reboot(14 * time.Minute)
-		p.want(time.Minute)
-		if got := script.want(0, "n1:  / ")[0]; got.Text != "n2 rebooted" || !got.Events[0].Announced {
-			t.Errorf("the script gets %+v", got.Message)
+		p.Want(time.Minute)
+		if got := script.Want(0, "n1:  / ")[0]; got.Text != "n2 rebooted" || !got.Events[0].Announced {
+			t.Errorf("the script gets %+v, want the announced reboot of n2", got.Message)
 		}
 		reboot(15*time.Minute+soon, "n1: n2 hasn't come back from its reboot / No answer for 15 min. * / "+
 			"Check the console of n2. / *")
-		p.want(time.Minute, "n1: n2 is back after 15 min / *")
-		w.powerOff(n2) // and is back between two sweeps
-		w.powerOn(n2)
-		p.want(time.Minute, "n1: n2 has rebooted, and is online / *")
+		p.Want(time.Minute, "n1: n2 is back after 15 min / *")
+		w.PowerOff("n2") // and is back between two sweeps
+		w.PowerOn("n2")
+		p.Want(time.Minute, "n1: n2 has rebooted, and is online / *")
 	})
 }
 
 // On a patch night a server returns while another one is rebooting, whose goodbye it has missed.
 func TestAlarm_rebootsOverlap(t *testing.T) {
-	withPhone(t, 5, 0, func(w *world, p phone) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		for _, name := range []string{"n1", "n2"} {
-			w.stop(w.named(name), awa.StopReboot)
-			w.powerOff(w.named(name))
-			p.want(time.Minute)
+			w.Stop(name, awa.StopReboot)
+			w.PowerOff(name)
+			p.Want(time.Minute)
 		}
-		w.powerOn(w.named("n1"))
-		p.want(13*time.Minute + 50*time.Second)
-		p.want(time.Minute, "n*: n2 hasn't come back from its reboot / *")
+		w.PowerOn("n1")
+		p.Want(13*time.Minute + 50*time.Second)
+		p.Want(time.Minute, "n*: n2 hasn't come back from its reboot / *")
 	})
 }
 
 func TestAlarm_backBehindFirewall(t *testing.T) {
-	withPhone(t, 3, 0, func(w *world, p phone) {
-		n3 := w.named("n3")
-		w.stop(n3, awa.StopReboot)
-		w.powerOff(n3)
-		w.block(w.named("n1"), n3, true)
-		w.block(w.named("n2"), n3, true)
-		p.want(time.Minute)
-		w.powerOn(n3)
-		p.want(3*time.Minute, "n1: n3 is up but unreachable / Port 25483 is blocked. * / On n3, run awa-agent doctor, *")
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.Stop("n3", awa.StopReboot)
+		w.PowerOff("n3")
+		w.Block("n1", "n3", true)
+		w.Block("n2", "n3", true)
+		p.Want(time.Minute)
+		w.PowerOn("n3")
+		p.Want(3*time.Minute, "n1: n3 is up but unreachable / Port 25483 is blocked. * / On n3, run awa-agent doctor, *")
 	})
 }
 
 func TestAlarm_rack(t *testing.T) {
-	withWorld(t, 3, 40, func(w *world) {
-		rack := w.servers[3:]
-		for _, s := range rack {
-			s.node.Labels = map[string]string{"rack": "r7"}
-		}
-		p := w.newPhone(service{})
-		w.begin()
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
+	sim.Run(t, sim.Options{Agents: 3, Ports: 40}, func(w *sim.World) {
+		rack := w.Names()[3:]
+		w.Label("rack", "r7", rack...)
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		w.Begin()
 		for i, s := range rack {
-			w.powerOff(s)
-			w.advance(time.Duration(i%8/7) * time.Second)
+			w.PowerOff(s)
+			w.Advance(time.Duration(i%8/7) * time.Second)
 		}
-		p.want(9*time.Minute+20*time.Second, "n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
+		p.Want(9*time.Minute+20*time.Second, "n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
 			"Check what they share: power, switch, uplink. / 3 of 43 online.")
-		for _, s := range rack[1:] {
-			w.powerOn(s)
-		}
-		p.want(time.Minute, "n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
+		w.PowerOn(rack[1:]...)
+		p.Want(time.Minute, "n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
 	})
 }
 
 // The worst problem is the title, and what doesn't fit is counted.
 func TestAlarm_worstFirst(t *testing.T) {
-	withPhone(t, 7, 1, func(w *world, p phone) {
-		w.setCheck(w.named("n2"), awa.CheckWarning)
-		w.setCheck(w.named("n3"), awa.CheckUnknown)
-		w.setCheck(w.named("n4"), awa.CheckUnknown)
-		w.setCheck(w.named("n7"), awa.CheckCritical)
-		w.change("a disk is full", func() { w.named("n5").diskFull = true })
-		p.want(time.Minute, "n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
+	withPhone(t, sim.Options{Agents: 7, Ports: 1}, func(w *sim.World, p *sim.Service) {
+		w.SetCheck("n2", awa.CheckWarning)
+		w.SetCheck("n3", awa.CheckUnknown)
+		w.SetCheck("n4", awa.CheckUnknown)
+		w.SetCheck("n7", awa.CheckCritical)
+		w.FillDisk("n5", true)
+		p.Want(time.Minute, "n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
 			"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
 			"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})
 }
 
 func TestAlarm_channelsOnSomeAgents(t *testing.T) {
-	withWorld(t, 5, 1, func(w *world) {
-		chat, pager := w.newPhone(service{}), w.newPhone(service{}, w.named("n4"), w.named("n5"))
-		w.begin()
-		w.powerOff(w.named("t1"))
-		chat.want(soon, "n1: t1 is offline / *")
-		pager.want(time.Minute, "n4: t1 is offline / *")
-		w.powerOff(w.named("n4"))
-		pager.want(2*time.Minute, "n5: n4 is offline / * / Still open: t1 is offline: *")
+	sim.Run(t, sim.Options{Agents: 5, Ports: 1}, func(w *sim.World) {
+		chat := w.AddChannel(sim.Channel{Name: "chat"})
+		pager := w.AddChannel(sim.Channel{Name: "pager"}, "n4", "n5")
+		w.Begin()
+		w.PowerOff("t1")
+		chat.Want(soon, "n1: t1 is offline / *")
+		pager.Want(time.Minute, "n4: t1 is offline / *")
+		w.PowerOff("n4")
+		pager.Want(2*time.Minute, "n5: n4 is offline / * / Still open: t1 is offline: *")
 		var self awa.Self
-		w.named("n5").agent.dispatcher.Describe(&self)
+		w.Dispatcher("n5").Describe(&self)
 		if self.Channels[0].Others != 4 || self.Channels[1].Others != 1 {
-			t.Errorf("n5 says that its channels are %+v", self.Channels)
+			t.Errorf("n5 says that its channels are %+v, want 4 others with the first and 1 with the second",
+				self.Channels)
 		}
 	})
 }
 
 // A problem that only a standby agent sees is sent once and ended by that agent.
 func TestAlarm_seenByOthers(t *testing.T) {
-	withPhone(t, 7, 1, func(w *world, p phone) {
+	withPhone(t, sim.Options{Agents: 7, Ports: 1}, func(w *sim.World, p *sim.Service) {
 		cut := func(blocked bool) {
-			for _, s := range w.servers[1:3] { // two of the three that probe it
-				w.block(s, w.named("t1"), blocked)
+			for _, s := range w.Names()[1:3] { // two of the three that probe it
+				w.Block(s, "t1", blocked)
 			}
 		}
 		cut(true)
-		p.want(45*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
-		p.want(5 * time.Minute)
+		p.Want(45*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
+		p.Want(5 * time.Minute)
 		cut(false)
-		p.want(2*time.Minute, "n2: n2 can reach t1 again after 5 min / *")
+		p.Want(2*time.Minute, "n2: n2 can reach t1 again after 5 min / *")
 	})
 }
 
@@ -298,115 +251,113 @@ func TestAlarm_seenByOthers(t *testing.T) {
 // could end together.
 func TestAlarm_seenByOthers_atDifferentTimes(t *testing.T) {
 	for delay := 6 * time.Second; delay <= 18*time.Second; delay += 2 * time.Second {
-		withPhone(t, 6, 0, func(w *world, p phone) {
-			w.block(w.named("n3"), w.named("n6"), true)
-			w.advance(delay)
-			w.block(w.named("n2"), w.named("n6"), true)
-			p.want(time.Minute-delay, "n*: n* can't reach n6 / *")
+		withPhone(t, sim.Options{Agents: 6}, func(w *sim.World, p *sim.Service) {
+			w.Block("n3", "n6", true)
+			w.Advance(delay)
+			w.Block("n2", "n6", true)
+			p.Want(time.Minute-delay, "n*: n* can't reach n6 / *")
 		})
 	}
 }
 
 func TestAlarm_clock(t *testing.T) {
-	withPhone(t, 3, 0, func(w *world, p phone) {
-		w.change("a clock jumps", func() { w.named("n2").skew = 90 * time.Second })
-		p.want(2*time.Minute, "n1: The clocks of n1 and n2 differ / * / On n1 and n2, run timedatectl set-ntp true / *")
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.SetSkew("n2", 90*time.Second)
+		p.Want(2*time.Minute, "n1: The clocks of n1 and n2 differ / * / On n1 and n2, run timedatectl set-ntp true / *")
 	})
 }
 
 func TestReminder(t *testing.T) {
-	withWorld(t, 3, 1, func(w *world) {
-		p := w.newPhone(service{options: options{repeat: 4 * time.Minute}})
-		w.begin()
-		w.powerOff(w.named("t1"))
-		p.want(3*time.Minute, "n1: t1 is offline / *")
-		w.setCheck(w.named("n2"), awa.CheckWarning)
-		p.want(soon, "n1: The raid check on n2 * / Still open: t1 is offline: *")
-		reminder := p.want(time.Minute, "n1: t1 is still offline after 4 min / * / "+
+	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone", Repeat: 4 * time.Minute})
+		w.Begin()
+		w.PowerOff("t1")
+		p.Want(3*time.Minute, "n1: t1 is offline / *")
+		w.SetCheck("n2", awa.CheckWarning)
+		p.Want(soon, "n1: The raid check on n2 * / Still open: t1 is offline: *")
+		reminder := p.Want(time.Minute, "n1: t1 is still offline after 4 min / * / "+
 			"The raid check on n2 has a warning: *")[0]
 		if len(reminder.Events) != 0 || len(reminder.Open) != 2 || time.Duration(reminder.Repeat) != 4*time.Minute {
-			t.Errorf("the script would get %+v", reminder.Message)
+			t.Errorf("the script would get %+v, want no events, two open problems and a repeat of 4 min",
+				reminder.Message)
 		}
-		w.advance(time.Minute) // so that the others know of the reminder
-		w.powerOff(w.named("n1"))
-		p.want(4*time.Minute, "n3: n1 is offline / *", "n3: n1 and t1 are still offline / *")
+		w.Advance(time.Minute) // so that the others know of the reminder
+		w.PowerOff("n1")
+		p.Want(4*time.Minute, "n3: n1 is offline / *", "n3: n1 and t1 are still offline / *")
 	})
 }
 
 func TestAfter(t *testing.T) {
-	withWorld(t, 3, 2, func(w *world) {
-		p := w.newPhone(service{options: options{after: 2 * time.Minute}})
-		w.begin()
-		w.powerOff(w.named("t1"))
-		p.want(100 * time.Second)
-		w.powerOn(w.named("t1"))
-		w.powerOff(w.named("t2"))
-		p.want(100 * time.Second)
-		w.kill(w.named("n1")) // a new agent on duty doesn't count from the start
-		p.want(40*time.Second, "n3: t2 is offline / *")
-		w.start(w.named("n1"))
-		w.powerOn(w.named("t2"))
-		p.want(5*time.Minute, "n3: t2 is back after 2 min / *")
+	sim.Run(t, sim.Options{Agents: 3, Ports: 2}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone", After: 2 * time.Minute})
+		w.Begin()
+		w.PowerOff("t1")
+		p.Want(100 * time.Second)
+		w.PowerOn("t1")
+		w.PowerOff("t2")
+		p.Want(100 * time.Second)
+		w.Kill("n1") // a new agent on duty doesn't count from the start
+		p.Want(40*time.Second, "n3: t2 is offline / *")
+		w.Start("n1")
+		w.PowerOn("t2")
+		p.Want(5*time.Minute, "n3: t2 is back after 2 min / *")
 	})
 }
 
 func TestFailure_newProblemIsTriedAtOnce(t *testing.T) {
-	withPhone(t, 3, 2, func(w *world, p phone) {
-		w.setBehavior(p.service, refuses)
-		w.powerOff(w.named("t1"))
-		p.want(time.Hour)
-		if p.attempts < 15 || p.attempts > 20 || w.named("n1").agent.dispatcher.Trouble() != "refused" {
-			t.Errorf("%d attempts, and the trouble is %q", p.attempts, w.named("n1").agent.dispatcher.Trouble())
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
+	withPhone(t, sim.Options{Agents: 3, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
+		w.SetService(p.Name, sim.Refuses)
+		w.PowerOff("t1")
+		p.Want(time.Hour)
+		if p.Attempts() < 15 || p.Attempts() > 20 || w.Dispatcher("n1").Trouble() != "refused" {
+			t.Errorf("%d attempts in an hour, and the trouble is %q; want 15 to 20, and the refusal",
+				p.Attempts(), w.Dispatcher("n1").Trouble())
 		}
-		w.setBehavior(p.service, accepts)
-		w.kill(w.named("t2"))
-		all := p.inboxAfter(soon)
-		if text := eventsText(all[len(all)-1].Open); text != "t1 offline, t2 offline" {
-			t.Errorf("open are %s", text)
+		w.SetService(p.Name, sim.Accepts)
+		w.Kill("t2")
+		all := p.TakeSome(soon)
+		if text := sim.EventsText(all[len(all)-1].Open...); text != "t1 offline, t2 offline" {
+			t.Errorf("the last message has %q open, want t1 and t2 offline", text)
 		}
 	})
 }
 
-// inboxAfter advances the clock, and returns the messages since the last call of want. There must be one.
-func (p phone) inboxAfter(d time.Duration) []arrival {
-	p.w.advance(d)
-	p.w.mu.Lock()
-	defer p.w.mu.Unlock()
-	if len(p.inbox) == 0 {
-		p.w.t.Fatal("no message has arrived")
-	}
-	return p.inbox
-}
-
 func TestFailure_workingURLIsTold(t *testing.T) {
-	withWorld(t, 3, 1, func(w *world) {
-		working, broken := w.newPhone(service{}), w.newPhone(service{behavior: refuses})
-		w.begin()
-		w.powerOff(w.named("t1"))
-		working.want(time.Minute, "n1: t1 is offline / *",
+	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+		working := w.AddChannel(sim.Channel{Name: "working"})
+		broken := w.AddChannel(sim.Channel{Name: "broken"})
+		w.SetService(broken.Name, sim.Refuses)
+		w.Begin()
+		w.PowerOff("t1")
+		working.Want(time.Minute, "n1: t1 is offline / *",
 			"n1: n1 can't send notifications / * / On n1, run awa-agent doctor --notify / *")
-		w.powerOn(w.named("t1"))
-		working.want(time.Minute, "n1: t1 is back after * / Still open: n1 can't send notifications. / *")
-		w.setBehavior(broken.service, accepts)
-		broken.want(6*time.Minute, "n1: t1 was offline for * / All 4 online.")
-		working.want(0, "n1: n1 can send notifications again after *")
+		w.PowerOn("t1")
+		working.Want(time.Minute, "n1: t1 is back after * / Still open: n1 can't send notifications. / *")
+		w.SetService(broken.Name, sim.Accepts)
+		broken.Want(6*time.Minute, "n1: t1 was offline for * / All 4 online.")
+		working.Want(0, "n1: n1 can send notifications again after *")
 	})
 }
 
 // A script that is missing or fails on the leader is run by the next agent.
 func TestFailure_scriptOfTheLeader(t *testing.T) {
-	withWorld(t, 3, 1, func(w *world) {
-		missing := w.newPhone(service{isScript: true, missingOn: w.named("n1")})
-		w.begin()
-		w.powerOff(w.named("t1"))
-		missing.want(soon, "n2: t1 is offline / *")
+	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+		missing := w.AddChannel(sim.Channel{Name: "missing", IsScript: true})
+		w.SetService(missing.Name, sim.IsMissing, "n1")
+		w.Begin()
+		w.PowerOff("t1")
+		missing.Want(soon, "n2: t1 is offline / *")
 	})
-	withWorld(t, 3, 1, func(w *world) {
-		broken := w.newPhone(service{isScript: true, brokenOn: w.named("n1")})
-		w.begin()
-		w.powerOff(w.named("t1"))
-		if first := broken.inboxAfter(90 * time.Second)[0]; first.Agent != "n2" || first.Title != "t1 is offline" {
-			t.Errorf("the first message is %+v", first.Message)
+	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+		broken := w.AddChannel(sim.Channel{Name: "broken", IsScript: true})
+		w.SetService(broken.Name, sim.Refuses, "n1")
+		w.Begin()
+		w.PowerOff("t1")
+		if first := broken.TakeSome(90 * time.Second)[0]; first.Agent != "n2" || first.Title != "t1 is offline" {
+			t.Errorf("the first message is %+v, want the alarm about t1 from n2", first.Message)
 		}
 	})
 }
@@ -414,20 +365,20 @@ func TestFailure_scriptOfTheLeader(t *testing.T) {
 // The sender dies a few seconds after a node, which returns meanwhile. Any alarm about that node ends, if the outage
 // was long enough for another agent to see it.
 func TestTakeover(t *testing.T) {
-	for seconds := 6; seconds < 16; seconds++ {
-		withPhone(t, 5, 1, func(w *world, p phone) {
-			w.kill(w.named("t1"))
-			w.advance(time.Duration(seconds) * time.Second)
-			w.powerOff(w.named("n1"))
-			w.start(w.named("t1"))
+	for seconds := 6; seconds < 22; seconds++ {
+		withPhone(t, sim.Options{Agents: 5, Ports: 1, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
+			w.Kill("t1")
+			w.Advance(time.Duration(seconds) * time.Second)
+			w.PowerOff("n1")
+			w.Start("t1")
 			last := map[string]awa.Severity{}
-			for _, d := range p.inboxAfter(time.Minute) {
+			for _, d := range p.TakeSome(time.Minute) {
 				for _, e := range d.Events {
 					last[e.Node] = e.Severity
 				}
 			}
 			if last["n1"] != awa.SeverityCritical || last["t1"] == awa.SeverityCritical {
-				t.Errorf("n1 died %d s after t1, and people think: %v", seconds, last)
+				t.Errorf("n1 died %d s after t1, and people think: %v; want only n1 critical", seconds, last)
 			}
 		})
 	}
@@ -435,17 +386,17 @@ func TestTakeover(t *testing.T) {
 
 // An agent whose own link flaps doesn't blame the others.
 func TestAlarm_ownLinkFlaps(t *testing.T) {
-	withPhone(t, 3, 2, func(w *world, p phone) {
+	withPhone(t, sim.Options{Agents: 3, Ports: 2}, func(w *sim.World, p *sim.Service) {
 		for range 8 {
-			w.setLink(w.named("n1"), false)
-			w.advance(15 * time.Second)
-			w.setLink(w.named("n1"), true)
-			w.advance(15 * time.Second)
+			w.SetLink("n1", false)
+			w.Advance(15 * time.Second)
+			w.SetLink("n1", true)
+			w.Advance(15 * time.Second)
 		}
-		for _, d := range p.inboxAfter(time.Minute) {
-			blamesOther := func(e Event) bool { return e.Kind == awa.EventFlapping && e.Node != "n1" }
+		for _, d := range p.TakeSome(time.Minute) {
+			blamesOther := func(e notify.Event) bool { return e.Kind == awa.EventFlapping && e.Node != "n1" }
 			if slices.ContainsFunc(d.Events, blamesOther) {
-				t.Errorf("%s says %q", d.Agent, d.Text)
+				t.Errorf("%s says %q, want no node but n1 to flap", d.Agent, d.Text)
 			}
 		}
 	})
@@ -453,89 +404,93 @@ func TestAlarm_ownLinkFlaps(t *testing.T) {
 
 // The duration of an outage survives a restart of the agent.
 func TestRestart(t *testing.T) {
-	withPhone(t, 1, 2, func(w *world, p phone) {
-		w.kill(w.named("t1"))
-		p.want(time.Hour, "n1: t1 is offline / *")
-		w.stop(w.named("n1"), awa.StopRestart)
-		w.start(w.named("n1"))
-		p.want(90 * time.Minute)
-		w.start(w.named("t1"))
-		p.want(soon, "n1: t1 is back after 2 h / *")
+	withPhone(t, sim.Options{Agents: 1, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
+		w.Kill("t1")
+		p.Want(time.Hour, "n1: t1 is offline / *")
+		w.Stop("n1", awa.StopRestart)
+		w.Start("n1")
+		p.Want(90 * time.Minute)
+		w.Start("t1")
+		p.Want(soon, "n1: t1 is back after 2 h / *")
 	})
 }
 
 // An agent that didn't watch a node return states no duration.
 func TestRestartOfAll(t *testing.T) {
-	withPhone(t, 3, 2, func(w *world, p phone) {
-		w.kill(w.named("t1"))
-		w.kill(w.named("t2"))
-		p.want(time.Minute, "n1: t1 and t2 are offline / *")
-		for _, s := range w.agents() {
-			w.kill(s)
+	withPhone(t, sim.Options{Agents: 3, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
+		w.Kill("t1")
+		w.Kill("t2")
+		p.Want(time.Minute, "n1: t1 and t2 are offline / *")
+		for _, s := range w.Names()[:3] {
+			w.Kill(s)
 		}
-		w.start(w.named("t2"))
-		w.advance(time.Hour)
-		for _, s := range w.agents() {
-			w.start(s)
+		w.Start("t2")
+		w.Advance(time.Hour)
+		for _, s := range w.Names()[:3] {
+			w.Start(s)
 		}
-		p.want(2*time.Minute, "n*: t2 is back / Still open: t1 is offline: server up, port closed. / 4 of 5 online.")
+		p.Want(2*time.Minute, "n*: t2 is back / Still open: t1 is offline: server up, port closed. / 4 of 5 online.")
 	})
 }
 
 func TestMaintenance(t *testing.T) {
-	withPhone(t, 3, 1, func(w *world, p phone) {
-		t1 := w.named("t1")
-		w.maintain(t1, time.Minute)
-		w.powerOff(t1)
-		p.want(55 * time.Second)
-		p.want(soon, "n1: t1 is offline / *")
-		w.maintain(t1, time.Hour)
-		p.want(time.Minute, "n1: t1 is under maintenance / 3 online, 1 under maintenance.")
-		w.powerOn(t1)
-		p.want(time.Minute, "n1: t1 is back after 2 min / *")
-		w.powerOff(t1)
-		p.want(time.Minute)
-		w.change("it lasts until t1 is online", func() { t1.node.Maintenance = awa.MaintenanceUntilOnline(time.Now()) })
-		p.want(time.Minute)
-		w.powerOn(t1)
-		p.want(time.Minute, "n1: t1 is back after * min / *")
+	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) {
+		w.Maintain("t1", time.Minute)
+		w.PowerOff("t1")
+		p.Want(55 * time.Second)
+		p.Want(soon, "n1: t1 is offline / *")
+		w.Maintain("t1", time.Hour)
+		p.Want(time.Minute, "n1: t1 is under maintenance / 3 online, 1 under maintenance.")
+		w.PowerOn("t1")
+		p.Want(time.Minute, "n1: t1 is back after 2 min / *")
+		w.PowerOff("t1")
+		p.Want(time.Minute)
+		w.MaintainUntilOnline("t1")
+		p.Want(time.Minute)
+		w.PowerOn("t1")
+		p.Want(time.Minute, "n1: t1 is back after * min / *")
 	})
 }
 
 func TestMaintenance_isCountedInAlarms(t *testing.T) {
-	withPhone(t, 3, 2, func(w *world, p phone) {
-		w.maintain(w.named("t1"), time.Hour)
-		w.powerOff(w.named("t2"))
-		p.want(time.Minute, "n1: t2 is offline / * / 3 of 4 online, 1 under maintenance.")
+	withPhone(t, sim.Options{Agents: 3, Ports: 2}, func(w *sim.World, p *sim.Service) {
+		w.Maintain("t1", time.Hour)
+		w.PowerOff("t2")
+		p.Want(time.Minute, "n1: t2 is offline / * / 3 of 4 online, 1 under maintenance.")
 	})
 }
 
 // However a dead node is edited, its alarm ends with the name and the labels that the receiver knows.
 func TestEnd_underTheOldName(t *testing.T) {
 	for name, test := range map[string]struct {
-		change   func(w *world, s *server)
+		change   func(w *sim.World)
 		messages []string
 	}{
-		"relabelled": {func(_ *world, s *server) { s.node.Labels, s.running = map[string]string{"ticket": "1"}, true },
+		"relabelled": {func(w *sim.World) {
+			w.Label("role", "web", "t1")
+			w.Start("t1")
+		},
 			[]string{"n1: old: t1 is back after *"}},
-		"renamed": {func(_ *world, s *server) { s.node.Name = "t9" },
+		"renamed": {func(w *sim.World) { w.Rename("t1", "t9") },
 			[]string{"n1: old: t9 is offline / * / t1 was renamed. / *"}},
-		"removed": {func(_ *world, s *server) { s.listed = false }, []string{"n1: old: t1 was removed from the node list / *"}},
-		"cluster renamed": {func(w *world, _ *server) { w.clusterName = "new" },
+		"removed": {func(w *sim.World) { w.SetListed("t1", false) },
+			[]string{"n1: old: t1 was removed from the node list / *"}},
+		"cluster renamed": {func(w *sim.World) { w.NameCluster("new") },
 			[]string{"n1: old: t1 was renamed / *", "n1: new: t1 is offline / *"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withWorld(t, 3, 1, func(w *world) {
-				t1, p := w.named("t1"), w.newPhone(service{})
-				w.clusterName, t1.node.Labels = "old", map[string]string{"role": "db"}
-				w.begin()
-				w.kill(t1)
-				p.want(time.Minute, "n1: old: t1 is offline / *")
-				w.change(name, func() { test.change(w, t1) })
-				events := p.want(2*time.Minute, test.messages...)[0].Events
-				e := events[slices.IndexFunc(events, func(e Event) bool { return e.Severity == awa.SeverityOK })]
-				if e.Node != "t1" || e.Labels["role"] != "db" || e.Host != t1.node.Host || e.Before != awa.Offline || e.Lasted == 0 {
-					t.Errorf("it ends with %+v", e)
+			sim.Run(t, sim.Options{Agents: 3, Ports: 1, TCPInterval: everySweep}, func(w *sim.World) {
+				p := w.AddChannel(sim.Channel{Name: "phone"})
+				w.NameCluster("old")
+				w.Label("role", "db", "t1")
+				w.Begin()
+				w.Kill("t1")
+				p.Want(time.Minute, "n1: old: t1 is offline / *")
+				test.change(w)
+				events := p.Want(2*time.Minute, test.messages...)[0].Events
+				e := events[slices.IndexFunc(events, func(e notify.Event) bool { return e.Severity == awa.SeverityOK })]
+				if e.Node != "t1" || e.Labels["role"] != "db" || e.Host != "10.0.0.4" || e.Before != awa.Offline || e.Lasted == 0 {
+					t.Errorf("the alarm ends with %+v, want its old name, labels, host and verdict, and a duration", e)
 				}
 			})
 		})
@@ -544,34 +499,37 @@ func TestEnd_underTheOldName(t *testing.T) {
 
 // A message has at most MaxEvents events, and the next one has the rest.
 func TestAlarm_many(t *testing.T) {
-	withPhone(t, 1, 1500, func(w *world, p phone) {
-		w.change("all services stop", func() {
-			for _, s := range w.servers[1:] {
-				s.running = false
-			}
-		})
-		all := p.want(30*time.Second, "n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
+	withPhone(t, sim.Options{Agents: 1, Ports: 1500, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
+		for _, name := range w.Names()[1:] {
+			w.Kill(name)
+		}
+		all := p.Want(30*time.Second, "n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
 		if all[0].More != 500 || len(all[1].Events) != 500 || all[1].OpenMore != 500 {
-			t.Errorf("the messages count %d more events, and %d more open problems", all[0].More, all[1].OpenMore)
+			t.Errorf("the messages count %d more events, and %d more open problems; want 500 of each",
+				all[0].More, all[1].OpenMore)
 		}
 	})
 }
 
 // The open problems that a released version stored are ended, once.
 func TestReleased(t *testing.T) {
-	withWorld(t, 1, 2, func(w *world) {
-		p, n1 := w.newPhone(service{}), w.named("n1")
-		n1.disk.SaveNotified(p.name, []byte(`[`+
+	sim.Run(t, sim.Options{Agents: 1, Ports: 2}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		w.Ledgers("n1").SaveNotified(p.Name, []byte(`[`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":2,"node":"t1","verdict":"offline","severity":"critical"},`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":3,"node":"t2","verdict":"offline","severity":"critical"},`+
 			`{"at":"1999-12-31T23:00:00Z","event":"raised","node":"n1","code":"CHECK:raid","why":"warning: x",`+
 			`"severity":"warning"}]`))
-		w.named("t2").running, n1.check = false, awa.CheckWarning
-		w.begin()
-		p.want(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 has a warning: *")
-		w.kill(n1)
-		w.start(n1)
-		p.want(time.Minute)
+		w.Kill("t2")
+		w.SetCheck("n1", awa.CheckWarning)
+		w.Begin()
+		p.Want(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 has a warning: *")
+		w.Kill("n1")
+		w.Start("n1")
+		p.Want(time.Minute)
 	})
 }
 
@@ -589,9 +547,19 @@ func TestTestMessage(t *testing.T) {
 		"maintained":  {awa.NodeStatus{Verdict: awa.Online, Node: awa.Node{Maintenance: "2026-01-03T00:00:00Z"}}, ""},
 	} {
 		c.status.Node.Name = "web1"
-		m := TestMessage(awa.ClusterStatus{Agent: "web1", Nodes: []awa.NodeStatus{c.status}}, at)
-		if eventsText(m.Events) != c.events || m.Events == nil || m.Open == nil || !m.Test {
-			t.Errorf("%s: the message is %+v", name, m)
+		m := notify.TestMessage(awa.ClusterStatus{Agent: "web1", Nodes: []awa.NodeStatus{c.status}}, at)
+		if sim.EventsText(m.Events...) != c.events || m.Events == nil || m.Open == nil || !m.Test {
+			t.Errorf("%s: TestMessage = %+v, want a test with the events %q and no nil list", name, m, c.events)
 		}
 	}
+}
+
+// Each file of saved changes is told once, even while the warning about an earlier one lasts.
+func TestAlarm_changesAreSavedAgain(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		for range 2 {
+			w.SaveChanges("n3")
+			p.Want(3*time.Minute, "n1: Changes of n3 were saved to a file / *")
+		}
+	})
 }

@@ -1,0 +1,37 @@
+package notify_test
+
+import (
+	"testing"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/test/support/sim"
+)
+
+// soon is the time in which the agent on duty sends a change.
+const soon = 20 * time.Second
+
+// everySweep is a tcp_interval with which each sweep tries a port anew.
+const everySweep = time.Second
+
+// withPhone runs a test in a world whose agents all have one notify URL.
+func withPhone(t *testing.T, o sim.Options, test func(w *sim.World, p *sim.Service)) {
+	t.Helper()
+	sim.Run(t, o, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		w.Begin()
+		test(w, p)
+	})
+}
+
+// reportHealth lets all agents report their crashes, and no loss. Call it before Begin.
+func reportHealth(w *sim.World) {
+	w.NoteCrashes(w.Names()...)
+	for _, name := range w.Names() {
+		w.ReportLoss(name, sim.NoLoss)
+	}
+}
+
+func incidentTarget(t *testing.T) notify.Target {
+	return targets(t, "pagerduty:///0123456789abcdef0123456789abcdef")[0]
+}
