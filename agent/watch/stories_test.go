@@ -1,0 +1,142 @@
+package watch_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/sim"
+)
+
+// runInBackground runs the background sweeps until the test ends.
+func (s *scene) runInBackground() {
+	var running sync.WaitGroup
+	running.Go(func() { s.watcher().Run(s.Context()) })
+	s.Cleanup(running.Wait)
+}
+
+// Checks don't wait long for a node that is known to be dead. That must not hide its slow answers to other sweeps.
+func TestStory_slowAgentReturnsDuringConstantChecks(t *testing.T) {
+	withCluster(t, 3, func(s *scene) {
+		s.setReplies(s.list[2], blackHole)
+		s.runInBackground()
+		advance(20 * time.Second)
+		s.setReplies(s.list[2], answers.delayed(900*time.Millisecond))
+		var st awa.NodeStatus
+		for s.now() < 35*time.Second {
+			st = s.watcher().SweepShared(0, checkTime).Nodes[2]
+		}
+		s.want("n3 in a check 15 s after its return", st.Verdict, awa.Online)
+	})
+}
+
+// A check that doesn't wait for a dead node still tells what the background sweeps have found out.
+func TestStory_quickCheckKeepsTheCause(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 1, Ports: 2}, func(w *sim.World) {
+		w.Begin()
+		w.DropTCP("t1", true)
+		w.Advance(time.Minute)
+		for range 60 {
+			if st := w.Check("n1", sim.Usual).Status.Nodes[1]; st.Symptom != awa.CauseOnlyPing {
+				t.Errorf("a check gives t1 the symptom %q, want %q", st.Symptom.Name(), awa.CauseOnlyPing.Name())
+				return
+			}
+			w.Advance(time.Second)
+		}
+	})
+}
+
+// If the nodes that a check pings have fallen silent, earlier answers don't stand in for the rest.
+func TestStory_outageOutdatesEarlierAnswers(t *testing.T) {
+	withCluster(t, 200, func(s *scene) {
+		s.cfg.InFlight = 40
+		s.cfg.MaxOpen = 40 // too few to wait for all nodes
+		s.runFor(10 * time.Second)
+		s.setAllReplies(s.list, blackHole)
+		s.want("online nodes in a check after all have died", countOnline(s.watcher().SweepShared(0, checkTime).Nodes), 0)
+	})
+}
+
+// If many servers accept a connection and no handshake ends, the agent suspects itself.
+func TestStory_stalledHandshakesKillNoNode(t *testing.T) {
+	for stalled, want := range map[int]awa.Verdict{3: awa.Offline, 60: awa.Unjudged} {
+		runCase(t, stalled, 200, func(s *scene) {
+			s.setAllReplies(s.list[:stalled], reply{hangs: true, stage: awa.StageTLS})
+			for _, st := range s.watcher().SweepShared(0, checkTime).Nodes[:stalled] {
+				s.want(st.Node.Name+" in a check", st.Verdict, want)
+			}
+		})
+	}
+}
+
+// In a long list, only checks ping most nodes. A slow answer counts, although others report the node online meanwhile.
+func TestStory_slowAnswerInALongListShowsAReboot(t *testing.T) {
+	withCluster(t, 600, func(s *scene) {
+		s.cfg.PingTimeout = 3 * time.Second
+		for _, n := range s.list {
+			s.editAnswer(n, func(self *awa.Self) {
+				self.Sees = []uint64{}
+				self.Boot = "first"
+				self.Instance = "first"
+			})
+		}
+		s.runInBackground()
+		advance(10 * time.Second)
+		slow := s.list[slices.IndexFunc(s.list, func(n awa.Node) bool { return s.pings(n) == 0 })]
+		s.watcher().SweepShared(0, checkTime)
+		s.setReplies(slow, answers.delayed(2500*time.Millisecond))
+		const reboots = 3
+		for boot := range reboots {
+			advance(11 * time.Second)
+			s.editAnswer(slow, func(self *awa.Self) {
+				self.Boot = fmt.Sprint(boot)
+				self.Instance = self.Boot
+			})
+			s.watcher().SweepShared(0, checkTime)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		noticed := slices.DeleteFunc(slices.Clone(s.events), func(e awa.Event) bool { return e.Kind != awa.EventRebooted })
+		s.want("reboots in the events, with a check after each", len(noticed), reboots)
+	})
+}
+
+func TestStory_ownLinkMakesNoOtherNodeFlap(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
+		w.Begin()
+		for range 5 {
+			w.SetLink("n1", false)
+			w.Advance(30 * time.Second)
+			w.SetLink("n1", true)
+			w.Advance(15 * time.Second)
+		}
+		for _, st := range w.Check("n1", sim.Usual).Status.Nodes[1:] {
+			if st.Flapping > 0 {
+				t.Errorf("a check at n1 says that %s flaps with %d changes, want no flapping", st.Node.Name, st.Flapping)
+			}
+		}
+	})
+}
+
+// A local check has no result after a restart of its agent. It is OK meanwhile only if it was OK before.
+func TestStory_failingCheckIsNotOKWhilePending(t *testing.T) {
+	for before, wantOK := range map[awa.CheckState]bool{awa.CheckCritical: false, awa.CheckOK: true} {
+		sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+			w.SetCheck("n2", before)
+			w.Begin()
+			w.Stop("n2", awa.StopRestart)
+			w.SetCheck("n2", awa.CheckPending)
+			w.Start("n2")
+			for range 3 {
+				if got := w.Check("n1", sim.Usual).State; (got == report.OK) != wantOK {
+					t.Errorf("raid on n2 was %s and is pending: a check at n1 is %v, want OK: %v", before, got, wantOK)
+				}
+				w.Advance(10 * time.Second)
+			}
+		})
+	}
+}
