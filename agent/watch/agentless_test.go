@@ -11,6 +11,9 @@ import (
 
 // A node without an agent is judged by pings and never by other agents' reports. It is not pinged too often.
 func TestRun_nodesWithoutAgent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	for name, test := range map[string]struct {
 		agents, hosts int
 		voter         bool

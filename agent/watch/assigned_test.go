@@ -130,6 +130,9 @@ func randomSite(t *testing.T, r *rand.Rand) (s *site, seeing []*siteAgent) {
 
 // With random routes, callers and outages, a host's status is correct in time, and its firewall's rate limit is never hit.
 func TestAssigned_random(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	for seed := range testaid.Seeds(t, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -223,7 +226,7 @@ func TestAssigned_from(t *testing.T) {
 			began := time.Now()
 			s.wantCheck(outsider, "online  [n4]")
 			if took := time.Since(began); took > 10*time.Millisecond {
-				s.Errorf("the check took %v", took)
+				s.Errorf("the check took %v, want at most 10 ms", took)
 			}
 			advance(time.Second)
 			s.setHostState(hostOff)
@@ -241,6 +244,9 @@ func TestAssigned_from(t *testing.T) {
 
 // A host that is added while it is off is found when it boots, even if only the last of many agents reaches it.
 func TestAssigned_sparesTryInTurn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	withSite(t, 20, func(s *site) {
 		for _, a := range s.agents[:19] {
 			a.blind = true
@@ -310,7 +316,7 @@ func TestAssigned_shortageIsNotADeath(t *testing.T) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if slices.ContainsFunc(s.events, func(e awa.Event) bool { return e.Verdict == awa.Offline }) {
-			s.Errorf("the events are %v", s.events)
+			s.Errorf("the events are %v, want none that says offline", s.events)
 		}
 	})
 }

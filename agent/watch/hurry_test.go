@@ -84,7 +84,7 @@ func TestHurry_agentKnownToBeDown(t *testing.T) {
 
 			s.agents[0].install()
 			if st := s.agents[1].alive().SweepShared(0, checkTime).Nodes[0]; st.Verdict != awa.Online {
-				t.Errorf("the first check after its return: %s", statusText(st))
+				t.Errorf("the first check after its return: %s, want online", statusText(st))
 			}
 		})
 	}
@@ -130,7 +130,8 @@ func TestHurry_nodeThatWasOnlineKeepsItsTime(t *testing.T) {
 		advance(10 * time.Second)
 		for range 30 {
 			if st := s.agents[0].check(); st.Verdict != awa.Online || st.Background {
-				s.Fatalf("%s, from the background: %v", statusText(st), st.Background)
+				s.Fatalf("a check says %s, from the background: %v; want online by its own ping",
+					statusText(st), st.Background)
 			}
 			advance(2 * time.Second)
 		}

@@ -163,7 +163,7 @@ func (c *coldNet) check() (count tally) {
 	c.Helper()
 	r := c.w.SweepShared(0, checkTime)
 	if r.Took > checkTime {
-		c.Errorf("the check took %v", r.Took)
+		c.Errorf("the check took %v, want at most %v", r.Took, checkTime)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,9 +180,9 @@ func (c *coldNet) check() (count tally) {
 		case st.Verdict != want:
 			c.Fatalf("%s is %s, want %s; from the background: %v", st.Node.Name, statusText(st), want, st.Background)
 		case want == awa.Online && c.ailing[st.Node.ID] != showsAilment:
-			c.Fatalf("%s shows a health code: %v", st.Node.Name, showsAilment)
+			c.Fatalf("in a check, %s shows a health code: %v, want %v", st.Node.Name, showsAilment, !showsAilment)
 		case st.Background && (st.Age <= 0 || st.Age > 30*time.Second):
-			c.Fatalf("the result for %s is %v old", st.Node.Name, st.Age)
+			c.Fatalf("the result for %s is %v old, want an age of up to 30 s", st.Node.Name, st.Age)
 		case st.Background:
 			count.background++
 		}
@@ -215,7 +215,7 @@ func TestKnown_random(t *testing.T) {
 				}
 				for range 4 {
 					if last = c.check(); last.unjudged > 0 {
-						t.Errorf("a later check: %+v", last)
+						t.Errorf("a later check: %+v, want none unjudged", last)
 					}
 				}
 				if last.background > 0 {
@@ -248,12 +248,13 @@ func TestKnown_uselessReports(t *testing.T) {
 					stored = append(stored, awa.Sighting{ID: n.ID, UID: n.UID, Verdict: awa.Online, Since: time.Now()})
 				}
 				if err := memory.Remember(stored, nil); err != nil {
-					t.Fatal(err)
+					t.Fatalf("Remember: %v, want no error", err)
 				}
 				c.start(memory)
 				count := c.check()
 				if neverPinged := len(c.list) - len(c.isWarm); count.unjudged < neverPinged-100 || count.unjudged == 0 {
-					t.Errorf("%+v, but %d nodes were never pinged", count, neverPinged)
+					t.Errorf("the check: %+v, want about the %d nodes that were never pinged unjudged",
+						count, neverPinged)
 				}
 			})
 		})
@@ -283,7 +284,7 @@ func TestKnown_movedNodes(t *testing.T) {
 		c.spread(func(s *awa.Self) { s.State = 13 })
 		advance(5 * time.Second) // a background sweep takes the moved nodes for online, because nobody misses them
 		if count := c.check(); count.unjudged < 200 {
-			t.Errorf("%+v, want the moved nodes that had no time unjudged", count)
+			t.Errorf("the check: %+v, want the moved nodes that had no time unjudged", count)
 		}
 	})
 }
@@ -301,7 +302,7 @@ func TestKnown_eachCheckConnectsToOtherNodes(t *testing.T) {
 			c.mu.Unlock()
 		}
 		if last.unjudged > 0 {
-			t.Errorf("the fourth check: %+v", last)
+			t.Errorf("the fourth check: %+v, want none unjudged", last)
 		}
 	})
 }
@@ -338,7 +339,7 @@ func TestKnown_fewAnswersCoverAll(t *testing.T) {
 		c.spread(asItIs)
 		c.start(newMemory())
 		if count := c.check(); count.unjudged > 0 || count.background < 3500 {
-			t.Errorf("%+v, want nearly all from the background, and none unjudged", count)
+			t.Errorf("the check: %+v, want nearly all from the background, and none unjudged", count)
 		}
 	})
 }
@@ -351,7 +352,7 @@ func TestKnown_beforeTheFirstSweep(t *testing.T) {
 		c.spread(asItIs)
 		c.open(newMemory())
 		if count := c.check(); count.unjudged > 0 || count.background == 0 {
-			t.Errorf("%+v, want some from the background, and none unjudged", count)
+			t.Errorf("the check: %+v, want some from the background, and none unjudged", count)
 		}
 	})
 }

@@ -131,7 +131,7 @@ func TestWatcher_Some(t *testing.T) {
 		s.setAllReplies(s.list[6:9], refuses)
 		l := some(2, 2, "n7", "n9")
 		if l.Isolated || l.Nodes[0].Verdict != awa.Unreachable || l.Nodes[1].Verdict != awa.Offline || l.Nodes[1].Asked != 3 {
-			s.Errorf("%+v", l)
+			s.Errorf("the sweep gives %+v, want n1 unreachable, n2 offline by 3 opinions, and no isolation", l)
 		}
 		s.want("nodes of the last background sweep", len(s.w.Last().Nodes), 300)
 
@@ -181,7 +181,7 @@ func TestMerge(t *testing.T) {
 	want := []awa.NodeStatus{since[0], before[0], since[1], since[2], before[2], since[3]}
 	for _, n := range []int{3, 4} { // either list ends first
 		if got := watch.Merge(before, since[:n]); !reflect.DeepEqual(got, want[:n+2]) {
-			t.Errorf("merged: %+v", got)
+			t.Errorf("Merge = %+v, want %+v", got, want[:n+2])
 		}
 	}
 }

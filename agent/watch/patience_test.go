@@ -46,22 +46,28 @@ func eachLossCase(t *testing.T, seeds uint64, lasted time.Duration, test func(n 
 
 // The test begins once the flapping that the first missed pings can cause has settled.
 func TestRun_lossyNodeStaysOnline(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	eachLossCase(t, 1, 8*time.Minute, func(n *lossyNet, _ lossCase) {
 		if found := n.findingsDuring(10 * time.Minute); len(found) > 0 {
-			n.Errorf("%d findings, the first from %s", len(found), found[0])
+			n.Errorf("%d findings in 10 min, the first from %s; want none", len(found), found[0])
 		}
 	})
 }
 
 func TestRun_lossyNodeLosesPower(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	eachLossCase(t, 2, 3*time.Minute, func(n *lossyNet, c lossCase) {
 		n.end(c.victim, hostOff)
 		if took := n.timeUntil(c.victim, awa.Offline); took > 30*time.Second {
-			n.Errorf("offline after %v", took)
+			n.Errorf("the dead node is offline after %v, want at most 30 s", took)
 		}
 		for range 10 {
 			if verdict := n.check(0, c.victim); verdict != awa.Offline {
-				n.Fatalf("the dead node is %s again", verdict)
+				n.Fatalf("a check says that the dead node is %s again, want offline", verdict)
 			}
 		}
 	})
@@ -78,12 +84,15 @@ func TestRun_lossyAgentIsKilled(t *testing.T) {
 }
 
 func TestRun_lossyNodeIsBlockedOneWay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	withLossyNet(t, 5, 0, func(n *lossyNet) {
 		n.lose(0.5, route{0, 1}, route{1, 0})
 		advance(3 * time.Minute)
 		n.lose(1, route{0, 1})
 		if took := n.timeUntil(1, awa.Unreachable); took > 30*time.Second {
-			n.Errorf("unreachable after %v", took)
+			n.Errorf("the blocked node is unreachable after %v, want at most 30 s", took)
 		}
 	})
 }
@@ -94,7 +103,7 @@ func TestRun_deathBesideLossyNode(t *testing.T) {
 		advance(3 * time.Minute)
 		n.end(2, hostOff)
 		if verdict := n.check(0, 2); verdict != awa.Offline {
-			n.Errorf("the first check says %s", verdict)
+			n.Errorf("the first check says %s, want offline", verdict)
 		}
 	})
 }

@@ -73,7 +73,8 @@ func TestWatcher_Run_share(t *testing.T) {
 		for _, st := range l.Nodes {
 			own := slices.Contains(ids(mine), st.Node.ID)
 			if own != (st.Told == 0) || own != (st.Self != nil) || st.Since.IsZero() {
-				s.Fatalf("in the share: %v: %+v", own, st)
+				s.Fatalf("in the share: %v; the sweep gives %+v, want a time, and an answer if so or else reports",
+					own, st)
 			}
 		}
 	})
@@ -90,7 +91,7 @@ func TestWatcher_Run_share_few(t *testing.T) {
 		l := s.sweeps(3)[2]
 		for _, st := range l.Nodes {
 			if st.Told > 0 || st.Verdict == awa.Online && st.Node.ID%200 != 1 {
-				s.Fatalf("%+v", st)
+				s.Fatalf("the sweep gives %+v, want no verdict from reports and no silent node online", st)
 			}
 		}
 		wantBetween(s, "known after three sweeps", len(l.Nodes), 250, 2000)
@@ -198,7 +199,7 @@ func TestWatcher_Rumors_healthy(t *testing.T) {
 		for at := time.Second; at < 6*time.Second; at += 50 * ms {
 			time.AfterFunc(at, func() {
 				if sees := w.Rumors().Sees; sees == nil || len(sees) > 0 {
-					s.Errorf("after %s it sees %#v", at, sees)
+					s.Errorf("after %s, Rumors().Sees = %#v, want an empty list that is not nil", at, sees)
 				}
 			})
 		}

@@ -61,7 +61,8 @@ func TestWatcher_Shared_within(t *testing.T) {
 				case st.Verdict == awa.Offline && st.Asked == 1, st.Node.ID == 1 && st.Verdict == awa.Online:
 					judged++
 				default:
-					s.Fatalf("%+v", st)
+					s.Fatalf("SweepShared gives %+v, want n1 online, and the rest unjudged or offline by one opinion",
+						st)
 				}
 			}
 			s.want("judged", judged, want)

@@ -406,6 +406,9 @@ func lossLasts() time.Duration {
 // TestSimulation injects faults into clusters of several sizes. No agent may report a node offline that it can reach, or
 // ping more than 50 nodes a second.
 func TestSimulation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds of processor time")
+	}
 	fmt.Printf("%-8s%-36s%8s%8s%8s%8s%10s\n", "agents", "what happens", "half", "99 %", "99.9 %", "all", "pings/s")
 	for text := range strings.SplitSeq(os.Getenv("AWA_TEST_AGENTS"), ",") {
 		n, err := strconv.Atoi(text)
@@ -456,7 +459,7 @@ func (s simulation) run(t *testing.T, n, watchers int) {
 	}
 	fmt.Printf("%s%10.1f\n", line, fastest)
 	if fastest > 50.05 {
-		t.Errorf("an agent pings %.1f nodes a second", fastest)
+		t.Errorf("an agent pings %.1f nodes a second, want at most 50", fastest)
 	}
 	if wrong := w.wrong.Load(); wrong > 0 {
 		t.Errorf("%d times an agent says of a node that it can reach that it is offline", wrong)

@@ -144,7 +144,8 @@ func TestWatcher_Sweep_coincidences(t *testing.T) {
 			for i, st := range s.sweep() {
 				up := st.Verdict == awa.Online
 				if st.Node.ID != s.list[i].ID || st.Verdict == "" || up != (st.Self != nil) || up != (st.Error == "") {
-					s.Errorf("status %d: %+v", i, st)
+					s.Errorf("Sweep gives status %d as %+v, want that node with a verdict, and an answer or else an error",
+						i, st)
 				}
 			}
 		})
@@ -165,7 +166,7 @@ func TestWatcher_Sweep_cut_short(t *testing.T) {
 			s.want("the first is online", all[0].Verdict == awa.Online, deadline > 0)
 			for i, st := range all[1:] {
 				if st.Node.ID != s.list[i+1].ID || statusText(st) != unjudged || !st.Since.IsZero() {
-					s.Fatalf("a node that nothing was learned of: %+v", st)
+					s.Fatalf("a node that nothing was learned of: %+v, want it unjudged and without a time", st)
 				}
 			}
 			s.want("remembered", slices.ContainsFunc(s.list, s.remembers), false)

@@ -72,7 +72,7 @@ func TestStart_loopback(t *testing.T) {
 	}
 	for _, host := range []string{"127.0.0.1", "::ffff:127.0.0.1", "127.0.0.1,fe80::1%nowhere0"} {
 		if err := <-start(t, s, host, time.Minute); err != nil {
-			t.Errorf("%s: %v", host, err)
+			t.Errorf("a ping of %s: %v, want an answer", host, err)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func TestLoop_losesNoReply(t *testing.T) {
 		ip = ip.Next()
 		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, done: func(_ time.Duration, _ bool, err error) {
 			if err != nil {
-				t.Error(err)
+				t.Errorf("one of many pings: %v, want an answer", err)
 			}
 			answered.Done()
 		}})
@@ -112,7 +112,8 @@ func TestLoop_losesNoReply(t *testing.T) {
 	}()
 	l.run()
 	if l.v4.seq != hosts || len(l.requests) != 0 {
-		t.Errorf("%d requests for %d hosts, and %d are still remembered", l.v4.seq, hosts, len(l.requests))
+		t.Errorf("%d requests for %d hosts, and %d are still remembered; want one each, and none left",
+			l.v4.seq, hosts, len(l.requests))
 	}
 }
 
@@ -130,7 +131,7 @@ func TestStart_noSocket(t *testing.T) {
 			err := <-start(t, s, "127.0.0.1", c.timeout)
 			wantError(t, err, awa.CauseCantPing, "connect: can't send ping: "+c.err.Error())
 			if s.Permitted() {
-				t.Error("Permitted is true")
+				t.Error("Permitted = true, want false")
 			}
 		})
 	}

@@ -117,7 +117,7 @@ func TestLAN_addresses(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, l lan) {
 		for _, host := range []string{"198.18.0.2", "::1", "fe80::2%52", "198.18.9.9,2001:db8::2", "2001:db9::1,198.18.0.2"} {
 			if err := <-start(t, l.Sender, host, time.Minute); err != nil {
-				t.Errorf("%s: %v", host, err)
+				t.Errorf("a ping of %s: %v, want an answer", host, err)
 			}
 		}
 		for _, host := range []string{"198.18.9.9", "fe80::9%52", "2001:db9::1,198.18.9.9"} {
