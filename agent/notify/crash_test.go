@@ -65,7 +65,8 @@ func TestCrash_endsTheOutage(t *testing.T) {
 		if got := sim.EventsText(all[0].Events...); got != "n4 UNEXPECTED_REBOOT raised, n4 rebooted" {
 			t.Errorf("the script gets %s, want the crash and then the reboot of n4", got)
 		}
-		wantIncidents(t, all, "warning: n4 rebooted unexpectedly, again: false", "ok: n4 rebooted unexpectedly, again: false")
+		wantIncidents(t, all, "warning: n4 rebooted unexpectedly, again: false",
+			"ok: n4 rebooted unexpectedly, again: false")
 		wantSilentEnd(t, p, time.Hour, "n4 UNEXPECTED_REBOOT cleared")
 	})
 }
@@ -91,8 +92,10 @@ func TestCrash_eachIsSentOnce(t *testing.T) {
 		all := p.Want(2*time.Minute, "n1: n4 rebooted unexpectedly / *")
 		crashBriefly(w, "n4")
 		all = append(all, p.Want(2*time.Minute, "n1: n4 rebooted unexpectedly / Crash or power loss at 00:02*")...)
-		wantIncidents(t, all[:1], "warning: n4 rebooted unexpectedly, again: false", "ok: n4 rebooted unexpectedly, again: false")
-		wantIncidents(t, all[1:], "warning: n4 rebooted unexpectedly, again: true", "ok: n4 rebooted unexpectedly, again: false")
+		wantIncidents(t, all[:1], "warning: n4 rebooted unexpectedly, again: false",
+			"ok: n4 rebooted unexpectedly, again: false")
+		wantIncidents(t, all[1:], "warning: n4 rebooted unexpectedly, again: true",
+			"ok: n4 rebooted unexpectedly, again: false")
 
 		w.Stop("n4", awa.StopReboot)
 		crashBriefly(w, "n4")
@@ -170,10 +173,12 @@ func TestCrash_options(t *testing.T) {
 		w.PowerOff("n3")
 		pager.Want(time.Minute, "n1: n3 is offline / *")
 		w.PowerOn("n3")
-		all := pager.Want(time.Minute, "n1: n3 rebooted unexpectedly / Crash * / On n3, run journalctl -b -1 -e / All 3 online.")
+		all := pager.Want(time.Minute,
+			"n1: n3 rebooted unexpectedly / Crash * / On n3, run journalctl -b -1 -e / All 3 online.")
 		wantIncidents(t, all, "ok: n3 rebooted unexpectedly, again: false")
 		all = patient.Want(0, "n1: n3 rebooted unexpectedly / *")
-		if texts := all[0].TextsFor(targets(t, `{"url": "ntfy://ntfy.example/ops", "resolved": false}`)[0]); len(texts) != 1 {
+		noEnds := targets(t, `{"url": "ntfy://ntfy.example/ops", "resolved": false}`)[0]
+		if texts := all[0].TextsFor(noEnds); len(texts) != 1 {
 			t.Errorf("a URL without ends gets %v, want one text", texts)
 		}
 		crashBriefly(w, "n3")

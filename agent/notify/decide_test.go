@@ -164,7 +164,8 @@ func TestSituation_isUntold(t *testing.T) {
 
 // An agent that was out of touch names the node's previous crash as open, so its record is the newer one.
 func TestLedger_keepsTheLatestCrash(t *testing.T) {
-	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot}, Severity: awa.SeverityWarning}
+	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot},
+		Severity: awa.SeverityWarning}
 	second := record{Event: e, Stamp: 1, Crash: &crashID{Back: 2000}}
 	first := record{Event: e, Stamp: 2, Crash: &crashID{Back: 1000}}
 	for _, records := range [][]record{{first, second}, {second, first}} {

@@ -12,7 +12,7 @@ import (
 const (
 	// lossWarmUp is how long a node must be online until its figure can show that it loses no packets.
 	lossWarmUp = 10 * time.Minute
-	// lossPatience is how long an alarm stays open while its nodes are online, and nothing shows whether it is still true.
+	// lossPatience is how long an alarm stays open while its nodes are online, and nothing shows whether it is true.
 	lossPatience = 15 * time.Minute
 	// blameGap is how long it can take from the end of a link's finding until one of its paths is blamed instead.
 	blameGap = 150 * time.Second
@@ -48,9 +48,11 @@ func TestLoss_eachPathIsOneAlarm(t *testing.T) {
 		w.ReportLoss("n2", "n4")
 		p.Want(time.Minute)
 		w.ReportLoss("n4", "n3")
-		second := p.Want(time.Minute, "n1: Packets are being lost between n3 and n4 / * / Still open: * between n2 and n4*")[0]
+		second := p.Want(time.Minute,
+			"n1: Packets are being lost between n3 and n4 / * / Still open: * between n2 and n4*")[0]
 		w.ReportLoss("n2", sim.NoLoss)
-		end := p.Want(time.Minute, "n1: Packets are no longer being lost between n2 and n4 / Still open: * n3 and n4*")[0]
+		end := p.Want(time.Minute,
+			"n1: Packets are no longer being lost between n2 and n4 / Still open: * n3 and n4*")[0]
 		incident := func(d sim.Arrival) string { return d.TextsFor(incidentTarget(t))[0].Incident }
 		if incident(first) != incident(end) || incident(first) == incident(second) {
 			t.Errorf("the incidents are %s and %s, and %s ends; want two different ones, and the end of the first",
@@ -78,7 +80,8 @@ func TestLoss_blameMoves(t *testing.T) {
 		p.Want(time.Minute)
 		w.ReportLoss("n2", "n4")
 		p.Want(lossPatience - time.Minute)
-		p.Want(2*time.Minute, "n1: Packet loss is no longer traced to the link of n2 / Still open: Packets are being lost *")
+		p.Want(2*time.Minute,
+			"n1: Packet loss is no longer traced to the link of n2 / Still open: Packets are being lost *")
 	})
 }
 

@@ -19,7 +19,8 @@ func TestAlarm_andItsEnd(t *testing.T) {
 		w.Start("n4")
 		p.Want(5*time.Minute, "n1: n4 is back after 4 min / All 5 online.")
 		w.Hang("n4")
-		p.Want(soon, "n1: n4 is offline / Agent accepts connections but doesn't reply. * then run systemctl restart awa-agent / *")
+		p.Want(soon,
+			"n1: n4 is offline / Agent accepts connections but doesn't reply. * then run systemctl restart awa-agent / *")
 	})
 }
 
@@ -27,18 +28,21 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n1")
 		w.PowerOff("n2")
-		p.Want(4*time.Minute+20*time.Second, "n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
-			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
+		p.Want(4*time.Minute+20*time.Second,
+			"n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
+				"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
 		w.PowerOn("n1")
 		w.PowerOn("n2")
 		p.Want(2*time.Minute,
 			"n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
 	})
-	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) { // a router answers, and the second server dies later
+	// A router answers, and the second server dies later.
+	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n1")
 		p.Want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
 		w.PowerOff("n3")
-		p.Want(time.Minute, "n2: n3 is offline / No answer. * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
+		p.Want(time.Minute,
+			"n2: n3 is offline / No answer. * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
 	})
 }
 
@@ -60,7 +64,8 @@ func TestAlarm_uplinkLost(t *testing.T) {
 		w.PowerOff("t7")
 		p.Want(20 * time.Minute)
 		w.SetLink("n1", true)
-		p.Want(40*time.Second, "n1: t7 is offline / * / n1 was cut off for * min: it reached nothing from *. / 30 of 31 online.")
+		p.Want(40*time.Second,
+			"n1: t7 is offline / * / n1 was cut off for * min: it reached nothing from *. / 30 of 31 online.")
 	})
 }
 
@@ -96,7 +101,8 @@ func TestAlarm_flapsThenDies(t *testing.T) {
 		blink(5)
 		p.Want(0)
 		w.PowerOff("t1")
-		p.Want(50*time.Second, "n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
+		p.Want(50*time.Second,
+			"n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
 		w.PowerOn("t1")
 		p.Want(time.Minute, "n1: t1 keeps going offline / *")
 		p.Want(5*time.Minute, "n1: t1 has been stable for 5 min / All 4 online.")
@@ -113,7 +119,8 @@ func TestAlarm_checkFlaps(t *testing.T) {
 		}
 		alarm, end := "n1: The raid check on n2 is critical / md0 is critical / Since *",
 			"n1: The raid check on n2 is OK again after *"
-		p.Want(0, alarm, end, alarm, end, alarm, "n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
+		p.Want(0, alarm, end, alarm, end, alarm,
+			"n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
 		w.SetCheck("n2", awa.CheckWarning)
 		p.Want(50*time.Second, "n1: The raid check on n2 has a warning / *")
 		w.SetCheck("n2", awa.CheckPending) // as after a restart of its agent
@@ -174,7 +181,8 @@ func TestAlarm_backBehindFirewall(t *testing.T) {
 		w.Block("n2", "n3", true)
 		p.Want(time.Minute)
 		w.PowerOn("n3")
-		p.Want(3*time.Minute, "n1: n3 is up but unreachable / Port 25483 is blocked. * / On n3, run awa-agent doctor, *")
+		p.Want(3*time.Minute,
+			"n1: n3 is up but unreachable / Port 25483 is blocked. * / On n3, run awa-agent doctor, *")
 	})
 }
 
@@ -191,10 +199,12 @@ func TestAlarm_rack(t *testing.T) {
 			w.PowerOff(s)
 			w.Advance(time.Duration(i%8/7) * time.Second)
 		}
-		p.Want(9*time.Minute+20*time.Second, "n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
-			"Check what they share: power, switch, uplink. / 3 of 43 online.")
+		p.Want(9*time.Minute+20*time.Second,
+			"n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
+				"Check what they share: power, switch, uplink. / 3 of 43 online.")
 		w.PowerOn(rack[1:]...)
-		p.Want(time.Minute, "n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
+		p.Want(time.Minute,
+			"n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
 	})
 }
 
@@ -206,9 +216,10 @@ func TestAlarm_worstFirst(t *testing.T) {
 		w.SetCheck("n4", awa.CheckUnknown)
 		w.SetCheck("n7", awa.CheckCritical)
 		w.FillDisk("n5", true)
-		p.Want(time.Minute, "n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
-			"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
-			"1 more problem. On n1, see all with check_awa -v / All 8 online.")
+		p.Want(time.Minute,
+			"n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
+				"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
+				"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})
 }
 
@@ -489,7 +500,8 @@ func TestEnd_underTheOldName(t *testing.T) {
 				test.change(w)
 				events := p.Want(2*time.Minute, test.messages...)[0].Events
 				e := events[slices.IndexFunc(events, func(e notify.Event) bool { return e.Severity == awa.SeverityOK })]
-				if e.Node != "t1" || e.Labels["role"] != "db" || e.Host != "10.0.0.4" || e.Before != awa.Offline || e.Lasted == 0 {
+				if e.Node != "t1" || e.Labels["role"] != "db" || e.Host != "10.0.0.4" || e.Before != awa.Offline ||
+					e.Lasted == 0 {
 					t.Errorf("the alarm ends with %+v, want its old name, labels, host and verdict, and a duration", e)
 				}
 			})
@@ -506,7 +518,8 @@ func TestAlarm_many(t *testing.T) {
 		for _, name := range w.Names()[1:] {
 			w.Kill(name)
 		}
-		all := p.Want(30*time.Second, "n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
+		all := p.Want(30*time.Second,
+			"n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
 		if all[0].More != 500 || len(all[1].Events) != 500 || all[1].OpenMore != 500 {
 			t.Errorf("the messages count %d more events, and %d more open problems; want 500 of each",
 				all[0].More, all[1].OpenMore)

@@ -26,10 +26,12 @@ func TestNotChecked_isOneMessageWithAnEnd(t *testing.T) {
 	}
 	withPhone(t, sim.Options{Agents: 2, Pings: 1000}, func(w *sim.World, p *sim.Service) {
 		forbidPing(w, true)
-		alarm := p.Want(80*time.Second, "n1: p1-p1000 are not checked / n1 can't send ping: permission denied. Since 00:00. / "+
-			"On n1, run awa-agent doctor / 2 of 1002 online.")
+		alarm := p.Want(80*time.Second,
+			"n1: p1-p1000 are not checked / n1 can't send ping: permission denied. Since 00:00. / "+
+				"On n1, run awa-agent doctor / 2 of 1002 online.")
 		e := alarm[0].Events[0]
-		if e.Kind != awa.EventRaised || e.Code != "NOT_CHECKED" || e.Verdict != "" || e.Severity != awa.SeverityWarning {
+		if e.Kind != awa.EventRaised || e.Code != "NOT_CHECKED" || e.Verdict != "" ||
+			e.Severity != awa.SeverityWarning {
 			t.Errorf("the script gets %+v, want NOT_CHECKED raised as a warning without a verdict", e)
 		}
 		forbidPing(w, false)

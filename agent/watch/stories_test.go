@@ -57,7 +57,8 @@ func TestStory_outageOutdatesEarlierAnswers(t *testing.T) {
 		s.cfg.MaxOpen = 40 // too few to wait for all nodes
 		s.runFor(10 * time.Second)
 		s.setAllReplies(s.list, blackHole)
-		s.want("online nodes in a check after all have died", countOnline(s.watcher().SweepShared(0, checkTime).Nodes), 0)
+		s.want("online nodes in a check after all have died",
+			countOnline(s.watcher().SweepShared(0, checkTime).Nodes), 0)
 	})
 }
 
@@ -100,7 +101,8 @@ func TestStory_slowAnswerInALongListShowsAReboot(t *testing.T) {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		noticed := slices.DeleteFunc(slices.Clone(s.events), func(e awa.Event) bool { return e.Kind != awa.EventRebooted })
+		noticed := slices.DeleteFunc(slices.Clone(s.events),
+			func(e awa.Event) bool { return e.Kind != awa.EventRebooted })
 		s.want("reboots in the events, with a check after each", len(noticed), reboots)
 	})
 }
@@ -116,7 +118,8 @@ func TestStory_ownLinkMakesNoOtherNodeFlap(t *testing.T) {
 		}
 		for _, st := range w.Check("n1", sim.Usual).Status.Nodes[1:] {
 			if st.Flapping > 0 {
-				t.Errorf("a check at n1 says that %s flaps with %d changes, want no flapping", st.Node.Name, st.Flapping)
+				t.Errorf("a check at n1 says that %s flaps with %d changes, want no flapping",
+					st.Node.Name, st.Flapping)
 			}
 		}
 	})

@@ -144,7 +144,7 @@ func TestWatcher_Sweep_coincidences(t *testing.T) {
 			for i, st := range s.sweep() {
 				up := st.Verdict == awa.Online
 				if st.Node.ID != s.list[i].ID || st.Verdict == "" || up != (st.Self != nil) || up != (st.Error == "") {
-					s.Errorf("Sweep gives status %d as %+v, want that node with a verdict, and an answer or else an error",
+					s.Errorf("Sweep gives status %d as %+v, want its verdict, and an answer or else an error",
 						i, st)
 				}
 			}
