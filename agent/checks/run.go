@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,9 +19,6 @@ import (
 // shell expands the patterns of a command line, and runs scripts without #!.
 const shell = "/bin/sh"
 
-// firstWord matches the part of a program's name that can't be an argument or the value of a variable.
-var firstWord = regexp.MustCompile(`^[^\pZ\pC=,;|&'"]*`)
-
 // Program returns the path of the check's program. If user uid can't or must not run it, the error is usually a
 // *command.Fault. It never quotes an argument, even one that was written into the name by mistake.
 func (c Check) Program(uid int) (string, error) {
@@ -34,10 +30,10 @@ func (c Check) Program(uid int) (string, error) {
 func (c Check) find(uid int) (path string, needsShell bool, err error) {
 	name := c.Args[0]
 	path, found := command.Find(name)
-	first := firstWord.FindString(name)
+	shown := command.PublicName(name)
 	switch {
-	case first != name && !(found && exists(path)): // the rest may be a password
-		return "", false, &command.Fault{Cause: "there is no program " + first + "...",
+	case shown != name:
+		return "", false, &command.Fault{Cause: "there is no program " + shown,
 			Remedy: "check its path, give each argument separately, and set variables with env"}
 	case !found && isShellWord(name):
 		return "", false, &command.Fault{Cause: name + " is part of the shell and needs sh -c", Remedy: useShell}
@@ -47,11 +43,6 @@ func (c Check) find(uid int) (path string, needsShell bool, err error) {
 	}
 	needsShell, err = command.CheckAsShell(path, uid)
 	return path, needsShell, err
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
 
 // isShellWord reports whether name is a keyword or built-in command of sh that a command line can start with.

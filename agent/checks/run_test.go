@@ -80,6 +80,7 @@ func TestCheck_run_namesNoArgument(t *testing.T) {
 		`{"args": ["/bin/true", "SECRET\u0000"]}`:            "/bin/true",
 		`{"args": ["/etc/passwd/p SECRET"]}`:                 "/etc/passwd/p",
 		`"'/bin/true` + strings.Repeat(" SECRET", 50) + `'"`: "/bin/true",
+		`"mysql://u:SECRET@127.0.0.1/db"`:                    "mysql",
 		`"PGPASSWORD=SECRET psql"`:                           "PGPASSWORD",
 		`"/etc/passwd SECRET*"`:                              "/etc/passwd",
 	} {

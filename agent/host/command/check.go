@@ -37,10 +37,30 @@ func (f *Fault) Brief() string {
 // CheckAs returns an error if user uid can't or must not run program: it is missing, the system can't run it, or a user
 // other than root and uid could change it.
 func CheckAs(program string, uid int) error {
+	if shown := PublicName(program); shown != program {
+		return &Fault{"there is no program " + shown, "name the program with its directory, without arguments", ""}
+	}
 	if err := checkFile(program, uid); err != nil {
 		return err
 	}
 	return checkScript(program)
+}
+
+// firstWord matches the part of a program's name that can't be an argument, a variable's value or a URL's secret.
+var firstWord = regexp.MustCompile(`^[^\pZ\pC=,:;|&'"]*`)
+
+// PublicName returns the name of a program for messages. If there is no such file, the name ends after its first word,
+// because the rest may be a password.
+func PublicName(program string) string {
+	first := firstWord.FindString(program)
+	if first == program {
+		return program
+	}
+	path, _ := Find(program)
+	if _, err := os.Stat(path); err == nil {
+		return program
+	}
+	return first + "..."
 }
 
 // CheckAsShell is like CheckAs, but accepts a script without #!, which a shell runs by itself. It reports whether
