@@ -1,7 +1,6 @@
 package checks
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -67,7 +66,7 @@ func (c *Config) addEntry(name string, value json.RawMessage) (key string, err e
 	for i := range members {
 		members[i].Key = strings.ToLower(members[i].Key) // as parse reads them
 	}
-	if key := conf.Misspelled(members, []string{"args", "interval", "timeout", "attempts"}); key != "" {
+	if key := conf.Misspelled(members, knownKeys()); key != "" {
 		return key, fmt.Errorf("replace the key %q with args, interval, timeout or attempts", key)
 	}
 	check, err := parse(name, value)
@@ -103,6 +102,11 @@ func (c *Config) Put(check Check) bool {
 	return true
 }
 
+// knownKeys returns the keys of a check that is given as an object.
+func knownKeys() []string { return []string{"args", "interval", "timeout", "attempts"} }
+
+func isUnknown(m conf.Member) bool { return !slices.Contains(knownKeys(), strings.ToLower(m.Key)) }
+
 func isName(name string) bool { return awa.CheckName(name) == nil && len(name) <= awa.MaxCheckName }
 
 // parse parses one check, given as a command line or as an object.
@@ -115,14 +119,12 @@ func parse(name string, value json.RawMessage) (c Check, err error) {
 		Interval, Timeout string
 		Attempts          int
 	}{Attempts: defaultAttempts}
-	decoder := json.NewDecoder(bytes.NewReader(value))
-	decoder.DisallowUnknownFields()
 	var text string
 	var line commandLine
 	if json.Unmarshal(value, &text) == nil {
 		line, err = split(text)
 		long.Args = line.words
-	} else if decoder.Decode(&long) != nil {
+	} else if json.Unmarshal(value, &long) != nil || slices.ContainsFunc(conf.Members(value), isUnknown) {
 		err = errors.New(`write a command, or {"args": ["PROGRAM"], "interval": "1m", "timeout": "30s", "attempts": 3}`)
 	}
 	switch {
