@@ -152,12 +152,12 @@ func (f *sourceFinder) sources(matches func(*knownSource) bool) (found []*knownS
 func (f *sourceFinder) isSameFile(k *knownSource) bool { return k.file != nil && f.file.is(*k.file) }
 
 // isNextVersion reports whether the list comes the same way as k, and still has one of its servers. If several sources
-// come that way, one server doesn't tell them apart.
+// come that way, or any list could, as through a pipe, one server doesn't tell them apart.
 func (f *sourceFinder) isNextVersion(k *knownSource) bool {
 	if k.same == 0 || !f.comesLike(k) {
 		return false
 	}
-	return k.isHalfListed() || len(f.sources(f.comesLike)) == 1
+	return k.isHalfListed() || (!f.file.isPipe() && len(f.sources(f.comesLike)) == 1)
 }
 
 func (f *sourceFinder) isCopy(k *knownSource) bool { return f.isPlacedLike(k) && f.resembles(k) }

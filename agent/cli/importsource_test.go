@@ -168,8 +168,9 @@ func TestNodeImport_standardInput(t *testing.T) {
 			t.Errorf("%s: want %s in\n%s", lines, want, &out)
 		}
 	}
-	pipe("db1 db4 db5", "add 3", "--prune")
-	pipe("db1 db2 db3", "add 2, change 0, remove 2", "--prune")
+	pipe("db1 db2 db5", "add 3", "--prune")
+	pipe("db1 sw1 sw2", "nothing was changed", "--prune")
+	pipe("db1 db2 db3", "add 1, change 0, remove 1", "--prune")
 	pipe("sw1", "--source 'standard input'", "--prune")
 	pipe("sw1", "add 1")
 	pipe("sw2 db1", "nothing was changed", "--prune")
