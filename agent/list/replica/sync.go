@@ -124,6 +124,9 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 				got.Cluster, got.History, m.Cluster, m.History)
 		}
 		err = cfg.List.Apply(translated(cfg.List, got).Changes)
+		if errors.Is(err, awa.ErrGap) && cfg.List.Meta().Index > 0 { // Raft has just begun to write the list
+			return nil
+		}
 		if _, refused := errors.AsType[*awa.Fault](err); refused {
 			return err
 		}
