@@ -121,7 +121,7 @@ func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) 
 			return m.reaches(source, node) && (st.hung || m.isLossy(source, node))
 		case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:
 			isReported := j.hasLongList() && m.isDown(node) // reports have no cause
-			return !m.reaches(source, node) || m.isLossy(source, node) || isReported
+			return !m.reaches(source, node) || m.isLossy(source, node) || isReported || st.pingLimit > 0
 		}
 		isUnresolved := m.dnsIsDown && st.node.Host != node.ip
 		return !m.mayAnswer(source, node) || m.isLossy(source, node) || isUnresolved || st.pingLimit > 0
@@ -152,7 +152,7 @@ func (j *Judge) falseOfDuration(a Arrival, e notify.Event, before *received) str
 	unseen := viewAge + lag // a short return can fall between two sweeps, or into a restart of the agent
 	isBack := func(m *moment) bool { return m.answers(a.from, node) && m.answers(before.alarmBy, node) }
 	mayBeSeen := func(m *moment) bool { return !m.isDown(node) }
-	for to := a.Composed; to.After(before.alarmAt.Add(-slack)); to = to.Add(-sweepEvery) {
+	for to := a.Composed; to.After(j.began); to = to.Add(-sweepEvery) {
 		from := to.Add(-time.Duration(e.Lasted))
 		beganThen := j.during(from.Add(-slack-viewAge), from).ever(mayBeSeen)
 		lasted := j.during(from.Add(slack), to.Add(-slack)).longest(isBack) <= unseen
