@@ -1,0 +1,23 @@
+package commands
+
+import (
+	"path/filepath"
+	"testing"
+
+	"are-we-alive/test/support/program"
+)
+
+// Each group of an imported node selects it, also after an agent has taken the node over.
+func TestImport_groups(t *testing.T) {
+	t.Parallel()
+	a := startAlone(t, "--web", "127.0.0.1:0")
+	file := filepath.Join(t.TempDir(), "servers.csv")
+	write(t, file, "name,host,group\nw1,w1.onion,web\nw2,w2.onion,web|db\n") // .onion never resolves
+	a.AwaitOutput("awa-agent node list", "a1")
+	a.AwaitOutput("awa-agent node import --yes "+file, "exit 0")
+	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"member_of":\["db","web"\]`, "!w1", "exit 2")
+	a.AwaitOutput("/check?label=group%3Ddb", "w2 is offline", "!w1")
+	program.NewAgent(t, "w2", "--key-file", "", "--join", a.Addr()).Start()
+	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"version"`, "exit 0")
+	a.AwaitOutput("awa-agent node list -o json", "member_of")
+}

@@ -1,0 +1,63 @@
+package commands
+
+import (
+	"path/filepath"
+	"regexp"
+	"syscall"
+	"testing"
+
+	"are-we-alive/test/support/program"
+)
+
+// TestReload_refused breaks the files of one agent, and asks both agents.
+func TestReload_refused(t *testing.T) {
+	t.Parallel()
+	key := program.NewKey(t)
+	ownKey := filepath.Join(t.TempDir(), "own.key")
+	write(t, ownKey, fileText(t, key))
+	first := newAgent(t, "a1", "--first", "--key-file", key)
+	first.Start()
+	second := newAgent(t, "a2", "--join", first.Addr(), "--key-file", ownKey)
+	second.Errors = []string{"as it was", "as they were"}
+	second.Start()
+	first.Key = key
+	second.Key = key
+	awaitAll := func(patterns ...string) {
+		t.Helper()
+		first.AwaitOutput("check_awa -v", patterns...)
+		second.AwaitOutput("check_awa -v", patterns...)
+	}
+	const warning, fine = `^AWA WARNING - a2 cannot use a setting`, "^AWA OK - 2 nodes"
+	awaitAll(fine)
+
+	second.SetConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, `/cluster_info.json has a mistake in on_event`, "NOT_RELOADED",
+		"On a2, run awa-agent doctor", "!use a setting: ", "!SECRET", "exit 1$")
+
+	second.SetConfig(`{"heartbeat_url": "ntfy://example.com/SECRET"}`)
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, `/cluster_info.json has a mistake in heartbeat_url`, "!SECRET")
+
+	write(t, ownKey, "awa1 member SECRET\n")
+	second.Signal(syscall.SIGHUP)
+	badKey := regexp.QuoteMeta(ownKey) + ", line 1"
+	awaitAll(warning, badKey, "heartbeat_url", "!SECRET")
+
+	second.SetConfig("{}")
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, badKey, "!heartbeat_url")
+
+	write(t, ownKey, fileText(t, key))
+	second.SetConfig(`{"web_nodes": "own"}`) // the agent accepts a key that needs a restart
+	second.Signal(syscall.SIGHUP)
+	awaitAll(fine)
+
+	second.SetConfig("{,}")
+	second.Signal(syscall.SIGHUP)
+	awaitAll(warning, "line 1, column 2")
+	second.SetConfig("{}")
+	second.MustTerminate()
+	second.Start()
+	awaitAll(fine)
+}

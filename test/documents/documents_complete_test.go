@@ -1,0 +1,96 @@
+package documents
+
+import (
+	"os/exec"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/program"
+)
+
+// TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
+// Only one section of docs/RELEASE.md names the builds that have no version.
+func TestDocuments_noCommitHashes(t *testing.T) {
+	t.Parallel()
+	// Git abbreviates a hash to 7 to 12 digits. The ids in examples are longer.
+	hash := regexp.MustCompile(`\b(?:[0-9a-f]{7,12}|[0-9a-f]{40})\b`)
+	upgradeSection := regexp.MustCompile(`(?s)\n## Upgrade from a development build\n.*?\n## `)
+	codeBlock := regexp.MustCompile("(?s)```.*?```|\\.Bd -literal.*?\\.Ed")
+	for _, file := range tracked(t) {
+		if path.Ext(file) != ".md" && path.Dir(file) != "packaging/man" {
+			continue
+		}
+		text := codeBlock.ReplaceAllString(fileText(t, "../../"+file), "")
+		if file == "docs/RELEASE.md" {
+			text = upgradeSection.ReplaceAllString(text, "")
+		}
+		for _, word := range hash.FindAllString(text, -1) {
+			if strings.ContainsAny(word, "abcdef") { // not a number
+				t.Errorf("%s names the commit %s: move the fact to the upgrade table of docs/RELEASE.md", file, word)
+			}
+		}
+	}
+}
+
+// TestDocuments_causes checks that docs/troubleshooting.md explains every cause of the diagnosis, and no other.
+func TestDocuments_causes(t *testing.T) {
+	t.Parallel()
+	page := fileText(t, "../../docs/troubleshooting.md")
+	known := diagnosis.Causes()
+	explained := map[diagnosis.Cause]bool{}
+	for section := range strings.SplitSeq(page, "\n### ") {
+		text, rest, found := strings.Cut(section, "\nCause in JSON: ")
+		if !found {
+			continue
+		}
+		line, _, _ := strings.Cut(rest, "\n")
+		if strings.Count(text, ".\n") < 2 {
+			t.Errorf("the section for %s needs two sentences: what it means, and what to do", line)
+		}
+		for name := range strings.SplitSeq(line, ", ") {
+			cause := diagnosis.Cause(strings.Trim(name, "`"))
+			explained[cause] = true
+			if !slices.Contains(known, cause) {
+				t.Errorf("the diagnosis has no cause %s", cause)
+			}
+		}
+	}
+	for _, cause := range known {
+		if slices.Contains(awa.HealthCodes(), awa.HealthCode(cause)) {
+			if link := "(health-codes.md#" + anchorOf(string(cause)) + ")"; !strings.Contains(page, link) {
+				t.Errorf("docs/troubleshooting.md has no link %s: add it to the last table", link)
+			}
+		} else if !explained[cause] {
+			t.Errorf("no section of docs/troubleshooting.md ends with \"Cause in JSON: `%s`\"", cause)
+		}
+	}
+}
+
+// TestDocuments_cron runs the cron line of docs/compared.md as cron would: in sh, with a short PATH and no terminal.
+func TestDocuments_cron(t *testing.T) {
+	t.Parallel()
+	line := documents(t)["docs/compared.md"].CodeOf("Recurring maintenance")[0]
+	// Cron would end the command at a %.
+	entry := regexp.MustCompile(`^(?:[\d*]+ ){5}root /usr/bin/awa-agent ([^%\n]+)\n$`).FindStringSubmatch(line)
+	if entry == nil {
+		t.Fatalf("%q is not a line for /etc/cron.d with a full path and without %%", line)
+	}
+	a := newCluster(t, 1).Agents[0]
+	a.MustRun("node add db1 127.0.0.2 --label role=database")
+	a.MustRun("node add db2 127.0.0.3 --label role=database")
+	a.AwaitOutput("check_awa", "AWA CRITICAL")
+
+	cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", `"$0" `+entry[1], program.Path("awa-agent"))
+	cmd.Dir = t.TempDir()
+	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + cmd.Dir, "AWA_AGENT=" + a.Addr(), "AWA_KEY_FILE=" + a.Key}
+	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 { // cron mails any output
+		t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
+	a.WantOutput("check_awa", "AWA OK", "maintenance=2;")
+	a.MustRun("node list", "weekly backup")
+}

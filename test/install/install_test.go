@@ -1,0 +1,47 @@
+//go:build system
+
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"are-we-alive/test/support/program"
+)
+
+// TestInstall runs make install in a clone, for one user and for a packager. It isn't parallel, because the installed
+// programs temporarily become the programs under test.
+func TestInstall(t *testing.T) {
+	clone, prefix := filepath.Join(t.TempDir(), "clone"), filepath.Join(t.TempDir(), "prefix")
+	runMake := func(args ...string) string {
+		cmd := exec.Command("make", append([]string{"-C", clone}, args...)...)
+		cmd.Env = program.Environment("MAKEFLAGS=", "MAKELEVEL=") // inherited from the make that runs this test
+		return outputOf(t, cmd)
+	}
+	must(t, "git", "clone", "--quiet", "../..", clone)
+	wantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")
+	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
+	startAlone(t).WantOutput("check_awa", "^AWA OK - 1 node online", "exit 0")
+	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ")
+	wantText(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
+	document := groupOf(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/example.cfg"), `See (\S+\.md)`)
+	wantText(t, document, "^"+regexp.QuoteMeta(prefix))
+	wantText(t, fileText(t, document), "## Nagios")
+	wantText(t, runMake("uninstall", "PREFIX="+prefix), "exit 0$")
+	if left, err := os.ReadDir(prefix); err != nil || len(left) > 0 {
+		t.Errorf("make uninstall leaves %v (%v)", left, err)
+	}
+
+	staged := t.TempDir()
+	wantText(t, runMake("install", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
+	wantText(t, fileText(t, staged+"/usr/lib/systemd/system/awa-agent.service"), "ExecStart=/usr/bin/awa-agent run ")
+	wantText(t, fileText(t, staged+"/usr/share/man/man8/check_awa.8"), "check_awa")
+	wantText(t, runMake("uninstall", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
+	if _, err := os.Stat(staged + "/usr/bin"); err != nil {
+		t.Errorf("a directory of the system is gone: %v", err)
+	}
+	wantText(t, runMake("install", "PREFIX=here"), "PREFIX=here is not an absolute path", "!exit 0$")
+}

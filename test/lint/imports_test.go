@@ -1,0 +1,187 @@
+//go:build lint
+
+package lint
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "are-we-alive"
+
+// allowed lists the packages of this module that each package may import. Nothing in pkg imports from agent. Packages in
+// test may import anything, except testaid, which the tests of all packages import.
+var allowed = map[string][]string{
+	"agent": {"agent/cli"},
+	"agent/admin/doctor": {
+		"agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
+		"pkg/diagnosis", "pkg/trust",
+	},
+	"agent/admin/hosts":     {"pkg/awa"},
+	"agent/admin/inventory": {"pkg/awa"},
+	"agent/admin/recovery": {
+		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
+	},
+	"agent/admin/setup": {
+		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host/command",
+		"agent/list/backoff", "agent/list/store", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
+	},
+	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
+	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},
+	"agent/cli": {
+		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
+		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
+		"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
+	},
+	"agent/config": {
+		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
+		"pkg/conf",
+	},
+	"agent/crash": {"agent/host", "pkg/awa"},
+	"agent/daemon": {
+		"agent/checks", "agent/crash", "agent/events", "agent/host", "agent/list/consensus",
+		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
+		"agent/probe/echo", "agent/status", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
+		"pkg/diagnosis", "pkg/ratelog", "pkg/trust",
+	},
+	"agent/events":         {"pkg/awa", "pkg/diagnosis"},
+	"agent/host":           {"pkg/awa"},
+	"agent/host/command":   {"agent/host", "pkg/awa"},
+	"agent/list/backoff":   {},
+	"agent/list/backup":    {"pkg/awa"},
+	"agent/list/consensus": {"agent/list/backoff", "pkg/awa", "pkg/diagnosis", "pkg/ratelog"},
+	"agent/list/replica": {
+		"agent/host/command", "agent/list/backoff", "agent/list/backup", "agent/list/consensus", "pkg/awa",
+		"pkg/diagnosis",
+	},
+	"agent/list/store": {"agent/list/backup", "pkg/awa"},
+	"agent/loss":       {"pkg/awa"},
+	"agent/notify": {
+		"agent/events", "agent/host/command", "agent/notify/delivery", "pkg/awa", "pkg/conf", "pkg/diagnosis",
+		"pkg/ratelog",
+	},
+	"agent/notify/delivery": {"pkg/awa"},
+	"agent/probe":           {"pkg/awa"},
+	"agent/probe/echo":      {"pkg/awa"},
+	"agent/status":          {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch":           {"agent/loss", "agent/probe", "pkg/awa", "pkg/diagnosis"},
+	"agent/web": {
+		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/diagnosis",
+		"pkg/report",
+	},
+	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
+	"agent/web/page":        {"agent/events", "pkg/awa", "pkg/diagnosis", "pkg/report"},
+	"check":                 {"pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
+	"packaging/manual":      {},
+	"pkg/api":               {"pkg/api/internal/wire", "pkg/awa"},
+	"pkg/api/internal/wire": {"pkg/awa"},
+	"pkg/api/server":        {"pkg/api/internal/wire", "pkg/awa", "pkg/ratelog"},
+	"pkg/awa":               {},
+	"pkg/conf":              {"pkg/awa"},
+	"pkg/diagnosis":         {"pkg/awa"},
+	"pkg/ratelog":           {},
+	"pkg/report":            {"pkg/awa", "pkg/diagnosis"},
+	"pkg/trust":             {"pkg/awa"},
+	"pkg/words":             {"pkg/awa"},
+	"test/support/testaid":  {},
+}
+
+// forAll may be imported by every package that imports pkg/awa.
+const forAll = "pkg/words"
+
+// owner is the one package that may name a library, or several where the
+// library is a language of its own: command lines and JSON.
+var owner = map[string][]string{
+	"github.com/alecthomas/kong":       {"agent/cli", "agent/config", "check", "packaging/manual"},
+	"github.com/coreos/go-systemd/v22": {"agent/cli"},
+	"github.com/goccy/go-json": {
+		"agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica", "agent/notify", "agent/web/metrics",
+		"check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
+	},
+	"github.com/hashicorp/go-hclog":          {"agent/list/consensus"},
+	"github.com/hashicorp/raft":              {"agent/list/consensus"},
+	"github.com/influxdata/line-protocol/v2": {"pkg/report"},
+	"github.com/nicholas-fedor/shoutrrr":     {"agent/notify/delivery"},
+	"github.com/prometheus/client_golang":    {"agent/web/metrics"},
+	"github.com/prometheus/common":           {"agent/web/metrics"},
+	"github.com/valyala/fasthttp":            {"pkg/api/server"},
+	"github.com/yuin/goldmark":               {"packaging/manual"},
+	"go.etcd.io/bbolt":                       {"agent/list/store"},
+	"go.yaml.in/yaml/v3":                     {"agent/admin/inventory"},
+	"golang.org/x/net":                       {"agent/probe/echo"},
+	"golang.org/x/sync": {
+		"agent/daemon", "agent/list/consensus", "agent/list/replica", "agent/watch", "pkg/api",
+	},
+	"golang.org/x/sys":  {"agent/host", "agent/probe/echo", "pkg/api"},
+	"golang.org/x/term": {"agent/cli", "check"},
+	"golang.org/x/text": {"agent/admin/inventory", "agent/list/backup", "pkg/report"},
+}
+
+// pkgInfo is what go list tells of a package.
+type pkgInfo struct {
+	ImportPath string
+	Imports    []string
+	Deps       []string
+	Standard   bool
+	Module     *struct{ Path string }
+}
+
+func goList(t *testing.T, args ...string) map[string]pkgInfo {
+	t.Helper()
+	cmd := exec.Command("go", append([]string{"list", "-json"}, args...)...)
+	cmd.Dir = "../.."
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v", cmd, err)
+	}
+	all := map[string]pkgInfo{}
+	for d := json.NewDecoder(bytes.NewReader(out)); ; {
+		var p pkgInfo
+		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+			return all
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		all[p.ImportPath] = p
+	}
+}
+
+func TestImports(t *testing.T) {
+	all := goList(t, "-deps", "./agent/...", "./check", "./packaging/...", "./pkg/...", "./test/support/testaid")
+	ours := 0
+	for path, p := range all {
+		name, own := strings.CutPrefix(path, module+"/")
+		if !own {
+			continue
+		}
+		may, known := allowed[name]
+		if !known {
+			t.Errorf("%s is not in the table of packages: add it with what it may import", name)
+			continue
+		}
+		ours++
+		for _, i := range p.Imports {
+			if dep, own := strings.CutPrefix(i, module+"/"); own {
+				if dep != forAll && !slices.Contains(may, dep) {
+					t.Errorf("%s imports %s, which the table doesn't allow", name, dep)
+				}
+			} else if lib := all[i].Module; lib != nil && !slices.Contains(owner[lib.Path], name) {
+				t.Errorf("%s imports %s, which is left to %v", name, i, owner[lib.Path])
+			}
+		}
+		if name == "pkg/awa" && slices.ContainsFunc(p.Imports, func(i string) bool { return !all[i].Standard }) {
+			t.Errorf("pkg/awa imports more than the standard library: %v", p.Imports)
+		}
+	}
+	if ours != len(allowed) {
+		t.Errorf("%d of the %d packages in the table were looked at", ours, len(allowed))
+	}
+}

@@ -1,0 +1,95 @@
+//go:build system
+
+package monitoring
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"are-we-alive/test/support/testaid"
+)
+
+// dashboardVariables replaces variables as Grafana does, for all agents of a cluster.
+func dashboardVariables(cluster string) *strings.Replacer {
+	return strings.NewReplacer("$cluster", cluster, "$agent", ".+", "$__range", "24h")
+}
+
+// samples has values by their series or labels.
+type samples map[string]float64
+
+// TestGrafana_queries has promtool run the first query of panels on the metrics of one agent.
+func TestGrafana_queries(t *testing.T) {
+	t.Parallel()
+	healthy := samples{`awa_voters{}`: 1, `awa_voters_alive{}`: 1, `awa_problem_nodes{}`: 0}
+	troubled := samples{
+		`awa_voters{}`: 3, `awa_voters_alive{}`: 2, `awa_problem_nodes{}`: 1,
+		`awa_check_state{node="up",check="disk"}`:                 2,
+		`awa_check_state{node="up",check="load"}`:                 1,
+		`awa_check_state{node="up",check="ntp"}`:                  3,
+		`awa_check_state{node="kept",check="disk"}`:               2,
+		`awa_node_maintenance{node="up"}`:                         0,
+		`awa_node_maintenance{node="kept"}`:                       1,
+		`awa_health{node="up",code="PACKET_LOSS"}`:                1,
+		`awa_node_packet_loss_ratio{node="up"}`:                   0.25,
+		`awa_node_unexpected_reboot_timestamp_seconds{node="up"}`: 7,
+		`awa_node_verdict{node="unseen",verdict="unjudged"}`:      1,
+	}
+	for node, status := range map[string]string{"up": "online", "down": "offline", "kept": "offline", "unseen": "unjudged"} {
+		for _, verdict := range []string{"online", "unreachable", "mismatch", "offline"} {
+			troubled[fmt.Sprintf(`awa_node_verdict{node=%q,verdict=%q}`, node, verdict)] = 0
+		}
+		troubled[fmt.Sprintf(`awa_node_verdict{node=%q,verdict=%q}`, node, status)] = 1
+	}
+	zero := samples{"{}": 0}
+	one := samples{"{}": 1}
+	tests := []any{
+		panelTest(t, healthy, map[string]samples{
+			"Voters down": zero, "Critical checks": zero, "Check warnings": zero, "Losing packets": zero,
+			"Unexpected reboots": zero,
+		}),
+		panelTest(t, samples{}, map[string]samples{"Critical checks": nil, "Unexpected reboots": nil}), // unknown is not 0
+		panelTest(t, troubled, map[string]samples{
+			"Voters down": one, "Critical checks": one, "Check warnings": {"{}": 2}, "Losing packets": one,
+			"Unexpected reboots":     one,
+			"Who was down when":      {`{node="up"}`: 0, `{node="down"}`: 3, `{node="unseen"}`: 4, `{node="kept"}`: 5},
+			"Packet loss":            {`{node="up"}`: 0.25},
+			"Last unexpected reboot": {`{node="up"}`: 7000},
+			"Local checks": {`{node="up",check="disk"}`: 2, `{node="up",check="load"}`: 1, `{node="up",check="ntp"}`: 3,
+				`{node="kept",check="disk"}`: 2},
+		}),
+	}
+	text, err := json.Marshal(map[string]any{"tests": tests}) // which is YAML too
+	testaid.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "panels.yml")
+	write(t, file, string(text))
+	must(t, testaid.Tool(t, "promtool"), "test", "rules", file)
+}
+
+// panelTest returns a unit test for promtool. wants has the results by the panels' titles.
+func panelTest(t *testing.T, metrics samples, wants map[string]samples) map[string]any {
+	t.Helper()
+	var series, queries []map[string]any
+	for name, value := range metrics {
+		name = strings.Replace(name, "{", `{awa_cluster="c",instance="web1",`, 1)
+		series = append(series, map[string]any{"series": name, "values": fmt.Sprint(value)})
+	}
+	for _, p := range readDashboard(t).Panels {
+		want, ok := wants[p.Title]
+		if !ok {
+			continue
+		}
+		var results []map[string]any
+		for labels, value := range want {
+			results = append(results, map[string]any{"labels": labels, "value": value})
+		}
+		expr := dashboardVariables("c").Replace(p.Targets[0].Expr)
+		queries = append(queries, map[string]any{"expr": expr, "exp_samples": results})
+	}
+	if len(queries) != len(wants) {
+		t.Errorf("the dashboard has only %d of the panels %v", len(queries), wants)
+	}
+	return map[string]any{"interval": "1m", "input_series": series, "promql_expr_test": queries}
+}

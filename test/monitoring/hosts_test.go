@@ -1,0 +1,298 @@
+//go:build system
+
+package monitoring
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
+)
+
+// oddLabel is a label that looks like configuration, and the variable that Nagios has for it.
+type oddLabel struct{ key, value, nagios string }
+
+var oddLabels = []oddLabel{
+	{"quotes", `a "b" 'c' ` + "`d`", `QUOTES=0;a %22b%22 %27c%27 %60d%60`},
+	{"macro", `$USER1$ $host.name$ $`, `MACRO=0;%24USER1%24 %24host.name%24 %24`},
+	{"comment", `a; b # c // d /* e`, `COMMENT=0;a%3B b # c // d /* e`},
+	{"braces", `} define host { {{{ x }}}`, `BRACES=0;} define host { {{{ x }}}`},
+	{"backslash", `a\n\"b\`, `BACKSLASH=0;a%5Cn%5C%22b%5C`},
+	{"list", `+a,!b,*`, `LIST=0;+a,!b,*`},
+	{"blanks", `  a b  `, `BLANKS=0;%20 a b %20`},
+	{"null", `null`, `NULL=0;%6Eull`},
+	{"city", `Zürich 50%`, `CITY=0;Zürich 50%`},
+	{"os", `Linux`, `OS=0;Linux`},
+	{"awa_agents", `10.0.0.5`, `AWA_AGENTS=0;10.0.0.5`},
+	{"check_command", `dummy`, `CHECK_COMMAND=0;dummy`},
+	{"a-b", `1`, `A-B=0;1`},
+	{"a.b", `2`, `A.B=0;2`},
+	{"a_b", `3`, `A_B=0;3`},
+	{"role", `db`, `ROLE=0;db`},
+	{"Role", `DB`, `ROLE+14736A2EB9F4=0;DB`},
+}
+
+// hostsScript runs packaging/hosts/awa-hosts on a monitoring host that names only the agent web1.
+type hostsScript struct {
+	t      *testing.T
+	site   site
+	format string
+	file   string
+}
+
+// newHostsScript installs awa-agent, and a systemctl that runs reload.
+func newHostsScript(t *testing.T, s site, format, file, reload string) hostsScript {
+	t.Helper()
+	must(t, "mount", "-t", "tmpfs", "tmpfs", "/usr/local/bin")
+	install(t, program.Path("awa-agent"), "/usr/local/bin/awa-agent", "755")
+	testaid.NoError(t, os.WriteFile("/etc/are-we-alive/check.json", []byte(`{"agents": ["10.0.0.1"]}`), 0o644))
+	h := hostsScript{t, s, format, file}
+	h.reloadWith(reload)
+	return h
+}
+
+func (h hostsScript) reloadWith(line string) {
+	testaid.NoError(h.t, os.WriteFile("/usr/local/bin/systemctl", []byte("#!/bin/sh\n"+line+"\n"), 0o755))
+}
+
+func (h hostsScript) run(args ...string) string {
+	h.t.Helper()
+	cmd := exec.Command("../../packaging/hosts/awa-hosts", append([]string{h.format}, args...)...)
+	cmd.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	return outputOf(h.t, cmd)
+}
+
+// wantRefused runs the script, which must fail and leave the file as it is.
+func (h hostsScript) wantRefused(why string, args ...string) {
+	h.t.Helper()
+	before := fileText(h.t, h.file)
+	wantText(h.t, h.run(args...), "is unchanged", why, "exit 1$")
+	wantText(h.t, fileText(h.t, h.file), exactly(before))
+}
+
+// join adds db1 with the odd labels and a failing local check, and a node without an agent that has the given name.
+func (h hostsScript) join(agentless string) *agent {
+	h.t.Helper()
+	web1 := h.site["web1"]
+	db1 := newAgent(h.t, "db1", "--join=10.0.0.1", "--key-file", web1.Key, "--my-host", "10.0.0.3", "--listen", "10.0.0.3",
+		"--checks", `{"disk": {"args": ["sh", "-c", "echo full; exit 2"], "attempts": 1}}`)
+	db1.Start()
+	db1.AwaitLogLine("registered")
+	web1.AwaitOutput("awa-agent node list", "db1")
+	args := []string{"node", "set", "db1", "--agent", web1.Addr(), "--key-file", web1.Key}
+	for _, l := range oddLabels {
+		args = append(args, "--label", l.key+"="+l.value)
+	}
+	must(h.t, program.Path("awa-agent"), args...)
+	web1.MustRun("node add " + agentless + " 10.0.0.2 25483 --tcp")
+	return db1
+}
+
+// killVoter kills an agent once there are three voters. On the way there are two, and then the list would be read-only.
+func (h hostsScript) killVoter(a *agent) {
+	h.t.Helper()
+	for _, survivor := range h.site {
+		survivor.AwaitOutput("check_awa -o json", `"voters":\s*\[(\s*"\w+",?){3}`)
+	}
+	a.Kill()
+}
+
+// TestIcinga_hosts lets the script alone keep the hosts of Debian's default configuration.
+func TestIcinga_hosts(t *testing.T) {
+	if !ownHost(t, "icinga2") {
+		return
+	}
+	s := newSite(t, "10.0.0", "web1 web2")
+	installIcinga(t, s)
+	must(t, "rm", icingaConf+"/conf.d/are-we-alive-example.conf")
+	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "web2"`)
+	must(t, "icinga2", "api", "setup", "--cn", "web2")
+	edit(t, icingaConf+"/conf.d/app.conf", `false`, `false, enable_service_checks = false`) // only forced checks run
+	i := runIcinga(t, "web2")
+	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
+	byHand := documents(t)["docs/monitoring.md"].CodeOf("Hosts without systemd")[0]
+	must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
+	wantText(t, fileText(t, h.file), `object Host "web1"`)
+	db1 := h.join("generic-host")
+	wantText(t, h.run(), "replaced: 9", "installed", "exit 0$")
+
+	i.awaitStates(map[string]int{"db1": 0, "db1!awa-node": 2, "web2!awa-node": 0, "generic-host:node": 0})
+	i.checkOddLabels()
+	s["web1"].MustRun("node list --label role=web --exclude WEB1", "web2", "!web1", "!db1")
+	h.killVoter(db1)
+	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
+	down, err := i.record("hosts", "db1")
+	testaid.NoError(t, err)
+	wantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+startAdvice("db1"))
+	s["web1"].MustRun("node remove db1")
+	wantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
+		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
+	awaitText(t, func() string { return i.names("hosts") }, exactly("generic-host:node web1 web2"))
+	s["web1"].Kill() // the only agent that the monitoring host names
+	i.awaitStates(map[string]int{"web1": 1, "web2!awa-node": 0})
+}
+
+// awaitStates forces checks of the named hosts and services until they are in these hard states.
+func (i *icinga) awaitStates(states map[string]int) {
+	i.t.Helper()
+	for name, want := range states {
+		kind := "Host"
+		if strings.Contains(name, "!") {
+			kind = "Service"
+		}
+		lower := strings.ToLower(kind)
+		testaid.Await(i.t, time.Minute, func() error {
+			found, err := i.record(lower+"s", name)
+			if err == nil && found.State == want && found.StateType == 1 && strings.HasPrefix(found.Last.Output, "AWA") {
+				return nil
+			}
+			if time.Since(i.forced) > 200*time.Millisecond {
+				i.forced = time.Now()
+				body := fmt.Sprintf(`{"type": %q, %q: %q, "force": true}`, kind, lower, name)
+				i.ask("actions/reschedule-check", body, new([]any)) // fails while Icinga reloads
+			}
+			return fmt.Errorf("%s is not in the hard state %d: %+v (%v)", name, want, found.Last, err)
+		})
+	}
+}
+
+// names returns the sorted names of all objects of a kind.
+func (i *icinga) names(kind string) string {
+	var all []struct{ Name string }
+	if err := i.ask("objects/"+kind, "", &all); err != nil {
+		return err.Error()
+	}
+	var names []string
+	for _, object := range all {
+		names = append(names, object.Name)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+// checkOddLabels checks that db1 has each label as a variable and a group, and nothing else from them.
+func (i *icinga) checkOddLabels() {
+	i.t.Helper()
+	var found []struct {
+		Attrs struct {
+			Groups []string
+			Vars   struct {
+				Label map[string]string `json:"awa_label"`
+			}
+		}
+	}
+	testaid.NoError(i.t, i.ask("objects/hosts/db1", "", &found))
+	want := map[string]string{}
+	for _, l := range oddLabels {
+		want[l.key] = strings.ReplaceAll(l.value, "$", "$$") // the API shows macros unexpanded
+	}
+	if db1 := found[0].Attrs; !maps.Equal(db1.Vars.Label, want) || len(db1.Groups) != len(want) {
+		i.t.Errorf("db1 has %+v, want the labels %q and a group for each", db1, want)
+	}
+	wantText(i.t, i.names("services"), "db1!awa-node db1!ping4 generic-host")
+	wantText(i.t, i.names("notifications"), "db1!mail-icingaadmin", "db1!awa-node!mail-icingaadmin")
+}
+
+// TestNagios_hosts lets the script alone keep the hosts of Nagios, and makes each of its steps fail.
+func TestNagios_hosts(t *testing.T) {
+	if !ownHost(t, "nagios4") {
+		return
+	}
+	s := newSite(t, "10.0.0", "web1 web2")
+	installPlugin(t, s)
+	must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
+	reload := fmt.Sprint("kill -HUP ", startNagios(t, nagiosOwnHosts, "templates.cfg"))
+	awaitNagios(t, "web2", "", "0", ".*")
+	h := newHostsScript(t, s, "nagios", nagiosConf+"/conf.d/awa-hosts.cfg", reload)
+	wantText(t, h.run(), "was not created", "Duplicate definition", "--existing", "exit 1$")
+	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
+
+	const existing = "--existing=web2"
+	h.reloadWith("exit 127")
+	wantText(t, h.run(existing), "was not created: systemctl can't reload", "Hosts without systemd", "exit 1$")
+	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
+	h.reloadWith(reload)
+
+	db1 := h.join("null")
+	var outputs [2]string
+	var runs sync.WaitGroup
+	for n := range outputs {
+		runs.Go(func() { outputs[n] = h.run(existing) })
+	}
+	runs.Wait()
+	slices.Sort(outputs[:])
+	wantText(t, outputs[0], "replaced: 10", "installed", "exit 0$")
+	wantText(t, outputs[1], "^exit 0$")
+	wantText(t, must(t, "nagios4", "-v", nagiosConf+"/nagios.cfg"), "Total Warnings: 0\n")
+	var variables []string
+	for _, l := range oddLabels {
+		variables = append(variables, regexp.QuoteMeta("\t_AWA_LABEL_"+l.nagios+"\n"))
+	}
+	awaitNagios(t, "db1", "", "0", "AWA WARNING .*full.*", variables...)
+	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL .*full.*")
+	awaitNagios(t, "web2", "awa-node", "0", "AWA OK .*")
+	awaitNagios(t, "null:node", "", "0", "AWA OK .*")
+
+	h.killVoter(db1)
+	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
+	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
+	s["web1"].MustRun("node maintain db1 --for 1h")
+	wantText(t, h.run(existing), "^exit 0$")
+	awaitNagios(t, "db1", "", "0", "AWA OK .*maintenance.*")
+
+	s["web1"].MustRun("node remove db1")
+	h.checkRefusals(existing)
+	h.reloadWith(reload)
+	wantText(t, h.run(existing, "--host-template=linux-server", "--service-template=generic-service",
+		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
+	awaitText(t, func() string {
+		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing during a reload
+		return string(text)
+	}, "host_name=web1\n", "!host_name=db1\n")
+}
+
+// nagiosOwnHosts is a host that Nagios has before the script runs.
+const nagiosOwnHosts = `
+define host {
+    use            linux-server
+    host_name      web2
+    check_command  return-ok
+}
+define service {
+    use                  generic-service
+    host_name            web2
+    service_description  Own
+    check_command        return-ok
+}
+`
+
+// checkRefusals makes each step of the script fail while the list has a change to install.
+func (h hostsScript) checkRefusals(existing string) {
+	h.t.Helper()
+	h.wantRefused("no node is selected", "--label", "role=none")
+	h.wantRefused("printed no hosts", "--version")
+	h.wantRefused("can't validate")
+	h.wantRefused("permission denied", existing, "--key-file", h.site["web1"].Key)
+
+	lone := newAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].Key, "--my-host", "10.0.0.4", "--listen", "10.0.0.4")
+	lone.Start()
+	lone.AwaitLogLine("registered")
+	h.wantRefused("a different cluster", "--agent", "10.0.0.4")
+
+	installed := fileText(h.t, h.file)
+	edit(h.t, h.file, `" \d+\n`, "\" 999\n")
+	h.wantRefused("older than the installed file", existing)
+	write(h.t, h.file, installed)
+
+	h.reloadWith("exit 1")
+	h.wantRefused("can't reload", existing)
+}

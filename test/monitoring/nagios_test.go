@@ -1,0 +1,162 @@
+//go:build system
+
+package monitoring
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
+)
+
+// The directories of Debian's Nagios Core.
+const (
+	nagiosConf    = "/etc/nagios4"
+	nagiosState   = "/var/lib/nagios4"
+	nagiosPlugins = "/usr/lib/nagios/plugins"
+	nagiosMail    = nagiosState + "/mail" // the notifications sent to contacts
+)
+
+// TestNagios monitors the cluster of example.cfg with Nagios Core and the unmodified files in
+// packaging/nagios.
+func TestNagios(t *testing.T) {
+	if !ownHost(t, "nagios4") {
+		return
+	}
+	s := newSite(t, "10.0.0", "web1 web2 db1")
+	installPlugin(t, s)
+	startNagios(t, "", "templates.cfg", "example.cfg")
+
+	const noTable = `\tlong_plugin_output=\n`
+	table := func(above string, rows ...string) string { // status.dat has \n for a line break
+		return `\tlong_plugin_output=` + strings.ReplaceAll(above+tableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
+	}
+	up := func(hosts ...string) {
+		for _, host := range hosts {
+			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0))
+		}
+	}
+	db1, web1 := tableRow("db1", "Online", "10.0.0.3:25483", ""), tableRow("web1", "Online", "10.0.0.1:25483", "")
+	well := func() {
+		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0),
+			table("", db1, web1, tableRow("web2", "Online", "10.0.0.2:25483", "")))
+		awaitNagios(t, "web-cluster", "Web servers", "0", `AWA OK - 2 nodes online`, noTable, nagiosValues(2, 0, "0;1", 0))
+		up("web1", "web2", "db1")
+	}
+	well()
+
+	s["web2"].Kill()
+	const why = `server up, agent not running`
+	const offline = `web2 is offline: ` + why
+	const critical = `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
+	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
+		table(startAdvice("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
+	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
+		nagiosValues(1, 1, "0;1", 1))
+	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2))
+	up("web1", "db1")
+	awaitNagiosMail(t, "PROBLEM", "CRITICAL", critical)
+
+	s["web2"].Start()
+	well()
+	awaitNagiosMail(t, "RECOVERY", "OK", `AWA OK - 3 nodes online`)
+}
+
+// nagiosAdvice returns the pattern for a long output that starts with the advice for a stopped agent.
+func nagiosAdvice(name string) string {
+	return `\tlong_plugin_output=` + strings.TrimSpace(startAdvice(name))
+}
+
+// nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.
+func nagiosValues(online, offline int, limits string, state int) string {
+	measured := ` behind=\d+;;;0 rtt_max=0\.\d+s;;;0 skew_max=0\.\d+s;5;;0`
+	if online == 0 { // offline nodes have no measurements
+		measured = ""
+	}
+	return fmt.Sprintf(`\tperformance_data=online=%d;;;0;%d offline=%d;%s;0;%[2]d unreachable=0;0;;0;%[2]d `+
+		`mismatch=0;%[4]s;0;%[2]d maintenance=0;;;0 health=0;;;0%[5]s time=\d\.\d+s;;;0 state=%d;;;0;3`+
+		`(?: loss_max=\S+)?\n`,
+		online, online+offline, offline, limits, measured, state)
+}
+
+// awaitNagios waits until status.dat shows a service in a hard state, with the given output and patterns. An empty
+// service selects the host, whose states are 0 (UP) and 1 (DOWN).
+func awaitNagios(t *testing.T, host, service, state, output string, patterns ...string) {
+	t.Helper()
+	head := "hoststatus {\n\thost_name=" + host + "\n"
+	if service != "" {
+		head = "servicestatus {\n\thost_name=" + host + "\n\tservice_description=" + service + "\n"
+	}
+	awaitText(t, func() string {
+		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing at first
+		_, rest, _ := strings.Cut(string(text), head)
+		block, _, _ := strings.Cut(rest, "\n\n")
+		return block
+	}, append(patterns, `\tstate_type=1\n`, `\tcurrent_state=`+state+`\n`, `\tplugin_output=`+output+`\n`)...)
+}
+
+// awaitNagiosMail waits for a notification about the Nodes service. Nagios strips shell
+// metacharacters from the text, and must find none to strip.
+func awaitNagiosMail(t *testing.T, kind, state, output string) {
+	t.Helper()
+	awaitText(t, func() string {
+		text, _ := os.ReadFile(nagiosMail) // missing at first
+		return string(text)
+	}, `Notification Type: `+kind+`\n\nService: Nodes\nHost: web-cluster\nAddress: 127\.0\.0\.1\nState: `+state+
+		`\n\nDate/Time: .*\n\nAdditional Info:\n\n`+output+`\n`)
+}
+
+// startNagios starts Debian's Nagios Core as the nagios user, with the shipped commands, the test's objects and the
+// named shipped object files. Unlike Debian's configuration, it counts intervals in seconds, writes mail to a file, and
+// omits the example host.
+func startNagios(t *testing.T, own string, objects ...string) (pid int) {
+	t.Helper()
+	ownFolder(t, nagiosState, "/var/log/nagios4")
+	install(t, "../../packaging/nagios/commands.cfg", "/etc/nagios-plugins/config/are-we-alive.cfg", "644")
+	for _, name := range objects {
+		install(t, filepath.Join("../../packaging/nagios", name), filepath.Join(nagiosConf, "conf.d", name), "644")
+	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(own), 0o644))
+	edit(t, filepath.Join(nagiosConf, "objects/commands.cfg"), `\| /usr/bin/mail .*`, ">> "+nagiosMail)
+	main := filepath.Join(nagiosConf, "nagios.cfg")
+	edit(t, main, `(?m)^cfg_file=.*/localhost\.cfg$`, "")
+	for key, value := range map[string]string{
+		"interval_length": "1", "status_update_interval": "1", "check_result_reaper_frequency": "1",
+		"service_inter_check_delay_method": "n", "host_inter_check_delay_method": "n",
+		"check_for_updates": "0", "use_syslog": "0", "temp_path": nagiosState,
+		"cached_host_check_horizon": "0", // 15 s by default, during which Nagios skips the checks of a host
+	} {
+		edit(t, main, "(?m)^"+key+"=.*$", key+"="+value)
+	}
+	wantText(t, must(t, "nagios4", "-v", main), "Total Warnings: 0\n", "Total Errors:   0\n")
+	cmd := asUser(t, "nagios", "nagios4", main)
+	startServer(t, cmd)
+	return cmd.Process.Pid
+}
+
+// edit replaces the matches of a regular expression in a file. There must be a match.
+func edit(t *testing.T, path, what, with string) {
+	t.Helper()
+	text := fileText(t, path)
+	wantText(t, text, what)
+	write(t, path, regexp.MustCompile(what).ReplaceAllLiteralString(text, with))
+}
+
+func matches(whole, text string) bool {
+	return regexp.MustCompile(`\A(?:` + whole + `)\z`).MatchString(text)
+}
+
+// installPlugin installs check_awa in Debian's plugin directory, and the site's check key for the nagios user.
+func installPlugin(t *testing.T, s site) {
+	t.Helper()
+	ownFolder(t, nagiosPlugins)
+	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
+	s["web1"].MustRun("key check " + awa.CheckKeyFile)
+	must(t, "chown", "nagios:", awa.CheckKeyFile)
+}

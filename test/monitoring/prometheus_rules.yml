@@ -1,0 +1,319 @@
+# Unit tests for the shipped alerts. Run them with promtool test rules.
+#
+# Each test queries all firing alerts, to catch unexpected ones. It defines only
+# the relevant series, and up.
+rule_files: [../../packaging/prometheus/are-we-alive.rules.yml]
+evaluation_interval: 5s
+tests:
+  - name: all well
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '0x200'}
+      - {series: 'awa_isolated{instance="db1", awa_cluster="c"}', values: '0x200'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="online"}', values: '1x200'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '0x200'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="mismatch"}', values: '0x200'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="unreachable"}', values: '0x200'}
+      - {series: 'awa_node_behind_changes{instance="web1", awa_cluster="c", node="db1"}', values: '0x200'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web1", awa_cluster="c", node="db1"}', values: '0.01x200'}
+      - {series: 'awa_majority{instance="web1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'awa_has_leader{instance="web1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'awa_last_sweep_timestamp_seconds{instance="web1", awa_cluster="c"}', values: '1795456797+5x200'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 15m, exp_samples: []}
+
+  - name: a node is offline to two agents, and one has not noticed
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_isolated{instance="web2", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_isolated{instance="web3", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '0 1x60'}
+      - {series: 'awa_node_verdict{instance="web2", awa_cluster="c", node="db1", verdict="offline"}', values: '0 1x60'}
+      - {series: 'awa_node_verdict{instance="web3", awa_cluster="c", node="db1", verdict="offline"}', values: '0x60'}
+      - {series: 'awa_node_verdict{instance="web3", awa_cluster="c", node="db1", verdict="online"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15s, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="c", node="db1", verdict="offline"}', value: 1}
+    alert_rule_test:
+      - alertname: AwaNodeOffline
+        eval_time: 30s
+        exp_alerts:
+          - exp_labels: {severity: critical, awa_cluster: c, node: db1, verdict: offline}
+            exp_annotations:
+              summary: Node db1 is offline.
+              description: No agent reaches it, confirmed by 2 of them. check_awa -v shows why.
+
+  - name: a restart in ten seconds is not an alert
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '1 1 0 0 1x20'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '0x20'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '0 0 1 1 0x20'}
+    promql_expr_test:
+      - {expr: 'max_over_time(ALERTS{alertstate="firing"}[1m])', eval_time: 1m, exp_samples: []}
+
+  - name: maintenance
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x200'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '0x200'}
+      - {series: 'awa_node_maintenance{instance="web1", awa_cluster="c", node="db1"}', values: '1x200'}
+      - {series: 'awa_node_maintenance{instance="web1", awa_cluster="c", node="db2"}', values: '1x200'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '1x200'}
+      - {series: 'awa_node_behind_changes{instance="web1", awa_cluster="c", node="db2"}', values: '7x200'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web1", awa_cluster="c", node="db2"}', values: '70x200'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 15m, exp_samples: []}
+
+  - name: an isolated agent sees the others offline, which they are not; in another cluster all are isolated
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_isolated{instance="web2", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="web2", verdict="offline"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web2", awa_cluster="c", node="web2", verdict="offline"}', values: '0x60'}
+      - {series: 'awa_isolated{instance="a", awa_cluster="two"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="a", awa_cluster="two", node="b", verdict="offline"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="warning", code="ISOLATED", awa_cluster="c", instance="web1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="warning", code="ISOLATED", awa_cluster="two", instance="a"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="two", node="b", verdict="offline"}', value: 1}
+
+  - name: mismatch, not checked, unreachable, and unreachable to one while offline to another
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="m", verdict="mismatch"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="n", verdict="unjudged"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="u", verdict="unreachable"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="uo", verdict="unreachable"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web2", awa_cluster="c", node="uo", verdict="offline"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNodeMismatch", alertstate="firing", severity="critical", awa_cluster="c", node="m", verdict="mismatch"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeUnreachable", alertstate="firing", severity="warning", awa_cluster="c", node="u", verdict="unreachable"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeNotChecked", alertstate="firing", severity="warning", awa_cluster="c", node="n", verdict="unjudged"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="c", node="uo", verdict="offline"}', value: 1}
+
+  - name: one node is behind, and the clock of another is wrong, so that it sees all others wrong
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x120'}
+      - {series: 'awa_node_behind_changes{instance="web1", awa_cluster="c", node="db1"}', values: '3x120'}
+      - {series: 'awa_node_behind_changes{instance="web2", awa_cluster="c", node="db1"}', values: '2x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web1", awa_cluster="c", node="web1"}', values: '0x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web1", awa_cluster="c", node="web2"}', values: '0.01x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web1", awa_cluster="c", node="db1"}', values: '-90x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web2", awa_cluster="c", node="web1"}', values: '-0.01x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web2", awa_cluster="c", node="web2"}', values: '0x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="web2", awa_cluster="c", node="db1"}', values: '-90x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="db1", awa_cluster="c", node="web1"}', values: '90x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="db1", awa_cluster="c", node="web2"}', values: '90x120'}
+      - {series: 'awa_node_clock_skew_seconds{instance="db1", awa_cluster="c", node="db1"}', values: '0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNodeBehind", alertstate="firing", severity="warning", code="BEHIND", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeClockSkew", alertstate="firing", severity="warning", code="CLOCK_SKEW", awa_cluster="c", node="db1"}', value: 1}
+    alert_rule_test:
+      - alertname: AwaNodeClockSkew
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: CLOCK_SKEW, awa_cluster: c, node: db1}
+            exp_annotations:
+              summary: The clock of db1 is 1m 30s off.
+              description: 'Half of the agents measure this against their own clocks: check its NTP service.'
+      - alertname: AwaNodeBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: BEHIND, awa_cluster: c, node: db1}
+            exp_annotations:
+              summary: The node list of db1 lacks 3 changes.
+              description: 'Its agent has not caught up for 5 minutes: check its log.'
+
+  - name: no agent sees a majority, or knows of a leader; in another cluster one does
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_majority{instance="web1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_majority{instance="web2", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_has_leader{instance="web1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_has_leader{instance="web2", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_majority{instance="a", awa_cluster="split"}', values: '0x60'}
+      - {series: 'awa_majority{instance="b", awa_cluster="split"}', values: '1x60'}
+      - {series: 'awa_has_leader{instance="a", awa_cluster="split"}', values: '0x60'}
+      - {series: 'awa_has_leader{instance="b", awa_cluster="split"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNoMajority", alertstate="firing", severity="warning", code="NO_MAJORITY", awa_cluster="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNoLeader", alertstate="firing", severity="warning", code="NO_LEADER", awa_cluster="c"}', value: 1}
+
+  - name: each health code, as two agents tell it
+    interval: 1m
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DUPLICATE"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DUPLICATE"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="OTHER_CLUSTER"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="OTHER_CLUSTER"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="OTHER_HISTORY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="OTHER_HISTORY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DIVERGED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DIVERGED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DATA_DAMAGED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DATA_DAMAGED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DISK_FULL"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DISK_FULL"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DISK_READONLY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DISK_READONLY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="NOT_REACHED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="NOT_REACHED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="UNLISTED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="UNLISTED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="LAST_MAJORITY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="LAST_MAJORITY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="NO_KEY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="NO_KEY"}', values: '1x120'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaDuplicate", alertstate="firing", severity="critical", code="DUPLICATE", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaOtherCluster", alertstate="firing", severity="critical", code="OTHER_CLUSTER", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaOtherHistory", alertstate="firing", severity="critical", code="OTHER_HISTORY", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaDiverged", alertstate="firing", severity="critical", code="DIVERGED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaDataDamaged", alertstate="firing", severity="critical", code="DATA_DAMAGED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaDiskFull", alertstate="firing", severity="critical", code="DISK_FULL", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaDiskReadonly", alertstate="firing", severity="critical", code="DISK_READONLY", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNotReached", alertstate="firing", severity="warning", code="NOT_REACHED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaUnlisted", alertstate="firing", severity="warning", code="UNLISTED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaLastMajority", alertstate="firing", severity="info", code="LAST_MAJORITY", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNoKey", alertstate="firing", severity="info", code="NO_KEY", awa_cluster="c", node="db1"}', value: 1}
+
+  - name: saved changes are a warning only while they are recent
+    interval: 1m
+    input_series:
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="SET_ASIDE"}', values: '1x20'}
+      - {series: 'awa_health_state{instance="web1", awa_cluster="c", node="db1", code="SET_ASIDE"}', values: '1x9 0x10'}
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertstate="firing", code="SET_ASIDE"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{severity="warning"}', value: 1}
+          - {labels: '{severity="info"}', value: 1}
+      - expr: count by (severity) (ALERTS{alertstate="firing", code="SET_ASIDE"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{severity="info"}', value: 1}
+
+  - name: an agent that has stopped its sweeps
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x200'}
+      - {series: 'awa_last_sweep_timestamp_seconds{instance="web1", awa_cluster="c"}', values: '1795456797x200'}
+      - {series: 'awa_last_sweep_timestamp_seconds{instance="web2", awa_cluster="c"}', values: '1795456797 1795456797 1795456797+5x200'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaSweepStale", alertstate="firing", severity="warning", awa_cluster="c", instance="web1"}', value: 1}
+
+  - name: an agent is alive to others, and Prometheus does not reach it
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="online"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '0x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaAgentDown", alertstate="firing", severity="warning", job="are-we-alive", awa_cluster="c", instance="db1", node="db1"}', value: 1}
+
+  - name: all agents of a cluster are down
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x60'}
+      - {series: 'up{job="are-we-alive", instance="a", awa_cluster="other"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing", severity="critical"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNoAgent", alertstate="firing", severity="critical", awa_cluster="c"}', value: 1}
+
+  - name: Prometheus was started without an agent to tell it of the others
+    interval: 5s
+    input_series:
+      - {series: 'up{job="prometheus", instance="localhost:9090"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNoAgent", alertstate="firing", severity="critical", job="are-we-alive"}', value: 1}
+
+  - name: local checks fail, one of them under maintenance
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="disk"}', values: '2x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="load"}', values: '3x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="sshd"}', values: '0x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="db1", check="disk"}', values: '2x60'}
+      - {series: 'awa_node_maintenance{instance="web1", awa_cluster="c", node="db1"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaCheckCritical", alertstate="firing", severity="critical", awa_cluster="c", node="web1", check="disk"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaCheckWarning", alertstate="firing", severity="warning", awa_cluster="c", node="web1", check="load"}', value: 1}
+
+  - name: a crash, a lossy link and a lossy path are one alert each, however many agents see them
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="UNEXPECTED_REBOOT"}', values: '1x24 stale'}
+      - {series: 'awa_node_unexpected_reboot_timestamp_seconds{instance="web1", awa_cluster="c", node="db1"}', values: '1795456797x60'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db2", code="PACKET_LOSS"}', values: '1x24 stale'}
+      - {series: 'awa_lossy_link_ratio{instance="web1", awa_cluster="c", node="db2"}', values: '0.16x24 stale'}
+      - {series: 'awa_lossy_link_ratio{instance="web2", awa_cluster="c", node="db2"}', values: '0.15x24 stale'}
+      - {series: 'awa_lossy_path_ratio{instance="web1", awa_cluster="c", node="db3", peer="web1"}', values: '0.2x24 stale'}
+      - {series: 'awa_lossy_path_ratio{instance="web2", awa_cluster="c", node="db3", peer="web1"}', values: '0.2x24 stale'}
+      - {series: 'awa_node_packet_loss_ratio{instance="web1", awa_cluster="c", node="db3"}', values: '0.05x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90s
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaUnexpectedReboot", alertstate="firing", severity="warning", code="UNEXPECTED_REBOOT", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaPacketLoss", alertstate="firing", severity="warning", code="PACKET_LOSS", awa_cluster="c", node="db2"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaLossyPath", alertstate="firing", severity="warning", code="PACKET_LOSS", awa_cluster="c", node="db3", peer="web1"}', value: 1}
+      - {expr: 'ALERTS', eval_time: 4m, exp_samples: []}
+    alert_rule_test:
+      - alertname: AwaPacketLoss
+        eval_time: 90s
+        exp_alerts:
+          - exp_labels: {severity: warning, code: PACKET_LOSS, awa_cluster: c, node: db2}
+            exp_annotations:
+              summary: 'db2 is losing packets: about 16%.'
+              description: 'Check the cable and switch port of db2.'
