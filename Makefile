@@ -6,20 +6,19 @@ CHAOS ?= 4m
 QUIET ?= 5m
 AGENTS ?= 251
 SEEDS ?= 500
-PACKAGES ?= pkg/awa pkg/diagnosis pkg/report agent/events agent/notify pkg/trust agent/list/store agent/watch agent/list/replica agent/list/consensus
 
 # Use the same flags as the package build, so that each library is compiled only once. Omitting debug information saves
 # a sixth of the time. The race detector needs cgo, a C compiler and a full rebuild.
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
-RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
-.PHONY: help demo build install uninstall test cluster-test long-test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
-	quiet-test loss-test tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
+.PHONY: help demo build install uninstall test test-all lint race manual package bench system-test package-test \
+	hostile-test upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release fuzz clean
 
-help: ## This list.
+help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "CONTRIBUTING.md describes the larger suites."
 
 demo: build ## A cluster of three agents on this machine, one of which dies; KEEP=1 leaves it running.
 	@$(GO) build -o bin/demo ./test/demo
@@ -47,133 +46,110 @@ sysusersdir ?= $(PREFIX)/lib/sysusers.d
 FOLDERS = DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' bindir='$(bindir)' datadir='$(datadir)' mandir='$(mandir)' docdir='$(docdir)' \
 	unitdir='$(unitdir)' sysusersdir='$(sysusersdir)'
 
-install: build ## Copy the programs, man pages, completions, unit, documents and examples below PREFIX (/usr/local).
+install: build ## Copy the programs, documents and unit below PREFIX (/usr/local); make uninstall removes them.
 	@$(FOLDERS) packaging/install.sh install
 	@echo "== Installed below $(DESTDIR)$(PREFIX)"
 
-uninstall: ## Remove what make install copied.
+uninstall:
 	@$(FOLDERS) packaging/install.sh uninstall
 
-# Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores. go vet is left
-# to make lint. GOGC speeds up the compiler.
-GO_TEST = GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8
+# Suites are selected by -short, build tags and directories, never by the names of tests. go vet is left to make lint.
+# GOGC speeds up the compiler. Results aren't cached, because Go doesn't know that tests build and run the programs.
+GO_TEST = GOGC=400 $(GO) test -vet=off -count 1
 
-# On a new machine, compiling takes most of make test. So it leaves the packages in CLUSTERS to make cluster-test, and the
-# SLOW tests, which need seconds of processor time, to make long-test.
-CLUSTERS = ./agent/daemon ./test ./test/causes ./test/support/awatest ./agent/cli ./agent/list/replica ./agent/list/consensus
-UNITS = $(filter-out $(CLUSTERS),$(patsubst are-we-alive/%,./%,$(shell $(GO) list ./agent/... ./check ./packaging/... \
-	./pkg/... ./test/support/...)))
-SIMULATED = TestLab_.*|TestRun_lossyNode.*|TestRandom|TestAssigned_random|TestSimulation.*|TestConfirm_periodicPatternsSettle
-EXHAUSTIVE = TestStore_(anyWay|Decide_forgets.*)|TestOpen_damaged_pages|TestDay|TestDraft_Repeated|TestAdvice_commandsParse
-LARGE = TestAnsible_LimitsItsWork|TestClient_bounds_bytes|TestMeasure_fullAnswer|TestNotChecked_isOneMessageWithAnEnd
-SLOW = $(SIMULATED)|$(EXHAUSTIVE)|$(LARGE)
-
-test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
+# Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores.
+test: ## The quick tests of every package, with a real cluster: about three minutes on a new machine.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
-	@$(GO_TEST) -skip '^($(SLOW))$$' $(UNITS)
-	@echo "== All quick tests passed. Before a commit: make cluster-test long-test lint race. For all targets: make help"
+	$(GO_TEST) -p 4 -parallel 8 -short ./...
+	@echo "== All quick tests passed. Before a commit: make test-all lint race"
 
-cluster-test: ## The whole programs, clusters of agents, and the commands of the documents.
-	$(GO_TEST) -skip '^($(SLOW))$$' $(CLUSTERS)
+test-all: ## The slow tests too.
+	$(GO_TEST) -p 4 -parallel 8 -timeout 30m $(or $(DIRS),./...)
 
-# The directories that have one of the SLOW tests outside of a build tag.
-WITH_SLOW = $(addprefix ./,$(sort $(dir $(shell \
-	grep -rlE --include '*_test.go' '^func ($(SLOW))\W' agent check pkg test | xargs grep -L '^//go:build'))))
+ALL_TAGS = system,simulation,lint,chaos,quiet,loss,timing
 
-long-test: ## Tests on a simulated clock, and others that are too slow for make test.
-	$(GO_TEST) -run '^($(SLOW))$$' $(WITH_SLOW)
-
-# The tests that are too slow for the race detector.
-HEAVY = TestHTTPDocument|TestPromise_WithKey|TestEdit_longList|$(if $(AWA_TEST_RELEASE),$(EXHAUSTIVE),$(SLOW))
+lint: ## gofmt, go vet, staticcheck, and the rules about words and imports.
+	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt wants: $$unformatted"; exit 1; }
+	$(GO_TEST) -tags lint ./test/lint
+	GOGC=400 $(GO) vet -tags $(ALL_TAGS) ./...
+	for tag in chaos quiet loss timing; do $(GO) vet -tags system,only,$$tag ./test/faults || exit; done
+	GOGC=400 $(GO) tool staticcheck -tags $(ALL_TAGS) ./...
 
 # The race detector makes a cluster ten times as busy, so each process runs one at a time. GORACE turns off the
-# one-second wait for remaining goroutines at exit.
+# one-second wait for remaining goroutines at exit. Whole agents run their slow tests too, except those tagged !race.
+RACE_TEST = $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 AWA_TEST_SEEDS=2 $(GO_TEST) $(RACE) -p 2 -parallel 1
+
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 2 -parallel 1 -skip '^($(HEAVY))$$' \
-		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./agent/,daemon list/consensus watch probe events checks) ./test/support/awatest)
+	$(RACE_TEST) -timeout 30m ./agent/daemon ./agent/list/consensus ./test/support/awatest
+	$(RACE_TEST) -timeout 30m -short $(or $(DIRS),$(addprefix ./agent/,watch notify list/replica probe events checks) ./pkg/api)
 
-# The tests that only make release-test runs.
-RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*|TestPage_scenes)
-
-# Packages with long cluster tests or network namespace tests behind the "system" build tag.
-LONG = test/support/awatest agent/daemon agent/probe/echo agent/list/replica
-
-# The tests in the given directories that the targets above run: those without the "system" build tag.
-QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
-	xargs sed -n 's/^func \(Test[A-Za-z_]*\)(t \*testing.T) {/\1/p' | paste -s -d '|')
-
-tools: ## Install the programs that system-test and package-test run (root).
-	test/install-debian.sh
-	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
-	test/install-npm.sh
-
-system-test: tools ## Tests with programs from Debian, and long ones of whole clusters (root).
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(RELEASE_ONLY)|TestScreenshots|$(call QUICK,test))$$' ./test
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
-	$(GO) test -vet=off ./test/bench ./test/mutate
-
-screenshots: ## The pictures of the README, again, from a real cluster (root).
-	test/install-debian.sh chromium fonts-dejavu-core fonts-inter tmux
-	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -vet=off -tags system -count 1 -run '^TestScreenshots$$' ./test
-
-fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
-	test/install-debian.sh iproute2 iptables nftables
-	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|ChaosGrowth|ChaosLoad|Detection|Failover|Quiet)$$' ./test/faults
-
-fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).
-	test/install-debian.sh iproute2 iptables serf
-	$(GO) test -vet=off -tags system -count 1 -v -run '^Test(Detection|Failover)$$' ./test/faults
-
-chaos-test: ## Random faults in a cluster of five, and old snapshots in one that grows and shrinks, for CHAOS (4m) (root).
-	test/install-debian.sh iproute2 iptables strace
-	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestChaosLoad$$' ./test/faults
-	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -parallel 2 -v -run '^TestChaos(Growth)?$$' ./test/faults
-
-quiet-test: ## Seven agents watch sshd, ufw and MariaDB unnoticed for QUIET (5m); then the servers die (root).
-	test/install-servers.sh
-	AWA_TEST_QUIET=$(QUIET) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestQuiet$$' ./test/faults
-
-loss-test: ## Packet loss with default settings, and half an hour of other faults that must not look like it (root).
-	test/install-debian.sh iproute2 iptables nftables
-	AWA_TEST_REAL_INTERVAL=1 AWA_TEST_NO_LOSS=30m $(GO) test -vet=off -tags system -timeout 0 -count 1 -parallel 13 -v \
-		-run '^Test(Loss|Loss_half|NoLoss)$$' ./test/faults
-
-hostile-test: ## Strangers, check keys and scarce resources against whole agents.
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v \
-		$(if $(AWA_TEST_RELEASE),,-skip '^Test(FullList|LongList|Leak_requests)$$/^(labels|plain)$$') ./test/hostile
-
-upgrade-test: ## What was released: its data opens, its clusters are upgraded, programs written for it still compile.
-	$(GO) test -vet=off -tags system -count 1 ./test/compat
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 4 -v ./test/upgrade
-
-cross-build: ## Both programs compile for macOS and FreeBSD too.
-	GOOS=darwin $(GO) build ./agent ./check
-	GOOS=freebsd $(GO) build ./agent ./check
-
-simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), SEEDS outages, 100 days of loss.
-	AWA_TEST_DAYS=100 $(GO) test -timeout 0 -count 1 -v -run '^TestSimulation' ./agent/loss
-	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./agent/notify
-	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestAssigned_random$$' ./agent/watch
-	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./agent/watch
+manual: ## The man pages, the shells' completions and the expected help texts, again from the flags of the programs.
+	$(GO_TEST) -short ./agent/cli ./check -update
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
 
-release: ## The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
-	packaging/release.sh
+bench: build ## Speed beside yardsticks and the release bbdfedb; half an hour.
+	$(GO) run ./test/bench
 
-package-test: tools ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).
-	$(GO) test -vet=off -tags system -timeout 30m -count 1 -parallel 4 -v -skip '^$(RELEASE_ONLY)$$' ./test/packages
+SYSTEM_DIRS = $(addprefix ./test/,monitoring events screens install terminal inventory original) ./agent/probe/echo
+
+system-test:
+	test/install-debian.sh
+	test/install-npm.sh
+	$(GO_TEST) -tags system -timeout 20m -p 2 -parallel 3 -v $(SYSTEM_DIRS)
+
+hostile-test:
+	$(GO_TEST) -tags system -timeout 20m -v ./test/hostile
+
+package-test:
+	test/install-debian.sh
+	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
+	$(GO_TEST) -tags system -timeout 30m -parallel 4 -v ./test/packages
+
+upgrade-test:
+	$(GO_TEST) -tags system -timeout 20m -p 1 -parallel 4 -v ./test/compat ./test/upgrade
+
+fault-test:
+	test/install-debian.sh iproute2 iptables nftables
+	$(GO_TEST) -tags system -timeout 60m -parallel 8 -v ./test/faults -duration $(SOAK)
+
+chaos-test:
+	test/install-debian.sh iproute2 iptables strace
+	$(GO_TEST) -tags system,only,chaos -timeout 0 -parallel 2 -v ./test/faults -duration $(CHAOS)
+
+quiet-test:
+	test/install-servers.sh
+	$(GO_TEST) -tags system,only,quiet -timeout 0 -v ./test/faults -duration $(QUIET)
+
+loss-test:
+	test/install-debian.sh iproute2 iptables nftables
+	$(GO_TEST) -tags system,only,loss -timeout 0 -parallel 13 -v ./test/faults -duration 30m -real-interval
+
+simulation:
+	AWA_TEST_SEEDS=$(SEEDS) $(GO_TEST) -timeout 0 ./test/support/sim
+	AWA_TEST_SEEDS=100 $(GO_TEST) -timeout 0 -v ./agent/loss
+	AWA_TEST_SEEDS=$(SEEDS) AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) \
+		$(GO_TEST) -tags simulation -timeout 0 -v ./agent/watch
 
 release-test: export AWA_TEST_RELEASE = 1
-release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; two hours (root).
-	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
-	$(MAKE) race upgrade-test hostile-test package-test system-test cross-build simulation fault-bench fault-test \
-		quiet-test loss-test chaos-test CHAOS=30m
+release-test:
+	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core iproute2 iptables serf
+	GOOS=darwin $(GO) build ./agent ./check
+	GOOS=freebsd $(GO) build ./agent ./check
+	$(MAKE) race DIRS=./...
+	$(RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
+	$(GO_TEST) -tags system,only,timing -v ./test/faults
+	$(MAKE) upgrade-test hostile-test package-test system-test simulation fault-test quiet-test loss-test \
+		chaos-test CHAOS=30m
 
-fuzz: ## Every fuzz test for FUZZTIME (1m).
+# The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
+release:
+	packaging/release.sh
+
+fuzz:
 	@set -e; for package in $$($(GO) list ./...); do \
 		for name in $$($(GO) test -list '^Fuzz' $$package | grep '^Fuzz' || true); do \
 			echo "== $$package $$name"; \
@@ -181,19 +157,5 @@ fuzz: ## Every fuzz test for FUZZTIME (1m).
 		done; \
 	done
 
-mutate: ## Change one operator after the other in PACKAGES, and list what no test notices; hours.
-	nice -n 19 $(GO) run ./test/mutate $(PACKAGES)
-
-lint: ## gofmt, go vet, staticcheck.
-	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt wants: $$unformatted"; exit 1; }
-	GOGC=400 $(GO) vet -tags system,simulation ./...
-	GOGC=400 $(GO) tool staticcheck -tags system,simulation ./...
-
-manual: ## The man pages, the shells' completions and the help texts of the tests, again from the flags of the programs.
-	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent/cli ./check -update
-
-bench: build ## Speed beside yardsticks and the release bbdfedb; half an hour.
-	$(GO) run ./test/bench
-
-clean: ## Remove what was built.
+clean:
 	rm -rf bin dist

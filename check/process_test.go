@@ -19,7 +19,7 @@ import (
 
 // TestMain lets the test binary run as check_awa, so that signals, pipes and exit codes are tested on a real process.
 func TestMain(m *testing.M) {
-	if os.Getenv("AWA_TEST_MAIN") != "" {
+	if os.Getenv(testaid.EnvChild) != "" {
 		main()
 	}
 	time.Local = time.UTC // the golden files show times in UTC
@@ -32,7 +32,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 	self, err := os.Executable()
 	testaid.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), self, args...)
-	cmd.Env = append(os.Environ(), "AWA_TEST_MAIN=1", "NO_COLOR=", "TERM=xterm")
+	cmd.Env = append(os.Environ(), testaid.EnvChild+"=1", "NO_COLOR=", "TERM=xterm")
 	return cmd
 }
 

@@ -54,6 +54,7 @@ func TestConfirm(t *testing.T) {
 
 // Every short pattern is repeated after every steady state.
 func TestConfirm_periodicPatternsSettle(t *testing.T) {
+	testaid.Slow(t)
 	patterns := append(allPatterns(letters, 5), allPatterns("owc", 7)...)
 	patterns = append(patterns, allPatterns("oc", 10)...)
 	for attempts := 2; attempts <= 4; attempts++ {

@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/testaid"
 )
 
 // allAdvice returns the advice for every cause and health code, for one node and for several, with and without agents.
@@ -30,6 +31,7 @@ func allAdvice() (all []awa.Advice) {
 
 // Every awa-agent command in an advice is a whole command line, and the advice says where to run it.
 func TestAdvice_commandsParse(t *testing.T) {
+	testaid.Slow(t)
 	t.Chdir(t.TempDir())
 	parsed := map[string]bool{}
 	for _, advice := range allAdvice() {

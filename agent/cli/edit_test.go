@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // serveAnswers starts a fake agent whose list has one node, n1. It answers edits with all in order, and repeats the
@@ -120,6 +121,7 @@ func TestEdit_gone(t *testing.T) {
 
 // A command gives up if someone else changes the node before every try.
 func TestEdit_conflicts(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	var edits atomic.Int64
 	addr := serveAnswers(t, &edits, string(awa.ErrConflict))

@@ -11,9 +11,11 @@ import (
 	"are-we-alive/agent/admin/setup"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestHint(t *testing.T) {
+	testaid.Slow(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	token := setup.Token([]trust.Key{trust.NewKey()})

@@ -80,6 +80,7 @@ func TestKey_check(t *testing.T) {
 
 // Wrong usage exits with 2 and a failure with 1. Each prints one sentence on stderr, nothing on stdout, and writes no file.
 func TestKey_wrong(t *testing.T) {
+	testaid.Slow(t)
 	dir := t.TempDir()
 	key := trust.NewKey()
 	writeFile(t, dir, "cluster", key.FileText(), 0o600)
@@ -193,6 +194,7 @@ func serveWithKeys(t *testing.T, keys ...trust.Key) string {
 
 // TestKeyFile asks agents with a key and without one.
 func TestKeyFile(t *testing.T) {
+	testaid.Slow(t)
 	dir := t.TempDir()
 	key, other := trust.NewKey(), trust.NewKey()
 	writeFile(t, dir, "cluster", key.FileText(), 0o600)

@@ -36,6 +36,7 @@ var word = regexp.MustCompile(`"[^"]*"|\S+`)
 
 // The commands and configurations in the man pages are valid.
 func TestManual_examples(t *testing.T) {
+	testaid.Slow(t)
 	commands, files := 0, 0
 	for _, name := range []string{"awa-agent.8", "check_awa.8", "cluster_info.json.5"} {
 		page, err := os.ReadFile(filepath.Join("..", "..", "packaging", "man", name))

@@ -47,6 +47,7 @@ func TestNotify_configuration(t *testing.T) {
 }
 
 func TestNotify_test_and_drill(t *testing.T) {
+	testaid.Slow(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	d, err := daemon.Open(daemon.Config{Name: "web1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir + "/data",
@@ -133,6 +134,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 
 // A service that is slower than all checks of doctor gets as much time as the agent gives it.
 func TestDoctor_slowService(t *testing.T) {
+	testaid.Slow(t)
 	t.Chdir(t.TempDir())
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {

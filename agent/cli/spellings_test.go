@@ -19,6 +19,7 @@ func doctorOutput(t *testing.T, flags ...string) string {
 }
 
 func TestConfig_spellings(t *testing.T) {
+	testaid.Slow(t)
 	t.Chdir(t.TempDir())
 	const a, b = `"ntfy://a.example/geheim"`, `"ntfy://b.example/geheim"`
 	for keys, want := range map[string]struct {

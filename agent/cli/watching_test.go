@@ -120,6 +120,7 @@ func (k *listKeeper) refuses(line, want string) {
 }
 
 func TestNodeAdd_ping(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	k.run("node add ups1 192.0.2.9 --ping", `^ups1 is node 2 at 192.0.2.9 \(change 2\).\n$`)
 	k.run("node add ups2 2001:db8::9 --ping --from site=b", `^ups2 is node 3 at 2001:db8::9 \(change 3\).\n$`)
@@ -138,6 +139,7 @@ func TestNodeAdd_ping(t *testing.T) {
 }
 
 func TestNodeSet_kind(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	k.run("node add sw1 192.0.2.2 443,80 --tcp --from site=b")
 	k.run("node set sw1 --ping", `at 192.0.2.2 \(`)
@@ -153,6 +155,7 @@ func TestNodeSet_kind(t *testing.T) {
 }
 
 func TestNodeSet_from(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	k.run("node add bmc7 192.0.2.7 --tcp --from site=c", "Warning: no agent has the label site=c, so bmc7 ", "is node 2")
 	k.run("node set bmc7 --label a=b", "!Warning")
@@ -166,6 +169,7 @@ func TestNodeSet_from(t *testing.T) {
 }
 
 func TestNode_refusesContradictions(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	k.run("node add ups1 192.0.2.9 --ping")
 	k.run("node add planned 192.0.2.4")
@@ -193,6 +197,7 @@ func TestNode_refusesContradictions(t *testing.T) {
 }
 
 func TestNode_olderAgent(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	k.run("node add bmc7 192.0.2.7 --tcp --from site=b")
 	writeFile(t, k.dir, "list", "sw1\n", 0o600)
@@ -208,6 +213,7 @@ func TestNode_olderAgent(t *testing.T) {
 }
 
 func TestNodeImport_ping(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	const again = "node import --yes DIR/list"
 	writeFile(t, k.dir, "list", "sw1,192.0.2.1,3306\nsw2,192.0.2.2\n", 0o600)
@@ -229,6 +235,7 @@ func TestNodeImport_ping(t *testing.T) {
 
 // The commands that redo a list's changes build the same list, and so does its backup.
 func TestNode_redoAndBackup(t *testing.T) {
+	testaid.Slow(t)
 	k := newListKeeper(t)
 	for _, line := range []string{
 		"add ups1 192.0.2.9 --ping --from site=b --from net=x", "set ups1 --tcp --port 22,443 --from net=",

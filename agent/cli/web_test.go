@@ -35,6 +35,7 @@ func (b *testServer) config() string {
 
 // With --web, init and join open the page on a new server, and open or move it on a server that is set up.
 func TestSetup_web(t *testing.T) {
+	testaid.Slow(t)
 	web1, token := startCluster(t, "web1")
 	first := testaid.FreeAddr(t)
 	wantPage(t, web1.mustRun("", &initCmd{Web: first}), first)

@@ -140,6 +140,7 @@ func TestRefusal(t *testing.T) {
 }
 
 func TestConfig_Warning_namesEveryKeyAndNoValue(t *testing.T) {
+	testaid.Slow(t)
 	c, _ := startWithFile(t)
 	for key, flag := range byKey(allFlags()) {
 		warnings := ""

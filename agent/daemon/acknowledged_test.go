@@ -36,6 +36,7 @@ var pastEvents = regexp.MustCompile(`(?s)<section aria-labelledby="events">.*?</
 
 // An agent forwards an edit and gets the answer, but not the change itself. Every read then says that its list is old.
 func TestAcknowledged_editDoesNotArrive(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	var blocked atomic.Bool
 	c := awatest.New(t, 2, awatest.Configure(func(_ int, cfg *daemon.Config) {

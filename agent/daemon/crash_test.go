@@ -89,6 +89,7 @@ func (c *rebootable) lastDay() awa.Uptime {
 }
 
 func TestCrash_killedAgentAndCleanReboot(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := newRebootable(t)
 	killAgent(t, c.Cluster, 1)
@@ -102,6 +103,7 @@ func TestCrash_killedAgentAndCleanReboot(t *testing.T) {
 }
 
 func TestCrash_warnsUntilMaintenance(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := newRebootable(t)
 	killAgent(t, c.Cluster, 1)

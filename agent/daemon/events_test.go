@@ -51,6 +51,7 @@ func awaitEvents(t *testing.T, c *awatest.Cluster, i int, node string, lines ...
 
 // A stopping agent also says goodbye to agents that joined after its last sweep.
 func TestEvents_goodbye(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 1, awatest.AnyVoters(), awatest.Configure(func(i int, cfg *daemon.Config) {
 		if i == 0 {
@@ -67,6 +68,7 @@ func TestEvents_goodbye(t *testing.T) {
 
 // An active health code is not raised again after a restart.
 func TestEvents_health(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 1)
 	c.WaitSame()

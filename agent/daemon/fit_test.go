@@ -1,3 +1,5 @@
+//go:build !race
+
 package daemon_test
 
 import (
@@ -18,6 +20,7 @@ import (
 // A list that an older release let grow beyond awa.MaxNodes can still be read. Adding a node fails until enough nodes
 // are removed.
 func TestEdit_longList(t *testing.T) {
+	testaid.Slow(t)
 	set := awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}), State: awa.MaxNodes}
 	for i := range set.State {
 		set.Changes = append(set.Changes, awa.Change{ID: i + 1, Action: awa.Create,

@@ -43,6 +43,7 @@ func TestJoin_OwnAddress(t *testing.T) {
 // Two clusters that were started separately never merge. Here agent 1 has its own cluster, and is told to join agent
 // 0. Each list gets a second node, because an agent that is alone on its list would switch clusters.
 func TestJoin_TwoClusters(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	var second bool // agent 1 starts its own cluster
 	c := awatest.New(t, 2, awatest.Idle(), awatest.Configure(func(i int, cfg *daemon.Config) {

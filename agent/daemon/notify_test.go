@@ -143,6 +143,7 @@ func awaitTeam(c *awatest.Cluster) {
 
 // Only the agent on duty calls the heartbeat URL. If its call fails, another agent makes the call.
 func TestHeartbeat(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	m := newMonitor(t)
 	// An agent that joins may call before it knows the leader. So the followers get the URL once they are members.
@@ -182,6 +183,7 @@ func TestHeartbeat(t *testing.T) {
 
 // If the leader has no notify URL and no heartbeat URL, the agent that has them uses them.
 func TestNotify_leaderLacksChannels(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const holder = 2
 	server, m := newNtfy(t), newMonitor(t)

@@ -29,6 +29,7 @@ func hasCode(st awa.ClusterStatus, code awa.HealthCode) bool {
 
 // An agent that hears of changes but can't fetch them reports OLD_LIST in every output.
 func TestOldList(t *testing.T) {
+	testaid.Slow(t)
 	var ahead atomic.Pointer[awa.Self] // the ping answer of a fake agent that never sends its changes
 	ahead.Store(&awa.Self{Name: "x", UID: "x"})
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -97,6 +98,7 @@ func TestOldList(t *testing.T) {
 
 // Edits that are still being replicated don't cause OLD_LIST.
 func TestOldList_edits(t *testing.T) {
+	testaid.Slow(t)
 	c := awatest.New(t, 3)
 	ctx, stop := context.WithCancel(t.Context())
 	var writer sync.WaitGroup

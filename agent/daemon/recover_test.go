@@ -39,6 +39,7 @@ func isDown(c *awatest.Cluster, i int) error {
 // Two of three voters are lost. The third recovers the cluster and accepts edits. When the other two return, they
 // adopt its list, and save the changes that only they had to a file.
 func TestRecover(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
 	c.MustEdit(0, awatest.CreateEdit("kept"))
@@ -104,6 +105,7 @@ func TestRecover(t *testing.T) {
 
 // Without --force, recover refuses to run if an agent that answers has a longer list.
 func TestRecover_LongerListElsewhere(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 5, awatest.KeepVoters())
 	c.WaitSame()
@@ -137,6 +139,7 @@ func TestRecover_LongerListElsewhere(t *testing.T) {
 // If recover runs on both sides of a partition, the two lists have the same epoch and never merge. Both sides report
 // OTHER_HISTORY until one data directory is emptied.
 func TestRecover_BothSides(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
 	c.WaitSame()
@@ -207,6 +210,7 @@ func TestRecover_Refused(t *testing.T) {
 // With the wrong key or no key, the other agents seem to be down. They are running, so recover must not take the
 // cluster over from them.
 func TestRecover_otherKey(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.WithKey(trust.NewKey()), awatest.KeepVoters())
 	c.WaitSame()
@@ -229,6 +233,7 @@ func TestRecover_otherKey(t *testing.T) {
 
 // If this server can't tell whether the other agents are running, both recover and restore refuse to take over.
 func TestRecover_beyondReach(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
 	c.WaitSame()

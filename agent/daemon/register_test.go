@@ -14,6 +14,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // awaitHealth waits until agent i reports the health code with a text that contains all parts.
@@ -36,6 +37,7 @@ func awaitHealth(t *testing.T, c *awatest.Cluster, i int, code awa.HealthCode, p
 // An agent at a new address keeps its old address on the list until that has been silent for Timing.Move, unless
 // TakeOver is set.
 func TestRegister_MoveWaits(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	takeOver := false
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {
@@ -72,6 +74,7 @@ func TestRegister_MoveWaits(t *testing.T) {
 // A new agent wants a name that is in use, and can't reach the agent that has it. It asks the other agents, and does
 // not take the name.
 func TestRegister_NewcomerCutOff(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	holder := ""
 	c := awatest.New(t, 3, awatest.Configure(func(i int, cfg *daemon.Config) {

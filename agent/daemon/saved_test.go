@@ -39,6 +39,7 @@ func awaitCheck(t *testing.T, c *awatest.Cluster, query, want string) {
 }
 
 func TestSetAside_warnsForADay(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const saved = "Changes of n1 were saved to a file"
 	server := newNtfy(t)
@@ -72,6 +73,7 @@ func TestSetAside_warnsForADay(t *testing.T) {
 }
 
 func TestSetAside_secondFileIsNotified(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const saved = "Changes of n0 were saved to a file"
 	server := newNtfy(t)

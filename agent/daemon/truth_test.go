@@ -105,6 +105,7 @@ func TestTruth_maintenanceOver(t *testing.T) {
 
 // The time of a node's last status change survives a restart of the observing agent.
 func TestTruth_since(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3)
 	c.Kill(2)
@@ -227,6 +228,7 @@ func TestTruth_gravestFirst(t *testing.T) {
 
 // Asking about one silent node is as fast as asking about all nodes.
 func TestTruth_oneInTime(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 4, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.PingTimeout = time.Second }))
 	c.WaitSame()

@@ -77,6 +77,7 @@ func getTargets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
 
 // Requests for /metrics, /sd and the status page never cause a ping.
 func TestWeb_noSweep(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	var pings atomic.Int32
 	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -218,6 +219,7 @@ func TestPage(t *testing.T) {
 
 // An agent that can no longer check the nodes marks its page as stale, and doesn't show the last OK.
 func TestPage_stale(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	var outOfFiles atomic.Bool
 	var ahead atomic.Int64

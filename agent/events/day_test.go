@@ -83,6 +83,7 @@ func (w *fakeNetwork) step(random *rand.Rand, every time.Duration) {
 // TestDay simulates a day of 40 nodes that die, restart and flap. The uptime computed from the events must match the
 // real uptime to the second.
 func TestDay(t *testing.T) {
+	testaid.Slow(t)
 	const n, every, day = 40, 20 * time.Second, 24 * time.Hour
 	st, err := store.Open(filepath.Join(t.TempDir(), "awa.db"))
 	testaid.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 )
 
 // envStage makes TestClearAmbient act as the process that has the capability.
-const envStage = "AWA_TEST_AMBIENT"
+const envStage = testaid.EnvChild
 
 // The process keeps CAP_NET_RAW, also across a restart, and a child gets it only through PassNetRaw.
 func TestClearAmbient(t *testing.T) {

@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // world is a cluster on a simulated clock, in which each sample is lost at random.
@@ -162,12 +161,10 @@ func (w *world) warnings() map[string]float64 {
 	return all
 }
 
-// TestSimulation counts the warnings about 0.5 % loss, in one day or in AWA_TEST_DAYS.
+// TestSimulation counts the warnings about 0.5 % loss, in one day or in AWA_TEST_SEEDS days.
 func TestSimulation(t *testing.T) {
-	days, err := strconv.Atoi(os.Getenv("AWA_TEST_DAYS"))
-	if err != nil {
-		days = 1
-	}
+	testaid.Slow(t)
+	days := testaid.Seeds(t, 1)
 	for _, agents := range []int{2, 3, 5, 300} {
 		w := newWorld(1, agents, 0.005)
 		step := 1
@@ -233,6 +230,7 @@ func (w *world) suffer(rate float64, paths []*simPath, want string) outcome {
 }
 
 func TestSimulation_findsLoss(t *testing.T) {
+	testaid.Slow(t)
 	inbound := func(a *simAgent) []*simPath { return a.in }
 	outbound := func(a *simAgent) []*simPath { return a.out }
 	onePath := func(a *simAgent) []*simPath { return a.in[:1] }

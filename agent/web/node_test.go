@@ -1,6 +1,7 @@
 package web
 
 import (
+	"flag"
 	"fmt"
 	"html"
 	"log/slog"
@@ -174,7 +175,8 @@ func nodePageText(body []byte) string {
 	return strings.Join(strings.Fields(html.UnescapeString(text)), " ")
 }
 
-// Set AWA_TEST_PAGES to a directory to look at the pages.
+var pagesDir = flag.String("pages", "", "write the pages to this directory")
+
 func TestNodePage(t *testing.T) {
 	const markup = `<script>alert("x")</script>`
 	for name, test := range map[string]struct {
@@ -250,7 +252,7 @@ func TestNodePage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := test.scene.serve(t)(test.query)
-			if dir := os.Getenv("AWA_TEST_PAGES"); dir != "" {
+			if dir := *pagesDir; dir != "" {
 				file := filepath.Join(dir, "node-"+strings.ReplaceAll(name, " ", "-")+".html")
 				testaid.NoError(t, os.WriteFile(file, c.Body, 0o644))
 			}

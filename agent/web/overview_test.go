@@ -130,10 +130,10 @@ func sights() map[string]sight {
 	}
 }
 
-// The page alone shows what is wrong, since when, and what to run where. If AWA_TEST_SCENES names a directory, the test
+// The page alone shows what is wrong, since when, and what to run where. If -pages names a directory, the test
 // writes the pages there.
 func TestPageData(t *testing.T) {
-	dir := os.Getenv("AWA_TEST_SCENES")
+	dir := *pagesDir
 	for name, s := range sights() {
 		t.Run(name, func(t *testing.T) {
 			body := s.scene.visitor(t)(s.params...)

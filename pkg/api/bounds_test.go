@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // scriptedConn is a connection that replays a prepared answer and discards what is written to it.
@@ -172,6 +173,7 @@ var framings = map[string]func(head, body string, n int) (string, string){
 
 // Every call accepts an answer of exactly its size limit, and rejects one more byte, with each framing.
 func TestClient_bounds_bytes(t *testing.T) {
+	testaid.Slow(t)
 	for name, c := range allCalls {
 		for framing, frame := range framings {
 			isLarge := c.bound.Bytes > 1<<20

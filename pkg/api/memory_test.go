@@ -7,6 +7,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // repeated returns n copies of an element, separated by commas.
@@ -126,6 +127,7 @@ func TestClient_memory_acceptsValidAnswers(t *testing.T) {
 
 // At its byte limit, a status has room for the densest valid nodes, but for less than a short one in proportion.
 func TestMeasure_fullAnswer(t *testing.T) {
+	testaid.Slow(t)
 	dense := `{"id":1,"name":"a","host":"a","port":1,"verdict":"x","labels":{` + numbered(`"@":""`, awa.MaxLabels) +
 		`},"member_of":[` + repeated(`"a"`, awa.MaxGroups) + `],"status":{"name":"a","uid":"a","sees":[` +
 		numbered("@", 200) + `]}}`

@@ -226,6 +226,7 @@ func TestLoadList(t *testing.T) {
 // A key is remembered for exactly KeyWindow changes, regardless of when old keys are freed. The same is true for a list
 // from LoadList.
 func TestDraft_Repeated(t *testing.T) {
+	testaid.Slow(t)
 	l := NewList()
 	keys := map[string]uint64{}
 	const batch = KeyWindow/3 + 1

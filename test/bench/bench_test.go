@@ -13,6 +13,7 @@ import (
 
 // TestRun runs the parts that need no built programs, at sizes too small to be meaningful.
 func TestRun(t *testing.T) {
+	testaid.Slow(t)
 	var out bytes.Buffer
 	cfg := config{only: []string{"edits", "sweep"}, runs: 1, each: 10 * time.Millisecond, agents: []int{3}, sweeps: 1,
 		scratch: t.TempDir()}

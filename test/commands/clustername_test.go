@@ -2,11 +2,14 @@ package commands
 
 import (
 	"testing"
+
+	"are-we-alive/test/support/testaid"
 )
 
 // TestClusterName sets the cluster name in the configuration and by command, and checks the outputs
 // that show it.
 func TestClusterName(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 1, "--cluster-name", "prod-eu", "--web", "127.0.0.1:0")
 	a, other := c.Agents[0], c.Add("a2", "--cluster-name", "test")

@@ -18,6 +18,7 @@ import (
 
 // TestNode edits one node and several at once. Repeating an edit changes nothing.
 func TestNode(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	a := startAlone(t)
 	tr := transcript{run: a.Run}
@@ -62,6 +63,7 @@ remove a1
 // TestNode_removeAlive removes a node whose agent is running. The agent learns of it, and returns
 // only after an explicit join.
 func TestNode_removeAlive(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	a := startAlone(t)
 	a.MustRun("node remove a1")
@@ -79,6 +81,7 @@ func TestNode_removeAlive(t *testing.T) {
 
 // TestNode_putBack re-adds a node by name only. Its agent supplies the address.
 func TestNode_putBack(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const name = "127.0.0.77" // also the host, so no other address is contacted
 	a := startAlone(t, "--my-name", name)
@@ -90,6 +93,7 @@ func TestNode_putBack(t *testing.T) {
 // TestNode_maintain checks that a dead node isn't a problem until its maintenance is ended or
 // expires.
 func TestNode_maintain(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	a := startAlone(t)
 	a.MustRun("node add db1 127.0.0.3 1")
@@ -114,6 +118,7 @@ func editorHere(t *testing.T) string {
 
 // TestChanges_follow shows changes as they are made, until it is interrupted.
 func TestChanges_follow(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	a, f := startAlone(t), newAgent(t, "follower")
 	lines := &testaid.Log{}
@@ -155,6 +160,7 @@ func TestCommand_interrupted(t *testing.T) {
 // TestCommand_wrong covers usage errors (exit 2) and failures (exit 1). Each prints one sentence on
 // stderr and nothing on stdout.
 func TestCommand_wrong(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "there"), "x")

@@ -11,6 +11,7 @@ import (
 // TestConfigured_labels checks that a node's labels follow its agent's configuration, and that
 // labels set by command stay.
 func TestConfigured_labels(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	asked := startAlone(t)
 	a := newAgent(t, "db1", "--join", asked.Addr())

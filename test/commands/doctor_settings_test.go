@@ -11,6 +11,7 @@ import (
 
 // TestDoctor_settings changes the file of a running agent, and follows doctor's advice.
 func TestDoctor_settings(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true, "checks": map[string]string{"up": "true"}})
 	awaitDoctor := func(patterns ...string) {

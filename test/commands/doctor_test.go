@@ -51,6 +51,7 @@ func maskVarying(text string, all ...server) string {
 
 // TestDoctor_golden pins the full output for a healthy server with warnings, and for a badly broken one.
 func TestDoctor_golden(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	all := newServers(t)
 	p := all[1]
@@ -82,6 +83,7 @@ func TestDoctor_golden(t *testing.T) {
 
 // TestDoctor_notify sends test messages through programs, and prints in ASCII.
 func TestDoctor_notify(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
 	p.StartFromFile()
@@ -131,6 +133,7 @@ func TestDoctor_notify(t *testing.T) {
 // TestDoctor_channels adds a URL to one server's file, reloads its agent, gives the URL to a second server, and removes
 // it again.
 func TestDoctor_channels(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(service.Close)
@@ -166,6 +169,7 @@ func TestDoctor_channels(t *testing.T) {
 
 // TestDoctor_majority loses two of three voters. Doctor names the cause first, and then what it means.
 func TestDoctor_majority(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	all := newServers(t)
 	all[0].AwaitOutput("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)

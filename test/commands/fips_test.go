@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestFIPS runs one cluster of agents in each of Go's FIPS modes, and asks each agent in each mode.
 func TestFIPS(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	modes := []string{"on", "off", "only"}
 	key := program.NewKey(t)

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestReload_refused breaks the files of one agent, and asks both agents.
 func TestReload_refused(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	key := program.NewKey(t)
 	ownKey := filepath.Join(t.TempDir(), "own.key")

@@ -19,6 +19,7 @@ import (
 // TestStart_refused covers the reasons that an agent fails to start. It exits with 2 for usage or configuration errors
 // and 1 otherwise, and prints one sentence on stderr.
 func TestStart_refused(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const usual = "awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data "
 	var dir, file, text string
@@ -159,6 +160,7 @@ func TestStart_inUse(t *testing.T) {
 
 // TestStart_portTaken checks that an agent waits for its main port, but works while it waits for its --web port.
 func TestStart_portTaken(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	hasPort, hasWeb, a := startAlone(t), startAlone(t), newAgent(t, "n8")
 	a.Spawn([]string{"run", "--first", "--my-name", "n8", "--my-host", "127.0.0.1", "--listen", hasPort.Addr(),

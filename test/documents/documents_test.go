@@ -125,6 +125,7 @@ var elsewhere = map[string]string{
 // TestDocuments_commands runs the documents' command blocks in order against a live agent, except
 // for those listed in elsewhere.
 func TestDocuments_commands(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	all := documents(t)
 	a := newCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0]
@@ -188,6 +189,7 @@ func TestDocuments_commands(t *testing.T) {
 // source, because readers search for the text on their screen. The messages are in level 3 headings
 // and in paragraphs that start with "Also:".
 func TestDocuments_messages(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	said := messages(t)
 	page, err := os.ReadFile("../../docs/troubleshooting.md")

@@ -24,6 +24,7 @@ import (
 // TestHTTPDocument sends the requests in docs/http-api.md to an agent, in order, and compares the
 // responses with the documented ones. -update rewrites them.
 func TestHTTPDocument(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	path := filepath.Join("../..", "docs", "http-api.md")
 	document, err := manual.ReadDocument(path)

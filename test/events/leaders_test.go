@@ -3,11 +3,8 @@
 package events
 
 import (
-	"cmp"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,15 +13,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envRounds sets how many leaders TestEvents_leaderAndNode kills. The default is 2.
-const envRounds = "AWA_TEST_ROUNDS"
-
 // TestEvents_leaderAndNode kills leaders just as they notify that a node died or recovered. Both notifications must
 // always arrive. Duplicates are only logged.
 func TestEvents_leaderAndNode(t *testing.T) {
 	t.Parallel()
-	rounds, err := strconv.Atoi(cmp.Or(os.Getenv(envRounds), "2"))
-	testaid.NoError(t, err)
+	rounds := testaid.Seeds(t, 2)
 	for round, twice := 0, 0; round < rounds; {
 		told := newNotices(t)
 		c := newCluster(t, 5, "--on-event", told.program)

@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && chaos
 
 package faults
 
@@ -29,7 +29,7 @@ func TestChaosLoad(t *testing.T) {
 			for _, a := range c.agents {
 				logged[a] = a.log.len()
 			}
-			confirmed := c.editAtOnce(envDuration(t, envChaos, 4*time.Minute) / 2)
+			confirmed := c.editAtOnce(*runFor / 2)
 			for _, a := range c.agents {
 				wantNoRepair(t, a.name, a.log.String()[logged[a]:])
 			}

@@ -47,7 +47,7 @@ func newChaos(t *testing.T, servers int) *chaos {
 	}
 	c := &chaos{
 		cluster:   newSmallCluster(t, servers),
-		lasts:     envDuration(t, envChaos, 4*time.Minute),
+		lasts:     *runFor,
 		rand:      rand.New(rand.NewPCG(seed, 15)),
 		writers:   map[*agent]*writer{},
 		snapshots: map[*agent][]snapshot{},
@@ -76,45 +76,6 @@ func (c *chaos) connect() {
 type event struct {
 	span
 	victim *agent // nil for all of them
-}
-
-// TestChaos injects random faults into five agents while each takes edits. In the end, all lists must match and every
-// edit must be accounted for (see account).
-//
-// check_awa never says OK while lists conflict or a node is dead. It never reports an unaffected agent as offline, or
-// advises stopping a healthy one. No notification is false, every outage of a minute raises an alarm, and all alarms
-// end.
-func TestChaos(t *testing.T) {
-	t.Parallel()
-	c := newChaos(t, 5)
-	receiver := newReceiver(c.cluster)
-	receiver.subscribe(c.except(c.randomAgent())...) // so the leader can lack the script
-	listed := c.unlist(c.agents...)
-	c.startAll()
-	listed()
-	c.awaitFiveVoters()
-	for _, a := range c.agents {
-		c.writers[a] = startWriter(t, a)
-		c.takeSnapshot(a)
-	}
-	pollers := c.poll(2 * time.Second)
-	for end := time.Now().Add(c.lasts); time.Now().Before(end) && !t.Failed(); {
-		c.injectFault(len(c.events)%longEvery == longFirst)
-	}
-	if c.happens["long outage"] == 0 && !t.Failed() { // a busy machine has time for few events
-		c.injectFault(true)
-	}
-	answers := pollers.end()
-	c.heal()
-	healed := time.Now()
-	c.endWriters(c.agents...)
-	final := c.awaitSame()
-	t.Logf("All lists were the same %.1f s after all was well.", time.Since(healed).Seconds())
-	c.account(final)
-	c.judge(answers, final)
-	c.judgeAdvice(answers, c.agents)
-	c.judgeAlarms(receiver)
-	c.summarize()
 }
 
 // summarize logs what has happened, and checks that the writers got enough edits through.

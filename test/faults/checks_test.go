@@ -68,3 +68,13 @@ func wantAllOK(t *testing.T, answers []witnessed) {
 		t.Errorf("asked %s at %s: %d, %s", w.asked, w.began.Format(clockFormat), w.State, w.Text)
 	}
 }
+
+// hasCodeFor reports whether a health code is active for an agent.
+func (a answer) hasCodeFor(code, agent string) bool {
+	for _, h := range a.Health {
+		if h.Code == code && h.Agent == agent {
+			return true
+		}
+	}
+	return false
+}

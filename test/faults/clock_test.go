@@ -15,9 +15,9 @@ import (
 	"are-we-alive/agent/daemon"
 )
 
-// envClock makes this program run as an agent whose clock is ahead by the given duration. Network
+// roleClock makes this program run as an agent whose clock is ahead by the given duration. Network
 // namespaces share the machine's clock.
-const envClock = "AWA_TEST_CLOCK"
+const roleClock = "clock"
 
 // runAhead runs that agent until it is stopped. The arguments are its name, host, data directory
 // and key file.

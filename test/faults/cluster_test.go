@@ -161,7 +161,7 @@ func (a *agent) command(args ...string) *exec.Cmd {
 	self, err := os.Executable()
 	testaid.NoError(a.c.t, err)
 	cmd := a.host.command(self, a.name, a.at, data, a.key)
-	cmd.Env = append(cmd.Env, envClock+"="+a.ahead.String())
+	cmd.Env = append(cmd.Env, childEnv(roleClock, a.ahead.String()))
 	return cmd
 }
 
@@ -447,4 +447,62 @@ func (l *logBook) check(t *testing.T, name string) {
 		return
 	}
 	t.Logf("the log of agent %s is in %s", name, f.Name())
+}
+
+// newSmallCluster prepares agents on separate hosts, without starting them.
+func newSmallCluster(t *testing.T, size int) *cluster {
+	t.Helper()
+	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
+	c.monitor = c.net.addHost("monitor", 100)
+	c.newKey(filepath.Base(c.clusterKey()))
+	must(t, program.Path("awa-agent"), "key", "check", "--key-file", c.clusterKey(), c.checkKey())
+	for i := 1; i <= size; i++ {
+		h := c.net.addHost(fmt.Sprintf("h%d", i), i)
+		c.agents = append(c.agents, c.newAgent(fmt.Sprintf("n%d", i), h, h.addr))
+	}
+	return c
+}
+
+// startAll starts the agents, the first as the founder, and waits until each is on the list.
+func (c *cluster) startAll() {
+	c.t.Helper()
+	for i, a := range c.agents {
+		if i == 0 {
+			a.start("--first")
+		} else {
+			a.start("--join", c.n(1).host.addr)
+		}
+	}
+	testaid.Await(c.t, waitMost, func() error {
+		if got := c.ask(c.n(1)); len(got.Nodes) != len(c.agents) {
+			return fmt.Errorf("%d nodes are on the list: %s", len(got.Nodes), got.Text)
+		}
+		return nil
+	})
+}
+
+// awaitVoters waits until n agents vote.
+func (c *cluster) awaitVoters(n int, most time.Duration) {
+	c.t.Helper()
+	testaid.Await(c.t, most, func() error {
+		if got := c.ask(c.agents...); len(got.Voters) != n || got.Leader == "" {
+			return fmt.Errorf("the leader is %q, the voters are %v: %s", got.Leader, got.Voters, got.Text)
+		}
+		return nil
+	})
+}
+
+// awaitEdit waits until an agent accepts an edit, and returns how long that took.
+func (c *cluster) awaitEdit(at *agent, name string) time.Duration {
+	c.t.Helper()
+	began := time.Now()
+	testaid.Await(c.t, voterMost, func() error {
+		out, err := c.monitor.command(program.Path("awa-agent"), "node", "add", name, "127.0.0.1", "1",
+			"--agent", at.host.addr, "--key-file", c.clusterKey()).CombinedOutput()
+		if err != nil && !strings.Contains(string(out), "is taken") {
+			return fmt.Errorf("%s: %s", at.name, out)
+		}
+		return nil
+	})
+	return time.Since(began)
 }

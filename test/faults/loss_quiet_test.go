@@ -1,9 +1,8 @@
-//go:build system
+//go:build system && loss
 
 package faults
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -11,16 +10,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envNoLoss is how long TestNoLoss lasts. The test is skipped without it.
-const envNoLoss = "AWA_TEST_NO_LOSS"
-
 // Five agents with default settings warn of no packet loss while all paths lose 0.5 %, and agents are starved, paused,
 // restarted and cut off in turn.
 func TestNoLoss(t *testing.T) {
-	duration := envDuration(t, envNoLoss, 0)
-	if duration == 0 {
-		t.Skip("set " + envNoLoss + " to a duration, such as 30m")
-	}
+	duration := *runFor
 	t.Parallel()
 	c := newSmallCluster(t, 5)
 	r := newReceiver(c)
@@ -63,11 +56,6 @@ func TestNoLoss(t *testing.T) {
 	if measured == 0 {
 		t.Error("no loss was measured, so the test shows nothing")
 	}
-}
-
-// isAboutLoss reports whether the title of a message is about packet loss.
-func (m message) isAboutLoss() bool {
-	return strings.Contains(m.title, "losing packets") || strings.Contains(m.title, "being lost")
 }
 
 // starve runs the agent only a tenth of the time for a minute. Its pauses are longer than a retransmission timeout.

@@ -1,12 +1,13 @@
-//go:build system
+//go:build system && (!only || loss)
 
 package faults
 
 import (
+	"flag"
 	"fmt"
 	"math"
-	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,8 +15,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envRealInterval, if not empty, runs the tests of packet loss with default settings, and adds cases.
-const envRealInterval = "AWA_TEST_REAL_INTERVAL"
+var realInterval = flag.Bool("real-interval", false, "test packet loss with default settings, and in more cases")
 
 // Times with default settings. They scale with the time between background checks.
 const (
@@ -56,7 +56,7 @@ func TestLoss(t *testing.T) {
 		"outbound": {size: 5, way: outbound},
 		"one path": {size: 5, way: bothWays, onePath: true},
 	}
-	if isRealInterval() {
+	if *realInterval {
 		cases["both ways"] = lossCase{size: 5, way: bothWays} // otherwise left to TestLoss_half
 		cases["ping node"] = lossCase{size: 5, way: inbound, pingNode: true}
 	}
@@ -91,7 +91,7 @@ func TestLoss_half(t *testing.T) {
 	t.Parallel()
 	const percent = 50
 	cases := map[string]lossCase{"both ways": {size: 5, way: bothWays}}
-	if isRealInterval() {
+	if *realInterval {
 		cases["inbound"] = lossCase{size: 5, way: inbound}
 		cases["outbound"] = lossCase{size: 5, way: outbound}
 		cases["one path"] = lossCase{size: 5, way: bothWays, onePath: true}
@@ -105,7 +105,7 @@ func TestLoss_half(t *testing.T) {
 			checks := s.pollBothEnds()
 			began := s.lose(percent)
 			s.awaitBlame(began)
-			if isRealInterval() {
+			if *realInterval {
 				s.awaitFigure(began, percent)
 			}
 			s.wantCalm(checks.soFar(), began)
@@ -116,29 +116,12 @@ func TestLoss_half(t *testing.T) {
 	}
 }
 
-// A killed agent is offline as soon as a refusal gets through, long before silence would count.
-func TestLoss_killed(t *testing.T) {
-	t.Parallel()
-	s := newLossScene(t, lossCase{size: 2, way: bothWays}, time.Second)
-	s.lose(50)
-	testaid.Await(t, 5*time.Minute, func() error {
-		if got := s.ask(s.n(1)); got.node(s.name).Age == 0 {
-			return fmt.Errorf("no missed ping is excused: %s", got.Text)
-		}
-		return nil
-	})
-	s.n(2).kill()
-	s.awaitOffline(10 * time.Second)
-}
-
-func isRealInterval() bool { return os.Getenv(envRealInterval) != "" }
-
-// newLossScene starts the agents. shortWatch is their time between background checks, unless envRealInterval is set.
+// newLossScene starts the agents. shortWatch is their time between background checks, unless -real-interval is set.
 func newLossScene(t *testing.T, c lossCase, shortWatch time.Duration) *lossScene {
 	s := &lossScene{cluster: newSmallCluster(t, c.size), lossCase: c, watch: awa.DefaultWatch}
 	s.receiver = newReceiver(s.cluster)
 	s.receiver.subscribe()
-	if !isRealInterval() {
+	if !*realInterval {
 		s.watch = shortWatch
 		for _, a := range s.agents {
 			a.configure(map[string]string{"watch": shortWatch.String()})
@@ -154,7 +137,7 @@ func newLossScene(t *testing.T, c lossCase, shortWatch time.Duration) *lossScene
 		s.edit(s.n(1), "node", "add", s.name, s.server.addr, "--ping")
 	}
 	s.awaitOK()
-	if isRealInterval() {
+	if *realInterval {
 		hold(t, lossWindow) // a window full of clean samples is the slowest start
 	}
 	return s
@@ -215,7 +198,7 @@ func (s *lossScene) awaitWithin(what string, began time.Time, most time.Duration
 	s.await(most, check)
 	took := time.Since(began).Round(100 * time.Millisecond)
 	t.Logf("%s after %v", what, took)
-	if isRealInterval() && took > most { // Await allows more on a busy machine
+	if *realInterval && took > most { // Await allows more on a busy machine
 		t.Errorf("%s after %v, want %v at most", what, took, most)
 	}
 }
@@ -227,7 +210,7 @@ func (s *lossScene) awaitBlame(began time.Time) {
 	if s.isPath() {
 		most = s.scaled(pathReportedIn)
 	}
-	if !isRealInterval() {
+	if !*realInterval {
 		// The agents are still collecting their first samples. They also get a third fewer, because a lost packet
 		// delays a sweep by more than the interval.
 		most = 2*most + s.scaled(lossWarmUp)
@@ -337,4 +320,9 @@ func (a answer) node(name string) nodeAnswer {
 		}
 	}
 	return nodeAnswer{}
+}
+
+// isAboutLoss reports whether the title of a message is about packet loss.
+func (m message) isAboutLoss() bool {
+	return strings.Contains(m.title, "losing packets") || strings.Contains(m.title, "being lost")
 }

@@ -6,37 +6,38 @@
 //
 // It needs root, and serf and iptables from Debian. Run it with `make fault-test`. It doesn't touch
 // the machine's own network.
+//
+// The build tags chaos, quiet, loss and timing each add long tests, and the tag only leaves out the usual ones.
 package faults
 
 import (
+	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
-// Environment variables that configure the tests.
-const (
-	envSoak = "AWA_TEST_SOAK" // how long the soak lasts; default 2m
-	// envChaos is how long the chaos lasts (default 4m). envSeed seeds its faults (default: a new
-	// seed).
-	envChaos = "AWA_TEST_CHAOS"
-	envSeed  = "AWA_TEST_SEED"
-	// envRounds is how often TestOldList makes a voter miss an edit. Default: once.
-	envRounds = "AWA_TEST_ROUNDS"
-)
+// envSeed seeds the faults of the chaos. The default is a new seed.
+const envSeed = "AWA_TEST_SEED"
+
+var runFor = flag.Duration("duration", 2*time.Minute, "how long a soak, the chaos or a quiet time lasts")
+
+// childEnv returns the environment variable that makes this program play a role instead of running tests.
+func childEnv(role, value string) string { return testaid.EnvChild + "=" + role + ":" + value }
 
 func TestMain(m *testing.M) {
-	if ahead := os.Getenv(envClock); ahead != "" {
-		os.Exit(runAhead(ahead, os.Args[1:]))
-	}
-	if name := os.Getenv(envWriter); name != "" {
-		os.Exit(runWriter(name, os.Args[1:]))
-	}
-	if url := os.Getenv(envScript); url != "" {
-		os.Exit(runScript(url))
+	switch role, value, _ := strings.Cut(os.Getenv(testaid.EnvChild), ":"); role {
+	case roleClock:
+		os.Exit(runAhead(value, os.Args[1:]))
+	case roleWriter:
+		os.Exit(runWriter(value, os.Args[1:]))
+	case roleScript:
+		os.Exit(runScript(value))
 	}
 	os.Exit(runTests(m))
 }
@@ -53,18 +54,4 @@ func runTests(m *testing.M) int {
 		defer os.Remove(confDir) // fails when others have files there
 	}
 	return program.Main(m)
-}
-
-// envDuration returns the duration in an environment variable, or usual if it is unset.
-func envDuration(t *testing.T, variable string, usual time.Duration) time.Duration {
-	t.Helper()
-	text := os.Getenv(variable)
-	if text == "" {
-		return usual
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		t.Fatalf("%s: %v", variable, err)
-	}
-	return d
 }

@@ -1,13 +1,11 @@
-//go:build system
+//go:build system && !only
 
 package faults
 
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -18,13 +16,7 @@ import (
 // may say OK, even if its list lacks that node.
 func TestOldList(t *testing.T) {
 	t.Parallel()
-	rounds := 1
-	if text := os.Getenv(envRounds); text != "" {
-		var err error
-		if rounds, err = strconv.Atoi(text); err != nil {
-			t.Fatalf("%s: %v", envRounds, err)
-		}
-	}
+	rounds := testaid.Seeds(t, 1)
 	for name, test := range map[string]struct {
 		size  int
 		round func(*cluster, int) (dead span)
@@ -136,6 +128,3 @@ func (c *cluster) removeDeadNode(name string) {
 		})
 	}
 }
-
-// sleepBetween sleeps for a random time.
-func sleepBetween(least, most time.Duration) { <-time.After(least + rand.N(most-least)) }

@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && quiet
 
 package faults
 
@@ -14,9 +14,6 @@ import (
 
 	"are-we-alive/test/support/testaid"
 )
-
-// envQuiet is how long TestQuiet watches its servers before they die, 5m when it is empty.
-const envQuiet = "AWA_TEST_QUIET"
 
 const (
 	loginEvery = 30 * time.Second
@@ -39,7 +36,7 @@ type watched struct {
 // Seven agents behind one address watch real servers, all with default settings, while people run check_awa and log
 // in from that address. The servers notice nothing. Then they die, and the cluster notices in time.
 func TestQuiet(t *testing.T) {
-	duration := envDuration(t, envQuiet, 5*time.Minute)
+	duration := *runFor
 	c := newSmallCluster(t, 7)
 	c.putBehindNAT()
 	servers := startWatchedServers(c)

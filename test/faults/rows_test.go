@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && !only
 
 package faults
 
@@ -10,15 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-)
-
-// Deadlines for check_awa to report a fault: at once if there is any response, even a refusal, and
-// otherwise after two ping timeouts and a fifth. Both allow for program startup on a two-core
-// machine.
-const (
-	slack  = 500 * time.Millisecond
-	atOnce = 300*time.Millisecond + slack
-	inAll  = 2200*time.Millisecond + slack
 )
 
 // rows returns the truth table: each fault, and what must be reported for it.

@@ -14,8 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envScript makes this program run as an on_event script that posts its input to the URL in the variable.
-const envScript = "AWA_TEST_SCRIPT"
+// roleScript makes this program run as an on_event script that posts its input to the given URL.
+const roleScript = "script"
 
 // postWithin is how long the script waits for the receiver.
 const postWithin = 3 * time.Second
@@ -41,7 +41,7 @@ func (c *cluster) writeScript(url string) string {
 	self, err := os.Executable()
 	testaid.NoError(c.t, err)
 	// The argument lets killScripts recognize the process.
-	text := fmt.Appendf(nil, "#!/bin/sh\n%s=%s exec '%s' \"$0\"\n", envScript, url, self)
+	text := fmt.Appendf(nil, "#!/bin/sh\n%s exec '%s' \"$0\"\n", childEnv(roleScript, url), self)
 	testaid.NoError(c.t, testaid.WriteProgram(c.scriptFile(), text, 0o755))
 	return c.scriptFile()
 }

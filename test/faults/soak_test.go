@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && !only
 
 package faults
 
@@ -37,7 +37,7 @@ func TestSoak(t *testing.T) {
 		from = append(from, a.log.len())
 	}
 
-	lasts := envDuration(t, envSoak, 2*time.Minute)
+	lasts := *runFor
 	checks, alarms, wrong, slowest := 0, 0, map[string]int{}, time.Duration(0)
 	tick := time.NewTicker(pace)
 	defer tick.Stop()

@@ -107,3 +107,12 @@ func wantNeverOffline(t *testing.T, node string, answers []witnessed) {
 			node, len(wrong), len(answers), wrong[0].asked, wrong[0].began.Format(clockFormat), wrong[0].Text)
 	}
 }
+
+// Deadlines for check_awa to report a fault: at once if there is any response, even a refusal, and
+// otherwise after two ping timeouts and a fifth. Both allow for program startup on a two-core
+// machine.
+const (
+	slack  = 500 * time.Millisecond
+	atOnce = 300*time.Millisecond + slack
+	inAll  = 2200*time.Millisecond + slack
+)

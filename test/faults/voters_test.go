@@ -1,4 +1,4 @@
-//go:build system
+//go:build system && !only
 
 package faults
 
@@ -9,71 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 )
-
-// newSmallCluster prepares agents on separate hosts, without starting them.
-func newSmallCluster(t *testing.T, size int) *cluster {
-	t.Helper()
-	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
-	c.monitor = c.net.addHost("monitor", 100)
-	c.newKey(filepath.Base(c.clusterKey()))
-	must(t, program.Path("awa-agent"), "key", "check", "--key-file", c.clusterKey(), c.checkKey())
-	for i := 1; i <= size; i++ {
-		h := c.net.addHost(fmt.Sprintf("h%d", i), i)
-		c.agents = append(c.agents, c.newAgent(fmt.Sprintf("n%d", i), h, h.addr))
-	}
-	return c
-}
-
-// startAll starts the agents, the first as the founder, and waits until each is on the list.
-func (c *cluster) startAll() {
-	c.t.Helper()
-	for i, a := range c.agents {
-		if i == 0 {
-			a.start("--first")
-		} else {
-			a.start("--join", c.n(1).host.addr)
-		}
-	}
-	testaid.Await(c.t, waitMost, func() error {
-		if got := c.ask(c.n(1)); len(got.Nodes) != len(c.agents) {
-			return fmt.Errorf("%d nodes are on the list: %s", len(got.Nodes), got.Text)
-		}
-		return nil
-	})
-}
-
-// awaitVoters waits until n agents vote.
-func (c *cluster) awaitVoters(n int, most time.Duration) {
-	c.t.Helper()
-	testaid.Await(c.t, most, func() error {
-		if got := c.ask(c.agents...); len(got.Voters) != n || got.Leader == "" {
-			return fmt.Errorf("the leader is %q, the voters are %v: %s", got.Leader, got.Voters, got.Text)
-		}
-		return nil
-	})
-}
-
-// awaitEdit waits until an agent accepts an edit, and returns how long that took.
-func (c *cluster) awaitEdit(at *agent, name string) time.Duration {
-	c.t.Helper()
-	began := time.Now()
-	testaid.Await(c.t, voterMost, func() error {
-		out, err := c.monitor.command(program.Path("awa-agent"), "node", "add", name, "127.0.0.1", "1",
-			"--agent", at.host.addr, "--key-file", c.clusterKey()).CombinedOutput()
-		if err != nil && !strings.Contains(string(out), "is taken") {
-			return fmt.Errorf("%s: %s", at.name, out)
-		}
-		return nil
-	})
-	return time.Since(began)
-}
 
 // A firewall reload drops the leader's new connections for 25 s, just as it is about to add its
 // first voters. Existing connections keep working. An agent that missed the configuration doesn't
@@ -186,44 +127,6 @@ func TestDiskFull_snapshot(t *testing.T) {
 	})
 	testaid.NoError(t, os.Remove(filler))
 	c.awaitVoters(3, voterMost)
-}
-
-// onTmpfs mounts a tmpfs of size bytes on the agent's data directory.
-func (a *agent) onTmpfs(size int) {
-	t := a.c.t
-	t.Helper()
-	options := fmt.Sprintf("size=%d,mode=0700", size)
-	testaid.NoError(t, errors.Join(os.Mkdir(a.data(), 0o700), syscall.Mount("tmpfs", a.data(), "tmpfs", 0, options)))
-	t.Cleanup(func() {
-		a.kill()
-		if err := syscall.Unmount(a.data(), 0); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// fill writes a file until its disk is full.
-func fill(t *testing.T, path string) {
-	t.Helper()
-	f, err := os.Create(path)
-	testaid.NoError(t, err)
-	defer f.Close()
-	for block := make([]byte, 4<<10); err == nil; {
-		_, err = f.Write(block)
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
-	}
-}
-
-// hasCodeFor reports whether a health code is active for an agent.
-func (a answer) hasCodeFor(code, agent string) bool {
-	for _, h := range a.Health {
-		if h.Code == code && h.Agent == agent {
-			return true
-		}
-	}
-	return false
 }
 
 // checkListed returns an error unless a node is on an agent's list.

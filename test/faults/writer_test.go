@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -22,9 +23,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envWriter makes this program run as a writer, which edits the list at one agent until SIGTERM. The
+// roleWriter makes this program run as a writer, which edits the list at one agent until SIGTERM. The
 // value is the prefix of the writer's idempotency keys.
-const envWriter = "AWA_TEST_WRITER"
+const roleWriter = "writer"
 
 // sentEdit is a writer's record of one edit, with all its attempts.
 type sentEdit struct {
@@ -244,7 +245,7 @@ func spawnWriter(t *testing.T, a *agent, prefix string, args ...string) *writer 
 	out, err := os.CreateTemp(t.TempDir(), "writer")
 	testaid.NoError(t, err)
 	cmd := a.host.command(self, append([]string{a.addr(), a.key}, args...)...)
-	cmd.Env = append(cmd.Env, envWriter+"="+prefix)
+	cmd.Env = append(cmd.Env, childEnv(roleWriter, prefix))
 	cmd.Stdout, cmd.Stderr = out, os.Stderr
 	testaid.NoError(t, cmd.Start())
 	w := &writer{agent: a, cmd: cmd, out: out, done: make(chan error, 1)}
@@ -291,3 +292,6 @@ func countEdits(edits []sentEdit, with outcome) int {
 	}
 	return count
 }
+
+// sleepBetween sleeps for a random time.
+func sleepBetween(least, most time.Duration) { <-time.After(least + rand.N(most-least)) }

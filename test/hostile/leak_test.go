@@ -140,6 +140,9 @@ func leakUnread(conn net.Conn, n int) error {
 func TestLeak_requests(t *testing.T) {
 	t.Parallel()
 	eachKey(t, func(t *testing.T, keys string) {
+		if keys == "" {
+			testaid.ReleaseOnly(t)
+		}
 		t.Parallel()
 		a := startAlone(t, keys)
 		member, stranger := newDialer(t, "127.0.0.1", keys), newDialer(t, "127.0.0.1", "")

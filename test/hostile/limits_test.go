@@ -29,6 +29,9 @@ func TestFullList(t *testing.T) {
 		"labels": {2573, 55, "--label=a=b", "the list is limited to 40 MB: remove labels or nodes"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if test.labels > 0 {
+				testaid.ReleaseOnly(t)
+			}
 			labels := make([]string, test.labels)
 			for i := range labels {
 				labels[i] = fmt.Sprintf(`"label%d":"%s"`, i, strings.Repeat("x", awa.MaxLabelValue))

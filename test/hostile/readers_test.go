@@ -131,6 +131,9 @@ func TestLongList(t *testing.T) {
 	changes = nil
 	none := folderWith(t, nil)
 	eachKey(t, func(t *testing.T, keys string) {
+		if keys == "" {
+			testaid.ReleaseOnly(t)
+		}
 		a := startOn(t, folder, keys)
 		short := startOn(t, none, keys)
 		t.Run("the command line", func(t *testing.T) { commandLine(t, a, short, keys) })

@@ -35,6 +35,7 @@ const telegrafHost = "monitor"
 // TestRelease_telegraf runs Telegraf with the shipped files against a cluster with a key, while an
 // agent dies and comes back. Telegraf's file output must match check_awa's.
 func TestRelease_telegraf(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	t.Parallel()
 	for version, files := range telegrafs {
 		t.Run(version, func(t *testing.T) {

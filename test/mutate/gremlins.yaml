@@ -1,4 +1,4 @@
-# The mutations that `make mutate` makes, and how many the tests must catch.
+# The mutations that `go run ./test/mutate` makes, and how many the tests must catch.
 unleash:
   # The time limit, as a multiple of one run with coverage. If it is too low, mutants time out on a
   # busy machine, and count as neither killed nor lived.

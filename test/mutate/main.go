@@ -1,5 +1,5 @@
 // Mutate changes one operator at a time in the named packages, and reports the changes that no test
-// catches. `make mutate` runs it.
+// catches. Its arguments are the directories of packages.
 //
 // gremlins does the work, configured by gremlins.yaml. It skips code that coverage profiles don't
 // count: case conditions, and expressions outside functions

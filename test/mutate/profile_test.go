@@ -13,6 +13,7 @@ import (
 // TestComplete takes the profile of a real run, in which the second of three
 // cases is chosen.
 func TestComplete(t *testing.T) {
+	testaid.Slow(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	for name, text := range map[string]string{

@@ -74,6 +74,7 @@ func (f *fleet) tryPlay(args ...string) (string, error) {
 
 // TestRelease_ansible sets up a cluster with the playbook, gives it a new key, and upgrades it.
 func TestRelease_ansible(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	t.Parallel()
 	f := newFleet(t)
 	old := file(t, theStage.first, debs[0])

@@ -38,6 +38,7 @@ func architectures(amd64, arm64 string) []string {
 }
 
 func TestRelease_reproducible(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	lists := []string{"awa-agent-*.cdx.json", "check_awa-*.cdx.json", "SHA256SUMS"}
 	for _, kind := range slices.Concat(lists, kinds, tarballs()) {
 		one, another := file(t, theStage.first, kind), file(t, theStage.again, kind)
@@ -54,6 +55,7 @@ func TestRelease_reproducible(t *testing.T) {
 // TestRelease_files checks that the checksums cover all files, and that the SBOMs list the
 // libraries that go version finds in the packaged programs.
 func TestRelease_files(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	dist := theStage.first
 	must(t, "sh", "-c", `cd "$0" && sha256sum --check --strict --quiet SHA256SUMS`, dist)
 	files, err := os.ReadDir(dist)

@@ -3,9 +3,8 @@
 package packages
 
 import (
-	"cmp"
+	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,8 +13,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Debian's plugins run in the service's sandbox, and a real sshd is an agentless node. The checks run every 4 s. Set
-// AWA_TEST_INTERVAL=1m to use the production default.
+var checkInterval = flag.String("check-interval", "4s", "the time between local checks; 1m in production")
+
+// Debian's plugins run in the service's sandbox, and a real sshd is an agentless node.
 func TestDebian_checks(t *testing.T) {
 	t.Parallel()
 	var all []*machine
@@ -45,7 +45,7 @@ func TestDebian_checks(t *testing.T) {
 
 	checks := fmt.Sprintf(`"checks": {"sshd": {"args": ["systemctl", "is-active", "ssh"], "interval": %[1]q},`+
 		`"disk": {"args": ["/usr/lib/nagios/plugins/check_disk", "-w", "10%%", "-c", "5%%", "-p", "/srv"], "interval": %[1]q},`+
-		`"init": "/usr/lib/nagios/plugins/check_procs -c 1: -C systemd"},`, cmp.Or(os.Getenv("AWA_TEST_INTERVAL"), "4s"))
+		`"init": "/usr/lib/nagios/plugins/check_procs -c 1: -C systemd"},`, *checkInterval)
 	for _, m := range all {
 		if m != first {
 			m.sh("awa-agent join sick1 " + first.token())

@@ -50,7 +50,7 @@ open() { nft flush chain inet filter input; }
 away() { systemctl stop awa-agent; rm -rf /root/away; mkdir /root/away; mv $D/* /root/away; }
 back() { systemctl stop awa-agent; rm -rf $D/*; mv /root/away/* $D; usual; cat /root/key >$K; restart; }
 ahead() { systemctl stop awa-agent; systemd-run -q --unit=ahead --uid=_awa-agent -p Conflicts=awa-agent.service \
-	-E AWA_TEST_AHEAD=$(hostname) /usr/local/bin/ahead; }
+	-E AWA_TEST_CHILD=$(hostname) /usr/local/bin/ahead; }
 pid() { systemctl show --value -p MainPID awa-agent; }
 `
 
@@ -335,7 +335,7 @@ func (c *clinic) checkVoters() error {
 
 // envAhead makes this program run as the named server's agent, with its clock two minutes ahead. The machines
 // themselves share one clock.
-const envAhead = "AWA_TEST_AHEAD"
+const envAhead = testaid.EnvChild
 
 func runAhead(name string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)

@@ -14,6 +14,7 @@ import (
 // TestRelease_repositories builds and signs the repositories of docs/RELEASE.md, and verifies them
 // with apt and rpm.
 func TestRelease_repositories(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	dir := t.TempDir()
 	t.Setenv("GNUPGHOME", filepath.Join(dir, "gnupg"))
 	t.Setenv("HOME", dir)

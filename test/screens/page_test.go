@@ -4,6 +4,7 @@ package screens
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net/url"
 	"os"
@@ -205,17 +206,19 @@ func TestPage_browser(t *testing.T) {
 	}
 }
 
-// envPictures names a directory for screenshots. If it is unset, none are saved.
-const envPictures = "AWA_TEST_PICTURES"
+var (
+	picturesDir = flag.String("pictures", "", "save the pictures of the README in this directory")
+	galleryDir  = flag.String("gallery", "", "save pictures of every view of the page in this directory")
+)
 
 // picture saves a screenshot of the whole page.
 func (b *browser) picture(name string) {
-	b.saveScreenshot(os.Getenv(envPictures), name, chromedp.FullScreenshot(100))
+	b.saveScreenshot(*galleryDir, name, chromedp.FullScreenshot(100))
 }
 
 // window saves a screenshot of the visible area.
 func (b *browser) window(name string) {
-	b.saveScreenshot(os.Getenv(envPictures), name, chromedp.CaptureScreenshot())
+	b.saveScreenshot(*picturesDir, name, chromedp.CaptureScreenshot())
 }
 
 // saveScreenshot saves a screenshot in dir, unless that is "".
@@ -248,10 +251,11 @@ func TestPage_text(t *testing.T) {
 // TestPage_scenes runs the checkers on agent/web's sample pages of troubled clusters, and takes screenshots of them.
 // It takes minutes, so only make release-test runs it.
 func TestPage_scenes(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	t.Parallel()
 	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
 	dir := t.TempDir()
-	must(t, "env", "AWA_TEST_SCENES="+dir, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../../agent/web")
+	must(t, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../../agent/web", "-pages", dir)
 	files, err := filepath.Glob(filepath.Join(dir, "*.html"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no scene (%v)", err)

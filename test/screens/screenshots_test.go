@@ -17,16 +17,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envGallery names a directory for screenshots of every view of the page.
-const envGallery = "AWA_TEST_GALLERY"
-
-// TestScreenshots takes the README's screenshots from real clusters. `make screenshots` saves them.
+// TestScreenshots takes the README's screenshots from real clusters.
 func TestScreenshots(t *testing.T) {
+	if *picturesDir == "" && *galleryDir == "" {
+		t.Skip("needs -pictures or -gallery")
+	}
 	t.Parallel()
 	t.Run("terminal", screenshotTerminal)
-	if os.Getenv(envPictures) == "" && os.Getenv(envGallery) == "" {
-		return // TestPage_history checks the same pages
-	}
 	t.Run("history", func(t *testing.T) {
 		web1 := startShowcase(t)
 		web1.AwaitOutput("/metrics", `awa_voters_alive 5\n`)
@@ -41,7 +38,7 @@ func TestScreenshots(t *testing.T) {
 		b.gallery("node", web1.Web()+"/?node=db2")
 		b.gallery("node-offline", web1.Web()+"/?node=web3")
 	})
-	if os.Getenv(envGallery) == "" {
+	if *galleryDir == "" {
 		return
 	}
 	t.Run("young", func(t *testing.T) {
@@ -64,10 +61,10 @@ func openCamera(t *testing.T) *browser {
 	return openBrowser(t, chromedp.Env("FONTCONFIG_FILE="+file))
 }
 
-// gallery saves a page for a telephone and a desktop, light and dark, if envGallery is set.
+// gallery saves a page for a telephone and a desktop, light and dark, if -gallery is set.
 func (b *browser) gallery(name, address string) {
 	b.t.Helper()
-	dir := os.Getenv(envGallery)
+	dir := *galleryDir
 	if dir == "" {
 		return
 	}

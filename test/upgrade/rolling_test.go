@@ -17,14 +17,8 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// Environment variables that configure the tests.
-const (
-	// envUpgrades is how often to repeat the rolling upgrades with random orders and pauses. Default:
-	// never.
-	envUpgrades = "AWA_TEST_UPGRADES"
-	// envSeed is the seed of the first repetition. Default: a new one.
-	envSeed = "AWA_TEST_SEED"
-)
+// envSeed is the seed of the first repetition. Default: a new one.
+const envSeed = "AWA_TEST_SEED"
 
 // TestRolling upgrades three running agents one at a time. To save time, only make release-test tries every order
 // from every release.
@@ -46,10 +40,10 @@ func TestRolling(t *testing.T) {
 	}
 }
 
-// TestRolling_again repeats TestRolling in random orders, with pauses of up to 3 s.
+// TestRolling_again repeats TestRolling AWA_TEST_SEEDS times in random orders, with pauses of up to 3 s.
 func TestRolling_again(t *testing.T) {
 	t.Parallel()
-	times, seed := envNumber(t, envUpgrades, 0), envNumber(t, envSeed, rand.Uint64N(1_000_000))
+	times, seed := uint64(testaid.Seeds(t, 0)), envNumber(t, envSeed, rand.Uint64N(1_000_000))
 	for last := seed + times; seed < last; seed++ {
 		t.Run(fmt.Sprint(envSeed, "=", seed), func(t *testing.T) {
 			t.Parallel()

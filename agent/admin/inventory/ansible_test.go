@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // ansibleCase is an inventory with its servers, or with a part of its error.
@@ -84,6 +85,7 @@ func TestAnsible_Groups(t *testing.T) {
 }
 
 func TestAnsible_LimitsItsWork(t *testing.T) {
+	testaid.Slow(t)
 	chain := "[g0]\nh[1:20000]\n"
 	for i := range 200 {
 		chain += fmt.Sprintf("[g%d:children]\ng%d\n", i+1, i)

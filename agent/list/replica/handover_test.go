@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Only the link between the leader and one voter is cut. A voter that reaches both soon takes over as leader. Both
 // keep their votes and get every edit at once, whichever agent it was submitted to.
 func TestLab_OneLinkCut(t *testing.T) {
+	testaid.Slow(t)
 	for _, n := range []int{3, 5} {
 		runLab(t, fmt.Sprint(n, " agents"), func(t *testing.T, l *lab) {
 			all := l.startVoters(n)
@@ -58,6 +60,7 @@ func TestLab_VoterJustBack(t *testing.T) {
 
 // A voter that returns catches up within a second, or two if it has lost its vote.
 func TestLab_VoterIsBack(t *testing.T) {
+	testaid.Slow(t)
 	for _, away := range []time.Duration{5 * time.Second, 25 * time.Second, 55 * time.Second} {
 		withLab(t, func(l *lab) {
 			all := l.startThreeVoters()
@@ -84,6 +87,7 @@ func TestLab_VoterIsBack(t *testing.T) {
 
 // While a voter is down, all other voters are replaced and shut down. When it returns, it follows the new voters.
 func TestLab_OnlyNewVotersAreLeft(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startThreeVoters()
 		l.waitForSameList()

@@ -144,6 +144,7 @@ func (l *lab) expectLeader(all []*labAgent, hung *labAgent) {
 // The leader's disk hangs. Another voter leads within 30 s, and every agent accepts edits. The old leader reports its
 // disk, survives the loss of its vote, and catches up when the disk returns.
 func TestLab_LeaderDiskHangs(t *testing.T) {
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		write  string
 		edited bool // an edit arrives during the hang
@@ -195,6 +196,7 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 
 // A voter's disk hangs while it writes its vote. The other voters elect a leader without it.
 func TestLab_VoteHangs(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(5, 5)
 		hung := all[1]
@@ -212,6 +214,7 @@ func TestLab_VoteHangs(t *testing.T) {
 
 // A write that takes some seconds, as during a VM snapshot, causes no election.
 func TestLab_SlowWriteKeepsLeader(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(3, 3)
 		_, before, _ := all[0].raft.Leader()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Clusters in which nothing fails, but disks and links differ in speed. All sleeps are simulated.
@@ -121,6 +122,7 @@ func (l *lab) editAtOnce(all []*labAgent, editsEach int) (confirmed []string) {
 }
 
 func TestLab_healthyClusterNeedsNoRepair(t *testing.T) {
+	testaid.Slow(t)
 	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		paces  []pace

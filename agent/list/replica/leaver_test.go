@@ -55,6 +55,7 @@ func TestLab_RemovedLeader(t *testing.T) {
 // Two of three servers are removed from the list, and each is stopped at once. The remaining server is the sole voter
 // by then, whichever one it is.
 func TestLab_RemovedOneAfterTheOther(t *testing.T) {
+	testaid.Slow(t)
 	for last := range 3 {
 		runLab(t, fmt.Sprint("n", last+1, " stays"), func(t *testing.T, l *lab) {
 			all := l.startThreeVoters()

@@ -14,6 +14,7 @@ import (
 
 // The sole voter is reinstalled. It gets its vote and its node back, and no change that another agent had is lost.
 func TestLab_OnlyVoterReinstalled(t *testing.T) {
+	testaid.Slow(t)
 	for _, size := range []int{2, 3} {
 		for name, hasContact := range map[string]bool{"it joins": true, "it begins a cluster first": false} {
 			runLab(t, fmt.Sprintf("%d agents/%s", size, name), func(t *testing.T, l *lab) {
@@ -52,6 +53,7 @@ func TestLab_OnlyVoterReinstalled(t *testing.T) {
 
 // The sole voter is reinstalled just before other agents would become voters.
 func TestLab_ReinstalledWhileEnlisting(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startAgents(3)
 		l.waitFor("another one gets the log", func() bool {
@@ -82,6 +84,7 @@ func (a *labAgent) editWhenPossible(data string) {
 // The sole voter's old disk returns after a reinstalled agent has replaced it. Changes that only the old disk had are
 // saved to a file, and all other edits stay on the list.
 func TestLab_OnlyVoterIsBack(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startAgents(2)
 		old := all[0]
@@ -118,6 +121,7 @@ func (l *lab) startAndStopVoter(n int) []*labAgent {
 
 // No agent takes over the sole vote if the voter may be alive, or if there may be other voters.
 func TestLab_VoteNotLost(t *testing.T) {
+	testaid.Slow(t)
 	withHost := func(host string) func(*Config, *awa.Node) {
 		return func(_ *Config, n *awa.Node) { n.Host = host }
 	}
@@ -191,6 +195,7 @@ func TestLab_VoteNotLost(t *testing.T) {
 // All servers are shut down in turn, and the last voter does not return. The other agents name it as the missing
 // voter, including the agent that was still a voter when it was shut down.
 func TestLab_LastVoterLost(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startThreeVoters()
 		slices.SortFunc(all, func(a, b *labAgent) int {

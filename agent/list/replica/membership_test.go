@@ -1,5 +1,3 @@
-//go:build system
-
 package replica_test
 
 import (
@@ -14,6 +12,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }
@@ -22,6 +21,7 @@ func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }
 // believes that all five agents vote. Agents 1 and 2 know that they have lost their votes, but their support would
 // give agent 0 three votes of five.
 func TestVoters_MajorityOfThePast(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	heartbeat := awatest.Timing.Heartbeat
 	c := awatest.New(t, 5, awatest.Configure(func(_ int, cfg *daemon.Config) {
@@ -91,6 +91,7 @@ func editUntilKnown(c *awatest.Cluster, i int) error {
 // A voter that has missed edits returns at a new address and is needed for the majority. It can't become leader, so
 // the up-to-date voter must find it.
 func TestVoters_MovedOneIsNeeded(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {
 		cfg.Timing.Replace = time.Minute

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Servers that come back with another address, disk or name.
@@ -64,6 +65,7 @@ func TestLab_CopyFirst(t *testing.T) {
 // A reinstalled server takes over its old entry and becomes a voter. It does so at once if it has the same address or
 // --take-over. Otherwise it waits until the old agent has been offline long enough.
 func TestLab_Reinstalled(t *testing.T) {
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		addr     string
 		takeOver bool
@@ -96,6 +98,7 @@ func TestLab_Reinstalled(t *testing.T) {
 
 // A server is reinstalled several times in a row, each time as soon as it has become a voter. Raft keeps running.
 func TestLab_ReinstalledInARow(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startThreeVoters()
 		for range 4 {
@@ -110,6 +113,7 @@ func TestLab_ReinstalledInARow(t *testing.T) {
 
 // The servers are reinstalled in turn, each as soon as the previous one is online. The list can be edited throughout.
 func TestLab_AllReinstalled(t *testing.T) {
+	testaid.Slow(t)
 	for name, away := range map[string]time.Duration{"soon": time.Second, "when its vote is gone for long": 5 * time.Minute} {
 		runLab(t, name, func(t *testing.T, l *lab) {
 			all := l.startThreeVoters()
@@ -129,6 +133,7 @@ func TestLab_AllReinstalled(t *testing.T) {
 
 // All servers are shut down, and return at their old addresses or at new ones.
 func TestLab_AllReturn(t *testing.T) {
+	testaid.Slow(t)
 	for name, addr := range map[string]string{"where they were": "10.0.0.%d:1", "at other addresses": "10.0.9.%d:1"} {
 		runLab(t, name, func(t *testing.T, l *lab) {
 			all := l.startVoters(5)
@@ -156,6 +161,7 @@ func TestLab_AllReturn(t *testing.T) {
 
 // A second server with the name of a running node does not get that node's entry.
 func TestLab_SameName(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startThreeVoters()
 		second := l.start("N3", "10.0.0.33:1", "", nil, all[0].addr)

@@ -15,6 +15,7 @@ import (
 // snapshots of any age, and get no edits while their links are down. Every edit stays on the list, and no change is
 // saved to a file. AWA_TEST_SEEDS sets the number of scenarios.
 func TestLab_RestoredAtRandom(t *testing.T) {
+	testaid.Slow(t)
 	seeds := testaid.Seeds(t, 3)
 	for seed := range seeds {
 		runLab(t, fmt.Sprint("seed", seed), func(t *testing.T, l *lab) {

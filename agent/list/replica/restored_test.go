@@ -134,6 +134,7 @@ func (l *lab) outgrowFounder(size int) (n1 *labAgent, snapshot string, others []
 // The founder is restored to a time when it was the sole voter. It follows the current voters however late its link
 // comes up, even if it gets an edit at that moment.
 func TestLab_RestoredFounder(t *testing.T) {
+	testaid.Slow(t)
 	for _, size := range []int{1, 2} {
 		for _, late := range []time.Duration{0, 3 * time.Second, 2 * time.Minute} {
 			runLab(t, fmt.Sprintf("%d servers, link after %v", size, late), func(t *testing.T, l *lab) {
@@ -156,6 +157,7 @@ func TestLab_RestoredFounder(t *testing.T) {
 // The restored founder accepts so many edits before its link comes up that it has the longest list and log. The newer
 // voters still win, even if the founder has a follower.
 func TestLab_RestoredFounderTakesEdits(t *testing.T) {
+	testaid.Slow(t)
 	for _, both := range []bool{false, true} {
 		runLab(t, fmt.Sprint("with a restored follower: ", both), func(t *testing.T, l *lab) {
 			n1, n2 := l.startTwo()
@@ -187,6 +189,7 @@ func TestLab_RestoredFounderTakesEdits(t *testing.T) {
 // The restored founder reaches only a follower, which has also been restarted. The follower still knows the current
 // voters.
 func TestLab_RestoredFounderMeetsFollower(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		n1, snapshot, others := l.outgrowFounder(7)
 		time.Sleep(10 * time.Second)
@@ -227,6 +230,7 @@ func TestLab_RestoredOnlyVoter(t *testing.T) {
 // The founder is the sole voter both in its snapshot and now, but there were other voters in between. After the
 // restore, those voters must not look newer.
 func TestLab_RestoredToTheSameVoters(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		n1, n2 := l.startTwo()
 		snapshot := n1.snapshot()
@@ -251,6 +255,7 @@ func TestLab_RestoredToTheSameVoters(t *testing.T) {
 
 // A leader that hears of a longer list but can't fetch it decides nothing, and reports why.
 func TestLab_LongerListOutOfReach(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		n1, n2 := l.startTwo()
 		longer := Caller(n2.st, n2.addr, n2.cfg.Instance)
@@ -268,6 +273,7 @@ func TestLab_LongerListOutOfReach(t *testing.T) {
 
 // All voters are restored, and only a follower has the latest edits. Those edits are kept.
 func TestLab_RestoredAllVoters(t *testing.T) {
+	testaid.Slow(t)
 	for _, changed := range []bool{false, true} {
 		runLab(t, fmt.Sprint("the voters have changed since: ", changed), func(t *testing.T, l *lab) {
 			all := l.startThreeVoters()
@@ -302,6 +308,7 @@ func TestLab_RestoredAllVoters(t *testing.T) {
 // n1 takes what seems to be the sole vote. The newer voters win as soon as a majority of them is back, however late
 // that is.
 func TestLab_ReinstalledOverlooksVoters(t *testing.T) {
+	testaid.Slow(t)
 	for _, late := range []time.Duration{0, time.Hour} {
 		runLab(t, fmt.Sprint("n4 comes after ", late), func(t *testing.T, l *lab) {
 			n1, n2 := l.startTwo()
@@ -330,6 +337,7 @@ func TestLab_ReinstalledOverlooksVoters(t *testing.T) {
 // Two of five agents are cut off, and awa-agent recover is run on one of them. Each switches back exactly once, even
 // if the other three agents restart in the meantime.
 func TestLab_RecoveredWithoutNeed_restarts(t *testing.T) {
+	testaid.Slow(t)
 	for name, meanwhile := range map[string]func(large []*labAgent){
 		"nothing": func([]*labAgent) {},
 		"one restart after the other": func(large []*labAgent) {
@@ -382,6 +390,7 @@ func TestLab_RecoveredWithoutNeed_restarts(t *testing.T) {
 // Three of five voters are down when awa-agent recover is run on a fourth. The recovered list wins, even if the three
 // return in a separate partition and elect a leader there.
 func TestLab_RecoveredWithNeed(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startVoters(5)
 		survivors, lost := all[:2], all[2:]
@@ -405,6 +414,7 @@ func TestLab_RecoveredWithNeed(t *testing.T) {
 
 // An agent obeys no leader whose voters are older than its own.
 func TestLab_StreamFromOlderVoters(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startAgents(3)
 		older := Caller(all[0].st, all[0].addr, "restored")
@@ -420,6 +430,7 @@ func TestLab_StreamFromOlderVoters(t *testing.T) {
 // An agent hears of a recovered list from an agent that is still fetching it. It waits, so that it drops no change
 // that the recovered list has.
 func TestLab_SwitchThroughLaggingAgent(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		all := l.startThreeVoters()
 		recovered, lagging, last := all[0], all[1], all[2]

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // One of three voters is rolled back to a time when it was a follower, and a second voter has missed the latest
 // edits. When all three start, the edits are kept because the third voter has them.
 func TestLab_RolledBackToFollower(t *testing.T) {
+	testaid.Slow(t)
 	for i := range 20 {
 		runLab(t, fmt.Sprint(i), func(t *testing.T, l *lab) {
 			n1, n2 := l.startTwo()
@@ -42,6 +44,7 @@ func TestLab_RolledBackToFollower(t *testing.T) {
 // them, and no edit is lost. If it knows no other agent at its start, it briefly leads alone, and the edits that it
 // decides in that time are saved to a file.
 func TestLab_RolledBackToOnlyVoter(t *testing.T) {
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		alone    bool // the founder is the only node on the restored list
 		contacts []string
@@ -102,6 +105,7 @@ func (p editsFirst) NodesOf(ctx context.Context, addr string) (awa.NodeSet, erro
 
 // Only an agent that is alone on its list joins a cluster that calls it, also if a node is added at the last moment.
 func TestLab_editDuringChangeOfCluster(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		n1, _ := l.startTwo()
 		alone := l.start("n3", "10.0.0.3:1", "", func(c *Config, _ *awa.Node) {

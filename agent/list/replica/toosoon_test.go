@@ -1,5 +1,3 @@
-//go:build system
-
 package replica
 
 import (
@@ -10,6 +8,7 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // slowList behaves like a long list: a switch to another history takes seconds.
@@ -24,6 +23,7 @@ func (l slowList) Rebase(from, state uint64, to awa.Meta, why string) error {
 // Three of five servers fail, awa-agent recover is run on a fourth, and the three return. Whatever the timing, all
 // agents end up in the same history and the list can be edited.
 func TestLab_RecoveredTooSoon(t *testing.T) {
+	testaid.Slow(t)
 	for _, pause := range []struct{ recover, back time.Duration }{
 		{0, 0}, {0, 5 * time.Second}, {0, 9 * time.Second}, {0, 20 * time.Second}, {2 * time.Second, 2 * time.Second},
 		{2 * time.Second, 0}, {5 * time.Second, 4 * time.Second}, {9 * time.Second, 0}, {9 * time.Second, 2 * time.Second},

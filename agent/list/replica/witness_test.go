@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/support/testlist"
 )
 
@@ -160,6 +161,7 @@ func (p onlyFirstReaches) ClusterStatus(ctx context.Context, addr string, cached
 
 // An agent that most agents can't reach is restarted, with its old address or with another name for its server.
 func TestLab_RestartWithUnevenReach(t *testing.T) {
+	testaid.Slow(t)
 	for name, host := range map[string]string{"same address": "10.0.0.4", "new my_host": "n4.example.com"} {
 		runLab(t, name, func(t *testing.T, l *lab) {
 			all := l.startAgents(4)

@@ -93,6 +93,7 @@ func writeFile(t testing.TB, path string, b []byte) string {
 
 // Open refuses a file with any one page damaged in a way that makes bbolt crash, loop or read outside the file.
 func TestOpen_damaged_pages(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	good, path := goodFile(t), filepath.Join(t.TempDir(), "awa.db")
 	if tryOpen(t, path, good[:len(good)/2]) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestStore_Decide(t *testing.T) {
@@ -128,6 +129,7 @@ func TestStore_Decide_repeated_key(t *testing.T) {
 }
 
 func TestStore_Decide_forgets_keys_after_the_window(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const window = awa.KeyWindow
 	s := newInitialized(t)

@@ -9,9 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"are-we-alive/pkg/awa"
-
 	bolt "go.etcd.io/bbolt"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // The digest at a state covers the changes up to that state, but not their positions in Raft's log.
@@ -161,6 +162,7 @@ func TestOpen_altered(t *testing.T) {
 
 // A file with a few corrupt bytes is either refused or opens with the original list.
 func TestOpen_flipped(t *testing.T) {
+	testaid.Slow(t)
 	good, path := goodFile(t), t.TempDir()+"/awa.db"
 	want := mustOpen(t, writeFile(t, path+".good", good)).Position()
 	refused := 0

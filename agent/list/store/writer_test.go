@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // A Raft snapshot atomically replaces the changes fetched from other agents. After that, only Raft writes the
@@ -123,6 +124,7 @@ func TestOpen_learnedByVoter(t *testing.T) {
 
 // Any mix of fetched changes, snapshots, replays and restarts ends with the list that the log defines.
 func TestStore_anyWay(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

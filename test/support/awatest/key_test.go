@@ -1,3 +1,5 @@
+//go:build !race
+
 package awatest_test
 
 import (
@@ -5,10 +7,12 @@ import (
 
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // The lists stay consistent over TLS while connections break, hang and recover.
 func TestPromise_WithKey(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	const n = 3
 	// Keep the voters: with only two, no edit could commit while the next agent is cut off.

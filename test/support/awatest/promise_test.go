@@ -15,12 +15,14 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // These tests stress the promise that every test's cleanup asserts: all agents have the same
 // sequence of changes, and it contains every acknowledged edit.
 
 func TestPromise_AgentsComeAndGo(t *testing.T) {
+	testaid.Slow(t)
 	restartUnderLoad(t, 3, 2)
 }
 
@@ -111,6 +113,7 @@ func editUntilNamed(c *awatest.Cluster, i int, missing []int) error {
 }
 
 func TestPromise_RepeatedEdit(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3)
 	create := awatest.CreateEdit("x")
@@ -140,6 +143,7 @@ func TestPromise_RepeatedEdit(t *testing.T) {
 }
 
 func TestPromise_NameRace(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 5)
 	var all sync.WaitGroup
@@ -166,6 +170,7 @@ func TestPromise_NameRace(t *testing.T) {
 }
 
 func TestPromise_NoUpdateIsLost(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3)
 	_, n := c.MustEdit(0, awatest.CreateEdit("counter"))
@@ -217,6 +222,7 @@ func countUp(c *awatest.Cluster, at int, id uint64) error {
 // know. Such an edit must get that id or be refused. If one agent accepted it while another edit
 // got the id, the lists would diverge permanently.
 func TestPromise_ClaimedIDs(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3)
 	taken := map[uint64]awa.Change{}

@@ -19,7 +19,7 @@ import (
 )
 
 // envOwnHost tells a test that it has a host of its own.
-const envOwnHost = "AWA_TEST_OWN_HOST"
+const envOwnHost = testaid.EnvChild
 
 // OwnHost reruns the test in new network, mount and PID namespaces. There, programs can use their default paths and
 // ports, and none outlives the test. It returns true in the child. In the parent it returns false after the child

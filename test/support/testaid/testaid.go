@@ -214,6 +214,25 @@ func NoError(t testing.TB, err error) {
 // Release reports whether to run the release-only tests too, as make release-test does.
 func Release() bool { return os.Getenv("AWA_TEST_RELEASE") != "" }
 
+// ReleaseOnly skips a test outside of make release-test.
+func ReleaseOnly(t testing.TB) {
+	t.Helper()
+	if !Release() {
+		t.Skip("only make release-test runs this test, or AWA_TEST_RELEASE=1")
+	}
+}
+
+// Slow skips a test under go test -short. It is for tests that take seconds.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("too slow for -short")
+	}
+}
+
+// EnvChild is the environment variable with which a test starts its own binary in another role.
+const EnvChild = "AWA_TEST_CHILD"
+
 // Seeds returns how many seeds a randomized test runs: AWA_TEST_SEEDS if set, otherwise usual.
 func Seeds(t testing.TB, usual int) int {
 	t.Helper()

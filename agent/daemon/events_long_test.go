@@ -1,4 +1,4 @@
-//go:build system
+//go:build !race
 
 package daemon_test
 
@@ -18,6 +18,7 @@ import (
 // If the leader's on_event script fails, all agents report NOT_NOTIFIED for the leader. The leader also gives the
 // cause.
 func TestOnEvent_fails(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "program")
 	testaid.NoError(t, testaid.WriteProgram(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755))
@@ -45,6 +46,7 @@ func TestOnEvent_fails(t *testing.T) {
 // If the leader can't deliver a message, another agent does. If no agent can, they retry, and report NOT_NOTIFIED in
 // the meantime.
 func TestNotify_refused(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	server := newNtfy(t)
 	server.refuse = func(attempt int) bool { return attempt == 1 } // the leader's attempt
@@ -84,6 +86,7 @@ func TestNotify_refused(t *testing.T) {
 
 // An undelivered alarm survives a restart of all agents. It is delivered once the service accepts messages.
 func TestNotify_restartOfAll(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	server := newNtfy(t)
 	server.refuse = func(int) bool { return true }

@@ -1,4 +1,4 @@
-//go:build system
+//go:build !race
 
 package awatest_test
 
@@ -7,11 +7,16 @@ import (
 
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
-func TestPromise_NineAgentsComeAndGo(t *testing.T) { restartUnderLoad(t, 9, 1) }
+func TestPromise_NineAgentsComeAndGo(t *testing.T) {
+	testaid.Slow(t)
+	restartUnderLoad(t, 9, 1)
+}
 
 func TestPromise_AllAgentsWithKeyFallAtOnce(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.WithKey(trust.NewKey()))
 	w := c.Write(3)

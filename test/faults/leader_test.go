@@ -1,0 +1,36 @@
+//go:build system && !timing
+
+package faults
+
+import (
+	"fmt"
+	"slices"
+
+	"are-we-alive/test/support/testaid"
+)
+
+// named returns the agent with the given name.
+func (c *cluster) named(name string) *agent {
+	i := slices.IndexFunc(c.agents, func(a *agent) bool { return a.name == name })
+	if i < 0 {
+		c.t.Fatalf("there is no agent %s", name)
+	}
+	return c.agents[i]
+}
+
+// awaitLeader waits until all five agents vote and report the same leader.
+func (c *cluster) awaitLeader() (leader *agent) {
+	c.t.Helper()
+	testaid.Await(c.t, voterMost, func() error {
+		leader = nil
+		for _, a := range c.agents {
+			got := c.ask(a)
+			if len(got.Voters) != 5 || got.Leader == "" || leader != nil && got.Leader != leader.name {
+				return fmt.Errorf("%s says that the leader is %q, the voters are %v: %s", a.name, got.Leader, got.Voters, got.Text)
+			}
+			leader = c.named(got.Leader)
+		}
+		return nil
+	})
+	return leader
+}
