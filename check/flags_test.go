@@ -110,7 +110,8 @@ func TestParse_port(t *testing.T) {
 func TestParse_health(t *testing.T) {
 	cfg, _, err := parse([]string{"--health", "LAST_MAJORITY=warning", "--health", "no_majority=critical"})
 	if err != nil || cfg.rules.Health[awa.LastMajority] != report.Warning || cfg.rules.NoMajority != report.Critical {
-		t.Errorf("%v, %+v", err, cfg.rules)
+		t.Errorf("parse(--health ...): %v, %+v; want LAST_MAJORITY as warning and NO_MAJORITY as critical",
+			err, cfg.rules)
 	}
 }
 

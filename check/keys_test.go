@@ -126,6 +126,6 @@ func TestProcess_key_alone(t *testing.T) {
 	cmd := command(t, "-t", "5", "-k", writeFile(t, dir, "key", key.Check().FileText(), 0o600), "-H", addr)
 	cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+pipe, "SSL_CERT_DIR="+dir)
 	if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), "AWA OK") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("check_awa: %v, %q; want AWA OK", err, out)
 	}
 }

@@ -52,7 +52,7 @@ func TestManual_choices(t *testing.T) {
 	for flag, values := range choices() {
 		for _, value := range values {
 			if _, _, err := parse([]string{"--" + flag, value}); err != nil {
-				t.Errorf("--%s %s: %v", flag, value, err)
+				t.Errorf("parse(--%s %s): %v, want no error", flag, value, err)
 			}
 		}
 	}
@@ -69,7 +69,7 @@ func TestManual_examples(t *testing.T) {
 				if args := strings.Fields(line); args[0] == "check_awa" {
 					tried++
 					if _, _, err := parse(args[1:]); err != nil {
-						t.Errorf("%s: %s: %v", name, line, err)
+						t.Errorf("%s: parse(%q): %v, want no error", name, line, err)
 					}
 				}
 			}

@@ -28,7 +28,7 @@ func TestMemory(t *testing.T) {
 		}
 		cache = loadAddressCache(asked)
 		if len(cache.hosts) != 1 || cache.names.Answered("web1") != "" {
-			t.Errorf("%s: %+v", name, cache)
+			t.Errorf("%s: loadAddressCache = %+v, want one host and no address for web1", name, cache)
 		}
 		cache.names.Remember("web1", "10.0.0.7")
 		cache.save()

@@ -112,7 +112,7 @@ func TestRepeat_wrong(t *testing.T) {
 	for args, every := range map[string]time.Duration{"--watch": 2 * time.Second, "--watch=5": 5 * time.Second,
 		"--watch=1m -v": time.Minute} {
 		if c, _, err := parse(strings.Fields(args)); err != nil || c.watch != every {
-			t.Errorf("%s: %v (%v)", args, c.watch, err)
+			t.Errorf("parse(%q) watches every %v, %v; want %v", args, c.watch, err, every)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func TestConfig(t *testing.T) {
 	} {
 		if got := fmt.Sprint(new(Config).UnmarshalText([]byte(text))); !strings.Contains(got, want) || strings.Contains(got,
 			"secret") {
-			t.Errorf("%s: %s", text, got)
+			t.Errorf("UnmarshalText(%s) = %s, want %q and no secret", text, got, want)
 		}
 	}
 }

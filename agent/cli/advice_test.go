@@ -45,7 +45,7 @@ func TestAdvice_commandsParse(t *testing.T) {
 			}
 			line, err := newParser(kong.Writers(io.Discard, io.Discard)).Parse(strings.Fields(args))
 			if err != nil {
-				t.Errorf("%q: %v", advice, err)
+				t.Errorf("Parse(%q): %v, want a valid command", advice, err)
 				continue
 			}
 			parsed[line.Selected().Name] = true

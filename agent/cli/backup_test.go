@@ -75,7 +75,7 @@ func TestBackup(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "list.json")
 			out, errs := &bytes.Buffer{}, &bytes.Buffer{}
 			if code := run(t.Context(), []string{"backup", file, "--agent", addr}, nil, out, errs); code != 0 {
-				t.Fatalf("%d %s%s", code, out, errs)
+				t.Fatalf("backup: exit code %d, want 0: %s%s", code, out, errs)
 			}
 			set, err := backup.Read(file)
 			if err != nil || set.State < uint64(n) || set.State != uint64(len(set.Changes)) {
@@ -102,7 +102,7 @@ func TestBackup_standard(t *testing.T) {
 		t.Fatalf("exit code %d, %q", code, says)
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
-		t.Errorf("%v, %v", files, err)
+		t.Errorf("the working directory holds %v, %v; want no files", files, err)
 	}
 	packed := &bytes.Buffer{}
 	w := gzip.NewWriter(packed)
@@ -147,6 +147,6 @@ func TestKey_standard(t *testing.T) {
 		t.Errorf("exit code %d, %v, %s", code, err, errs)
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
-		t.Errorf("%v, %v", files, err)
+		t.Errorf("the working directory holds %v, %v; want no files", files, err)
 	}
 }

@@ -115,7 +115,7 @@ func TestEdit_gone(t *testing.T) {
 	code := run(t.Context(), []string{"node", "add", "n2", "h", "--key-file=", "--agent", addr}, nil, errs, errs)
 	if text := errs.String(); code != 1 || !strings.Contains(text, "the change may have been made") ||
 		strings.Contains(text, "is it running") {
-		t.Errorf("%d %s", code, text)
+		t.Errorf("node add: exit code %d, %q; want 1 and only that the change may have been made", code, text)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestEdit_interrupted(t *testing.T) {
 		nil, errs, errs)
 	if want := "awa-agent: interrupted before the change was sent: nothing was changed\n"; code != 1 ||
 		errs.String() != want {
-		t.Errorf("%d %s", code, errs)
+		t.Errorf("interrupted edit: exit code %d, %q; want 1, %q", code, errs, want)
 	}
 }
 
@@ -248,6 +248,6 @@ func TestPrintable(t *testing.T) {
 	var b bytes.Buffer
 	if err := printJSON(&b, map[string]string{"a": "\x1b\u009b\u202e\n"}); err != nil || b.String() != "{\n  \"a\": "+
 		"\"\\u001b\\u009b\\u202e\\n\"\n}\n" {
-		t.Errorf("%v %q", err, b.String())
+		t.Errorf("printJSON = %v and wrote %q, want all control characters escaped", err, b.String())
 	}
 }

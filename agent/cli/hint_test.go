@@ -161,7 +161,7 @@ func TestWithHint_flagWithoutValue(t *testing.T) {
 			}
 			args := append(strings.Fields(command.FullPath())[1:], "--"+flag.Name)
 			if err := withHint(os.ErrInvalid, root, args); !strings.HasPrefix(err.Error(), "--"+flag.Name+" needs a value") {
-				t.Errorf("%s: %v", args, err)
+				t.Errorf("withHint(%s) = %v, want that the flag needs a value", args, err)
 			}
 		}
 	}

@@ -112,7 +112,7 @@ func (b *testServer) mustRun(stdin string, cmd setupCommand) string {
 	b.t.Helper()
 	out, err := b.run(stdin, cmd)
 	if err != nil {
-		b.t.Fatalf("%v\n%s", err, out)
+		b.t.Fatalf("running %T: %v, want success\n%s", cmd, err, out)
 	}
 	return out
 }

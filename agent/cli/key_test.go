@@ -274,7 +274,7 @@ func TestKey_cert(t *testing.T) {
 			line = strings.Replace(line, "/v1/status", "/v1/changes?since=1", 1) // a path that the fake agent serves
 			answer, err := exec.CommandContext(t.Context(), "sh", "-c", line).CombinedOutput()
 			if err != nil || !strings.Contains(string(answer), `{"cluster":"c","history":"1-ab","state":2,`) {
-				t.Errorf("%s: %v\n%s", line, err, answer)
+				t.Errorf("sh -c %q: %v, want the changes up to state 2\n%s", line, err, answer)
 			}
 		})
 	}

@@ -50,7 +50,7 @@ func TestManual_examples(t *testing.T) {
 				if args[0] == "awa-agent" {
 					commands++
 					if _, err := newParser().Parse(args[1:]); err != nil {
-						t.Errorf("%s: %s: %v", name, line, err)
+						t.Errorf("%s: Parse(%q): %v, want a valid command", name, line, err)
 					}
 				}
 			}
@@ -63,14 +63,14 @@ func TestManual_examples(t *testing.T) {
 				err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(example), 0o600))
 				testaid.NoError(t, err)
 				if c, err := conf.FindClient(nil, nil); err != nil || len(c.Agents) != 2 || c.KeyFile == nil {
-					t.Errorf("%s: %+v, %v", name, c, err)
+					t.Errorf("%s: FindClient = %+v, %v; want two agents and a key file", name, c, err)
 				}
 			default:
 				files++
 				file := filepath.Join(t.TempDir(), "cluster_info.json")
 				testaid.NoError(t, os.WriteFile(file, []byte(example), 0o600))
 				if _, err := newParser().Parse([]string{"run", "--config", file}); err != nil {
-					t.Errorf("%s: %v", name, err)
+					t.Errorf("%s: run --config: %v, want a valid configuration", name, err)
 				}
 			}
 		}

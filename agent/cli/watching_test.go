@@ -259,7 +259,8 @@ func TestNode_redoAndBackup(t *testing.T) {
 	for i, want := range k.list.Nodes()[1:] {
 		for _, other := range []*awa.List{second.list, restored} {
 			if got := other.Nodes()[i+1]; len(awa.Differences(want, got)) > 0 {
-				t.Errorf("%s: %s", want.Name, awa.DifferencesText(want, got))
+				t.Errorf("%s differs in the other cluster, want the same node: %s",
+					want.Name, awa.DifferencesText(want, got))
 			}
 		}
 	}

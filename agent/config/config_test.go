@@ -99,7 +99,7 @@ func TestReadConfig_files(t *testing.T) {
 			file, err := ReadFile(at(name))
 			if want == "" {
 				if err != nil || string(file.Fields["my_name"]) != `"n1"` {
-					t.Errorf("%s, %v", file.Fields, err)
+					t.Errorf("ReadFile(%q) = %s, %v; want my_name n1", name, file.Fields, err)
 				}
 				return
 			}

@@ -147,7 +147,7 @@ func TestCheck_notJoined(t *testing.T) {
 			t.Errorf("the page is %s", text)
 		}
 		if err != nil || !strings.HasPrefix(text, want) {
-			t.Errorf("%s: %s, %v", path, text, err)
+			t.Errorf("GET %s = %s, %v; want the prefix %q", path, text, err, want)
 		}
 	}
 	cancel()

@@ -248,7 +248,7 @@ func TestPing_original(t *testing.T) {
 		wronglyAccepted := want == nil && !isNoAgent(err, "")
 		misread := want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil)
 		if wronglyAccepted || misread {
-			t.Errorf("%s: %+v, %v", body, self, err)
+			t.Errorf("Ping answered with %s = %+v, %v; want %+v (nil: not an agent)", body, self, err, want)
 		}
 		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).parseOriginal([]byte(body)); ok {
 			t.Errorf("with a key: %+v", self)

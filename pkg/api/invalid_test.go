@@ -101,7 +101,7 @@ func TestClient_sentences(t *testing.T) {
 		c := allCalls[name]
 		got, _, err := c.runAgainst(c.answerWith(strings.Replace(c.body, old, `"error":"`+bad+`"`, 1)))
 		if err != nil || !strings.Contains(fmt.Sprintf("%+v", got), "Error:"+want+" ") {
-			t.Errorf("%s: %+v, %v", name, got, err)
+			t.Errorf("%s = %+v, %v; want the error text %q", name, got, err, want)
 		}
 	}
 }

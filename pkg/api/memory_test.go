@@ -95,7 +95,7 @@ func TestClient_memory_namesTheCause(t *testing.T) {
 		`{"agent":"n1","nodes":[` + numbered(shortestNode, awa.MaxRead+1) + `]}`,
 	} {
 		if _, _, err := c.runAgainst(c.answerWith(body)); !isNoAgent(err, want) {
-			t.Errorf("%.40s: %v", body, err)
+			t.Errorf("call answered with %.40s: %v, want the error %q", body, err, want)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestClient_memory_acceptsValidAnswers(t *testing.T) {
 	} {
 		c := allCalls[test.call]
 		if _, _, err := c.runAgainst(c.answerWith(test.body)); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: the call returned %v, want no error", name, err)
 		}
 	}
 }

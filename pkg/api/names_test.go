@@ -262,7 +262,7 @@ func TestPlain_nameServer(t *testing.T) {
 		"no answer in time": &net.DNSError{Err: "i/o timeout", IsTimeout: true},
 	} {
 		if got := rootCause(err).Error(); got != text {
-			t.Errorf("%v: %s", err, got)
+			t.Errorf("rootCause(%v) = %q, want %q", err, got, text)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 			wrongList := c.wrong == "" && !isWantedList
 			wrongErr := c.wrong != "" && !isNoAgent(err, c.wrong)
 			if wrongList || wrongErr {
-				t.Errorf("%+v, %v", set, err)
+				t.Errorf("Nodes = %+v, %v; want the error %q, or the list if that is empty", set, err, c.wrong)
 			}
 		})
 	}

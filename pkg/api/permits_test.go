@@ -144,10 +144,10 @@ func TestClient_shortage(t *testing.T) {
 			}})
 			_, err := client.Ping(t.Context(), c.addr, false)
 			if !failedAt(err, awa.StageConnect) {
-				t.Fatalf("%v", err)
+				t.Fatalf("Ping: %v, want a failure to connect", err)
 			}
 			if errors.Is(err, awa.ErrShortage) != (c.short != "") || !strings.Contains(err.Error(), c.short) {
-				t.Errorf("%v", err)
+				t.Errorf("Ping: %v, want the shortage %q", err, c.short)
 			}
 			if freePermits(client) != 2 {
 				t.Errorf("%d permits are free", freePermits(client))

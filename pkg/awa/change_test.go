@@ -33,7 +33,7 @@ func TestEdit_Check(t *testing.T) {
 	for action, all := range good {
 		for _, data := range all {
 			if err := (Edit{Action: action, Data: []byte(data), Key: "k"}).Check(); err != nil {
-				t.Errorf("%s %s: %v", action, data, err)
+				t.Errorf("Check(%s %s) = %v, want nil", action, data, err)
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func TestParsedEdit_Made(t *testing.T) {
 		p, err := Edit{Action: test.action, Data: []byte(test.data)}.Parse()
 		testaid.NoError(t, err)
 		if got := p.Made(was); got != test.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: Made = %t, want %t", name, got, test.want)
 		}
 		was := was
 		was.Asked = p.fingerprint()

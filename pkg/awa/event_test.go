@@ -49,7 +49,7 @@ func TestEvent_Check(t *testing.T) {
 		e := good
 		change(&e)
 		if err := e.Check(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", want, err)
+			t.Errorf("Check = %v, want the error %q", err, want)
 		}
 	}
 	if kinds := EventKinds(); kinds[0] != EventOnline {
@@ -71,7 +71,7 @@ func TestEventQuery_Wants(t *testing.T) {
 		"one of the cluster":   {Event{ID: 4, At: time.Unix(100, 0), Code: DiskFull}, false},
 	} {
 		if got := q.Wants(test.event); got != test.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: Wants = %t, want %t", name, got, test.want)
 		}
 	}
 	if !(EventQuery{}).Wants(Event{ID: 1, Code: DiskFull}) {
@@ -122,11 +122,11 @@ func TestGoodbye(t *testing.T) {
 	at := time.Unix(1000, 0)
 	g := Goodbye{At: at, Reason: StopShutdown}
 	if text := g.Text("at 12:03"); text != "its agent was stopped at 12:03 (by systemd, the server is shutting down)" {
-		t.Error(text)
+		t.Errorf("Text = %q, want a stop at 12:03 by systemd for a shutdown", text)
 	}
 	if text := (Goodbye{Reason: "hibernate"}).Text(""); text != "its agent was stopped (for a reason that this version does "+
 		"not know)" {
-		t.Error(text)
+		t.Errorf("Text = %q, want a stop for an unknown reason", text)
 	}
 	restart := &Goodbye{At: at, Reason: StopRestart}
 	var none *Goodbye

@@ -66,7 +66,7 @@ func TestReadFile(t *testing.T) {
 		// /proc/self/maps reports a size of 0, although it has content.
 		info, err := os.Stat("/proc/self/maps")
 		if err != nil || info.Size() != 0 {
-			t.Fatal(info.Size(), err)
+			t.Fatalf("Stat(/proc/self/maps) = %+v, %v; want size 0", info, err)
 		}
 		var large *FileError
 		if b, err := ReadFile("/proc/self/maps", 64, nil); !errors.As(err, &large) || large.Kind != "" || b != nil {

@@ -22,7 +22,7 @@ func TestHealthCode(t *testing.T) {
 			t.Errorf("%s: quiet is %t, its severity %v", code, code.Quiet(), code.Severity())
 		}
 		if got := code.Of("n1"); got != want.of {
-			t.Errorf("%s: %s", code, got)
+			t.Errorf("%s.Of(n1) = %q, want %q", code, got, want.of)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func FuzzIDSet(f *testing.F) {
 		}
 		ids := slices.Collect(awa.IDSet(set).All())
 		if len(ids) > awa.MaxNodes || !slices.IsSorted(ids) || len(slices.Compact(slices.Clone(ids))) != len(ids) {
-			t.Errorf("%v", ids)
+			t.Errorf("All = %v, want at most %d ids, sorted and distinct", ids, awa.MaxNodes)
 		}
 		if len(ids) > 0 && ids[len(ids)-1] > awa.MaxNumber {
 			t.Errorf("%d is too large", ids[len(ids)-1])

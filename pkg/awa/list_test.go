@@ -15,7 +15,7 @@ func mustDecide(t *testing.T, d *Draft, edits ...string) {
 	t.Helper()
 	for _, text := range edits {
 		if err := tryEdit(d, text, ""); err != nil {
-			t.Fatalf("%s: %v", text, err)
+			t.Fatalf("edit %s: %v, want success", text, err)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestCheckReachable(t *testing.T) {
 		"255.255.255.255": "many servers",
 	} {
 		if err := CheckReachable(host); err == nil || !strings.Contains(err.Error(), text) {
-			t.Errorf("%q: %v", host, err)
+			t.Errorf("CheckReachable(%q) = %v, want the error %q", host, err, text)
 		}
 	}
 }

@@ -11,13 +11,13 @@ func TestParsePorts(t *testing.T) {
 	} {
 		ports, err := ParsePorts(text)
 		if got := PortsText(Node{}.WithTCP(ports).TCP()); got != want || (err != nil) != (want == "") {
-			t.Errorf("%q: %q, %v", text, got, err)
+			t.Errorf("ParsePorts(%q) = %q, %v; want %q", text, got, err, want)
 		}
 	}
 	for value, valid := range map[string]bool{`null`: true, `[]`: false, `"22"`: false, `[1,2,3,4,5,6,7,8,9]`: false} {
 		e := Edit{Action: Create, Data: []byte(`{"name":"a","host":"h","port":1,"tcp":` + value + `}`)}
 		if err := e.Check(); (err == nil) != valid {
-			t.Errorf("%s: %v", value, err)
+			t.Errorf("Check with the ports %s = %v, want valid: %t", value, err, valid)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func TestNode_UntilOnline(t *testing.T) {
 		t.Errorf("%s is since %v, %v", n.Maintenance, got, ok)
 	}
 	if text := n.UntilAndWhy("x"); text != "until it is back online: new disk" {
-		t.Error(text)
+		t.Errorf("UntilAndWhy = %q, want %q", text, "until it is back online: new disk")
 	}
 	for _, end := range []string{"", "2028-02-29T23:59:59Z", "never"} {
 		if _, ok := (awa.Node{Maintenance: end}).UntilOnline(); ok {

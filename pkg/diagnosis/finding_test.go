@@ -181,7 +181,7 @@ func TestWordings(t *testing.T) {
 			all := []string{f.Headline(), f.StillHeadline(), f.EndHeadline(time.Minute), f.PastHeadline(0), f.Why(),
 				f.Advice().String()}
 			if text := strings.Join(all, "\n"); strings.ContainsAny(text, "{}[]|`") || slices.Contains(all[:4], "") {
-				t.Errorf("%s:\n%s", cause, text)
+				t.Errorf("the wordings of %s have markup or are empty, want plain sentences:\n%s", cause, text)
 			}
 			if advice := f.Advice(); advice.HasCommand() && advice.On == "" {
 				t.Errorf("%s: no server for %q", cause, advice)

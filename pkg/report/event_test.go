@@ -56,7 +56,7 @@ func TestEventText(t *testing.T) {
 		}
 	}
 	if got := report.EventText(awa.Event{Kind: awa.EventOffline, Node: "a|b", Why: "x\ny|z"}); got != "a/b is offline: x y/z" {
-		t.Errorf("%q", got)
+		t.Errorf("EventText = %q, want %q", got, "a/b is offline: x y/z")
 	}
 }
 

@@ -175,7 +175,7 @@ func TestKeyring_Server(t *testing.T) {
 				t.Errorf("the client says %q, want %q: %v", got, c.asClient, m.clientErr)
 			}
 			if (m.serverErr == nil) != (c.role != "") || (m.clientErr == nil) != (c.role != "") {
-				t.Errorf("%v, %v", m.serverErr, m.clientErr)
+				t.Errorf("handshake: server %v, client %v; want success: %t", m.serverErr, m.clientErr, c.role != "")
 			}
 			checkMessages(t, agent.ServerError(m.serverErr), client.ClientError(m.clientErr))
 		})

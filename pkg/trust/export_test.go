@@ -23,7 +23,7 @@ func TestExport(t *testing.T) {
 	for name, mode := range map[string]os.FileMode{KeyFile: 0o600, CertFile: 0o644, CAFile: 0o644} {
 		info, err := os.Stat(filepath.Join(dir, name))
 		if err != nil || info.Mode().Perm()&^0o022 != mode {
-			t.Errorf("%s: %v, %v", name, info.Mode(), err)
+			t.Errorf("Stat(%s) = %v, %v; want mode %v", name, info.Mode(), err, mode)
 		}
 		before[name] = must[[]byte](t)(os.ReadFile(filepath.Join(dir, name)))
 	}
@@ -109,7 +109,7 @@ func TestExport_tools(t *testing.T) {
 				t.Errorf("%s: is answered", name)
 			}
 			if err := failures.next(t); codeOf(err) != c.want {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: the server reported %v, want %v", name, err, c.want)
 			}
 		}
 	})

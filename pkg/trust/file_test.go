@@ -153,7 +153,7 @@ func TestReadFile(t *testing.T) {
 			keys, err := ReadFile(at(c.file), c.insecure)
 			if c.want == "" {
 				if err != nil || len(keys) != 1 || !keys[0].Equal(k) {
-					t.Errorf("%v, %v", keys, err)
+					t.Errorf("ReadFile = %v, %v; want only %v", keys, err, k)
 				}
 				return
 			}
@@ -176,15 +176,15 @@ func TestWriteFile(t *testing.T) {
 	testaid.NoError(t, WriteFile(path, k))
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Fatalf("%v, %v", info.Mode(), err)
+		t.Fatalf("Stat after WriteFile = %v, %v; want mode 0600", info.Mode(), err)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil || !strings.HasPrefix(string(text), "# The key of an are-we-alive cluster.") ||
 		!strings.Contains(string(text), "# id "+k.ID()+"\n") {
-		t.Errorf("%s", text)
+		t.Errorf("WriteFile wrote %q, %v; want the heading and the id %s", text, err, k.ID())
 	}
 	if keys, err := ReadFile(path, false); err != nil || len(keys) != 1 || !keys[0].Equal(k) {
-		t.Errorf("%v, %v", keys, err)
+		t.Errorf("ReadFile = %v, %v; want only %v", keys, err, k)
 	}
 	t.Run("never overwrites", func(t *testing.T) {
 		testaid.NoError(t, os.Symlink("nowhere", filepath.Join(dir, "link")))
@@ -210,7 +210,7 @@ func TestWriteFile(t *testing.T) {
 	t.Run("a check key says what it is", func(t *testing.T) {
 		if text := k.Check().FileText(); !strings.HasPrefix(text, "# The check key of an are-we-alive cluster") ||
 			!strings.Contains(text, k.ID()) {
-			t.Error(text)
+			t.Errorf("FileText = %q, want the heading of a check key and the id %s", text, k.ID())
 		}
 	})
 }
@@ -253,7 +253,7 @@ func FuzzParseKeys(f *testing.F) {
 		keys, err := ParseKeys("FILE", text)
 		if err != nil {
 			if !errors.Is(err, awa.ErrBadInput) || !strings.HasPrefix(err.Error(), "key file FILE") || len(err.Error()) > 250 {
-				t.Errorf("%q", err)
+				t.Errorf("ParseKeys: %q, want a short ErrBadInput that names the file", err)
 			}
 			// The error quotes no word of the file that is long enough to be a secret.
 			for _, word := range bytes.Fields(text) {
@@ -270,7 +270,7 @@ func FuzzParseKeys(f *testing.F) {
 		var again strings.Builder
 		for _, k := range keys {
 			if k.Role() != keys[0].Role() || len(k.secret()) != sizeOf(k.Role()) {
-				t.Errorf("%v", k)
+				t.Errorf("ParseKeys returned %v, want a whole key with the role %v", k, keys[0].Role())
 			}
 			if !strings.Contains(string(text), base64.StdEncoding.EncodeToString(k.secret())) {
 				t.Errorf("%v is not in the file", k)

@@ -43,7 +43,7 @@ func checkPrintable(t *testing.T, err error) {
 		return
 	}
 	if s := err.Error(); len(s) > 400 || strings.ContainsFunc(s, unicode.IsControl) {
-		t.Errorf("%q", s)
+		t.Errorf("the error is %q, want at most 400 bytes without control characters", s)
 	}
 }
 

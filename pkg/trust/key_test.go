@@ -67,7 +67,7 @@ func TestKey_Equal(t *testing.T) {
 		"none": {k, Key{}, false}, "none before it": {Key{}, k, false}, "none twice": {Key{}, Key{}, true},
 	} {
 		if test.a.Equal(test.b) != test.want {
-			t.Errorf("%s: %t", name, !test.want)
+			t.Errorf("%s: Equal = %t, want %t", name, !test.want, test.want)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func TestKeyring_concurrently(t *testing.T) {
 			for range 10 {
 				m := connectPair(t, server, client.Client(Target{UID: uidA}))
 				if m.clientErr != nil {
-					t.Error(client.ClientError(m.clientErr))
+					t.Errorf("handshake: %v, want success", client.ClientError(m.clientErr))
 				}
 				if role, _ := client.RoleOf(m.client); role != awa.RoleMember {
 					t.Errorf("the agent's role is %q", role)

@@ -68,10 +68,11 @@ func TestKeyring_Listener(t *testing.T) {
 			r.Body.Close()
 			if err != nil || r.StatusCode != http.StatusBadRequest || body.Code != string(awa.ErrPlainHTTP) ||
 				!strings.Contains(body.Error, "speaks TLS only") {
-				t.Errorf("%v, %d, %+v", err, r.StatusCode, body)
+				t.Errorf("plain HTTP request: %v, %d, %+v; want 400 and that the agent speaks TLS only",
+					err, r.StatusCode, body)
 			}
 			if err := failures.next(t); codeOf(err) != awa.ErrPlainHTTP {
-				t.Errorf("%v", err)
+				t.Errorf("the listener reported %v, want %v", err, awa.ErrPlainHTTP)
 			}
 		}
 		failures.checkEmpty(t)
@@ -96,7 +97,7 @@ func TestKeyring_Listener(t *testing.T) {
 			answer, _ := io.ReadAll(conn)
 			conn.Close()
 			if err := failures.next(t); codeOf(err) != c.want {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: the listener reported %v, want %v", name, err, c.want)
 			}
 			if bytes.HasPrefix(answer, []byte("HTTP")) {
 				t.Errorf("%s: is answered with %q", name, answer)
@@ -112,7 +113,7 @@ func TestKeyring_Listener(t *testing.T) {
 			answer, err := io.ReadAll(c)
 			c.Close()
 			if len(answer) > 0 || codeOf(client.ClientError(err)) != ErrNoCertificate {
-				t.Errorf("%q, %v", answer, err)
+				t.Errorf("ReadAll = %q, %v; want nothing and %v", answer, err, ErrNoCertificate)
 			}
 			if err := failures.next(t); codeOf(err) != ErrNoCertificate {
 				t.Error(err)

@@ -55,7 +55,7 @@ func TestCheck(t *testing.T) {
 	out := check(2, `(?s).*`, "-o", "json", "-H", a1.Addr())
 	if err := json.Unmarshal([]byte(out), &shown); err != nil || shown.State != 2 || len(shown.Nodes) != 3 ||
 		shown.Nodes[2].Verdict != "offline" {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("check_awa -o json: %v, %s; want state 2 and the last of three nodes offline", err, out)
 	}
 	if out := check(0, `(?s).*`, "-o", "influx", "-H", a1.Addr()); !strings.Contains(out, "\nawa_node,") ||
 		strings.Count(out, "\n") != 4+strings.Count(out, "\nawa_health,") {

@@ -48,14 +48,14 @@ func TestClient_agents(t *testing.T) {
 				case test.fault != "" && (r.Code == 0 || !strings.Contains(said, test.fault)):
 					t.Errorf("%s: %+v, want %s", prog, r, test.fault)
 				case test.fault == "" && (r.Code != 0 || r.Errors != ""):
-					t.Errorf("%s: %+v", prog, r)
+					t.Errorf("%s = %+v, want exit code 0 and no errors", prog, r)
 				}
 			}
 		})
 	}
 	t.Run("-p without -H", func(t *testing.T) {
 		if r := program.Run(t, "check_awa", "-p", a.Port()); r.Code != 0 {
-			t.Errorf("%+v", r)
+			t.Errorf("check_awa -p PORT = %+v, want exit code 0", r)
 		}
 	})
 }

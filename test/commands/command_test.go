@@ -223,7 +223,7 @@ func TestKeyCert_days(t *testing.T) {
 	r := cert("30")
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 	if err != nil {
-		t.Fatal(r, err)
+		t.Fatalf("key cert = %+v, and loading its files: %v; want a valid pair", r, err)
 	}
 	if left := time.Until(pair.Leaf.NotAfter).Round(24 * time.Hour); left != 30*24*time.Hour {
 		t.Errorf("it lasts for %v", left)

@@ -20,7 +20,7 @@ func TestClients(t *testing.T) {
 	bin, dir := t.TempDir(), t.TempDir()
 	build := exec.Command("go", "build", "-o", bin, "./awa", "./api", "./report", "./trust")
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("%v: %v, want success\n%s", build, err, out)
 	}
 	run := func(input string, code int, name string, args ...string) string {
 		t.Helper()

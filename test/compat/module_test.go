@@ -26,7 +26,7 @@ func TestOtherModule(t *testing.T) {
 	dir := t.TempDir()
 	clone := exec.Command("git", "clone", "--quiet", "../..", filepath.Join(dir, "are-we-alive"))
 	if out, err := clone.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("%v: %v, want success\n%s", clone, err, out)
 	}
 	module := filepath.Join(dir, "client")
 	testaid.NoError(t, os.Mkdir(module, 0o700))

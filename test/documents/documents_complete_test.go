@@ -89,7 +89,7 @@ func TestDocuments_cron(t *testing.T) {
 	cmd.Dir = t.TempDir()
 	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + cmd.Dir, "AWA_AGENT=" + a.Addr(), "AWA_KEY_FILE=" + a.Key}
 	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 { // cron mails any output
-		t.Fatalf("%v: %v\n%s", cmd, err, out)
+		t.Fatalf("%v: %v, want success without output\n%s", cmd, err, out)
 	}
 	a.WantOutput("check_awa", "AWA OK", "maintenance=2;")
 	a.MustRun("node list", "weekly backup")

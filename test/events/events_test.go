@@ -27,7 +27,7 @@ func eventsOf(a *agent, node string) (lines []string) {
 	a.T.Helper()
 	r := program.Run(a.T, "awa-agent", "events", "--agent", a.Addr(), "--key-file", "", "--node", node, "-o", "json")
 	if r.Code != 0 && !strings.Contains(r.Errors, "the list has no node "+node) { // one that was removed has no events yet
-		a.T.Fatal(r)
+		a.T.Fatalf("awa-agent events = %+v, want exit code 0", r)
 	}
 	for line := range strings.Lines(r.Out) {
 		var e struct{ Event, Why string }

@@ -84,7 +84,7 @@ func (a *agent) allOutputs() string {
 		}
 		out, err := a.host.command(program.Path(args[0]), append(args[1:], at, a.host.addr, key, a.c.checkKey())...).Output()
 		if len(out) == 0 {
-			a.c.t.Fatalf("%v: %v", args, err)
+			a.c.t.Fatalf("%v printed nothing (%v), want output", args, err)
 		}
 		fmt.Fprintf(&all, "%v:\n%s\n", args, out)
 	}
@@ -147,7 +147,7 @@ func (a *agent) redoSetAside(file, node string) {
 	again.Env = append(again.Env, "PATH="+filepath.Dir(program.Path("awa-agent"))+":"+os.Getenv("PATH"),
 		"AWA_AGENT="+a.host.addr, "AWA_KEY_FILE="+a.key)
 	if out, err := again.CombinedOutput(); err != nil {
-		a.c.t.Errorf("%v: %s", err, out)
+		a.c.t.Errorf("%v: %v, want success: %s", again, err, out)
 	}
 	if err := errors.Join(a.c.checkListed(a.c.n(1), node), os.Remove(file)); err != nil {
 		a.c.t.Error(err)

@@ -42,7 +42,7 @@ func newChaos(t *testing.T, servers int) *chaos {
 	if text := os.Getenv(envSeed); text != "" {
 		var err error
 		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("%s: %v", envSeed, err)
+			t.Fatalf("%s: %v, want a number", envSeed, err)
 		}
 	}
 	c := &chaos{

@@ -194,7 +194,7 @@ func (s server) awaitFault(t *testing.T, mend bool, want string) {
 		cmd.Dir = s.dir
 		cmd.Env = append(cmd.Env, "PATH="+s.c.dir+":"+filepath.Dir(program.Path("awa-agent"))+":"+os.Getenv("PATH"))
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v: %s", command, err, out)
+			t.Errorf("%s: %v, want success: %s", command, err, out)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	for line := range strings.Lines(string(out)) {
 		var e struct{ Event, Why string }
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			c.t.Fatalf("%s: %v", line, err)
+			c.t.Fatalf("awa-agent events printed %s, want JSON: %v", line, err)
 		}
 		if e.Event != "raised" && e.Event != "cleared" {
 			lines = append(lines, strings.TrimSuffix(e.Event+": "+e.Why, ": "))
@@ -149,7 +149,7 @@ func TestEvents(t *testing.T) {
 			err = json.Unmarshal(b, &m)
 		}
 		if err != nil {
-			t.Fatalf("%s: %v", b, err)
+			t.Fatalf("the handler got %s, want JSON: %v", b, err)
 		}
 		texts = append(texts, m.Agent+": "+m.Text)
 	}

@@ -248,7 +248,7 @@ func must(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.Command(name, args...).CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s %s: %v: %s", name, strings.Join(args, " "), err, out)
+		t.Fatalf("%s %s: %v, want success: %s", name, strings.Join(args, " "), err, out)
 	}
 	return string(out)
 }

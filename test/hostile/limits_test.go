@@ -111,7 +111,7 @@ func TestLargeBody(t *testing.T) {
 		text, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge || !strings.Contains(string(text), "too_large") {
-			t.Errorf("%s, %s, %v", resp.Status, text, err)
+			t.Errorf("a large request got %s, %s, %v; want 413 too_large", resp.Status, text, err)
 		}
 	}
 }

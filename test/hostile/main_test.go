@@ -34,7 +34,7 @@ func command(t *testing.T, a *program.Agent, keys string, args ...string) progra
 	t.Helper()
 	r := program.Run(t, "awa-agent", append(args, "--agent", a.Addr(), "--key-file", keys)...)
 	if r.Code != 0 {
-		t.Fatalf("%v: %d %s%s", args, r.Code, r.Out, r.Errors)
+		t.Fatalf("awa-agent %v: exit code %d, want 0: %s%s", args, r.Code, r.Out, r.Errors)
 	}
 	return r
 }

@@ -296,7 +296,8 @@ func TestTLS_strangeServer(t *testing.T) {
 	}
 	r := a.Check(keys)
 	if r.Code != 2 || !strings.Contains(r.Out, "ghost is not answering as expected: ") {
-		t.Errorf("%d %s%s", r.Code, r.Out, r.Errors)
+		t.Errorf("check_awa: exit code %d, %s%s; want 2 and that ghost is not answering as expected",
+			r.Code, r.Out, r.Errors)
 	}
 }
 

@@ -92,7 +92,7 @@ func readInventory(t *testing.T, text string) map[string]string {
 	t.Helper()
 	list, err := inventory.Read(strings.NewReader(text))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, text)
+		t.Fatalf("Read: %v, want no error for\n%s", err, text)
 	}
 	servers := map[string]string{}
 	for _, s := range list.Servers {

@@ -140,7 +140,7 @@ func goList(t *testing.T, args ...string) map[string]pkgInfo {
 	cmd.Dir = "../.."
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%v: %v", cmd, err)
+		t.Fatalf("%v: %v, want success", cmd, err)
 	}
 	all := map[string]pkgInfo{}
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {

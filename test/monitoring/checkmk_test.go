@@ -52,7 +52,7 @@ func runCheckmk(t *testing.T, path, options string) string {
 	cmd.Env = program.Environment("PATH="+path, "AWA_OPTIONS="+options)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("%v: %v, want success: %s", cmd, err, out)
 	}
 	return string(out)
 }

@@ -119,7 +119,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 		user, password, _ := r.BasicAuth()
 		switch err := json.NewDecoder(r.Body).Decode(&body); {
 		case err != nil || r.Method != http.MethodPost || r.URL.Path != "/v1/actions/process-check-result":
-			t.Errorf("%s %s: %v", r.Method, r.URL, err)
+			t.Errorf("the handler sent %s %s (%v), want a POST of JSON to process-check-result", r.Method, r.URL, err)
 		case user != "awa" || password != "x:y z":
 			w.WriteHeader(http.StatusUnauthorized)
 		case body["filter"] != nil:
@@ -150,7 +150,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 		configure(t, "url="+server.URL+"\ntls_name=example.com\n"+c.user+"\n")
 		out := handle(t, "root", "icinga2", newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
 		if !matches(c.out, out) {
-			t.Errorf("%s: %s", name, out)
+			t.Errorf("%s: the handler printed %q, want %q", name, out, c.out)
 		}
 	}
 }

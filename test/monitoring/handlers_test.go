@@ -433,7 +433,7 @@ func TestHandlers_webhook(t *testing.T) {
 		}
 		var m struct{ Text string }
 		if err := json.NewDecoder(r.Body).Decode(&m); err != nil || r.URL.Path != "/hooks/secret" || r.Method != http.MethodPost {
-			t.Errorf("%s %s: %v", r.Method, r.URL, err)
+			t.Errorf("the handler sent %s %s (%v), want a POST of JSON to /hooks/secret", r.Method, r.URL, err)
 		}
 		fmt.Fprint(&texts, m.Text)
 	})}
@@ -471,7 +471,7 @@ func TestHandlers_webhook_forms(t *testing.T) {
 			}
 		}
 		if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
-			t.Error(r.URL, err)
+			t.Errorf("the handler's request to %s: %v, want JSON", r.URL, err)
 		}
 		switch text = m.Text; r.URL.Path {
 		case "/hooks.slack.com/services/x": // docs.slack.dev/messaging/formatting-message-text

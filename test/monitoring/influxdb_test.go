@@ -94,7 +94,7 @@ func (db influxDB) query(t *testing.T, q string) (rows []string) {
 		}
 	}
 	if err := json.Unmarshal(b, &answer); err != nil || len(answer.Results) != 1 || answer.Results[0].Error != "" {
-		t.Fatalf("%s: %v\n%s", q, err, b)
+		t.Fatalf("query %s: %v, want one result without an error\n%s", q, err, b)
 	}
 	for _, s := range answer.Results[0].Series {
 		for _, v := range s.Values {

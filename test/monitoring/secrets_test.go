@@ -122,7 +122,7 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("%s says nothing", what)
 		}
 		if strings.Contains(text, "unexpected argument") || strings.Contains(text, "unknown flag") {
-			t.Errorf("%s: %s", what, text)
+			t.Errorf("%s printed %q, want its arguments accepted", what, text)
 		}
 	}
 	t.Logf("%d outputs were searched", len(texts))

@@ -44,7 +44,7 @@ func F(n int) string {
 	cmd := exec.Command("go", "test", "-cover", "-coverprofile", profile, ".")
 	cmd.Env = append(os.Environ(), "GOFLAGS=", "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("%v: %v, want success: %s", cmd, err, out)
 	}
 	before, err := os.ReadFile(profile)
 	testaid.NoError(t, err)

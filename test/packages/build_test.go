@@ -231,7 +231,7 @@ func TestBuild_lintian(t *testing.T) {
 		out, err := command("", "lintian", "--allow-root", "--fail-on", "error,warning", "--tag-display-limit", "0",
 			file(t, theStage.first, kind))
 		if err != nil || strings.TrimSpace(out) != "" {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("lintian: %v, want no complaints\n%s", err, out)
 		}
 	}
 }
@@ -245,7 +245,7 @@ func TestBuild_rpmlint(t *testing.T) {
 	for _, kind := range rpms {
 		out, err := command("", "rpmlint", "-c", "../../packaging/rpmlint/are-we-alive.toml", file(t, theStage.first, kind))
 		if err != nil || !strings.Contains(out, " 0 errors, 0 warnings,") || !strings.Contains(out, "1 packages") {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("rpmlint: %v, want one package without errors or warnings\n%s", err, out)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func TestBuild_unit(t *testing.T) {
 	out := must(t, "systemd-analyze", "security", "--offline=yes", "--no-pager", unit)
 	found := regexp.MustCompile(`Overall exposure level for awa-agent.service: ([0-9.]+)`).FindStringSubmatch(out)
 	if found == nil {
-		t.Fatal(out)
+		t.Fatalf("systemd-analyze security printed\n%s\nwant an overall exposure level", out)
 	}
 	if exposure, err := strconv.ParseFloat(found[1], 64); err != nil || exposure > mostExposure {
 		t.Errorf("the exposure is %s, want at most %v:\n%s", found[1], mostExposure, out)

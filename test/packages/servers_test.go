@@ -139,7 +139,7 @@ func (m *machine) eventsOf(node string) (lines []string) {
 	for line := range strings.Lines(out) {
 		var e struct{ Event, Why string }
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			m.t.Fatalf("%s: %v", line, err)
+			m.t.Fatalf("awa-agent events printed %s, want JSON: %v", line, err)
 		}
 		if e.Event != "raised" && e.Event != "cleared" {
 			lines = append(lines, strings.TrimSuffix(e.Event+": "+e.Why, ": "))

@@ -206,7 +206,7 @@ func TestCompletion_fish(t *testing.T) {
 		cmd.Env = append(append(os.Environ(), "HOME="+own, "XDG_CONFIG_HOME="+own, "XDG_DATA_HOME="+own), found...)
 		out, err := cmd.Output()
 		if err != nil {
-			t.Fatalf("%v: %v", cmd, err)
+			t.Fatalf("%v: %v, want success", cmd, err)
 		}
 		var offered []string
 		for line := range strings.Lines(string(out)) {

@@ -33,7 +33,7 @@ func TestManPages(t *testing.T) {
 					cmd.Stdout = &complaints
 				}
 				if err := cmd.Run(); err != nil || complaints.Len() > 0 {
-					t.Errorf("%v: %v\n%s", cmd, err, &complaints)
+					t.Errorf("%v: %v, want no complaints\n%s", cmd, err, &complaints)
 				}
 				if name == "man" && !strings.Contains(out.String(), "SEE ALSO") {
 					t.Errorf("man shows\n%s", &out)

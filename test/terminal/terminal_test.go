@@ -43,7 +43,7 @@ func newTerminal(t *testing.T) *terminal {
 		}
 	})
 	if err != nil || failed != nil {
-		t.Fatal(err, failed)
+		t.Fatalf("setting up a terminal: %v, %v; want no errors", err, failed)
 	}
 	far, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	testaid.NoError(t, err)

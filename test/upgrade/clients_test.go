@@ -112,7 +112,7 @@ func TestClients_old_edits(t *testing.T) {
 			"changes", "backup list.json", "node add x2 " + host + " " + port, "node remove x2",
 		} {
 			if r := ask(agent, command); r.Code != 0 || r.Out == "" {
-				t.Errorf("%s: %+v", command, r)
+				t.Errorf("%s = %+v, want exit code 0 and output", command, r)
 			}
 		}
 		old, now := ask(agent, "node list -o json"), ask(program.Path("awa-agent"), "node list -o json")
@@ -183,7 +183,7 @@ func TestClients_checks(t *testing.T) {
 	keys, other := program.NewKey(t), program.NewKey(t)
 	checkKey := filepath.Join(t.TempDir(), "check.key")
 	if r := program.Run(t, "awa-agent", "key", "check", checkKey, "--key-file", keys); r.Code != 0 {
-		t.Fatalf("%+v", r)
+		t.Fatalf("key check = %+v, want exit code 0", r)
 	}
 	type versions struct{ check, agent string }
 	var pairs []versions
@@ -217,7 +217,7 @@ func TestClients_checks(t *testing.T) {
 			for a, keys := range map[*program.Agent]string{plain: "", secure: keys} {
 				r := program.Run(t, "awa-agent", "node", "add", "x1", host, port, "--agent", a.Addr(), "--key-file", keys)
 				if r.Code != 0 {
-					t.Fatalf("%+v", r)
+					t.Fatalf("node add = %+v, want exit code 0", r)
 				}
 				judge(a, keys, 2, "x1")
 				a.Kill()

@@ -81,7 +81,7 @@ func (c *cluster) store(fields string) {
 		`{"data":{"port":%[1]s,"host":"127.0.0.1",%[2]s,"name":"x2","id":3},"action":"UPDATE"}`,
 	} {
 		if code, answer := post(c.agents[0], fmt.Sprintf(edit, c.port, fields)); code != http.StatusOK {
-			c.t.Fatalf("%s: %d %s", edit, code, answer)
+			c.t.Fatalf("POST %s = %d %s, want 200", edit, code, answer)
 		}
 	}
 	c.checkUpgradedData(c.read(c.agent, c.agents[0]))

@@ -40,7 +40,7 @@ func TestReleased(t *testing.T) {
 		agent, check := released(t, commit)
 		for _, program := range []string{agent, check} {
 			if _, err := exec.LookPath(program); err != nil {
-				t.Errorf("%s: %v", commit, err)
+				t.Errorf("looking for a program of %s: %v, want it built", commit, err)
 			}
 		}
 	}

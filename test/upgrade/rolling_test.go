@@ -64,7 +64,7 @@ func envNumber(t *testing.T, variable string, usual uint64) uint64 {
 	}
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		t.Fatalf("%s: %v", variable, err)
+		t.Fatalf("%s: %v, want a number", variable, err)
 	}
 	return n
 }

@@ -492,7 +492,7 @@ func TestServer_Set(t *testing.T) {
 		testaid.NoError(t, err)
 		command := s.Set("on_event", "/a/b")
 		if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", command, err, out)
+			t.Fatalf("sh -c %q: %v, want success: %s", command, err, out)
 		}
 		text, err := os.ReadFile(file)
 		var after map[string]any

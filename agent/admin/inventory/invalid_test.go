@@ -40,7 +40,7 @@ func TestRead_saysWhatItLeavesOut(t *testing.T) {
 	} {
 		l, err := Read(strings.NewReader(text))
 		if err != nil {
-			t.Fatalf("%q: %v", text, err)
+			t.Fatalf("Read(%q): %v, want no error", text, err)
 		}
 		if got := strings.Join(slices.Concat(l.Ignored, l.Notes), "\n"); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)

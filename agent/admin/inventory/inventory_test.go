@@ -70,7 +70,7 @@ func TestRead(t *testing.T) {
 			l, err := Read(strings.NewReader(text))
 			if err != nil {
 				if test.err == "" || !strings.Contains(err.Error(), test.err) {
-					t.Errorf("%s, %s: %v", name, form, err)
+					t.Errorf("%s, %s: Read: %v, want the error %q", name, form, err, test.err)
 				}
 				continue
 			}

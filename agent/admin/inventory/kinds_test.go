@@ -56,7 +56,7 @@ func TestRead_listsThatResembleOtherKinds(t *testing.T) {
 		`{"all": {"hosts": {"web1": null}}}`,
 	} {
 		if _, err := Read(strings.NewReader(text)); err != nil {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("Read(%q): %v, want no error", text, err)
 		}
 	}
 }

@@ -197,7 +197,7 @@ func (c *cluster) tick() {
 	c.t.Helper()
 	for _, a := range c.agents {
 		if err := a.Maintain(c.t.Context(), []string{a.uid}); err != nil {
-			c.t.Errorf("%s: %v", a.uid, err)
+			c.t.Errorf("Maintain at %s: %v, want no error", a.uid, err)
 		}
 		more := a.IsLeader()
 		for more {

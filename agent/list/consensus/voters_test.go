@@ -272,7 +272,7 @@ func (w *world) applyStep(step step) {
 		wrong = fmt.Sprintf("%d of %d voters are left", live, voters)
 	}
 	if wrong != "" {
-		w.t.Errorf("%s %s: %s", step.kind, step.uid, wrong)
+		w.t.Errorf("the step %s %s is unsafe: %s", step.kind, step.uid, wrong)
 	}
 }
 

@@ -107,7 +107,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 		all.Go(func() { a.StayRegistered(ctx) })
 		all.Go(func() { a.Meet(ctx) })
 		if err := a.Run(ctx); err != nil {
-			l.t.Errorf("%s: %v", name, err)
+			l.t.Errorf("Run of %s: %v, want no error", name, err)
 		}
 	})
 	a.stop = sync.OnceFunc(func() {
@@ -233,7 +233,7 @@ func (a *labAgent) mustEdit(action awa.Action, data string) uint64 {
 		for _, other := range a.lab.agents {
 			a.lab.t.Logf("%s has %+v\n%s", other.name, other.st.Meta(), other.log)
 		}
-		a.lab.t.Fatalf("%s: %s %s: %v", a.name, action, data, err)
+		a.lab.t.Fatalf("%s: edit %s %s: %v, want success", a.name, action, data, err)
 	}
 	return id
 }

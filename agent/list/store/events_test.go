@@ -32,7 +32,7 @@ func readAll(t *testing.T, st *Store, q awa.EventQuery) (all []awa.Event) {
 		noError(t, err)
 		set.Agent = "n1"
 		if set.Check(q) != nil {
-			t.Fatalf("%+v: %v", q, set.Check(q))
+			t.Fatalf("Check(%+v) of the stored events: %v, want no error", q, set.Check(q))
 		}
 		all = append(all, set.Events...)
 		if set.Through == q.After {

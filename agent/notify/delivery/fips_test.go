@@ -16,7 +16,7 @@ func TestFIPSOnly(t *testing.T) {
 		again := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestFIPSOnly$")
 		again.Env = append(os.Environ(), "GODEBUG=fips140=only")
 		if out, err := again.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the test in FIPS mode: %v, want success\n%s", err, out)
 		}
 		return
 	}

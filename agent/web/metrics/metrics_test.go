@@ -154,7 +154,7 @@ func TestText_lint(t *testing.T) {
 			testaid.NoError(t, err)
 			problems, err := promlint.New(bytes.NewReader(text)).Lint()
 			if err != nil || len(problems) > 0 {
-				t.Errorf("%v: %v", err, problems)
+				t.Errorf("Lint: %v, problems %v; want none", err, problems)
 			}
 			for _, usual := range []string{"\ngo_goroutines ", "\ngo_memstats_heap_alloc_bytes ",
 				"\nprocess_resident_memory_bytes ", "\nprocess_open_fds "} {
@@ -214,7 +214,7 @@ func TestText_one_code_twice(t *testing.T) {
 	}
 	b, err := metrics.Text(st, now, metrics.AllNodes)
 	if err != nil || strings.Count(string(b), `awa_health{code="UNLISTED",node=""} 1`) != 1 {
-		t.Errorf("%v\n%.300s", err, b)
+		t.Errorf("Text: %v, want UNLISTED exactly once in\n%.300s", err, b)
 	}
 }
 

@@ -71,7 +71,7 @@ func TestTargets(t *testing.T) {
 		got, err := metrics.Targets("c0ffee", "prod-eu", nil, now)
 		const want = "the node list is empty, so there is nothing to discover: add nodes with awa-agent node add"
 		if got != nil || !errors.Is(err, awa.ErrNoNodes) || err.Error() != want {
-			t.Errorf("%s, %v", got, err)
+			t.Errorf("Targets without nodes = %s, %v; want the error %q", got, err, want)
 		}
 	})
 }

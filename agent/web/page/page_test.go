@@ -24,7 +24,7 @@ func TestPolicy(t *testing.T) {
 		}
 	}
 	if strings.Contains(policy, "script-src") || strings.Contains(policy, "'unsafe") {
-		t.Error(policy)
+		t.Errorf("the policy is %q, want neither script-src nor an unsafe source", policy)
 	}
 }
 

@@ -104,7 +104,7 @@ func TestWeb_browser(t *testing.T) {
 	} {
 		for _, path := range webPaths {
 			if r := roundTrip(t, addr, get(path, c.headers...)); r.StatusCode != c.status {
-				t.Errorf("%s, %s: %s", name, path, r.Status)
+				t.Errorf("%s: GET %s = %s, want %d", name, path, r.Status, c.status)
 			}
 		}
 	}

@@ -132,7 +132,7 @@ func fuzzAnswers(t *testing.T, output io.Reader, heads bool) (n int, done bool) 
 		case resp.StatusCode < 300:
 			done = true
 			if media == "application/json" && !json.Valid(body) {
-				t.Errorf("%d %q", resp.StatusCode, body)
+				t.Errorf("the server answered %d %q, want valid JSON", resp.StatusCode, body)
 			}
 		default:
 			var refusal wire.ErrorBody
@@ -140,7 +140,8 @@ func fuzzAnswers(t *testing.T, output io.Reader, heads bool) (n int, done bool) 
 			err := json.Unmarshal(body, &refusal)
 			isOurFormat := media == "application/json" && err == nil && refusal.Error != "" && refusal.Code != ""
 			if isInternalError || !isOurFormat || !utf8.Valid(body) {
-				t.Errorf("%d %s %q", resp.StatusCode, media, body)
+				t.Errorf("the server answered %d %s %q, want a refusal in JSON with an error and a code",
+					resp.StatusCode, media, body)
 			}
 		}
 	}

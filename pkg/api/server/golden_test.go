@@ -84,7 +84,7 @@ func TestHandler_noList(t *testing.T) {
 		post("/push", pushNext), post("/v1/changes", deleteN2), post("/v1/goodbye", `{"reason":"signal"}`, anyAgent),
 		post("/v1/raft", "", upgrade, anyAgent)) {
 		if r := roundTrip(t, addr, request); r.String() != want {
-			t.Errorf("%s: %s", oneLine(request), r)
+			t.Errorf("%s = %s, want %s", oneLine(request), r, want)
 		}
 	}
 	if r := roundTrip(t, addr, get("/ping")); r.StatusCode != 200 || !strings.Contains(r.body, `"cluster":"","history":""`) {

@@ -134,7 +134,7 @@ func TestLongAnswers_firstPage(t *testing.T) {
 	agent.changes[1].Data = "damaged"
 	addr, _ := serve(t, agent, nil)
 	if r := roundTrip(t, addr, get("/v1/changes")); r.StatusCode < 400 {
-		t.Error(r)
+		t.Errorf("GET /v1/changes = %v, want an error status", r)
 	}
 }
 

@@ -115,7 +115,7 @@ func TestWeb_manyStrangers(t *testing.T) {
 		many = append(many, send(t, addr, strings.Repeat(get("/metrics"), i%2)))
 	}
 	if r := roundTrip(t, addr, get("/metrics")); r.body != "awa_x 1\n" {
-		t.Error(r)
+		t.Errorf("GET /metrics = %v, want awa_x 1", r)
 	}
 	for _, conn := range many[:100] {
 		awaitClose(t, conn)

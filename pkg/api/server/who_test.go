@@ -140,7 +140,8 @@ func TestAccess(t *testing.T) {
 				answer += string(secure.ConnectionState().PeerCertificates[0].Raw)
 			}
 			if !c.expects(call, need, status, answer) || errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Errorf("%s, %s: %d %q, %v", name, call, status, answer, err)
+				t.Errorf("%s: %s = %d %q, %v; want this caller's answer to a call that needs %v",
+					name, call, status, answer, err, need)
 			}
 			conn.Close()
 		}
@@ -244,7 +245,7 @@ func TestAccess_removedKey(t *testing.T) {
 	for call := range calls() {
 		conn := dial(t, d, withKey(t, old, awa.RoleMember))
 		if status, answer, err := ask(conn, "GET /ping", ""); err != nil || status != http.StatusOK {
-			t.Fatalf("%d %s, %v", status, answer, err)
+			t.Fatalf("GET /ping = %d %s, %v; want 200", status, answer, err)
 		}
 		open[call] = conn
 	}
@@ -257,7 +258,7 @@ func TestAccess_removedKey(t *testing.T) {
 		status, answer, err := ask(open[call], call, "{}")
 		wrongBody := method != "HEAD" && !strings.HasSuffix(answer, want)
 		if err != nil || status != http.StatusForbidden || wrongBody || strings.Contains(answer, "Allow") {
-			t.Errorf("%s: %d %s, %v", call, status, answer, err)
+			t.Errorf("%s = %d %s, %v; want 403 %q without Allow", call, status, answer, err, want)
 		}
 		if n, err := open[call].Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 			t.Errorf("%s: the connection stays open: %v", call, err)

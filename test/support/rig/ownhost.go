@@ -82,7 +82,7 @@ func Must(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+		t.Fatalf("%s %s: %v, want success\n%s", name, strings.Join(args, " "), err, out)
 	}
 	return string(out)
 }

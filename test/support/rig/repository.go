@@ -22,7 +22,7 @@ func Tracked(t *testing.T) []string {
 	cmd.Dir = "../.."
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%v: %v", cmd, err)
+		t.Fatalf("%v: %v, want success", cmd, err)
 	}
 	return slices.DeleteFunc(strings.Split(string(out), "\x00"), func(f string) bool { return f == "" })
 }

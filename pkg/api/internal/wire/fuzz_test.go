@@ -36,7 +36,7 @@ func FuzzChange(f *testing.F) {
 		testaid.NoError(t, err)
 		all := []Change{}
 		if err := json.Unmarshal(b, &all); err != nil || len(all) != 1 {
-			t.Fatalf("%s: %v", b, err)
+			t.Fatalf("Unmarshal(%s) = %d changes, %v; want one", b, len(all), err)
 		}
 		again = all[0]
 		if again != c {
