@@ -84,6 +84,7 @@ func TestTerminal_question(t *testing.T) {
 	t.Parallel()
 	other := newAgent(t, "n1", "--first")
 	other.Start()
+	other.AwaitLogLine("registered") // before the others, so that it is the first node
 	type line struct{ sees, says string }
 	for name, test := range map[string]struct {
 		talk []line
