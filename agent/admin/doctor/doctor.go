@@ -210,15 +210,15 @@ type exam struct {
 
 func newExam(ctx context.Context, s Server) *exam {
 	e := &exam{Server: s}
-	e.local = sync.OnceValue(func() local { return e.askLocal(ctx) })
-	e.list = sync.OnceValue(func() list { return e.findList(ctx) })
-	e.status = sync.OnceValue(func() awa.ClusterStatus { return e.askStatus(ctx) })
-	e.answers = sync.OnceValue(func() []answer { return e.pingAll(ctx) })
-	e.places = sync.OnceValue(func() map[string]string { return e.findPlaces(ctx) })
-	e.unit = sync.OnceValue(func() unit { return e.askSystemd(ctx) })
-	e.keyFault = sync.OnceValue(func() []Finding { return e.inspectKey(ctx) })
-	e.diskIs = sync.OnceValue(func() []Finding { return e.inspectDisk() })
-	e.views = sync.OnceValue(func() []outsideView { return e.askOthers(ctx) })
+	e.local = once(func() local { return e.askLocal(ctx) })
+	e.list = once(func() list { return e.findList(ctx) })
+	e.status = once(func() awa.ClusterStatus { return e.askStatus(ctx) })
+	e.answers = once(func() []answer { return e.pingAll(ctx) })
+	e.places = once(func() map[string]string { return e.findPlaces(ctx) })
+	e.unit = once(func() unit { return e.askSystemd(ctx) })
+	e.keyFault = once(func() []Finding { return e.inspectKey(ctx) })
+	e.diskIs = once(func() []Finding { return e.inspectDisk() })
+	e.views = once(func() []outsideView { return e.askOthers(ctx) })
 	return e
 }
 
