@@ -24,80 +24,94 @@ import (
 // traffic sends edits and status requests without end, and fails the test if one fails. It pauses between requests, so
 // that the agents in this process have time for TLS handshakes.
 type traffic struct {
-	edits, sweeps atomic.Int64
-	stop          func()
+	t      *testing.T
+	rounds []*atomic.Int64 // how many each caller has completed
+	stop   func()
 }
 
 func startTraffic(t *testing.T, c *awatest.Cluster) *traffic {
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
-	s := &traffic{stop: sync.OnceFunc(func() { cancel(); all.Wait() })}
+	s := &traffic{t: t, stop: sync.OnceFunc(func() { cancel(); all.Wait() })}
 	t.Cleanup(s.stop)
 	for i := range c.Len() {
-		all.Go(func() {
-			for n := 0; ctx.Err() == nil; n++ {
-				if err := s.edit(c, i, fmt.Sprintf("x%d-%d", i, n)); err != nil {
-					t.Errorf("edit at agent %d: %v", i, err)
-					return
+		for _, call := range []func(context.Context, *awatest.Cluster, int) error{addAndRemove, requireAgentsOnline} {
+			rounds := new(atomic.Int64)
+			s.rounds = append(s.rounds, rounds)
+			all.Go(func() {
+				for ctx.Err() == nil {
+					if err := call(context.WithoutCancel(ctx), c, i); err != nil {
+						t.Errorf("agent %d: %v", i, err)
+						return
+					}
+					rounds.Add(1)
+					<-time.After(testaid.Stretch(10 * time.Millisecond))
 				}
-				<-time.After(testaid.Stretch(10 * time.Millisecond))
-			}
-		})
-		all.Go(func() {
-			for ctx.Err() == nil {
-				if err := s.sweep(c, i); err != nil {
-					t.Errorf("status of agent %d: %v", i, err)
-					return
-				}
-				<-time.After(testaid.Stretch(10 * time.Millisecond))
-			}
-		})
+			})
+		}
 	}
 	return s
 }
 
-func (s *traffic) edit(c *awatest.Cluster, i int, name string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
-	defer cancel()
+func addAndRemove(ctx context.Context, c *awatest.Cluster, i int) error {
+	name := fmt.Sprint("x", i)
 	_, n, err := c.Edit(ctx, i, awatest.CreateEdit(name))
-	if err == nil {
-		_, _, err = c.Edit(ctx, i, awatest.DeleteEdit(n.ID))
-	}
-	s.edits.Add(2)
-	return err
-}
-
-func (s *traffic) sweep(c *awatest.Cluster, i int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
-	defer cancel()
-	st, err := c.Client().ClusterStatus(ctx, c.Addr(i), false)
 	if err != nil {
-		return err
+		return fmt.Errorf("Edit(create %s) = %w, want no error", name, err)
 	}
-	for _, n := range st.Nodes {
-		if n.Node.UID != "" && n.Verdict != awa.Online {
-			return fmt.Errorf("node %s is %s: %s: %s", n.Node.Name, n.Verdict, n.Stage, n.Error)
-		}
+	if _, _, err := c.Edit(ctx, i, awatest.DeleteEdit(n.ID)); err != nil {
+		return fmt.Errorf("Edit(delete %s) = %w, want no error", name, err)
 	}
-	s.sweeps.Add(1)
 	return nil
 }
 
-// awaitMore waits for 30 more edits and 30 more sweeps.
+func requireAgentsOnline(ctx context.Context, c *awatest.Cluster, i int) error {
+	st, err := c.Client().ClusterStatus(ctx, c.Addr(i), false)
+	if err != nil {
+		return fmt.Errorf("ClusterStatus() = %w, want no error", err)
+	}
+	for _, n := range st.Nodes {
+		if n.Node.UID != "" && n.Verdict != awa.Online {
+			return fmt.Errorf("ClusterStatus() has %s %s (%s: %s), want online", n.Node.Name, n.Verdict, n.Stage, n.Error)
+		}
+	}
+	return nil
+}
+
+// awaitMore waits until each caller has completed more rounds, so that no request spans two steps of a rotation. It
+// ends the test if a request has failed.
 func (s *traffic) awaitMore(c *awatest.Cluster) {
-	edits, sweeps := s.edits.Load(), s.sweeps.Load()
-	c.Wait("more is asked", func() error {
-		if e, w := s.edits.Load()-edits, s.sweeps.Load()-sweeps; e < 30 || w < 30 {
-			return fmt.Errorf("%d edits and %d sweeps", e, w)
+	const more = 5
+	var want []int64
+	for _, rounds := range s.rounds {
+		want = append(want, rounds.Load()+more)
+	}
+	c.Wait("the traffic continues", func() error {
+		if s.t.Failed() {
+			s.t.FailNow()
+		}
+		for i, rounds := range s.rounds {
+			if got := rounds.Load(); got < want[i] {
+				return fmt.Errorf("caller %d has completed %d rounds, want %d", i, got, want[i])
+			}
 		}
 		return nil
 	})
 }
 
+// tolerateStalls keeps a starved process from deposing its leader or missing a ping, which fails requests without any
+// rotation. No agent fails in the test, so it never waits for these timeouts.
+func tolerateStalls(_ int, cfg *daemon.Config) {
+	cfg.PingTimeout = 10 * time.Second
+	cfg.Timing.Heartbeat = 10 * time.Second
+	cfg.Timing.Patience = time.Minute
+	cfg.Timing.Replace = time.Hour
+}
+
 func TestDaemon_Reload_rotation(t *testing.T) {
 	t.Parallel()
 	old, key := trust.NewKey(), trust.NewKey()
-	c := awatest.New(t, 3, awatest.WithKey(old))
+	c := awatest.New(t, 3, awatest.WithKey(old), awatest.Configure(tolerateStalls))
 	s := startTraffic(t, c)
 	s.awaitMore(c)
 	for _, step := range [][]trust.Key{{old, key}, {key, old}, {key}} {
@@ -111,17 +125,17 @@ func TestDaemon_Reload_rotation(t *testing.T) {
 			closed++
 		}
 		if c.Logged(i, "refused a client") {
-			t.Errorf("agent %d let somebody not in", i)
+			t.Errorf("the log of agent %d has \"refused a client\", want no refusal", i)
 		}
 		if !c.Logged(i, "read the key file again", "keys_before=\""+key.ID()+" "+old.ID()+"\"", "keys="+key.ID()) {
-			t.Errorf("agent %d does not tell of its keys", i)
+			t.Errorf("Reload() of agent %d logged no change of keys, want one from %s %s to %[2]s", i, key.ID(), old.ID())
 		}
 	}
 	if closed == 0 { // a stream needs to be closed at only one end
-		t.Errorf("%d agents closed Raft streams of the removed key", closed)
+		t.Error("Reload() without the old key closed no Raft stream on any agent, want at least one")
 	}
 	if voters := c.Voters(); len(voters) != 3 {
-		t.Errorf("the voters are %v", voters)
+		t.Errorf("Voters() = %v, want all 3 agents", voters)
 	}
 }
 
@@ -142,7 +156,8 @@ func TestDaemon_Reload_bad(t *testing.T) {
 		err := d.Reload()
 		if err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(log.String(), "keeping the old "+
 			"keys\" keys="+key.ID()) {
-			t.Errorf("%q: the error is %v, the log %s", text, err, log.String())
+			t.Errorf("Reload() of %q = %v and logged %q, want an error that names %s, and a line that keeps key %s",
+				text, err, log.String(), file, key.ID())
 		}
 	}
 }
@@ -157,10 +172,10 @@ func TestDaemon_insecure(t *testing.T) {
 			defer cancel()
 			st, err := c.Client().ClusterStatus(ctx, c.Addr(0), true)
 			if err != nil || st.Insecure != insecure {
-				t.Errorf("%v, %+v", err, st)
+				t.Errorf("ClusterStatus() has Insecure %t and the error %v, want %t and none", st.Insecure, err, insecure)
 			}
 			if c.Logged(0, "level=WARN", "INSECURE") != insecure {
-				t.Errorf("insecure: %t; the log tells otherwise", insecure)
+				t.Errorf("Logged(a warning with INSECURE) = %t, want %t", !insecure, insecure)
 			}
 		})
 	}
@@ -193,7 +208,8 @@ func TestNoMajority_otherKey(t *testing.T) {
 		if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
 			return h.Code == awa.NoMajority && strings.Contains(h.Text, "have a different key: n0, n1. Give all servers ")
 		}) {
-			return fmt.Errorf("it says %+v", st.Health)
+			return fmt.Errorf("ClusterStatus() has the health %+v, want %s with the different key of n0 and n1",
+				st.Health, awa.NoMajority)
 		}
 		return nil
 	})
