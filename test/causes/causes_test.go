@@ -1,5 +1,7 @@
 // Package causes triggers every cause and health code, and compares what all outputs say about it.
 //
+// The clock and the network are simulated, because a diagnosis depends on which answers arrive in time.
+//
 // testdata/causes.golden has the texts side by side. After you change any wording, run go test ./test/causes
 // -update, and read the diff as an administrator would.
 package causes
@@ -8,13 +10,15 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"github.com/valyala/fasthttp"
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
@@ -27,73 +31,74 @@ var update = flag.Bool("update", false, "write the golden file")
 func TestCauses_eachHasAFailure(t *testing.T) {
 	for _, cause := range diagnosis.Causes() {
 		if !slices.ContainsFunc(failures(), func(f failure) bool { return f.cause == cause }) {
-			t.Errorf("no failure has the cause %s", cause)
+			t.Errorf("failures() has none with the cause %s, want one for each cause", cause)
 		}
 	}
 }
 
-const (
-	goldenFile = "testdata/causes.golden"
-	// atOnce is how many failures run at a time. They mostly wait for timeouts, so -parallel would be too low a limit.
-	atOnce = 24
-	// Each attempt at a failure doubles the ping timeout, up to the last.
-	firstTimeout, lastTimeout = 400 * time.Millisecond, 3200 * time.Millisecond
-)
+const goldenFile = "testdata/causes.golden"
+
+// shortCauses are the causes that go test -short triggers.
+var shortCauses = []diagnosis.Cause{diagnosis.AgentDown, diagnosis.Blocked, diagnosis.WrongKey}
 
 func TestCauses_allOutputsAgree(t *testing.T) {
 	useNameServer(t)
+	initLibraries()
 	all := failures()
 	sections := make([]string, len(all))
-	var running errgroup.Group
-	running.SetLimit(atOnce)
 	for i, f := range all {
-		running.Go(func() error {
-			t.Run(string(f.cause), func(t *testing.T) { sections[i] = sectionOf(t, f) })
-			return nil
-		})
+		if testing.Short() && !slices.Contains(shortCauses, f.cause) {
+			continue
+		}
+		t.Run(string(f.cause), func(t *testing.T) { sections[i] = sectionOf(t, f) })
 	}
-	running.Wait()
-	if !slices.Contains(sections, "") { // otherwise a failure has ended early, or -run has left it out
+	if !t.Failed() && !slices.Contains(sections, "") { // -run and -short leave sections out
 		testaid.Golden(t, goldenFile, strings.Join(sections, "\n"), *update)
 	}
 }
 
-// sectionOf runs a failure until its outputs are those of the golden file, or with -update the same twice in a row.
-// It reports the errors of the last attempt.
+// initLibraries makes libraries create their global channels and goroutines, which must not belong to a synctest bubble.
+func initLibraries() {
+	net.LookupHost(unknownName)
+	new(fasthttp.ResponseHeader).Header()
+}
+
+// sectionOf runs a failure, and compares its outputs with its section of the golden file.
 func sectionOf(t *testing.T, f failure) (text string) {
-	golden, _ := os.ReadFile(goldenFile) // testaid.Golden reports the error
-	var errors []string
-	isKnown := false
-	for timeout := firstTimeout; timeout <= lastTimeout; timeout *= 2 {
-		before := text
-		errors = try(t, func(t testing.TB) { text = normalize(run(t, f, timeout)) })
-		isKnown = strings.Contains(string(golden)+"\n== ", text+"\n== ")
-		if len(errors) == 0 && (isKnown || *update && text == before) {
-			break
-		}
-		t.Logf("with a ping timeout of %v, the outputs are not as expected: %q", timeout, errors)
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { <-time.After(time.Minute) }) // a goroutine of fasthttp sleeps on after Shutdown
+		<-time.After(12 * time.Hour)                    // the clock begins at midnight, where outputs add a date
+		text = normalize(run(t, f))
+	})
+	if *update {
+		return text
 	}
-	for _, err := range errors {
-		t.Error(err)
-	}
-	if len(errors) == 0 && !isKnown && !*update {
-		t.Errorf("%s lacks this section:\n%s", goldenFile, text)
+	golden, err := os.ReadFile(goldenFile)
+	testaid.NoError(t, err)
+	_, rest, _ := strings.Cut(string(golden), f.heading())
+	want, _, _ := strings.Cut(f.heading()+rest, "\n== ")
+	if text != want {
+		t.Errorf("the outputs are:\n%s\nwant those of %s:\n%s", text, goldenFile, want)
 	}
 	return text
 }
 
+// heading returns the first line of a failure's section.
+func (f failure) heading() string { return fmt.Sprintf("== %s: %s\n", f.cause, f.story) }
+
 // run triggers a failure in a new cluster, repairs it, and returns its section of the golden file.
-func run(t testing.TB, f failure, pingTimeout time.Duration) string {
+func run(t testing.TB, f failure) string {
 	if f.nodes == nil {
 		f.nodes = []string{"web1", "db1", "web2"}
 	}
 	lasts := cmp.Or(f.lasts, time.Minute)
-	// The clocks begin in the past, so that they show the real time when doctor compares them with its own.
-	o := newObserver(newCluster(t, pingTimeout, -lasts, f.nodes...))
+	// The clocks begin in the past, so that they show time.Now when doctor compares them with its own.
+	o := newObserver(newCluster(t, -lasts, f.nodes...))
 	o.sweep()
 	if len(o.findings) > 0 {
-		t.Fatalf("before the failure, the causes are %v", causesOf(o.findings))
+		t.Fatalf("Diagnose before the failure found the causes %v, want none", causesOf(o.findings))
 	}
+	<-time.After(time.Second) // the nodes have been online for some time
 	f.begin(o)
 	o.sweep()
 	o.advance(lasts)
@@ -102,7 +107,7 @@ func run(t testing.TB, f failure, pingTimeout time.Duration) string {
 
 	st := o.status()
 	s := &section{t: t, finding: findingWith(t, st, o.now(), f.cause)}
-	fmt.Fprintf(&s.text, "== %s: %s\n", f.cause, f.story)
+	s.text.WriteString(f.heading())
 	hasAlarm := slices.ContainsFunc(o.findings, isAlarm)
 	var alarm notify.Message
 	if hasAlarm {
@@ -132,7 +137,7 @@ func findingWith(t testing.TB, st awa.ClusterStatus, now time.Time, cause diagno
 	all := diagnosis.Group(diagnosis.Diagnose(st, now), st.Nodes)
 	i := slices.IndexFunc(all, func(f diagnosis.Finding) bool { return f.Cause == cause })
 	if i < 0 || i > 0 && !all[i].IsHealthCode() {
-		t.Fatalf("the causes are %v, want %s", causesOf(all), cause)
+		t.Fatalf("Diagnose found the causes %v, want %s", causesOf(all), cause)
 	}
 	return all[i]
 }

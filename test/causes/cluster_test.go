@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -32,13 +31,12 @@ const (
 // is the observer. The listed addresses are never dialed: agent.dial leads each to a socket of the test.
 type cluster struct {
 	t               testing.TB
-	pingTimeout     time.Duration
 	key             trust.Key
 	agents          []*agent
 	web1, db1, web2 *agent // web2 is nil in a cluster of two
 
 	mu     sync.Mutex
-	offset time.Duration // of all clocks from the real time
+	offset time.Duration // of all clocks from time.Now
 	faults map[*agent]fault
 	events []awa.Event // those of web1
 	heard  func()      // is called for each answer to a ping of web1; may be nil
@@ -46,7 +44,7 @@ type cluster struct {
 
 // fault is what is wrong with an agent. The zero fault is nothing.
 type fault struct {
-	socket   string          // where connections to the agent end instead
+	socket   socket          // where connections to the agent end instead
 	onlyFor  *agent          // if set, socket applies only to this caller
 	errno    syscall.Errno   // fails the connections to the agent
 	host     string          // replaces its address on the list
@@ -65,7 +63,7 @@ type agent struct {
 	c       *cluster
 	node    awa.Node
 	keys    *trust.Keyring
-	socket  string
+	socket  socket
 	names   *api.Names
 	client  *api.Client
 	watcher *watch.Watcher
@@ -77,8 +75,8 @@ type agent struct {
 }
 
 // newCluster starts the named agents, the first of which must be web1 and db1.
-func newCluster(t testing.TB, pingTimeout, offset time.Duration, names ...string) *cluster {
-	c := &cluster{t: t, pingTimeout: pingTimeout, key: trust.NewKey(), offset: offset, faults: map[*agent]fault{}}
+func newCluster(t testing.TB, offset time.Duration, names ...string) *cluster {
+	c := &cluster{t: t, key: trust.NewKey(), offset: offset, faults: map[*agent]fault{}}
 	for i, name := range names {
 		node := awa.Node{ID: uint64(i + 1), Name: name, Host: fmt.Sprint("127.0.0.", 11+i), Port: awa.DefaultPort,
 			UID: fmt.Sprintf("%032x", i+1)}
@@ -103,7 +101,7 @@ func (a *agent) start() {
 	a.watcher = watch.New(watch.Config{
 		Pinger: a.client, Prober: a.client, Agentless: a.probers(),
 		Nodes: c.Nodes, Self: a.Self,
-		Memory: noDisk{}, Clock: c.now, PingTimeout: c.pingTimeout, Heard: a.answered,
+		Memory: noDisk{}, Clock: c.now, Heard: a.answered,
 		Events: a.happened, Log: slog.New(slog.NewJSONHandler(&a.log, nil)),
 		Await: func(context.Context, uint64) error { return context.DeadlineExceeded },
 		Busy:  func() bool { return false },
@@ -118,33 +116,29 @@ func (a *agent) keyring(key trust.Key) *trust.Keyring {
 	return keys
 }
 
-// serve answers on a new socket, and returns its address. keys is nil for an agent without a key.
-func (a *agent) serve(keys *trust.Keyring) string {
+// serve answers on a new socket, and returns it. keys is nil for an agent without a key.
+func (a *agent) serve(keys *trust.Keyring) socket {
 	cfg := server.Config{Agent: a, Log: slog.New(slog.DiscardHandler), Secure: trust.PlainListener}
 	if keys != nil {
 		cfg.Secure, cfg.Role = keys.Listener, keys.RoleOf
 	}
-	return testaid.Serve(a.c.t, server.NewServer(cfg))
+	return a.c.serve(server.NewServer(cfg))
 }
 
 // dial connects to the socket behind a listed address.
-func (a *agent) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	failure := func(errno syscall.Errno) error {
-		return &net.OpError{Op: "dial", Net: network, Err: os.NewSyscallError("connect", errno)}
-	}
+func (a *agent) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	i := slices.IndexFunc(a.c.agents, func(to *agent) bool { return to.node.Addr() == addr })
 	if i < 0 {
-		return nil, failure(syscall.EHOSTUNREACH)
+		return nil, connectError(syscall.EHOSTUNREACH)
 	}
 	to := a.c.agents[i]
-	socket := to.socket
 	switch f := to.fault(); {
 	case f.errno != 0:
-		return nil, failure(f.errno)
-	case f.socket != "" && (f.onlyFor == nil || f.onlyFor == a):
-		socket = f.socket
+		return nil, connectError(f.errno)
+	case f.socket != nil && (f.onlyFor == nil || f.onlyFor == a):
+		return f.socket(ctx)
 	}
-	return new(net.Dialer).DialContext(ctx, network, socket)
+	return to.socket(ctx)
 }
 
 func (a *agent) secure(ctx context.Context, conn net.Conn, addr, uid string) (net.Conn, error) {

@@ -132,8 +132,8 @@ func unreachableFailures() []failure {
 }
 
 func mismatchFailures() []failure {
-	answers := func(socket func(*cluster) string) func(*observer) {
-		return func(o *observer) { o.db1.set(fault{socket: socket(o.cluster)}) }
+	answers := func(open func(*cluster) socket) func(*observer) {
+		return func(o *observer) { o.db1.set(fault{socket: open(o.cluster)}) }
 	}
 	return []failure{
 		{cause: diagnosis.OtherCluster, story: "db1 has started a cluster of its own",

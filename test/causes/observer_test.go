@@ -2,31 +2,22 @@ package causes
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
+	"testing/synctest"
 	"time"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify"
-	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/test/support/testaid"
 )
 
 // observer is web1 with its notifications. The test decides when it sweeps and when it sends.
 type observer struct {
 	*cluster
 	dispatcher *notify.Dispatcher
-	inbox      string // the file to which the on_event script adds each message
+	inbox      inbox
 	history    []awa.Event
 	findings   []diagnosis.Finding // of the last sweep
 	// impatient ends each sweep as soon as all agents but one have answered.
@@ -34,14 +25,10 @@ type observer struct {
 }
 
 func newObserver(c *cluster) *observer {
-	dir := c.t.TempDir()
-	o := &observer{cluster: c, inbox: filepath.Join(dir, "inbox")}
-	script := filepath.Join(dir, "on-event")
-	text := fmt.Sprintf("#!/bin/sh\nexec cat >>%s\n", command.Quote(o.inbox))
-	testaid.NoError(c.t, testaid.WriteProgram(script, []byte(text), 0o700))
+	o := &observer{cluster: c, inbox: make(inbox)}
 	o.dispatcher = notify.NewDispatcher(notify.Agent{UID: c.web1.node.UID, Store: noDisk{}, Clock: c.now,
 		Log: slog.New(slog.DiscardHandler)})
-	o.dispatcher.Set(script, 0, nil, delivery.URL{})
+	o.dispatcher.SetChannels([]notify.Channel{{ID: "script", To: o.inbox, IsScript: true}})
 	return o
 }
 
@@ -90,7 +77,11 @@ func (o *observer) sweepImpatiently() {
 // repair removes all faults, and lets enough time pass for flapping to end.
 func (o *observer) repair() {
 	for _, a := range o.agents {
-		a.set(fault{})
+		var healthy fault
+		if len(a.Self().Checks) > 0 { // without a result, the check would count as removed
+			healthy.answer = raid(awa.CheckOK, "md0 clean")
+		}
+		a.set(healthy)
 	}
 	o.impatient = false
 	o.advance(6 * time.Minute)
@@ -106,32 +97,38 @@ func isAlarm(f diagnosis.Finding) bool {
 
 // send runs the dispatcher until it has sent one more message, and returns that. It keeps sweeping meanwhile, because
 // an agent that may be cut off sends only after a sweep that follows its probe.
-func (o *observer) send() (m notify.Message) {
-	testaid.NoError(o.t, os.WriteFile(o.inbox, nil, 0o600))
+func (o *observer) send() notify.Message {
 	ctx, cancel := context.WithCancel(o.t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
 	running.Go(func() { o.dispatcher.Run(ctx) })
-	var line []byte
-	swept := time.Now()
-	testaid.Await(o.t, 4*o.pingTimeout, func() error {
-		line, _ = os.ReadFile(o.inbox) // it is empty on error
-		if strings.HasSuffix(string(line), "\n") && !o.isSending() {
-			return nil
-		}
-		if len(line) == 0 && !o.isSending() && time.Since(swept) > o.pingTimeout {
+	const maxSweeps = 4
+	for range maxSweeps {
+		select {
+		case m := <-o.inbox:
+			synctest.Wait() // until the dispatcher has recorded the delivery
+			return m
+		case <-time.After(awa.DefaultPingTimeout):
 			o.sweep()
-			swept = time.Now()
 		}
-		return errors.New("no notification was sent")
-	})
-	testaid.NoError(o.t, json.Unmarshal(line, &m))
-	return m
+	}
+	o.t.Fatalf("Dispatcher.Run sent nothing in %d sweeps with the causes %v, want a message", maxSweeps,
+		causesOf(o.findings))
+	return notify.Message{}
 }
 
-func (o *observer) isSending() bool {
-	var self awa.Self
-	o.dispatcher.Describe(&self)
-	return slices.ContainsFunc(self.Channels, func(c awa.Channel) bool { return c.State == awa.ChannelSending })
+// inbox is a notify.Receiver that stands in for the on_event script.
+type inbox chan notify.Message
+
+func (inbox) Check() error                { return nil }
+func (inbox) Reach(context.Context) error { return nil }
+
+func (in inbox) Tell(ctx context.Context, m notify.Message) error {
+	select {
+	case in <- m:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

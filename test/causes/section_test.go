@@ -26,7 +26,7 @@ type section struct {
 func (s *section) add(output, text string, wanted ...string) {
 	for _, phrase := range wanted {
 		if !strings.Contains(simplify(text), simplify(phrase)) {
-			s.t.Errorf("%s lacks %q:\n%s", output, phrase, text)
+			s.t.Errorf("%s says:\n%s\nwant it to contain %q", output, text, phrase)
 		}
 	}
 	for line := range strings.Lines(text) {
@@ -139,7 +139,7 @@ func (s *section) addAlarm(m notify.Message) {
 	s.add("alarm", m.Title+"\n"+m.Body, s.headline(), s.advice())
 	hasCause := func(e notify.Event) bool { return e.Cause == string(s.finding.Cause) }
 	if !slices.ContainsFunc(m.Events, hasCause) {
-		s.t.Errorf("no event for the script has the cause: %+v", m.Events)
+		s.t.Errorf("the alarm has the events %+v, want one with the cause %s", m.Events, s.finding.Cause)
 	}
 }
 
@@ -165,10 +165,7 @@ var variables = []struct {
 	with    string
 }{
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d`), "YYYY-MM-DD"},
-	// Doctor's time limit doesn't grow with the ping timeout, so it may not see a second opinion on a silent node.
-	{regexp.MustCompile(`(?m)^(doctor .*: no answer), confirmed by 1 other agent`), "$1"},
 	{regexp.MustCompile(`\b\d\d:\d\d\b`), "HH:MM"},
-	{regexp.MustCompile(`\b\d+ [A-Z][a-z]{2} HH:MM`), "HH:MM"},                       // the page adds the date after midnight
 	{regexp.MustCompile(`(stable for|OK for|changes in|has) (\d+) `), "$1 $2\u00a0"}, // constants are kept
 	{regexp.MustCompile(`\b(\d+[hm])*\d+(\.\d+)? ?(ms|s|min|h)\b( \d+ (s|min)\b)?`), "<time>"},
 	{regexp.MustCompile("\u00a0"), " "},

@@ -8,9 +8,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
-	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,79 +18,77 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// closedPort returns an address that refuses connections.
-func (c *cluster) closedPort() string { return testaid.FreeAddr(c.t) }
-
-// blackHole returns an address that doesn't answer connection requests.
-func (c *cluster) blackHole() string {
-	hole, err := testaid.OpenHole()
-	testaid.NoError(c.t, err)
-	c.t.Cleanup(hole.Close)
-	return hole.Addr.String()
+// closedPort returns a socket that refuses connections.
+func (c *cluster) closedPort() socket {
+	return func(context.Context) (net.Conn, error) { return nil, connectError(syscall.ECONNREFUSED) }
 }
 
-// listen returns the address of a socket that passes each connection to talk, and then reads it to its end.
-func (c *cluster) listen(talk func(*net.TCPConn)) string {
-	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	testaid.NoError(c.t, err)
-	var running sync.WaitGroup
-	running.Go(func() {
-		for {
-			conn, err := ln.AcceptTCP()
-			if err != nil {
-				return
-			}
-			running.Go(func() {
-				context.AfterFunc(c.t.Context(), func() { conn.Close() })
-				talk(conn)
-				io.Copy(io.Discard, conn)
-			})
-		}
+// blackHole returns a socket that doesn't answer connection requests.
+func (c *cluster) blackHole() socket {
+	return func(ctx context.Context) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
+	}
+}
+
+// listen returns a socket that passes each connection to talk, and then reads it to its end.
+func (c *cluster) listen(talk func(net.Conn)) socket {
+	return func(context.Context) (net.Conn, error) {
+		client, server := newConnection()
+		go func() {
+			talk(server)
+			io.Copy(io.Discard, server)
+		}()
+		return client, nil
+	}
+}
+
+// serve runs a server until the test ends, and returns its socket.
+func (c *cluster) serve(s testaid.Server) socket {
+	ln := newListener()
+	go s.Serve(ln)
+	c.t.Cleanup(func() { testaid.NoError(c.t, s.Shutdown(context.Background())) })
+	return ln.connect
+}
+
+// hungServer returns a socket that accepts connections and never replies.
+func (c *cluster) hungServer() socket { return c.listen(func(net.Conn) {}) }
+
+// closingServer returns a socket that ends each connection without a reply.
+func (c *cluster) closingServer() socket {
+	return c.listen(func(conn net.Conn) {
+		conn.Read(make([]byte, 1))
+		conn.Close()
 	})
-	c.t.Cleanup(func() {
-		ln.Close()
-		running.Wait()
-	})
-	return ln.Addr().String()
 }
 
-// hungServer returns an address that accepts connections and never replies.
-func (c *cluster) hungServer() string { return c.listen(func(*net.TCPConn) {}) }
-
-// closingServer returns an address that ends each connection without a reply.
-func (c *cluster) closingServer() string {
-	return c.listen(func(conn *net.TCPConn) { conn.CloseWrite() })
+// sshServer returns a socket that greets like an SSH server.
+func (c *cluster) sshServer() socket {
+	return c.listen(func(conn net.Conn) { io.WriteString(conn, "SSH-2.0-OpenSSH_9.2\r\n") })
 }
 
-// sshServer returns an address that greets like an SSH server.
-func (c *cluster) sshServer() string {
-	return c.listen(func(conn *net.TCPConn) { io.WriteString(conn, "SSH-2.0-OpenSSH_9.2\r\n") })
+// webServer returns the socket of an HTTP server that is not an agent.
+func (c *cluster) webServer() socket {
+	return c.serve(&http.Server{Handler: http.NotFoundHandler()})
 }
 
-// webServer returns the address of an HTTP server that is not an agent.
-func (c *cluster) webServer() string {
-	s := httptest.NewServer(http.NotFoundHandler())
-	c.t.Cleanup(s.Close)
-	return s.Listener.Addr().String()
+func (c *cluster) tlsServer(cfg *tls.Config) socket {
+	return c.listen(func(conn net.Conn) { tls.Server(conn, cfg).Handshake() })
 }
 
-func (c *cluster) tlsServer(cfg *tls.Config) string {
-	return c.listen(func(conn *net.TCPConn) { tls.Server(conn, cfg).Handshake() })
-}
-
-// expiredServer returns an address that shows an expired certificate from the cluster key. The certificate of an agent
+// expiredServer returns a socket that shows an expired certificate from the cluster key. The certificate of an agent
 // is valid from 1970 to 9999, and a test can't move the clock that far.
-func (c *cluster) expiredServer() string {
+func (c *cluster) expiredServer() socket {
 	dir := c.t.TempDir()
-	expiry := time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)
+	expiry := time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC)
 	testaid.NoError(c.t, trust.ExportUntil(dir, []trust.Key{c.key}, awa.RoleMember, expiry))
 	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, trust.CertFile), filepath.Join(dir, trust.KeyFile))
 	testaid.NoError(c.t, err)
 	return c.tlsServer(&tls.Config{Certificates: []tls.Certificate{cert}})
 }
 
-// brokenServer returns an address that ends each TLS handshake with an internal error.
-func (c *cluster) brokenServer() string {
+// brokenServer returns a socket that ends each TLS handshake with an internal error.
+func (c *cluster) brokenServer() socket {
 	fail := func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, errors.New("no configuration") }
 	return c.tlsServer(&tls.Config{GetConfigForClient: fail})
 }
@@ -104,35 +101,29 @@ const (
 
 // useNameServer sends all lookups to a name server of the test. It fails for failingName, and knows no other name.
 func useNameServer(t *testing.T) {
-	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	testaid.NoError(t, err)
-	var running sync.WaitGroup
-	running.Go(func() { answerLookups(socket) })
 	before := net.DefaultResolver
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("udp", socket.LocalAddr().String())
+		client, server := net.Pipe()
+		go answerLookup(server)
+		return client, nil
 	}}
-	t.Cleanup(func() {
-		net.DefaultResolver = before
-		socket.Close()
-		running.Wait()
-	})
+	t.Cleanup(func() { net.DefaultResolver = before })
 }
 
-// answerLookups returns each query with the header of an error (RFC 1035, section 4.1.1).
-func answerLookups(socket net.PacketConn) {
+// answerLookup returns a query with the header of an error (RFC 1035, sections 4.1.1 and 4.2.2).
+func answerLookup(conn net.Conn) {
 	const response, recursionAvailable, serverFailure, nameError = 0x80, 0x80, 2, 3
+	defer conn.Close()
 	message := make([]byte, 1500)
-	for {
-		n, from, err := socket.ReadFrom(message)
-		if err != nil {
-			return
-		}
-		message[2] |= response
-		message[3] = recursionAvailable | nameError
-		if bytes.Contains(message[:n], []byte("broken")) {
-			message[3] = recursionAvailable | serverFailure
-		}
-		socket.WriteTo(message[:n], from)
+	n, err := conn.Read(message)
+	if err != nil {
+		return
 	}
+	header := message[2:] // after the length
+	header[2] |= response
+	header[3] = recursionAvailable | nameError
+	if bytes.Contains(message[:n], []byte("broken")) {
+		header[3] = recursionAvailable | serverFailure
+	}
+	conn.Write(message[:n])
 }
