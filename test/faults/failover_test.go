@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,9 +16,17 @@ import (
 // failures is the number of leader failures that TestFailover takes the median of.
 const failures = 10
 
+const (
+	// forwardMost is how much longer an edit may take because it is forwarded.
+	forwardMost = 500 * time.Millisecond
+	// ownListWait is how long an agent waits for a client's edit to show in its own list. A voter that the leader can't
+	// reach waits in vain.
+	ownListWait = time.Second
+)
+
 // TestFailover measures how long edits are blocked when the leader fails: from the
 // failure until an edit at another agent succeeds. It also measures how much longer an
-// edit takes at the ends of a line of five agents, each of which reaches only its
+// edit takes along a line of five agents, each of which reaches only its
 // neighbors, than at the leader.
 func TestFailover(t *testing.T) {
 	c := newSmallCluster(t, 5)
@@ -28,7 +35,7 @@ func TestFailover(t *testing.T) {
 	report := func(name string, times []time.Duration, most time.Duration) {
 		fmt.Fprintf(&out, "%-36s %-24s %.1f\n", name, spread(times), most.Seconds())
 		if median := slices.Sorted(slices.Values(times))[len(times)/2]; median > most {
-			t.Errorf("%s: the median is %v, more than %v", name, median, most)
+			t.Errorf("%s: node add was delayed by a median of %v, want at most %v", name, median, most)
 		}
 	}
 	for _, f := range []struct {
@@ -60,22 +67,19 @@ func TestFailover(t *testing.T) {
 
 	c.electionIsNoAlarm()
 
-	for i := 1; i <= 5; i++ {
-		for j := i + 2; j <= 5; j++ {
-			c.cut([]int{i}, []int{j})
-		}
-	}
-	leader := c.awaitLineLeader()
-	more := map[int][]time.Duration{}
+	leader := c.awaitLeader()
+	line := slices.Insert(c.except(leader), 1, leader) // the last place from which it reaches a majority
+	cutToLine(line)
+	more := make([][]time.Duration, len(line)-2)
 	for i := range failures {
-		at := c.awaitEdit(leader, fmt.Sprint("leader", i))
-		for _, end := range []int{1, 5} {
-			more[end] = append(more[end], c.awaitEdit(c.n(end), fmt.Sprintf("end%d-%d", end, i))-at)
+		atLeader := c.awaitEdit(leader, fmt.Sprint("leader", i))
+		for j, a := range line[2:] {
+			more[j] = append(more[j], c.awaitEdit(a, fmt.Sprint(a.name, "-", i))-atLeader)
 		}
 	}
-	for end, times := range more {
-		report(fmt.Sprintf("at n%d of a line, led by %s", end, leader.name), times, time.Second)
-	}
+	report("a line, next to the leader", more[0], forwardMost)
+	report("a line, 2 hops from the leader", more[1], forwardMost+ownListWait)
+	report("a line, 3 hops from the leader", more[2], forwardMost+ownListWait)
 	fmt.Printf("\nEdits, min / median / max of %d, in seconds.\n%-36s %-24s %s\n%s\n", failures, "what",
 		"until one is decided", "at most", out.String())
 }
@@ -89,10 +93,10 @@ func (c *cluster) electionIsNoAlarm() {
 	testaid.Await(c.t, waitMost, func() error {
 		got := c.ask(others...)
 		if got.hasCodeFor("NO_LEADER", "") || got.hasCodeFor("NO_LEADER", others[0].name) {
-			c.t.Errorf("check_awa says of an election: %v", got.Health)
+			c.t.Errorf("check_awa during an election has the health %v, want no NO_LEADER", got.Health)
 		}
 		if got.Leader == "" || got.Leader == old.name {
-			return fmt.Errorf("the leader is %q", got.Leader)
+			return fmt.Errorf("check_awa names the leader %q, want a successor of %s", got.Leader, old.name)
 		}
 		return nil
 	})
@@ -108,7 +112,8 @@ func (c *cluster) awaitLeader() (leader *agent) {
 		for _, a := range c.agents {
 			got := c.ask(a)
 			if len(got.Voters) != 5 || got.Leader == "" || leader != nil && got.Leader != leader.name {
-				return fmt.Errorf("%s says that the leader is %q, the voters are %v: %s", a.name, got.Leader, got.Voters, got.Text)
+				return fmt.Errorf("check_awa at %s names the leader %q and the voters %v, want one leader and 5 voters: %s",
+					a.name, got.Leader, got.Voters, got.Text)
 			}
 			leader = c.named(got.Leader)
 		}
@@ -117,29 +122,22 @@ func (c *cluster) awaitLeader() (leader *agent) {
 	return leader
 }
 
-// awaitLineLeader waits for a leader that reaches a majority of the line.
-func (c *cluster) awaitLineLeader() (leader *agent) {
-	c.t.Helper()
-	testaid.Await(c.t, voterMost, func() error {
-		for _, a := range c.agents[1:4] {
-			if c.ask(a).Leader == a.name {
-				leader = a
+// cutToLine lets each agent reach only its neighbors.
+func cutToLine(line []*agent) {
+	for i, a := range line {
+		for j, b := range line {
+			if j > i+1 || j < i-1 {
+				a.host.dropFrom(b.host)
 			}
 		}
-		if leader == nil {
-			return errors.New("nobody leads")
-		}
-		c.awaitEdit(leader, "in-a-line")
-		return nil
-	})
-	return leader
+	}
 }
 
 // named returns the agent with the given name.
 func (c *cluster) named(name string) *agent {
 	i := slices.IndexFunc(c.agents, func(a *agent) bool { return a.name == name })
 	if i < 0 {
-		c.t.Fatalf("there is no agent %s", name)
+		c.t.Fatalf("named(%q) found no agent, want one of the cluster", name)
 	}
 	return c.agents[i]
 }
