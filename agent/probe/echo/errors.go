@@ -26,8 +26,16 @@ func cantPing(cause error) error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%w: %w", awa.ErrCantPing, cause)}
 }
 
-// SendError returns the error of a ping whose requests the system refuses to send.
-func SendError(cause error) error { return cantPing(cause) }
+// SendError returns the error of a ping whose requests the system refuses to send. As for a connection, a missing route
+// says something about the host. Only a lack of permission or resources doesn't.
+func SendError(cause error) error {
+	for _, noRoute := range []error{syscall.ENETUNREACH, syscall.EHOSTUNREACH, syscall.EADDRNOTAVAIL, syscall.EINVAL} {
+		if errors.Is(cause, noRoute) {
+			return &awa.PingError{Stage: awa.StageConnect, Err: cause}
+		}
+	}
+	return cantPing(cause)
+}
 
 // lookupError returns the error of a ping whose host name can't be looked up.
 func lookupError(err error) error {
