@@ -192,6 +192,8 @@ type NodeStatus struct {
 	// unknown.
 	Since time.Time
 	Self  *Self // the ping answer (another agent's on a mismatch), or nil
+	// Why is set only in a live check of named nodes. Released agents don't set it.
+	Why *Explanation
 	// Goodbye is set if the node is not online and its agent announced that it was stopping.
 	Goodbye *Goodbye
 	// Flapping is the number of recent verdict changes if the node is flapping, otherwise 0.

@@ -1,0 +1,243 @@
+package verdict
+
+import (
+	"cmp"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Rule names the reason for a verdict. The package's comment has them all.
+type Rule string
+
+// The rules. Their values appear in JSON.
+const (
+	Answers         Rule = "answers"
+	IsSelf          Rule = "is_self"
+	LosesPackets    Rule = "loses_packets"
+	OnlyOthersReach Rule = "only_others_reach"
+	OthersReach     Rule = "others_reach"
+	OnlyCalls       Rule = "only_calls"
+	NobodyReaches   Rule = "nobody_reaches"
+	ReportedMissing Rule = "reported_missing"
+	ReportedFine    Rule = "reported_fine"
+	NobodyCanTry    Rule = "nobody_can_try"
+	WasAway         Rule = "was_away"
+	AnsweredEarlier Rule = "answered_earlier"
+	NoTime          Rule = "no_time"
+)
+
+// Decision is a verdict with its reasons.
+type Decision struct {
+	Verdict awa.Verdict
+	Rule    Rule
+	// Basis is the evidence whose details describe the node. It is never nil.
+	Basis *Evidence
+	// Opinions are those that counted. Report, Call and Echo are from the Round, if they did.
+	Opinions     []*Evidence
+	Report, Echo *Evidence
+	Call         *Call
+	// IsNew is set if the sweep has learned something. Only such a decision may be recorded.
+	IsNew bool
+}
+
+// rules are in the order of the package's comment. Each returns the zero Decision if it doesn't apply.
+var rules = []struct {
+	name  Rule
+	apply func(facts) Decision
+}{
+	{Answers, facts.answersNow},
+	{IsSelf, facts.isSelf},
+	{LosesPackets, facts.losesPackets},
+	{OnlyOthersReach, facts.onlyOthersReach},
+	{OthersReach, facts.othersReach},
+	{OnlyCalls, facts.onlyCalls},
+	{NobodyReaches, facts.nobodyReaches},
+	{ReportedMissing, facts.reportedMissing},
+	{ReportedFine, facts.reportedFine},
+	{NobodyCanTry, facts.nobodyCanTry},
+	{WasAway, facts.wasAway},
+	{AnsweredEarlier, facts.answeredEarlier},
+}
+
+// The bases of the decisions for which there is no attempt.
+var (
+	noTime    = &Evidence{Error: "no time was left for it"}
+	noWatcher = &Evidence{Symptom: awa.CauseNoWatcher, Error: "no agent that watches it answers"}
+)
+
+// Decide returns the verdict on a node after a round, which must have been added to the record.
+func Decide(r *Record, round *Round, t Timing) Decision {
+	for _, rule := range rules {
+		if d := rule.apply(facts{r, round, t}); d.Verdict != "" {
+			d.Rule = rule.name
+			return d
+		}
+	}
+	return Decision{Verdict: awa.Unjudged, Rule: NoTime, Basis: noTime}
+}
+
+// facts is all that a rule may look at.
+type facts struct {
+	*Record
+	round  *Round
+	timing Timing
+}
+
+func online(basis *Evidence) Decision {
+	return Decision{Verdict: awa.Online, Basis: basis, IsNew: true}
+}
+
+// withOpinions returns a decision that rests on the attempts of several agents.
+func (f facts) withOpinions(verdict awa.Verdict, basis *Evidence) Decision {
+	return Decision{Verdict: verdict, Basis: basis, Opinions: f.opinions, Report: f.round.Report, Echo: f.round.Echo,
+		Call: f.round.Call, IsNew: f.round.has((*Evidence).IsCertain)}
+}
+
+// answers reports whether the node has answered this agent during a round, whichever sweep sent the ping.
+func (r *Record) answers(round *Round) bool {
+	return r.own.IsAnswer() && (round.Own.IsCertain() || r.own.Ended.After(round.Began))
+}
+
+// ownFailure returns this agent's failure, or nil. A fresh one still counts if the round's own attempt is in doubt.
+func (f facts) ownFailure() *Evidence {
+	probes := f.round.Own != nil && f.round.wasTried()
+	if probes && f.own.IsFailure() && f.timing.IsFresh(f.round.Began.Sub(f.own.Ended)) {
+		return f.own
+	}
+	return nil
+}
+
+// othersAnswer returns the answer that another agent has got, or nil.
+func (f facts) othersAnswer() *Evidence {
+	if !f.round.wasTried() {
+		return nil
+	}
+	return first(f.opinions, (*Evidence).IsAnswer)
+}
+
+// lacksAttempt reports whether an agent that may reach the node had no time or no means to try.
+func (f facts) lacksAttempt() bool {
+	return !f.isDown && f.round.has(func(e *Evidence) bool {
+		failedBefore := opinionBy(f.opinions, e.By).IsFailure() || (e.By == "" && f.own.IsFailure())
+		lacksMeans := e.Doubt == Shortage && (e.By == "" || len(f.opinions) == 0)
+		return (e.Doubt == ShortWait || lacksMeans) && !failedBefore
+	})
+}
+
+// isAway reports whether the node was not online at the last decision, and has not answered since.
+func (f facts) isAway() bool { return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed) }
+
+func (f facts) answersNow() (d Decision) {
+	if f.answers(f.round) {
+		return online(f.own)
+	}
+	return d
+}
+
+// isSelf covers an agent that can't reach its own address, for example behind a NAT without hairpinning.
+func (f facts) isSelf() (d Decision) {
+	if own := f.round.Own; f.round.IsSelf && own.IsMiss() && own.Outcome != WrongAgent {
+		return online(own)
+	}
+	return d
+}
+
+func (f facts) losesPackets() (d Decision) {
+	if own := f.round.Own; own != nil && own.Doubt == Loss && !f.hasFailed {
+		return online(f.answer)
+	}
+	return d
+}
+
+// onlyOthersReach needs more of results that differ in age: the other agent's success must lie between two failures of
+// this one. Otherwise the node may have just died or returned, and one of the results is outdated.
+func (f facts) onlyOthersReach() (d Decision) {
+	failure := f.ownFailure()
+	if failure == nil || f.othersAnswer() == nil {
+		return d
+	}
+	attemptBegan := failure.Ended.Add(-failure.Age - f.timing.ProbeTime)
+	failedAgain := !f.reachedAt.IsZero() && attemptBegan.After(f.reachedAt)
+	if f.round.IsAssigned && !failedAgain {
+		return d
+	}
+	return f.withOpinions(awa.Unreachable, failure)
+}
+
+// othersReach leaves out agents, because only their own answers show their health.
+func (f facts) othersReach() (d Decision) {
+	if answer := f.othersAnswer(); answer != nil && !f.round.HasAgent {
+		return f.withOpinions(awa.Online, answer)
+	}
+	return d
+}
+
+func (f facts) onlyCalls() (d Decision) {
+	hasOpinion := len(f.opinions) > 0 || f.round.Report.IsFailure()
+	if failure := f.ownFailure(); failure != nil && f.round.Call != nil && !hasOpinion {
+		return f.withOpinions(awa.Unreachable, failure)
+	}
+	return d
+}
+
+// nobodyReaches describes an assigned node by the failure of the agent that reached it last, because the others may never
+// have had a route to it.
+func (f facts) nobodyReaches() (d Decision) {
+	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
+	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
+		return d
+	}
+	if f.round.IsAssigned && f.witness != nil {
+		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
+	}
+	return f.withOpinions(basis.verdict(), basis)
+}
+
+// reportedMissing needs only one report to keep a node away.
+func (f facts) reportedMissing() (d Decision) {
+	report := f.round.Report
+	wasJustPinged := f.own != nil && f.round.Began.Sub(f.own.Began) < outranksReports
+	switch {
+	case !report.IsMiss():
+	case f.isAway():
+		return f.last
+	case report.IsFailure() && !wasJustPinged:
+		return Decision{Verdict: awa.Offline, Basis: report, IsNew: true}
+	}
+	return d
+}
+
+func (f facts) reportedFine() (d Decision) {
+	wasJustAway := f.isAway() && f.round.Began.Sub(f.decidedAt) < outranksReports
+	if report := f.round.Report; report.IsAnswer() && !f.round.hasMiss() && !wasJustAway {
+		return Decision{Verdict: awa.Online, Basis: report, IsNew: report.Age == 0}
+	}
+	return d
+}
+
+func (f facts) nobodyCanTry() (d Decision) {
+	mayTryLater := len(f.opinions) > 0 || f.round.has(func(e *Evidence) bool { return e.Doubt != NoDoubt })
+	switch {
+	case mayTryLater:
+	case f.round.cantPing():
+		return Decision{Verdict: awa.Unjudged, Basis: f.round.Own, IsNew: true}
+	case f.round.LacksWatcher:
+		return Decision{Verdict: awa.Unjudged, Basis: noWatcher, IsNew: true}
+	}
+	return d
+}
+
+func (f facts) wasAway() (d Decision) {
+	if f.isAway() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt)) {
+		d = f.last
+		d.IsNew = false
+	}
+	return d
+}
+
+func (f facts) answeredEarlier() (d Decision) {
+	if answer := f.FreshAnswer(f.round.Began, f.timing); answer != nil && f.round.IsUndisputed && !f.round.hasMiss() {
+		return Decision{Verdict: awa.Online, Basis: answer}
+	}
+	return d
+}

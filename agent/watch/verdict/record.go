@@ -1,0 +1,169 @@
+package verdict
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Record has the newest certain evidence about a node at one address, from each agent. The zero Record is empty. A copy
+// can be given to Add without changing the original.
+type Record struct {
+	own      *Evidence   // this agent's newest
+	answer   *Evidence   // the newest answer to this agent
+	opinions []*Evidence // of other agents since that answer, the latest round first
+	askedAt  time.Time   // when that round asked; zero if one of its answers was withdrawn
+	witness  *Evidence   // the newest answer to any agent
+
+	firstMiss time.Time // when this agent's failures began; zero while the node answers
+	// reachedAt is when this agent learned that another one has reached the node after firstMiss, or zero.
+	reachedAt time.Time
+	delays    delays
+
+	last      Decision
+	decidedAt time.Time // when the sweep of last began
+	hasFailed bool      // a failure has counted since the last answer to this agent
+	isDown    bool      // nobody reached it at the last decision, or since
+}
+
+// Note records one of this agent's attempts as soon as it has ended, also one outside a sweep. An answer counts at once. A
+// failure counts only with the second opinions of its Round. isOwnDelay is set if this agent was too busy to time it.
+func (r *Record) Note(e *Evidence, isOwnDelay bool) {
+	switch {
+	case e.IsAnswer():
+		r.delays.addAnswer(e, isOwnDelay)
+		r.addOwn(e)
+	case e.MayBeLoss():
+		r.delays.isSilent = r.delays.isSilent || e.replaces(r.answer)
+	case e.IsFailure():
+		r.hasFailed = true
+	}
+}
+
+// Add records the evidence of a sweep.
+func (r *Record) Add(round *Round) {
+	switch {
+	case round.Own.IsCertain():
+		r.addOwn(round.Own)
+	case round.cantPing():
+		r.own = nil
+	}
+	if !r.answers(round) && round.wasTried() {
+		r.addOpinions(round)
+	}
+}
+
+func (r *Record) addOwn(e *Evidence) {
+	if e == r.own || !e.replaces(r.own) {
+		return
+	}
+	r.own = e
+	if e.IsAnswer() {
+		*r = Record{own: e, answer: e, witness: e, delays: r.delays, last: r.last, decidedAt: r.decidedAt}
+	} else if r.firstMiss.IsZero() {
+		r.firstMiss = e.Began.Add(-e.Age)
+	}
+}
+
+// addOpinions replaces the opinions with those of a round. An agent that was asked in vain keeps its earlier one.
+func (r *Record) addOpinions(round *Round) {
+	var all []*Evidence
+	askedBefore := r.askedAt
+	for _, e := range round.Opinions {
+		isOvertaken := e.Ended.Before(askedBefore) || !e.replaces(opinionBy(r.opinions, e.By))
+		if e.IsCertain() && !isOvertaken {
+			all = append(all, e)
+			r.askedAt = e.Began
+		}
+	}
+	if i := slices.IndexFunc(all, (*Evidence).IsAnswer); i >= 0 {
+		r.noteReached(all[i])
+	}
+	for _, e := range r.opinions {
+		stillCounts := round.ReusesOpinions || opinionBy(round.Opinions, e.By) != nil || e.Began.After(round.Began)
+		if stillCounts && opinionBy(all, e.By) == nil && round.Began.Sub(e.Ended) <= opinionLasts {
+			all = append(all, e)
+		}
+	}
+	r.opinions = all
+}
+
+func (r *Record) noteReached(e *Evidence) {
+	r.witness = e
+	r.isDown = false
+	followsMiss := !r.firstMiss.IsZero() && e.Began.Add(-e.Age).After(r.firstMiss)
+	if followsMiss && r.reachedAt.IsZero() {
+		r.reachedAt = e.Ended
+	}
+}
+
+func opinionBy(all []*Evidence, agent string) *Evidence {
+	return first(all, func(e *Evidence) bool { return e.By == agent })
+}
+
+// first returns the first evidence that matches, or nil.
+func first(all []*Evidence, matches func(*Evidence) bool) *Evidence {
+	if i := slices.IndexFunc(all, matches); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// Withdraw drops the opinions that their agents don't stand by.
+func (r *Record) Withdraw(isWithdrawn func(*Evidence) bool) {
+	var kept []*Evidence
+	for _, e := range r.opinions {
+		if !isWithdrawn(e) {
+			kept = append(kept, e)
+		} else if e.IsAnswer() {
+			r.askedAt = time.Time{}
+		}
+	}
+	r.opinions = kept
+}
+
+// Conclude records a new decision about a round.
+func (r *Record) Conclude(round *Round, d Decision) {
+	r.last = d
+	r.decidedAt = round.Began
+	r.isDown = d.Verdict == awa.Offline || d.Verdict == awa.Mismatch
+	r.hasFailed = r.hasFailed || d.Verdict != awa.Online
+	if r.isDown {
+		r.reachedAt = time.Time{}
+	}
+}
+
+// Last returns the last decision, which is zero if there was none, and when its sweep began.
+func (r *Record) Last() (Decision, time.Time) { return r.last, r.decidedAt }
+
+// Own returns this agent's newest certain evidence, or nil.
+func (r *Record) Own() *Evidence { return r.own }
+
+// Answer returns the newest answer to this agent, or nil.
+func (r *Record) Answer() *Evidence { return r.answer }
+
+// Witness returns the newest answer to any agent, or nil.
+func (r *Record) Witness() *Evidence { return r.witness }
+
+// IsDown reports whether nobody reached the node at the last decision, or since.
+func (r *Record) IsDown() bool { return r.isDown }
+
+// HasFailed reports whether a failure has counted since the last answer to this agent.
+func (r *Record) HasFailed() bool { return r.hasFailed }
+
+// FreshAnswer returns the node's last answer to this agent if that is fresh and nothing has failed since, or else nil.
+func (r *Record) FreshAnswer(now time.Time, t Timing) *Evidence {
+	if r.own.IsAnswer() && !r.hasFailed && t.IsFresh(now.Sub(r.own.Began)) {
+		return r.own
+	}
+	return nil
+}
+
+// HasRecentOpinions reports whether a background sweep need not ask again about a node that fails.
+func (r *Record) HasRecentOpinions(now time.Time) bool {
+	mayPredateDeath := func(e *Evidence) bool { return e.IsAnswer() && e.Ended.Sub(r.firstMiss) < justDied }
+	isOld := func(e *Evidence) bool { return now.Sub(e.Ended) > opinionReused || mayPredateDeath(e) }
+	isConcluded := r.hasFailed && r.own.IsFailure() && !r.askedAt.IsZero()
+	return isConcluded && len(r.opinions) > 0 && !slices.ContainsFunc(r.opinions, isOld)
+}

@@ -1,0 +1,60 @@
+package verdict
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Round is what one sweep has collected about a node.
+type Round struct {
+	Began time.Time
+	// Own is this agent's attempt, or nil if it planned none.
+	Own *Evidence
+	// Opinions has one entry for each agent that was asked, those that probe the node all the time first.
+	Opinions []*Evidence
+	// Report sums up what the ping answers of a long list say of the node, or is nil.
+	Report *Evidence
+	// Call is the last request of the node's agent since it first missed a ping, or nil.
+	Call *Call
+	// Echo is the ICMP echo to the server of a silent agent, or nil. It changes the cause, but never the verdict.
+	Echo *Evidence
+
+	// ReusesOpinions is set if nobody was asked because of Record.HasRecentOpinions.
+	ReusesOpinions bool
+	IsSelf         bool
+	HasAgent       bool
+	// IsAssigned is set if only some agents probe the node. They reuse their results, which so differ in age.
+	IsAssigned bool
+	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
+	LacksWatcher bool
+	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of
+	// another agent, and no outage that has just begun.
+	IsUndisputed bool
+}
+
+// Call is a request from the agent of a node.
+type Call struct {
+	At   time.Time
+	From string // the IP address, or "" if it is unknown
+}
+
+// wasTried reports whether this agent has missed the node, or asked others about it.
+func (round *Round) wasTried() bool {
+	return round.Own.IsMiss() || round.cantPing() || len(round.Opinions) > 0
+}
+
+func (round *Round) cantPing() bool {
+	return round.Own != nil && round.Own.Symptom == awa.CauseCantPing
+}
+
+// has reports whether this agent's attempt or an opinion matches.
+func (round *Round) has(matches func(*Evidence) bool) bool {
+	return (round.Own != nil && matches(round.Own)) || slices.ContainsFunc(round.Opinions, matches)
+}
+
+// hasMiss reports whether the node was tried, and no agent got an answer.
+func (round *Round) hasMiss() bool {
+	return round.has((*Evidence).IsMiss) && !round.has((*Evidence).IsAnswer)
+}
