@@ -2,19 +2,15 @@ package watch
 
 import (
 	"context"
-	"slices"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-// failureLasts is how long at most this agent's failure to reach an assigned node is reused for other agents. They all
-// ask in every sweep, and must not each wait for a silent node.
-const failureLasts = 10 * time.Second
-
 // Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
-// means Config.PingTimeout), asks no other agents, and does not update the sightings. Unlisted ids and nodes
-// without a result are omitted.
+// means Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain
+// result are omitted.
 func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
 	if within <= 0 {
 		within = w.cfg.PingTimeout
@@ -22,62 +18,76 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	ends := time.Now().Add(within)
 	wait, cancel := context.WithDeadline(ctx, ends)
 	defer cancel()
+	all := []awa.Opinion{}
 	select {
 	case w.probeSlots <- struct{}{}:
 		defer func() { <-w.probeSlots }()
 	case <-wait.Done():
-		return []awa.Opinion{}
+		return all
 	}
-	ids = slices.Sorted(slices.Values(ids))
-	s := newSweep(ctx, w, scope{onlyObserves: true, only: func(n awa.Node) bool {
-		_, wanted := slices.BinarySearch(ids, n.ID)
-		return wanted
-	}})
+	s := newSweep(ctx, w, scope{isPart: true, ids: ids, onlyObserves: true})
 	s.deadline = ends
-	s.pingAll(s.indices(s.needsProbe))
-	all := make([]awa.Opinion, 0, len(s.statuses))
-	for i, st := range s.statuses {
-		provesNothing := s.starved[i] && s.timedOut[i]
-		if !st.Since.IsZero() && !provesNothing {
-			all = append(all, w.opinionOf(st))
+	s.pingAll(s.planOpinions())
+	s.awaitPings()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for t := range s.each {
+		if e := t.opinion(); e.IsCertain() {
+			all = append(all, s.opinionFrom(t, e))
 		}
 	}
 	return all
 }
 
-// opinionOf returns the result of a ping for another agent, with the goodbye that explains it.
-func (w *Watcher) opinionOf(st awa.NodeStatus) awa.Opinion {
-	o := awa.Opinion{ID: st.Node.ID, Verdict: st.Verdict, Stage: st.Stage, Error: st.Error, RTT: st.RTT,
-		Symptom: st.Symptom, Age: st.Age}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if reach := w.reachability[st.Node.ID]; reach != nil && st.Verdict != awa.Online && !reach.isOffline {
-		o.Witness = reach.witness
-	}
-	if g := w.sightingOf(st.Node); g != nil && g.Goodbye != nil && st.Verdict == awa.Offline {
-		o.Goodbye = &awa.Goodbye{Reason: g.Goodbye.Reason, Instance: g.Goodbye.Instance}
-		o.GoodbyeAgo = max(0, w.cfg.Clock().Sub(g.Goodbye.At))
-	}
-	return o
-}
-
-// needsProbe reports whether this agent must probe node i to have an opinion. If it is an assigned node that has just
-// failed, it sets that status instead.
-func (s *sweep) needsProbe(i int) bool {
-	if s.assigned[i] == nil {
-		return true
-	}
-	if !s.own.HasLabels(s.nodes[i].From()) {
-		return false
-	}
+// planOpinions returns the tasks whose nodes this agent must probe to have an opinion. The others get what it passes on:
+// its own recent failure at an assigned node, because all agents ask in every sweep, or else a watcher's opinion.
+func (s *sweep) planOpinions() []*task {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	reach := s.w.reachabilityOf(s.nodes[i])
-	age := time.Since(reach.failureAt)
-	if age > min(2*s.w.cfg.Watch, failureLasts) {
-		return true
+	isRecent := func(e *verdict.Evidence, most time.Duration) bool { return e != nil && s.began.Sub(e.Ended) <= most }
+	return s.where(func(t *task) bool {
+		last, _ := t.node.evidence.Last()
+		switch {
+		case !t.IsAssigned:
+			return true
+		case !s.own.HasLabels(t.entry.From()):
+			if isRecent(last.Basis, s.w.cfg.Watch+verdict.PassedOnFor) && !last.Basis.IsHearsay {
+				t.Own = last.Basis
+			}
+		case isRecent(t.node.failure, min(2*s.w.cfg.Watch, verdict.PassedOnFor)):
+			t.Own = t.node.failure
+		default:
+			return true
+		}
+		return false
+	})
+}
+
+// opinion returns the evidence for the agent that asks, or nil. That agent has its own grace for loss, unless it relies on
+// this one for an assigned node.
+func (t *task) opinion() *verdict.Evidence {
+	switch {
+	case t.Own != nil && t.Own.Doubt == verdict.Loss:
+		return t.node.evidence.Answer()
+	case t.wasBusy && t.timedOut():
+		return nil
 	}
-	s.statuses[i] = reach.failure
-	s.statuses[i].Age += age
-	return false
+	return t.Own
+}
+
+// opinionFrom returns evidence for another agent, with the witness or the goodbye that goes with it. The caller holds w.mu.
+func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
+	o := e.Opinion(t.entry.ID)
+	o.Age += max(0, s.began.Sub(e.Ended))
+	if e.IsAnswer() {
+		return o
+	}
+	if t.IsAssigned && !t.node.evidence.IsDown() {
+		o.Witness = s.witnessOf(t)
+	}
+	if goodbye := t.node.Goodbye; goodbye != nil && e.Outcome != verdict.WrongAgent {
+		o.Goodbye = &awa.Goodbye{Reason: goodbye.Reason, Instance: goodbye.Instance}
+		o.GoodbyeAgo = max(0, s.w.cfg.Clock().Sub(goodbye.At))
+	}
+	return o
 }

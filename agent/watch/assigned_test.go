@@ -274,7 +274,7 @@ func TestPing_nodes(t *testing.T) {
 		for range 20 {
 			s.wantCheck(s.agents[0], "unreachable no_answer []")
 		}
-		s.wantCheck(s.agents[1], "unjudged cant_ping []")
+		s.wantCheck(s.agents[1], "online  [n9]")
 		s.wantCheck(s.agents[8], "online  []")
 		s.setHostState(hostOff)
 		s.wantCheck(s.agents[0], "offline no_answer []")

@@ -6,11 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
-
-// callTimeout is how long after its last request an agent counts as running.
-const callTimeout = 15 * time.Second
 
 // callLog has the recent requests of other agents. An agent that calls is running, even if it can't be pinged.
 type callLog struct {
@@ -21,7 +19,7 @@ type callLog struct {
 // caller identifies an agent at its address. A copy of the agent that states another address is another caller.
 type caller struct{ uid, addr string }
 
-// calls are the requests of one process, without a gap of callTimeout or a ping that it answered in between.
+// calls are the requests of one process, without a gap of verdict.CallLasts or a ping that it answered in between.
 type calls struct {
 	first, last  time.Time
 	instance, ip string
@@ -36,7 +34,7 @@ func (w *Watcher) Called(from awa.Caller) {
 	defer l.mu.Unlock()
 	who := caller{from.UID, from.Addr}
 	c := l.calls[who]
-	if c.instance != from.Instance || now.Sub(c.last) >= callTimeout {
+	if c.instance != from.Instance || now.Sub(c.last) >= verdict.CallLasts {
 		c.first = now
 	}
 	c.last = now
@@ -51,7 +49,7 @@ func (l *callLog) before(n awa.Node, ping time.Time) (c calls, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, ok = l.calls[caller{n.UID, n.Addr()}]
-	return c, ok && c.first.Before(ping) && time.Since(c.last) < callTimeout
+	return c, ok && c.first.Before(ping) && time.Since(c.last) < verdict.CallLasts
 }
 
 // forgetUntil forgets the calls of a node's agent up to its first missed ping, because it may have died after them.
@@ -72,31 +70,33 @@ func (l *callLog) forgetUntil(n awa.Node, missed time.Time) {
 func (l *callLog) prune() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.calls, func(_ caller, c calls) bool { return time.Since(c.last) >= callTimeout })
+	maps.DeleteFunc(l.calls, func(_ caller, c calls) bool { return time.Since(c.last) >= verdict.CallLasts })
 }
 
-// noteCalls sets st.Calls if the agent of a node that missed the ping has called since it first missed one. A call
-// from a new process also ends the goodbye of the old process.
-func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time, timedOut bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	g := w.sightingOf(st.Node)
-	if g == nil || g.firstMiss.IsZero() {
-		missed := ping
-		if !timedOut { // its death may be what ended the ping, so it may have called while the ping waited
+// callOf returns the last request of an agent that has missed its ping, if it has called since it first missed one, or else
+// nil. A call from a new process also ends the goodbye of the old process. The caller holds w.mu.
+func (w *Watcher) callOf(t *task) *verdict.Call {
+	n := t.node
+	if !t.HasAgent || !t.Own.IsMiss() || t.Own.Outcome == verdict.WrongAgent {
+		return nil
+	}
+	if n.firstMiss.IsZero() {
+		missed := t.Own.Began
+		if !t.timedOut() { // its death may be what ended the ping, so it may have called while the ping waited
 			missed = time.Now()
 		}
-		w.callLog.forgetUntil(st.Node, missed)
-		return
+		w.callLog.forgetUntil(*t.entry, missed)
+		return nil
 	}
-	c, ok := w.callLog.before(st.Node, ping)
-	isStopping := g.Goodbye != nil && g.Goodbye.Instance == c.instance // an agent makes calls while it stops
+	c, ok := w.callLog.before(*t.entry, t.Own.Began)
+	isStopping := n.Goodbye != nil && n.Goodbye.Instance == c.instance // an agent makes calls while it stops
 	if !ok || isStopping {
-		return
+		return nil
 	}
-	g.Goodbye = nil
-	st.Calls = true
+	n.Goodbye = nil
+	call := &verdict.Call{At: c.last}
 	if ip, err := netip.ParseAddr(c.ip); err == nil {
-		st.CallsFrom = ip.Unmap().WithZone("").String()
+		call.From = ip.Unmap().WithZone("").String()
 	}
+	return call
 }

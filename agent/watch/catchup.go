@@ -2,9 +2,9 @@ package watch
 
 import (
 	"context"
+	"slices"
 	"time"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
 
@@ -12,16 +12,14 @@ import (
 // edit they arrive within milliseconds.
 const minAwait = 300 * time.Millisecond
 
-// lagOf returns how far our list is behind the newest list of our history that any node reported. Unlike
+// lag returns how far our list is behind the newest list of our history that any node reported. Unlike
 // newestState, it trusts a single agent, because the other agents may lack the same change.
-func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag diagnosis.Lag) {
-	for i := range nodes {
-		st := &nodes[i]
-		if !sameHistory(st, &ours) || st.Self.UID == ours.UID {
-			continue
-		}
-		if state := st.Self.State; state > ours.State+lag.Changes {
-			lag = diagnosis.Lag{Changes: state - ours.State, Agent: st.Node.Name, State: state}
+func (s *sweep) lag() (lag diagnosis.Lag) {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	for p := range s.eachPeer {
+		if state := p.self.State; state > s.ours.State+lag.Changes {
+			lag = diagnosis.Lag{Changes: state - s.ours.State, Agent: p.entry.Name, State: state}
 		}
 	}
 	return lag
@@ -30,8 +28,8 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag diagnosis.Lag) {
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
 // discards the results of the new or changed nodes, and returns their ids so that they are pinged again. If the
 // list does not arrive, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (changed map[uint64]bool, lag diagnosis.Lag) {
-	lag = lagOf(s.everyone(), s.ours)
+func (w *Watcher) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
+	lag = s.lag()
 	if lag.Changes == 0 || s.shortage() != nil {
 		return nil, diagnosis.Lag{}
 	}
@@ -40,14 +38,15 @@ func (w *Watcher) catchUp(s *sweep) (changed map[uint64]bool, lag diagnosis.Lag)
 	if w.cfg.Await(ctx, lag.State) != nil {
 		return nil, lag
 	}
-	changed = map[uint64]bool{}
-	for _, n := range w.cfg.Nodes() {
-		if n.Changed <= s.ours.State || !s.scope.has(n) {
+	list := w.currentList(s.ours.UID)
+	part := s.scope.idsIn(list)
+	for _, n := range list.nodes {
+		if n.Changed <= s.ours.State || (s.scope.isPart && !slices.Contains(part, n.ID)) {
 			continue
 		}
-		changed[n.ID] = true
-		if i, ok := s.index(n.ID); ok {
-			s.pingedAt[i] = time.Time{}
+		changed = append(changed, n.ID)
+		if t := s.taskOf(n.ID); t != nil {
+			t.isStale = true
 		}
 		if s.isShare() && len(changed) == extraPings { // the next sweep pings the rest
 			break

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -18,27 +19,17 @@ type change struct {
 	advice  awa.Advice // for the log
 }
 
-// update records st, whose ping started at the time ping, and fills in its fields from earlier sweeps. It returns
-// the changes. ownOutage is set if this agent itself was probably cut off.
-func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOutage bool) []change {
-	defer g.complete(st)
-	if ping.Before(g.pingedAt) { // a newer sweep has already updated it
-		st.Since = g.Since
-		if st.Verdict != g.Verdict {
-			st.Since = time.Time{}
-		}
-		return nil
-	}
+// update records the new status of a sweep that started at the time swept, corrects its Since, and returns the changes.
+// goodbye is the one that came with the second opinions, or nil. ownOutage is set if this agent was probably cut off.
+func (g *sighting) update(st *awa.NodeStatus, swept time.Time, goodbye *awa.Goodbye, ownOutage bool) []change {
 	at := st.Since
 	before := *g
-	g.record(st, ping, o)
-	g.updateGoodbye(st, o.goodbye)
+	g.record(st, swept)
+	g.updateGoodbye(st, goodbye)
 	began := at
 	var restart awa.EventKind
 	if st.Verdict == awa.Online && st.Told == 0 {
 		g.rtt = st.RTT
-		g.skew = st.Skew
-		g.skewError = st.SkewError
 	}
 	if st.Verdict == awa.Online && st.Self != nil {
 		g.checks.update(st.Checks, at, g.self != nil)
@@ -58,28 +49,16 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	return append(g.changes(before, st, at, restart), g.stillFlapping(st, at)...)
 }
 
-// record stores the details and the times of a result, but not its verdict. st.Since is when the result arrived.
-func (g *sighting) record(st *awa.NodeStatus, ping time.Time, o opinion) {
-	g.pingedAt = ping
+// record stores the times of a result, but not its verdict. st.Since is when the result arrived.
+func (g *sighting) record(st *awa.NodeStatus, swept time.Time) {
 	g.confirmedAt = st.Since
-	g.opinion = o
-	g.reporters = st.Told
-	g.stage = st.Stage
-	g.errorText = st.Error
-	g.symptom = st.Symptom
-	g.calls = st.Calls
-	g.callsFrom = st.CallsFrom
-	g.reportedBy = st.ReportedBy
+	g.heldSince = cmp.Or(g.heldSince, st.Since)
+	g.firstMiss = cmp.Or(g.firstMiss, swept)
+	g.aliveSince = cmp.Or(g.aliveSince, st.Since)
 	if st.Verdict == awa.Online {
 		g.firstMiss = time.Time{}
-	} else if g.firstMiss.IsZero() {
-		g.firstMiss = ping
-	}
-	if g.reporters == 0 {
-		g.ownPingAt = ping
-	}
-	if g.heldSince.IsZero() {
-		g.heldSince = st.Since
+	} else if len(st.SeenBy) == 0 {
+		g.aliveSince = time.Time{}
 	}
 }
 
@@ -121,7 +100,6 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
 		st.Goodbye = g.Goodbye
-		st.MaybeDistant = g.maybeDistant()
 	}
 	st.Checks = g.checks.complete(st.Checks)
 	if st.Verdict == awa.Online && st.Self != nil {
@@ -312,15 +290,16 @@ func (g *sighting) explainOutage(e *awa.Event, st *awa.NodeStatus) {
 	e.Why = st.Reason(failure)
 }
 
-// status returns the sweep's results for package diagnosis.
-func (s *sweep) status() awa.ClusterStatus {
-	nodes := slices.DeleteFunc(slices.Clone(s.everyone()), func(st awa.NodeStatus) bool { return st.Verdict == "" })
+// status returns statuses for package diagnosis.
+func (s *sweep) status(nodes []awa.NodeStatus) awa.ClusterStatus {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(st awa.NodeStatus) bool { return st.Verdict == "" })
 	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours), SweptAt: s.w.cfg.Clock()}
 }
 
 // isOwnOutage reports whether several nodes failed and nothing answered, so that this agent's network is the suspect.
 func (s *sweep) isOwnOutage() bool {
-	return len(s.failed()) > 1 && diagnosis.NetworkOf(s.status(), s.w.cfg.Clock()).Unanswered
+	failed := s.where(func(t *task) bool { return !t.IsSelf && t.Own.IsMiss() })
+	return len(failed) > 1 && diagnosis.NetworkOf(s.status(s.everyone()), s.w.cfg.Clock()).Unanswered
 }
 
 // explain adds the cause and the advice to the changes that are problems.
@@ -329,8 +308,12 @@ func (s *sweep) explain(changes []change) {
 	if !slices.ContainsFunc(changes, isProblem) {
 		return
 	}
+	nodes := s.everyone()
+	if len(s.scope.names) > 0 { // a cause can depend on all nodes
+		nodes = Merge(s.w.Last().Nodes, nodes)
+	}
 	findings := map[uint64]diagnosis.Finding{}
-	for _, f := range diagnosis.Diagnose(s.status(), s.w.cfg.Clock()) {
+	for _, f := range diagnosis.Diagnose(s.status(nodes), s.w.cfg.Clock()) {
 		if f.Verdict != "" {
 			findings[f.Nodes[0].ID] = f
 		}

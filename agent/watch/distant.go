@@ -5,15 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-const (
-	// setUpTrips is how many round trips a ping takes over a new connection: for TCP, for TLS and for the answer.
-	setUpTrips = 3
-	// slowAnswer is the time from which an answer suggests a distant agent.
-	slowAnswer = awa.DefaultPingTimeout / 2
-)
+// slowAnswer is the time from which an answer suggests a distant agent.
+const slowAnswer = awa.DefaultPingTimeout / 2
 
 // awaitOvertime returns the result of an attempt to ping an agent. If the attempt is in overtime, it waits for the
 // result, because otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping
@@ -23,8 +20,9 @@ func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt 
 	if !inOvertime {
 		return p.attemptResult(start, self, err)
 	}
-	deadline := p.began.Add(setUpTrips * p.timeout)
-	if p.s.isHurried(p.i) {
+	full := p.began.Add(verdict.SetUpTrips * p.s.fullTime(p.t))
+	deadline := full
+	if p.t.isHurried {
 		deadline = p.began.Add(p.timeout)
 	}
 	if ends := p.s.deadline; !ends.IsZero() && ends.Before(deadline) {
@@ -35,13 +33,14 @@ func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt 
 	self, err = pending.Await(ctx)
 	a := p.attemptResult(start, self, err)
 	a.late = awa.IsTimeout(err)
+	a.wasProgressing = a.late && ctx.Err() != nil && deadline.Before(full)
 	return a
 }
 
-// maybeDistant reports whether distance can explain a failed ping; see awa.NodeStatus. One ping can't tell a very
+// mayBeDistant reports whether distance can explain a timeout; see awa.NodeStatus. One ping can't tell a very
 // distant agent from a dead one, so the earlier answers decide.
-func (g *sighting) maybeDistant() bool {
+func (g *sighting) mayBeDistant() bool {
 	hasAgent := g.UID != ""
 	neverAnswered := g.Instance == "" && g.answeredAt.IsZero()
-	return hasAgent && g.timedOut && (neverAnswered || g.rtt > slowAnswer)
+	return hasAgent && (neverAnswered || g.rtt > slowAnswer)
 }

@@ -30,7 +30,7 @@ func setBehind(nodes, all []awa.NodeStatus, ours awa.Self) {
 	}
 	newest := newestState(ours.State, states)
 	for i := range nodes {
-		if st := &nodes[i]; sameHistory(st, &ours) {
+		if st := &nodes[i]; sameHistory(st, &ours) && st.Age == 0 { // an old answer lacks the changes since
 			state := st.Self.State
 			if st.Self.UID == ours.UID {
 				state = max(state, ours.State) // our list may have advanced since we pinged ourselves
@@ -63,7 +63,7 @@ func isolated(nodes []awa.NodeStatus, ours awa.Self) bool {
 	for _, st := range nodes {
 		answeredAsUs := st.Verdict == awa.Online && st.Self != nil && st.Self.UID == ours.UID
 		own := st.Node.UID == ours.UID || answeredAsUs
-		if own || st.Verdict == awa.Unjudged || st.Node.Kind() != awa.KindAgent {
+		if own || st.Background || st.Verdict == awa.Unjudged || st.Node.Kind() != awa.KindAgent {
 			continue
 		}
 		if st.Verdict == awa.Online {

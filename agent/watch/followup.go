@@ -2,16 +2,18 @@ package watch
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
 // With 50 % loss each way, only one ping in five gets through once the connection is lost. So a silent node is followed
 // up with more pings between the sweeps, until it answers.
 const (
-	// followUpEvery is the time between two rounds of follow-ups. Some fifty rounds fit into what is left of patience.
+	// followUpEvery is the time between two rounds of follow-ups. Some fifty rounds fit into what is left of the grace.
 	followUpEvery = 250 * time.Millisecond
 	// searchTime is how long a node without late answers is followed up when a silence begins, and when it ends. That
 	// changes no verdict, but finds the signs of a loss that has just begun.
@@ -21,9 +23,31 @@ const (
 	followUpShare = 32
 )
 
+// mayFollowUp reports whether a node has answered before, and may get more pings. A port must not. The caller holds w.mu.
+func (t *task) mayFollowUp() bool {
+	return !t.IsSelf && !t.kind.IsCounted() && t.node.evidence.Answer() != nil
+}
+
+// planFollowUps starts or ends the follow-ups of a node after a ping. wasSilent is set if the ping before got no answer,
+// and decides if a verdict depends on this one. The caller holds w.mu.
+func (w *Watcher) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides bool) {
+	n := t.node
+	// A hung agent would have to accept the connections.
+	fallsSilent := decides && e.IsFailure() && e.Symptom == awa.CauseNoAnswer && !n.evidence.HasFailed()
+	switch {
+	case !t.mayFollowUp():
+	case e.IsAnswer() && n.evidence.AnswersLate(), e.IsFailure() && !e.MayBeLoss():
+		n.followUntil = time.Time{}
+	case e.Doubt == verdict.Loss:
+		w.followUp(n, n.evidence.Answer().Ended.Add(verdict.LossGrace))
+	case e.IsAnswer() && wasSilent, fallsSilent && !n.followUntil.After(e.Began):
+		w.followUp(n, e.Ended.Add(searchTime))
+	}
+}
+
 // followUp has a node pinged until the given time, unless an answer ends that sooner. The caller holds w.mu.
-func (w *Watcher) followUp(c *contact, until time.Time) {
-	c.followUntil = until
+func (w *Watcher) followUp(n *node, until time.Time) {
+	n.followUntil = until
 	select {
 	case w.unanswered <- struct{}{}:
 	default:
@@ -54,22 +78,22 @@ func (w *Watcher) keepFollowingUp(ctx context.Context) {
 }
 
 // dueFollowUps returns the ids of the nodes for one round. If there are too many, the map's order picks them at random.
-func (w *Watcher) dueFollowUps() map[uint64]bool {
+func (w *Watcher) dueFollowUps() (ids []uint64) {
 	most := min(maxFollowUps, max(1, w.cfg.MaxOpen/followUpShare))
 	now := time.Now()
-	ids := map[uint64]bool{}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for id, c := range w.contacts {
-		if now.Before(c.followUntil) && len(ids) < most {
-			ids[id] = true
+	for id, n := range w.nodes {
+		if now.Before(n.followUntil) && len(ids) < most {
+			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// pingAgain pings nodes only to update their contacts.
-func (w *Watcher) pingAgain(ctx context.Context, ids map[uint64]bool) {
-	s := newSweep(ctx, w, scope{only: func(n awa.Node) bool { return ids[n.ID] }, onlyObserves: true})
-	s.pingAll(s.indices(func(int) bool { return true }))
+// pingAgain pings nodes only to add to their records.
+func (w *Watcher) pingAgain(ctx context.Context, ids []uint64) {
+	s := newSweep(ctx, w, scope{isPart: true, ids: ids, onlyObserves: true})
+	s.pingAll(slices.Collect(s.each))
+	s.awaitPings()
 }

@@ -5,152 +5,44 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-const (
-	// A result is fresh for two intervals of the background sweeps, within these limits.
-	minFresh = 30 * time.Second
-	maxFresh = 5 * time.Minute
-)
+// What a check knows of the nodes for which it has no time. The caller of each function here holds w.mu.
 
-// isFresh reports whether a result from the given time may still stand in for a ping.
-func (w *Watcher) isFresh(at time.Time) bool {
-	return time.Since(at) <= min(max(minFresh, 2*w.cfg.Watch), maxFresh)
-}
-
-// sightingAt returns the sighting of n if this process made it where n is now, and otherwise nil. The caller holds w.mu.
-func (w *Watcher) sightingAt(n *awa.Node) *sighting {
-	g := w.sightingOf(*n)
-	if g == nil || g.heldSince.IsZero() || !g.isAt(n) {
-		return nil
-	}
-	return g
-}
-
-// isAt reports whether the last result is for the place where n is now.
-func (g *sighting) isAt(n *awa.Node) bool {
-	return g.node.Changed == n.Changed || isSameTarget(g.node, *n)
-}
-
-// isKnownAway reports whether a sighting, which may be nil, is a fresh failure. The caller holds w.mu.
-func (w *Watcher) isKnownAway(g *sighting) bool {
-	if g == nil || g.Verdict == awa.Online || g.Verdict == awa.Unjudged {
-		return false
-	}
-	return w.isFresh(g.checkedAt)
-}
-
-// isKnownOnline reports whether a sighting, which may be nil, is a fresh success that doesn't rest on rumors. The
-// caller holds w.mu.
-func (w *Watcher) isKnownOnline(g *sighting) bool {
-	return g != nil && g.Verdict == awa.Online && g.Goodbye == nil && w.isFresh(g.reachedAt)
-}
-
-// noteResult records when the result in st, whose ping began at the given time, was new.
-func (g *sighting) noteResult(st *awa.NodeStatus, ping time.Time) {
-	if !g.isAt(&st.Node) {
-		g.reachedAt = time.Time{} // reports must not carry an answer over to the new address
-	}
-	g.node = st.Node
-	g.checkedAt = ping
-	switch {
-	case st.Verdict != awa.Online:
-		g.reachedAt = time.Time{}
-	case st.Told > 0:
-	case st.Self != nil: // it may be an earlier answer, see ping.weigh
-		g.reachedAt = ping.Add(-st.Age)
-	default:
-		g.reachedAt = ping
-	}
-}
-
-// useKnown fills in the nodes that a check had no time for, if the background sweeps have a fresh status.
-// It must follow recordSweep, so that the reports in this sweep's answers count.
-func (s *sweep) useKnown() {
-	unjudged := s.indices(func(i int) bool { return s.statuses[i].Verdict == awa.Unjudged && !s.statuses[i].NotChecked() })
-	if !s.usesKnown || len(unjudged) == 0 {
+// addKnown says in each such task whether an earlier answer is undisputed. If there is none, and the node is in the shares
+// of two agents that have had time to ping it, it adds their reports.
+func (s *sweep) addKnown() {
+	if !s.scope.isCheck {
 		return
 	}
-	isOutdated := s.contradictsKnown()
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	open := s.where(func(t *task) bool { return t.probes && !t.Own.IsCertain() && !t.node.isSuspect() })
+	if len(open) == 0 || s.isOutage() {
+		return
+	}
 	heard := s.recentReports()
-	for _, i := range unjudged {
-		st, ok := s.knownStatus(i, heard)
-		if !ok || (isOutdated && st.Verdict == awa.Online) {
-			continue
-		}
-		st.Node = s.nodes[i]
-		st.Background = true
-		st.Age = min(st.Age.Round(time.Millisecond), awa.MaxAge)
-		s.statuses[i] = st
-	}
-}
-
-// contradictsKnown reports whether more nodes have fallen silent than have answered. An outage has then just begun,
-// and earlier answers mean nothing.
-func (s *sweep) contradictsKnown() bool {
-	balance := 0
-	for i := range s.statuses {
+	for _, t := range open {
+		answer := s.freshAnswer(t.node)
+		isAiling := heard.ailing[t.entry.ID]
 		switch {
-		case s.nodes[i].ID == s.own.ID:
-		case s.statuses[i].Verdict == awa.Online:
-			balance++
-		case s.timedOut[i] && !s.isHurried(i):
-			balance--
+		case heard.missed[t.entry.ID]:
+		case answer != nil:
+			t.IsUndisputed = !isAiling || showsAilment(answer.Self)
+		case t.HasAgent && !isAiling:
+			if age, isCovered := heard.coverage(t.entry); isCovered {
+				t.Report = &verdict.Evidence{Outcome: verdict.Answered, Reporters: minReporters, Ended: s.ended, Age: age}
+			}
 		}
 	}
-	return balance < 0
 }
 
-// knownStatus returns the fresh status of node i, without its Node. The caller holds w.mu.
-func (s *sweep) knownStatus(i int, heard *recentReports) (st awa.NodeStatus, ok bool) {
-	w := s.w
-	n := &s.nodes[i]
-	g := w.sightingAt(n)
-	switch {
-	case w.isKnownAway(g):
-		st = g.last()
-		st.Age = max(st.Age, time.Since(g.checkedAt))
-		return st, true
-	case heard.missed[n.ID]:
-		return st, false
-	case w.isKnownOnline(g):
-		st = g.lastAnswer()
-		hidesAilment := heard.ailing[n.ID] && !isAiling(&st)
-		return st, !hidesAilment
-	case heard.ailing[n.ID], s.isAgentless(i), isSuspect(w.sightingOf(*n)):
-		return st, false
+// freshAnswer returns a node's fresh answer to this agent, or nil if there is none or its agent has said goodbye.
+func (s *sweep) freshAnswer(n *node) *verdict.Evidence {
+	if n == nil || n.Goodbye != nil {
+		return nil
 	}
-	age, isCovered := heard.coverage(n)
-	st = awa.NodeStatus{Verdict: awa.Online, Told: minReporters, Age: age}
-	if g != nil {
-		st.Since = g.Since
-		g.complete(&st)
-	}
-	return st, isCovered
-}
-
-// isSuspect reports whether a sighting, which may be nil or old, casts doubt on a node.
-func isSuspect(g *sighting) bool { return g != nil && (g.Verdict != awa.Online || g.Goodbye != nil) }
-
-// lastAnswer returns the status of an online node with all that its last answer said.
-func (g *sighting) lastAnswer() awa.NodeStatus {
-	st := g.last()
-	st.Told = 0
-	st.RTT = g.rtt
-	st.Age = max(st.Age, time.Since(g.reachedAt))
-	if g.self == nil {
-		return st
-	}
-	st.Self = g.self
-	st.Checks = g.self.Checks
-	st.Skew = g.skew
-	st.SkewError = g.skewError
-	st.Loss = lossBy(g.self.Loss, g.skew)
-	g.complete(&st)
-	return st
+	return n.evidence.FreshAnswer(s.began, s.w.timing)
 }
 
 // recentReports is what the fresh answers of other agents say about the nodes.
@@ -167,16 +59,10 @@ type reporter struct {
 	sweptAt time.Time // when it pinged its share, at the earliest
 }
 
-// recentReports collects the reports. The caller holds w.mu.
+// recentReports collects the reports.
 func (s *sweep) recentReports() *recentReports {
 	w := s.w
 	all := &recentReports{missed: map[uint64]bool{}, ailing: map[uint64]bool{}, settled: w.listAge.settled}
-	agents := 0
-	for i := range s.list {
-		if s.list[i].Kind() == awa.KindAgent {
-			agents++
-		}
-	}
 	for self, answeredAt := range s.freshAnswers {
 		for _, id := range self.NotOnline() {
 			all.missed[id] = true
@@ -185,22 +71,27 @@ func (s *sweep) recentReports() *recentReports {
 			all.ailing[id] = true
 		}
 		sweptAt := answeredAt.Add(-w.cfg.Watch)
-		if reportsAll(self) && self.State >= all.settled && w.isFresh(sweptAt) {
-			all.reporters = append(all.reporters, reporter{awa.WatchShareOf(self.UID, agents), sweptAt})
+		if s.scope.isWhole() && reportsAll(self) && self.State >= all.settled && w.timing.IsFresh(time.Since(sweptAt)) {
+			all.reporters = append(all.reporters, reporter{awa.WatchShareOf(self.UID, s.agents), sweptAt})
 		}
 	}
 	slices.SortFunc(all.reporters, func(a, b reporter) int { return b.sweptAt.Compare(a.sweptAt) })
 	return all
 }
 
-// freshAnswers yields the fresh answers of the other agents that have our history, with their times. The caller holds
-// w.mu.
+// freshAnswers yields the fresh answers of the other agents that have our history, with their times.
 func (s *sweep) freshAnswers(yield func(*awa.Self, time.Time) bool) {
-	for _, g := range s.w.sightings {
-		if g.self == nil || g.UID == s.ours.UID || !s.w.isKnownOnline(g) || !s.canJudge(g.self, "") {
-			continue
+	goesOn := func(n *node) bool {
+		e := s.freshAnswer(n)
+		return e == nil || !s.isPeer(e.Self) || yield(e.Self, e.Began)
+	}
+	for t := range s.each {
+		if !goesOn(t.node) {
+			return
 		}
-		if !yield(g.self, g.reachedAt) {
+	}
+	for i := range s.scope.before {
+		if !goesOn(s.w.nodeOf(&s.scope.before[i].Node)) {
 			return
 		}
 	}
@@ -241,12 +132,9 @@ type listAge struct {
 	nextAt  time.Time
 }
 
-// noteState records the list's state at the start of a sweep.
-func (w *Watcher) noteState(state uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	age := &w.listAge
-	if age.settled == 0 || time.Since(age.nextAt) >= settleSweeps*w.cfg.Watch {
+// note records the list's state at the start of a sweep. watch is Config.Watch.
+func (age *listAge) note(state uint64, watch time.Duration) {
+	if age.settled == 0 || time.Since(age.nextAt) >= settleSweeps*watch {
 		*age = listAge{settled: min(cmp.Or(age.next, state), state), next: state, nextAt: time.Now()}
 	}
 }

@@ -18,11 +18,10 @@ type Sampler interface {
 // Loss returns the fields of this agent's ping answer that have its measurements. They must not be modified.
 func (w *Watcher) Loss() (*awa.Loss, *awa.Echoes) { return w.loss.Own() }
 
-// send starts an attempt to ping the agent of node i. Only background sweeps take samples: they come at a steady rate,
+// send starts an attempt to ping the agent of n. Only background sweeps take samples: they come at a steady rate,
 // and a live sweep of thousands of nodes can overflow a queue by itself.
-func (s *sweep) send(ctx context.Context, i int, fresh bool, done func(awa.Self, error)) {
+func (s *sweep) send(ctx context.Context, n *awa.Node, fresh bool, done func(awa.Self, error)) {
 	w := s.w
-	n := &s.nodes[i]
 	isSample := s.scope.background && !fresh && w.cfg.Sampler != nil && n.UID != s.ours.UID
 	if !isSample {
 		w.cfg.Pinger.StartPing(ctx, n.Addr(), fresh, done)
@@ -38,7 +37,7 @@ func (s *sweep) addLoss() {
 		st := &s.statuses[i]
 		switch {
 		case st.Verdict != awa.Online:
-		case s.agentless[i] == awa.KindPing:
+		case s.tasks[i].kind == awa.KindPing:
 			st.Loss = s.w.loss.Of(st.Node.ID)
 		case st.Self != nil:
 			st.Loss = lossBy(st.Self.Loss, st.Skew)

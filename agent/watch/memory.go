@@ -27,7 +27,7 @@ func (w *Watcher) load() {
 		if g.Since.After(now) {
 			g.Since = now
 		}
-		w.sightings[g.ID] = &sighting{Sighting: g}
+		w.nodes[g.ID] = &node{sighting: sighting{Sighting: g}}
 	}
 }
 
@@ -48,14 +48,14 @@ func (w *Watcher) save() {
 	var seen []awa.Sighting
 	var gone []uint64
 	w.mu.Lock()
-	for id, g := range w.sightings {
-		if current := g.persistent(); current != w.saved[id] {
+	for id, g := range w.nodes {
+		if current := g.persistent(); current.Verdict != "" && current != w.saved[id] {
 			seen = append(seen, current)
 			w.saved[id] = current
 		}
 	}
 	for id := range w.saved {
-		if w.sightings[id] == nil {
+		if w.nodes[id] == nil {
 			gone = append(gone, id)
 			delete(w.saved, id)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -14,9 +15,8 @@ import (
 func (s *sweep) missing() []uint64 {
 	ids := []uint64{}
 	for i := range s.statuses {
-		st := &s.statuses[i]
-		inShare := s.views != nil && s.views[i].inShare
-		wasPinged := !s.pingedAt[i].IsZero() || inShare
+		t, st := &s.tasks[i], &s.statuses[i]
+		wasPinged := t.probes || t.inShare || t.asking != nil
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
 		if wasPinged && hasFailed && st.Told == 0 {
 			ids = append(ids, st.Node.ID)
@@ -38,12 +38,18 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 
 // isAiling reports whether a node answered with a problem.
 func isAiling(n *awa.NodeStatus) bool {
-	if n.Verdict != awa.Online || n.Self == nil {
+	isFlapping := func(c awa.CheckResult) bool { return c.Flapping > 0 }
+	return n.Verdict == awa.Online && n.Self != nil && (showsAilment(n.Self) || slices.ContainsFunc(n.Checks, isFlapping))
+}
+
+// showsAilment reports whether an answer, which may be nil, has a problem.
+func showsAilment(self *awa.Self) bool {
+	if self == nil {
 		return false
 	}
-	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK || c.Flapping > 0 }
-	hasCrashed := n.Self.Crash.Warns(time.Unix(n.Self.Time, 0))
-	return hasCrashed || n.Loss.IsLossy() || len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK)
+	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
+	hasCrashed := self.Crash.Warns(time.Unix(self.Time, 0))
+	return hasCrashed || self.Loss.IsLossy() || len(self.Health) > 0 || slices.ContainsFunc(self.Checks, notOK)
 }
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.
@@ -116,7 +122,7 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	entry := result.Nodes[own].Node
 	found := diagnosis.NotReached{Addr: entry.Addr()}
 	agents := awa.CountAgents(result.Nodes)
-	var requests []request
+	var doubters []*awa.Node
 	for _, n := range result.Nodes {
 		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.NotOnline() == nil {
 			continue
@@ -127,23 +133,32 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 		}
 		found.Of++
 		if missesUs {
-			requests = append(requests, request{n.Node, []uint64{entry.ID}})
+			doubters = append(doubters, new(n.Node))
 			found.By = append(found.By, n.Node.Name)
 		}
 	}
-	if 2*len(requests) <= found.Of {
+	if 2*len(doubters) <= found.Of {
 		return diagnosis.NotReached{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.PingTimeout*3/2)
-	defer cancel()
-	answers, _ := w.ask(ctx, requests[:min(len(requests), agentsAsked)], w.cfg.PingTimeout)
-	opinions := slices.Concat(answers...)
-	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
+	opinions := w.askAboutSelf(ctx, entry.ID, doubters[:min(len(doubters), agentsAsked)])
+	away := slices.DeleteFunc(slices.Clone(opinions), (*verdict.Evidence).IsAnswer)
 	if 2*len(away) <= len(opinions) {
 		return diagnosis.NotReached{}
 	}
-	found.Verdict = away[0].Verdict
+	found.Verdict = away[0].Opinion(entry.ID).Verdict
 	found.Stage = away[0].Stage
 	found.Error = away[0].Error
 	return found
+}
+
+// askAboutSelf returns the certain opinions of some agents on this agent's node.
+func (w *Watcher) askAboutSelf(ctx context.Context, id uint64, agents []*awa.Node) []*verdict.Evidence {
+	s := newSweep(ctx, w, scope{isPart: true, ids: []uint64{id}, onlyObserves: true})
+	t := s.taskOf(id)
+	if t == nil {
+		return nil
+	}
+	q := inquiry{s: s, questions: []question{{t, t.enqueue(agents)}}, ends: s.began.Add(w.cfg.PingTimeout * 3 / 2)}
+	q.run()
+	return slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() })
 }

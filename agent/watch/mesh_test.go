@@ -135,15 +135,17 @@ func TestWatcher_Some(t *testing.T) {
 		}
 		s.want("nodes of the last background sweep", len(s.w.Last().Nodes), 300)
 
-		// Requests beyond the limit share one full sweep.
+		// Requests beyond the limit get what is known, and cause no pings.
+		clear(s.attempts)
 		s.setReplies(s.list[9], blackHole)
-		concurrently(200, func(i int) { s.w.SweepNamed(1, []string{"n10", s.list[20+i].Name}, 0) })
-		wantBetween(s, "attempts for 200 requests", s.pings(s.list[9]), 2, 2*(32+1))
+		concurrently(600, func(i int) { s.w.SweepNamed(1, []string{"n10", fmt.Sprint("unknown", i)}, 0) })
+		wantBetween(s, "attempts for 600 requests", s.pings(s.list[9]), 2, 2*256)
+		s.want("pings of other nodes", s.pings(s.list...)-s.pings(s.list[9]), 0)
 
-		// If no agent can give a second opinion, Some pings all nodes.
+		// If no agent replies, it pings a dozen of them.
 		p.mute = s.list
 		s.setAllReplies(s.list, refuses)
-		s.want("isolated", some(300, 301, "n9").Isolated, true)
+		s.want("isolated", some(12, 13, "n9").Isolated, true)
 	})
 }
 
@@ -160,11 +162,11 @@ func TestWatcher_Some_within(t *testing.T) {
 					want := awa.Offline
 					isTooShort := 3*within/4 < ping/4
 					if isTooShort {
-						want = awa.Online
+						want = awa.Unjudged // an earlier answer does not stand in for silence
 					}
 					got := s.w.SweepNamed(1, []string{"n1"}, within).Nodes[0]
 					s.want("verdict", got.Verdict, want)
-					s.want("from the background", got.Background, isTooShort)
+					s.want("from the background", got.Background, false)
 					wantBetween(s, "took", s.now()-time.Second, 0, within)
 				})
 			}

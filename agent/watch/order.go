@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sort"
 	"sync"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -46,30 +45,23 @@ func (q *suspects) next() (id uint64, ok bool) {
 	return id, true
 }
 
-// inOrder yields the given nodes in the order in which to ping them. If time may run out, those come first for which
-// useKnown would have no good news. That includes the suspects that the sweep's own answers name meanwhile.
-func (s *sweep) inOrder(nodes []int) iter.Seq[int] {
+// inOrder yields tasks in the order in which to start their pings. If time may run out, those come first for which
+// addKnown would have no good news. That includes the suspects that the sweep's own answers name meanwhile.
+func (s *sweep) inOrder(tasks []*task) iter.Seq[*task] {
 	if s.suspects == nil {
-		return slices.Values(nodes)
+		return slices.Values(tasks)
 	}
-	return func(yield func(int) bool) {
-		isWaiting := make([]bool, len(s.nodes))
-		for _, i := range nodes {
-			isWaiting[i] = true
-		}
-		rest := s.byUrgency(nodes)
+	return func(yield func(*task) bool) {
+		rest := s.byUrgency(tasks)
 		for len(rest) > 0 {
-			i, isListed := rest[0], true
+			t := rest[0]
 			if id, ok := s.suspects.next(); ok {
-				i, isListed = s.index(id)
+				t = s.taskOf(id)
 			} else {
 				rest = rest[1:]
 			}
-			if !isListed || !isWaiting[i] {
-				continue
-			}
-			isWaiting[i] = false
-			if !yield(i) {
+			isWaiting := t != nil && t.probes && !t.hasStarted
+			if isWaiting && !yield(t) {
 				return
 			}
 		}
@@ -78,48 +70,41 @@ func (s *sweep) inOrder(nodes []int) iter.Seq[int] {
 
 // byUrgency returns first the nodes that were away or have changed, and then the others by the time of their last
 // answer. So a node that never answered this process comes early, and each check connects to other nodes than the last.
-func (s *sweep) byUrgency(nodes []int) []int {
-	w := s.w
-	var urgent []int
-	others := make([]int, 0, len(nodes))
-	reachedAt := make([]time.Time, len(s.nodes))
-	w.mu.Lock()
+func (s *sweep) byUrgency(tasks []*task) []*task {
+	var urgent []*task
+	others := make([]*task, 0, len(tasks))
+	s.w.mu.Lock()
 	for self := range s.freshAnswers {
 		s.suspects.add(self)
 	}
-	for _, i := range nodes {
-		n := &s.nodes[i]
-		g := w.sightingAt(n)
-		cantBeCovered := n.Changed > w.listAge.settled || s.isAgentless(i)
-		isUnknown := cantBeCovered && !w.isKnownOnline(g)
-		if isUnknown || n.ID == s.own.ID || isSuspect(w.sightingOf(*n)) {
-			urgent = append(urgent, i)
-			continue
-		}
-		others = append(others, i)
-		if g != nil {
-			reachedAt[i] = g.reachedAt
+	for _, t := range tasks {
+		cantBeCovered := t.entry.Changed > s.w.listAge.settled || !t.HasAgent
+		isUnknown := cantBeCovered && s.freshAnswer(t.node) == nil
+		if isUnknown || t.IsSelf || t.node.isSuspect() {
+			urgent = append(urgent, t)
+		} else {
+			others = append(others, t)
 		}
 	}
-	w.mu.Unlock()
-	slices.SortFunc(others, func(i, j int) int { return reachedAt[i].Compare(reachedAt[j]) })
-	unknown := sort.Search(len(others), func(k int) bool { return w.isFresh(reachedAt[others[k]]) })
+	slices.SortFunc(others, func(a, b *task) int { return a.node.pingedAt().Compare(b.node.pingedAt()) })
+	unknown := sort.Search(len(others), func(i int) bool { return s.freshAnswer(others[i].node) != nil })
+	s.w.mu.Unlock()
 	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
 }
 
 // coverFirst moves a few agents to the front whose shares cover all the other nodes: some 700 of 10,000. Their answers
 // are enough for a verdict on all.
-func (s *sweep) coverFirst(nodes []int) []int {
-	var first, rest []int
+func (s *sweep) coverFirst(tasks []*task) []*task {
+	var first, rest []*task
 	planned := recentReports{settled: s.ours.State}
-	for _, i := range nodes {
-		if _, isCovered := planned.coverage(&s.nodes[i]); isCovered {
-			rest = append(rest, i)
+	for _, t := range tasks {
+		if _, isCovered := planned.coverage(t.entry); isCovered {
+			rest = append(rest, t)
 			continue
 		}
-		first = append(first, i)
-		if s.nodes[i].UID != "" {
-			planned.reporters = append(planned.reporters, reporter{share: awa.WatchShareOf(s.nodes[i].UID, s.agents())})
+		first = append(first, t)
+		if t.entry.UID != "" {
+			planned.reporters = append(planned.reporters, reporter{share: awa.WatchShareOf(t.entry.UID, s.agents)})
 		}
 	}
 	return append(first, rest...)

@@ -5,8 +5,11 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
+
+// Whom to ask about a node that every agent may ping. The caller of each function here holds w.mu.
 
 const (
 	// agentsAsked is how many other agents are asked for a second opinion.
@@ -15,96 +18,166 @@ const (
 	maxAsked = 16
 )
 
-// peer is an agent that can give second opinions: it has just answered, and has our history.
+// peer is another agent that answers, and has our history.
 type peer struct {
-	node awa.Node
-	self *awa.Self
+	entry *awa.Node
+	self  *awa.Self
 }
 
-// request asks one agent about some nodes.
-type request struct {
-	agent awa.Node
-	ids   []uint64
+func (p peer) misses(t *task) bool {
+	_, found := slices.BinarySearch(p.self.NotOnline(), t.entry.ID)
+	return found
 }
 
-// peers returns the agents that can be asked. Those that miss the fewest of the failed nodes come first, and ties are
-// random.
-func (s *sweep) peers() []peer {
-	var all []peer
-	misses := map[uint64]int{}
-	for _, st := range s.everyone() {
-		if sameHistory(&st, &s.ours) && st.Self.UID != s.ours.UID {
-			all = append(all, peer{st.Node, st.Self})
-			misses[st.Node.ID] = s.countFailed(st.Self.NotOnline())
-		}
-	}
-	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	slices.SortStableFunc(all, func(a, b peer) int { return cmp.Compare(misses[a.node.ID], misses[b.node.ID]) })
-	return all
+// choices is what a sweep has worked out about whom to ask. It is only valid until more pings have ended.
+type choices struct {
+	peers   map[awa.NodeKind][]peer
+	isAsked map[*awa.Node]bool
+	rosters map[rosterKey]*roster
 }
 
-// countFailed returns how many of the nodes with the given ids are in this sweep and not online.
-func (s *sweep) countFailed(ids []uint64) (failed int) {
-	for _, id := range ids {
-		if i, ok := s.index(id); ok && s.statuses[i].Verdict != awa.Online {
-			failed++
-		}
-	}
-	return failed
-}
+func (s *sweep) forgetChoices() { s.choices = choices{} }
 
-// requests decides whom to ask about failed nodes: the first peers that can probe each, and its witness. So a node is
-// offline only if the agents that last reached it don't any more.
-func (s *sweep) requests(nodes []int, peers []peer) []request {
-	var all []request
-	add := func(p peer, id uint64) {
-		r := slices.IndexFunc(all, func(r request) bool { return r.agent.ID == p.node.ID })
-		switch {
-		case r >= 0:
-			all[r].ids = append(all[r].ids, id)
-		case len(all) < maxAsked:
-			all = append(all, request{p.node, []uint64{id}})
-		}
-	}
-	able := map[awa.NodeKind][]peer{}
-	for _, i := range nodes {
-		n, kind := s.nodes[i], s.agentless[i]
-		if _, known := able[kind]; !known {
-			able[kind] = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return !s.canJudge(p.self, kind) })
-		}
-		for _, p := range able[kind][:min(agentsAsked, len(able[kind]))] {
-			add(p, n.ID)
-		}
-		if witness := s.witnessOf(n, able[kind]); witness >= agentsAsked {
-			add(able[kind][witness], n.ID)
-		}
-	}
-	return all
-}
-
-// witnessOf returns the index of the peer that most likely reaches n: one that did when it was last asked, or else one
-// that doesn't miss n. It returns -1 if there is none.
-func (s *sweep) witnessOf(n awa.Node, peers []peer) int {
-	missesIt := func(p peer) bool {
-		_, found := slices.BinarySearch(p.self.NotOnline(), n.ID)
-		return found
-	}
-	seenBy := s.w.lastSeenBy(n)
-	if len(seenBy) > 0 {
-		i := slices.IndexFunc(peers, func(p peer) bool { return slices.Contains(seenBy, p.node.Name) && !missesIt(p) })
-		if i >= 0 {
-			return i
-		}
-	}
-	return slices.IndexFunc(peers, func(p peer) bool { return !missesIt(p) })
-}
-
-// lastSeenBy returns the agents that reached n when this agent last asked.
-func (w *Watcher) lastSeenBy(n awa.Node) []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if g := w.sightingOf(n); g != nil {
-		return g.opinion.seenBy
+// answer returns what the node's agent has said in this sweep, or what stands in for that, or nil.
+func (t *task) answer() *awa.Self {
+	switch {
+	case t.Own.IsAnswer():
+		return t.Own.Self
+	case t.Own != nil && t.Own.Doubt == verdict.Loss:
+		return t.node.evidence.Answer().Self
 	}
 	return nil
+}
+
+// isPeer reports whether an answer, which may be nil, is from a peer.
+func (s *sweep) isPeer(self *awa.Self) bool {
+	return self != nil && self.UID != s.ours.UID && s.canJudge(self, awa.KindAgent)
+}
+
+// eachPeer yields the peers of this sweep, and those outside its scope that have answered before.
+func (s *sweep) eachPeer(yield func(peer) bool) {
+	for t := range s.each {
+		if self := t.answer(); s.isPeer(self) && !yield(peer{t.entry, self}) {
+			return
+		}
+	}
+	for i := range s.scope.before {
+		st := &s.scope.before[i]
+		at, isListed := indexOf(s.list.nodes, st.Node.ID)
+		isOutside := isListed && s.taskOf(st.Node.ID) == nil
+		if isOutside && st.Verdict == awa.Online && s.isPeer(st.Self) && !yield(peer{&s.list.nodes[at], st.Self}) {
+			return
+		}
+	}
+}
+
+// peersFor returns the peers that can probe a kind of node. Those that miss the fewest of the nodes in question come
+// first, and ties are random.
+func (s *sweep) peersFor(kind awa.NodeKind) []peer {
+	if s.choices.peers == nil {
+		all := slices.Collect(s.eachPeer)
+		misses := make(map[*awa.Node]int, len(all))
+		for _, p := range all {
+			for _, id := range p.self.NotOnline() {
+				if t := s.taskOf(id); t != nil && !t.Own.IsAnswer() {
+					misses[p.entry]++
+				}
+			}
+		}
+		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+		slices.SortStableFunc(all, func(a, b peer) int { return cmp.Compare(misses[a.entry], misses[b.entry]) })
+		s.choices.peers = map[awa.NodeKind][]peer{awa.KindAgent: all}
+		s.choices.isAsked = map[*awa.Node]bool{}
+	}
+	able, isKnown := s.choices.peers[kind]
+	if !isKnown {
+		able = slices.DeleteFunc(slices.Clone(s.choices.peers[awa.KindAgent]), func(p peer) bool {
+			return !s.canJudge(p.self, kind)
+		})
+		s.choices.peers[kind] = able
+	}
+	return able
+}
+
+// choosePeers returns the first peers, and the node's witness. So a node is offline only if the agent that last reached
+// it doesn't any more. A background sweep asks nobody if it has recent opinions or credible reports.
+func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
+	peers := s.peersFor(t.kind)
+	s.withdrawOpinions(t)
+	// If no agent answers now, an old opinion would hide that this agent may be cut off.
+	t.ReusesOpinions = s.scope.background && len(peers) > 0 && t.node.evidence.HasRecentOpinions(s.began)
+	if t.ReusesOpinions || t.Report.IsFailure() {
+		return nil
+	}
+	add := func(agent *awa.Node) {
+		if agent != nil && (s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked) {
+			s.choices.isAsked[agent] = true
+			chosen = append(chosen, agent)
+		}
+	}
+	for _, p := range peers[:min(agentsAsked, len(peers))] {
+		add(p.entry)
+	}
+	add(s.likelyWitness(t, peers))
+	return chosen
+}
+
+// likelyWitness returns the agent that reached a node when it was last asked, or else a peer that doesn't miss it, or nil.
+func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
+	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
+		return s.list.named(last.By)
+	}
+	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.misses(t) }); i >= 0 {
+		return peers[i].entry
+	}
+	return nil
+}
+
+func (s *sweep) withdrawOpinions(t *task) {
+	t.node.evidence.Withdraw(func(e *verdict.Evidence) bool { return !e.Began.After(s.began) && s.isWithdrawn(t, e) })
+}
+
+// isWithdrawn reports whether the agent of an earlier opinion has gone away, or had reached the node and now misses it.
+func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
+	agent := s.list.named(e.By)
+	if agent == nil {
+		return true
+	}
+	self, answers := s.standing(agent)
+	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.misses(t))
+}
+
+// standing reports whether an agent answers this one, by this sweep or else the last. One that has never been pinged does.
+// self is its last answer, or nil.
+func (s *sweep) standing(agent *awa.Node) (self *awa.Self, answers bool) {
+	n := s.w.nodeOf(agent)
+	switch {
+	case agent == s.own:
+		return &s.ours, true
+	case n == nil:
+		return nil, true
+	}
+	if answer := n.evidence.Answer(); answer != nil {
+		self = answer.Self
+	}
+	if t := s.taskOf(agent.ID); t != nil && t.Own.IsCertain() {
+		return self, t.Own.IsAnswer()
+	}
+	return self, !n.isAway()
+}
+
+// canJudge reports whether an agent has our list, and can probe a kind of node.
+func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
+	if agent.Cluster != s.ours.Cluster || agent.History != s.ours.History {
+		return false
+	}
+	switch kind {
+	case awa.KindAgent:
+		return true
+	case awa.KindTCP:
+		return agent.TCP || agent.UID == s.ours.UID
+	case awa.KindPing:
+		return agent.Ping && !agent.CantPing
+	}
+	return agent.Knows(kind)
 }

@@ -8,7 +8,6 @@ import (
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // ping is the ping of one node. A second attempt runs in parallel if the first is slow, or afterward if the
@@ -16,14 +15,14 @@ import (
 // pending at once during a network outage. A node without an agent gets one attempt, because its prober retries.
 type ping struct {
 	s       *sweep
-	i       int
+	t       *task
 	began   time.Time
 	timeout time.Duration   // how long it may take
 	ctx     context.Context // ends at the timeout or at the first answer
 	cancel  context.CancelFunc
 	hold    time.Duration            // how long it may hold the permit
 	release func(next time.Duration) // returns the permit
-	done    func()
+	running *sync.WaitGroup
 
 	mu       sync.Mutex // guards what follows
 	timer    *time.Timer
@@ -34,14 +33,18 @@ type ping struct {
 	attempts [2]attempt // their results
 }
 
-// begin starts the ping of node i. When the ping ends, it records its result and calls done. Before that it calls
+// begin starts the ping of a task. When the ping ends, it gives the task its evidence. Before that it calls
 // release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
 // ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
-func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), done func()) {
-	p := &ping{s: s, i: i, began: time.Now(), timeout: s.timeoutOf(i), hold: hold, held: true,
-		release: release, done: done}
-	s.pingedAt[i] = p.began
-	if s.isHurried(i) {
+func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Duration)) {
+	p := &ping{s: s, t: t, began: time.Now(), timeout: s.fullTime(t), hold: hold, held: true, release: release,
+		running: &s.otherPings}
+	if t.HasAgent {
+		p.running = &s.agentPings
+	}
+	p.running.Add(1)
+	t.hasStarted = true
+	if t.isHurried {
 		p.timeout = min(p.timeout, hurriedPing)
 	}
 	if !s.deadline.IsZero() {
@@ -51,18 +54,18 @@ func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(hold, p.onTimer)
-	if kind, ok := s.agentless[i]; ok {
-		p.startProbe(kind)
-	} else {
+	if t.HasAgent {
 		p.startAttempt()
+	} else {
+		p.startProbe()
 	}
 }
 
 // startProbe begins the only attempt for a node without an agent; the caller holds mu.
-func (p *ping) startProbe(kind awa.NodeKind) {
+func (p *ping) startProbe() {
 	p.begun++
-	startProbe := p.s.w.cfg.Agentless[kind]
-	startProbe(p.ctx, p.s.nodes[p.i], func(r probe.Result) {
+	startProbe := p.s.w.cfg.Agentless[p.t.kind]
+	startProbe(p.ctx, *p.t.entry, func(r probe.Result) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.ended++
@@ -76,7 +79,7 @@ func (p *ping) startAttempt() {
 	n := p.begun
 	start := time.Now()
 	p.begun++
-	p.s.send(p.ctx, p.i, n > 0, func(self awa.Self, err error) {
+	p.s.send(p.ctx, p.t.entry, n > 0, func(self awa.Self, err error) {
 		p.endAttempt(n, p.awaitOvertime(start, self, err))
 	})
 }
@@ -86,7 +89,7 @@ func (p *ping) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.s.w
-	mayRetry := p.begun == 1 && !p.s.isAgentless(p.i)
+	mayRetry := p.begun == 1 && p.t.HasAgent
 	if p.ended == p.begun {
 		return // the ping has ended
 	}
@@ -94,7 +97,7 @@ func (p *ping) onTimer() {
 		return // it can only wait for its answer
 	}
 	isBusy := w.cfg.Busy()
-	p.s.starved[p.i] = isBusy && mayRetry
+	p.t.wasBusy = isBusy && mayRetry
 	switch {
 	case isBusy:
 		p.timer.Reset(permitTime / 16)
@@ -135,7 +138,7 @@ func (p *ping) endAttempt(n int, a attempt) {
 	if p.begun == 2 {
 		best = better(best, p.attempts[1])
 	}
-	p.conclude(best)
+	p.pinged(best)
 	p.finish()
 }
 
@@ -146,7 +149,8 @@ func (p *ping) finish() {
 	if p.held {
 		p.release(permitTime)
 	}
-	p.done()
+	<-p.s.w.open
+	p.running.Done()
 }
 
 // shouldRetry reports whether to retry after the first attempt failed. A refused connection, an unknown host and a TLS
@@ -172,71 +176,4 @@ func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt 
 	a.stage = awa.StageOf(err)
 	a.late = end.Sub(p.began) >= p.timeout
 	return a
-}
-
-// conclude turns an attempt into the node's status.
-func (p *ping) conclude(a attempt) {
-	node := p.s.nodes[p.i]
-	st := awa.NodeStatus{Node: node}
-	if a.err != nil {
-		st = diagnosis.Failed(node, a.err)
-	}
-	switch {
-	case a.err == nil:
-		p.answered(&st, a)
-	case errors.Is(a.err, awa.ErrShortage):
-		p.s.noteShortage(a.err)
-		return // the node was not pinged
-	case a.late && p.isTooShort():
-		return
-	case a.late:
-		st = p.timedOut(st, a.err)
-	case p.s.cutShort(a.end):
-		return // the caller gave up
-	}
-	st = p.weigh(st)
-	st.Since = a.at
-	p.s.statuses[p.i] = st
-}
-
-// isTooShort reports whether the ping's time is too short for silence to prove anything.
-func (p *ping) isTooShort() bool {
-	switch p.s.hurried[p.i] {
-	case knownDown:
-		return p.timeout < min(hurriedPing, p.s.w.cfg.PingTimeout/4)
-	case inMaintenance:
-		return p.timeout < p.s.timeoutOf(p.i)
-	}
-	return p.timeout < p.s.w.cfg.PingTimeout/4
-}
-
-// timedOut returns the status of a node whose ping ran out of time, whichever error ended it.
-func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
-	if _, namesServer := errors.AsType[*awa.NameServerError](err); !namesServer {
-		st.Symptom = awa.CauseOf(&awa.PingError{Stage: awa.StageOf(err), Err: context.DeadlineExceeded})
-		st.Error = awa.NoAnswerWithin + p.timeout.Round(time.Millisecond).String()
-	}
-	p.s.timedOut[p.i] = st.Stage != awa.StageResolve
-	st.Verdict = awa.Offline
-	return st
-}
-
-// answered fills in the status of a node at whose address an agent answered.
-func (p *ping) answered(st *awa.NodeStatus, a attempt) {
-	st.Error, st.Symptom = describeMismatch(&st.Node, a.self, p.s.ours.Cluster)
-	if st.Error != "" {
-		st.Verdict = awa.Mismatch
-		st.Stage = awa.StageReply
-		st.Self = a.self
-		return
-	}
-	st.Verdict = awa.Online
-	st.Self = a.self
-	st.RTT = a.rtt
-	st.Checks = a.self.Checks
-	st.Skew, st.SkewError = skewOf(*a.self, a.at, a.rtt)
-	if p.s.suspects != nil {
-		p.s.suspects.add(a.self)
-	}
-	p.s.w.cfg.Heard(st.Node, *a.self)
 }

@@ -2,42 +2,35 @@ package watch
 
 import (
 	"slices"
+	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-// maxWatchers is how many agents probe a node's ports. Three agents behind one address stay below the limit of ufw, and
-// leave room for two logins.
-const maxWatchers = 3
+// Whom to ask about an assigned node: one that not every agent may probe, because it is watched by its ports or has
+// awa.Node.From. The caller of each function here holds w.mu.
+
+const (
+	// maxWatchers is how many agents probe a node's ports. Three agents behind one address stay below the limit of ufw,
+	// and leave room for two logins.
+	maxWatchers = 3
+	// searchAtOnce is how many spares a sweep asks about a node that has no witness.
+	searchAtOnce = 8
+	// quietTurn is the time between two spares' attempts on a server that is up, and so may count them.
+	quietTurn = 35 * time.Second
+)
 
 // roster has the agents that may probe an assigned node, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
 type roster struct {
 	// watchers probe the node all the time. They are the first maxWatchers agents, without those that this agent
 	// can't ask.
-	watchers []awa.Node
+	watchers []*awa.Node
 	// spares are the others. They probe it only when they are asked.
-	spares []awa.Node
-}
-
-// find reports whether the named agent is a watcher or a spare, and returns it.
-func (r *roster) find(name string) (agent awa.Node, ok bool) {
-	for _, agents := range [][]awa.Node{r.watchers, r.spares} {
-		if i := slices.IndexFunc(agents, named(name)); i >= 0 {
-			return agents[i], true
-		}
-	}
-	return awa.Node{}, false
-}
-
-// isWatcher reports whether the named agent is a watcher.
-func (r *roster) isWatcher(name string) bool { return slices.ContainsFunc(r.watchers, named(name)) }
-
-// isLedBy reports whether the named agent is the first watcher.
-func (r *roster) isLedBy(name string) bool { return len(r.watchers) > 0 && r.watchers[0].Name == name }
-
-func named(name string) func(awa.Node) bool {
-	return func(n awa.Node) bool { return n.Name == name }
+	spares []*awa.Node
+	// relays reach the agents that this agent can't ask. They are set only if it can ask none.
+	relays []*awa.Node
 }
 
 // rosterKey is the same for nodes that have the same roster.
@@ -46,13 +39,15 @@ type rosterKey struct {
 	from string
 }
 
-// rosterOf returns the roster of node i. The caller holds w.mu.
-func (s *sweep) rosterOf(i int) *roster {
-	key := rosterKey{s.agentless[i], string(s.nodes[i].Extra[awa.KeyFrom])}
-	if s.rosters[key] == nil {
-		s.rosters[key] = s.newRoster(key.kind, s.nodes[i].From())
+func (s *sweep) rosterOf(t *task) *roster {
+	key := rosterKey{t.kind, string(t.entry.Extra[awa.KeyFrom])}
+	if s.choices.rosters == nil {
+		s.choices.rosters = map[rosterKey]*roster{}
 	}
-	return s.rosters[key]
+	if s.choices.rosters[key] == nil {
+		s.choices.rosters[key] = s.newRoster(t.kind, t.entry.From())
+	}
+	return s.choices.rosters[key]
 }
 
 // newRoster returns the roster for a kind of node that is watched from these labels.
@@ -60,85 +55,187 @@ func (s *sweep) rosterOf(i int) *roster {
 // A watcher that only this agent can't reach keeps its place, or there would be one too many. Released agents probe
 // ports without a limit, so they are only spares.
 func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
-	var current, released []awa.Node
-	cutOff := map[uint64]bool{}
-	for _, n := range s.agentsWith(from) {
-		verdict, self := s.lastAnswer(n)
-		if verdict == awa.Unreachable {
-			cutOff[n.ID] = true
+	var r roster
+	var released []*awa.Node
+	places := maxWatchers
+	for agent := range s.eachAgent {
+		if !s.scope.isWhole() && len(r.spares) >= maxWatchers+searchAtOnce {
+			break // a check of one node must not read a long list
 		}
-		isDown := verdict == awa.Offline || verdict == awa.Mismatch
-		isUnable := self != nil && !s.canJudge(self, kind)
-		if isDown || isUnable {
+		if !agent.HasLabels(from) {
 			continue
 		}
-		isReleased := self != nil && !self.Ping && n.UID != s.ours.UID
-		if isReleased {
-			released = append(released, n)
-		} else {
-			current = append(current, n)
+		self, answers := s.standing(agent)
+		switch {
+		case self != nil && !s.canJudge(self, kind):
+		case !answers:
+			if relay := s.whoReaches(agent); relay != nil {
+				r.relays = append(r.relays, relay)
+				places--
+			}
+		case self != nil && !self.Ping && agent != s.own:
+			released = append(released, agent)
+		case places > 0:
+			r.watchers = append(r.watchers, agent)
+			places--
+		default:
+			r.spares = append(r.spares, agent)
 		}
 	}
-	reachable := func(agents ...[]awa.Node) []awa.Node {
-		return slices.DeleteFunc(slices.Concat(agents...), func(n awa.Node) bool { return cutOff[n.ID] })
+	if len(r.watchers) == 0 {
+		promoted := min(maxWatchers, len(r.spares))
+		r.watchers, r.spares = r.spares[:promoted], r.spares[promoted:]
 	}
-	candidates := current[:min(maxWatchers, len(current))]
-	if len(reachable(candidates)) == 0 {
-		current = reachable(current)
+	r.spares = append(r.spares, released...)
+	r.relays = r.relays[:min(len(r.relays), agentsAsked)]
+	if len(r.watchers) > 0 {
+		r.relays = nil
 	}
-	first := min(maxWatchers, len(current))
-	return &roster{watchers: reachable(current[:first]), spares: reachable(current[first:], released)}
+	return &r
 }
 
-// agentsWith returns the agents that have these labels. It includes this agent even if that is not on the list.
-func (s *sweep) agentsWith(labels map[string]string) []awa.Node {
-	var agents []awa.Node
-	for _, n := range s.list {
-		if n.UID != "" && n.HasLabels(labels) {
-			agents = append(agents, n)
+// eachAgent yields the registered agents, and this agent even if it is not on the list.
+func (s *sweep) eachAgent(yield func(*awa.Node) bool) {
+	for _, agent := range s.list.agents {
+		if !yield(agent) {
+			return
 		}
 	}
-	if s.own.ID == 0 && s.own.HasLabels(labels) {
-		agents = append(agents, s.own)
+	if s.list.own == nil {
+		yield(s.own)
 	}
-	return agents
 }
 
-// lastAnswer returns an agent's verdict and its last answer, from this sweep or else an earlier one. They are "" and
-// nil if it has never been pinged. The caller holds w.mu.
-func (s *sweep) lastAnswer(agent awa.Node) (verdict awa.Verdict, self *awa.Self) {
-	if agent.UID == s.ours.UID {
-		return awa.Online, &s.ours
+// whoReaches returns an agent that reaches another agent, which doesn't answer this one, or nil.
+func (s *sweep) whoReaches(agent *awa.Node) *awa.Node {
+	last, _ := s.w.nodeOf(agent).evidence.Last()
+	opinions := last.Opinions
+	if t := s.taskOf(agent.ID); t != nil && t.isReached() {
+		opinions = t.Opinions
 	}
-	if g := s.w.sightingOf(agent); g != nil {
-		verdict = g.Verdict
-		self = g.self
+	if i := slices.IndexFunc(opinions, (*verdict.Evidence).IsAnswer); i >= 0 {
+		return s.list.named(opinions[i].By)
 	}
-	i, isInSweep := s.index(agent.ID)
-	if !isInSweep || s.statuses[i].Since.IsZero() {
-		return verdict, self
+	return nil
+}
+
+// isProber reports whether this agent probes a node in every sweep. Probes that no server counts do no harm, so all
+// agents that may send them do.
+func (s *sweep) isProber(t *task) bool {
+	if t.kind.IsCounted() {
+		return s.isWatcher(t, s.own.Name)
 	}
-	st := &s.statuses[i]
+	return !t.IsAssigned || s.own.HasLabels(t.entry.From())
+}
+
+func (s *sweep) isWatcher(t *task, name string) bool {
+	return t.IsAssigned && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
+}
+
+// candidate returns the named agent if it can be asked to probe a node, or else nil.
+func (s *sweep) candidate(t *task, name string) *awa.Node {
+	agent := s.own
+	if name != s.own.Name {
+		agent = s.list.named(name)
+	}
+	if agent == nil || !agent.HasLabels(t.entry.From()) {
+		return nil
+	}
+	if self, answers := s.standing(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {
+		return nil
+	}
+	return agent
+}
+
+// witnessOf returns the name of the agent that reached a node last, or "".
+func (s *sweep) witnessOf(t *task) string {
+	last := t.node.evidence.Witness()
 	switch {
-	case st.Verdict == awa.Online && st.Self != nil:
-		return awa.Online, st.Self
-	case verdict == awa.Unreachable: // the second opinions of this sweep may still be missing
-		return verdict, self
-	default:
-		return st.Verdict, self
+	case last == nil, last.IsHearsay:
+		return ""
+	case last.By == "":
+		return s.own.Name
+	}
+	return last.By
+}
+
+// isWitness reports whether this agent was the last to reach a node, lately, and hasn't failed since.
+func (s *sweep) isWitness(t *task) bool {
+	return s.witnessOf(t) == s.own.Name && t.node.evidence.Own().IsAnswer() && t.node.failure == nil
+}
+
+// chooseWatchers returns a node's watchers, its witness, and more agents, without this one if it probes anyway.
+func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
+	r := s.rosterOf(t)
+	all := slices.Concat(r.watchers, r.relays, []*awa.Node{s.candidate(t, s.witnessOf(t))}, more)
+	return slices.DeleteFunc(all, func(agent *awa.Node) bool { return agent == nil || (agent == s.own && t.probes) })
+}
+
+// chooseAhead returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
+func (s *sweep) chooseAhead(t *task) []*awa.Node {
+	switch {
+	case !t.IsAssigned, t.probes && s.isWitness(t):
+		return nil
+	case t.node.evidence.IsDown() && !t.isHurried:
+		return s.chooseWatchers(t, s.sparesInTurn(t)...)
+	}
+	return s.chooseWatchers(t)
+}
+
+// chooseLast returns whom to ask when the watchers have failed: the witnesses that they name, and spares.
+func (s *sweep) chooseLast(t *task) []*awa.Node {
+	if !t.IsAssigned || t.isHurried {
+		return nil
+	}
+	var more []*awa.Node
+	for _, name := range t.asked().witnesses {
+		more = append(more, s.candidate(t, name))
+	}
+	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.w.cfg.PingTimeout/4) {
+		more = append(more, s.candidate(t, s.own.Name))
+	}
+	if !t.node.evidence.IsDown() { // otherwise the spares have had their turn
+		more = append(more, s.sparesInTurn(t)...)
+	}
+	return s.chooseWatchers(t, more...)
+}
+
+// sparesInTurn returns the spares that try a node in this sweep.
+//
+// If the node has no witness, every agent asks the first spares at once, so that a new node raises no false alarm. The
+// first watcher goes on through the rest. After that, or if there is a witness, it asks one spare at a time. The other
+// agents learn of a success from its opinions.
+func (s *sweep) sparesInTurn(t *task) (inTurn []*awa.Node) {
+	r, n := s.rosterOf(t), t.node
+	hasWitness := s.candidate(t, s.witnessOf(t)) != nil
+	leads := len(r.watchers) > 0 && r.watchers[0] == s.own
+	isSearching := !hasWitness && n.sparesTried < len(r.spares) && (n.sparesTried == 0 || leads)
+	switch {
+	case isSearching:
+		inTurn = r.spares[n.sparesTried:min(n.sparesTried+searchAtOnce, len(r.spares))]
+	case leads && len(r.spares) > 0 && n.evidence.IsDown() && time.Now().After(n.nextTurn):
+		inTurn = []*awa.Node{r.spares[n.sparesTried%len(r.spares)]}
+	}
+	t.asked().sparesAsked = len(inTurn)
+	return inTurn
+}
+
+// countTurn records, after a decision, whether the spares have failed too.
+func (t *task) countTurn() {
+	n := t.node
+	switch {
+	case !n.evidence.IsDown():
+		n.sparesTried = 0
+	case t.asking != nil && t.asking.sparesAsked > 0:
+		n.sparesTried += t.asking.sparesAsked
+		n.nextTurn = time.Now()
+		if showsServer(t.Own) || slices.ContainsFunc(t.Opinions, showsServer) {
+			n.nextTurn = n.nextTurn.Add(quietTurn)
+		}
 	}
 }
 
-// canJudge reports whether an agent has our list, and can probe a kind of node. kind is "" for an agent.
-func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
-	if agent.Cluster != s.ours.Cluster || agent.History != s.ours.History {
-		return false
-	}
-	switch kind {
-	case awa.KindTCP:
-		return agent.TCP || agent.UID == s.ours.UID
-	case awa.KindPing:
-		return agent.Ping && !agent.CantPing
-	}
-	return kind == "" || agent.Knows(kind)
+// showsServer reports whether a failure, which may be nil, shows that the server is up.
+func showsServer(e *verdict.Evidence) bool {
+	return e != nil && (e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing)
 }

@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,27 +9,50 @@ import (
 
 // scope has the options of a sweep. The zero scope pings every node and reuses no opinions.
 type scope struct {
-	// background makes the sweep reuse recent second opinions. Unless only is set, it also leaves most nodes of a
-	// long list to other agents, see runShare.
+	// background makes the sweep reuse recent second opinions. In a whole sweep, it also leaves most nodes of a
+	// long list to other agents, see share.go.
 	background bool
-	// isCheck is set if a caller waits for the sweep, which may then rely on the background sweeps, see planCheck.
+	// isCheck is set if a caller waits for the sweep, which may then rely on the background sweeps.
 	isCheck bool
-	// only selects the nodes to ping. nil means all nodes.
-	only func(awa.Node) bool
-	// before is the previous status of all nodes. It is used if only is set.
+	// onlyObserves is set if the sweep decides no verdicts.
+	onlyObserves bool
+	// isPart limits the sweep to the nodes with these ids or names. before has earlier statuses that stand for the rest.
+	isPart bool
+	ids    []uint64
+	names  []string
 	before []awa.NodeStatus
 	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
 	due time.Time
-	// onlyObserves is set if the sweep doesn't decide this agent's verdicts, and so excuses no missed ping.
-	onlyObserves bool
 }
 
-// has reports whether n is in the scope.
-func (sc scope) has(n awa.Node) bool { return sc.only == nil || sc.only(n) }
+func (sc *scope) isWhole() bool { return !sc.isPart }
+
+// idsIn returns the sorted ids of the part of a list that is in the scope.
+func (sc *scope) idsIn(l *list) []uint64 {
+	ids := slices.Clone(sc.ids)
+	for _, name := range sc.names {
+		if n := l.named(name); n != nil {
+			ids = append(ids, n.ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// limit returns a time, or the sweep's deadline if that is earlier.
+func (sc *scope) limit(t time.Time) time.Time {
+	if !sc.due.IsZero() && sc.due.Before(t) {
+		return sc.due
+	}
+	return t
+}
+
+// hasTime reports whether at least d is left until the sweep's deadline.
+func (sc *scope) hasTime(d time.Duration) bool { return sc.due.IsZero() || time.Until(sc.due) >= d }
 
 // everyone returns the sweep's results, plus the previous status of the nodes outside its scope.
 func (s *sweep) everyone() []awa.NodeStatus {
-	if s.scope.only == nil {
+	if s.scope.isWhole() {
 		return s.statuses
 	}
 	return Merge(s.scope.before, s.statuses)
@@ -50,58 +72,4 @@ func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 		}
 	}
 	return append(all, since...)
-}
-
-// SweepNamed is like SweepShared, but pings only the named nodes. It ignores case and unlisted names. Second opinions
-// come from agents that were online in Run's last sweep. It falls back to SweepShared if none of them answers and
-// there is time left, before Run's first sweep, and while maxProbes other requests are running.
-func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration) Result {
-	began := time.Now()
-	within = w.roundTimeLimit(within)
-	wanted := map[string]bool{}
-	for _, name := range names {
-		wanted[awa.NameKey(name)] = true
-	}
-	if last := w.Last(); !last.At.IsZero() {
-		sc := scope{only: func(n awa.Node) bool { return wanted[n.Key()] }, before: last.Nodes}
-		result, ok := w.joinSweep(fmt.Sprint(state, " only ", names), within, sc, w.probeSlots)
-		left := within - time.Since(began)
-		isOutOfTime := within > 0 && left < w.cfg.PingTimeout
-		if ok && (!result.lacksSecondOpinion() || isOutOfTime) {
-			return result
-		}
-		if within > 0 {
-			within = max(left, time.Millisecond)
-		}
-	}
-	return w.SweepShared(state, within)
-}
-
-// roundTimeLimit rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
-func (w *Watcher) roundTimeLimit(within time.Duration) time.Duration {
-	const step = 100 * time.Millisecond
-	if within >= longSweep*w.cfg.PingTimeout {
-		return 0
-	}
-	return max(within.Truncate(step), min(within, step))
-}
-
-// lacksSecondOpinion reports whether a node that was not hurried failed and got no second opinion.
-func (result Result) lacksSecondOpinion() bool {
-	return slices.ContainsFunc(result.Nodes, func(n awa.NodeStatus) bool {
-		return n.Verdict != awa.Online && n.Asked == 0 && !n.NotChecked() && !result.hurried[n.Node.ID]
-	})
-}
-
-// answerTimePerNode is how long it takes to record, encode and send the status of one node on a busy server.
-const answerTimePerNode = 60 * time.Microsecond
-
-// answerTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
-// the caller's own margin.
-func (w *Watcher) answerTime(sc scope, within time.Duration) time.Duration {
-	nodes := len(w.cfg.Nodes())
-	if sc.only != nil || nodes <= awa.WatchAllMost {
-		return 0
-	}
-	return min(time.Duration(nodes)*answerTimePerNode, within/4)
 }

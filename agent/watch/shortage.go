@@ -30,5 +30,5 @@ func (s *sweep) shortage() error {
 
 // tooSlow reports whether the sweep must begin no further pings.
 func (s *sweep) tooSlow() bool {
-	return len(s.nodes) > slowSweep*s.w.cfg.MaxOpen && time.Since(s.began) > slowSweep*s.w.cfg.PingTimeout
+	return len(s.tasks) > slowSweep*s.w.cfg.MaxOpen && time.Since(s.began) > slowSweep*s.w.cfg.PingTimeout
 }

@@ -20,8 +20,8 @@ func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
 			s.want("online in the newer sweep", countOnline(s.sweep()), 3)
 		})
 		st := s.sweep()[1]
-		s.want("in the older sweep", st.Verdict, awa.Offline)
-		s.want("since", st.Since, time.Time{})
+		s.want("in the older sweep", st.Verdict, awa.Online)
+		s.want("since", st.Since.Sub(s.began), 900*ms)
 		for _, st := range s.sweep()[1:] {
 			s.want(st.Node.Name+" is online since", st.Since.Sub(s.began), 900*ms)
 		}
@@ -71,7 +71,7 @@ func TestWatcher_Seen(t *testing.T) {
 		sees(refuses, watch.Seen{})
 		sees(refuses, watch.Seen{For: 5 * time.Second})
 		sees(answers, watch.Seen{Online: true})
-		sees(answers.delayed(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms})
+		sees(answers.delayed(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms, AliveFor: 5001 * ms})
 		sees(refuses, watch.Seen{RTT: time.Millisecond})
 		s.want("seen without a uid", s.remembers(s.list[1]), false)
 	})

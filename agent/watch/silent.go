@@ -2,38 +2,35 @@ package watch
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-// pingSilent sends ICMP echo to the servers of the given nodes whose agents were silent, and returns those that answer.
-// That tells a firewall or a hung server from one that is off. It never changes a verdict.
-func (s *sweep) pingSilent(failed []int, within time.Duration) (answering []int) {
+// pingSilent starts to send ICMP echo to the servers of the agents that were silent. That tells a firewall or a hung
+// server from one that is off. s.inquiries counts until it is done.
+func (s *sweep) pingSilent() {
 	ping := s.w.cfg.Agentless[awa.KindPing]
-	if ping == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(s.ctx, min(within, s.w.cfg.PingTimeout/2))
-	defer cancel()
-	var mu sync.Mutex
-	var pings sync.WaitGroup
-	for _, i := range failed {
-		if s.isAgentless(i) || s.statuses[i].Symptom != awa.CauseNoAnswer {
+	for t := range s.each {
+		if ping == nil || !t.HasAgent || !t.Own.IsMiss() || t.Own.Symptom != awa.CauseNoAnswer {
 			continue
 		}
-		pings.Add(1)
-		ping(ctx, s.nodes[i], func(r probe.Result) {
-			defer pings.Done()
-			mu.Lock()
-			defer mu.Unlock()
-			if r.Err == nil {
-				answering = append(answering, i)
-			}
+		if t.IsSelf || t.Own.Doubt == verdict.Loss {
+			continue
+		}
+		within := s.w.cfg.PingTimeout / 2
+		if t.isHurried {
+			within = min(within, hurriedOpinions)
+		}
+		ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(time.Now().Add(within)))
+		s.inquiries.Add(1)
+		ping(ctx, *t.entry, func(r probe.Result) {
+			defer s.inquiries.Done()
+			cancel()
+			t.Echo = new(evidenceOf(r))
+			t.Echo.Ended = time.Now()
 		})
 	}
-	pings.Wait()
-	return answering
 }

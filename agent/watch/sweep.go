@@ -1,8 +1,9 @@
 package watch
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,74 +11,43 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// sweep pings every node once. Each ping needs a permit to start. A slow ping returns its permit and keeps waiting
-// without it, so that dead nodes don't delay the others.
+// sweep collects evidence about each node of a scope once, and then has it judged.
 type sweep struct {
 	w         *Watcher
 	ctx       context.Context
+	scope     scope
 	began     time.Time // before the list was read
+	ended     time.Time // when all evidence was in
 	lastStart time.Time // if not zero, no ping starts after this
 	deadline  time.Time // if not zero, the deadline of every ping
 	ours      awa.Self
-	scope     scope
-	list      []awa.Node // the whole list
-	own       awa.Node   // this agent's entry; it has only a name and a uid if there is none
-	nodes     []awa.Node // those in the scope
-	views     []view     // what this agent knew about each node before; only runShare sets it
+	list      *list
+	own       *awa.Node // this agent's entry; it has only a name and a uid if there is none
 
-	agentless map[int]awa.NodeKind // the kinds of the nodes without an agent, by index
-	assigned  map[int]*assignment  // those of them that not every agent may probe
-	rosters   map[rosterKey]*roster
+	tasks    []task           // by node id
+	statuses []awa.NodeStatus // for each task, once the sweep is concluded
+	agents   int              // how many tasks are for nodes that are meant to have an agent
+	suspects *suspects        // nil if the order of the pings doesn't matter
+	heard    reports          // only in a share sweep
+	choices  choices          // Watcher.mu guards it
 
-	// Only planCheck sets these.
-	usesKnown bool          // see useKnown
-	hurried   map[int]hurry // by index
-	suspects  *suspects     // nil if the order of the pings doesn't matter
+	agentPings, otherPings sync.WaitGroup
+	pinged                 chan struct{} // closed when all pings have ended
+	inquiries              sync.WaitGroup
 
-	short atomic.Pointer[error] // why some nodes could not be pinged
-
-	// One element for each node, written by its ping.
-	statuses []awa.NodeStatus // Verdict stays empty when nothing was learned
-	pingedAt []time.Time      // when each ping began; zero without one
-	timedOut []bool           // whether it ran out of time while it waited for the node
-	excused  []bool           // whether its last answer stands in for a missed ping
-	starved  []bool           // whether it ran out of time while this process was still busy
-	opinions []opinion        // second opinions; zero if none was requested
+	ranOutOfTime bool                  // some pings were not started
+	wasReplied   atomic.Bool           // another agent has replied to a question
+	cantAsk      atomic.Pointer[error] // why some agents could not be asked
+	short        atomic.Pointer[error] // why some nodes could not be pinged
 }
 
 func newSweep(ctx context.Context, w *Watcher, sc scope) *sweep {
-	s := &sweep{
-		w:         w,
-		ctx:       ctx,
-		began:     time.Now(),
-		ours:      w.cfg.Self(),
-		scope:     sc,
-		agentless: map[int]awa.NodeKind{},
-		assigned:  map[int]*assignment{},
-		rosters:   map[rosterKey]*roster{},
+	s := &sweep{w: w, ctx: ctx, scope: sc, began: time.Now(), ours: w.cfg.Self(), pinged: make(chan struct{})}
+	s.list = w.currentList(s.ours.UID) // after Self, so that no node of that state is missing
+	s.own = s.list.own
+	if s.own == nil {
+		s.own = &awa.Node{Name: s.ours.Name, UID: s.ours.UID}
 	}
-	s.list = w.cfg.Nodes() // after Self, so that no node of that state is missing
-	s.own = ownEntry(s.list, s.ours)
-	s.nodes = s.list
-	if sc.only != nil {
-		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !sc.only(n) })
-	}
-	for i := range s.nodes {
-		kind := s.nodes[i].Kind()
-		if kind != awa.KindAgent {
-			s.agentless[i] = kind
-		}
-		if isAssigned(s.nodes[i], kind) {
-			s.assigned[i] = &assignment{}
-		}
-	}
-	n := len(s.nodes)
-	s.statuses = make([]awa.NodeStatus, n)
-	s.pingedAt = make([]time.Time, n)
-	s.opinions = make([]opinion, n)
-	s.timedOut = make([]bool, n)
-	s.excused = make([]bool, n)
-	s.starved = make([]bool, n)
 	if !sc.due.IsZero() {
 		timeout := w.cfg.PingTimeout
 		within := sc.due.Sub(s.began)
@@ -85,130 +55,155 @@ func newSweep(ctx context.Context, w *Watcher, sc scope) *sweep {
 		s.deadline = s.began.Add(forPings)
 		s.lastStart = s.began.Add(max(forPings/4, forPings-timeout))
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.newTasks()
 	return s
 }
 
-// ownEntry returns this agent's entry of a list.
-func ownEntry(list []awa.Node, ours awa.Self) awa.Node {
-	for i := range list {
-		if list[i].UID == ours.UID && ours.UID != "" {
-			return list[i]
-		}
+// sweepAndRecord runs a sweep, catches up with a newer list, and records the results.
+func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
+	at := w.cfg.Clock()
+	began := time.Now()
+	s := w.collect(ctx, sc)
+	changed, lag := w.catchUp(s)
+	result := s.conclude()
+	if len(changed) > 0 {
+		sc.isPart = true
+		sc.ids = changed
+		sc.before = Merge(sc.before, result.Nodes)
+		more := w.collect(ctx, sc).conclude()
+		result.Nodes = Merge(result.Nodes, more.Nodes)
+		result.missing = union(result.missing, more.missing)
+		result.Pinged += more.Pinged
+		result.Shortage = more.Shortage
 	}
-	return awa.Node{Name: ours.Name, UID: ours.UID}
+	if sc.background {
+		result.sample = sampleOf(result.Nodes, s.ours.UID)
+	}
+	result.At = at
+	result.Took = time.Since(began)
+	result.Lag = lag
+	return result
 }
 
-// indices returns the indices of the nodes for which f is true.
-func (s *sweep) indices(f func(i int) bool) []int {
-	var all []int
-	for i := range s.nodes {
-		if f(i) {
-			all = append(all, i)
+// collect returns a sweep that has all its evidence. It begins again once if a pause of this process may have caused
+// failures, and there is time for that.
+func (w *Watcher) collect(ctx context.Context, sc scope) *sweep {
+	for isRepeat := false; ; isRepeat = true {
+		s := newSweep(ctx, w, sc)
+		p := w.startPulse()
+		mustRepeat := func() bool {
+			hasTime := ctx.Err() == nil && sc.hasTime(w.cfg.PingTimeout*3/2)
+			return !isRepeat && hasTime && p.lateness() >= w.tooLate()
+		}
+		s.run(p, mustRepeat)
+		p.stop()
+		if err := s.cantAsk.Load(); err != nil && !s.wasReplied.Load() {
+			s.noteShortage(*err)
+		}
+		isUnreached := func(t *task) bool { return !t.IsSelf && !t.isReached() && len(t.Opinions) > 0 }
+		hasMissed := func(t *task) bool { return (!t.IsSelf && t.Own.IsMiss()) || isUnreached(t) }
+		if !mustRepeat() || len(s.where(hasMissed)) == 0 {
+			s.doubtLoad(p.lateness() >= w.tooLate())
+			return s
+		}
+		w.cfg.Log.Info("the agent was paused during a check, repeating it", "late", p.lateness().Round(time.Millisecond))
+	}
+}
+
+// run pings the nodes and asks other agents, in three waves. It leaves no goroutine behind.
+//
+//  1. While it pings, it asks about the assigned nodes that it doesn't expect to reach itself.
+//  2. After one ping timeout, it asks about every node that has not answered, even if its ping goes on.
+//  3. If nobody has reached an assigned node, it looks for an agent that does.
+//
+// It skips the later waves if the sweep is in vain.
+func (s *sweep) run(p *pulse, isInVain func() bool) {
+	timeout := s.w.cfg.PingTimeout
+	pings := s.plan()
+	if s.agents < len(s.tasks) {
+		s.ask(s.chooseAhead, s.endOfFirstWave, hurriedPing)
+	}
+	s.pingAll(pings)
+	slow := time.After(timeout)
+	s.agentPings.Wait()
+	if s.isShare() {
+		s.followReports(p)
+	}
+	s.inquiries.Go(s.awaitPings)
+	defer s.inquiries.Wait()
+	select {
+	case <-s.pinged:
+	case <-slow:
+	}
+	if isInVain() {
+		return
+	}
+	s.pingSilent()
+	s.ask(s.chooseSecond, s.endOfSecondWave, hurriedOpinions)
+	s.inquiries.Wait()
+	if s.agents < len(s.tasks) {
+		s.ask(s.chooseLast, func(*task) time.Time { return time.Now().Add(timeout * 3 / 2) }, 0)
+	}
+}
+
+// awaitPings waits until all pings have ended. Call it once, when all have started.
+func (s *sweep) awaitPings() {
+	s.agentPings.Wait()
+	s.otherPings.Wait()
+	close(s.pinged)
+}
+
+func (s *sweep) chooseSecond(t *task) []*awa.Node {
+	if t.IsAssigned {
+		return s.chooseWatchers(t)
+	}
+	return s.choosePeers(t)
+}
+
+// endOfFirstWave leaves the watchers the time for a whole probe.
+func (s *sweep) endOfFirstWave(*task) time.Time {
+	ends := s.began.Add(s.w.timing.ProbeTime * 9 / 8)
+	if !s.deadline.IsZero() && s.deadline.Before(ends) {
+		return s.deadline
+	}
+	return ends
+}
+
+// endOfSecondWave keeps a sweep of agents within 2.2 ping timeouts, and others within their own probes. It leaves at
+// least half a timeout, which is enough for a second attempt.
+func (s *sweep) endOfSecondWave(t *task) time.Time {
+	timeout := s.w.cfg.PingTimeout
+	return later(s.began.Add(max(timeout*22/10, s.fullTime(t))), time.Now().Add(timeout/2))
+}
+
+// each yields the sweep's tasks.
+func (s *sweep) each(yield func(*task) bool) {
+	for i := range s.tasks {
+		if !yield(&s.tasks[i]) {
+			return
+		}
+	}
+}
+
+// where returns the tasks that match.
+func (s *sweep) where(matches func(*task) bool) (all []*task) {
+	for t := range s.each {
+		if matches(t) {
+			all = append(all, t)
 		}
 	}
 	return all
 }
 
-// run pings all nodes that have no status yet. It returns when that is done or ctx ends, and leaves no goroutine behind.
-func (s *sweep) run() {
-	s.ping(s.indices(func(i int) bool { return s.statuses[i].Verdict == "" }))
-}
-
-// noTimeLeft is the error of a node that could not be pinged in time.
-const noTimeLeft = "no time was left for it"
-
-// ping is like run for the nodes with the given indices. Nodes without a result become awa.Unjudged.
-func (s *sweep) ping(nodes []int) {
-	if len(s.assigned) > 0 {
-		s.pingOrAsk(nodes)
-	} else {
-		s.pingAll(nodes)
+// taskOf returns the task for the node with an id, or nil.
+func (s *sweep) taskOf(id uint64) *task {
+	i, ok := sort.Find(len(s.tasks), func(i int) int { return cmp.Compare(id, s.tasks[i].entry.ID) })
+	if !ok {
+		return nil
 	}
-	for _, i := range nodes {
-		if st := &s.statuses[i]; st.Verdict == "" {
-			st.Node = s.nodes[i]
-			st.Verdict = awa.Unjudged
-			st.Error = noTimeLeft
-		}
-	}
-}
-
-// pingAll starts with few permits and adds one for each permit that is returned, so their number doubles with each
-// round trip. It adds none while this process is busy, because that would only delay all pings.
-//
-// A permit's value is how long its ping may hold it.
-func (s *sweep) pingAll(nodes []int) {
-	most := s.w.cfg.InFlight
-	granted := min(most, firstPermits)
-	free := granted
-	permit := permitTime
-	returned := make(chan time.Duration, most)
-	ctx := s.ctx // limits when pings may start
-	if !s.lastStart.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, s.lastStart)
-		defer cancel()
-	}
-	var pings sync.WaitGroup
-	defer pings.Wait()
-	release := func(next time.Duration) {
-		<-s.w.permits
-		returned <- next
-	}
-	done := func() {
-		<-s.w.open
-		pings.Done()
-	}
-	for i := range s.inOrder(nodes) {
-		if free == 0 {
-			select {
-			case permit = <-returned:
-				free++
-			case <-ctx.Done():
-				return
-			}
-			if granted < most && !s.w.cfg.Busy() {
-				granted++
-				free++
-			}
-		}
-		if s.tooSlow() {
-			s.noteShortage(awa.Faultf(awa.ErrShortage, "the open-file limit allows %d pings at once, too few for %d "+
-				"nodes: raise LimitNOFILE= or ulimit -n", s.w.cfg.MaxOpen, len(nodes)))
-			return
-		}
-		if !s.w.acquire(ctx) {
-			return
-		}
-		free--
-		pings.Add(1)
-		s.begin(i, permit, release, done)
-	}
-}
-
-// acquire waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
-func (w *Watcher) acquire(ctx context.Context) bool {
-	if ctx.Err() != nil { // otherwise select may choose either
-		return false
-	}
-	select {
-	case w.open <- struct{}{}:
-	case <-ctx.Done():
-		return false
-	}
-	select {
-	case w.permits <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		<-w.open
-		return false
-	}
-}
-
-// shorterHold returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
-// for less time, so a thousand dead nodes cost little more than one.
-func shorterHold(permit time.Duration) time.Duration {
-	return max(permit/2, permitTime/64)
+	return &s.tasks[i]
 }
 
 // cutShort reports whether the sweep was canceled or its deadline had passed at the given time.

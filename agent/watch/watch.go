@@ -3,18 +3,17 @@ package watch
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
 	"are-we-alive/agent/loss"
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -32,19 +31,11 @@ const (
 	// still pings all nodes at once: a thousand warm pings are 25 ms of work, and spreading them over the interval
 	// would detect a dead node one interval later.
 	pingsPerSecond = 50
-	// permitTime is how long a ping may hold a permit without an answer.
-	permitTime = 50 * time.Millisecond
 	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
 	// packets sooner and costs a second connection to every node that is slower than this.
 	retryAfter = 300 * time.Millisecond
-	// firstPermits is how many pings a sweep begins with; see pingAll.
-	firstPermits = 32
-	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
-	longSweep = 10
-	// maxProbes limits the concurrent sweeps of Probe and SweepNamed. Each has its own goroutines.
+	// maxProbes limits the concurrent sweeps of Probe. Each has its own goroutines.
 	maxProbes = 32
-	// maxTimed limits the concurrent sweeps for callers with different time limits.
-	maxTimed = 8
 )
 
 // Starter starts ping attempts. It must be safe for concurrent use.
@@ -119,23 +110,24 @@ type Config struct {
 // Watcher pings nodes. It is safe for concurrent use.
 type Watcher struct {
 	cfg        Config
+	timing     verdict.Timing
 	permits    chan struct{} // semaphore for pings that hold a permit
 	open       chan struct{} // semaphore for all pending pings
 	second     chan struct{} // semaphore for parallel second attempts
-	probeSlots chan struct{} // semaphore for Probe and SweepNamed
+	probeSlots chan struct{} // semaphore for Probe
+	named      chan struct{} // semaphore for SweepNamed
 	timed      chan struct{} // semaphore for SweepShared sweeps with a deadline
 	unsaved    chan struct{} // holds a token when the sightings may have changed
 	unanswered chan struct{} // holds a token when a node needs follow-ups
 
-	shared  singleflight.Group // sweeps under way, by state
+	shared  singleflight.Group   // sweeps under way, by state
+	list    atomic.Pointer[list] // see currentList
 	callLog callLog
 	loss    *loss.Meter
 
 	mu           sync.Mutex
-	sightings    map[uint64]*sighting     // by node id
-	reachability map[uint64]*reachability // of the assigned nodes, by id
-	contacts     map[uint64]*contact      // by node id
-	saved        map[uint64]awa.Sighting  // what Memory has
+	nodes        map[uint64]*node        // by id
+	saved        map[uint64]awa.Sighting // what Memory has
 	last         Result
 	rumors       Rumors
 	notReachedBy diagnosis.NotReached
@@ -161,20 +153,20 @@ func New(cfg Config) *Watcher {
 		cfg.Random = rand.Float64
 	}
 	w := &Watcher{
-		cfg:          cfg,
-		permits:      make(chan struct{}, cfg.InFlight),
-		open:         make(chan struct{}, cfg.MaxOpen),
-		second:       make(chan struct{}, cfg.MaxSecond),
-		probeSlots:   make(chan struct{}, maxProbes),
-		timed:        make(chan struct{}, maxTimed),
-		sightings:    map[uint64]*sighting{},
-		reachability: map[uint64]*reachability{},
-		contacts:     map[uint64]*contact{},
-		unanswered:   make(chan struct{}, 1),
-		saved:        map[uint64]awa.Sighting{},
-		unsaved:      make(chan struct{}, 1),
-		callLog:      callLog{calls: map[caller]calls{}},
-		loss:         loss.NewMeter(cfg.Watch, cfg.Clock),
+		cfg:        cfg,
+		timing:     verdict.Timing{Watch: cfg.Watch, ProbeTime: probeTime(cfg.PingTimeout)},
+		permits:    make(chan struct{}, cfg.InFlight),
+		open:       make(chan struct{}, cfg.MaxOpen),
+		second:     make(chan struct{}, cfg.MaxSecond),
+		probeSlots: make(chan struct{}, maxProbes),
+		timed:      make(chan struct{}, maxTimed),
+		named:      make(chan struct{}, maxNamed),
+		nodes:      map[uint64]*node{},
+		unanswered: make(chan struct{}, 1),
+		saved:      map[uint64]awa.Sighting{},
+		unsaved:    make(chan struct{}, 1),
+		callLog:    callLog{calls: map[caller]calls{}},
+		loss:       loss.NewMeter(cfg.Watch, cfg.Clock),
 	}
 	w.load()
 	return w
@@ -203,155 +195,16 @@ type Result struct {
 	share   bool     // see sweep.isShare
 	state   uint64   // of the list
 
-	hurried map[uint64]bool // see sweep.hurriedIDs
+	sample        []awa.NodeStatus // of a background sweep; see sampleOf
+	isUnconfirmed bool             // a node has failed, and no agent has replied
 }
 
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
 // It takes at most 2.2 ping timeouts, however many nodes are dead (5 if they have no agent), and twice that if
 // the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
-// reported. A new connection to a distant agent can also extend a sweep to 3.5 ping timeouts.
+// reported. Distant agents add their round trips.
 func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
 	return w.sweepAndRecord(ctx, scope{}).Nodes
-}
-
-// sweepAndRecord runs a sweep, catches up with a newer list, and records the results.
-func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
-	at := w.cfg.Clock()
-	began := time.Now()
-	s := w.runSweep(ctx, sc)
-	changed, lag := w.catchUp(s)
-	result := w.conclude(s)
-	if len(changed) > 0 {
-		sc.only = func(n awa.Node) bool { return changed[n.ID] }
-		sc.before = s.everyone()
-		more := w.conclude(w.runSweep(ctx, sc))
-		result.Nodes = Merge(result.Nodes, more.Nodes)
-		result.missing = union(result.missing, more.missing)
-		result.Pinged += more.Pinged
-		result.Shortage = more.Shortage
-		maps.Copy(result.hurried, more.hurried)
-	}
-	result.At = at
-	result.Took = time.Since(began)
-	result.Lag = lag
-	return result
-}
-
-// conclude records a sweep's results and returns them.
-func (w *Watcher) conclude(s *sweep) Result {
-	all := s.everyone()
-	setBehind(s.statuses, all, s.ours)
-	s.clearBehindOfExcused()
-	s.withholdHurried()
-	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
-		w.recordSweep(s)
-	}
-	if s.scope.background && s.scope.only == nil {
-		w.loss.Update(s.own, s.statuses)
-	}
-	isIsolated := isolated(all, s.ours) // by this sweep's own pings
-	s.useKnown()
-	s.addLoss()
-	return Result{
-		Nodes:    s.known(),
-		Pinged:   s.pinged(),
-		Isolated: isIsolated,
-		Shortage: s.shortage(),
-		missing:  s.missing(),
-		share:    s.isShare(),
-		state:    s.ours.State,
-		hurried:  s.hurriedIDs(),
-	}
-}
-
-// runSweep runs a sweep, and repeats it if a pause of this process may have caused failures.
-func (w *Watcher) runSweep(ctx context.Context, sc scope) *sweep {
-	s, late := w.sweepOnce(ctx, sc, false)
-	if late > 0 {
-		w.cfg.Log.Info("the agent was paused during a check, repeating it", "late",
-			late.Round(time.Millisecond))
-		s, _ = w.sweepOnce(ctx, sc, true)
-	}
-	return s
-}
-
-// sweepOnce runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
-// opinions only if isRepeat is set. If there is no time for a repeat, it doubts the failures instead, and late is 0.
-func (w *Watcher) sweepOnce(ctx context.Context, sc scope, isRepeat bool) (s *sweep, late time.Duration) {
-	s = newSweep(ctx, w, sc)
-	w.noteState(s.ours.State)
-	s.skipResting()
-	s.planCheck()
-	p := w.startPulse()
-	defer p.stop()
-	if s.isShare() {
-		s.runShare(p)
-		defer s.fillUnpinged()
-	} else {
-		s.run()
-	}
-	s.excuseSelf()
-	if s.noneFailed() {
-		return s, 0
-	}
-	late = p.lateness()
-	if late < w.tooLate() || isRepeat || !s.hasTimeToRepeat() {
-		s.askOthers()
-		late = p.lateness()
-	}
-	wasLate := late >= w.tooLate()
-	s.doubtSilence(wasLate)
-	if !wasLate || ctx.Err() != nil || !s.hasTimeToRepeat() {
-		return s, 0
-	}
-	return s, late
-}
-
-// hasTimeToRepeat reports whether another sweep could give its pings their full time, and ask for second opinions.
-func (s *sweep) hasTimeToRepeat() bool {
-	return s.scope.due.IsZero() || time.Until(s.scope.due) >= s.w.cfg.PingTimeout*3/2
-}
-
-// noneFailed reports whether no node failed.
-func (s *sweep) noneFailed() bool {
-	hasFailed := func(st awa.NodeStatus) bool { return st.Verdict != awa.Online && st.Verdict != "" }
-	return !slices.ContainsFunc(s.statuses, hasFailed)
-}
-
-// SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
-// current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
-// caller's time limit, or 0 for none. Nodes that can't be pinged in time have what the background sweeps know, or
-// else are awa.Unjudged. While maxTimed sweeps with a limit are running, further callers get a sweep without a limit.
-func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
-	within = w.roundTimeLimit(within)
-	if within > 0 {
-		if result, ok := w.joinSweep(fmt.Sprint(state), within, scope{}, w.timed); ok {
-			return result
-		}
-	}
-	result, _ := w.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
-	return result
-}
-
-// joinSweep returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
-// place in the semaphore slots. ok is false if there is none.
-func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
-	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }()
-		default:
-			return nil, nil
-		}
-		sc.isCheck = true
-		if within > 0 {
-			sc.due = time.Now().Add(within - w.answerTime(sc, within))
-		}
-		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
-		return w.sweepAndRecord(context.Background(), sc), nil
-	})
-	result, ok = v.(Result)
-	return result, ok
 }
 
 // Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
@@ -383,7 +236,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 			result.Interim = n%shareSweeps != 0
 		}
 		w.keepResult(result)
-		w.forgetContacts()
+		w.callLog.prune()
 		w.checkReached(ctx, result)
 		if result.Shortage == nil {
 			w.cfg.Swept(result)

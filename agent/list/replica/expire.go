@@ -73,7 +73,7 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 		if exempt {
 			continue
 		}
-		expiredHere := known && !s.Online && s.For >= n.Expiry()
+		expiredHere := known && !s.Online && s.AliveFor == 0 && s.For >= n.Expiry()
 		if !expiredHere || !r.majorityConfirmsExpiry(ctx, n) {
 			continue
 		}
@@ -119,12 +119,14 @@ func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began tim
 			continue
 		}
 		s, known := seen(n)
-		onlineSince := time.Now().Add(-s.For)
-		isStable := known && s.Online && s.For >= minOnline
-		overdue := time.Since(from) >= maxOnlineInMaintenance
-		cameBack := onlineSince.After(from) && onlineSince.After(began.Add(minOnline))
-		maintenanceOver := overdue || cameBack
-		if isStable && maintenanceOver {
+		isOverdue := time.Since(from) >= maxOnlineInMaintenance
+		isBackFor := func(d time.Duration) bool {
+			since := time.Now().Add(-d)
+			cameBack := since.After(from) && since.After(began.Add(minOnline))
+			return known && d >= minOnline && (cameBack || isOverdue)
+		}
+		// A node that only this agent didn't reach is back when this agent does.
+		if isBackFor(s.AliveFor) || (s.Online && isBackFor(s.For)) {
 			all = append(all, n)
 		}
 	}

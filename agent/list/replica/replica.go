@@ -66,6 +66,7 @@ type Seen struct {
 	Elsewhere bool
 	RTT       time.Duration // of its last answer
 	For       time.Duration // how long it has been online or offline
+	AliveFor  time.Duration // how long any agent has been reaching it
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.

@@ -116,6 +116,13 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 // isSurelyReached reports whether a node has answered the agent itself for longer than a verdict may overlook.
 func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool {
 	lag := max(j.lagOf(a, n, node), j.searchTime(node))
+	if a.within > 0 && j.now().roundTrip(a.by.server, node) > 0 { // a check doesn't wait long for a node that was down
+		lag += 2 * sweepEvery
+	}
+	mayBeSpare := node.kind == awa.KindTCP && a.by.server.index >= portWatchers
+	if mayBeSpare && j.hasReachChanged(j.before(a, lag), node) {
+		return false
+	}
 	return j.before(a, lag).always(func(m *moment) bool { return m.answers(a.by.server, node) })
 }
 
@@ -125,15 +132,23 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 		return false
 	}
 	lately := j.before(a, max(resultLasts+sweepEvery, j.searchTime(node)))
-	hasChanged := func(agent *server) bool {
-		return lately.ever(func(m *moment) bool { return m.answers(agent, node) != j.now().answers(agent, node) })
+	askedAtOnce := 1 + agentsAsked
+	if node.kind == awa.KindTCP || j.now().of(node).onlyFrom != "" {
+		askedAtOnce = portWatchers
 	}
-	if j.options.Agents > 1+agentsAsked && j.anyAgent(hasChanged) { // those that are asked first may have lost it too
+	if j.options.Agents > askedAtOnce && j.hasReachChanged(lately, node) { // those that are asked first may have lost it too
 		return false
 	}
 	return j.anyAgent(func(witness *server) bool {
 		vouches := func(m *moment) bool { return m.answers(a.by.server, witness) && m.answers(witness, node) }
 		return witness != node && lately.always(vouches)
+	})
+}
+
+// hasReachChanged reports whether any agent has lost or found a node in a period.
+func (j *Judge) hasReachChanged(p period, node *server) bool {
+	return j.anyAgent(func(agent *server) bool {
+		return p.ever(func(m *moment) bool { return m.answers(agent, node) != j.now().answers(agent, node) })
 	})
 }
 

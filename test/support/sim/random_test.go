@@ -17,16 +17,10 @@ import (
 
 // knownFaults are the mistakes that the product still makes. Delete a row when its fault is mended.
 var knownFaults = []sim.KnownFault{
-	{Mistake: sim.DeadIsAlive, Circumstance: sim.EarlierResult},
-	{Mistake: sim.NeedlesslyUnjudged, Circumstance: sim.RouteWithdrawn},
-	{Mistake: sim.NeedlesslyUnjudged, Circumstance: sim.CantTry},
-	{Mistake: sim.EndlessMaintenance, Circumstance: sim.OnlyOthers},
 	{Mistake: sim.AliveIsDead, Circumstance: sim.PingLimit},
 	{Mistake: sim.AliveIsDead, Circumstance: sim.NoNameServer},
-	{Mistake: sim.AliveIsDead, Circumstance: sim.Distance},
 	{Mistake: sim.ReachedIsMissed, Circumstance: sim.PingLimit},
 	{Mistake: sim.ReachedIsMissed, Circumstance: sim.NoNameServer},
-	{Mistake: sim.ReachedIsMissed, Circumstance: sim.Distance},
 }
 
 // Random faults must not break these rules: no verdict is wrong for longer than the documents allow, a problem that

@@ -2,7 +2,6 @@ package watch
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -18,6 +17,9 @@ type attempt struct {
 	err   error // nil when it was answered; otherwise:
 	stage awa.Stage
 	late  bool // it ended because the ping timed out
+	isCut bool // the ping had less than its full time
+	// wasProgressing is set if its new connection was still making progress, and the sweep could not wait for it.
+	wasProgressing bool
 }
 
 // better returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
@@ -49,38 +51,4 @@ func (a attempt) definite() bool {
 		return code != awa.ErrShortage
 	}
 	return !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
-}
-
-// describeMismatch describes the agent that answered instead of the node, or returns "" if the node itself answered.
-// cluster is our cluster id, or "" if we have none yet.
-func describeMismatch(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause) {
-	who := self.Name
-	switch {
-	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
-		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who), awa.CauseOtherCluster
-	case node.IsAgent(self):
-		return "", awa.CauseOther
-	case self.IsOriginal():
-		return "the original program answers there", awa.CauseOtherAgent
-	case awa.NameKey(self.Name) == node.Key():
-		who += " with another uid"
-	}
-	if self.Cluster != "" && cluster != "" {
-		who += " of this cluster"
-	}
-	return "another agent answers there: " + who, awa.CauseOtherAgent
-}
-
-// excuseSelf marks this agent's own entry online if it was offline. If the agent can't reach its own address, for
-// example behind a NAT without hairpinning, Stage and Error keep the failure. A mismatch is not excused.
-func (s *sweep) excuseSelf() {
-	for i := range s.statuses {
-		st := &s.statuses[i]
-		isOwn := st.Node.UID == s.ours.UID && st.Node.UID != ""
-		if isOwn && st.Verdict == awa.Offline && !st.Since.IsZero() {
-			st.Verdict = awa.Online
-			st.Self = &s.ours
-			st.Checks = s.ours.Checks
-		}
-	}
 }

@@ -1,0 +1,313 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// askNextAfter is how long an inquiry waits for one agent before it also asks the next.
+	askNextAfter = 300 * time.Millisecond
+	// leastToAsk is the least time in which even a neighbor can be expected to ping a node and reply.
+	leastToAsk = 20 * time.Millisecond
+)
+
+// Prober asks other agents to ping nodes. It must be safe for concurrent use.
+type Prober interface {
+	// Probe asks the agent at addr, a host:port, to ping the nodes with the given ids within the given time. It
+	// returns soon after ctx ends. The opinions pass awa.CheckOpinions.
+	Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error)
+}
+
+// asking is what a task keeps of its questions, apart from the opinions.
+type asking struct {
+	chosen      []*awa.Node // the agents that have been put into a queue
+	witnesses   []string    // the agents that others have named as reaching the node
+	sparesAsked int         // how many spares had their turn
+	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
+	goodbye *awa.Goodbye
+}
+
+// question has the agents to ask about a node. For an assigned node they take turns until one reaches it, because each
+// of them may probe it. Otherwise all are asked at once.
+type question struct {
+	*task
+	queue []*awa.Node
+}
+
+func (q question) inTurn(turn int) []*awa.Node {
+	switch {
+	case !q.IsAssigned && turn == 0:
+		return q.queue
+	case q.IsAssigned && turn < len(q.queue) && !q.isReached():
+		return q.queue[turn : turn+1]
+	}
+	return nil
+}
+
+// isReached reports whether the node has answered any agent in this sweep.
+func (t *task) isReached() bool {
+	return t.Own.IsAnswer() || slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsAnswer)
+}
+
+// inquiry asks other agents about nodes that have the same time for it.
+type inquiry struct {
+	s         *sweep
+	questions []question
+	isHurried bool
+	// ends is when a neighbor must have replied. Distance adds to it, as far as the caller's time allows.
+	ends    time.Time
+	replied chan struct{} // gets a value for each request that ends
+	running int
+}
+
+// ask starts to ask about each node that needs it the agents that choose returns, unless they have been chosen before.
+// Hurried nodes get hurriedFor, and the others get until ends. s.inquiries counts until it is done.
+func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, hurriedFor time.Duration) {
+	patient := &inquiry{s: s}
+	hurried := &inquiry{s: s, isHurried: true, ends: time.Now().Add(hurriedFor)}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	s.forgetChoices()
+	for t := range s.each {
+		if !t.needsOpinions() {
+			continue
+		}
+		q := question{t, t.enqueue(choose(t))}
+		switch {
+		case len(q.queue) == 0:
+		case t.isHurried:
+			hurried.questions = append(hurried.questions, q)
+		default:
+			patient.questions = append(patient.questions, q)
+			patient.ends = later(patient.ends, ends(t))
+		}
+	}
+	for _, q := range []*inquiry{patient, hurried} {
+		if len(q.questions) > 0 {
+			s.inquiries.Go(q.run)
+		}
+	}
+}
+
+// needsOpinions reports whether other agents could change the verdict that the evidence so far would give.
+func (t *task) needsOpinions() bool {
+	switch {
+	case t.rests, t.isReached():
+		return false
+	case t.Own == nil: // its ping is still under way, or this agent sends none
+		return !t.HasAgent
+	case t.IsSelf:
+		return t.Own.Outcome == verdict.WrongAgent
+	}
+	return t.Own.Doubt != verdict.Loss && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
+}
+
+// enqueue returns those of the agents that have not been chosen for the task before.
+func (t *task) enqueue(agents []*awa.Node) (queue []*awa.Node) {
+	for _, agent := range agents {
+		if asked := t.asked(); !slices.Contains(asked.chosen, agent) {
+			asked.chosen = append(asked.chosen, agent)
+			queue = append(queue, agent)
+		}
+	}
+	return queue
+}
+
+func (t *task) asked() *asking {
+	if t.asking == nil {
+		t.asking = &asking{}
+	}
+	return t.asking
+}
+
+// run makes the requests, and returns when all have ended.
+func (q *inquiry) run() {
+	ctx, cancel := context.WithCancel(q.s.ctx)
+	q.replied = make(chan struct{})
+	turns := 1
+	for _, one := range q.questions {
+		if one.IsAssigned {
+			turns = max(turns, len(one.queue))
+		}
+	}
+	step := min(askNextAfter, time.Until(q.s.scope.limit(q.ends))/time.Duration(turns+2))
+	for turn := range turns {
+		for _, r := range q.requests(turn) {
+			q.running++
+			go func() {
+				q.send(ctx, r)
+				q.replied <- struct{}{}
+			}()
+		}
+		q.await(time.After(step))
+	}
+	q.await(nil)
+	cancel()
+	for ; q.running > 0; q.running-- {
+		<-q.replied
+	}
+}
+
+// await waits until no reply could matter any more, or until timeout fires.
+func (q *inquiry) await(timeout <-chan time.Time) {
+	pinged := q.s.pinged
+	for q.running > 0 && !q.isSettled() {
+		select {
+		case <-q.replied:
+			q.running--
+		case <-pinged:
+			pinged = nil
+		case <-timeout:
+			return
+		}
+	}
+}
+
+// isSettled reports whether this agent or a watcher has reached each node. A spare's opinion is not enough, because the
+// spare must be relieved as soon as a watcher reaches the node.
+func (q *inquiry) isSettled() bool {
+	q.s.w.mu.Lock()
+	defer q.s.w.mu.Unlock()
+	return !slices.ContainsFunc(q.questions, func(one question) bool {
+		byWatcher := func(e *verdict.Evidence) bool { return e.IsAnswer() && q.s.isWatcher(one.task, e.By) }
+		return !(one.probes && one.Own.IsAnswer()) && !slices.ContainsFunc(one.Opinions, byWatcher)
+	})
+}
+
+// request asks one agent about some nodes.
+type request struct {
+	agent *awa.Node
+	tasks []*task
+	// toAgent is the round trip to the agent, and toNodes a guess at how long its slowest ping travels.
+	toAgent, toNodes time.Duration
+}
+
+// requests returns the requests of a turn.
+func (q *inquiry) requests(turn int) map[*awa.Node]*request {
+	w := q.s.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	all := map[*awa.Node]*request{}
+	for _, one := range q.questions {
+		for _, agent := range one.inTurn(turn) {
+			if all[agent] == nil {
+				all[agent] = &request{agent: agent, toAgent: min(w.nodeOf(agent).roundTrip(), w.cfg.PingTimeout)}
+			}
+			r := all[agent]
+			r.tasks = append(r.tasks, one.task)
+			toNode := min(max(r.toAgent, one.node.roundTrip()), w.cfg.PingTimeout)
+			r.toNodes = max(r.toNodes, one.trips()*toNode)
+		}
+	}
+	return all
+}
+
+// budget returns how long to wait for a reply, and how much of that the other agent gets for its pings. It uses that time
+// up if one node is silent, and the reply must still arrive for the other nodes.
+func (q *inquiry) budget(r *request) (wait, within time.Duration) {
+	travel := verdict.SetUpTrips * r.toAgent
+	ends := q.ends
+	if !q.isHurried {
+		ends = ends.Add(travel + r.toNodes)
+	}
+	wait = time.Until(q.s.scope.limit(ends))
+	if wait-travel < q.s.enoughTime(r.toNodes) { // count on the connection that the ping has left open
+		travel = r.toAgent
+	}
+	const marginShare = 12
+	return wait, wait - wait/marginShare - travel
+}
+
+// send makes a request, and adds an opinion to each of its tasks.
+func (q *inquiry) send(ctx context.Context, r *request) {
+	s := q.s
+	wait, within := q.budget(r)
+	missing := verdict.Evidence{By: r.agent.Name, Began: time.Now()}
+	if wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || q.isHurried || r.agent == s.own {
+		missing.Doubt = verdict.ShortWait
+	}
+	var opinions []awa.Opinion
+	var err error
+	if within >= time.Millisecond {
+		ctx, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		opinions, err = s.opinionsOf(ctx, r, within)
+	}
+	if errors.Is(err, awa.ErrShortage) {
+		s.cantAsk.Store(&err)
+		missing.Doubt = verdict.Shortage
+	}
+	missing.Ended = time.Now()
+	byID := make(map[uint64]*awa.Opinion, len(opinions))
+	for i := range opinions {
+		byID[opinions[i].ID] = &opinions[i]
+	}
+	now := s.w.cfg.Clock()
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	for _, t := range r.tasks {
+		e := missing
+		if o := byID[t.entry.ID]; o != nil {
+			e = verdict.OfOpinion(r.agent.Name, *o)
+			e.Began, e.Ended = missing.Began, missing.Ended
+			s.doubtOpinion(t, &e, within)
+			t.asking.note(o, now)
+		}
+		s.addOpinion(t, r.agent, &e)
+	}
+}
+
+// opinionsOf asks an agent, which may be this one.
+func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration) ([]awa.Opinion, error) {
+	ids := make([]uint64, len(r.tasks))
+	for i, t := range r.tasks {
+		ids[i] = t.entry.ID
+	}
+	if r.agent == s.own {
+		return s.w.Probe(ctx, ids, within), nil
+	}
+	opinions, err := s.w.cfg.Prober.Probe(ctx, r.agent.Addr(), ids, within)
+	if err != nil {
+		return nil, err
+	}
+	s.wasReplied.Store(true)
+	return opinions, nil
+}
+
+// addOpinion adds what an agent has said to a task. The caller holds w.mu.
+func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
+	e.IsHearsay = t.IsAssigned && !agent.HasLabels(t.entry.From())
+	switch {
+	case agent == s.own:
+		e.By = ""
+		t.Own = e
+	case s.isWatcher(t, e.By):
+		t.Opinions = slices.Insert(t.Opinions, 0, e)
+	default:
+		t.Opinions = append(t.Opinions, e)
+	}
+}
+
+// note keeps what an opinion says besides its result. It arrived at the time now.
+func (a *asking) note(o *awa.Opinion, now time.Time) {
+	if o.Witness != "" {
+		a.witnesses = append(a.witnesses, o.Witness)
+	}
+	at := now.Add(-o.GoodbyeAgo)
+	if o.Goodbye != nil && (a.goodbye == nil || at.After(a.goodbye.At)) {
+		a.goodbye = &awa.Goodbye{At: at, Reason: o.Goodbye.Reason, Instance: o.Goodbye.Instance}
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,140 @@
+package watch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// A check is a sweep that a caller waits for.
+
+const (
+	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
+	longSweep = 10
+	// maxTimed limits the concurrent checks of all nodes for callers with different time limits.
+	maxTimed = 8
+	// maxNamed limits the concurrent checks of some nodes.
+	maxNamed = 256
+	// sampleSize is how many agents stand for the rest of the list in a check of some nodes.
+	sampleSize = 12
+	// answerTimePerNode is how long it takes to record, encode and send the status of one node on a busy server.
+	answerTimePerNode = 60 * time.Microsecond
+)
+
+// SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
+// current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
+// caller's time limit, or 0 for none. Nodes that can't be pinged in time have what the background sweeps know, or
+// else are awa.Unjudged. While maxTimed sweeps with a limit are running, further callers get a sweep without a limit.
+func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
+	within = w.roundTimeLimit(within)
+	if within > 0 {
+		if result, ok := w.joinSweep(fmt.Sprint(state), within, scope{}, w.timed); ok {
+			return result
+		}
+	}
+	result, _ := w.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	return result
+}
+
+// SweepNamed is like SweepShared for the named nodes, whose statuses also say why. It ignores case and unlisted names.
+// The result can have a few more nodes.
+//
+// Its work doesn't grow with the list, or with the load: it asks a sample of the agents of Run's last sweep, and while
+// maxNamed such checks are running, further callers get what is known without a ping.
+func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration) Result {
+	began := time.Now()
+	within = w.roundTimeLimit(within)
+	last := w.Last()
+	if last.At.IsZero() {
+		return w.SweepShared(state, within)
+	}
+	key := fmt.Sprint(state, " only ", names)
+	sc := scope{isPart: true, names: names, before: last.sample}
+	result, ok := w.joinSweep(key, within, sc, w.named)
+	if !ok {
+		sc.isCheck = true
+		sc.due = began
+		return w.sweepAndRecord(context.Background(), sc)
+	}
+	var left time.Duration
+	if within > 0 {
+		left = within - time.Since(began)
+	}
+	if !result.isUnconfirmed || (within > 0 && left < w.cfg.PingTimeout) {
+		return result
+	}
+	// No agent has replied, so this one may be cut off. Pings of the sample show that, or whom else to ask.
+	for _, st := range last.sample {
+		sc.ids = append(sc.ids, st.Node.ID)
+	}
+	if again, ok := w.joinSweep(key+" and others", w.roundTimeLimit(left), sc, w.named); ok {
+		return again
+	}
+	return result
+}
+
+// sampleOf returns the statuses that stand for a whole sweep: those of this agent and of a few others that have answered,
+// filled up with other agents and a few online nodes.
+func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
+	var chosen []int
+	fill := func(size int, matches func(*awa.NodeStatus) bool) {
+		for i := 0; i < len(nodes) && len(chosen) < size; i++ {
+			if matches(&nodes[i]) && !slices.Contains(chosen, i) {
+				chosen = append(chosen, i)
+			}
+		}
+	}
+	fill(1, func(st *awa.NodeStatus) bool { return st.Node.UID == uid })
+	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online && st.Self != nil })
+	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Node.UID != "" })
+	fill(agentsAsked, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online })
+	slices.Sort(chosen)
+	sample := make([]awa.NodeStatus, len(chosen))
+	for k, i := range chosen {
+		sample[k] = nodes[i]
+	}
+	return sample
+}
+
+// joinSweep returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
+// place in the semaphore slots. ok is false if there is none.
+func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
+	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		default:
+			return nil, nil
+		}
+		sc.isCheck = true
+		if within > 0 {
+			sc.due = time.Now().Add(within - w.answerTime(sc, within))
+		}
+		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
+		return w.sweepAndRecord(context.Background(), sc), nil
+	})
+	result, ok = v.(Result)
+	return result, ok
+}
+
+// roundTimeLimit rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
+func (w *Watcher) roundTimeLimit(within time.Duration) time.Duration {
+	const step = 100 * time.Millisecond
+	if within >= longSweep*w.cfg.PingTimeout {
+		return 0
+	}
+	return max(within.Truncate(step), min(within, step))
+}
+
+// answerTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
+// the caller's own margin.
+func (w *Watcher) answerTime(sc scope, within time.Duration) time.Duration {
+	nodes := len(w.cfg.Nodes())
+	if !sc.isWhole() || nodes <= awa.WatchAllMost {
+		return 0
+	}
+	return min(time.Duration(nodes)*answerTimePerNode, within/4)
+}

@@ -1,0 +1,142 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// Silence can be this agent's fault or the network's. The functions here say so in the evidence, before it is judged.
+
+const (
+	// maxStalled is how many agents may accept a connection and not answer, before this agent suspects its own handshakes.
+	maxStalled = 32
+	// crowdLasts is how long after a crowded check background sweeps expect that another one competes with them.
+	crowdLasts = 5 * time.Second
+)
+
+// doubtWait marks the silence of a ping that was cut short, if it had too little time for the node's distance. The caller
+// holds w.mu.
+func (s *sweep) doubtWait(t *task, e *verdict.Evidence, waited time.Duration) {
+	roundTrip, isKnown := t.node.evidence.RoundTrip()
+	enough := s.enoughTime(t.trips() * roundTrip)
+	if !isKnown && s.scope.isCheck {
+		enough = s.w.cfg.PingTimeout * 3 / 4 // longer than any round trip
+	}
+	if t.isHurried || waited < enough {
+		e.Doubt = verdict.ShortWait
+	}
+	if waited <= roundTrip { // no answer could have arrived
+		e.Outcome = verdict.NotTried
+	}
+}
+
+// doubtOpinion is like doubtWait for the silence of an agent that got a time for its ping. Released agents don't allow for
+// the distance themselves.
+func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {
+	if e.Outcome != verdict.Silent || e.Age > 0 || within >= s.fullTime(t) {
+		return
+	}
+	last := t.node.evidence.Witness()
+	isTooFar := last != nil && last.By == e.By && within < min(s.enoughTime(t.trips()*last.RTT), s.w.cfg.PingTimeout)
+	if t.isHurried || isTooFar {
+		e.Doubt = verdict.ShortWait
+	}
+}
+
+// doubtLoss marks a silence that packet loss can explain. The caller holds w.mu.
+func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
+	if t.node.evidence.Excuses(e) && t.node.Goodbye == nil && s.showsLoss(t) {
+		e.Doubt = verdict.Loss
+	}
+}
+
+// showsLoss reports whether there are signs of packet loss between this agent and a node. The caller holds w.mu.
+func (s *sweep) showsLoss(t *task) bool {
+	if !t.mayFollowUp() {
+		return false
+	}
+	theirs := s.w.loss.Of(t.entry.ID)
+	if self := t.node.evidence.Answer().Self; self != nil {
+		theirs = self.Loss
+	}
+	isMeasured := losesFrom(theirs, s.ours.Name) || losesFrom(s.ours.Loss, t.entry.Name)
+	return isMeasured || t.node.evidence.AnswersLate()
+}
+
+// losesFrom reports whether a node with this loss is known to lose packets from the named agent.
+func losesFrom(loss *awa.Loss, agent string) bool {
+	if loss == nil {
+		return false
+	}
+	return loss.Link != nil || slices.ContainsFunc(loss.Paths, func(p awa.LossyPath) bool { return p.From == agent })
+}
+
+// doubtLoad marks the silences that a check's load can explain. It applies to the check, and to the share sweeps beside
+// it. wasLate is set if this process missed its timers.
+func (s *sweep) doubtLoad(wasLate bool) {
+	if len(s.tasks) <= firstPermits && !wasLate {
+		return
+	}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	isCrowded := s.isCrowded()
+	isBesideCheck := s.isShare() && (isCrowded || len(s.w.timed) > 0)
+	if s.scope.due.IsZero() && !isBesideCheck {
+		return
+	}
+	isOutage := s.isOutage()
+	for t := range s.each {
+		if !t.Own.IsFailure() || !t.timedOut() {
+			continue
+		}
+		wasCrowdedOut := isCrowded && (t.hasStalled() || !isOutage)
+		if wasLate || t.wasBusy || wasCrowdedOut {
+			t.Own = new(*t.Own)
+			t.Own.Doubt = verdict.Overload
+		}
+		if t.Own.Doubt == verdict.Overload && t.Own.Stage == awa.StageTLS { // its server did answer
+			t.Own.Outcome = verdict.NotTried
+		}
+	}
+}
+
+// isCrowded reports whether a check had more pings to make than this server could manage. For a background sweep, it
+// reports whether a recent check had.
+func (s *sweep) isCrowded() bool {
+	if s.scope.background {
+		return time.Since(s.w.crowdedAt) < crowdLasts
+	}
+	isCrowded := s.ranOutOfTime || len(s.where((*task).hasStalled)) > maxStalled
+	if isCrowded {
+		s.w.crowdedAt = time.Now()
+	}
+	return isCrowded
+}
+
+// isOutage reports whether more nodes have fallen silent than have answered. Earlier answers then mean nothing.
+func (s *sweep) isOutage() bool {
+	balance := 0
+	for t := range s.each {
+		switch {
+		case t.IsSelf:
+		case t.Own.IsAnswer():
+			balance++
+		case t.timedOut() && !t.isHurried:
+			balance--
+		}
+	}
+	return balance < 0
+}
+
+// timedOut reports whether the task's ping ran out of time while it waited for the node.
+func (t *task) timedOut() bool { return isTimeout(t.Own) }
+
+func isTimeout(e *verdict.Evidence) bool {
+	return e != nil && e.Outcome == verdict.Silent && e.Stage != awa.StageResolve
+}
+
+// hasStalled reports whether the task's ping timed out after the server had accepted the connection.
+func (t *task) hasStalled() bool { return t.timedOut() && t.Own.Stage != awa.StageConnect }

@@ -1,0 +1,58 @@
+package watch
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"are-we-alive/pkg/awa"
+)
+
+// list is one version of the node list, with what a sweep of a few nodes needs to avoid reading all of it.
+type list struct {
+	nodes  []awa.Node
+	uid    string                // of this agent
+	own    *awa.Node             // nil if this agent is not listed
+	agents []*awa.Node           // those that have registered
+	byKey  func() map[string]int // the indexes of the nodes, by awa.NameKey
+}
+
+// currentList returns the node list for the agent with a uid.
+func (w *Watcher) currentList(uid string) *list {
+	nodes := w.cfg.Nodes()
+	l := w.list.Load()
+	if l != nil && l.uid == uid && len(nodes) > 0 && len(l.nodes) == len(nodes) && &l.nodes[0] == &nodes[0] {
+		return l
+	}
+	l = &list{nodes: nodes, uid: uid}
+	for i := range nodes {
+		if nodes[i].UID == "" {
+			continue
+		}
+		l.agents = append(l.agents, &nodes[i])
+		if nodes[i].UID == uid {
+			l.own = &nodes[i]
+		}
+	}
+	l.byKey = sync.OnceValue(func() map[string]int {
+		all := make(map[string]int, len(nodes))
+		for i := range nodes {
+			all[nodes[i].Key()] = i
+		}
+		return all
+	})
+	w.list.Store(l)
+	return l
+}
+
+// named returns the node with a name in any case, or nil.
+func (l *list) named(name string) *awa.Node {
+	if i, ok := l.byKey()[awa.NameKey(name)]; ok {
+		return &l.nodes[i]
+	}
+	return nil
+}
+
+func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
+	return slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
+}

@@ -1,0 +1,117 @@
+package watch
+
+import (
+	"maps"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// node is all that this agent remembers of a node. Watcher.mu guards it.
+type node struct {
+	entry    *awa.Node // where it was when its record began; nil if it is only known from Memory
+	evidence verdict.Record
+	sighting
+
+	plannedAt   time.Time // when the last sweep with this node began
+	followUntil time.Time // when its follow-ups end
+
+	// The rest is for an assigned node.
+	failure     *verdict.Evidence // this agent's last probe if it failed, for the agents that ask
+	sparesTried int               // how many spares have tried since it was reached
+	nextTurn    time.Time         // when the next one may
+}
+
+// track returns the node of an entry. A node that has moved starts without evidence, and another agent also without a
+// past. Sweeps that still have the node from before no longer change anything. The caller holds w.mu.
+func (w *Watcher) track(entry *awa.Node) *node {
+	old := w.nodeOf(entry)
+	if old != nil && old.entry != nil && old.entry.Changed == entry.Changed {
+		return old
+	}
+	n := old
+	if old == nil {
+		n = &node{sighting: sighting{Sighting: awa.Sighting{ID: entry.ID, UID: entry.UID}}}
+	} else if old.entry != nil && !isSameTarget(*old.entry, *entry) {
+		n = &node{sighting: old.sighting}
+	}
+	n.entry = new(*entry)
+	w.nodes[entry.ID] = n
+	return n
+}
+
+// nodeOf returns the node with the id and the uid of an entry, or nil. The caller holds w.mu.
+func (w *Watcher) nodeOf(entry *awa.Node) *node {
+	if n := w.nodes[entry.ID]; n != nil && n.UID == entry.UID {
+		return n
+	}
+	return nil
+}
+
+// forgetUnlisted forgets the nodes that a sweep of the whole list didn't have. The caller holds w.mu.
+func (s *sweep) forgetUnlisted() {
+	if len(s.w.nodes) <= len(s.tasks) {
+		return
+	}
+	maps.DeleteFunc(s.w.nodes, func(id uint64, n *node) bool {
+		return s.taskOf(id) == nil && n.plannedAt.Before(s.began) // otherwise it is on a newer list
+	})
+}
+
+// roundTrip returns the distance to the node, which may be nil, or 0 if that is unknown.
+func (n *node) roundTrip() time.Duration {
+	if n == nil {
+		return 0
+	}
+	rtt, _ := n.evidence.RoundTrip()
+	return rtt
+}
+
+// pingedAt returns when this agent's last ping with a result began, or the zero time.
+func (n *node) pingedAt() time.Time {
+	if own := n.evidence.Own(); own != nil {
+		return own.Began
+	}
+	return time.Time{}
+}
+
+// isSuspect reports whether the node's past, however old, casts doubt on it.
+func (n *node) isSuspect() bool { return n.isAway() || n.Goodbye != nil }
+
+func (n *node) isAway() bool { return n.Verdict != "" && n.Verdict != awa.Online }
+
+// Seen is how long a node has been continuously online or away.
+type Seen struct {
+	Online bool
+	// Elsewhere is set if the node answers other agents but not this agent.
+	Elsewhere bool
+	// RTT is how long its last answer took.
+	RTT time.Duration
+	// For is the time between the first and the last sweep with this verdict. It grows only with each sweep.
+	For time.Duration
+	// AliveFor is like For, for the sweeps in which any agent reached the node. It is 0 if none does.
+	AliveFor time.Duration
+}
+
+// Seen returns the sweeps' record of an entry. ok is false if no sweep has a result for it yet, if it is not checked, or
+// if its agent has not registered.
+func (w *Watcher) Seen(entry awa.Node) (seen Seen, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	n := w.nodeOf(&entry)
+	isUnregistered := entry.UID == "" && entry.Kind() == awa.KindAgent
+	if n == nil || isUnregistered || n.heldSince.IsZero() || n.Verdict == awa.Unjudged {
+		return Seen{}, false
+	}
+	seen = Seen{
+		Online:    n.Verdict == awa.Online,
+		Elsewhere: n.Verdict == awa.Unreachable,
+		RTT:       n.rtt,
+		For:       n.confirmedAt.Sub(n.heldSince),
+	}
+	if !n.aliveSince.IsZero() {
+		seen.AliveFor = n.confirmedAt.Sub(n.aliveSince)
+	}
+	return seen, true
+}

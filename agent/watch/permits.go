@@ -1,0 +1,112 @@
+package watch
+
+import (
+	"context"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// Each ping needs a permit to start. A slow ping returns its permit and keeps waiting without it, so that dead nodes don't
+// delay the others.
+
+const (
+	// permitTime is how long a ping may hold a permit without an answer.
+	permitTime = 50 * time.Millisecond
+	// firstPermits is how many pings a sweep begins with.
+	firstPermits = 32
+)
+
+// notStarted is the evidence of a ping for which no time was left.
+var notStarted = &verdict.Evidence{Doubt: verdict.ShortWait}
+
+// pingAll starts the pings of some tasks. It begins with few permits and adds one for each permit that is returned, so
+// their number doubles with each round trip.
+// It adds none while this process is busy, because that would only delay all pings.
+//
+// A permit's value is how long its ping may hold it.
+func (s *sweep) pingAll(tasks []*task) {
+	started := 0
+	defer func() { s.noteUnstarted(tasks, started) }()
+	most := s.w.cfg.InFlight
+	granted := min(most, firstPermits)
+	free := granted
+	permit := permitTime
+	returned := make(chan time.Duration, most)
+	ctx := s.ctx // limits when pings may start
+	if !s.lastStart.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, s.lastStart)
+		defer cancel()
+	}
+	release := func(next time.Duration) {
+		<-s.w.permits
+		returned <- next
+	}
+	for t := range s.inOrder(tasks) {
+		if free == 0 {
+			select {
+			case permit = <-returned:
+				free++
+			case <-ctx.Done():
+				return
+			}
+			if granted < most && !s.w.cfg.Busy() {
+				granted++
+				free++
+			}
+		}
+		if s.tooSlow() {
+			s.noteShortage(awa.Faultf(awa.ErrShortage, "the open-file limit allows %d pings at once, too few for %d "+
+				"nodes: raise LimitNOFILE= or ulimit -n", s.w.cfg.MaxOpen, len(tasks)))
+			return
+		}
+		if !s.w.acquire(ctx) {
+			return
+		}
+		free--
+		started++
+		s.begin(t, permit, release)
+	}
+}
+
+// noteUnstarted gives the evidence notStarted to those of the tasks whose pings have not started.
+func (s *sweep) noteUnstarted(tasks []*task, started int) {
+	if started == len(tasks) {
+		return
+	}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	s.ranOutOfTime = true
+	for _, t := range tasks {
+		if !t.hasStarted {
+			t.Own = notStarted
+		}
+	}
+}
+
+// acquire waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
+func (w *Watcher) acquire(ctx context.Context) bool {
+	if ctx.Err() != nil { // otherwise select may choose either
+		return false
+	}
+	select {
+	case w.open <- struct{}{}:
+	case <-ctx.Done():
+		return false
+	}
+	select {
+	case w.permits <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		<-w.open
+		return false
+	}
+}
+
+// shorterHold returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
+// for less time, so a thousand dead nodes cost little more than one.
+func shorterHold(permit time.Duration) time.Duration {
+	return max(permit/2, permitTime/64)
+}

@@ -1,0 +1,172 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// The plan says which nodes a sweep pings, and for how long. share.go adds to it for a long list, order.go orders the
+// pings of a check, and peers.go and roster.go choose whom to ask.
+
+const (
+	// connectTime is long enough for the kernel to retransmit a lost SYN.
+	connectTime = 3 * time.Second
+	// hurriedPing is enough for a second attempt, and for a new connection to another continent. With hurriedOpinions
+	// for the second opinions that follow, it stays below a second.
+	hurriedPing     = 600 * time.Millisecond
+	hurriedOpinions = 330 * time.Millisecond
+
+	// probesPerSecond is how many online nodes without an agent the background sweeps deal with, on average.
+	probesPerSecond = 200
+	// restPerAgent limits all non-voters together to two pings a second per node, so that a large cluster floods
+	// neither a printer nor its watchers.
+	restPerAgent = 500 * time.Millisecond
+	// maxRest caps the resulting pause between one agent's pings.
+	maxRest = time.Minute
+)
+
+// task is a sweep's work on one node. Once the pings have begun, Watcher.mu guards what changes in it.
+type task struct {
+	verdict.Round
+	entry *awa.Node
+	node  *node
+	kind  awa.NodeKind
+
+	probes     bool // this agent pings the node itself
+	rests      bool // the sweep leaves the node alone, and shows its last status
+	isHurried  bool // the sweep doesn't wait long for the node
+	inShare    bool // see share.go
+	isStale    bool // its entry has changed during the sweep, so the result isn't recorded
+	hasStarted bool // its ping
+	wasBusy    bool // this process was still overloaded when the ping ended
+
+	endedAt time.Time // of its ping, by Config.Clock
+	asking  *asking   // nil until other agents are asked
+}
+
+// newTasks makes a task for each node in the scope. The caller holds w.mu.
+func (s *sweep) newTasks() {
+	add := func(entry *awa.Node) {
+		t := task{entry: entry, node: s.w.track(entry), kind: entry.Kind(), probes: true}
+		t.node.plannedAt = s.began
+		t.Began = s.began
+		t.IsSelf = entry == s.list.own
+		t.HasAgent = t.kind == awa.KindAgent
+		t.IsAssigned = t.kind.IsCounted() || (!t.HasAgent && entry.From() != nil)
+		if t.HasAgent {
+			s.agents++
+		}
+		s.tasks = append(s.tasks, t)
+	}
+	if s.scope.isWhole() {
+		s.tasks = make([]task, 0, len(s.list.nodes))
+		for i := range s.list.nodes {
+			add(&s.list.nodes[i])
+		}
+		return
+	}
+	for _, id := range s.scope.idsIn(s.list) {
+		if i, ok := indexOf(s.list.nodes, id); ok {
+			add(&s.list.nodes[i])
+		}
+	}
+}
+
+// plan decides what the sweep does about each node, and returns the tasks whose nodes it pings first.
+func (s *sweep) plan() []*task {
+	var always []string
+	if s.scope.background {
+		always = s.w.cfg.Always()
+	}
+	now := s.w.cfg.Clock()
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	s.w.listAge.note(s.ours.State, s.w.cfg.Watch)
+	s.planRests(slices.Contains(always, s.ours.UID))
+	for t := range s.each {
+		t.isHurried = s.hurries(t, now)
+		t.probes = !t.rests && s.isProber(t)
+	}
+	if s.isShare() {
+		s.planShare(always)
+	}
+	if s.scope.isCheck && !s.scope.due.IsZero() && len(s.tasks) > firstPermits {
+		s.suspects = &suspects{named: map[uint64]bool{}}
+	}
+	return s.where(func(t *task) bool { return t.probes })
+}
+
+// hurries reports whether a check waits only briefly for a node, because it is known to be down or is under maintenance.
+// The background sweeps give it its full time.
+func (s *sweep) hurries(t *task, now time.Time) bool {
+	if !s.scope.isCheck || s.w.due.IsZero() || t.IsSelf {
+		return false
+	}
+	if t.HasAgent && t.trips()*t.node.roundTrip() > hurriedPing { // its return could not be seen
+		return false
+	}
+	_, decidedAt := t.node.evidence.Last()
+	isKnownDown := t.node.evidence.IsDown() && s.w.timing.IsFresh(s.began.Sub(decidedAt))
+	return isKnownDown || (t.entry.Maintenance != "" && t.entry.InMaintenance(now))
+}
+
+// planRests lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
+// can't cover many of them. It skips none that another agent misses, and none with signs of packet loss, whose last answer
+// must stay recent. Voters skip fewer, to notify sooner.
+func (s *sweep) planRests(isVoter bool) {
+	w := s.w
+	agentless := len(s.tasks) - s.agents
+	if !s.scope.background || !s.scope.isWhole() || agentless == 0 {
+		return
+	}
+	every := time.Duration(agentless) * time.Second / probesPerSecond
+	if !isVoter {
+		every = max(every, min(time.Duration(s.agents)*restPerAgent, maxRest))
+	}
+	missed := missedByAny(w.last.Nodes)
+	for t := range s.each {
+		last, decidedAt := t.node.evidence.Last()
+		isRecent := !t.HasAgent && s.began.Sub(decidedAt) < every-w.cfg.Watch
+		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !s.showsLoss(t)
+	}
+}
+
+// missedByAny returns the ids of the nodes that any of the answering agents missed.
+func missedByAny(nodes []awa.NodeStatus) map[uint64]bool {
+	missed := map[uint64]bool{}
+	for i := range nodes {
+		if self := nodes[i].Self; self != nil {
+			for _, id := range self.NotOnline() {
+				missed[id] = true
+			}
+		}
+	}
+	return missed
+}
+
+// probeTime returns how long the ping of a node without an agent may take.
+func probeTime(pingTimeout time.Duration) time.Duration {
+	return max(pingTimeout, min(3*pingTimeout, connectTime))
+}
+
+// fullTime returns how long the ping of a node takes if nobody is in a hurry.
+func (s *sweep) fullTime(t *task) time.Duration {
+	if t.HasAgent {
+		return s.w.cfg.PingTimeout
+	}
+	return s.w.timing.ProbeTime
+}
+
+// trips returns how many round trips a ping of the node can take.
+func (t *task) trips() time.Duration {
+	if t.HasAgent {
+		return verdict.SetUpTrips
+	}
+	return 1
+}
+
+// enoughTime returns how long a shortened ping must wait until its silence counts, given how long its packets travel.
+func (s *sweep) enoughTime(travel time.Duration) time.Duration { return s.w.cfg.PingTimeout/4 + travel }

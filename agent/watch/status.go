@@ -1,0 +1,156 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// conclude has each node of a sweep judged, records what is new, and returns the result. It records nothing if the sweep
+// was canceled, because there was no time for second opinions.
+func (s *sweep) conclude() Result {
+	w := s.w
+	now := w.cfg.Clock()
+	isCanceled := s.ctx.Err() != nil
+	s.statuses = make([]awa.NodeStatus, len(s.tasks))
+	isNew := make([]bool, len(s.tasks))
+
+	w.mu.Lock()
+	s.ended = time.Now()
+	s.forgetChoices()
+	s.addKnown()
+	for i := range s.tasks {
+		t := &s.tasks[i]
+		if isCanceled || t.isStale || w.nodes[t.entry.ID] != t.node {
+			t.node = new(*t.node) // a copy takes the evidence
+			t.isStale = true
+		}
+		d := s.decide(t)
+		s.statuses[i] = s.statusOf(t, d, now)
+		isNew[i] = d.IsNew && !t.isStale
+	}
+	changes := s.recordChanges(isNew)
+	if s.scope.isWhole() {
+		s.forgetUnlisted()
+	}
+	w.mu.Unlock()
+
+	s.explain(changes)
+	if s.scope.isWhole() || len(changes) > 0 {
+		w.report(changes)
+	}
+	return s.result()
+}
+
+// decide adds a task's evidence to the record of its node, and returns the decision. The caller holds w.mu.
+func (s *sweep) decide(t *task) verdict.Decision {
+	if t.rests {
+		return verdict.Decision{}
+	}
+	if !t.Own.IsAnswer() {
+		s.withdrawOpinions(t)
+		// No further wait would have brought an opinion from an agent that has gone away.
+		t.Opinions = slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() && s.isWithdrawn(t, e) })
+		t.Call = s.w.callOf(t)
+		t.LacksWatcher = t.IsAssigned && t.entry.From() != nil && !t.probes
+	}
+	record := &t.node.evidence
+	record.Add(&t.Round)
+	d := verdict.Decide(record, &t.Round, s.w.timing)
+	if d.IsNew {
+		record.Conclude(&t.Round, d)
+		t.countTurn()
+	}
+	return d
+}
+
+// statusOf returns the status that a sweep shows for a decision. If that is new, Since is when its result arrived. now is
+// by Config.Clock. The caller holds w.mu.
+func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeStatus {
+	if t.rests || (s.isShare() && !d.IsNew) {
+		return s.lastStatus(t)
+	}
+	st := d.Status(t.entry, s.began, s.ended)
+	switch {
+	case d.IsNew && d.Basis == t.Own && t.probes:
+		st.Since = t.endedAt
+	case d.IsNew:
+		st.Since = now
+	case d.Verdict == t.node.Verdict:
+		st.Since = t.node.Since
+	}
+	standsIn := !d.IsNew && d.Verdict != awa.Unjudged
+	st.Background = standsIn && s.scope.isCheck && (d.Verdict == awa.Online || !t.isHurried)
+	if d.Verdict != awa.Online && !st.Background && t.HasAgent {
+		st.Age = 0 // this sweep agrees with the earlier result
+	}
+	if d.Rule == verdict.IsSelf {
+		st.Self = &s.ours
+		st.Checks = s.ours.Checks
+	}
+	st.MaybeDistant = d.Verdict != awa.Online && isTimeout(d.Basis) && !d.Echo.IsAnswer() && t.node.mayBeDistant()
+	if len(s.scope.names) > 0 {
+		st.Why = verdict.Explain(&t.node.evidence, &t.Round, d, s.own.Name, s.ended)
+	}
+	return st
+}
+
+// lastStatus returns the status of a node about which a background sweep has learned nothing. Its Verdict is "" if the
+// node has never had one.
+func (s *sweep) lastStatus(t *task) awa.NodeStatus {
+	st := awa.NodeStatus{Node: *t.entry, Verdict: t.node.Verdict}
+	if last, _ := t.node.evidence.Last(); last.Verdict != "" && (last.Verdict != awa.Online || !t.HasAgent) {
+		st = last.Status(t.entry, s.began, s.ended)
+	} else if last.Verdict != "" { // what an agent said of itself is out of date
+		st.Told = last.Basis.Reporters
+	}
+	st.Since = t.node.Since
+	return st
+}
+
+// recordChanges updates the sightings with the statuses that are new, completes all statuses from the sightings, and
+// returns the changes. The caller holds w.mu.
+func (s *sweep) recordChanges(isNew []bool) (changes []change) {
+	ownOutage := s.isOwnOutage()
+	for i := range s.tasks {
+		t, st := &s.tasks[i], &s.statuses[i]
+		if isNew[i] {
+			var goodbye *awa.Goodbye
+			if t.asking != nil {
+				goodbye = t.asking.goodbye
+			}
+			changes = append(changes, t.node.update(st, s.began, goodbye, ownOutage)...)
+		}
+		if s.isShare() && s.heard.of[i].ails > 0 {
+			t.node.addAilments(st)
+		}
+		t.node.complete(st)
+	}
+	return changes
+}
+
+// result returns the result of a sweep that is concluded.
+func (s *sweep) result() Result {
+	if s.scope.background && s.scope.isWhole() {
+		s.w.loss.Update(*s.own, s.statuses)
+	}
+	s.addLoss()
+	all := s.everyone()
+	setBehind(s.statuses, all, s.ours)
+	r := Result{Isolated: isolated(all, s.ours), Shortage: s.shortage(), share: s.isShare(), state: s.ours.State}
+	r.missing = s.missing()
+	for t := range s.each {
+		if t.isStale {
+			continue
+		}
+		if t.HasAgent && t.Own != nil && t.Own != notStarted {
+			r.Pinged++
+		}
+		isUnconfirmed := !t.isHurried && !t.IsSelf && t.Own.IsFailure()
+		r.isUnconfirmed = r.isUnconfirmed || (isUnconfirmed && !s.wasReplied.Load())
+	}
+	r.Nodes = slices.DeleteFunc(s.statuses, func(st awa.NodeStatus) bool { return st.Verdict == "" })
+	return r
+}
