@@ -145,7 +145,7 @@ func TestWatcher_Some(t *testing.T) {
 		// If no agent replies, it pings a dozen of them.
 		p.mute = s.list
 		s.setAllReplies(s.list, refuses)
-		s.want("isolated", some(12, 13, "n9").Isolated, true)
+		s.want("isolated", some(13, 14, "n299").Isolated, true)
 	})
 }
 

@@ -105,7 +105,10 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.peersFor(t.kind)
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
-	t.ReusesOpinions = s.scope.background && len(peers) > 0 && t.node.evidence.HasRecentOpinions(s.began)
+	mayReuse := s.scope.background && len(peers) > 0
+	reachesIt := func(p peer) bool { return reportsAll(p.self) && !p.misses(t) }
+	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.isShare() && slices.ContainsFunc(peers, reachesIt)
+	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
 	if t.ReusesOpinions || t.Report.IsFailure() {
 		return nil
 	}
