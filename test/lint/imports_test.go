@@ -72,7 +72,8 @@ var allowed = map[string][]string{
 	"agent/probe":           {"pkg/awa"},
 	"agent/probe/echo":      {"pkg/awa"},
 	"agent/status":          {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
-	"agent/watch":           {"agent/loss", "agent/probe", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch":           {"agent/loss", "agent/probe", "agent/watch/verdict", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch/verdict":   {"pkg/awa"},
 	"agent/web": {
 		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/diagnosis",
 		"pkg/report",
