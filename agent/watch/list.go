@@ -53,6 +53,14 @@ func (l *list) named(name string) *awa.Node {
 	return nil
 }
 
+// updateMaintenance copies the present maintenance into an entry of an earlier list.
+func (l *list) updateMaintenance(entry *awa.Node) {
+	if i, ok := indexOf(l.nodes, entry.ID); ok {
+		entry.Maintenance = l.nodes[i].Maintenance
+		entry.Reason = l.nodes[i].Reason
+	}
+}
+
 func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
 	return slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
 }

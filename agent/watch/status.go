@@ -16,6 +16,7 @@ func (s *sweep) conclude() Result {
 	isCanceled := s.ctx.Err() != nil
 	s.statuses = make([]awa.NodeStatus, len(s.tasks))
 	isNew := make([]bool, len(s.tasks))
+	current := w.currentList(s.ours.UID)
 
 	w.mu.Lock()
 	s.ended = time.Now()
@@ -29,6 +30,9 @@ func (s *sweep) conclude() Result {
 		}
 		d := s.decide(t)
 		s.statuses[i] = s.statusOf(t, d, now)
+		if current != s.list {
+			current.updateMaintenance(&s.statuses[i].Node)
+		}
 		isNew[i] = d.IsNew && !t.isStale
 	}
 	changes := s.recordChanges(isNew)
