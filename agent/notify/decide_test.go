@@ -182,3 +182,14 @@ func TestNodeEvent_hasNoPortForPing(t *testing.T) {
 		t.Errorf("nodeEvent gives a ping node the port %v, want none", *e.Port)
 	}
 }
+
+func TestTracker_forgetsRemovedNodes(t *testing.T) {
+	before := bigCluster(9, "n1")
+	after := before
+	after.Nodes = after.Nodes[:8]
+	twoMinutes := slices.Repeat([]awa.ClusterStatus{after}, 24)
+	s, _ := decideAfterAll(append([]awa.ClusterStatus{before}, twoMinutes...))
+	if len(s.view.subjects) != 0 {
+		t.Errorf("two minutes after an offline node was removed, the view has %d subjects, want 0", len(s.view.subjects))
+	}
+}

@@ -20,6 +20,8 @@ type Sweep struct {
 const (
 	// keepObserving is how long a subject is observed after its problem, so that a late message has the duration.
 	keepObserving = time.Hour
+	// keepRemoved is that time for a node that has left the list. It is enough to confirm the end of its alarm.
+	keepRemoved = time.Minute
 	// lateSweep is how much longer than two intervals a pause between sweeps may be before it is a gap in the watch.
 	lateSweep = 15 * time.Second
 )
@@ -78,7 +80,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	}
 	for key, o := range before.subjects {
 		_, hasFinding := v.subjects[key]
-		if !hasFinding && (o.state != fine || now.Sub(o.steady.since) < keepObserving) {
+		if !hasFinding && (o.state != fine || now.Sub(o.steady.since) < v.keepFor(key)) {
 			v.subjects[key] = t.withoutFinding(before, v, key)
 		}
 	}
@@ -86,6 +88,14 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	t.forgetRemoved(v)
 	t.last = v
 	return v
+}
+
+// keepFor returns how long a subject is observed once it is fine.
+func (v *view) keepFor(key subject) time.Duration {
+	if key.name != "" && v.nodes[key.name] == nil {
+		return keepRemoved
+	}
+	return keepObserving
 }
 
 // withFinding returns the observation of a subject that has a finding.
