@@ -94,11 +94,12 @@ func (s situation) escalates(c change) bool {
 }
 
 // wasWarning reports whether people have, or may have, a warning about a subject. If two agents sent at once, the
-// ledger can have the other one's critical alarm, although this agent's warning arrived last.
+// ledger can have the other one's critical alarm, although this agent's warning arrived last. And the ledger lacks what an
+// agent has sent just before it went away.
 func (s situation) wasWarning(c change) bool {
 	sent, tried := s.ledger.sent[c.subject], s.ledger.tried[c.subject]
-	beganAsWarning := sent.isAlarm() && c.critical.since.After(c.problem.since)
-	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || beganAsWarning
+	mayBeReplaced := sent.isAlarm() && (c.critical.since.After(c.problem.since) || s.mayBeEnded(c))
+	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || mayBeReplaced
 }
 
 // eventOf returns the script's event for a change.
