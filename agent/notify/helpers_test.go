@@ -11,7 +11,7 @@ import (
 // soon is the time in which the agent on duty sends a change.
 const soon = 20 * time.Second
 
-// everySweep is a tcp_interval with which each sweep tries a port anew.
+// everySweep is a tcp_interval with which each sweep tries a port again.
 const everySweep = time.Second
 
 // withPhone runs a test in a world whose agents all have one notify URL.

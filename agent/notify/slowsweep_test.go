@@ -46,7 +46,7 @@ func (p *pair) Tell(_ context.Context, m notify.Message) error {
 	return nil
 }
 
-// endSweep gives an agent the result of a sweep with a verdict on db1, and lets a second pass.
+// endSweep hands an agent the result of a sweep with a verdict on db1, and lets a second pass.
 func (p *pair) endSweep(agent, leader string, began time.Time, verdict awa.Verdict) {
 	st := awa.ClusterStatus{Agent: agent, Leader: leader, SweptAt: began}
 	for i, name := range []string{"n1", "n2"} {

@@ -96,7 +96,7 @@ func (p *ping) missed(e verdict.Evidence, a attempt) {
 	p.record(&e, a)
 }
 
-// record gives the ping's task its evidence.
+// record sets the evidence of the ping's task.
 func (p *ping) record(e *verdict.Evidence, a attempt) {
 	s, t := p.s, p.t
 	e.Began, e.Ended = p.began, a.end

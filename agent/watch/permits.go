@@ -71,7 +71,7 @@ func (s *sweep) pingAll(tasks []*task) {
 	}
 }
 
-// noteUnstarted gives the evidence notStarted to those of the tasks whose pings have not started.
+// noteUnstarted sets the evidence notStarted in those of the tasks whose pings have not started.
 func (s *sweep) noteUnstarted(tasks []*task, started int) {
 	if started == len(tasks) {
 		return

@@ -120,7 +120,8 @@ func (p *process) StartSample(ctx context.Context, addr string, report awa.LossR
 	go func() { done(p.ping(ctx, addr, false, report, sample)) }()
 }
 
-func (p *process) ping(ctx context.Context, addr string, fresh bool, loss awa.LossReport, sample func(bool)) (awa.Self, error) {
+func (p *process) ping(ctx context.Context, addr string, fresh bool, loss awa.LossReport,
+	sample func(bool)) (awa.Self, error) {
 	c, err := p.dial(ctx, addr, fresh)
 	if err != nil {
 		return awa.Self{}, err
@@ -184,7 +185,8 @@ func (o *overtime) Await(ctx context.Context) (awa.Self, error) {
 }
 
 // Probe implements watch.Prober.
-func (p *process) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) (all []awa.Opinion, err error) {
+func (p *process) Probe(ctx context.Context, addr string, ids []uint64,
+	within time.Duration) (all []awa.Opinion, err error) {
 	c, err := p.dial(ctx, addr, false)
 	if err != nil {
 		return nil, err

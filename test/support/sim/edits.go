@@ -60,7 +60,7 @@ func (w *World) SetListed(name string, listed bool) {
 	w.edit(w.named(name), func(st *state) { st.listed = listed })
 }
 
-// Rename gives a node another name on the list. The methods of World still take its first name.
+// Rename changes the name of a node on the list. The methods of World still take its first name.
 func (w *World) Rename(name, to string) {
 	w.tell("Rename", name, to)
 	w.edit(w.named(name), func(st *state) { st.node.Name = to })

@@ -156,7 +156,7 @@ func (w *World) DropPing(name string, drops bool) {
 	w.set(w.named(name), func(st *state) { st.dropsPing = drops })
 }
 
-// LimitPing gives a server the firewall rule --limit N/s for ping. 0 removes it.
+// LimitPing sets the firewall rule --limit N/s for ping on a server. 0 removes it.
 func (w *World) LimitPing(name string, perSecond int) {
 	w.tell("LimitPing", name, perSecond)
 	w.set(w.named(name), func(st *state) { st.pingLimit = perSecond })
