@@ -82,7 +82,7 @@ func stories() []story {
 	assigned := func() Round { return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true} }
 	missed := func() Round { return Round{Report: silence("")} }
 	return []story{
-		{"an answer", awa.Online, Answers, []Round{dead(), alive()}},
+		{"an answer", awa.Online, Answers, []Round{dead(), {Own: answer(""), Report: silence("")}}},
 		{"no hairpinning", awa.Online, IsSelf, []Round{{Own: silence(""), IsSelf: true}}},
 		{"a stranger at our address", awa.Mismatch, NobodyReaches, []Round{{Own: &Evidence{Outcome: WrongAgent}, IsSelf: true}}},
 		{"a lost packet", awa.Online, LosesPackets, []Round{alive(), tried(doubted("", Loss))}},
@@ -95,7 +95,7 @@ func stories() []story {
 		{"can't ping a living node", awa.Online, OthersReach, []Round{tried(cantPing(), answer("n2"))}},
 		{"can't ping a dead node", awa.Offline, NobodyReaches, []Round{tried(cantPing(), silence("n2"))}},
 		{"nobody can ping", awa.Unjudged, NobodyCanTry, []Round{alive(), tried(cantPing(), noReply("n2"))}},
-		{"no watcher", awa.Unjudged, NobodyCanTry, []Round{{LacksWatcher: true}}},
+		{"no watcher", awa.Unjudged, NobodyCanTry, []Round{alive(), {IsUndisputed: true, LacksWatcher: true}}},
 		{"it calls", awa.Unreachable, OnlyCalls, []Round{{Own: silence(""), Call: &Call{}, HasAgent: true}}},
 		{"a death", awa.Offline, NobodyReaches, []Round{alive(), dead()}},
 		{"a death without witnesses", awa.Offline, NobodyReaches, []Round{alive(), tried(silence(""), noReply("n2"))}},
