@@ -1,4 +1,4 @@
-//go:build system && !timing
+//go:build system
 
 package faults
 
@@ -26,7 +26,8 @@ func (c *cluster) awaitLeader() (leader *agent) {
 		for _, a := range c.agents {
 			got := c.ask(a)
 			if len(got.Voters) != 5 || got.Leader == "" || leader != nil && got.Leader != leader.name {
-				return fmt.Errorf("%s says that the leader is %q, the voters are %v: %s", a.name, got.Leader, got.Voters, got.Text)
+				return fmt.Errorf("check_awa at %s names the leader %q and the voters %v, want one leader and 5 voters: %s",
+					a.name, got.Leader, got.Voters, got.Text)
 			}
 			leader = c.named(got.Leader)
 		}
