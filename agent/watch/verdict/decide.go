@@ -228,7 +228,8 @@ func (f facts) nobodyCanTry() (d Decision) {
 }
 
 func (f facts) wasAway() (d Decision) {
-	if f.isAway() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt)) {
+	isOvertaken := f.decidedAt.After(f.round.Began)
+	if isOvertaken || (f.isAway() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
 		d = f.last
 		d.IsNew = false
 	}

@@ -152,3 +152,18 @@ func TestExcuses_endsWithin30Seconds(t *testing.T) {
 		d = s.judge(tried(own))
 	}
 }
+
+// Sweeps overlap, and the one that began first can end last.
+func TestDecide_overtakenSweep(t *testing.T) {
+	for name, test := range map[string]struct{ later, earlier Round }{
+		"it couldn't ping": {tried(answer("")), tried(cantPing())},
+		"it got an answer": {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true}, tried(answer(""))},
+	} {
+		s := newSweeper()
+		s.judge(test.later)
+		s.now = s.now.Add(-2 * defaults.Watch)
+		if d := s.judge(test.earlier); d.Verdict != awa.Online {
+			t.Errorf("%s: Decide = %s by %s, want online, as in the later sweep", name, d.Verdict, d.Rule)
+		}
+	}
+}

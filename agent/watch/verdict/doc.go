@@ -16,7 +16,7 @@
 //	 8 ReportedMissing   nobody tried, and the reports of a long list miss it            offline, or as it was
 //	 9 ReportedFine      nobody failed, and no report of a long list misses it           online
 //	10 NobodyCanTry      no agent that answers is able and allowed to probe it           not checked
-//	11 WasAway           it was not online at most 30 s ago                              as it was
+//	11 WasAway           it was away at most 30 s ago, or a later sweep has judged it    as it was
 //	12 AnsweredEarlier   nobody failed, and it answered this agent at most 30 s ago      online
 //	13 NoTime            nothing above applies                                           unjudged
 //

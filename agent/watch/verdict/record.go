@@ -46,7 +46,7 @@ func (r *Record) Add(round *Round) {
 	switch {
 	case round.Own.IsCertain():
 		r.addOwn(round.Own)
-	case round.cantPing():
+	case round.cantPing() && round.Own.replaces(r.own):
 		r.own = nil
 	}
 	if !r.answers(round) && round.wasTried() {
