@@ -63,12 +63,13 @@ func TestEdit_HungLeader(t *testing.T) {
 					t.Errorf("the edit gave %v", err)
 				}
 				want := test.takes
-				if err == nil {
+				relaysWithoutLeader := test.hops > 0 && test.offline
+				if err == nil && !relaysWithoutLeader {
 					want += time.Second // Edit waits this long for the local list, which never gets the change
 				}
 				const slack = 20 * time.Millisecond // the pause between two rounds
 				if took := time.Since(began); took < want || took > want+slack {
-					t.Errorf("it took %v", took)
+					t.Errorf("Edit took %v, want %v", took, want)
 				}
 				synctest.Wait() // let the abandoned attempts end
 				if !slices.Equal(net.requested, test.to) {
