@@ -168,7 +168,7 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		return true
 	}
 	lately := j.before(a, resultLasts+sweepEvery)
-	if lacksTime := n.Symptom == awa.CauseOther; lacksTime {
+	if lacksTime := n.Symptom == awa.CauseOther || a.isHasty(); lacksTime {
 		// A check doesn't wait for a node under maintenance, and another agent's answer can get lost.
 		isMaintained := lately.ever(func(m *moment) bool { return m.of(node).isMaintained(a.SweptAt) })
 		isDisturbed := j.anyAgent(func(other *server) bool {

@@ -47,10 +47,11 @@ func (w *World) hasLongList() bool { return w.options.Agents+w.options.StandIns 
 
 // lag returns how much older than a sweep the facts behind its verdict on a node can be.
 func (w *World) lag(agent, node *server) time.Duration {
+	reliesOnOthers := w.lately(sweepEvery).ever(func(m *moment) bool { return !m.mayTry(agent, node) })
 	switch {
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
-	case w.hasLongList(), w.now().of(node).onlyFrom != "", w.wasLossy(agent, node):
+	case w.hasLongList(), w.now().of(node).onlyFrom != "", reliesOnOthers, w.wasLossy(agent, node):
 		return resultLasts
 	}
 	return time.Second // the precision of the history
@@ -58,7 +59,17 @@ func (w *World) lag(agent, node *server) time.Duration {
 
 // wasLossy reports whether there can be signs of packet loss between two servers.
 func (w *World) wasLossy(a, b *server) bool {
-	return w.lately(lossRemembered).ever(func(m *moment) bool {
+	return w.hasReturned(a, b) || w.lately(lossRemembered).ever(func(m *moment) bool {
 		return m.isLossy(a, b) || m.of(b).pingLimit > 0 || m.roundTrip(a, b) != w.now().roundTrip(a, b)
+	})
+}
+
+// hasReturned reports whether an outage has ended during the last 16 answers. To the pings that were under way, that looks
+// like a lost packet.
+func (w *World) hasReturned(a, b *server) bool {
+	wasAway := false
+	return w.lately(16*sweepEvery + resultLasts).ever(func(m *moment) bool {
+		wasAway = wasAway || !m.answers(a, b)
+		return wasAway && m.answers(a, b)
 	})
 }

@@ -31,12 +31,15 @@ type reports struct {
 }
 
 func (w *World) reportsOf(m *moment, s *server) reports {
+	if !m.of(s).works() { // an agent reports nothing until its first sweep has ended
+		return reports{of: m}
+	}
 	r := reports{of: m, missing: []uint64{}}
 	share := awa.WatchShareOf(m.of(s).node.UID, w.options.Agents+w.options.StandIns)
 	for _, other := range w.servers {
 		st := m.of(other)
 		switch {
-		case other.hasAgent() && !share.Has(st.node.ID), !m.of(s).works(), !m.mayTry(s, other):
+		case other.hasAgent() && !share.Has(st.node.ID), !m.mayTry(s, other):
 		case !m.mayAnswer(s, other):
 			r.missing = append(r.missing, st.node.ID)
 		case st.diskFull, st.check != "" && st.check != awa.CheckOK, st.warnsOfCrash(time.Now()):
