@@ -64,7 +64,7 @@ type SpanKind uint8
 
 // The kinds of spans.
 const (
-	// Unwatched: this agent was not running or could not check the node, or has no record of the time.
+	// Unwatched: this agent was not running, was cut off or could not check the node, or has no record of the time.
 	Unwatched SpanKind = iota
 	Online
 	// Problem: online, with a health code or a local check that is not OK.

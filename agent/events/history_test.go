@@ -84,6 +84,7 @@ func TestHistory_spansAndOutages(t *testing.T) {
 	released := func(why string) awa.Event { return awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Why: why} }
 	rebooted := awa.Event{Kind: awa.EventRebooted, Verdict: awa.Online}
 	crashed := awa.Event{Kind: awa.EventRebooted, Verdict: awa.Online, Crashed: true}
+	unreachable := awa.Event{Kind: awa.EventUnreachable, Verdict: awa.Unreachable}
 	soonOnline := at(30, online)
 	soonOnline.At = soonOnline.At.Add(3 * time.Second)
 	for name, c := range map[string]struct {
@@ -116,6 +117,10 @@ func TestHistory_spansAndOutages(t *testing.T) {
 			spans: "down 50", outages: "unplanned 10 no answer (ongoing)", sums: "60 0 10 0 0"},
 		"an outage through a gap": {events: []awa.Event{at(10, offline), at(30, watching(10)), at(40, online)},
 			spans: "down 10, unwatched 20, down 30, online 40", outages: "unplanned 20 no answer", sums: "50 0 20 0 0"},
+		"unreachable around a death": {spans: "down 20, online 30", outages: "unplanned 10 no answer", sums: "60 0 10 0 0",
+			events: []awa.Event{at(10, unreachable), at(20, offline), at(30, unreachable)}},
+		"cut off": {spans: "unwatched 10, online 21", sums: "49 0 0 0 0", events: []awa.Event{at(10, offline), at(20, online),
+			at(21, awa.Event{Kind: awa.EventWatching, Cause: "cut_off", Lasted: minutes(11)})}},
 		"not checked": {events: []awa.Event{at(10, awa.Event{Verdict: awa.Unjudged})}, spans: "unwatched 10", sums: "10 0 0 0 0"},
 		"not checked, without an event": {spans: "unwatched 10", sums: "10 0 0 0 0",
 			status: awa.NodeStatus{Verdict: awa.Unjudged, Symptom: awa.CauseCantPing, Since: minute(10)}},

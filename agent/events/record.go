@@ -20,8 +20,11 @@ type record struct {
 	causes        map[cause]*cause  // by the event's fields; outages share them
 }
 
-// gap is a time in which this agent was not running.
-type gap struct{ from, to moment }
+// gap is a time in which this agent was not running, or was cut off.
+type gap struct {
+	from, to  moment
+	wasCutOff bool
+}
 
 // read returns the record of some nodes, and passes each event that it reads to f. If onlyTheirs is set, it may skip the
 // events of other nodes.
@@ -99,7 +102,7 @@ func (r *record) add(e *awa.Event) {
 	t := r.tracks[e.NodeID]
 	switch {
 	case e.Kind == awa.EventWatching:
-		r.gaps = append(r.gaps, gap{at - time.Duration(e.Lasted), at})
+		r.gaps = append(r.gaps, gap{at - time.Duration(e.Lasted), at, e.Cause == causeCutOff})
 	case t == nil:
 	case e.Kind == awa.EventRemoved: // if the list was replaced, another node can get its id
 		*t = track{record: r}
@@ -111,12 +114,12 @@ func (r *record) add(e *awa.Event) {
 // lastGap returns the latest gap. If there is none, it returns one from before all time.
 func (r *record) lastGap() gap {
 	if len(r.gaps) == 0 {
-		return gap{-never, -never}
+		return gap{from: -never, to: -never}
 	}
 	return r.gaps[len(r.gaps)-1]
 }
 
-// unwatched returns when this agent was not running.
+// unwatched returns when this agent was not running, or was cut off.
 func (r *record) unwatched() (all steps[bool]) {
 	for _, g := range r.gaps {
 		if g.from < g.to {

@@ -24,6 +24,7 @@ type Recorder struct {
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
 	conditions    map[conditionKey]*condition  // nil before LoadActive
+	cutOff        cutOff
 }
 
 // conditionKey identifies a health code and the agent that it affects.
@@ -250,6 +251,13 @@ func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 	}
 	now := r.log.clock()
 	r.log.Add(r.maintenanceEvents(now)...) // expired maintenance; RecordEdits handles edits
+	if lasted := r.cutOff.swept(nodes, findings, now); lasted > 0 {
+		own, _ := r.list.Agent(r.list.Meta().UID)
+		e := nodeEvent(awa.EventWatching, own, now, "it was cut off")
+		e.Cause = causeCutOff
+		e.Lasted = awa.Seconds(lasted)
+		r.log.Add(e)
+	}
 	active := map[conditionKey]bool{}
 	for _, f := range findings {
 		key := conditionKey{f.Code, f.Name()}

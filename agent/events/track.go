@@ -73,8 +73,21 @@ func (t *track) add(e *awa.Event, at moment) {
 	case e.Kind == awa.EventStopped:
 		t.announce(at, e.Announced())
 	case e.Verdict != "":
-		t.addVerdict(e, at)
+		t.addVerdict(asAlive(e), at)
 	}
+}
+
+// asAlive returns the event of an unreachable node as that of an online one, because some agent reaches it.
+func asAlive(e *awa.Event) *awa.Event {
+	if e.Verdict != awa.Unreachable {
+		return e
+	}
+	alive := *e
+	alive.Verdict = awa.Online
+	if e.Kind == awa.EventUnreachable {
+		alive.Kind = awa.EventOnline
+	}
+	return &alive
 }
 
 // addVerdict adds an event that has a verdict.
@@ -112,7 +125,7 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 	}
 }
 
-// endAtGap ends flapping with the first gap in it, because a new process doesn't know of it.
+// endAtGap ends flapping with this agent's first restart in it, because a new process doesn't know of it.
 func (t *track) endAtGap(at moment) {
 	last := t.states.last()
 	if last.value.kind != Flapping {
@@ -120,7 +133,9 @@ func (t *track) endAtGap(at moment) {
 	}
 	end := never
 	for i := len(t.gaps) - 1; i >= 0 && t.gaps[i].to > last.at; i-- {
-		end = max(t.gaps[i].from, last.at)
+		if !t.gaps[i].wasCutOff {
+			end = max(t.gaps[i].from, last.at)
+		}
 	}
 	if end <= at {
 		t.states.set(end, state{})
@@ -222,7 +237,7 @@ func (t *track) endStop(at moment) {
 // stateOf returns the state that an event begins.
 func (t *track) stateOf(e *awa.Event) state {
 	switch e.Verdict {
-	case awa.Online:
+	case awa.Online, awa.Unreachable:
 		return state{kind: Online}
 	case awa.Unjudged:
 		return state{}

@@ -188,7 +188,7 @@ func (g *sighting) damped(st *awa.NodeStatus, e awa.Event) change {
 		return change{status: st, event: e}
 	}
 	g.flaps.away += time.Duration(e.Away)
-	if e.Before != awa.Online {
+	if diagnosis.IsDead(e.Before) {
 		g.flaps.away += time.Duration(e.Lasted)
 	}
 	return change{status: st, event: e, logOnly: true}
@@ -225,7 +225,7 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 		e := awa.Event{At: at, Kind: awa.EventSettled, NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 			Lasted: awa.Seconds(at.Sub(g.flaps.since)), Away: awa.Seconds(g.flaps.away)}
 		stableFor := at.Sub(g.flaps.changes[len(g.flaps.changes)-1])
-		if st.Verdict != awa.Online {
+		if diagnosis.IsDead(st.Verdict) {
 			e.Away += awa.Seconds(stableFor)
 		}
 		e.Why = fmt.Sprintf("%s for %s", st.Verdict, words.Duration(stableFor.Round(time.Second)))
@@ -249,7 +249,7 @@ func (g *sighting) stillFlapping(st *awa.NodeStatus, at time.Time) []change {
 	g.flaps.maintained = maintained
 	e := awa.Event{At: at, Kind: awa.EventFlapping, NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 		Lasted: awa.Seconds(at.Sub(g.flaps.since)), Away: awa.Seconds(g.flaps.away)}
-	if st.Verdict != awa.Online {
+	if diagnosis.IsDead(st.Verdict) {
 		e.Away += awa.Seconds(at.Sub(g.Since))
 	}
 	e.Why = fmt.Sprintf("for %s so far, now %s", awa.Ago(time.Duration(e.Lasted)), st.Verdict)
