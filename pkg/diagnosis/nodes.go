@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -257,20 +256,4 @@ func hasMoved(n *awa.NodeStatus) bool {
 	}
 	listed = listed.Unmap().WithZone("")
 	return from != listed && from.BitLen() == listed.BitLen() // a server can have an address of each family
-}
-
-// Failed returns the status of a node whose ping ended with an error, as far as that one ping shows it. The verdict is
-// awa.Mismatch if something answered that failed TLS or is not one of our agents, and otherwise awa.Offline.
-func Failed(n awa.Node, err error) awa.NodeStatus {
-	st := awa.NodeStatus{Node: n, Verdict: awa.Offline, Stage: awa.StageOf(err), Symptom: awa.CauseOf(err)}
-	cause := err
-	if ping, ok := errors.AsType[*awa.PingError](err); ok {
-		cause = ping.Err
-	}
-	st.Error = awa.CleanText(cause.Error())
-	code, hasCode := errors.AsType[awa.Code](err)
-	if hasCode && (st.Stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden) {
-		st.Verdict = awa.Mismatch
-	}
-	return st
 }

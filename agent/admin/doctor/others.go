@@ -138,7 +138,7 @@ func (e *exam) explainLookup(f diagnosis.Finding) []Finding {
 	text := f.Line()
 	remedy := remedyOf(f.Advice())
 	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.node.Name == f.Name() }); i >= 0 {
-		text += " (" + e.statusOf(e.answers()[i]).Error + ")"
+		text += " (" + e.evidenceOf(e.answers()[i]).Error + ")"
 	}
 	if slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
 		remedy += ". Test the lookup with getent"

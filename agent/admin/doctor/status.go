@@ -7,53 +7,64 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
 
-// Doctor decides no cause itself. This file turns its pings into the status that package diagnosis reads.
+// Doctor decides nothing itself. This file turns its pings into evidence for package verdict, and so into the status
+// that package diagnosis reads.
 
 // FailedContact returns the status of an address whose ping has failed, for an agent that is known only by that
 // address, as in join. No other agent has an opinion on it, so a failed lookup is the fault of the server that asked.
 func FailedContact(n awa.Node, err error) awa.NodeStatus {
-	st := diagnosis.Failed(n, err)
-	if st.Stage == awa.StageResolve {
-		st.Verdict = awa.Unreachable
-	}
-	return st
+	return decide(n, verdict.OfError(err), nil, true)
 }
 
-// statusOf returns what doctor's own ping shows of an agent.
-func (e *exam) statusOf(a answer) awa.NodeStatus {
-	mismatch := func(cause awa.Cause) awa.NodeStatus {
-		return awa.NodeStatus{Node: a.node, Verdict: awa.Mismatch, Stage: awa.StageReply, Symptom: cause, Self: &a.self}
+// decide returns the status that doctor's ping and the opinions yield. If the node is presumed alive, that counts as
+// an answer against a failed lookup.
+func decide(n awa.Node, own verdict.Evidence, opinions []*verdict.Evidence, isPresumedAlive bool) awa.NodeStatus {
+	round := verdict.Round{Own: &own, HasAgent: true}
+	switch {
+	case own.Stage == awa.StageResolve && isPresumedAlive:
+		round.Opinions = []*verdict.Evidence{{Outcome: verdict.Answered}}
+	case own.Outcome != verdict.WrongAgent: // a wrong key or address needs repair here, whatever others reach
+		round.Opinions = opinions
+	}
+	var record verdict.Record
+	record.Add(&round)
+	d := verdict.Decide(&record, &round, verdict.Timing{})
+	d.Opinions = opinions
+	return d.Status(&n, round.Began, round.Began)
+}
+
+// evidenceOf returns what doctor's own ping shows of an agent.
+func (e *exam) evidenceOf(a answer) verdict.Evidence {
+	wrongAgent := func(cause awa.Cause) verdict.Evidence {
+		return verdict.Evidence{Outcome: verdict.WrongAgent, Stage: awa.StageReply, Symptom: cause, Self: &a.self}
 	}
 	cluster := e.local().self.Cluster
 	switch {
 	case errors.Is(a.err, errKeyless):
-		return mismatch(awa.CauseCalledKeyless)
+		return wrongAgent(awa.CauseCalledKeyless)
 	case errors.Is(a.err, awa.ErrPlainHTTP) && e.KeyFile == "":
-		return mismatch(awa.CauseCallerKeyless)
-	case errors.Is(a.err, awa.ErrShortage):
-		return awa.NodeStatus{Node: a.node, Verdict: awa.Unjudged}
-	case a.err != nil && a.joining:
-		return FailedContact(a.node, a.err)
+		return wrongAgent(awa.CauseCallerKeyless)
 	case a.err != nil:
-		return diagnosis.Failed(a.node, a.err)
+		return verdict.OfError(a.err)
 	case cluster != "" && a.self.Cluster != "" && a.self.Cluster != cluster:
-		return mismatch(awa.CauseOtherCluster)
+		return wrongAgent(awa.CauseOtherCluster)
 	case a.node.UID != "" && a.self.UID != "" && a.self.UID != a.node.UID:
-		return mismatch(awa.CauseOtherAgent)
+		return wrongAgent(awa.CauseOtherAgent)
 	}
-	return awa.NodeStatus{Node: a.node, Verdict: awa.Online, Self: &a.self, Skew: a.skew, SkewError: a.skewError}
+	return verdict.Evidence{Outcome: verdict.Answered, Self: &a.self, Skew: a.skew, SkewError: a.skewError}
 }
 
 // isWell reports whether an agent answers as it should.
-func (e *exam) isWell(a answer) bool { return e.statusOf(a).Verdict == awa.Online }
+func (e *exam) isWell(a answer) bool { return e.evidenceOf(a).Outcome == verdict.Answered }
 
 // hasOtherKey reports whether an agent doesn't answer because it has another key than doctor, or doctor has none.
 func (e *exam) hasOtherKey(a answer) bool {
-	cause := e.statusOf(a).Cause()
+	cause := e.evidenceOf(a).Symptom
 	return cause == awa.CauseOtherKey || cause == awa.CauseCallerKeyless
 }
 
@@ -78,7 +89,9 @@ func (e *exam) pinged() awa.ClusterStatus {
 		if a.own || isFailedSpare {
 			continue
 		}
-		st.Nodes = append(st.Nodes, e.statusOf(a))
+		n := decide(a.node, e.evidenceOf(a), nil, a.joining)
+		n.Checks = nil // local checks are not a result of the ping
+		st.Nodes = append(st.Nodes, n)
 		if e.isWell(a) {
 			st.Isolated = false
 		}
@@ -107,11 +120,13 @@ func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, hasOpinion 
 
 	st.Answered = agent.Answered || diagnosis.Answered(agent) || foundElsewhere
 	byAgent, byWitness := byID(agent), byID(witness)
-	for i := range st.Nodes {
-		n := &st.Nodes[i]
-		if hasFailed(*n) && n.Node.ID != 0 {
-			addOpinion(n, witness.Agent, byWitness[n.Node.ID])
-			addKnowledge(n, byAgent[n.Node.ID])
+	answers := map[uint64]answer{}
+	for _, a := range e.answers() {
+		answers[a.node.ID] = a
+	}
+	for i, n := range st.Nodes {
+		if id := n.Node.ID; hasFailed(n) && id != 0 {
+			st.Nodes[i] = e.reconsider(answers[id], opinionsOf(witness.Agent, byWitness[id]), byAgent[id])
 		}
 	}
 	return st, len(witness.Nodes) > 0 || len(e.witnesses()) == 0
@@ -127,36 +142,31 @@ func byID(st awa.ClusterStatus) map[uint64]awa.NodeStatus {
 	return nodes
 }
 
-// addOpinion adds what a witness sees of a node to the result of a failed ping.
-func addOpinion(n *awa.NodeStatus, witness string, seen awa.NodeStatus) {
-	if seen.Verdict == "" || seen.Verdict == awa.Unjudged {
-		return
+// opinionsOf returns what a witness sees of a node as evidence.
+func opinionsOf(witness string, seen awa.NodeStatus) []*verdict.Evidence {
+	switch seen.Verdict {
+	case "", awa.Unjudged:
+		return nil
+	case awa.Online:
+		return []*verdict.Evidence{{By: witness, Outcome: verdict.Answered}}
 	}
-	n.Asked = 1
-	if seen.Verdict != awa.Online {
-		return
-	}
-	n.SeenBy = []string{witness}
-	if n.Verdict == awa.Offline {
-		n.Verdict = awa.Unreachable
-	}
+	return []*verdict.Evidence{{By: witness, Outcome: verdict.Failed}}
 }
 
-// addKnowledge adds what the local agent knows of a node to the result of a failed ping. If the node is silent to both
-// in the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
-func addKnowledge(n *awa.NodeStatus, known awa.NodeStatus) {
-	if known.Verdict == "" || n.Verdict == awa.Mismatch {
-		return
-	}
+// reconsider returns the status after a failed ping, given opinions and what the local agent knows. If the node is
+// silent to both in the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
+func (e *exam) reconsider(a answer, opinions []*verdict.Evidence, known awa.NodeStatus) awa.NodeStatus {
+	isAlive := known.Verdict != "" && !diagnosis.IsDead(known.Verdict) // the agent remembers addresses
+	n := decide(a.node, e.evidenceOf(a), opinions, isAlive)
 	switch {
+	case known.Verdict == "", n.Verdict == awa.Mismatch:
 	case hasFailed(known) && known.Stage == n.Stage && known.Cause() == n.Cause():
-		*n = known
+		n = known
 		n.Flapping = 0 // doctor reports the present state
-	case n.Stage == awa.StageResolve && !diagnosis.IsDead(known.Verdict): // the agent remembers addresses
-		n.Verdict = awa.Unreachable
 	default:
 		n.Goodbye = known.Goodbye
 	}
+	return n
 }
 
 // agentView returns what the local agent sees now, or its last sweep if it doesn't reply in time.
