@@ -23,16 +23,26 @@ func (silence) Unwrap() error { return context.DeadlineExceeded }
 
 // cantPing returns the error of a ping that proves nothing about the host.
 func cantPing(cause error) error {
+	if errors.Is(cause, awa.ErrCantPing) {
+		return cause
+	}
 	return &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%w: %w", awa.ErrCantPing, cause)}
 }
 
-// SendError returns the error of a ping whose requests the system refuses to send. As for a connection, a missing route
-// says something about the host. Only a lack of permission or resources doesn't.
+// SendError returns the error of a ping whose requests the system refuses to send. As for a connection, a route or a
+// firewall that is in the way means that this agent doesn't reach the host.
 func SendError(cause error) error {
-	for _, noRoute := range []error{syscall.ENETUNREACH, syscall.EHOSTUNREACH, syscall.EADDRNOTAVAIL, syscall.EINVAL} {
-		if errors.Is(cause, noRoute) {
-			return &awa.PingError{Stage: awa.StageConnect, Err: cause}
-		}
+	if errors.Is(cause, awa.ErrCantPing) {
+		return cause
+	}
+	return &awa.PingError{Stage: awa.StageConnect, Err: cause}
+}
+
+// OpenError returns the error of a request for which no socket can be opened. Unless that may soon be over, or the
+// system lacks the address family, this agent isn't allowed to ping.
+func OpenError(cause error) error {
+	if isShortage(cause) || cause == syscall.EAFNOSUPPORT {
+		return cause
 	}
 	return cantPing(cause)
 }

@@ -1,6 +1,7 @@
 package echo
 
 import (
+	"errors"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"are-we-alive/pkg/awa"
 )
 
 const (
@@ -87,7 +90,9 @@ func (l *loop) send(p *ping) {
 	worthRetrying := false
 	for _, to := range p.addrs {
 		if err := l.write(request{ping: p, to: to, sent: now, isRepeat: isRepeat}); err != nil {
-			p.failure = err
+			if !errors.Is(p.failure, awa.ErrCantPing) { // the address that was not tried may work
+				p.failure = err
+			}
 			worthRetrying = worthRetrying || isShortage(err)
 		}
 	}

@@ -4,7 +4,9 @@ package echo
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -154,11 +156,31 @@ func TestLAN_manyDeadAddresses(t *testing.T) {
 	}
 }
 
+func TestLAN_failsLikeAConnection(t *testing.T) {
+	testaid.Tool(t, "nft")
+	forBothKinds(t, func(t *testing.T, l lan) {
+		l.local.run(`ip route add unreachable 192.0.2.2
+			ip route add prohibit 192.0.2.3
+			ip route add blackhole 192.0.2.4
+			echo 1 >/proc/sys/net/ipv6/conf/all/disable_ipv6
+			nft 'add table ip t; add chain ip t c { type filter hook output priority 0; policy drop; }'`)
+		for _, host := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3", "192.0.2.4", "2001:db8::2"} {
+			twin := l.local.do(func() error {
+				_, err := net.Dial("tcp", net.JoinHostPort(host, "22"))
+				return err
+			})
+			errno, _ := errors.AsType[syscall.Errno](twin)
+			want := &awa.PingError{Stage: awa.StageConnect, Err: errno}
+			wantError(t, <-start(t, l.Sender, host, time.Minute), awa.CauseOf(want), want.Error())
+		}
+		wantError(t, <-start(t, l.Sender, "198.18.0.2", time.Minute), awa.CauseOther, "connect: "+syscall.EPERM.Error())
+	})
+}
+
 func TestLAN_failedWriteIsNotSilence(t *testing.T) {
 	testaid.Tool(t, "tc")
 	forBothKinds(t, func(t *testing.T, l lan) {
 		const prefix = "connect: can't send ping: "
-		wantError(t, <-start(t, l.Sender, "192.0.2.1", time.Minute), awa.CauseCantPing, prefix+syscall.ENETUNREACH.Error())
 		testaid.NoError(t, <-start(t, l.Sender, "198.18.0.2", time.Minute))
 		l.local.run("tc qdisc add dev eth0 root pfifo limit 0")
 		err := <-start(t, l.Sender, "198.18.0.2", 500*time.Millisecond)

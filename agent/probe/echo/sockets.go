@@ -41,7 +41,7 @@ func newSockets(proto protocol, open opener) *sockets {
 func (s *sockets) write(to address, t token) error {
 	if len(s.readers) == 0 {
 		if err := s.openFirst(); err != nil {
-			return err
+			return OpenError(err)
 		}
 	}
 	s.seq++
@@ -84,7 +84,7 @@ func (s *sockets) writeToNew(packet []byte, to address) error {
 	}
 	fd, err := s.open(s.proto, s.kind)
 	if err != nil {
-		return err
+		return OpenError(err)
 	}
 	if s.kind == syscall.SOCK_RAW {
 		tuneRawWriter(fd, s.proto)

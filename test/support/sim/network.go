@@ -130,7 +130,7 @@ func (p *process) echo(ctx context.Context, host string) (rtt time.Duration, los
 	case err != nil:
 		return 0, false, err
 	case p.state().cantPing:
-		return 0, false, echo.SendError(syscall.EACCES)
+		return 0, false, echo.OpenError(syscall.EACCES)
 	case p.w.now().of(to).unrouted:
 		return 0, false, echo.SendError(syscall.EHOSTUNREACH)
 	}
