@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 	"agent": {"agent/cli"},
 	"agent/admin/doctor": {
 		"agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
-		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
+		"agent/list/store", "agent/notify", "agent/notify/delivery", "agent/watch/verdict", "pkg/api", "pkg/awa", "pkg/conf",
 		"pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/hosts":     {"pkg/awa"},
