@@ -91,6 +91,7 @@ func (n NodeStatus) check() error {
 		checkResults(n.Checks),
 		n.Crash.check(),
 		n.Loss.check(),
+		n.Why.check(),
 		checkRange("rtt_ms", n.RTT, MaxRTT),
 		checkTime("since", n.Since),
 		checkNumber("behind", n.Behind),
@@ -118,6 +119,7 @@ func (s ClusterStatus) Check() error {
 		checkEach("voters", s.Voters, CheckName),
 		checkEach("health", s.Health, Condition.check),
 		checkEach("nodes", s.Nodes, NodeStatus.check),
+		s.Whole.check(),
 	)
 }
 

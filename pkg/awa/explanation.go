@@ -1,6 +1,9 @@
 package awa
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Explanation says how an agent came to its verdict on a node.
 type Explanation struct {
@@ -40,3 +43,27 @@ const (
 	EvidenceReport     EvidenceKind = "report"      // the ping answers of other agents, in a long list
 	EvidenceLastAnswer EvidenceKind = "last_answer" // the newest answer that is known
 )
+
+func (x *Explanation) check() error {
+	if x == nil {
+		return nil
+	}
+	return cmp.Or(
+		checkWord("rule", x.Rule, false),
+		checkRange("the size of evidence", len(x.Evidence), MaxSeenBy),
+		checkEach("evidence", x.Evidence, Evidence.check),
+	)
+}
+
+func (e Evidence) check() error {
+	return cmp.Or(
+		checkWord("kind", string(e.Kind), false),
+		checkNameIn("by", e.By, true),
+		checkWord("outcome", e.Outcome, false),
+		checkWord("doubt", e.Doubt, true),
+		checkWord("stage", string(e.Stage), true),
+		checkRange("age_ms", e.Age, MaxNumber), // a last answer can be of any age
+		checkRange("reporters", e.Reporters, MaxRead),
+		checkRange("rtt_ms", e.RTT, MaxRTT),
+	)
+}

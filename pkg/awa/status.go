@@ -295,6 +295,8 @@ type ClusterStatus struct {
 	Took     time.Duration
 	Health   []Condition  // most severe first
 	Nodes    []NodeStatus // sorted by node id
+	// Whole is set if Nodes has only named nodes, and some are not online. Released agents don't set it.
+	Whole *Whole
 }
 
 // Meta is the metadata of a data directory and its list.

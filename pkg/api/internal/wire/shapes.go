@@ -50,6 +50,7 @@ type StatusBody struct {
 	SweptAt  time.Time       `json:"swept_at"`
 	TookMS   float64         `json:"took_ms"`
 	Health   []awa.Condition `json:"health"`
+	Whole    *Whole          `json:"whole,omitempty"`
 	Nodes    []NodeStatus    `json:"nodes"`
 }
 
@@ -83,6 +84,7 @@ type NodeStatus struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 	Crash    *awa.Crash        `json:"crash,omitempty"`
 	Loss     *awa.Loss         `json:"loss,omitempty"`
+	Why      *Why              `json:"why,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -112,6 +114,7 @@ func NewStatusBody(s awa.ClusterStatus) StatusBody {
 		SweptAt:  s.SweptAt.UTC(),
 		TookMS:   toMS(s.Took),
 		Health:   s.Health,
+		Whole:    newWhole(s.Whole),
 		Nodes:    make([]NodeStatus, len(s.Nodes)),
 	}
 	if b.Voters == nil {
@@ -135,7 +138,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
-		Background: n.Background,
+		Background: n.Background, Why: newWhy(n.Why),
 	}
 }
 
@@ -146,7 +149,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 		Cluster: b.Cluster, ClusterName: b.Name, History: b.History, Agent: b.Agent, State: b.State, Leader: b.Leader,
 		Voters:   b.Voters,
 		Insecure: b.Insecure, Isolated: b.Isolated, SweptAt: b.SweptAt, Took: fromMS(b.TookMS),
-		Answered: b.Answered, Nodes: make([]awa.NodeStatus, len(b.Nodes)),
+		Answered: b.Answered, Whole: b.Whole.whole(), Nodes: make([]awa.NodeStatus, len(b.Nodes)),
 	}
 	for _, c := range b.Health {
 		c.Text = awa.CleanText(c.Text)
@@ -165,7 +168,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
-			Background: n.Background,
+			Background: n.Background, Why: n.Why.explanation(),
 		}
 	}
 	return s
