@@ -4,6 +4,7 @@ package status
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"are-we-alive/agent/list/replica"
@@ -19,7 +20,7 @@ type List interface {
 	State() uint64
 }
 
-// Source answers for one agent. All fields must be set. It is safe for concurrent use.
+// Source answers for one agent. All exported fields must be set. It is safe for concurrent use.
 type Source struct {
 	Watcher *watch.Watcher
 	List    List
@@ -27,6 +28,10 @@ type Source struct {
 	Own          func() diagnosis.Agent
 	Acknowledged func() replica.Acknowledged
 	Clock        func() time.Time
+
+	mu         sync.Mutex // guards what follows
+	backdrop   *diagnosis.Backdrop
+	backdropAt time.Time // of its sweep
 }
 
 // Check answers a caller. The error is awa.ErrShortage if the agent lacked the resources to ping all nodes.
@@ -39,20 +44,7 @@ func (s *Source) Check(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	if len(q.Nodes) == 0 {
 		return s.statusOf(result, acknowledged), nil
 	}
-	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
-	// pinged: in the last sweep, other nodes may have had these names.
-	pinged := result.Nodes
-	result.Nodes = watch.Merge(s.Watcher.Last().Nodes, pinged)
-	st := s.statusOf(result, acknowledged)
-	st.Nodes = slices.DeleteFunc(diagnosis.WithPathsAtBothEnds(st, s.Clock()), func(n awa.NodeStatus) bool {
-		isRequested := slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() })
-		if !isRequested {
-			return true
-		}
-		wasPinged := slices.ContainsFunc(pinged, func(p awa.NodeStatus) bool { return p.Node.ID == n.Node.ID })
-		return !wasPinged
-	})
-	return st, nil
+	return s.namedStatusOf(result, acknowledged, q), nil
 }
 
 // sweepFor returns the last background sweep if q accepts it and there is one. Otherwise it pings the nodes of q.
@@ -86,9 +78,16 @@ func (s *Source) Diagnose(result watch.Result) (awa.ClusterStatus, []diagnosis.F
 // statusOf combines a sweep's result with the agent's own state. It omits nodes that were removed since the sweep.
 // It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
 func (s *Source) statusOf(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+	return s.statusWith(result, acknowledged, slices.Clip)
+}
+
+// statusWith is like statusOf for the nodes that choose returns, given the edited nodes of the result.
+func (s *Source) statusWith(result watch.Result, acknowledged replica.Acknowledged,
+	choose func([]awa.NodeStatus) []awa.NodeStatus) awa.ClusterStatus {
 	missing := s.Acknowledged().Missing // the edit may have arrived during the sweep
 	list := s.List.Nodes()
 	result, unchecked := result.Edited(list, acknowledged.State)
+	result.Nodes = choose(result.Nodes)
 	agent := s.After(result.Current(list))
 	agent.Found = append(agent.Found, missing, agent.Unchecked(unchecked))
 	st := agent.Status

@@ -125,7 +125,7 @@ func Diagnose(st awa.ClusterStatus, now time.Time) []Finding { return newView(st
 // DiagnosePart is Diagnose for a status that may have only some nodes of the list.
 func DiagnosePart(st awa.ClusterStatus, now time.Time) []Finding {
 	v := newView(st, now)
-	v.partial = true
+	v.partial = st.Whole == nil
 	return v.findings()
 }
 
@@ -155,7 +155,7 @@ type view struct {
 	network      Network
 	// keyLead returns the result of the function keyLead, which few statuses need.
 	keyLead func() int
-	// partial is set if the status may lack nodes of the list.
+	// partial is set if the status may lack nodes of the list, and says nothing about them.
 	partial bool
 	// agents returns the result of agentsOf. watchers has the results of watchersOf, by LabelsText.
 	agents   func() []*awa.NodeStatus
@@ -194,6 +194,9 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 		if n.Node.UID != "" && n.Node.Name != st.Agent {
 			v.otherAgents++
 		}
+	}
+	if st.Whole != nil {
+		v.adopt(st.Whole)
 	}
 	return v
 }

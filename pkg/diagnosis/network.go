@@ -67,13 +67,21 @@ func Answered(st awa.ClusterStatus) bool {
 	maxAge := recent + sinceLastSilence(st)
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		isCurrent := n.Age <= maxAge || n.AnswersPing
+		isCurrent := signAge(n) <= maxAge
 		local := !onOneServer && (n.Node.Host == ownHost || IsLoopbackHost(n.Node.Host))
 		if n.Node.Name != st.Agent && !local && isCurrent && showsAnswer(n) {
 			return true
 		}
 	}
 	return false
+}
+
+// signAge returns the age of the newest thing that is known about a node's server.
+func signAge(n *awa.NodeStatus) time.Duration {
+	if n.AnswersPing {
+		return 0
+	}
+	return n.Age
 }
 
 // recent is the age up to which a result shows that the network works now.

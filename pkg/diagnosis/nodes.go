@@ -222,15 +222,20 @@ func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
 func keyLead(st awa.ClusterStatus) int {
 	lead := 1
 	for i := range st.Nodes {
-		n := &st.Nodes[i]
-		switch {
-		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
-			lead--
-		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.Kind() == awa.KindAgent:
-			lead++
-		}
+		lead += keyVote(&st.Nodes[i], st.Agent)
 	}
 	return lead
+}
+
+// keyVote returns what a node adds to keyLead.
+func keyVote(n *awa.NodeStatus, observer string) int {
+	switch {
+	case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
+		return -1
+	case n.Verdict == awa.Online && n.Node.Name != observer && n.Node.Kind() == awa.KindAgent:
+		return 1
+	}
+	return 0
 }
 
 // otherAgentName names the agent that answers in place of a node.
