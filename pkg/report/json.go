@@ -83,6 +83,7 @@ type objectNode struct {
 	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 	Crash    *objectCrash      `json:"crash,omitempty"`     // its last unexpected reboot
 	Loss     *objectLoss       `json:"loss,omitempty"`      // if it is measured
+	Why      *objectWhy        `json:"why,omitempty"`       // with --node
 	// Background is set if the check had no time for the node. AgeS is then set for every kind of node.
 	Background bool `json:"background,omitempty"`
 
@@ -209,7 +210,7 @@ func (r Result) objectNodes() []objectNode {
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
-			Loss: newObjectLoss(n), Background: n.Background,
+			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n),
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}

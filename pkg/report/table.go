@@ -91,9 +91,15 @@ func (r Result) belowTable(o Options) []string {
 }
 
 // Notes writes a line for each health code that needs no action.
+// It adds the rule and the evidence for each node that has them.
 func Notes(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	t.conditions(r, finding.isQuiet)
+	if r.Status != nil {
+		for _, n := range r.Status.Nodes {
+			t.why(r, n)
+		}
+	}
 	return writeLines(w, t.lines)
 }
 
