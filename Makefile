@@ -91,7 +91,7 @@ manual: ## The man pages, the shells' completions and the expected help texts, a
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
 
-bench: build ## Speed beside yardsticks and the release bbdfedb; half an hour.
+bench: build ## Speed beside yardsticks and the release ed740e50; half an hour.
 	$(GO) run ./test/bench
 
 SYSTEM_DIRS = $(addprefix ./test/,monitoring events screens install terminal inventory original) ./agent/probe/echo

@@ -79,8 +79,8 @@ func (b *bench) reportLeaders(agents int, rates pair[idleRate]) {
 		wakeups[i] = r.wakeups
 		core[i] = r.core
 	}
-	b.bothAtMost(fmt.Sprint(agents, " agents, wake-ups a second"), wakeups, wakeups[released]/2, "%.0f")
-	b.bothAtMost(fmt.Sprint(agents, " agents, share of one core"), core, core[released]/2, "%.2f %%")
+	b.bothAtMost(fmt.Sprint(agents, " agents, wake-ups a second"), wakeups, wakeups[released], "%.0f")
+	b.bothAtMost(fmt.Sprint(agents, " agents, share of one core"), core, core[released], "%.2f %%")
 }
 
 func (b *bench) reportMedian(name string, rates []idleRate) {

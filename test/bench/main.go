@@ -3,7 +3,7 @@
 // into bin:
 //
 //	go run ./test/bench              everything, about half an hour
-//	go run ./test/bench -only scale  the default settings and long lists, beside the release bbdfedb
+//	go run ./test/bench -only scale  the default settings and long lists, beside the release ed740e50
 //	go run ./test/bench -only edits  one part
 //
 // A missed target is reported but is not a failure, because figures depend on
@@ -78,6 +78,7 @@ func scaleParts() []part {
 	return []part{
 		{"cold", "the first check with TLS after a start", cold},
 		{"warm", "a check over kept connections: the whole check_awa process, beside fping", warm},
+		{"one-node", "check_awa --node with TLS: a short list and a long one", oneNode},
 		{"answers", "answering the pings of a long list's nodes", answers},
 		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
 		{"import", "node import into a new cluster, with TLS", imports},

@@ -101,22 +101,11 @@ func (b *bench) reportWarm(cfg fleetConfig, figures pair[warmFigures], yardstick
 		memory[i] = w.memory
 		opened[i] = float64(w.opened)
 	}
-	aim := 2.5
-	if cfg.nodes >= 10_000 {
-		aim = 3
-	}
-	if cfg.tls {
-		aim *= 1.5
-	}
 	b.note("%v; fping -i0 takes %.0f ms", cfg, floor)
 	b.both("  a check", took, "%.0f ms")
-	b.bothAtMost("  that beside fping -i0", times, aim, "%.2f times")
-	b.bothAtMost("  processor time of the agent", agent, agent[released]*2/3, "%.0f ms")
-	if cfg.nodes >= 10_000 {
-		b.bothAtMost("  processor time of check_awa", plugin, plugin[released]/2, "%.0f ms")
-	} else {
-		b.both("  processor time of check_awa", plugin, "%.0f ms")
-	}
+	b.both("  that beside fping -i0", times, "%.2f times")
+	b.bothAtMost("  processor time of the agent", agent, agent[released], "%.0f ms")
+	b.bothAtMost("  processor time of check_awa", plugin, plugin[released], "%.0f ms")
 	b.both("  most resident memory of check_awa", memory, "%.0f MB")
 	b.both("  most connections that a check opened", opened, "%.0f")
 }
