@@ -39,7 +39,9 @@ func (s *Source) backdropFor(result watch.Result) *diagnosis.Backdrop {
 		result = last
 	}
 	if s.backdrop == nil || !s.backdropAt.Equal(result.At) {
-		s.backdrop = diagnosis.NewBackdrop(s.After(result).Status, s.Clock())
+		agent := s.After(result)
+		agent.Status.Health = agent.Conditions()
+		s.backdrop = diagnosis.NewBackdrop(agent.Status, s.Clock())
 		s.backdropAt = result.At
 	}
 	return s.backdrop

@@ -79,6 +79,9 @@ func (b *Backdrop) Position(name string) (int, bool) {
 func (b *Backdrop) Around(nodes []awa.NodeStatus, voters []string) []awa.NodeStatus {
 	chosen := slices.Clone(b.typical)
 	names := slices.Concat(voters, b.agentsFor(nodes))
+	for _, c := range b.whole.Health { // every status has the health of the whole cluster
+		names = append(names, c.Agent)
+	}
 	for i := range nodes {
 		names = append(names, pathEnds(&nodes[i])...)
 		chosen = append(chosen, b.pathsTo[nodes[i].Node.Key()]...)
