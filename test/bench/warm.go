@@ -65,6 +65,23 @@ func (b *bench) warmOf(ctx context.Context, versions pair[version], cfg fleetCon
 		yardstick = append(yardstick, ping)
 	}
 	b.reportWarm(cfg, figures, yardstick)
+	if cfg.tls {
+		return b.reportFloor(ctx, cfg.nodes, figures)
+	}
+	return nil
+}
+
+func (b *bench) reportFloor(ctx context.Context, nodes int, figures pair[warmFigures]) error {
+	floor, err := b.tlsFloor(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	var times pair[float64]
+	for i, w := range figures {
+		times[i] = ms(w.agent.meanCPU()) / ms(floor.meanCPU())
+	}
+	b.note("  a bare write and read for each node takes %.0f ms of processor time", ms(floor.meanCPU()))
+	b.bothAtMost("  the agent beside that", times, 2.5, "%.1f times")
 	return nil
 }
 
