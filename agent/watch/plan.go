@@ -105,11 +105,11 @@ func (s *sweep) hurries(t *task, now time.Time) bool {
 	if !s.scope.isCheck || s.w.due.IsZero() || t.IsSelf {
 		return false
 	}
+	if t.HasAgent && t.trips()*t.node.roundTrip() > hurriedPing { // its return could not be seen
+		return false
+	}
 	_, decidedAt := t.node.evidence.Last()
 	isKnownDown := t.node.evidence.IsDown() && s.w.timing.IsFresh(s.began.Sub(decidedAt))
-	if t.trips()*t.node.roundTrip() > hurriedPing { // no answer could arrive
-		return isKnownDown && !t.HasAgent // their probes take the longest
-	}
 	return isKnownDown || (t.entry.Maintenance != "" && t.entry.InMaintenance(now))
 }
 

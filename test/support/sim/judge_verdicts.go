@@ -81,7 +81,10 @@ func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
 // lagOf returns how much older than its sweep the facts behind a verdict can be.
 func (j *Judge) lagOf(a answer, n *awa.NodeStatus, node *server) time.Duration {
 	lag := j.lag(a.by.server, node)
-	if n.Background && j.mayLackTime(a) {
+	// A check waits less than a second for a node under maintenance.
+	isTooFar := j.now().roundTrip(a.by.server, node) > time.Second/2 &&
+		j.before(a, time.Second).ever(func(m *moment) bool { return m.of(node).isMaintained(a.SweptAt) })
+	if n.Background && (j.mayLackTime(a) || isTooFar) {
 		lag += resultLasts
 	}
 	return lag
