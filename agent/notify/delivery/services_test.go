@@ -134,7 +134,6 @@ func TestURL_requests_acceptsRedundantKeys(t *testing.T) {
 }
 
 func TestURL_Check_refuses(t *testing.T) {
-	const pushover = "pushover://shoutrrr:geheim@b"
 	for _, c := range [][2]string{
 		{"logger://", "unknown service"},
 		{"https://a/geheim", "start it with generic+https://"},
