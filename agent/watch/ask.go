@@ -186,6 +186,7 @@ type request struct {
 	tasks []*task
 	// toAgent is the round trip to the agent, and toNodes a guess at how long its slowest ping travels.
 	toAgent, toNodes time.Duration
+	mayBeFar         bool // the agent has not answered yet
 }
 
 // requests returns the requests of a turn.
@@ -197,7 +198,9 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 	for _, one := range q.questions {
 		for _, agent := range one.inTurn(turn) {
 			if all[agent] == nil {
-				all[agent] = &request{agent: agent, toAgent: min(w.nodeOf(agent).roundTrip(), w.cfg.PingTimeout)}
+				n := w.nodeOf(agent)
+				all[agent] = &request{agent: agent, toAgent: min(n.roundTrip(), w.cfg.PingTimeout),
+					mayBeFar: n == nil || n.evidence.Answer() == nil}
 			}
 			r := all[agent]
 			r.tasks = append(r.tasks, one.task)
@@ -229,7 +232,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 	s := q.s
 	wait, within := q.budget(r)
 	missing := verdict.Evidence{By: r.agent.Name, Began: time.Now()}
-	if wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || q.isHurried || r.agent == s.own {
+	isTooFar := wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || (r.mayBeFar && !s.scope.due.IsZero())
+	if isTooFar || q.isHurried || r.agent == s.own {
 		missing.Doubt = verdict.ShortWait
 	}
 	var opinions []awa.Opinion
@@ -258,6 +262,7 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			e.Began, e.Ended = missing.Began, missing.Ended
 			s.doubtOpinion(t, &e, within)
 			t.asking.note(o, now)
+			s.addHearsay(t, o.Witness, &e)
 		}
 		s.addOpinion(t, r.agent, &e)
 	}
@@ -291,6 +296,22 @@ func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
 		t.Opinions = slices.Insert(t.Opinions, 0, e)
 	default:
 		t.Opinions = append(t.Opinions, e)
+	}
+}
+
+// addHearsay takes an opinion's word that a witness reaches the node, if only other agents reach that witness. No agent
+// passes hearsay on. The caller holds w.mu.
+func (s *sweep) addHearsay(t *task, witness string, opinion *verdict.Evidence) {
+	if witness == "" || witness == opinion.By || t.isReached() {
+		return
+	}
+	agent := s.list.named(witness)
+	if agent == nil {
+		return
+	}
+	if _, answers := s.standing(agent); !answers && s.whoReaches(agent) != nil {
+		t.Opinions = append(t.Opinions, &verdict.Evidence{Outcome: verdict.Answered, By: witness, IsHearsay: true,
+			Began: opinion.Began, Ended: opinion.Ended})
 	}
 }
 

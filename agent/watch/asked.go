@@ -82,7 +82,7 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if e.IsAnswer() {
 		return o
 	}
-	if t.IsAssigned && !t.node.evidence.IsDown() {
+	if t.node.Verdict == awa.Unreachable || (t.IsAssigned && !t.node.evidence.IsDown()) {
 		o.Witness = s.witnessOf(t)
 	}
 	if goodbye := t.node.Goodbye; goodbye != nil && e.Outcome != verdict.WrongAgent {

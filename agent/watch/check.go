@@ -52,7 +52,7 @@ func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration)
 		return w.SweepShared(state, within)
 	}
 	key := fmt.Sprint(state, " only ", names)
-	sc := scope{isPart: true, names: names, before: last.sample}
+	sc := scope{isPart: true, names: names, ids: w.witnessesOf(names), before: last.sample}
 	result, ok := w.joinSweep(key, within, sc, w.named)
 	if !ok {
 		sc.isCheck = true
@@ -74,6 +74,27 @@ func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration)
 		return again
 	}
 	return result
+}
+
+// witnessesOf returns the ids of the other agents on whose word the named nodes are alive. A check pings them too, because
+// their word ends with them.
+func (w *Watcher) witnessesOf(names []string) (ids []uint64) {
+	l := w.list.Load()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, name := range names {
+		entry := l.named(name)
+		if entry == nil || w.nodeOf(entry) == nil {
+			continue
+		}
+		last, _ := w.nodeOf(entry).evidence.Last()
+		for _, e := range last.Opinions {
+			if agent := l.named(e.By); agent != nil && e.IsAnswer() && !e.IsHearsay {
+				ids = append(ids, agent.ID)
+			}
+		}
+	}
+	return ids
 }
 
 // sampleOf returns the statuses that stand for a whole sweep: those of this agent and of a few others that have answered,

@@ -124,7 +124,7 @@ func (s *sweep) isOutage() bool {
 		case t.IsSelf:
 		case t.Own.IsAnswer():
 			balance++
-		case t.timedOut() && !t.isHurried:
+		case t.timedOut() && !t.isHurried && t.node.Verdict != awa.Unreachable:
 			balance--
 		}
 	}

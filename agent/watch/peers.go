@@ -125,13 +125,22 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	return chosen
 }
 
-// likelyWitness returns the agent that reached a node when it was last asked, or else a peer that doesn't miss it, or nil.
+// likelyWitness returns the agent that reached a node when it was last asked, or else a peer that doesn't miss it. For
+// a node of which nothing is known, it can also be an agent for which a check had too little time. It may be nil.
 func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
 		return s.list.named(last.By)
 	}
 	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.misses(t) }); i >= 0 {
 		return peers[i].entry
+	}
+	if last, _ := t.node.evidence.Last(); last.Verdict != "" || len(s.list.agents) > awa.WatchAllMost {
+		return nil
+	}
+	for _, agent := range s.list.agents {
+		if other := s.taskOf(agent.ID); other != nil && other != t && other.Own != nil && other.Own.Doubt == verdict.ShortWait {
+			return agent
+		}
 	}
 	return nil
 }

@@ -255,7 +255,7 @@ type Opinion struct {
 	RTT     time.Duration // of the answer; 0 when there was none
 	Symptom Cause         // as in NodeStatus
 	Age     time.Duration // as in NodeStatus
-	// Witness names another agent that is known to reach a node without an agent, or is "".
+	// Witness names another agent that is known to reach the node, or is "".
 	Witness string
 	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.
 	Goodbye    *Goodbye

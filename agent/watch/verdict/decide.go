@@ -153,7 +153,7 @@ func (f facts) losesPackets() (d Decision) {
 // this one. Otherwise the node may have just died or returned, and one of the results is outdated.
 func (f facts) onlyOthersReach() (d Decision) {
 	failure := f.ownFailure()
-	if failure == nil || f.othersAnswer() == nil {
+	if failure == nil || f.othersAnswer() == nil || f.round.IsSpare {
 		return d
 	}
 	attemptBegan := failure.Ended.Add(-failure.Age - f.timing.ProbeTime)
@@ -228,7 +228,7 @@ func (f facts) nobodyCanTry() (d Decision) {
 }
 
 func (f facts) wasAway() (d Decision) {
-	isOvertaken := f.decidedAt.After(f.round.Began)
+	isOvertaken := f.decidedAt.After(f.round.Began) && f.round.has((*Evidence).IsCertain)
 	if isOvertaken || (f.isAway() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
 		d = f.last
 		d.IsNew = false

@@ -80,6 +80,9 @@ func stories() []story {
 	untried := func() Round { return tried(nil) }
 	hasty := func() Round { return tried(doubted("", ShortWait)) }
 	assigned := func() Round { return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true} }
+	spare := func() Round {
+		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true, IsSpare: true}
+	}
 	missed := func() Round { return Round{Report: silence("")} }
 	return []story{
 		{"an answer", awa.Online, Answers, []Round{dead(), {Own: answer(""), Report: silence("")}}},
@@ -92,6 +95,7 @@ func stories() []story {
 		{"the witness fails too", awa.Offline, NobodyReaches, []Round{blocked(), tried(silence(""), silence("n3"))}},
 		{"a port has failed once", awa.Online, OthersReach, []Round{assigned()}},
 		{"a port fails around a success", awa.Unreachable, OnlyOthersReach, times(3, assigned)},
+		{"a spare fails in a search", awa.Online, OthersReach, times(3, spare)},
 		{"can't ping a living node", awa.Online, OthersReach, []Round{tried(cantPing(), answer("n2"))}},
 		{"can't ping a dead node", awa.Offline, NobodyReaches, []Round{tried(cantPing(), silence("n2"))}},
 		{"nobody can ping", awa.Unjudged, NobodyCanTry, []Round{alive(), tried(cantPing(), noReply("n2"))}},

@@ -27,6 +27,8 @@ type Round struct {
 	HasAgent       bool
 	// IsAssigned is set if only some agents probe the node. They reuse their results, which so differ in age.
 	IsAssigned bool
+	// IsSpare is set if this agent is not one of them, so it need not reach the node.
+	IsSpare bool
 	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
 	LacksWatcher bool
 	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of

@@ -1,0 +1,74 @@
+package watch_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/sim"
+)
+
+// Stories about nodes that only some agents reach.
+
+func blockFor(w *sim.World, node string, agents ...string) {
+	for _, agent := range agents {
+		w.Block(agent, node, true)
+	}
+}
+
+func wantVerdictIn(t *testing.T, result report.Result, node string, want ...awa.Verdict) {
+	t.Helper()
+	nodes := result.Status.Nodes
+	got := nodes[slices.IndexFunc(nodes, func(st awa.NodeStatus) bool { return st.Node.Name == node })].Verdict
+	if !slices.Contains(want, got) {
+		t.Errorf("%s calls %s %s, want one of %v: %s", result.Status.Agent, node, got, want, result.Text())
+	}
+}
+
+func TestWitness_thatCantBeAskedCountsThroughOthers(t *testing.T) {
+	for _, node := range []string{"n5", "t1", "p1"} {
+		sim.Run(t, sim.Options{Agents: 5, Ports: 1, Pings: 1}, func(w *sim.World) {
+			w.Begin()
+			blockFor(w, node, "n1", "n2", "n4", "n5")
+			blockFor(w, "n3", "n1")
+			w.Advance(3 * time.Minute)
+			wantVerdictIn(t, w.Cached("n1"), node, awa.Unreachable)
+			wantVerdictIn(t, w.Check("n1", sim.Usual), node, awa.Unreachable)
+			wantVerdictIn(t, w.Check("n1", sim.Usual, node), node, awa.Unreachable)
+			w.PowerOff(node)
+			w.Advance(30 * time.Second)
+			wantVerdictIn(t, w.Cached("n1"), node, awa.Offline)
+		})
+	}
+}
+
+func TestWitness_thatHasJustDiedDoesNotCountInACheckOfOneNode(t *testing.T) {
+	for _, die := range []func(*sim.World){
+		func(w *sim.World) { w.Kill("n3") },
+		func(w *sim.World) { w.PowerOff("n3") },
+	} {
+		sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
+			w.Label("site", "b", "n3")
+			w.WatchFrom("p1", "b")
+			w.Begin()
+			die(w)
+			w.PowerOff("p1")
+			wantVerdictIn(t, w.Check("n1", sim.Usual, "p1"), "p1", awa.Unjudged)
+		})
+	}
+}
+
+func TestWitness_thatIsTooFarForAHastyCheckKillsNoNode(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n2")
+		w.Label("site", "b", "n3", "p1")
+		w.SetSiteDelay(600 * time.Millisecond)
+		blockFor(w, "p1", "n1", "n2")
+		w.Begin()
+		w.Kill("n1")
+		w.Start("n1")
+		wantVerdictIn(t, w.Check("n1", 1800*time.Millisecond), "p1", awa.Unreachable, awa.Unjudged)
+	})
+}
