@@ -55,7 +55,9 @@ uninstall:
 
 # Suites are selected by -short, build tags and directories, never by the names of tests. go vet is left to make lint.
 # GOGC speeds up the compiler. Results aren't cached, because Go doesn't know that tests build and run the programs.
-GO_TEST = GOGC=400 $(GO) test -vet=off -count 1
+# The agents of a test inherit GOGC, so the suites that watch their memory and timing go without it.
+SYSTEM_TEST = $(GO) test -vet=off -count 1
+GO_TEST = GOGC=400 $(SYSTEM_TEST)
 
 # Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores.
 test: ## The quick tests of every package, with a real cluster: about three minutes on a new machine.
@@ -99,34 +101,34 @@ SYSTEM_DIRS = $(addprefix ./test/,monitoring events screens install terminal inv
 system-test:
 	test/install-debian.sh
 	test/install-npm.sh
-	$(GO_TEST) -tags system -timeout 20m -p 2 -parallel 3 -v $(SYSTEM_DIRS)
+	$(SYSTEM_TEST) -tags system -timeout 20m -p 2 -parallel 3 -v $(SYSTEM_DIRS)
 
 hostile-test:
-	$(GO_TEST) -tags system -timeout 20m -v ./test/hostile
+	$(SYSTEM_TEST) -tags system -timeout 20m -v ./test/hostile
 
 package-test:
 	test/install-debian.sh
 	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
-	$(GO_TEST) -tags system -timeout 30m -parallel 4 -v ./test/packages
+	$(SYSTEM_TEST) -tags system -timeout 30m -parallel 4 -v ./test/packages
 
 upgrade-test:
-	$(GO_TEST) -tags system -timeout 20m -p 1 -parallel 4 -v ./test/compat ./test/upgrade
+	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 -v ./test/compat ./test/upgrade
 
 fault-test:
 	test/install-debian.sh iproute2 iptables nftables
-	$(GO_TEST) -tags system -timeout 60m -parallel 8 -v ./test/faults -duration $(SOAK)
+	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 8 -v ./test/faults -duration $(SOAK)
 
 chaos-test:
 	test/install-debian.sh iproute2 iptables strace
-	$(GO_TEST) -tags system,only,chaos -timeout 0 -parallel 2 -v ./test/faults -duration $(CHAOS)
+	$(SYSTEM_TEST) -tags system,only,chaos -timeout 0 -parallel 2 -v ./test/faults -duration $(CHAOS)
 
 quiet-test:
 	test/install-servers.sh
-	$(GO_TEST) -tags system,only,quiet -timeout 0 -v ./test/faults -duration $(QUIET)
+	$(SYSTEM_TEST) -tags system,only,quiet -timeout 0 -v ./test/faults -duration $(QUIET)
 
 loss-test:
 	test/install-debian.sh iproute2 iptables nftables
-	$(GO_TEST) -tags system,only,loss -timeout 0 -parallel 13 -v ./test/faults -duration 30m -real-interval
+	$(SYSTEM_TEST) -tags system,only,loss -timeout 0 -parallel 13 -v ./test/faults -duration 30m -real-interval
 
 simulation:
 	AWA_TEST_SEEDS=$(SEEDS) $(GO_TEST) -timeout 0 ./test/support/sim
@@ -141,7 +143,7 @@ release-test:
 	GOOS=freebsd $(GO) build ./agent ./check
 	$(MAKE) race DIRS=./...
 	$(RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
-	$(GO_TEST) -tags system,only,timing -v ./test/faults
+	$(SYSTEM_TEST) -tags system,only,timing -v ./test/faults
 	$(MAKE) upgrade-test hostile-test package-test system-test simulation fault-test quiet-test loss-test \
 		chaos-test CHAOS=30m
 
