@@ -74,7 +74,9 @@ func (s *sweep) decide(t *task) verdict.Decision {
 // statusOf returns the status that a sweep shows for a decision. If that is new, Since is when its result arrived. now is
 // by Config.Clock. The caller holds w.mu.
 func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeStatus {
-	if t.rests || (s.isShare() && !d.IsNew) {
+	last, _ := t.node.evidence.Last()
+	wasOnlineBeforeRestart := last.Verdict == "" && t.node.Verdict == awa.Online // however long ago that was
+	if t.rests || (s.isShare() && !d.IsNew && !wasOnlineBeforeRestart) {
 		return s.lastStatus(t)
 	}
 	st := d.Status(t.entry, s.began, s.ended)

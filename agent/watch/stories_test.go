@@ -143,3 +143,18 @@ func TestStory_failingCheckIsNotOKWhilePending(t *testing.T) {
 		})
 	}
 }
+
+// In a long list, an agent that starts needs several sweeps for all nodes if no other agent reports on them.
+func TestStory_verdictFromBeforeRestartIsNotShown(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 1, StandIns: 260}, func(w *sim.World) {
+		w.Begin()
+		w.Advance(10 * time.Second)
+		w.PowerOff(w.Names()...)
+		w.Advance(time.Minute)
+		w.PowerOn("n1")
+		w.Advance(4 * time.Second)
+		if online := countOnline(w.Cached("n1").Status.Nodes); online > 1 {
+			t.Errorf("the first background sweep has %d nodes online, want only n1", online)
+		}
+	})
+}
