@@ -214,8 +214,8 @@ func runPair(t *testing.T, dir string, machine elf.Machine) {
 
 func TestBuild_scripts(t *testing.T) {
 	scripts, err := filepath.Glob("../../packaging/scripts/*/*")
-	if err != nil || len(scripts) != 7 {
-		t.Fatalf("there are %d scripts (%v)", len(scripts), err)
+	if err != nil || len(scripts) != 8 {
+		t.Fatalf("there are %d scripts (%v), want 8", len(scripts), err)
 	}
 	handlers, err := filepath.Glob("../../packaging/handlers/*")
 	if err != nil || len(handlers) != 6 {
