@@ -84,9 +84,9 @@ func TestDebian_setUp(t *testing.T) {
 		t.Errorf("run again, the commands have changed\n%s\nto\n%s", before, after)
 	}
 	// If the service doesn't start, the command prints the cause.
-	web3.sh("systemctl stop awa-agent; sed -i 's/^{/{\"watch\": \"1\", /' /etc/are-we-alive/cluster_info.json")
+	web3.sh("systemctl stop awa-agent; sed -i 's/^{/{\"data_dir\": 7, /' /etc/are-we-alive/cluster_info.json")
 	s.run(web3, "awa-agent join web1 "+token)
-	web3.sh("sed -i 's/\"watch\": \"1\", //' /etc/are-we-alive/cluster_info.json; systemctl restart awa-agent")
+	web3.sh("sed -i 's/\"data_dir\": 7, //' /etc/are-we-alive/cluster_info.json; systemctl restart awa-agent")
 	testaid.Golden(t, "testdata/set-up.golden", s.String(), *update)
 	for _, m := range all {
 		if log := m.must("journalctl", "--no-pager") + m.sh("cat /var/log/*.log"); strings.Contains(log, token[4:]) {
