@@ -143,7 +143,7 @@ func (f facts) isSelf() (d Decision) {
 }
 
 func (f facts) losesPackets() (d Decision) {
-	if own := f.round.Own; own != nil && own.Doubt == Loss && !f.hasFailed {
+	if own := f.round.Own; own != nil && own.Doubt == Loss && !f.isAway() {
 		return online(f.answer)
 	}
 	return d
