@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"slices"
-	"time"
 
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
@@ -97,8 +96,8 @@ func (a *agent) Nodes() (awa.NodeSet, error) {
 }
 
 // Probe implements server.Agent.
-func (a *agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
-	return a.watch.Probe(ctx, ids, within)
+func (a *agent) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
+	return a.watch.Probe(ctx, q)
 }
 
 // Events implements server.Agent.

@@ -238,7 +238,10 @@ func (d *Daemon) probers() probe.Table {
 	d.echo = echo.New(d.names.Addresses)
 	ctx, cancel := context.WithCancel(context.Background())
 	d.endProbes = cancel
-	return probe.NewTable(ctx, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
+	return probe.NewTable(ctx, probe.Config{
+		Connect: d.pings.StartConnect, Echo: d.echo.Start,
+		TCPInterval: d.cfg.TCPInterval, Watch: d.cfg.Watch, Timeout: d.cfg.PingTimeout,
+	})
 }
 
 func (d *Daemon) replicaConfig() replica.Config {

@@ -37,7 +37,7 @@ func (w *fakeNetwork) StartPing(_ context.Context, addr string, _ bool, done fun
 	go func() { done(w.ping(addr)) }()
 }
 
-func (w *fakeNetwork) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
+func (w *fakeNetwork) Opinions(context.Context, string, awa.ProbeQuery) ([]awa.Opinion, error) {
 	return nil, nil
 }
 

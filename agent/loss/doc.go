@@ -4,7 +4,7 @@
 // # Samples
 //
 // A sample is an answered background ping. It is lost if its request had to be sent again and the first copy never
-// arrived: package api asks the kernel for that, and package echo counts its own requests. Unanswered and late pings
+// arrived: package api asks the kernel for that, and package probe counts its own requests. Unanswered and late pings
 // don't count, so that outages, restarts and a starved or paused agent don't look like loss.
 //
 // The caller measures the direction from itself to the node, and sends its samples with its next ping. Each agent thus

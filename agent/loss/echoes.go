@@ -42,7 +42,7 @@ func (m *Meter) updateEchoes(own awa.Node, nodes []awa.NodeStatus) {
 		if len(paths) == 1 && hasOtherAgents { // their paths may soon have enough samples to blame the link
 			paths = append(paths, Path{})
 		}
-		v := Judge(before[n.ID], paths, time.Now(), waitChecks*m.interval)
+		v := Judge(before[n.ID], paths, time.Now(), waitChecks*m.echoInterval())
 		m.verdicts[n.ID] = v
 		if l := m.publish(v); isMeasured || l.IsLossy() {
 			m.losses[n.ID] = l

@@ -20,17 +20,18 @@ const (
 // history has this agent's own samples of one node. They expire with time, because some nodes are pinged less often than
 // every check.
 type history struct {
-	samples awa.Samples
-	last    time.Duration // age of the Meter at the newest sample
+	interval time.Duration // of the checks in which its periods are counted
+	samples  awa.Samples
+	last     time.Duration // age of the Meter at the newest sample
 	// perSlot counts the samples of the current slot and of the window before it, by slot number modulo its length.
 	perSlot [windowSlots + 1]uint16
 }
 
 // add records a sample at the given age of the Meter.
-func (h *history) add(lost bool, now, interval time.Duration) {
+func (h *history) add(lost bool, now time.Duration) {
 	slots := time.Duration(len(h.perSlot))
-	current := now / (slotChecks * interval)
-	previous := h.last / (slotChecks * interval)
+	current := now / (slotChecks * h.interval)
+	previous := h.last / (slotChecks * h.interval)
 	for slot := max(previous, current-slots) + 1; slot <= current; slot++ {
 		h.perSlot[slot%slots] = 0
 	}

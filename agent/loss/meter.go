@@ -47,16 +47,23 @@ func NewMeter(interval time.Duration, clock func() time.Time) *Meter {
 	}
 }
 
-// Add records a sample of this agent's background pings to a node.
-func (m *Meter) Add(node uint64, lost bool) {
+// Add records a sample of this agent's background pings to another agent.
+func (m *Meter) Add(node uint64, lost bool) { m.add(node, lost, m.interval) }
+
+// AddEcho records a sample of a node that is watched by ping. More frequent checks don't bring more of those.
+func (m *Meter) AddEcho(node uint64, lost bool) { m.add(node, lost, m.echoInterval()) }
+
+func (m *Meter) echoInterval() time.Duration { return max(m.interval, awa.DefaultWatch) }
+
+func (m *Meter) add(node uint64, lost bool, interval time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := m.sent[node]
 	if h == nil {
-		h = &history{}
+		h = &history{interval: interval}
 		m.sent[node] = h
 	}
-	h.add(lost, time.Since(m.started), m.interval)
+	h.add(lost, time.Since(m.started))
 }
 
 // Report returns what this agent tells the agent of a node with a background ping.
@@ -128,7 +135,7 @@ func (m *Meter) ownPaths(own awa.Node, nodes []awa.NodeStatus) []Path {
 // sentTo returns this agent's samples of a node, unless they are stale. The caller holds mu.
 func (m *Meter) sentTo(node uint64) awa.Samples {
 	h := m.sent[node]
-	if h == nil || m.isOlder(h.last, staleChecks) {
+	if h == nil || m.isOlder(h.last, staleChecks*h.interval) {
 		return awa.Samples{}
 	}
 	return h.samples
@@ -136,17 +143,17 @@ func (m *Meter) sentTo(node uint64) awa.Samples {
 
 // forget drops expired samples, so removed nodes need no clean-up. The caller holds mu.
 func (m *Meter) forget() {
-	maps.DeleteFunc(m.sent, func(_ uint64, h *history) bool { return m.isOlder(h.last, windowSlots*slotChecks) })
-	maps.DeleteFunc(m.received, func(_ string, r received) bool { return m.isOlder(r.at, staleChecks) })
+	maps.DeleteFunc(m.sent, func(_ uint64, h *history) bool { return m.isOlder(h.last, windowSlots*slotChecks*h.interval) })
+	maps.DeleteFunc(m.received, func(_ string, r received) bool { return m.isOlder(r.at, staleChecks*m.interval) })
 	maps.DeleteFunc(m.blamed, func(uid string, blamed bool) bool {
 		_, calls := m.received[uid]
 		return !blamed || !calls
 	})
 }
 
-// isOlder reports whether more than the given number of checks have passed since the Meter had the given age.
-func (m *Meter) isOlder(at, checks time.Duration) bool {
-	return time.Since(m.started)-at > checks*m.interval
+// isOlder reports whether more than a time has passed since the Meter had the given age.
+func (m *Meter) isOlder(at, most time.Duration) bool {
+	return time.Since(m.started)-at > most
 }
 
 // publish returns a verdict as it is sent, or nil if nothing is measured.

@@ -148,9 +148,9 @@ func TestMeter_restartDoesNotEndALoss(t *testing.T) {
 }
 
 func TestHistory_rareSamplesExpire(t *testing.T) {
-	var h history
+	h := history{interval: awa.DefaultWatch}
 	for minute := range time.Duration(30) {
-		h.add(minute < 19, minute*time.Minute, awa.DefaultWatch)
+		h.add(minute < 19, minute*time.Minute)
 	}
 	if h.samples.Len() != 11 || h.samples.Lost() != 0 {
 		t.Errorf("the samples are %v, want those of the last ten minutes", h.samples)

@@ -20,11 +20,13 @@ const (
 // attempt tries the first port of a server, and the others only if that fails. It pings the server meanwhile.
 type attempt struct {
 	cfg   Config
-	host  string
+	pings *pinger
+	call  Call
 	ports []awa.Port
-	// onPinged and done are each called once, in any order. open is 0 unless a port answered.
-	onPinged func(answered bool)
-	done     func(r Result, open awa.Port)
+	// An answer to ping from before pingCountsFrom may be from before the server died.
+	pingCountsFrom time.Time
+	// done is called once. open is 0 unless a port answered.
+	done func(r Result, open awa.Port)
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -55,7 +57,7 @@ func (a *attempt) start(life context.Context, deadline time.Time) {
 func (a *attempt) connect(port awa.Port) {
 	a.connecting++
 	began := time.Now()
-	a.cfg.Connect(a.ctx, a.host, []awa.Port{port}, func(err error) {
+	a.cfg.Connect(a.ctx, a.call.Node.Host, []awa.Port{port}, func(err error) {
 		a.update(func() { a.connected(port, time.Since(began), err) })
 	})
 }
@@ -91,12 +93,11 @@ func (a *attempt) widen(ports []awa.Port) {
 func (a *attempt) ping(life context.Context) {
 	a.isPinging = true
 	ctx, cancel := context.WithTimeout(life, pingTimeout)
-	a.cfg.Echo(ctx, a.host, func(_ time.Duration, _ bool, err error) {
+	a.pings.probe(ctx, a.call, func(r Result) {
 		cancel()
-		a.onPinged(err == nil)
 		a.update(func() {
 			a.isPinging = false
-			a.result.AnswersPing = err == nil
+			a.result.AnswersPing = r.isAnswer() && r.Age <= time.Since(a.pingCountsFrom)
 		})
 	})
 }

@@ -6,34 +6,61 @@
 package probe
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// Prober finds out whether n is alive. It returns immediately, so that thousands of silent nodes need no goroutine
+// Prober finds out whether a node is alive. It returns immediately, so that thousands of silent nodes need no goroutine
 // each. It is safe for concurrent use, and can be called at any rate.
 //
 // It calls done once, from another goroutine, at the latest soon after ctx ends. ctx must have a deadline.
-type Prober func(ctx context.Context, n awa.Node, done func(Result))
+type Prober func(ctx context.Context, c Call, done func(Result))
+
+// Call asks for the result of a node.
+type Call struct {
+	Node awa.Node
+	// IsLive is set if a caller waits for the result, which should then be new if the limits allow it.
+	IsLive bool
+	// Senders is how many agents ping the node's server all the time, and so share its budget.
+	Senders int
+	// IsSpare is set if this agent is not one of them. It gets a share only while the server answers it.
+	IsSpare bool
+}
+
+// ErrNotYet is the error of a node that has no result, because its turn has not come or has not ended.
+var ErrNotYet = errors.New("not probed yet")
+
+// Samples counts the rounds of echo requests that a host has answered, and those of them that lost their first request.
+type Samples struct{ Answered, Lost int }
 
 // Result is what a Prober knows of a node.
 type Result struct {
-	// Err is nil if the node is alive, and otherwise an *awa.PingError. With awa.ErrShortage or awa.ErrCantPing, the
-	// node was not probed.
+	// Err is nil if the node is alive, and otherwise ErrNotYet or an *awa.PingError. With awa.ErrShortage or
+	// awa.ErrCantPing, the node was not probed.
 	Err error
 	// RTT is how long the answer took.
 	RTT time.Duration
-	// Lost is set if the node answered a repeated ICMP echo request, and not the first one.
-	Lost bool
 	// Age is 0 unless the result is that of an earlier call.
 	Age time.Duration
 	// InDoubt is set if the node counts as alive although its port has refused one attempt since.
 	InDoubt bool
 	// AnswersPing is set if the node's server answers ICMP echo, and its ports are silent or were not tried.
 	AnswersPing bool
+
+	// The rest is for a node that is watched by ping.
+
+	// IsOverdue is set if a later request has not been answered, which is too little to call the node silent.
+	IsOverdue bool
+	// LosesPackets is set if a request was lost lately.
+	LosesPackets bool
+	Samples      Samples
 }
+
+func (r Result) isAnswer() bool { return r.Err == nil && !r.IsOverdue }
 
 // Table has the Prober for each kind of node except awa.KindAgent.
 type Table map[awa.NodeKind]Prober
@@ -45,21 +72,29 @@ type Config struct {
 	// TCPInterval is the least time between two attempts on an open port. 0 means 30 s. With less, three agents behind
 	// one address can trip the rate limit of ufw.
 	TCPInterval time.Duration
+	// Watch is the usual time between two calls for a node. 0 means 5 s.
+	Watch time.Duration
+	// Timeout is how long a host may take to answer an echo request. It is at least 3 s.
+	Timeout time.Duration
 }
 
 // Connect tries the ports of a host, as api.Client.StartConnect does. The client opens the sockets, because probes and
 // agents' connections share its limit on open files and its cache of names.
 type Connect func(ctx context.Context, host string, ports []awa.Port, done func(error))
 
-// Echo sends ICMP echo requests to a host until one is answered or ctx ends. It returns immediately, and calls done
-// once, from another goroutine. The error is an *awa.PingError. It has awa.ErrCantPing unless a request was sent in time
-// to be answered. lost is as in Result.
-type Echo func(ctx context.Context, host string, done func(rtt time.Duration, lost bool, err error))
+// Echo sends one ICMP echo request to each address of a host, and waits for an answer until ctx ends. It returns
+// immediately. From another goroutine, it calls sent if a request has left, and then done once. The error is an
+// *awa.PingError.
+type Echo func(ctx context.Context, host string, sent func(), done func(rtt time.Duration, err error))
 
 // NewTable returns the probers of all kinds. An attempt can outlast the call that began it, but ends with life.
 func NewTable(life context.Context, cfg Config) Table {
+	cfg.TCPInterval = cmp.Or(cfg.TCPInterval, awa.DefaultTCPInterval)
+	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
+	cfg.Timeout = max(cfg.Timeout, fullAttempt)
+	pings := newPinger(life, cfg)
 	return Table{
-		awa.KindTCP:  newTCP(life, cfg).probe,
-		awa.KindPing: ping(cfg.Echo),
+		awa.KindTCP:  newTCP(life, cfg, pings).probe,
+		awa.KindPing: pings.probe,
 	}
 }

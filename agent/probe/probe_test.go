@@ -46,11 +46,16 @@ func (h *host) connect(ctx context.Context, _ string, ports []awa.Port, done fun
 	go func() { done(deliver(ctx, answer)) }()
 }
 
-func (h *host) echo(ctx context.Context, _ string, done func(time.Duration, bool, error)) {
+func (h *host) echo(ctx context.Context, _ string, sent func(), done func(time.Duration, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	answer := h.ping
-	go func() { done(0, false, deliver(ctx, answer)) }()
+	go func() {
+		if answer != awa.ErrCantPing {
+			sent()
+		}
+		done(0, deliver(ctx, answer))
+	}()
 }
 
 func deliver(ctx context.Context, answer error) error {
@@ -79,7 +84,7 @@ func (h *host) probe(within time.Duration) probe.Result {
 	ctx, cancel := context.WithTimeout(h.Context(), within)
 	defer cancel()
 	result := make(chan probe.Result, 1)
-	h.table[h.node.Kind()](ctx, h.node, func(r probe.Result) { result <- r })
+	h.table[h.node.Kind()](ctx, probe.Call{Node: h.node, IsLive: true}, func(r probe.Result) { result <- r })
 	return <-result
 }
 
@@ -155,14 +160,14 @@ func TestTCP_followsPing(t *testing.T) {
 		h.wantAfter(0, "alive, 0s old, tried [22]")
 		h.wantAfter(time.Second, "alive with ping, 1s old, tried []")
 		h.setAnswers(awa.ErrCantPing, nil)
-		h.wantAfter(time.Second, "alive, 2s old, tried []")
+		h.wantAfter(10*time.Second, "alive, 11s old, tried []")
 		h.setAnswers(errSilent, errSilent)
-		h.wantAfter(time.Second, "no_answer, 0s old, tried [22 22]")
+		h.wantAfter(10*time.Second, "no_answer, 0s old, tried [22 22]")
 		h.setAnswers(nil, nil)
 		h.wantAfter(0, "alive, 0s old, tried [22]")
 		h.setAnswers(errSilent, nil) // a new firewall rule
-		h.wantAfter(time.Second, "alive, 0s old, tried [22]")
-		h.wantAfter(5*time.Second, "alive, 5s old, tried []")
+		h.wantAfter(10*time.Second, "alive, 0s old, tried [22]")
+		h.wantAfter(10*time.Second, "alive, 10s old, tried []")
 	})
 }
 
@@ -194,7 +199,8 @@ func TestPing(t *testing.T) {
 		h.setAnswers(nil)
 		h.wantAfter(0, "alive, 0s old, tried []")
 		h.setAnswers(awa.ErrCantPing)
-		h.wantAfter(0, "cant_ping, 0s old, tried []")
+		h.wantAfter(time.Second, "alive, 1s old, tried []")
+		h.wantAfter(10*time.Second, "cant_ping, 0s old, tried []")
 	})
 }
 

@@ -24,7 +24,7 @@ type record struct {
 	due     time.Time // when the next attempt may begin
 	inDoubt bool      // the port was open, and has refused once
 
-	answersPing     bool      // at the last attempt
+	answersPing     bool      // since the last attempt began
 	ignorePingUntil time.Time // before this, a missing ping answer causes no attempt
 }
 

@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -26,8 +25,9 @@ const (
 // A firewall such as ufw counts every attempt, and blocks logins from an address that makes too many. So all callers
 // share one attempt, and its result is reused for a while (see record). In between, ICMP echo keeps the result live.
 type tcp struct {
-	life context.Context
-	cfg  Config
+	life  context.Context
+	cfg   Config
+	pings *pinger
 
 	mu       sync.Mutex
 	servers  map[string]*server // by host and ports, because two nodes can have the same
@@ -39,32 +39,33 @@ type server struct {
 	host  string
 	ports []awa.Port // the one that was open last comes first
 	record
-	running *sharedAttempt // nil unless an attempt is under way
+	triedSince time.Time      // when the first attempt after the last open port began
+	running    *sharedAttempt // nil unless an attempt is under way
 }
 
 // sharedAttempt has the callers who wait for an attempt.
 type sharedAttempt struct {
 	deadline time.Time
-	waiting  []func(Result)
+	waiting  callers
 }
 
-func newTCP(life context.Context, cfg Config) *tcp {
-	cfg.TCPInterval = cmp.Or(cfg.TCPInterval, awa.DefaultTCPInterval)
-	return &tcp{life: life, cfg: cfg, servers: map[string]*server{}}
+func newTCP(life context.Context, cfg Config, pings *pinger) *tcp {
+	return &tcp{life: life, cfg: cfg, pings: pings, servers: map[string]*server{}}
 }
 
 // probe is the Prober.
-func (t *tcp) probe(ctx context.Context, n awa.Node, done func(Result)) {
-	ports := n.TCP()
+func (t *tcp) probe(ctx context.Context, c Call, done func(Result)) {
+	ports := c.Node.TCP()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
-	s := t.serverOf(n.Host, ports, now)
+	s := t.serverOf(c.Node.Host, ports, now)
+	s.answersPing = s.answersPing || t.pings.answers(s.host)
 	switch {
 	case s.running != nil, s.isDue(now):
-		t.await(ctx, s, done)
+		t.await(ctx, s, c, done)
 	case s.followsPing(now):
-		t.confirmByPing(ctx, s, done)
+		t.confirmByPing(ctx, s, c, done)
 	default:
 		go done(s.resultAt(now))
 	}
@@ -85,84 +86,73 @@ func (t *tcp) serverOf(host string, ports []awa.Port, now time.Time) *server {
 
 // confirmByPing reuses the last result if the server still answers ping, and otherwise tries its ports at once. The
 // caller holds mu.
-func (t *tcp) confirmByPing(ctx context.Context, s *server, done func(Result)) {
+func (t *tcp) confirmByPing(ctx context.Context, s *server, c Call, done func(Result)) {
 	deadline, _ := ctx.Deadline()
 	timeout := max(time.Until(deadline)/3, 2*s.result.RTT) // the rest is for the ports
 	pingCtx, cancel := context.WithTimeout(ctx, timeout)
 	due := s.due
-	t.cfg.Echo(pingCtx, s.host, func(_ time.Duration, _ bool, err error) {
+	t.pings.probe(pingCtx, c, func(ping Result) {
 		cancel()
-		hasStopped := err != nil && !errors.Is(err, awa.ErrCantPing) && ctx.Err() == nil
+		hasFailed := ping.Err != nil && ping.Err != ErrNotYet && !errors.Is(ping.Err, awa.ErrCantPing)
+		hasStopped := (ping.IsOverdue || hasFailed) && ctx.Err() == nil
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		triedMeanwhile := !s.due.Equal(due)
 		if hasStopped && !triedMeanwhile {
-			t.await(ctx, s, done)
+			t.await(ctx, s, c, done)
 			return
 		}
 		result := s.resultAt(time.Now())
-		result.AnswersPing = result.AnswersPing || err == nil
+		result.AnswersPing = result.AnswersPing || ping.isAnswer()
 		go done(result)
 	})
 }
 
 // await calls done with the result of the running attempt, and begins one if there is none. If ctx ends first, the
 // node counts as silent for this caller, and the attempt continues. The caller holds mu.
-func (t *tcp) await(ctx context.Context, s *server, done func(Result)) {
+func (t *tcp) await(ctx context.Context, s *server, c Call, done func(Result)) {
 	deadline, _ := ctx.Deadline()
 	if s.running == nil {
-		t.begin(s, deadline)
+		t.begin(s, c, deadline)
 	}
 	endsInTime := !s.running.deadline.After(deadline)
-	var once sync.Once
-	finish := func(r Result) { once.Do(func() { done(r) }) }
-	stop := context.AfterFunc(ctx, func() {
-		if endsInTime && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return // the attempt is ending too, and knows more
-		}
-		finish(Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}})
-	})
-	s.running.waiting = append(s.running.waiting, func(r Result) {
-		stop()
-		finish(r)
+	s.running.waiting.add(ctx, done, func() (Result, bool) {
+		isEndingToo := endsInTime && errors.Is(ctx.Err(), context.DeadlineExceeded) // and the attempt knows more
+		return Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}}, !isEndingToo
 	})
 }
 
 // begin begins an attempt. The caller holds mu.
-func (t *tcp) begin(s *server, deadline time.Time) {
+func (t *tcp) begin(s *server, c Call, deadline time.Time) {
 	if time.Until(deadline) < minAttempt {
 		deadline = time.Now().Add(fullAttempt)
 	}
 	s.running = &sharedAttempt{deadline: deadline}
+	s.answersPing = false
+	if s.result.Err == nil {
+		s.triedSince = time.Now()
+	}
 	isEarly := !s.isDue(time.Now())
-	a := &attempt{cfg: t.cfg, host: s.host, ports: slices.Clone(s.ports)}
-	a.onPinged = func(answered bool) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		s.answersPing = answered
-	}
-	a.done = func(r Result, open awa.Port) {
-		r, waiting := t.end(s, r, open, isEarly)
-		for _, done := range waiting {
-			done(r)
-		}
-	}
+	c.IsLive = true
+	a := &attempt{cfg: t.cfg, pings: t.pings, call: c, ports: slices.Clone(s.ports), pingCountsFrom: s.triedSince}
+	a.done = func(r Result, open awa.Port) { t.end(s, r, open, isEarly) }
 	a.start(t.life, deadline)
 }
 
-// end records an attempt, and returns the result for its callers. open is the port that answered, if any.
-func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) (result Result, waiting []func(Result)) {
+// end records an attempt, and gives its callers the result. open is the port that answered, if any.
+func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	waiting = s.running.waiting
+	waiting := s.running.waiting
 	s.running = nil
 	if errors.Is(r.Err, awa.ErrShortage) {
-		return r, waiting
+		waiting.release(r)
+		return
 	}
 	if i := slices.Index(s.ports, open); i > 0 {
 		s.ports[0], s.ports[i] = s.ports[i], s.ports[0]
 	}
 	now := time.Now()
 	s.add(r, now, isEarly)
-	return s.resultAt(now), waiting
+	waiting.release(s.resultAt(now))
 }

@@ -29,11 +29,11 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 			s.resetReports()
 			for _, n := range nodes(test.agents + test.hosts)[test.agents:] {
 				n.UID, n.Changed = "", s.self.State
-				s.list = append(s.list, n.WithPing())
+				s.list = append(s.list, n.WithTCP([]awa.Port{22}))
 			}
-			s.cfg.Agentless = probe.Table{awa.KindPing: func(ctx context.Context, n awa.Node, done func(probe.Result)) {
+			s.cfg.Agentless = probe.Table{awa.KindTCP: func(ctx context.Context, c probe.Call, done func(probe.Result)) {
 				go func() {
-					_, err := s.Ping(ctx, n.Addr(), true)
+					_, err := s.Ping(ctx, c.Node.Addr(), true)
 					done(probe.Result{Err: err})
 				}()
 			}}

@@ -19,9 +19,9 @@ const (
 
 // Prober asks other agents to ping nodes. It must be safe for concurrent use.
 type Prober interface {
-	// Probe asks the agent at addr, a host:port, to ping the nodes with the given ids within the given time. It
-	// returns soon after ctx ends. The opinions pass awa.CheckOpinions.
-	Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error)
+	// Opinions asks the agent at addr, a host:port, to ping nodes. It returns soon after ctx ends. The opinions pass
+	// awa.CheckOpinions.
+	Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error)
 }
 
 // asking is what a task keeps of its questions, apart from the opinions.
@@ -33,7 +33,7 @@ type asking struct {
 	goodbye *awa.Goodbye
 }
 
-// question has the agents to ask about a node. For an assigned node they take turns until one reaches it, because each
+// question has the agents to ask about a node. For a node without an agent they take turns until one reaches it, because each
 // of them may probe it. Otherwise all are asked at once.
 type question struct {
 	*task
@@ -42,9 +42,9 @@ type question struct {
 
 func (q question) inTurn(turn int) []*awa.Node {
 	switch {
-	case !q.IsAssigned && turn == 0:
+	case q.HasAgent && turn == 0:
 		return q.queue
-	case q.IsAssigned && turn < len(q.queue) && !q.isReached():
+	case !q.HasAgent && turn < len(q.queue) && !q.isReached():
 		return q.queue[turn : turn+1]
 	}
 	return nil
@@ -105,7 +105,8 @@ func (t *task) needsOpinions() bool {
 	case t.IsSelf:
 		return t.Own.Outcome == verdict.WrongAgent
 	}
-	return t.Own.Doubt != verdict.Loss && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
+	isFollowedUp := t.HasAgent && t.Own.Doubt == verdict.Loss
+	return !isFollowedUp && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
 }
 
 // enqueue returns those of the agents that have not been chosen for the task before.
@@ -132,7 +133,7 @@ func (q *inquiry) run() {
 	q.replied = make(chan struct{})
 	turns := 1
 	for _, one := range q.questions {
-		if one.IsAssigned {
+		if !one.HasAgent {
 			turns = max(turns, len(one.queue))
 		}
 	}
@@ -248,6 +249,7 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 		missing.Doubt = verdict.Shortage
 	}
 	missing.Ended = time.Now()
+	ranOutOfTime := err == nil && missing.Ended.Sub(missing.Began) >= within.Truncate(time.Millisecond)
 	byID := make(map[uint64]*awa.Opinion, len(opinions))
 	for i := range opinions {
 		byID[opinions[i].ID] = &opinions[i]
@@ -263,6 +265,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			s.doubtOpinion(t, &e, within)
 			t.asking.note(o, now)
 			s.addHearsay(t, o.Witness, &e)
+		} else if ranOutOfTime && t.kind == awa.KindPing && s.witnessOf(t) == "" {
+			e.Doubt = verdict.ShortWait // its turn has not come at an agent that may be the only one to reach it
 		}
 		s.addOpinion(t, r.agent, &e)
 	}
@@ -274,10 +278,11 @@ func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration
 	for i, t := range r.tasks {
 		ids[i] = t.entry.ID
 	}
+	q := awa.ProbeQuery{Nodes: ids, Within: within, Background: s.scope.background}
 	if r.agent == s.own {
-		return s.w.Probe(ctx, ids, within), nil
+		return s.w.Probe(ctx, q), nil
 	}
-	opinions, err := s.w.cfg.Prober.Probe(ctx, r.agent.Addr(), ids, within)
+	opinions, err := s.w.cfg.Prober.Opinions(ctx, r.agent.Addr(), q)
 	if err != nil {
 		return nil, err
 	}
@@ -287,7 +292,7 @@ func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration
 
 // addOpinion adds what an agent has said to a task. The caller holds w.mu.
 func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
-	e.IsHearsay = t.IsAssigned && !agent.HasLabels(t.entry.From())
+	e.IsHearsay = !t.HasAgent && !agent.HasLabels(t.entry.From())
 	switch {
 	case agent == s.own:
 		e.By = ""

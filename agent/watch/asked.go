@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -11,11 +12,8 @@ import (
 // Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
 // means Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain
 // result are omitted.
-func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
-	if within <= 0 {
-		within = w.cfg.PingTimeout
-	}
-	ends := time.Now().Add(within)
+func (w *Watcher) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
+	ends := time.Now().Add(cmp.Or(q.Within, w.cfg.PingTimeout))
 	wait, cancel := context.WithDeadline(ctx, ends)
 	defer cancel()
 	all := []awa.Opinion{}
@@ -25,7 +23,7 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	case <-wait.Done():
 		return all
 	}
-	s := newSweep(ctx, w, scope{isPart: true, ids: ids, onlyObserves: true})
+	s := newSweep(ctx, w, scope{isPart: true, ids: q.Nodes, onlyObserves: true, background: q.Background})
 	s.deadline = ends
 	s.pingAll(s.planOpinions())
 	s.awaitPings()
@@ -40,7 +38,7 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 }
 
 // planOpinions returns the tasks whose nodes this agent must probe to have an opinion. The others get what it passes on:
-// its own recent failure at an assigned node, because all agents ask in every sweep, or else a watcher's opinion.
+// its own recent failure at a port, because all agents ask in every sweep, or else a watcher's opinion.
 func (s *sweep) planOpinions() []*task {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
@@ -48,7 +46,7 @@ func (s *sweep) planOpinions() []*task {
 	return s.where(func(t *task) bool {
 		last, _ := t.node.evidence.Last()
 		switch {
-		case !t.IsAssigned:
+		case t.HasAgent:
 			return true
 		case !s.own.HasLabels(t.entry.From()):
 			if isRecent(last.Basis, s.w.cfg.Watch+verdict.PassedOnFor) && !last.Basis.IsHearsay {
@@ -64,7 +62,7 @@ func (s *sweep) planOpinions() []*task {
 }
 
 // opinion returns the evidence for the agent that asks, or nil. That agent has its own grace for loss, unless it relies on
-// this one for an assigned node.
+// this one for a node without an agent.
 func (t *task) opinion() *verdict.Evidence {
 	switch {
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:
@@ -82,7 +80,7 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if e.IsAnswer() {
 		return o
 	}
-	if t.node.Verdict == awa.Unreachable || (t.IsAssigned && !t.node.evidence.IsDown()) {
+	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {
 		o.Witness = s.witnessOf(t)
 	}
 	if goodbye := t.node.Goodbye; goodbye != nil && e.Outcome != verdict.WrongAgent {

@@ -205,6 +205,7 @@ func TestAssigned_checkStaysLive(t *testing.T) {
 			s.Errorf("the result is %v old, want 12 s", st.Age)
 		}
 		s.wantCheck(s.agents[4], "online  [n1]")
+		advance(10 * time.Second)
 		s.setHostState(hostOff)
 		s.wantCheck(s.agents[4], "offline no_answer [n1 n2 n3]")
 		s.setHostState(hostUp)
@@ -223,12 +224,13 @@ func TestAssigned_from(t *testing.T) {
 			outsider, insider := s.agents[0], s.agents[3]
 			insider.node.Labels = siteB
 			s.startAll()
+			advance(time.Second)
 			began := time.Now()
 			s.wantCheck(outsider, "online  [n4]")
 			if took := time.Since(began); took > 10*time.Millisecond {
 				s.Errorf("the check took %v, want at most 10 ms", took)
 			}
-			advance(time.Second)
+			advance(10 * time.Second)
 			s.setHostState(hostOff)
 			s.wantCheck(outsider, "offline no_answer [n4]")
 			insider.kill()
@@ -276,8 +278,9 @@ func TestPing_nodes(t *testing.T) {
 		}
 		s.wantCheck(s.agents[1], "online  [n9]")
 		s.wantCheck(s.agents[8], "online  []")
+		advance(10 * time.Second)
 		s.setHostState(hostOff)
-		s.wantCheck(s.agents[0], "offline no_answer []")
+		s.wantCheck(s.agents[0], "offline no_answer [n3 n4 n9]")
 	})
 }
 

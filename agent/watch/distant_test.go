@@ -50,7 +50,7 @@ func TestSweep_distantAgent(t *testing.T) {
 func TestProbe_distantAgentDoesNotDelayIt(t *testing.T) {
 	withCluster(t, 1, func(s *scene) {
 		s.setReplies(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: continuing{after: time.Hour}})
-		s.watcher().Probe(s.Context(), []uint64{s.list[0].ID}, 1500*time.Millisecond)
+		s.watcher().Probe(s.Context(), awa.ProbeQuery{Nodes: []uint64{s.list[0].ID}, Within: 1500 * time.Millisecond})
 		s.want("time", s.now(), 1500*time.Millisecond)
 	})
 }

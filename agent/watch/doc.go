@@ -16,19 +16,20 @@
 //
 // # Nodes without an agent
 //
-// Package probe reaches them, and limits how often one agent tries a port. This package limits how many agents do. A
-// node that is watched by its ports, or only from some agents, is assigned to the first three agents that may probe it
-// (roster.go). The others ask those three.
+// Package probe reaches them, and limits how often one agent tries a port or sends a ping. This package limits how many
+// agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three.
 //
 // # Packet loss
 //
-// A node shows signs of loss if
+// An agent shows signs of loss if
 //
 //   - two of its last 16 answers came at least 200 ms late, as a resent packet does, and not at the end of a silence, or
 //   - package loss blames its link, this agent's link, or the path between them.
 //
 // While its silence is excused (verdict.LossGrace), Run pings it four times a second (followup.go). To find the first sign
-// soon, Run also pings a node that often for 3 s after a silence begins and after it ends. Ports get neither.
+// soon, Run also pings a node that often for 3 s after a silence begins and after it ends.
+//
+// For a node that is watched by ping, the sign is a lost request, and package probe repeats it. A port has no grace.
 //
 // # Shares
 //

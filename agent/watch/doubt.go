@@ -56,12 +56,9 @@ func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
 // showsLoss reports whether there are signs of packet loss between this agent and a node. The caller holds w.mu.
 func (s *sweep) showsLoss(t *task) bool {
 	if !t.mayFollowUp() {
-		return false
+		return t.node.losesPings
 	}
-	theirs := s.w.loss.Of(t.entry.ID)
-	if self := t.node.evidence.Answer().Self; self != nil {
-		theirs = self.Loss
-	}
+	theirs := t.node.evidence.Answer().Self.Loss
 	isMeasured := losesFrom(theirs, s.ours.Name) || losesFrom(s.ours.Loss, t.entry.Name)
 	return isMeasured || t.node.evidence.AnswersLate()
 }

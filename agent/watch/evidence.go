@@ -38,14 +38,15 @@ func (p *ping) probed(r probe.Result) {
 	if r.InDoubt && !s.doubtsRefusal(t) {
 		r = probe.Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}}
 	}
+	if t.kind == awa.KindPing {
+		s.noteLoss(t, r)
+	}
+	r.IsOverdue = r.IsOverdue && !s.scope.background // the next sweep gets the result of the repeats
 	a := attempt{err: r.Err, end: time.Now(), at: s.w.cfg.Clock(), late: awa.IsTimeout(r.Err)}
 	e := evidenceOf(r)
 	if r.Err != nil {
 		p.missed(e, a)
 		return
-	}
-	if s.scope.background && t.kind == awa.KindPing {
-		s.w.loss.Add(t.entry.ID, r.Lost)
 	}
 	p.record(&e, a)
 }
@@ -60,7 +61,13 @@ func (s *sweep) doubtsRefusal(t *task) bool {
 
 func evidenceOf(r probe.Result) verdict.Evidence {
 	e := verdict.Evidence{Outcome: verdict.Answered, RTT: r.RTT}
-	if r.Err != nil {
+	switch {
+	case r.Err == probe.ErrNotYet:
+		return *notStarted
+	case r.IsOverdue:
+		return verdict.Evidence{Outcome: verdict.Silent, Doubt: verdict.ShortWait, Stage: awa.StageConnect,
+			Symptom: awa.CauseNoAnswer, Error: "no answer yet"}
+	case r.Err != nil:
 		e = verdict.OfError(r.Err)
 	}
 	if e.Symptom == awa.CauseRefused {
@@ -101,7 +108,7 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	s, t := p.s, p.t
 	e.Began, e.Ended = p.began, a.end
 	took := e.Ended.Sub(e.Began)
-	isOwnDelay := e.IsAnswer() && took >= verdict.ResendDelay && s.w.cfg.Busy()
+	isOwnDelay := !t.HasAgent || (e.IsAnswer() && took >= verdict.ResendDelay && s.w.cfg.Busy())
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	if a.isCut {
@@ -110,7 +117,7 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	if a.wasProgressing {
 		e.Doubt = verdict.ShortWait
 	}
-	decides := !s.scope.onlyObserves || t.IsAssigned
+	decides := !s.scope.onlyObserves || !t.HasAgent
 	if decides {
 		s.doubtLoss(t, e)
 	}
@@ -120,7 +127,7 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	switch {
 	case e.IsAnswer():
 		t.node.failure = nil
-	case t.IsAssigned && e.IsFailure() && (!a.isCut || took >= s.fullTime(t)/2):
+	case t.kind == awa.KindTCP && e.IsFailure() && (!a.isCut || took >= s.fullTime(t)/2):
 		t.node.failure = e
 	}
 	t.Own = e

@@ -23,9 +23,9 @@ const (
 	followUpShare = 32
 )
 
-// mayFollowUp reports whether a node has answered before, and may get more pings. A port must not. The caller holds w.mu.
+// mayFollowUp reports whether a node has another agent that has answered before. The caller holds w.mu.
 func (t *task) mayFollowUp() bool {
-	return !t.IsSelf && !t.kind.IsCounted() && t.node.evidence.Answer() != nil
+	return !t.IsSelf && t.HasAgent && t.node.evidence.Answer() != nil
 }
 
 // planFollowUps starts or ends the follow-ups of a node after a ping. wasSilent is set if the ping before got no answer,

@@ -138,14 +138,14 @@ func (c *coldNet) StartPing(ctx context.Context, addr string, fresh bool, done f
 	}()
 }
 
-func (c *coldNet) Probe(ctx context.Context, _ string, ids []uint64, within time.Duration) (all []awa.Opinion, _ error) {
-	err := wait(ctx, within)
+func (c *coldNet) Opinions(ctx context.Context, _ string, q awa.ProbeQuery) (all []awa.Opinion, _ error) {
+	err := wait(ctx, q.Within)
 	if c.isMute {
 		return nil, context.DeadlineExceeded
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, id := range ids {
+	for _, id := range q.Nodes {
 		o := awa.Opinion{ID: id, Verdict: awa.Online}
 		if _, exists := c.indices[c.list[id-1].Addr()]; c.dead[id] || !exists {
 			o = awa.Opinion{ID: id, Verdict: awa.Offline, Stage: awa.StageConnect}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
 )
 
@@ -22,7 +23,7 @@ func (w *Watcher) Loss() (*awa.Loss, *awa.Echoes) { return w.loss.Own() }
 // and a live sweep of thousands of nodes can overflow a queue by itself.
 func (s *sweep) send(ctx context.Context, n *awa.Node, fresh bool, done func(awa.Self, error)) {
 	w := s.w
-	isSample := s.scope.background && !fresh && w.cfg.Sampler != nil && n.UID != s.ours.UID
+	isSample := s.scope.background && !s.scope.onlyObserves && !fresh && w.cfg.Sampler != nil && n.UID != s.ours.UID
 	if !isSample {
 		w.cfg.Pinger.StartPing(ctx, n.Addr(), fresh, done)
 		return
@@ -30,6 +31,21 @@ func (s *sweep) send(ctx context.Context, n *awa.Node, fresh bool, done func(awa
 	id := n.ID
 	w.cfg.Sampler.StartSample(ctx, n.Addr(), w.loss.Report(id), func(lost bool) { w.loss.Add(id, lost) }, done)
 }
+
+// noteLoss records what the result of a node that is watched by ping says about lost packets.
+func (s *sweep) noteLoss(t *task, r probe.Result) {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	before := t.node.samples
+	t.node.samples = r.Samples
+	t.node.losesPings = r.LosesPackets
+	for i := range min(r.Samples.Answered-before.Answered, maxNewSamples) {
+		s.w.loss.AddEcho(t.entry.ID, i < r.Samples.Lost-before.Lost)
+	}
+}
+
+// maxNewSamples is how many rounds of pings can end between two results. More are from before the node was added.
+const maxNewSamples = 2
 
 // addLoss sets the packet loss of the online nodes.
 func (s *sweep) addLoss() {

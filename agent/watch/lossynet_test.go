@@ -198,7 +198,7 @@ func (a lossyAgent) config() watch.Config {
 	cfg.Pinger = a
 	cfg.Sampler = a
 	cfg.Prober = a
-	cfg.Agentless = probe.Table{awa.KindPing: a.echo}
+	cfg.Agentless = probe.NewTable(a.net.Context(), probe.Config{Echo: a.echo})
 	cfg.Nodes = func() []awa.Node { return a.net.list }
 	cfg.Self = a.self
 	cfg.Swept = a.note
@@ -260,29 +260,26 @@ func (a lossyAgent) StartSample(ctx context.Context, addr string, report awa.Los
 	}()
 }
 
-// Probe implements watch.Prober.
-func (a lossyAgent) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
+// Opinions implements watch.Prober.
+func (a lossyAgent) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	r := a.routeTo(addr)
 	if err := a.net.exchange(ctx, r, false, nil); err != nil {
 		return nil, err
 	}
-	opinions := a.net.watchers[r.to].Probe(ctx, ids, within)
+	opinions := a.net.watchers[r.to].Probe(ctx, q)
 	return opinions, ctx.Err()
 }
 
-// echo is a probe.Prober that repeats its requests as package echo does.
-func (a lossyAgent) echo(ctx context.Context, n awa.Node, done func(probe.Result)) {
+// echo is a probe.Echo. It loses no replies, because one ping a second can't tell more than 50 % loss from death.
+func (a lossyAgent) echo(ctx context.Context, host string, sent func(), done func(time.Duration, error)) {
 	go func() {
-		r := a.routeTo(n.Addr())
-		for request, pause := range []time.Duration{300 * ms, 400 * ms, 800 * ms, time.Hour} {
-			if a.net.passes(r) && a.net.passes(r.back()) {
-				done(probe.Result{RTT: ms, Lost: request > 0})
-				return
-			}
-			if wait(ctx, pause) != nil {
-				break
-			}
+		sent()
+		r := a.routeTo(awa.Node{Host: host, Port: awa.DefaultPort}.Addr())
+		if a.net.passes(r) {
+			done(ms, nil)
+			return
 		}
-		done(probe.Result{Err: silence(ctx.Err())})
+		<-ctx.Done()
+		done(0, silence(ctx.Err()))
 	}()
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
@@ -17,8 +18,10 @@ type node struct {
 	plannedAt   time.Time // when the last sweep with this node began
 	followUntil time.Time // when its follow-ups end
 
-	// The rest is for an assigned node.
-	failure     *verdict.Evidence // this agent's last probe if it failed, for the agents that ask
+	// The rest is for a node without an agent.
+	failure     *verdict.Evidence // this agent's last probe of its ports if it failed, for the agents that ask
+	samples     probe.Samples     // those that package loss has got
+	losesPings  bool              // see probe.Result.LosesPackets
 	sparesTried int               // how many spares have tried since it was reached
 	nextTurn    time.Time         // when the next one may
 }

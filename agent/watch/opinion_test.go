@@ -28,9 +28,9 @@ type prober struct {
 	within atomic.Int64 // the time limit of the last request
 }
 
-func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
+func (p *prober) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	p.asked.Add(1)
-	p.within.Store(int64(within))
+	p.within.Store(int64(q.Within))
 	isAsked := func(n awa.Node) bool { return n.Addr() == addr }
 	failure := cmp.Or(p.err, errors.New("no answer"))
 	if p.absent {
@@ -43,7 +43,7 @@ func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within ti
 		return nil, failure
 	}
 	var all []awa.Opinion
-	for _, id := range ids {
+	for _, id := range q.Nodes {
 		o := awa.Opinion{ID: id, Verdict: awa.Offline, Stage: awa.StageConnect}
 		if slices.ContainsFunc(p.see, isAsked) && cmp.Or(p.only, id) == id {
 			o = awa.Opinion{ID: id, Verdict: awa.Online}
@@ -194,7 +194,7 @@ func TestWatcher_Probe(t *testing.T) {
 			s.answerAs(s.list[3], selfOf(s.list[4]))
 			p := s.useProber(&prober{})
 			var got []string
-			for _, o := range s.watcher().Probe(s.Context(), c.ids, c.within) {
+			for _, o := range s.watcher().Probe(s.Context(), awa.ProbeQuery{Nodes: c.ids, Within: c.within}) {
 				got = append(got, fmt.Sprint(o.ID, " ", statusText(awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error})))
 			}
 			s.want("opinions", strings.Join(got, "; "), c.want)

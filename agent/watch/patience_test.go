@@ -182,7 +182,7 @@ func TestSweep_excusedNode(t *testing.T) {
 		st := s.sweep()[0]
 		s.want("status", fmt.Sprint(statusText(st), " ", st.Self.Name, " ", st.Age), "online n1 1s")
 		s.want("behind", st.Behind, 0)
-		s.want("second opinion", s.w.Probe(s.Context(), []uint64{1}, 0)[0].Verdict, awa.Offline)
+		s.want("second opinion", s.w.Probe(s.Context(), awa.ProbeQuery{Nodes: []uint64{1}})[0].Verdict, awa.Offline)
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Whom to ask about a node that every agent may ping. The caller of each function here holds w.mu.
+// Whom to ask about a node with an agent. The caller of each function here holds w.mu.
 
 const (
 	// agentsAsked is how many other agents are asked for a second opinion.
@@ -31,7 +31,7 @@ func (p peer) misses(t *task) bool {
 
 // choices is what a sweep has worked out about whom to ask. It is only valid until more pings have ended.
 type choices struct {
-	peers   map[awa.NodeKind][]peer
+	peers   []peer
 	isAsked map[*awa.Node]bool
 	rosters map[rosterKey]*roster
 }
@@ -71,38 +71,31 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	}
 }
 
-// peersFor returns the peers that can probe a kind of node. Those that miss the fewest of the nodes in question come
-// first, and ties are random.
-func (s *sweep) peersFor(kind awa.NodeKind) []peer {
-	if s.choices.peers == nil {
-		all := slices.Collect(s.eachPeer)
-		misses := make(map[*awa.Node]int, len(all))
-		for _, p := range all {
-			for _, id := range p.self.NotOnline() {
-				if t := s.taskOf(id); t != nil && !t.Own.IsAnswer() {
-					misses[p.entry]++
-				}
+// sortedPeers returns the peers. Those that miss the fewest of the nodes in question come first, and ties are random.
+func (s *sweep) sortedPeers() []peer {
+	if s.choices.isAsked != nil {
+		return s.choices.peers
+	}
+	all := slices.Collect(s.eachPeer)
+	misses := make(map[*awa.Node]int, len(all))
+	for _, p := range all {
+		for _, id := range p.self.NotOnline() {
+			if t := s.taskOf(id); t != nil && !t.Own.IsAnswer() {
+				misses[p.entry]++
 			}
 		}
-		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-		slices.SortStableFunc(all, func(a, b peer) int { return cmp.Compare(misses[a.entry], misses[b.entry]) })
-		s.choices.peers = map[awa.NodeKind][]peer{awa.KindAgent: all}
-		s.choices.isAsked = map[*awa.Node]bool{}
 	}
-	able, isKnown := s.choices.peers[kind]
-	if !isKnown {
-		able = slices.DeleteFunc(slices.Clone(s.choices.peers[awa.KindAgent]), func(p peer) bool {
-			return !s.canJudge(p.self, kind)
-		})
-		s.choices.peers[kind] = able
-	}
-	return able
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	slices.SortStableFunc(all, func(a, b peer) int { return cmp.Compare(misses[a.entry], misses[b.entry]) })
+	s.choices.peers = all
+	s.choices.isAsked = map[*awa.Node]bool{}
+	return all
 }
 
 // choosePeers returns the first peers, and the node's witness. So a node is offline only if the agent that last reached
 // it doesn't any more. A background sweep asks nobody if it has recent opinions or credible reports.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
-	peers := s.peersFor(t.kind)
+	peers := s.sortedPeers()
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
 	mayReuse := s.scope.background && len(peers) > 0

@@ -65,7 +65,10 @@ func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Durati
 func (p *ping) startProbe() {
 	p.begun++
 	startProbe := p.s.w.cfg.Agentless[p.t.kind]
-	startProbe(p.ctx, *p.t.entry, func(r probe.Result) {
+	p.s.w.mu.Lock()
+	call := p.s.callFor(p.t)
+	p.s.w.mu.Unlock()
+	startProbe(p.ctx, call, func(r probe.Result) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.ended++

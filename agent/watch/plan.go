@@ -21,8 +21,8 @@ const (
 
 	// probesPerSecond is how many online nodes without an agent the background sweeps deal with, on average.
 	probesPerSecond = 200
-	// restPerAgent limits all non-voters together to two pings a second per node, so that a large cluster floods
-	// neither a printer nor its watchers.
+	// restPerAgent limits all non-voters together to two questions a second per node, so that a large cluster doesn't
+	// flood its watchers.
 	restPerAgent = 500 * time.Millisecond
 	// maxRest caps the resulting pause between one agent's pings.
 	maxRest = time.Minute
@@ -55,7 +55,6 @@ func (s *sweep) newTasks() {
 		t.Began = s.began
 		t.IsSelf = entry == s.list.own
 		t.HasAgent = t.kind == awa.KindAgent
-		t.IsAssigned = t.kind.IsCounted() || (!t.HasAgent && entry.From() != nil)
 		if t.HasAgent {
 			s.agents++
 		}
@@ -114,8 +113,8 @@ func (s *sweep) hurries(t *task, now time.Time) bool {
 }
 
 // planRests lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
-// can't cover many of them. It skips none that another agent misses, and none with signs of packet loss, whose last answer
-// must stay recent. Voters skip fewer, to notify sooner.
+// can't cover many of them. It skips none that another agent misses, and none that this agent pings, because package
+// probe paces those. Voters skip fewer, to notify sooner.
 func (s *sweep) planRests(isVoter bool) {
 	w := s.w
 	agentless := len(s.tasks) - s.agents
@@ -130,7 +129,8 @@ func (s *sweep) planRests(isVoter bool) {
 	for t := range s.each {
 		last, decidedAt := t.node.evidence.Last()
 		isRecent := !t.HasAgent && s.began.Sub(decidedAt) < every-w.cfg.Watch
-		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !s.showsLoss(t)
+		isPaced := t.kind == awa.KindPing && s.isProber(t)
+		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
 	}
 }
 

@@ -4,33 +4,34 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
-// Whom to ask about an assigned node: one that not every agent may probe, because it is watched by its ports or has
-// awa.Node.From. The caller of each function here holds w.mu.
+// Who probes a node without an agent, and whom to ask about it. The caller of each function here holds w.mu.
 
 const (
-	// maxWatchers is how many agents probe a node's ports. Three agents behind one address stay below the limit of ufw,
-	// and leave room for two logins.
-	maxWatchers = 3
 	// searchAtOnce is how many spares a sweep asks about a node that has no witness.
 	searchAtOnce = 8
 	// quietTurn is the time between two spares' attempts on a server that is up, and so may count them.
 	quietTurn = 35 * time.Second
+	// pingTurn is that time for each ping of a spare. The watchers leave three pings in 30 s.
+	pingTurn = 10 * time.Second
 )
 
-// roster has the agents that may probe an assigned node, in the order of the node list. All agents that see the same
+// roster has the agents that may probe a node without an agent, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
 type roster struct {
-	// watchers probe the node all the time. They are the first maxWatchers agents, without those that this agent
+	// watchers probe the node all the time. They are the first probe.Watchers agents, without those that this agent
 	// can't ask.
 	watchers []*awa.Node
 	// spares are the others. They probe it only when they are asked.
 	spares []*awa.Node
 	// relays reach the agents that this agent can't ask. They are set only if it can ask none.
 	relays []*awa.Node
+	// senders is how many watchers there are while all agents answer.
+	senders int
 }
 
 // rosterKey is the same for nodes that have the same roster.
@@ -57,14 +58,15 @@ func (s *sweep) rosterOf(t *task) *roster {
 func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var r roster
 	var released []*awa.Node
-	places := maxWatchers
+	places := probe.Watchers
 	for agent := range s.eachAgent {
-		if !s.scope.isWhole() && len(r.spares) >= maxWatchers+searchAtOnce {
+		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+searchAtOnce {
 			break // a check of one node must not read a long list
 		}
 		if !agent.HasLabels(from) {
 			continue
 		}
+		r.senders = min(r.senders+1, probe.Watchers)
 		self, answers := s.standing(agent)
 		switch {
 		case self != nil && !s.canJudge(self, kind):
@@ -83,7 +85,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		}
 	}
 	if len(r.watchers) == 0 {
-		promoted := min(maxWatchers, len(r.spares))
+		promoted := min(probe.Watchers, len(r.spares))
 		r.watchers, r.spares = r.spares[:promoted], r.spares[promoted:]
 	}
 	r.spares = append(r.spares, released...)
@@ -119,17 +121,22 @@ func (s *sweep) whoReaches(agent *awa.Node) *awa.Node {
 	return nil
 }
 
-// isProber reports whether this agent probes a node in every sweep. Probes that no server counts do no harm, so all
-// agents that may send them do.
+// isProber reports whether this agent probes a node in every sweep. One that can't ping keeps trying, to say why not.
 func (s *sweep) isProber(t *task) bool {
-	if t.kind.IsCounted() {
-		return s.isWatcher(t, s.own.Name)
+	if t.kind == awa.KindPing && s.ours.CantPing {
+		return s.own.HasLabels(t.entry.From())
 	}
-	return !t.IsAssigned || s.own.HasLabels(t.entry.From())
+	return t.HasAgent || s.isWatcher(t, s.own.Name)
+}
+
+// callFor returns what to ask the prober of a node.
+func (s *sweep) callFor(t *task) probe.Call {
+	return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: s.rosterOf(t).senders,
+		IsSpare: !s.isWatcher(t, s.own.Name)}
 }
 
 func (s *sweep) isWatcher(t *task, name string) bool {
-	return t.IsAssigned && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
+	return !t.HasAgent && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
 }
 
 // candidate returns the named agent if it can be asked to probe a node, or else nil.
@@ -174,7 +181,7 @@ func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 // chooseAhead returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
 func (s *sweep) chooseAhead(t *task) []*awa.Node {
 	switch {
-	case !t.IsAssigned, t.probes && s.isWitness(t):
+	case t.HasAgent, t.probes && s.isWitness(t):
 		return nil
 	case t.node.evidence.IsDown() && !t.isHurried:
 		return s.chooseWatchers(t, s.sparesInTurn(t)...)
@@ -184,7 +191,7 @@ func (s *sweep) chooseAhead(t *task) []*awa.Node {
 
 // chooseLast returns whom to ask when the watchers have failed: the witnesses that they name, and spares.
 func (s *sweep) chooseLast(t *task) []*awa.Node {
-	if !t.IsAssigned || t.isHurried {
+	if t.HasAgent || t.isHurried || t.awaitsTurn() {
 		return nil
 	}
 	var more []*awa.Node
@@ -200,6 +207,13 @@ func (s *sweep) chooseLast(t *task) []*awa.Node {
 	return s.chooseWatchers(t, more...)
 }
 
+// awaitsTurn reports whether no agent has a result for a node that is watched by ping, and one is still at it.
+func (t *task) awaitsTurn() bool {
+	all := append([]*verdict.Evidence{t.Own}, t.Opinions...)
+	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }
+	return t.kind == awa.KindPing && slices.ContainsFunc(all, isAtIt) && !slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)
+}
+
 // sparesInTurn returns the spares that try a node in this sweep.
 //
 // If the node has no witness, every agent asks the first spares at once, so that a new node raises no false alarm. The
@@ -209,7 +223,8 @@ func (s *sweep) sparesInTurn(t *task) (inTurn []*awa.Node) {
 	r, n := s.rosterOf(t), t.node
 	hasWitness := s.candidate(t, s.witnessOf(t)) != nil
 	leads := len(r.watchers) > 0 && r.watchers[0] == s.own
-	isSearching := !hasWitness && n.sparesTried < len(r.spares) && (n.sparesTried == 0 || leads)
+	mayGoOn := t.kind != awa.KindPing || time.Now().After(n.nextTurn)
+	isSearching := !hasWitness && n.sparesTried < len(r.spares) && (n.sparesTried == 0 || leads && mayGoOn)
 	switch {
 	case isSearching:
 		inTurn = r.spares[n.sparesTried:min(n.sparesTried+searchAtOnce, len(r.spares))]
@@ -229,7 +244,9 @@ func (t *task) countTurn() {
 	case t.asking != nil && t.asking.sparesAsked > 0:
 		n.sparesTried += t.asking.sparesAsked
 		n.nextTurn = time.Now()
-		if showsServer(t.Own) || slices.ContainsFunc(t.Opinions, showsServer) {
+		if t.kind == awa.KindPing {
+			n.nextTurn = n.nextTurn.Add(min(time.Duration(t.asking.sparesAsked)*pingTurn, quietTurn))
+		} else if showsServer(t.Own) || slices.ContainsFunc(t.Opinions, showsServer) {
 			n.nextTurn = n.nextTurn.Add(quietTurn)
 		}
 	}

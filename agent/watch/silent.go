@@ -26,7 +26,8 @@ func (s *sweep) pingSilent() {
 		}
 		ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(time.Now().Add(within)))
 		s.inquiries.Add(1)
-		ping(ctx, *t.entry, func(r probe.Result) {
+		call := probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: len(s.list.agents)}
+		ping(ctx, call, func(r probe.Result) {
 			defer s.inquiries.Done()
 			cancel()
 			t.Echo = new(evidenceOf(r))

@@ -284,15 +284,15 @@ func (m *member) StartPing(ctx context.Context, addr string, _ bool, done func(a
 	}()
 }
 
-func (m *member) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
+func (m *member) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	to, err := m.reach(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	if to.watcher == nil {
-		return to.opinions(ctx, ids, cmp.Or(within, awa.DefaultPingTimeout)), nil
+		return to.opinions(ctx, q.Nodes, cmp.Or(q.Within, awa.DefaultPingTimeout)), nil
 	}
-	return to.watcher.Probe(ctx, ids, within), nil
+	return to.watcher.Probe(ctx, q), nil
 }
 
 // start runs all agents, and returns a function that stops them.

@@ -202,17 +202,17 @@ func (a *siteAgent) StartPing(ctx context.Context, addr string, _ bool, done fun
 	}()
 }
 
-// Probe implements watch.Prober.
-func (a *siteAgent) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
+// Opinions implements watch.Prober.
+func (a *siteAgent) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	_, w, err := a.call(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	answer := make(chan []awa.Opinion, 1)
-	go func() { answer <- w.Probe(a.site.Context(), ids, within) }()
+	go func() { answer <- w.Probe(a.site.Context(), q) }()
 	select {
 	case opinions := <-answer:
-		return opinions, awa.CheckOpinions(opinions, ids)
+		return opinions, awa.CheckOpinions(opinions, q.Nodes)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -254,17 +254,18 @@ func (a *siteAgent) connect(ctx context.Context, _ string, _ []awa.Port, done fu
 }
 
 // echo is a probe.Echo. The servers of dead agents don't answer.
-func (a *siteAgent) echo(ctx context.Context, host string, done func(time.Duration, bool, error)) {
+func (a *siteAgent) echo(ctx context.Context, host string, sent func(), done func(time.Duration, error)) {
 	go func() {
 		if a.cantPing {
-			done(0, false, silence(awa.ErrCantPing))
+			done(0, silence(awa.ErrCantPing))
 			return
 		}
+		sent()
 		if host != a.site.host.Host || a.send(false) == hostOff || !a.site.answersPing {
 			<-ctx.Done()
-			done(0, false, silence(ctx.Err()))
+			done(0, silence(ctx.Err()))
 			return
 		}
-		done(a.site.rtt, false, silence(wait(ctx, a.site.rtt)))
+		done(a.site.rtt, silence(wait(ctx, a.site.rtt)))
 	}()
 }

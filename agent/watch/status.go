@@ -58,8 +58,8 @@ func (s *sweep) decide(t *task) verdict.Decision {
 		// No further wait would have brought an opinion from an agent that has gone away.
 		t.Opinions = slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() && s.isWithdrawn(t, e) })
 		t.Call = s.w.callOf(t)
-		t.IsSpare = t.IsAssigned && !t.probes
-		t.LacksWatcher = t.IsSpare && t.entry.From() != nil
+		t.IsSpare = !t.HasAgent && (!t.probes || t.node.losesPings)
+		t.LacksWatcher = !t.HasAgent && !t.probes && t.entry.From() != nil
 	}
 	record := &t.node.evidence
 	record.Add(&t.Round)

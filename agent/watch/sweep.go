@@ -114,9 +114,9 @@ func (w *Watcher) collect(ctx context.Context, sc scope) *sweep {
 
 // run pings the nodes and asks other agents, in three waves. It leaves no goroutine behind.
 //
-//  1. While it pings, it asks about the assigned nodes that it doesn't expect to reach itself.
+//  1. While it pings, it asks about the nodes without an agent that it doesn't expect to reach itself.
 //  2. After one ping timeout, it asks about every node that has not answered, even if its ping goes on.
-//  3. If nobody has reached an assigned node, it looks for an agent that does.
+//  3. If nobody has reached a node without an agent, it looks for an agent that does.
 //
 // It skips the later waves if the sweep is in vain.
 func (s *sweep) run(p *pulse, isInVain func() bool) {
@@ -156,7 +156,7 @@ func (s *sweep) awaitPings() {
 }
 
 func (s *sweep) chooseSecond(t *task) []*awa.Node {
-	if t.IsAssigned {
+	if !t.HasAgent {
 		return s.chooseWatchers(t)
 	}
 	return s.choosePeers(t)

@@ -197,13 +197,18 @@ func readStatus(body wire.StatusBody, _ *response) (awa.ClusterStatus, error) {
 // Probe asks an agent to ping the nodes with the given ids. within limits the time; 0 means one ping timeout. The
 // result omits nodes that the agent knows nothing about.
 func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
+	return c.Opinions(ctx, addr, awa.ProbeQuery{Nodes: ids, Within: within})
+}
+
+// Opinions is like Probe, with all options.
+func (c *Client) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	req := request{
-		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(ids)),
-		body: wire.ProbeBody{Nodes: ids, WithinMS: within.Milliseconds()},
+		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(q.Nodes)),
+		body: wire.ProbeBody{Nodes: q.Nodes, WithinMS: q.Within.Milliseconds(), Background: q.Background},
 	}
 	return ask(ctx, c, addr, req, func(body wire.ProbeAnswer, _ *response) ([]awa.Opinion, error) {
 		all := body.Opinions()
-		return all, awa.CheckOpinions(all, ids)
+		return all, awa.CheckOpinions(all, q.Nodes)
 	})
 }
 

@@ -25,15 +25,14 @@ const KeyICMP = "icmp"
 
 // kindRow has the properties of a kind of node without an agent.
 type kindRow struct {
-	kind      NodeKind
-	key       string // marks such a node in Node.Extra; its value is true, except for KeyTCP
-	usesPort  bool
-	isCounted bool
+	kind     NodeKind
+	key      string // marks such a node in Node.Extra; its value is true, except for KeyTCP
+	usesPort bool
 }
 
 // kinds has all kinds except KindAgent. If a node has the keys of several, the first row applies.
 var kinds = [...]kindRow{
-	{kind: KindTCP, key: KeyTCP, usesPort: true, isCounted: true},
+	{kind: KindTCP, key: KeyTCP, usesPort: true},
 	{kind: KindPing, key: KeyICMP},
 }
 
@@ -88,8 +87,8 @@ func (k NodeKind) Key() string { return k.row().key }
 func (k NodeKind) UsesPort() bool { return k.row().usesPort }
 
 // IsCounted reports whether a server may count the probes of this kind, and block their sender. Only three agents
-// probe such a node, and they reuse their results, so a result has an age.
-func (k NodeKind) IsCounted() bool { return k.row().isCounted }
+// probe such a node, and they reuse their results, so a result has an age. That is so for all nodes without an agent.
+func (k NodeKind) IsCounted() bool { return k != KindAgent }
 
 func (k NodeKind) row() kindRow {
 	for _, row := range kinds {

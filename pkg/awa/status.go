@@ -246,6 +246,15 @@ type NodeStatus struct {
 	Loss  *Loss
 }
 
+// ProbeQuery asks an agent for its opinions.
+type ProbeQuery struct {
+	Nodes []uint64
+	// Within limits the time. 0 means one ping timeout.
+	Within time.Duration
+	// Background is set if no caller waits, so that a recent result for a node without an agent is enough.
+	Background bool
+}
+
 // Opinion is the result of a ping that an agent made as a second opinion.
 type Opinion struct {
 	ID      uint64 // of the node

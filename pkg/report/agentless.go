@@ -38,7 +38,7 @@ func (r Result) probedText(n awa.NodeStatus) string {
 	return "probed " + age
 }
 
-// probedCell returns a row's age for the table. A port always has one, so that the column stays in a live view.
+// probedCell returns a row's age for the table. A node without an agent always has one, so that the column stays.
 func probedCell(row Row) string {
 	n := row.NodeStatus
 	if row.Probed == "" && n.Node.Kind().IsCounted() && n.Verdict != awa.Unjudged {

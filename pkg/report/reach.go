@@ -78,22 +78,19 @@ func (r Result) reach(agent, n *awa.NodeStatus, agents int) Reach {
 // reportedReach returns what an agent's ping answer says about n. The answer lists only the nodes that the agent misses,
 // so its silence counts only if it must have pinged n.
 func (r Result) reportedReach(agent, n *awa.NodeStatus, agents int) Reach {
-	kind := n.Node.Kind()
-	if kind.IsCounted() { // few agents probe it, and the others repeat their result
+	if n.Node.Kind().IsCounted() { // few agents probe it, and the others repeat their result
 		return ReachUnknown
 	}
 	var missed []uint64
 	if agent.Verdict == awa.Online && agent.Self != nil {
 		missed = agent.Self.NotOnline()
 	}
-	isOutsideShare := kind == awa.KindAgent && !awa.WatchShareOf(agent.Node.UID, agents).Has(n.Node.ID)
+	isOutsideShare := !awa.WatchShareOf(agent.Node.UID, agents).Has(n.Node.ID)
 	switch {
 	case missed == nil && isOutsideShare:
 		return ReachUnwatched
 	case missed == nil:
 		return ReachUnknown
-	case !agent.Self.Knows(kind), kind == awa.KindPing && agent.Self.CantPing:
-		return ReachUnwatched
 	case slices.Contains(missed, n.Node.ID):
 		return ReachNo
 	case isOutsideShare:

@@ -35,9 +35,7 @@ func TestResult_Reaches(t *testing.T) {
 		"not on their lists yet": {reporting.with(func(n *node) { n.Node.Changed = 9 }, 4), "yes unknown unknown"},
 		"not checked":            {reporting.with(verdict(awa.Unjudged), 4), "unknown unknown unknown"},
 		"told by others":         {reporting.with(func(n *node) { n.Told = 2 }, 4), "unknown yes yes"},
-		"a release without ping": {reporting.with(canPing, 2).with(pinged, 4), "yes yes unwatched"},
-		"ping is forbidden": {reporting.with(both(canPing, func(n *node) { n.Self.CantPing = true }), 2, 3).with(pinged, 4),
-			"yes unwatched unwatched"},
+		"ping has few senders":   {reporting.with(canPing, 2, 3).with(pinged, 4), "yes unknown unknown"},
 		"a port has few probers": {reporting.with(canPing, 2, 3).with(byPort, 4), "yes unknown unknown"},
 		"a port that another agent reports dead": {
 			reporting.with(both(both(byPort, silent), func(n *node) { n.ReportedBy = []string{"n2"} }), 4),

@@ -89,7 +89,7 @@ func newSweeper(c *cluster) (*sweeper, error) {
 // nobody gives no second opinions and remembers nothing, so that only the pings are measured.
 type nobody struct{}
 
-func (nobody) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
+func (nobody) Opinions(context.Context, string, awa.ProbeQuery) ([]awa.Opinion, error) {
 	return nil, nil
 }
 func (nobody) Sightings() ([]awa.Sighting, error)      { return nil, nil }

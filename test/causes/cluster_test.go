@@ -268,8 +268,8 @@ func (a *agent) Nodes() (awa.NodeSet, error) {
 }
 
 // Probe implements server.Agent.
-func (a *agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
-	return a.watcher.Probe(ctx, ids, within)
+func (a *agent) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
+	return a.watcher.Probe(ctx, q)
 }
 
 // Nodes returns the node list.
@@ -341,13 +341,13 @@ func (noDisk) Changes(uint64, int) ([]awa.Change, error)      { return nil, nil 
 func (a *agent) probers() probe.Table {
 	cfg := probe.Config{Connect: a.client.StartConnect, Echo: noEcho}
 	table := probe.NewTable(a.c.t.Context(), cfg)
-	table[awa.KindTCP] = func(ctx context.Context, n awa.Node, done func(probe.Result)) {
-		probe.NewTable(a.c.t.Context(), cfg)[awa.KindTCP](ctx, n, done)
+	table[awa.KindTCP] = func(ctx context.Context, c probe.Call, done func(probe.Result)) {
+		probe.NewTable(a.c.t.Context(), cfg)[awa.KindTCP](ctx, c, done)
 	}
 	return table
 }
 
 // noEcho is the probe.Echo of an agent that may not ping, because every loopback address would answer.
-func noEcho(_ context.Context, _ string, done func(time.Duration, bool, error)) {
-	go done(0, false, &awa.PingError{Stage: awa.StageConnect, Err: awa.ErrCantPing})
+func noEcho(_ context.Context, _ string, _ func(), done func(time.Duration, error)) {
+	go done(0, &awa.PingError{Stage: awa.StageConnect, Err: awa.ErrCantPing})
 }

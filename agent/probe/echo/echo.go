@@ -1,5 +1,5 @@
 // Package echo sends ICMP echo requests, as ping(8) does, to thousands of hosts at once. It uses ping sockets if the
-// system permits them, and otherwise raw sockets. Package watch decides when to ping and what silence means.
+// system permits them, and otherwise raw sockets. Package probe decides when to ping and what silence means.
 //
 // One goroutine writes all requests and reads all replies. Because it reads between its writes, it can't send faster
 // than it receives, and a busy server doesn't lose replies to a full receive buffer.
@@ -34,14 +34,14 @@ func New(resolve func(ctx context.Context, host string) ([]string, error)) *Send
 	return &Sender{resolve: resolve, open: openSocket, ctx: ctx, cancel: cancel}
 }
 
-// Start sends echo requests to all addresses of host until one is answered or ctx ends. It returns immediately, and
-// calls done once, from another goroutine. done must not block, because that delays all other pings. It can call Start.
-// lost is set if the first request got no reply and a later one did.
+// Start sends one echo request to each address of host, and waits for an answer until ctx ends. It returns immediately.
+// From another goroutine, it calls sent if a request has left, and then done once. They must not block, because that
+// delays all other pings. They can call Start.
 //
-// The error is an *awa.PingError. It has StageResolve if host has no address, and awa.ErrCantPing unless a request was
-// sent in time to be answered. Otherwise the host was silent, and the error wraps that of ctx.
-func (s *Sender) Start(ctx context.Context, host string, done func(rtt time.Duration, lost bool, err error)) {
-	p := &ping{ctx: ctx, done: done, started: time.Now()}
+// The error is an *awa.PingError. It has StageResolve if host has no address, and awa.ErrCantPing if this process lacks
+// the means to send. If the host was silent, the error wraps that of ctx.
+func (s *Sender) Start(ctx context.Context, host string, sent func(), done func(rtt time.Duration, err error)) {
+	p := &ping{ctx: ctx, sent: sent, done: done}
 	addr, err := netip.ParseAddr(host)
 	if err == nil && addr.Zone() == "" {
 		p.addrs = []address{{ip: addr.Unmap()}}
@@ -51,7 +51,7 @@ func (s *Sender) Start(ctx context.Context, host string, done func(rtt time.Dura
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
-		go done(0, false, cantPing(net.ErrClosed))
+		go done(0, cantPing(net.ErrClosed))
 		return
 	}
 	s.running.Go(func() { s.lookUpAndSubmit(p, host) })
@@ -66,9 +66,9 @@ func (s *Sender) lookUpAndSubmit(p *ping, host string) {
 	addrs, err := s.lookUp(ctx, host)
 	switch {
 	case s.ctx.Err() != nil:
-		p.done(0, false, cantPing(net.ErrClosed))
+		p.done(0, cantPing(net.ErrClosed))
 	case err != nil:
-		p.done(0, false, err)
+		p.done(0, err)
 	default:
 		p.addrs = addrs
 		s.submit(p)
@@ -80,7 +80,7 @@ func (s *Sender) submit(p *ping) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.ensureLoop(); err != nil {
-		go p.done(0, false, cantPing(err))
+		go p.done(0, cantPing(err))
 		return
 	}
 	s.inbox.put(p)

@@ -46,7 +46,7 @@ func failToOpen(err error) opener {
 func start(t *testing.T, s *Sender, host string, timeout time.Duration) <-chan error {
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	result := make(chan error, 1)
-	s.Start(ctx, host, func(rtt time.Duration, lost bool, err error) {
+	s.Start(ctx, host, func() {}, func(rtt time.Duration, err error) {
 		cancel()
 		if err == nil && rtt <= 0 {
 			err = fmt.Errorf("round-trip time %v", rtt)
@@ -77,8 +77,7 @@ func TestStart_loopback(t *testing.T) {
 	}
 }
 
-// All pings start at once, and the receive buffer has the size that Linux grants by default. No request is repeated
-// while the loop is writing the first ones, so the sequence number shows whether a reply was lost.
+// All pings start at once, and the receive buffer has the size that Linux grants by default.
 func TestLoop_losesNoReply(t *testing.T) {
 	needSocket(t)
 	if runtime.GOOS != "linux" {
@@ -99,7 +98,7 @@ func TestLoop_losesNoReply(t *testing.T) {
 	ip := netip.MustParseAddr("127.52.0.0")
 	for range hosts {
 		ip = ip.Next()
-		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, done: func(_ time.Duration, _ bool, err error) {
+		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, sent: func() {}, done: func(_ time.Duration, err error) {
 			if err != nil {
 				t.Errorf("one of many pings: %v, want an answer", err)
 			}
@@ -190,29 +189,6 @@ func TestClose_endsAllPings(t *testing.T) {
 	}
 }
 
-func TestPing_unanswered(t *testing.T) {
-	const ms = time.Millisecond
-	ctx, cancel := context.WithTimeout(t.Context(), 0)
-	defer cancel()
-	for name, c := range map[string]struct {
-		sent, ended time.Duration
-		want        awa.Cause
-	}{
-		"sent at once":           {0, 50 * ms, awa.CauseNoAnswer},
-		"half of the time left":  {300 * ms, 600 * ms, awa.CauseNoAnswer},
-		"less than half is left": {700 * ms, 1000 * ms, awa.CauseCantPing},
-		"a second is enough":     {4000 * ms, 5000 * ms, awa.CauseNoAnswer},
-	} {
-		started := time.Now()
-		p := &ping{ctx: ctx, started: started, firstSent: started.Add(c.sent)}
-		err := p.unanswered(started.Add(c.ended))
-		wantSilence := c.want == awa.CauseNoAnswer
-		if awa.CauseOf(err) != c.want || errors.Is(err, context.DeadlineExceeded) != wantSilence {
-			t.Errorf("%s: got %v, want cause %v", name, err, c.want)
-		}
-	}
-}
-
 // BenchmarkStart keeps 128 pings of a loopback address pending.
 func BenchmarkStart(b *testing.B) {
 	needSocket(b)
@@ -222,7 +198,7 @@ func BenchmarkStart(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		slots <- struct{}{}
-		s.Start(b.Context(), "127.0.0.1", func(time.Duration, bool, error) { <-slots })
+		s.Start(b.Context(), "127.0.0.1", func() {}, func(time.Duration, error) { <-slots })
 	}
 }
 

@@ -44,8 +44,6 @@ type request struct {
 	ping *ping
 	to   address
 	sent time.Time
-	// isRepeat is set if an earlier round of the ping has sent a request.
-	isRepeat bool
 }
 
 func newLoop(in *inbox, open opener) *loop {
@@ -84,19 +82,19 @@ func (l *loop) send(p *ping) {
 		return
 	}
 	now := time.Now()
-	p.rounds++
-	p.nextRound = now.Add(pauseAfter(p.rounds))
-	isRepeat := !p.firstSent.IsZero()
+	p.retryAt = now.Add(retryEvery)
 	worthRetrying := false
 	for _, to := range p.addrs {
-		if err := l.write(request{ping: p, to: to, sent: now, isRepeat: isRepeat}); err != nil {
+		if err := l.write(request{ping: p, to: to, sent: now}); err != nil {
 			if !errors.Is(p.failure, awa.ErrCantPing) { // the address that was not tried may work
 				p.failure = err
 			}
 			worthRetrying = worthRetrying || isShortage(err)
 		}
 	}
-	if p.firstSent.IsZero() && !worthRetrying {
+	if p.isSent() {
+		p.sent()
+	} else if !worthRetrying {
 		l.finish(p, 0, SendError(p.failure))
 	}
 	if l.unreadWrites >= writesPerRead {
@@ -117,9 +115,6 @@ func (l *loop) write(r request) error {
 	l.unreadWrites++
 	l.requests[t] = r
 	p.tokens = append(p.tokens, t)
-	if p.firstSent.IsZero() {
-		p.firstSent = time.Now()
-	}
 	return nil
 }
 
@@ -159,13 +154,12 @@ func (l *loop) read(fd int, proto protocol) {
 		}
 		r, isOurs := l.requests[t]
 		if isOurs && r.to.matches(addressOf(from)) {
-			r.ping.lost = r.isRepeat
 			l.finish(r.ping, time.Since(r.sent), nil)
 		}
 	}
 }
 
-// review repeats the requests that are due, and finishes the pings whose contexts have ended.
+// review retries the requests that could not be sent, and finishes the pings whose contexts have ended.
 func (l *loop) review() {
 	now := time.Now()
 	var ended []*ping
@@ -174,7 +168,7 @@ func (l *loop) review() {
 		case p.finished:
 		case p.ctx.Err() != nil:
 			ended = append(ended, p)
-		case !now.Before(p.nextRound):
+		case !p.isSent() && !now.Before(p.retryAt):
 			l.send(p)
 		}
 	}
@@ -183,7 +177,7 @@ func (l *loop) review() {
 	}
 	for _, p := range ended {
 		if !p.finished {
-			l.finish(p, 0, p.unanswered(time.Now()))
+			l.finish(p, 0, p.unanswered())
 		}
 	}
 	l.pending = slices.DeleteFunc(l.pending, func(p *ping) bool { return p.finished })
@@ -195,7 +189,7 @@ func (l *loop) finish(p *ping, rtt time.Duration, err error) {
 	for _, t := range p.tokens {
 		delete(l.requests, t)
 	}
-	p.done(rtt, p.lost, err)
+	p.done(rtt, err)
 }
 
 // close fails the pending pings and closes all descriptors.

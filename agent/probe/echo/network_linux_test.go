@@ -106,7 +106,11 @@ func newLAN(t *testing.T) lan {
 		})
 		return fd, err
 	}
-	testaid.NoError(t, <-start(t, l.Sender, "2001:db8::2", time.Minute)) // the link is up
+	for began := time.Now(); <-start(t, l.Sender, "2001:db8::2", 300*time.Millisecond) != nil; {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the peer doesn't answer after a minute, want the link up")
+		}
+	}
 	return l
 }
 
@@ -188,13 +192,13 @@ func TestLAN_failedWriteIsNotSilence(t *testing.T) {
 	})
 }
 
-func TestLAN_repeatsRequests(t *testing.T) {
+func TestLAN_sendsOneRequest(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, l lan) {
 		l.peer.run("echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
-		result := start(t, l.Sender, "198.18.0.2", time.Minute)
+		result := start(t, l.Sender, "198.18.0.2", 2*time.Second)
 		wantSilence(t, <-start(t, l.Sender, "198.18.0.2", 500*time.Millisecond))
 		l.peer.run("echo 0 >/proc/sys/net/ipv4/icmp_echo_ignore_all")
-		testaid.NoError(t, <-result)
+		wantSilence(t, <-result)
 	})
 }
 
@@ -209,7 +213,7 @@ func TestLAN_cancel(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, l lan) {
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
-		l.Start(ctx, "198.18.9.9", func(_ time.Duration, _ bool, err error) { result <- err })
+		l.Start(ctx, "198.18.9.9", func() {}, func(_ time.Duration, err error) { result <- err })
 		wantSilence(t, <-start(t, l.Sender, "198.18.9.9", 300*time.Millisecond))
 		cancel()
 		wantError(t, <-result, awa.CauseOther, "connect: context canceled")

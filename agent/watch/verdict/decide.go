@@ -158,7 +158,7 @@ func (f facts) onlyOthersReach() (d Decision) {
 	}
 	attemptBegan := failure.Ended.Add(-failure.Age - f.timing.ProbeTime)
 	failedAgain := !f.reachedAt.IsZero() && attemptBegan.After(f.reachedAt)
-	if f.round.IsAssigned && !failedAgain {
+	if !f.round.HasAgent && !failedAgain {
 		return d
 	}
 	return f.withOpinions(awa.Unreachable, failure)
@@ -180,14 +180,14 @@ func (f facts) onlyCalls() (d Decision) {
 	return d
 }
 
-// nobodyReaches describes an assigned node by the failure of the agent that reached it last, because the others may never
+// nobodyReaches describes a node without an agent by the failure of the agent that reached it last, because the others may never
 // have had a route to it.
 func (f facts) nobodyReaches() (d Decision) {
 	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
 		return d
 	}
-	if f.round.IsAssigned && f.witness != nil {
+	if !f.round.HasAgent && f.witness != nil {
 		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
 	}
 	return f.withOpinions(basis.verdict(), basis)

@@ -72,16 +72,21 @@ func (s story) decision() (d Decision) {
 	return d
 }
 
+func ofAgent(round Round) Round {
+	round.HasAgent = true
+	return round
+}
+
 func stories() []story {
 	alive := func() Round { return tried(answer("")) }
 	dead := func() Round { return tried(silence(""), silence("n2")) }
-	blocked := func() Round { return tried(silence(""), silence("n2"), answer("n3")) }
-	lostOpinion := func() Round { return tried(silence(""), silence("n2"), noReply("n3")) }
+	blocked := func() Round { return ofAgent(tried(silence(""), silence("n2"), answer("n3"))) }
+	lostOpinion := func() Round { return ofAgent(tried(silence(""), silence("n2"), noReply("n3"))) }
 	untried := func() Round { return tried(nil) }
 	hasty := func() Round { return tried(doubted("", ShortWait)) }
-	assigned := func() Round { return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true} }
+	assigned := func() Round { return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}} }
 	spare := func() Round {
-		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true, IsSpare: true}
+		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsSpare: true}
 	}
 	missed := func() Round { return Round{Report: silence("")} }
 	return []story{
@@ -161,7 +166,7 @@ func TestExcuses_endsWithin30Seconds(t *testing.T) {
 func TestDecide_overtakenSweep(t *testing.T) {
 	for name, test := range map[string]struct{ later, earlier Round }{
 		"it couldn't ping": {tried(answer("")), tried(cantPing())},
-		"it got an answer": {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsAssigned: true}, tried(answer(""))},
+		"it got an answer": {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}}, tried(answer(""))},
 	} {
 		s := newSweeper()
 		s.judge(test.later)

@@ -71,7 +71,7 @@ func (r *Record) AnswersLate() bool {
 
 // Excuses reports whether a miss has the doubt Loss, given that the node shows signs of loss. Only silence is excused.
 func (r *Record) Excuses(e *Evidence) bool {
-	return e.MayBeLoss() && r.answer != nil && !r.hasFailed && e.Ended.Sub(r.answer.Ended) < LossGrace
+	return e.MayBeLoss() && r.answer != nil && !r.hasFailed && e.Ended.Sub(r.answer.Ended)+r.answer.Age < LossGrace
 }
 
 // MayBeLoss reports whether lost packets could have caused a miss. That includes a server that doesn't answer ARP.

@@ -28,7 +28,7 @@ type Record struct {
 }
 
 // Note records one of this agent's attempts as soon as it has ended, also one outside a sweep. An answer counts at once. A
-// failure counts only with the second opinions of its Round. isOwnDelay is set if this agent was too busy to time it.
+// failure counts only with the second opinions of its Round. isOwnDelay is set if it waited at this agent.
 func (r *Record) Note(e *Evidence, isOwnDelay bool) {
 	switch {
 	case e.IsAnswer():

@@ -24,10 +24,9 @@ type Round struct {
 	// ReusesOpinions is set if nobody was asked because of Record.HasRecentOpinions.
 	ReusesOpinions bool
 	IsSelf         bool
-	HasAgent       bool
-	// IsAssigned is set if only some agents probe the node. They reuse their results, which so differ in age.
-	IsAssigned bool
-	// IsSpare is set if this agent is not one of them, so it need not reach the node.
+	// HasAgent is not set for a node that only some agents probe. They reuse their results, which so differ in age.
+	HasAgent bool
+	// IsSpare is set if this agent need not reach the node: it is not one of them, or its few pings can all get lost.
 	IsSpare bool
 	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
 	LacksWatcher bool

@@ -150,13 +150,13 @@ func (f *fakeAgent) commit(d *awa.Draft) {
 	d.Commit()
 }
 
-func (f *fakeAgent) Probe(_ context.Context, ids []uint64, _ time.Duration) []awa.Opinion {
+func (f *fakeAgent) Probe(_ context.Context, q awa.ProbeQuery) []awa.Opinion {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.probed = ids
+	f.probed = q.Nodes
 	var all []awa.Opinion
 	for _, n := range f.status.Nodes {
-		if slices.Contains(ids, n.Node.ID) {
+		if slices.Contains(q.Nodes, n.Node.ID) {
 			all = append(all, awa.Opinion{ID: n.Node.ID, Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTT: n.RTT})
 		}
 	}

@@ -42,7 +42,7 @@ type Agent interface {
 	// Edit submits an edit, and returns when it is decided. hops counts the forwards so far.
 	Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error)
 	// Probe pings nodes by id, skipping unknown ids. within limits the time; 0 means one ping timeout.
-	Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion
+	Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion
 	// Events returns one page of events, with this agent's name.
 	Events(q awa.EventQuery) (awa.EventSet, error)
 	// Availability returns the fraction of time that each node was online.

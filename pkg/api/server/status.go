@@ -138,8 +138,9 @@ func (h *handler) probe(r *request) error {
 	bounded, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	slices.Sort(b.Nodes)
-	ids := slices.Compact(b.Nodes)
-	opinions := h.agent.Probe(bounded, ids, time.Duration(b.WithinMS)*time.Millisecond)
+	opinions := h.agent.Probe(bounded, awa.ProbeQuery{
+		Nodes: slices.Compact(b.Nodes), Within: time.Duration(b.WithinMS) * time.Millisecond, Background: b.Background,
+	})
 	body := wire.ProbeAnswer{Nodes: []wire.Opinion{}}
 	return h.answerArray(r.RequestCtx, arrayOf(body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) }))
 }

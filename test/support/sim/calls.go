@@ -184,20 +184,20 @@ func (o *overtime) Await(ctx context.Context) (awa.Self, error) {
 	}
 }
 
-// Probe implements watch.Prober.
-func (p *process) Probe(ctx context.Context, addr string, ids []uint64,
-	within time.Duration) (all []awa.Opinion, err error) {
+// Opinions implements watch.Prober.
+func (p *process) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) (all []awa.Opinion, err error) {
 	c, err := p.dial(ctx, addr, false)
 	if err != nil {
 		return nil, err
 	}
+	q.Within = q.Within.Truncate(time.Millisecond)
 	err = c.do(ctx, func() {
 		if c.to.isStandIn {
-			all = p.w.opinionsOfStandIn(ctx, c.to, ids, within)
+			all = p.w.opinionsOfStandIn(ctx, c.to, q.Nodes, q.Within)
 			return
 		}
 		answered := make(chan []awa.Opinion, 1) // the other agent doesn't notice if this one gives up
-		go func() { answered <- c.peer.watcher.Probe(c.peer.life, ids, within.Truncate(time.Millisecond)) }()
+		go func() { answered <- c.peer.watcher.Probe(c.peer.life, q) }()
 		select {
 		case all = <-answered:
 		case <-ctx.Done():

@@ -162,6 +162,12 @@ func (w *World) LimitPing(name string, perSecond int) {
 	w.set(w.named(name), func(st *state) { st.pingLimit = perSecond })
 }
 
+// LimitAllPings is like LimitPing for a firewall in front of all nodes without an agent.
+func (w *World) LimitAllPings(perSecond int) {
+	w.tell("LimitAllPings", perSecond)
+	w.change(func(m *moment) { m.pingLimit = perSecond })
+}
+
 // ForbidPing sets whether an agent lacks the permission to send ping.
 func (w *World) ForbidPing(agent string, forbidden bool) {
 	w.tell("ForbidPing", agent, forbidden)

@@ -183,6 +183,7 @@ func (f *fate) pingForbidden() {
 func (f *fate) pingLimit() {
 	name := oneOf(f, f.devices()...)
 	f.hold("firewall of "+name, f.duration(), func(isBroken bool) { f.LimitPing(name, choose(isBroken, 1, 0)) })
+	f.hold("firewall", f.duration(), func(isBroken bool) { f.LimitAllPings(choose(isBroken, 100, 0)) })
 }
 
 func (f *fate) lossyLink() {

@@ -122,7 +122,7 @@ func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool 
 	if a.within > 0 && j.now().roundTrip(a.by.server, node) > 0 { // a check doesn't wait long for a node that was down
 		lag += 2 * sweepEvery
 	}
-	mayBeSpare := node.kind == awa.KindTCP && a.by.server.index >= portWatchers
+	mayBeSpare := !node.hasAgent() && a.by.server.index >= watchers
 	if mayBeSpare && j.hasReachChanged(j.before(a, lag), node) {
 		return false
 	}
@@ -136,8 +136,8 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 	}
 	lately := j.before(a, max(resultLasts+sweepEvery, j.searchTime(node)))
 	askedAtOnce := 1 + agentsAsked
-	if node.kind == awa.KindTCP || j.now().of(node).onlyFrom != "" {
-		askedAtOnce = portWatchers
+	if !node.hasAgent() {
+		askedAtOnce = watchers
 	}
 	if j.options.Agents > askedAtOnce && j.hasReachChanged(lately, node) { // those that are asked first may have lost it too
 		return false
@@ -155,13 +155,16 @@ func (j *Judge) hasReachChanged(p period, node *server) bool {
 	})
 }
 
-// searchTime returns how long it can take until each agent has had its turn at a port, or 0 for other nodes.
+// searchTime returns how long it can take until each agent has had its turn at a node without an agent, or else 0.
 func (j *Judge) searchTime(node *server) time.Duration {
-	if node.kind != awa.KindTCP {
-		return 0
+	turns := time.Duration(1 + max(0, j.options.Agents+j.options.StandIns-watchers))
+	switch node.kind {
+	case awa.KindTCP:
+		return turns * (portPause + 2*sweepEvery)
+	case awa.KindPing:
+		return pingWindow + turns*(pingPause+sweepEvery)
 	}
-	spares := max(0, j.options.Agents+j.options.StandIns-portWatchers)
-	return time.Duration(1+spares) * (portPause + 2*sweepEvery)
+	return 0
 }
 
 // canBeJudged reports whether there was time for a node, and an agent that could be asked to probe it.
@@ -177,7 +180,8 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		isDisturbed := j.anyAgent(func(other *server) bool {
 			return !lately.always(func(m *moment) bool { return m.answers(a.by.server, other) && !m.of(other).busy })
 		})
-		if j.mayLackTime(a) || isMaintained || isDisturbed {
+		awaitsFirstPing := node.kind == awa.KindPing && j.options.Pings > livePings && time.Since(j.began) < resultLasts
+		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing {
 			return false
 		}
 	}

@@ -18,10 +18,17 @@ const (
 	silentPortWithin = 45 * time.Second
 	closedPortWithin = 80 * time.Second
 	portPause        = 35 * time.Second
+	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond.
+	pingWindow     = 30 * time.Second
+	pingsPerSecond = 100
+	// livePings is how many nodes a check has time to ping.
+	livePings = 50
+	// pingPause is the time between the turns of two agents that don't ping a node all the time.
+	pingPause = 10 * time.Second
 	// agentsAsked is how many agents are asked for a second opinion.
 	agentsAsked = 3
-	// portWatchers is how many agents probe a port all the time.
-	portWatchers = 3
+	// watchers is how many agents probe a node without an agent all the time.
+	watchers = 3
 	// longList is the number of agents above which they share the work.
 	longList = 250
 	// lossRemembered is how long after its end packet loss can still be blamed.
@@ -47,11 +54,10 @@ func (w *World) hasLongList() bool { return w.options.Agents+w.options.StandIns 
 
 // lag returns how much older than a sweep the facts behind its verdict on a node can be.
 func (w *World) lag(agent, node *server) time.Duration {
-	reliesOnOthers := w.lately(sweepEvery).ever(func(m *moment) bool { return !m.mayTry(agent, node) })
 	switch {
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
-	case w.hasLongList(), w.now().of(node).onlyFrom != "", reliesOnOthers, w.wasLossy(agent, node):
+	case w.hasLongList(), node.kind == awa.KindPing, w.wasLossy(agent, node):
 		return resultLasts
 	}
 	return time.Second // the precision of the history
@@ -60,7 +66,7 @@ func (w *World) lag(agent, node *server) time.Duration {
 // wasLossy reports whether there can be signs of packet loss between two servers.
 func (w *World) wasLossy(a, b *server) bool {
 	return w.hasReturned(a, b) || w.lately(lossRemembered).ever(func(m *moment) bool {
-		return m.isLossy(a, b) || m.of(b).pingLimit > 0 || m.roundTrip(a, b) != w.now().roundTrip(a, b)
+		return m.isLossy(a, b) || m.roundTrip(a, b) != w.now().roundTrip(a, b)
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Packets, as the server of one process sends them. They are repeated after the times that Linux and package echo use.
+// Packets, as the server of one process sends them. They are repeated after the times that Linux uses.
 
 const (
 	resendSYN     = time.Second + time.Millisecond
@@ -120,50 +120,59 @@ func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, d
 }
 
 // startEcho implements probe.Echo.
-func (p *process) startEcho(ctx context.Context, host string, done func(time.Duration, bool, error)) {
-	go func() { done(p.echo(ctx, host)) }()
+func (p *process) startEcho(ctx context.Context, host string, sent func(), done func(time.Duration, error)) {
+	go func() { done(p.echo(ctx, host, sent)) }()
 }
 
-func (p *process) echo(ctx context.Context, host string) (rtt time.Duration, lost bool, err error) {
+func (p *process) echo(ctx context.Context, host string, sent func()) (rtt time.Duration, err error) {
 	to, err := p.resolve(ctx, host)
 	switch {
 	case err != nil:
-		return 0, false, err
+		return 0, err
 	case p.state().cantPing:
-		return 0, false, echo.OpenError(syscall.EACCES)
+		return 0, echo.OpenError(syscall.EACCES)
 	case p.w.now().of(to).unrouted:
-		return 0, false, echo.SendError(syscall.EHOSTUNREACH)
+		return 0, echo.SendError(syscall.EHOSTUNREACH)
 	}
-	pauses := []time.Duration{300 * time.Millisecond, 400 * time.Millisecond, 800 * time.Millisecond, 1600 * time.Millisecond}
-	for request := 0; ctx.Err() == nil; request++ {
-		isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
-		if isAnswered && pause(ctx, p.roundTrip(to)) == nil {
-			return p.roundTrip(to), request > 0, nil
+	for !p.runsIn(p.w.now()) { // it is paused
+		if err := pause(ctx, time.Second); err != nil {
+			return 0, echo.OpenError(err)
 		}
-		pause(ctx, pauses[min(request, len(pauses)-1)])
 	}
-	return 0, false, failed(awa.StageConnect, ctx.Err())
+	sent()
+	p.w.observe(func(j *Judge) { j.countPing(p.server, to) })
+	isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
+	if isAnswered && pause(ctx, p.roundTrip(to)) == nil {
+		return p.roundTrip(to), nil
+	}
+	<-ctx.Done()
+	return 0, failed(awa.StageConnect, ctx.Err())
 }
 
-// acceptsPing reports whether the firewall of a server lets a ping in.
+// acceptsPing reports whether the firewalls let a ping in to a server.
 func (w *World) acceptsPing(s *server) bool {
-	st := w.now().of(s)
-	if st.pingLimit == 0 || st.dropsPing {
-		return !st.dropsPing
-	}
+	const networkBurst, serverBurst = 10, 5
+	m := w.now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return s.pings.take(st.pingLimit)
+	passes := (s.hasAgent() || w.pings.take(m.pingLimit, networkBurst)) && s.pings.take(m.of(s).pingLimit, serverBurst)
+	if !passes && w.judge != nil {
+		w.judge.Counts[DroppedPings]++
+	}
+	return passes && !m.of(s).dropsPing
 }
 
-// bucket is the token bucket of iptables' --limit, with its default burst.
+// bucket is the token bucket of iptables' --limit.
 type bucket struct {
 	used float64
 	at   time.Time
 }
 
-func (b *bucket) take(perSecond int) bool {
-	const burst = 5
+// take reports whether a packet may pass. A rate of 0 means no limit.
+func (b *bucket) take(perSecond int, burst float64) bool {
+	if perSecond == 0 {
+		return true
+	}
 	b.used = max(0, b.used-time.Since(b.at).Seconds()*float64(perSecond))
 	b.at = time.Now()
 	if b.used+1 > burst {

@@ -17,9 +17,7 @@ import (
 
 // knownFaults are the mistakes that the product still makes. Delete a row when its fault is mended.
 var knownFaults = []sim.KnownFault{
-	{Mistake: sim.AliveIsDead, Circumstance: sim.PingLimit},
 	{Mistake: sim.AliveIsDead, Circumstance: sim.NoNameServer},
-	{Mistake: sim.ReachedIsMissed, Circumstance: sim.PingLimit},
 	{Mistake: sim.ReachedIsMissed, Circumstance: sim.NoNameServer},
 }
 

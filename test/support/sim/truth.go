@@ -12,6 +12,7 @@ type moment struct {
 	states    []*state // by the index of the server
 	paths     map[route]path
 	siteDelay time.Duration // the round trip between servers whose labels "site" differ
+	pingLimit int           // how many pings a second reach the nodes without an agent together, or 0 for all
 	sitesCut  bool
 	dnsIsDown bool
 

@@ -45,19 +45,21 @@ type World struct {
 	services []*Service
 	judge    *Judge // may be nil
 	story    story
+	pings    bucket
 }
 
 // server is a node. What can fail on it is in its state.
 type server struct {
-	index     int // the node's id minus one
-	name      string
-	ip        string
-	kind      awa.NodeKind
-	isStandIn bool
-	channels  []*Service
-	disk      *disk
-	pings     bucket
-	reports   reports // of a stand-in
+	index                    int // the node's id minus one
+	name                     string
+	ip                       string
+	kind                     awa.NodeKind
+	isStandIn                bool
+	channels                 []*Service
+	disk                     *disk
+	pings                    bucket
+	pingsSent, pingsReceived recent
+	reports                  reports // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }

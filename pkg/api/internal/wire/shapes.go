@@ -213,8 +213,9 @@ func timeText(t time.Time) string {
 
 // ProbeBody is the body of POST /v1/probe: node ids and a time limit in milliseconds, by default one ping timeout.
 type ProbeBody struct {
-	Nodes    []uint64 `json:"nodes"`
-	WithinMS int64    `json:"within_ms,omitempty"`
+	Nodes      []uint64 `json:"nodes"`
+	WithinMS   int64    `json:"within_ms,omitempty"`
+	Background bool     `json:"background,omitempty"`
 }
 
 // ProbeAnswer is the answer of POST /v1/probe, without the nodes that are not

@@ -1,0 +1,36 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// This part of the judge counts pings against their budgets.
+
+// DroppedPings is a key of Judge.Counts.
+const DroppedPings = "pings that a rate limit dropped"
+
+// recent has the times of the latest packets.
+type recent []time.Time
+
+// add adds a packet, and returns how many there were in the last stretch of time.
+func (r *recent) add(span time.Duration) int {
+	*r = append(slices.DeleteFunc(*r, func(at time.Time) bool { return time.Since(at) >= span }), time.Now())
+	return len(*r)
+}
+
+// countPing counts an echo request. It counts for a dead server too, but not if it is stopped on its way.
+func (j *Judge) countPing(from, to *server) {
+	j.Counts["pings"]++
+	if n := from.pingsSent.add(time.Second / 10); n > pingsPerSecond/10+1 {
+		j.fail("%s has sent %d pings in 0.1 s, want them spread evenly at %d a second", from.name, n, pingsPerSecond)
+	}
+	m := j.now()
+	isCut := m.sitesCut && m.of(from).site() != m.of(to).site()
+	if isCut || !m.of(from).linked || m.paths[route{from, to}].blocked {
+		return
+	}
+	if n := to.pingsReceived.add(pingWindow); n > int(pingWindow/time.Second) {
+		j.fail("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
+	}
+}
