@@ -155,6 +155,9 @@ func (p *pinger) sendNext() {
 // sent records that a request has left this server. Only then can its silence count.
 func (p *pinger) sent(t turn) {
 	t.addRequest(time.Now())
+	if awa.CauseOf(t.result.Err) == awa.CauseCantPing {
+		t.believe(Result{}, time.Time{})
+	}
 	if t.r.firstSent.IsZero() {
 		t.r.firstSent = time.Now()
 	}

@@ -30,7 +30,18 @@ func (j *Judge) countPing(from, to *server) {
 	if isCut || !m.of(from).linked || m.paths[route{from, to}].blocked {
 		return
 	}
-	if n := to.pingsReceived.add(pingWindow); n > int(pingWindow/time.Second) {
+	const most = int(pingWindow / time.Second)
+	n := to.pingsReceived.add(pingWindow)
+	if n > most+most/watchers || (n > most && !j.mayHaveChangedWatchers()) {
 		j.fail("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
 	}
+}
+
+// mayHaveChangedWatchers reports whether an agent has lately lost another one, and so may have taken its place.
+func (j *Judge) mayHaveChangedWatchers() bool {
+	return j.lately(pingWindow + sweepEvery).ever(func(m *moment) bool {
+		return j.anyAgent(func(a *server) bool {
+			return m.of(a).cantPing || j.anyAgent(func(b *server) bool { return !m.answers(a, b) })
+		})
+	})
 }

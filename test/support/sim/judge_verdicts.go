@@ -181,7 +181,10 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 			return !lately.always(func(m *moment) bool { return m.answers(a.by.server, other) && !m.of(other).busy })
 		})
 		awaitsFirstPing := node.kind == awa.KindPing && j.options.Pings > livePings && time.Since(j.began) < resultLasts
-		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing {
+		// Three pings across the world take longer than a check waits for an opinion.
+		awaitsRepeats := node.kind == awa.KindPing && j.now().siteDelay > time.Second/2 &&
+			j.hasReachChanged(j.before(a, 2*sweepEvery), node)
+		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing || awaitsRepeats {
 			return false
 		}
 	}
