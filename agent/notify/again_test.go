@@ -34,7 +34,7 @@ func TestAgain_endOfALostSender(t *testing.T) {
 		p.Want(time.Minute, "n1: t1 is offline / *")
 		w.SetService(p.Name, sim.IsSlow)
 		w.Start("t1")
-		p.Want(20*time.Second, "n1: t1 is back *")
+		p.Want(soon, "n1: t1 is back *")
 		w.SetService(p.Name, sim.Accepts)
 		w.Stop("n1", awa.StopReboot)
 		if all := p.Want(time.Minute, "n*: t1 is back *"); !all[0].Again {

@@ -24,11 +24,12 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		events = append(events, e)
 		changed = append(changed, r)
 		inMessage[c.subject] = true
-		clusterName = c.cluster
+		clusterName = c.Cluster
 		again = again || c.maybeSent
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
 			st.escalated[c.subject] = s.escalates(c)
+			st.stable = max(st.stable, time.Duration(r.Stable)*time.Millisecond)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
 		}
@@ -36,14 +37,14 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	open := slices.DeleteFunc(slices.Clone(changed), func(r record) bool { return !r.isAlarm() })
 	for _, r := range sorted(s.ledger.sent) {
 		key := r.subject()
-		if !r.isAlarm() || inMessage[key] || key.cluster != clusterName {
+		if !r.isAlarm() || inMessage[key] || key.Cluster != clusterName {
 			continue
 		}
 		o := s.view.of(key)
 		_, tried := s.ledger.tried[key] // people may have another state than r, so only a change can correct that
 		switch {
-		case r.Code == awa.UnexpectedReboot: // people are told once
-		case st.reminder && o.state == r.state() && !tried && s.selects(key, r.Severity):
+		case r.isOnce():
+		case st.reminder && r.says(o.state) && !tried && s.selects(change{subject: key, observation: o}, r.Severity):
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
@@ -87,8 +88,8 @@ func (s situation) alarmOf(key subject) record {
 
 // escalates reports whether an alarm must alert people although its incident is open.
 func (s situation) escalates(c change) bool {
-	if c.isCrash() {
-		return s.ledger.sent[c.subject].isAlarm()
+	if sent := s.ledger.sent[c.subject]; sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity()) {
+		return true
 	}
 	return c.event.Severity == awa.SeverityCritical && s.wasWarning(c)
 }
@@ -129,14 +130,19 @@ func (s situation) eventOf(c change) Event {
 
 // recordOf returns the record of a change that is sent with the event e.
 func (s situation) recordOf(c change, e Event) record {
-	r := record{Event: e, Cluster: c.cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
-	r.Crash = s.ledger.sent[c.subject].Crash
-	if c.isCrash() {
-		r.Crash = c.crash.following(r.Crash)
+	r := record{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
+	r.Occurrence = s.ledger.sent[c.subject].Occurrence
+	if c.occurs() {
+		next := c.finding.Occurrence
+		if r.Occurrence != nil {
+			next.At = max(next.At, r.Occurrence.At+1)
+		}
+		r.Occurrence = &next
 	}
 	if c.state == fine { // an end only needs its subject
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 		r.Event = Event{Event: bare, Peer: e.Peer, Severity: e.Severity}
+		r.EndsAlarm = s.ledger.sent[c.subject].isAlarm()
 		return r
 	}
 	f := c.finding
@@ -145,6 +151,9 @@ func (s situation) recordOf(c change, e Event) record {
 	r.CutOff = f.CutOff
 	r.Changes = f.Changes
 	r.Redundant = f.Redundant
+	if r.isAlarm() {
+		r.Stable = s.stableTime(c).Milliseconds()
+	}
 	if from, _ := s.period(c.observation, r); !from.IsZero() && c.state != flapping {
 		r.Began = from.UnixMilli()
 	}
@@ -189,7 +198,7 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 // The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
 func (s situation) confirmsStart(o observation, alarm record) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worst.Since).Abs() <= learnTime
-	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm.learnedAt)
+	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.
@@ -203,10 +212,10 @@ func durationOf(from, to time.Time) time.Duration {
 // findingOf returns the present finding of an open alarm, with the start that an agent watched.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
-	if f.Cause == diagnosis.Crashed { // the node's own agent has watched it
+	if o.isOnce() { // the node's own agent has watched it
 		return f
 	}
-	if o.state != alarm.state() {
+	if !alarm.says(o.state) {
 		alarm.Began = 0
 	}
 	alarm.Verdict = f.Verdict
@@ -221,32 +230,23 @@ func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 // endOf returns the end of a problem for people. e is the script's event for it.
 func (s situation) endOf(c change, e Event) end {
 	alarm := s.alarmOf(c.subject)
-	result := end{finding: alarm.finding(), event: e, expected: s.ledger.sent[c.subject].state() != fine || c.awaited}
+	result := end{finding: alarm.finding(), event: e, expected: s.ledger.sent[c.subject].state() != fine}
 	if alarm.state() == fine { // people got no alarm from this agent
 		result.finding = c.worst
 	}
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
-	result.from, result.to = s.period(c.observation, alarm)
-	result.rebootOnly = c.rebooted && !c.awaited && alarm.state() == fine
-	result.sawFlapping = c.finding.IsFlapping()
-	if n := s.view.nodes[c.name]; n != nil {
-		result.finding.Nodes = []awa.Node{n.Node}
-	} else if c.name != "" {
-		result.finding.Nodes = []awa.Node{{Name: c.name}}
-	}
-	if c.code == notChecked && s.view.nodes[c.name] == nil { // people must not read that it is checked again
+	result.finding = s.view.Ending(c.subject, result.finding)
+	result.lasted = durationOf(s.period(c.observation, alarm))
+	result.isRoutine = c.hasReturned && alarm.state() == fine && !s.mayHaveAlarm(c)
+	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= stableFor)
+	result.maintainedNode = s.view.MaintainedNode(c.subject)
+	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again
 		result.event.Kind = awa.EventRemoved
 		if s.view.lists(alarm.NodeID) {
 			result.event.Why = renamed
 		}
 	}
-	if e.Cause == string(diagnosis.CheckRemoved) {
-		result.finding.Cause = diagnosis.CheckRemoved
-	}
-	if c.code == awa.PacketLoss {
-		return s.view.endOfLoss(c.subject, result)
-	}
-	result.crash, result.crashIsNews = s.crashBehind(c)
+	result.news = s.newsBehind(c)
 	return result
 }
 

@@ -60,7 +60,7 @@ func TestCrash_endsTheOutage(t *testing.T) {
 		w.PowerOff("n4")
 		p.Want(4*time.Minute+5*time.Second, "n1: n4 is offline / *")
 		w.PowerOn("n4")
-		all := p.Want(time.Minute, "n1: n4 rebooted unexpectedly / Crash or power loss at 00:00, back after 4 min. / "+
+		all := p.Want(time.Minute, "n1: n4 rebooted unexpectedly / Crash or power loss at 00:00 UTC, back after 4 min. / "+
 			"On n4, run journalctl -b -1 -e / All 4 online.")
 		if got := sim.EventsText(all[0].Events...); got != "n4 UNEXPECTED_REBOOT raised, n4 rebooted" {
 			t.Errorf("the script gets %s, want the crash and then the reboot of n4", got)
@@ -148,7 +148,7 @@ func TestCrash_rack(t *testing.T) {
 			w.Advance(2 * time.Second)
 		}
 		p.Want(2*time.Minute, "n1: All 4 nodes of rack=r7 rebooted unexpectedly / "+
-			"Crash or power loss at 00:00, back within 3 min. / Nodes: n6-n9. / On *: power, hypervisor. / All 9 online.")
+			"Crash or power loss at 00:00 UTC, back within 3 min. / Nodes: n6-n9. / On *: power, hypervisor. / All 9 online.")
 	})
 }
 
@@ -186,7 +186,7 @@ func TestCrash_options(t *testing.T) {
 		w.Hang("n3")
 		pager.Want(time.Minute, "n1: n3 is offline / *")
 		w.Resume("n3")
-		pager.Want(time.Minute, "n1: n3 is back after *")
+		pager.Want(6*time.Minute, "n1: n3 has been stable for 5 min / *")
 	})
 }
 

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -9,29 +10,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// How long messages wait. With the default interval, these add up to less than the minute of the package's rule.
-const (
-	// minSweeps is how many sweeps a state must last.
-	minSweeps = 2
-	// flapHold is how long a state of a flapping subject must be seen. Sweeps see at least that much of 45 s.
-	flapHold = 34 * time.Second
-	// recoveryHold is how long another agent's NOT_NOTIFIED must last, because it has the code when it returns from an
-	// outage of its network, until its first message is through.
-	recoveryHold = 30 * time.Second
-	// gatherSweeps is how many sweeps a message waits for changes that are due within gatherTime, so that a dead rack is
-	// one message.
-	gatherSweeps = 2
-	gatherTime   = 10 * time.Second
-	// An agent that is not on duty waits standbySweeps more, and standbyStep more for each agent before it that sees the
-	// same, at most lastPlace. Each of those sweeps counts as at least the default interval.
-	standbySweeps = 3
-	standbyStep   = 2
-	lastPlace     = 2
-	// learnTime is how long it can take to learn of another agent's message.
-	learnTime = 15 * time.Second
-	// newsLasts is how long something that is not a problem is worth sending.
-	newsLasts = 2 * time.Minute
-)
+// learnTime is how long it can take to learn of another agent's message.
+const learnTime = 15 * time.Second
 
 // situation is all that a decision depends on.
 type situation struct {
@@ -58,18 +38,6 @@ type options struct {
 	noDeputies bool
 }
 
-// wait is since when a subject's state has been ready to send.
-type wait struct {
-	state state
-	since time.Time
-	sweep int // see view.sweeps
-	place int // how many agents were before this one when it began
-	// yields is set if more agents came before this one while the shortest wait lasted.
-	yields bool
-	// told is the time of the event that people had been sent last.
-	told time.Time
-}
-
 // reason is why a channel gets a message now, or doesn't.
 type reason string
 
@@ -84,7 +52,7 @@ const (
 	upToDate    reason = "up to date"
 	unconfirmed reason = "a change has not lasted long enough"
 	othersFirst reason = "another agent is on duty"
-	gathering   reason = "more changes are about to be due"
+	gathering   reason = "more good news may follow"
 	retryPause  reason = "pause after a failure"
 )
 
@@ -105,36 +73,24 @@ type change struct {
 	observation
 	// maybeSent is set if people may have been told already.
 	maybeSent bool
+	// isBehindCut is the result of situation.isBehindCut.
+	isBehindCut bool
 }
 
 // decide returns what a channel must be sent now.
 func decide(s situation) decision {
 	d := decision{reason: upToDate, waiting: map[subject]wait{}}
-	moreSoon := false
-	firstReady := s.view.sweeps
+	var changes []change
+	endOfCut := s.endOfCut()
 	for _, key := range s.subjects() {
-		c, differs := s.compare(key)
-		if !differs {
-			if w, known := s.waiting[key]; known && s.wasOnlyRepeated(key, w) {
-				d.waiting[key] = w
-			}
-			continue
+		if c, differs := s.compare(key); differs {
+			c.isBehindCut = s.isBehindCut(c, endOfCut)
+			changes = append(changes, c)
+		} else if w, known := s.waiting[key]; known && s.wasOnlyRepeated(key, w) {
+			d.waiting[key] = w
 		}
-		if left := s.holdLeft(c); left > 0 {
-			d.reason = unconfirmed
-			moreSoon = moreSoon || left <= gatherTime
-			continue
-		}
-		w, isTurn := s.turn(c)
-		d.waiting[key] = w
-		if !isTurn {
-			d.reason = othersFirst
-			continue
-		}
-		d.changes = append(d.changes, c)
-		firstReady = min(firstReady, w.sweep)
 	}
-	d.changes = s.withCrashes(d.changes)
+	d.changes = s.withNews(s.due(changes, &d))
 	if len(d.changes) == 0 && !s.reminderIsDue() {
 		return d
 	}
@@ -144,13 +100,47 @@ func decide(s situation) decision {
 		d.reason = retryPause
 	case len(d.changes) == 0:
 		d.reason = mustRemind
-	case moreSoon && s.view.sweeps-firstReady < gatherSweeps:
-		d.reason = gathering
 	default:
 		d.reason = hasChanged
 		d.changes, d.leftOut = firstBatch(d.changes, s.view.ClusterName)
 	}
 	return d
+}
+
+// due returns the changes that this agent must send now. It notes in d why the others wait.
+func (s situation) due(changes []change, d *decision) (due []change) {
+	var held []change
+	causes := map[diagnosis.Cause]bool{}
+	expectsMore := s.expectsMore(changes)
+	for _, c := range changes {
+		isDue := false
+		switch {
+		case !s.hasLasted(c):
+			d.reason = unconfirmed
+		case c.isGathered() && expectsMore, c.isBehindCut:
+			d.reason = gathering
+		default:
+			d.waiting[c.subject], isDue = s.turn(c)
+			d.reason = othersFirst
+		}
+		if !isDue {
+			held = append(held, c)
+			continue
+		}
+		due = append(due, c)
+		if s.isBad(c) {
+			causes[c.finding.Cause] = true
+		}
+	}
+	endsCut := slices.ContainsFunc(due, func(c change) bool { return s.ledger.sent[c.subject].state() == cutOff })
+	for _, c := range held {
+		joinsAlarm := len(causes) > 0 && c.isGathered() && s.goesFirst(c)
+		joins := joinsAlarm || (endsCut && c.isBehindCut)
+		if (joins && s.hasLasted(c)) || s.goesAlong(c, causes) {
+			due = append(due, c)
+		}
+	}
+	return due
 }
 
 // subjects returns those that the view or the ledger has, in order.
@@ -172,15 +162,15 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	sent := s.ledger.sent[key]
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
-	isSame := isOpen && c.state == sent.state() && !c.savedAgain(sent, s.view.at)
-	if c.isCrash() {
+	isSame := isOpen && sent.says(c.state)
+	if c.occurs() {
 		isSame = !s.isUntold(c)
 	}
-	c.maybeSent = tried || isSame || s.mayBeRepeat(c)
+	c.maybeSent = tried || isSame || sent.hidesMessage || s.othersMayHaveSent(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
-	case c.isCrash():
+	case c.occurs():
 		isTask := !s.team.inReserve || s.isOwn(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
 	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
@@ -200,12 +190,19 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	return c, s.team.onDuty() && s.isNews(c)
 }
 
-// mayBeRepeat reports whether people may have been sent a change that the ledger doesn't have.
-func (s situation) mayBeRepeat(c change) bool {
+// isUntold reports whether the channel has not been sent the occurrence of a change.
+func (s situation) isUntold(c change) bool {
 	sent := s.ledger.sent[c.subject]
-	lostItsSender := sent.state() != fine && s.team.leftWhileSending(sent)
-	endsAgain := sent.reopened && c.state == fine
-	return s.team.releasedLeader || s.mayHaveAlarm(c) || lostItsSender || endsAgain || s.wasTriedBeforeMaintenance(c)
+	if sent.Occurrence == nil { // released versions store only some
+		return !sent.isAlarm() || c.finding.Since.After(time.UnixMilli(sent.Stamp))
+	}
+	return c.finding.Occurrence.Follows(*sent.Occurrence)
+}
+
+// othersMayHaveSent reports whether an agent whose ledger this one can't fetch may have sent a change.
+func (s situation) othersMayHaveSent(c change) bool {
+	sent := s.ledger.sent[c.subject]
+	return s.team.releasedLeader || s.mayHaveAlarm(c) || (sent.state() != fine && s.team.leftWhileSending(sent))
 }
 
 // isRouted reports whether the channel gets a change of a subject that has no alarm there. For an end, the alarm that
@@ -215,29 +212,34 @@ func (s situation) isRouted(c change) bool {
 	if c.state == fine && s.mayHaveAlarm(c) {
 		severity = c.worst.Severity
 	}
-	return s.selects(c.subject, severity)
+	return s.selects(c, severity)
 }
 
-// selects reports whether the channel's routes select a subject at a severity.
-func (s situation) selects(key subject, severity awa.Severity) bool {
-	if peer := s.view.nodes[key.peer]; peer != nil && s.options.routes.Select(&peer.Node, severity) {
+// selects reports whether the channel's routes select a change at a severity: by its node, by the other end of its path,
+// or by a node whose problem it explains.
+func (s situation) selects(c change, severity awa.Severity) bool {
+	routes := s.options.routes
+	isSelected := func(f diagnosis.Finding) bool {
+		return len(f.Nodes) > 0 && routes.Select(&f.Nodes[0], f.Severity) && routes.Select(&f.Nodes[0], severity)
+	}
+	peer, n := s.view.Node(c.Peer), s.view.Node(c.Name)
+	switch {
+	case peer != nil && routes.Select(&peer.Node, severity), slices.ContainsFunc(c.finding.Explains, isSelected):
 		return true
+	case n != nil:
+		return routes.Select(&n.Node, severity)
+	case c.Node != 0 && len(c.finding.Nodes) > 0: // it has left the list
+		return routes.Select(&c.finding.Nodes[0], severity)
 	}
-	if n := s.view.nodes[key.name]; n != nil {
-		return s.options.routes.Select(&n.Node, severity)
-	}
-	if last := s.view.subjects[key].finding; key.node != 0 && len(last.Nodes) > 0 { // it has left the list
-		return s.options.routes.Select(&last.Nodes[0], severity)
-	}
-	return s.options.routes.Select(nil, severity)
+	return routes.Select(nil, severity)
 }
 
 // canJudge reports whether the view has anything to say against the ledger.
 func (s situation) canJudge(c change) bool {
-	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
+	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.troubled // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
-	notReached := s.view.subjects[subject{cluster: c.cluster, code: awa.NotReached, name: c.name}].state.isProblem()
-	isOwnAbsence := c.node != 0 && c.name == s.view.Agent && notReached
+	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
+	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached && c.state != cutOff
 	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOwnTrouble && !isOwnAbsence
 }
 
@@ -252,12 +254,12 @@ func (s situation) mayHaveAlarm(c change) bool {
 	if !c.state.isProblem() {
 		until = c.steady.since.Add(learnTime)
 	}
-	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, until, c.name)
+	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, until, c.Name)
 }
 
 // mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.
 func (s situation) mayBeEnded(c change) bool {
-	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject].learnedAt)
+	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject])
 }
 
 // isUnrecorded reports whether the subject's latest problem began after its record.
@@ -271,9 +273,9 @@ func (s situation) isNews(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
 	}
-	mayBeOpen := s.mayHaveAlarm(c) && c.steady.since.Sub(c.problem.since) >= s.options.after
-	hasReturned := (c.rebooted || c.awaited) && s.isUnrecorded(c)
-	return (mayBeOpen || hasReturned) && s.now.Sub(c.steady.since) < newsLasts
+	wasNearlyDue := c.steady.since.Sub(c.problem.since) >= cmp.Or(s.options.after, s.view.sureAfter())-s.view.Interval
+	mayBeOpen := s.mayHaveAlarm(c) && (wasNearlyDue || !c.worst.IsOutage() && s.options.after == 0)
+	return (mayBeOpen || (c.hasReturned && s.isUnrecorded(c))) && s.now.Sub(c.steady.since) < relapseWithin
 }
 
 // isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
@@ -282,124 +284,6 @@ func (s situation) isOwn(key subject) bool {
 	sent := s.ledger.sent[key]
 	ownsAlarm := sent.By == s.team.own && sent.state() != fine
 	return tried || ownsAlarm
-}
-
-// holdLeft returns how much longer a change must last before it is sent.
-func (s situation) holdLeft(c change) time.Duration {
-	const nextSweep = time.Nanosecond
-	lastSent := s.ledger.last(c.subject)
-	isNewAlarm := !lastSent.state().isProblem() && c.state.isProblem()
-	lasting := c.steady
-	since := c.steady.since
-	if isNewAlarm { // a problem is sent even if its state keeps changing
-		problem := c.problem
-		if !s.selects(c.subject, awa.SeverityWarning) {
-			problem = c.critical
-		}
-		since = problem.since
-		lasting.sweeps = max(lasting.sweeps, problem.sweeps/2)
-	}
-	left := func(hold time.Duration, since time.Time) time.Duration { return hold - s.view.at.Sub(since) }
-	var most time.Duration
-	switch {
-	case c.state == flapping && !lastSent.isAlarm():
-		return left(s.options.after, c.flapsSince)
-	case c.state == flapping && lastSent.Changes == 0: // the start of the flapping
-		return 0
-	case !c.flapsSince.IsZero() && c.state != maintained:
-		most = left(flapHold, since)
-	case c.code == awa.NotNotified && c.name != s.view.Agent && isNewAlarm:
-		most = left(recoveryHold, since)
-	}
-	if isNewAlarm && !c.isCrash() { // a crash is over when it is found
-		most = max(most, left(s.options.after, earlier(since, c.finding.Since)))
-	}
-	if lasting.sweeps < minSweeps {
-		most = max(most, nextSweep)
-	}
-	return most
-}
-
-// earlier returns the earlier time. b may be zero for unknown.
-func earlier(a, b time.Time) time.Time {
-	if !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
-}
-
-// later returns the later time.
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
-// turn returns since when a change that is ready has waited, and whether it is this agent's turn to send it.
-func (s situation) turn(c change) (w wait, isTurn bool) {
-	w, known := s.waiting[c.subject]
-	isNew := !known || w.state.isProblem() != c.state.isProblem()
-	if isNew {
-		w = s.newWait(c)
-	}
-	isOthers := s.isCrashOfOthers(c)
-	if !isOthers && (s.team.onDuty() || s.isOwn(c.subject)) {
-		return w, true
-	}
-	before := slices.DeleteFunc(slices.Clone(s.team.ahead), func(m teammate) bool { return !s.seesToo(m, c) })
-	stepsIn := s.options.noDeputies && len(before) == 1
-	isBusy := func(m teammate) bool {
-		keepsTrying := m.channel.State == awa.ChannelFailing && !stepsIn
-		return m.answered() && (m.channel.State == awa.ChannelSending || keepsTrying)
-	}
-	place := len(before)
-	if isOthers {
-		place++
-	}
-	place = min(place, lastPlace)
-	if isNew || slices.ContainsFunc(before, isBusy) {
-		w = s.newWait(c)
-		w.place = place
-	}
-	if place <= w.place {
-		return w, s.hasWaited(w, place)
-	}
-	// An agent before this one has seen the change later, and so has begun its wait later. The two waits must not end
-	// together: if there is time left for that agent to go first, this one takes the last place, or else keeps its own.
-	w.yields = w.yields || !s.hasWaited(w, 0)
-	if w.yields {
-		return w, s.hasWaited(w, lastPlace)
-	}
-	return w, s.hasWaited(w, w.place)
-}
-
-// hasWaited reports whether a wait is over for an agent in a place.
-func (s situation) hasWaited(w wait, place int) bool {
-	sweeps := standbySweeps + standbyStep*place
-	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
-	return s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
-}
-
-func (s situation) newWait(c change) wait {
-	return wait{state: c.state, since: s.now, sweep: s.view.sweeps, told: s.ledger.sent[c.subject].At}
-}
-
-// wasOnlyRepeated reports whether a subject's record is too new to judge, but only because a message has named its alarm
-// as open. The wait then continues, or a busy sender would keep the others from ever stepping in.
-func (s situation) wasOnlyRepeated(key subject, w wait) bool {
-	sent := s.ledger.sent[key]
-	return s.recordIsNewer(key) && sent.isAlarm() && sent.At.Equal(w.told)
-}
-
-// seesToo reports whether a teammate probably sees the same change.
-func (s situation) seesToo(m teammate, c change) bool {
-	n := s.view.nodes[c.name]
-	if n == nil || !c.state.isProblem() {
-		return true
-	}
-	misses, known := m.misses(n)
-	return !known || misses == (n.Verdict != awa.Online)
 }
 
 // isResponsible reports whether this agent is the one to repeat and end an alarm.
@@ -411,8 +295,8 @@ func (s situation) isResponsible(r record) bool {
 // listsAsOpen reports whether this agent lists an alarm as open. Another agent may have ended it without this one
 // knowing, so it must see the same, or be responsible for the alarm and not cut off.
 func (s situation) listsAsOpen(r record) bool {
-	inCharge := s.isResponsible(r) && !s.view.cutOff
-	return inCharge || s.view.of(r.subject()).state == r.state()
+	inCharge := s.isResponsible(r) && !s.view.MayBeCutOff
+	return inCharge || r.says(s.view.of(r.subject()).state)
 }
 
 // reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
@@ -422,12 +306,12 @@ func (s situation) reminderIsDue() bool {
 	}
 	for _, r := range s.ledger.sent {
 		isRecent := s.now.Sub(time.UnixMilli(r.Reminded)).Abs() < s.options.repeat
-		if !r.isAlarm() || r.Code == awa.UnexpectedReboot || isRecent {
+		if !r.isAlarm() || r.isOnce() || isRecent {
 			continue
 		}
-		state := s.view.of(r.subject()).state
-		lasts := state != fine && state != maintained
-		if lasts && s.selects(r.subject(), r.Severity) && s.isResponsible(r) && s.listsAsOpen(r) {
+		c := change{subject: r.subject(), observation: s.view.of(r.subject())}
+		lasts := c.state != fine && c.state != maintained
+		if lasts && s.selects(c, r.Severity) && s.isResponsible(r) && s.listsAsOpen(r) {
 			return true
 		}
 	}
@@ -437,9 +321,9 @@ func (s situation) reminderIsDue() bool {
 // firstBatch returns the changes for one message, and counts the rest. A message has one cluster name, and the
 // problems under an old name end first. If there are too many, the worst go first.
 func firstBatch(changes []change, clusterName string) (batch []change, leftOut int) {
-	if i := slices.IndexFunc(changes, func(c change) bool { return c.cluster != clusterName }); i >= 0 {
-		oldName := changes[i].cluster
-		changes = slices.DeleteFunc(changes, func(c change) bool { return c.cluster != oldName })
+	if i := slices.IndexFunc(changes, func(c change) bool { return c.Cluster != clusterName }); i >= 0 {
+		oldName := changes[i].Cluster
+		changes = slices.DeleteFunc(changes, func(c change) bool { return c.Cluster != oldName })
 	}
 	if len(changes) <= MaxEvents {
 		return changes, 0

@@ -52,15 +52,15 @@ func TestDecide_reasons(t *testing.T) {
 		sweeps int
 		want   reason
 	}{
-		"the leader, after one sweep":              {bigCluster(9, "n1"), 1, unconfirmed},
-		"the leader":                               {bigCluster(9, "n1"), 2, hasChanged},
-		"the next agent, too early":                {bigCluster(9, "n2"), 6, othersFirst},
-		"the next agent":                           {bigCluster(9, "n2"), 7, hasChanged},
-		"any other agent, too early":               {bigCluster(9, "n8"), 8, othersFirst},
-		"any other agent":                          {bigCluster(9, "n8"), 9, hasChanged},
-		"a voter of a long list":                   {bigCluster(300, "n3"), 9, hasChanged},
+		"the leader, too early":                    {bigCluster(9, "n1"), 4, unconfirmed},
+		"the leader":                               {bigCluster(9, "n1"), 5, hasChanged},
+		"the next agent, too early":                {bigCluster(9, "n2"), 7, othersFirst},
+		"the next agent":                           {bigCluster(9, "n2"), 8, hasChanged},
+		"any other agent, too early":               {bigCluster(9, "n8"), 9, othersFirst},
+		"any other agent":                          {bigCluster(9, "n8"), 10, hasChanged},
+		"a voter of a long list":                   {bigCluster(300, "n3"), 10, hasChanged},
 		"another agent of a long list":             {bigCluster(300, "n4"), 30, upToDate},
-		"that agent, if no voter has the channel":  {noVoter, 2, hasChanged},
+		"that agent, if no voter has the channel":  {noVoter, 5, hasChanged},
 		"an agent that is not on the list anymore": {bigCluster(9, "removed"), 30, upToDate},
 	} {
 		if _, d := decideAfter(test.sweeps, test.st); d.reason != test.want {
@@ -71,7 +71,7 @@ func TestDecide_reasons(t *testing.T) {
 
 // Agents that see a problem later, and are before this one in line, don't delay it beyond the longest wait.
 func TestDecide_longestWait(t *testing.T) {
-	const longest = 9 // sweeps
+	const longest = 10 // sweeps
 	seenBy := func(agents int) awa.ClusterStatus {
 		st := bigCluster(9, "n8")
 		for _, n := range st.Nodes[agents:7] {
@@ -94,7 +94,7 @@ func TestDecide_longestWait(t *testing.T) {
 func TestDecide_releasedLeader(t *testing.T) {
 	st := bigCluster(3, "n2")
 	st.Nodes[0].Self.Channels, st.Nodes[0].Self.Notifies = nil, true
-	s, d := decideAfter(2, st)
+	s, d := decideAfter(5, st)
 	if m, _, _ := s.compose(d); d.reason != hasChanged || !m.Again {
 		t.Errorf("decide gives %q and the message %+v, want a change with Again", d.reason, m)
 	}
@@ -106,7 +106,7 @@ func TestDecide_worstFirst(t *testing.T) {
 	for _, n := range st.Nodes[:9_999] {
 		st.Health = append(st.Health, awa.NotReached.Condition(n.Node.Name))
 	}
-	s, d := decideAfter(2, st)
+	s, d := decideAfter(5, st)
 	m, _, _ := s.compose(d)
 	if m.Title != "n10000 is offline" || len(m.Events) != MaxEvents || m.More != 10_000-MaxEvents {
 		t.Errorf("compose gives %q with %d events and %d more, want n10000 first in a full message",
@@ -116,7 +116,7 @@ func TestDecide_worstFirst(t *testing.T) {
 
 // A slow message of another agent has named an alarm as open, so its sender ends it a second time.
 func TestAgain_reopenedAlarm(t *testing.T) {
-	s, d := decideAfter(2, bigCluster(3, "n1"))
+	s, d := decideAfter(5, bigCluster(3, "n1"))
 	_, changed, _ := s.compose(d)
 	alarm := changed[0]
 
@@ -137,24 +137,23 @@ func TestAgain_reopenedAlarm(t *testing.T) {
 }
 
 func TestSituation_isUntold(t *testing.T) {
-	key := subject{code: awa.UnexpectedReboot, name: "db1"}
-	told := ledger{sent: map[subject]record{key: {Crash: &crashID{Boot: "a", Back: 1000}}}}
+	key := subject{Code: awa.UnexpectedReboot, Name: "db1"}
+	told := ledger{sent: map[subject]record{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
 	for name, test := range map[string]struct {
-		crash  crashID
-		answer *awa.Self
-		want   bool
+		crash diagnosis.Occurrence
+		want  bool
 	}{
-		"the same, by a clock that is ahead": {crashID{"a", 1300}, &awa.Self{}, false},
-		"another, by a clock that is behind": {crashID{"b", 900}, &awa.Self{}, true},
-		"a later one, from an old answer":    {crashID{"b", 1030}, nil, true},
-		"an earlier one, from an old answer": {crashID{"b", 900}, nil, false},
+		"the same, by a clock that is ahead": {diagnosis.Occurrence{ID: "a", At: 1300, IsCurrent: true}, false},
+		"another, by a clock that is behind": {diagnosis.Occurrence{ID: "b", At: 900, IsCurrent: true}, true},
+		"a later one, from an old answer":    {diagnosis.Occurrence{ID: "b", At: 1030}, true},
+		"an earlier one, from an old answer": {diagnosis.Occurrence{ID: "b", At: 900}, false},
 	} {
-		s := situation{ledger: told, view: &view{nodes: map[string]*awa.NodeStatus{"db1": {Self: test.answer}}}}
-		c := change{subject: key, observation: observation{state: raised, crash: test.crash}}
+		s := situation{ledger: told, view: &view{Survey: &diagnosis.Survey{}}}
+		c := change{subject: key, observation: observation{state: raised, finding: diagnosis.Finding{Occurrence: test.crash}}}
 		if got := s.isUntold(c); got != test.want {
 			t.Errorf("%s: isUntold = %v, want %v", name, got, test.want)
 		}
-		s.ledger = told.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.name, Code: key.code},
+		s.ledger = told.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
 			Severity: awa.SeverityWarning})}, time.Now())
 		if s.isUntold(c) {
 			t.Errorf("%s: it would be sent again and again", name)
@@ -166,12 +165,12 @@ func TestSituation_isUntold(t *testing.T) {
 func TestLedger_keepsTheLatestCrash(t *testing.T) {
 	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot},
 		Severity: awa.SeverityWarning}
-	second := record{Event: e, Stamp: 1, Crash: &crashID{Back: 2000}}
-	first := record{Event: e, Stamp: 2, Crash: &crashID{Back: 1000}}
+	second := record{Event: e, Stamp: 1, Occurrence: &diagnosis.Occurrence{At: 2000}}
+	first := record{Event: e, Stamp: 2, Occurrence: &diagnosis.Occurrence{At: 1000}}
 	for _, records := range [][]record{{first, second}, {second, first}} {
 		got := ledger{}.withSent(records, time.Now()).sent[first.subject()]
-		if got.Stamp != first.Stamp || got.Crash != second.Crash {
-			t.Errorf("withSent keeps the stamp %d and the crash %v, want the later of each", got.Stamp, got.Crash)
+		if got.Stamp != first.Stamp || got.Occurrence != second.Occurrence {
+			t.Errorf("withSent keeps the stamp %d and the crash %v, want the later of each", got.Stamp, got.Occurrence)
 		}
 	}
 }

@@ -6,8 +6,8 @@
 //
 // # The rule
 //
-// If check_awa reports a problem for a minute, a notification is sent, unless a setting or a grace period delays it, or
-// NOT_NOTIFIED is active. In doubt, a message is sent: twice is allowed, silent or wrong is not.
+// One cause, one alarm. If check_awa reports a problem for a minute, a notification is sent, unless a stated rule holds
+// it back or NOT_NOTIFIED is active. diagnosis.Survey says which findings are alarms, and hold.go when they are due.
 //
 // # From a sweep to the phone
 //
@@ -20,11 +20,8 @@
 // decide is a pure function of these and the time: it sends where the view and the ledger differ.
 //
 // The leader is on duty for a channel that it has, and otherwise the online agent with the lowest id that has it. That
-// agent sends at once. Any other agent sends what it still sees unsent some 20 to 40 s later, so a problem that the agent
+// agent sends at once. Any other agent sends what it still sees unsent some 5 to 25 s later, so a problem that the agent
 // on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is away, by the agent on duty.
-//
-// Two subjects have rules of their own: an unexpected reboot is told once (crash.go), and an alarm about packet loss
-// waits for evidence before it ends (loss.go).
 //
 // # Invariants
 //

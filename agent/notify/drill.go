@@ -25,6 +25,6 @@ func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Mess
 	online := withVerdict(awa.Online)
 	offline.alarms = []diagnosis.Finding{f}
 	back := nodeEvent(&online.status.Nodes[i], awa.Event{}, now)
-	online.ends = []end{{finding: f, event: back, from: now, to: now.Add(time.Second), expected: true}}
+	online.ends = []end{{finding: f, event: back, lasted: time.Second, expected: true}}
 	return newMessage(offline, nil, nil), newMessage(online, nil, nil)
 }

@@ -36,7 +36,14 @@ const renamed = "it was renamed"
 // about a node that is the subject. since is when the state was first seen.
 func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	e := Event{Severity: f.Severity}
+	if f.Cause.Policy().Once { // a second one can follow without a sweep in between
+		since = f.Since
+	}
 	switch {
+	case f.Cause == diagnosis.IsCutOff:
+		e = nodeEvent(&awa.NodeStatus{Node: n.Node, Verdict: f.Verdict, Since: f.Since}, awa.Event{}, since)
+		e.Severity = f.Severity
+		e.Why = f.Headline()
 	case f.Verdict != "":
 		e = nodeEvent(n, last, since)
 		e.Severity = f.Severity
@@ -44,16 +51,10 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 		e.Event = events.Raised(f, since)
 		e.Labels = f.Nodes[0].Labels
 		e.NodeID = f.Nodes[0].ID
-	case f.CheckState != "":
+	case f.CheckState != "", f.Code.Derived():
 		e.Event = events.Raised(f, since)
 		e.Labels = f.Nodes[0].Labels
-	case f.Cause == diagnosis.Crashed: // a second one can follow without a sweep in between
-		e.Event = events.Raised(f, f.Since)
-		e.Labels = f.Nodes[0].Labels
-	case f.Code == awa.PacketLoss:
-		e.Event = events.Raised(f, since)
-		e.Labels = f.Nodes[0].Labels
-		e.Peer = peerOf(f)
+		e.Peer = f.Subject("").Peer
 	default:
 		e.Event = events.Raised(f, since)
 	}
@@ -110,18 +111,18 @@ func maintenanceEvent(e Event, at time.Time) Event {
 
 // endEvent returns the event for a subject that is fine or gone. last is as in alarmEvent.
 func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
-	e := Event{Severity: awa.SeverityOK, Peer: key.peer,
-		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.node, Code: key.code, Node: key.name}}
-	n := v.nodes[key.name]
+	e := Event{Severity: awa.SeverityOK, Peer: key.Peer,
+		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.Node, Code: key.Code, Node: key.Name}}
+	n := v.Node(key.Name)
 	switch {
-	case diagnosis.IsRemovedCheck(n, key.code):
+	case diagnosis.IsRemovedCheck(n, key.Code):
 		e.Kind = awa.EventCleared
 		e.Cause = string(diagnosis.CheckRemoved)
-	case key.code != "":
+	case key.Code != "":
 		e.Kind = awa.EventCleared
-	case n != nil && n.Node.ID == key.node && key.cluster == v.ClusterName:
+	case n != nil && n.Node.ID == key.Node && key.Cluster == v.ClusterName:
 		return nodeEvent(n, last, since)
-	case v.lists(key.node):
+	case v.lists(key.Node):
 		e.Why = renamed
 	}
 	return e

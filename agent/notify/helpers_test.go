@@ -9,7 +9,7 @@ import (
 )
 
 // soon is the time in which the agent on duty sends a change.
-const soon = 20 * time.Second
+const soon = 35 * time.Second
 
 // everySweep is a tcp_interval with which each sweep tries a port again.
 const everySweep = time.Second

@@ -24,8 +24,11 @@ type record struct {
 	// Stamp orders the records of a subject. It is the Unix time in milliseconds, but always above the stamp of the
 	// record that the sender knew before, so a wrong clock matters only between agents that were out of touch.
 	Stamp int64 `json:"stamp,omitempty"`
-	// Crash is the last unexpected reboot that was sent. It outlasts the alarm, so that no agent sends it again.
-	Crash *crashID `json:"crash,omitempty"`
+	// Occurrence is the last one that was sent. It outlasts the alarm, so that no agent sends it again. Its At is always
+	// later than that of the one before, like a stamp.
+	Occurrence *diagnosis.Occurrence `json:"crash,omitempty"`
+	// EndsAlarm is set for the end of a problem that people were told of.
+	EndsAlarm bool `json:"ends_alarm,omitempty"`
 
 	// The rest is set for an alarm. Reminded is when it was sent or last repeated, and Began when the problem began, or
 	// 0 if no agent saw that; both are like Stamp. The others are from its diagnosis.Finding.
@@ -35,18 +38,20 @@ type record struct {
 	CutOff    string `json:"cut_off,omitempty"`
 	Changes   int    `json:"changes,omitempty"`
 	Redundant bool   `json:"redundant,omitempty"`
+	// Stable is how many milliseconds the problem must be over before its end is sent, if it has come back.
+	Stable int64 `json:"stable,omitempty"`
 
 	// learnedAt is when this agent sent or fetched the record.
 	learnedAt time.Time
-	// reopened is set for an alarm that was named as open after its end had been sent.
-	reopened bool
+	// hidesMessage is set if it has replaced a message that will be sent again: an end, or a failed attempt.
+	hidesMessage bool
 }
 
 func (r record) subject() subject {
 	if r.Code != "" {
-		return subject{cluster: r.Cluster, code: r.Code, name: r.Node, peer: r.Peer}
+		return subject{Cluster: r.Cluster, Code: r.Code, Name: r.Node, Peer: r.Peer}
 	}
-	return subject{cluster: r.Cluster, node: r.NodeID, name: r.Node}
+	return subject{Cluster: r.Cluster, Node: r.NodeID, Name: r.Node}
 }
 
 // isAlarm reports whether r raised a problem. The zero record did not.
@@ -65,6 +70,21 @@ func (r record) state() state {
 	return stateOfCause(diagnosis.Cause(r.Cause), r.Verdict, r.CheckState())
 }
 
+// says reports whether r has told people a state. Released versions store no cause.
+func (r record) says(s state) bool {
+	return r.state() == s || (r.Cause == "" && r.Verdict == awa.Offline && s == silent)
+}
+
+func (r record) isOnce() bool { return diagnosis.Cause(r.Cause).Policy().Once }
+
+// laterOccurrence returns the later of two, each of which may be nil.
+func laterOccurrence(a, b *diagnosis.Occurrence) *diagnosis.Occurrence {
+	if a == nil || (b != nil && b.At > a.At) {
+		return b
+	}
+	return a
+}
+
 // isNewerThan orders the records of a subject in the same way on all agents.
 func (r record) isNewerThan(other record) bool {
 	return cmp.Or(cmp.Compare(r.Stamp, other.Stamp), cmp.Compare(r.By, other.By)) > 0
@@ -73,7 +93,7 @@ func (r record) isNewerThan(other record) bool {
 // reopens reports whether r is an alarm whose end was sent, given the record that it replaces.
 func (r record) reopens(previous record) bool {
 	if previous.isAlarm() {
-		return previous.reopened && r.At.Equal(previous.At)
+		return previous.hidesMessage && r.At.Equal(previous.At)
 	}
 	return r.isAlarm() && r.At.Before(previous.At)
 }
@@ -133,16 +153,16 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 	for _, r := range records {
 		key := r.subject()
 		known, ok := l.sent[key]
-		crash := laterCrash(known.Crash, r.Crash) // the newer record may repeat an earlier crash
+		occurrence := laterOccurrence(known.Occurrence, r.Occurrence) // the newer record may repeat an earlier occurrence
 		if !ok || r.isNewerThan(known) {
-			r.reopened = r.reopens(known)
+			r.hidesMessage = r.reopens(known) || (r.state() == maintained && l.tried[key].isAlarm())
 			known = r
 			known.learnedAt = now
 		}
-		if crash != known.Crash {
+		if occurrence != known.Occurrence {
 			known.learnedAt = now
 		}
-		known.Crash = crash
+		known.Occurrence = occurrence
 		l.sent[key] = known
 		if !l.tried[key].isNewerThan(r) {
 			delete(l.tried, key)
@@ -168,7 +188,7 @@ func (l ledger) digest() string {
 	var sum uint64
 	for key, r := range l.sent {
 		h := fnv.New64a()
-		fmt.Fprintln(h, key.cluster, key.node, key.code, key.name+key.peer, r.Stamp, r.By)
+		fmt.Fprintln(h, key.Cluster, key.Node, key.Code, key.Name+key.Peer, r.Stamp, r.By)
 		sum += h.Sum64()
 	}
 	return strconv.FormatUint(sum, 16)

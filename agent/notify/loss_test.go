@@ -33,7 +33,7 @@ func withMeasuredLoss(t *testing.T, c sim.Channel, test func(w *sim.World, p *si
 func TestLoss_ofALink(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{Repeat: 10 * time.Minute}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", sim.LossyLink)
-		p.Want(9*time.Minute, "n1: n4 is losing packets / About *%, seen by 3 of 3 agents. Since 00:10. / "+
+		p.Want(9*time.Minute, "n1: n4 is losing packets / About *%, seen by 3 of 3 agents. Since 00:10 UTC. / "+
 			"Check the cable and switch port of n4. / All 4 online.")
 		p.Want(2*time.Minute, "n1: n4 is still losing packets after 10 min / *")
 		w.ReportLoss("n4", sim.NoLoss)

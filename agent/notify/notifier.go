@@ -185,12 +185,15 @@ func (n *notifier) isUsable() bool {
 	return err == nil
 }
 
-// checkReachIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would
-// wait for the network, and arrive at the moment at which it becomes untrue.
+// checkReachIfCutOff finds out whether the receiver can be reached while this agent may be cut off. A message
+// itself would wait for the network, and arrive at the moment at which it becomes untrue.
 func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
-	case !v.cutOff:
+	case !v.MayBeCutOff:
+		if n.reach != (reachCheck{}) { // the outage explains the channel's trouble
+			n.noteIdle(upToDate)
+		}
 		n.reach = reachCheck{}
 	case n.reach.reached.IsZero():
 		began := n.agent.Clock()
@@ -207,7 +210,7 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	unreached := s.view.cutOff && n.reach.err != nil // the attempt fails without a message, however old the view is
+	unreached := s.view.MayBeCutOff && n.reach.err != nil // the attempt fails without a message, however old the view is
 	if !unreached && !n.mayDescribe(s.view, s.now) {
 		return false
 	}
@@ -276,7 +279,7 @@ func (n *notifier) reopenMaybeRepeated() {
 // have been reached before that sweep, or the network may have returned since.
 func (n *notifier) mayDescribe(v *view, now time.Time) bool {
 	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
-	return now.Sub(v.at) <= freshFor && (!v.cutOff || wasReached)
+	return now.Sub(v.Now) <= freshFor && (!v.MayBeCutOff || wasReached)
 }
 
 func (n *notifier) situation() situation {
@@ -303,6 +306,9 @@ func (n *notifier) noteIdle(why reason) {
 	defer n.mu.Unlock()
 	leftToOthers := why == othersFirst && len(n.ledger.tried) == 0
 	if why == upToDate || leftToOthers {
+		if n.failing.text != "" {
+			n.failedAt = n.agent.Clock()
+		}
 		n.failing = trouble{}
 		n.failed = nil
 		n.resetBackoff()

@@ -10,25 +10,11 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// subject is what a problem is about. A rename makes it a different subject, because receivers know problems by name.
-type subject struct {
-	cluster string // the cluster name
-	node    uint64 // 0 for a health code or a local check
-	code    awa.HealthCode
-	name    string // of the node, or of the agent that has the code
-	peer    string // the other end of a path that loses packets
-}
-
-func subjectOf(cluster string, f diagnosis.Finding) subject {
-	if f.Verdict == "" {
-		return subject{cluster: cluster, code: f.Code, name: f.Name(), peer: peerOf(f)}
-	}
-	return subject{cluster: cluster, node: f.Nodes[0].ID, name: f.Name()}
-}
+type subject = diagnosis.Subject
 
 func compareSubjects(a, b subject) int {
-	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name),
-		strings.Compare(a.peer, b.peer))
+	return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Code, b.Code), strings.Compare(a.Name, b.Name),
+		strings.Compare(a.Peer, b.Peer))
 }
 
 // state is what a message says about a subject. A second message with the same state is not needed.
@@ -40,8 +26,10 @@ const (
 	raised     state = "raised" // a health code is active
 	flapping   state = "flapping"
 	blocked    state = "blocked" // a node is offline, but its agent runs
+	silent     state = "silent"  // a node is offline, and nothing comes from its server
+	cutOff     state = "cut off"
 	maintained state = "maintenance"
-	// undecided is never sent: the sweep can't show the state, or an announced restart or reboot has time left.
+	// undecided is never sent: the sweep can't show the state, another finding explains it, or its grace lasts.
 	undecided state = "undecided"
 )
 
@@ -55,10 +43,6 @@ type observation struct {
 	state state
 	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
 	finding diagnosis.Finding
-	// foundAt is the time of the last sweep with a finding.
-	foundAt time.Time
-	// crash identifies the finding of an unexpected reboot.
-	crash crashID
 	// worst is the most severe finding of the latest problem.
 	worst diagnosis.Finding
 	// event describes the state for the script.
@@ -78,23 +62,33 @@ type observation struct {
 	}
 	// flapsSince is when the subject began to flap, or zero.
 	flapsSince time.Time
-	// People are told that a node is fine even if they got no alarm, if it has rebooted, or was awaited: under a
+	// wasExplained is set if another finding has explained the latest problem for a while.
+	wasExplained bool
+	// hasReturned is set if scripts hear that a node is fine even without an alarm: it has rebooted, or was under a
 	// maintenance that lasts until it is online.
-	rebooted, awaited bool
+	hasReturned bool
 }
 
-// savedAgain reports whether the subject is awa.SetAside, and its agent has written another file since an alarm. A time
-// in the future doesn't count, because it would be later than every alarm.
-func (o observation) savedAgain(alarm record, now time.Time) bool {
-	written := o.finding.Since
-	return o.finding.Code == awa.SetAside && written.After(time.UnixMilli(alarm.Stamp)) && written.Before(now)
+// isOnce reports whether the subject has a finding that is told once.
+func (o observation) isOnce() bool { return o.state == raised && o.finding.Cause.Policy().Once }
+
+// occurs reports whether the subject has a finding with an occurrence.
+func (o observation) occurs() bool {
+	return o.state == raised && o.finding.Occurrence != diagnosis.Occurrence{}
+}
+
+// stableFor returns how long ago a subject that is fine had its last problem, apart from flapping.
+func (o observation) stableFor(v *view) time.Duration {
+	return v.Now.Sub(earlier(o.steady.since, o.away.to))
 }
 
 // streak is a number of sweeps in a row.
 type streak struct {
-	since  time.Time // of the first
-	sweeps int
+	began, since time.Time // when the first one began and ended
+	sweeps       int
 }
+
+func (s streak) lasted(v *view) time.Duration { return v.SweptAt.Sub(s.began) }
 
 // span is a period of time, as far as this agent watched it.
 type span struct {
@@ -108,7 +102,7 @@ type span struct {
 }
 
 // next returns the span after a sweep. watched is set if this agent knew the subject's state in the sweep before.
-func (s span) next(active, cutOff, watched bool, at time.Time) span {
+func (s span) next(active, inDoubt, watched bool, at time.Time) span {
 	switch {
 	case active && !s.active && watched:
 		s = span{from: at}
@@ -118,7 +112,7 @@ func (s span) next(active, cutOff, watched bool, at time.Time) span {
 		s.to = at
 	}
 	s.active = active
-	if active && cutOff {
+	if active && inDoubt {
 		s.cutOff = true
 	}
 	return s
@@ -129,7 +123,7 @@ func stateOf(f diagnosis.Finding) state {
 	switch {
 	case f.Maintained:
 		return maintained
-	case !f.Grace.IsZero(), f.Verdict == awa.Unjudged:
+	case !f.Grace.IsZero(), f.IsExplained, f.Verdict == awa.Unjudged:
 		return undecided
 	}
 	return stateOfCause(f.Cause, f.Verdict, f.CheckState)
@@ -141,52 +135,51 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 		return flapping
 	case verdict == awa.Offline && (cause == diagnosis.Blocked || cause == diagnosis.Moved):
 		return blocked
+	case cause == diagnosis.IsCutOff:
+		return cutOff
+	case cause.Policy().IsSilence:
+		return silent
 	}
 	return cmp.Or(state(verdict), state(check), raised)
 }
 
-// next returns the observation after a sweep at the time at. f is nil without a finding. watched is set if this agent
+// next returns the observation in a new view. f is nil without a finding. watched is set if this agent
 // knew the subject's state in the sweep before.
-func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.Time) observation {
+func (o observation) next(s state, f *diagnosis.Finding, watched bool, v *view) observation {
 	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
 		o.state = o.interrupted.state
 		o.steady = o.interrupted.streak
 	}
 	o.interrupted.state = ""
 	away := f != nil && !f.IsFlapping()
-	cutOff := away && f.CutOff != ""
-	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.
-	doubtChanged := f != nil && f.CutOff != o.finding.CutOff
-	if s != o.state || doubtChanged {
-		o.steady = streak{since: at}
-		o.rebooted = false
-		o.awaited = false
+	if s != o.state || (f != nil && f.Occurrence.ID != o.finding.Occurrence.ID) {
+		o.steady = v.newStreak(0)
+		o.hasReturned = false
 	}
 	o.steady.sweeps++
-	networkReturned := away && !cutOff && o.finding.CutOff != ""
 	switch {
 	case s.isProblem() && !o.state.isProblem():
-		o.problem = streak{since: at, sweeps: 1}
-	case s.isProblem() && networkReturned:
-		o.problem.sweeps = 1
+		o.problem = v.newStreak(1)
 	case s.isProblem():
 		o.problem.sweeps++
 	case away && !o.away.active:
-		o.problem = streak{since: at}
+		o.problem = v.newStreak(0)
 	}
+	o.wasExplained = away && (o.wasExplained || f.IsExplained)
 	if s.isProblem() && f.Severity == awa.SeverityCritical {
 		wasCritical := o.state.isProblem() && o.finding.Severity == awa.SeverityCritical
 		if !wasCritical {
-			o.critical = streak{since: at}
+			o.critical = v.newStreak(0)
 		}
-		o.critical.sweeps = min(o.critical.sweeps+1, o.problem.sweeps)
+		o.critical.sweeps++
 	}
 	if away && (!o.away.active || diagnosis.CompareSeverity(f.Severity, o.worst.Severity) >= 0) {
 		o.worst = *f
 	}
-	o.away = o.away.next(away, cutOff, watched, at)
+	inDoubt := away && (f.CutOff != "" || f.IsOutOfReach)
+	o.away = o.away.next(away, inDoubt, watched, v.Now)
 	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
-	o.dead = o.dead.next(dead, cutOff, watched, at)
+	o.dead = o.dead.next(dead, inDoubt, watched, v.Now)
 	if away && f.Verdict != "" && !watched && o.state != "" {
 		o.away.hasGap = true
 		o.dead.hasGap = true
@@ -195,11 +188,10 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	case f == nil || f.Changes == 0:
 		o.flapsSince = time.Time{}
 	case o.flapsSince.IsZero():
-		o.flapsSince = at
+		o.flapsSince = v.Now
 	}
 	if f != nil {
 		o.finding = *f
-		o.foundAt = at
 	}
 	o.state = s
 	return o

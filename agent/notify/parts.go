@@ -62,7 +62,7 @@ func (s story) opening(f diagnosis.Finding) part {
 	s.ends = nil
 	s.open = nil
 	text := s.text(false)
-	key := subjectOf(s.status.ClusterName, f)
+	key := f.Subject(s.status.ClusterName)
 	text.Incident = s.incidentOf(key)
 	text.Escalates = s.escalated[key]
 	return part{partID{text.Incident, text.Severity, f.Since.UnixMilli()}, text}
@@ -83,7 +83,7 @@ func (s story) closing(e end) part {
 
 // incidentOf returns the id of a subject's incident. All agents compute the same, so that any of them can close it.
 func (s story) incidentOf(key subject) string {
-	id := fmt.Appendf(nil, "%q %q %d %q %q", s.status.Cluster, key.cluster, key.node, key.code, key.name)
-	sum := sha256.Sum256(append(id, key.peer...))
+	id := fmt.Appendf(nil, "%q %q %d %q %q", s.status.Cluster, key.Cluster, key.Node, key.Code, key.Name)
+	sum := sha256.Sum256(append(id, key.Peer...))
 	return "awa-" + hex.EncodeToString(sum[:16])
 }

@@ -65,12 +65,12 @@ func (p *pair) endSweep(agent, leader string, began time.Time, verdict awa.Verdi
 func TestSlowSweep_doesNotRaiseAnEndedAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
-		for _, leader := range []string{"n1", "n1", "n1", "n2"} {
+		for _, leader := range []string{"n1", "n1", "n1", "n1", "n2"} {
 			p.endSweep("n1", leader, time.Now(), awa.Offline)
 			p.endSweep("n2", leader, time.Now(), awa.Offline)
 		}
 		began := time.Now()
-		for range 3 {
+		for range 6 {
 			p.endSweep("n1", "n2", time.Now(), awa.Online)
 		}
 		p.endSweep("n2", "n2", began, awa.Offline)

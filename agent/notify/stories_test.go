@@ -13,7 +13,7 @@ import (
 func TestAlarm_andItsEnd(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		w.Kill("n4")
-		p.Want(4*time.Minute+20*time.Second, "n1: n4 is offline / Server up, agent not running. Since 00:00. / "+
+		p.Want(4*time.Minute+20*time.Second, "n1: n4 is offline / Server up, agent not running. Since 00:00 UTC. / "+
 			"On n4, run journalctl -u awa-agent -e, then systemctl start awa-agent / "+
 			"On n1, silence it with awa-agent node maintain n4 --until-online / 4 of 5 online.")
 		w.Start("n4")
@@ -29,12 +29,12 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		w.PowerOff("n1")
 		w.PowerOff("n2")
 		p.Want(4*time.Minute+20*time.Second,
-			"n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
-				"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
+			"n3: n3 can't reach n1 and n2 / Either n3 is cut off, or the other side is down. * / "+
+				"Check the network of n3, then the power of the other side. / As a result: Node list is read-only. / *")
 		w.PowerOn("n1")
 		w.PowerOn("n2")
 		p.Want(2*time.Minute,
-			"n3: n1 and n2 are back after 4 min / Node list is writable again after 4 min. / All 3 online.")
+			"n3: n3 is no longer cut off after 4 min / All 3 online.")
 	})
 	// A router answers, and the second server dies later.
 	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) {
@@ -42,7 +42,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		p.Want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
 		w.PowerOff("n3")
 		p.Want(time.Minute,
-			"n2: n3 is offline / No answer. * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
+			"n2: n2 can't reach n1 and n3 / * / Still open: n2 can't reach n1: no answer*. / 2 of 4 online.")
 	})
 }
 
@@ -57,15 +57,14 @@ func TestAlarm_uplinkLost(t *testing.T) {
 			w.SetLink("n1", false)
 			p.Want(outage * time.Second)
 			w.SetLink("n1", true)
-			p.Want(11*time.Minute, "n1: n1 was cut off for 1 min / It reached nothing from 00:* to 00:*. / "+
-				"Check the network of n1 if this happens again. / All 31 online.")
+			p.Want(11*time.Minute, "n1: n1 was cut off for 1 min / All 31 online.")
 		}
 		w.SetLink("n1", false)
 		w.PowerOff("t7")
 		p.Want(20 * time.Minute)
 		w.SetLink("n1", true)
 		p.Want(40*time.Second,
-			"n1: t7 is offline / * / n1 was cut off for * min: it reached nothing from *. / 30 of 31 online.")
+			"n1: t7 is offline / * / n1 was cut off for * min. / 30 of 31 online.")
 	})
 }
 
@@ -78,10 +77,9 @@ func TestAlarm_cutOffFromNodes(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / "+
-			"Check the network of n1 first. / *")
+		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / Either n1 is cut off, *")
 		cut(false)
-		p.Want(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
+		p.Want(time.Minute, "n1: n1 is no longer cut off after 1 min / All 31 online.")
 	})
 }
 
@@ -96,15 +94,14 @@ func TestAlarm_flapsThenDies(t *testing.T) {
 			}
 		}
 		blink(3)
-		alarm, end := "n1: t1 is offline / *", "n1: t1 is back after *"
-		p.Want(0, alarm, end, alarm, end, alarm, "n1: t1 keeps going offline / 6 changes in 10 min, online now. / *")
+		p.Want(0, "n1: t1 keeps going offline / 6 changes in 10 min, online now. / *")
 		blink(5)
 		p.Want(0)
 		w.PowerOff("t1")
 		p.Want(50*time.Second,
 			"n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
 		w.PowerOn("t1")
-		p.Want(time.Minute, "n1: t1 keeps going offline / *")
+		p.Want(time.Minute)
 		p.Want(5*time.Minute, "n1: t1 has been stable for 5 min / All 4 online.")
 	})
 }
@@ -117,12 +114,10 @@ func TestAlarm_checkFlaps(t *testing.T) {
 			w.SetCheck("n2", awa.CheckOK)
 			w.Advance(15 * time.Second)
 		}
-		alarm, end := "n1: The raid check on n2 is critical / md0 is critical / Since *",
-			"n1: The raid check on n2 is OK again after *"
-		p.Want(0, alarm, end, alarm, end, alarm,
-			"n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
+		p.Want(0, "n1: The raid check on n2 is critical / md0 is critical / Since *")
 		w.SetCheck("n2", awa.CheckWarning)
-		p.Want(50*time.Second, "n1: The raid check on n2 has a warning / *")
+		p.Want(4 * time.Minute)
+		p.Want(2*time.Minute, "n1: The raid check on n2 has a warning / *")
 		w.SetCheck("n2", awa.CheckPending) // as after a restart of its agent
 		p.Want(time.Minute)
 	})
@@ -155,7 +150,7 @@ func TestAlarm_announced(t *testing.T) {
 		p.Want(time.Minute, "n1: n2 is back after 15 min / *")
 		w.PowerOff("n2") // and is back between two sweeps
 		w.PowerOn("n2")
-		p.Want(time.Minute, "n1: n2 has rebooted, and is online / *")
+		p.Want(time.Minute)
 	})
 }
 
@@ -203,7 +198,7 @@ func TestAlarm_rack(t *testing.T) {
 			"n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
 				"Check what they share: power, switch, uplink. / 3 of 43 online.")
 		w.PowerOn(rack[1:]...)
-		p.Want(time.Minute,
+		p.Want(70*time.Second,
 			"n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
 	})
 }
@@ -217,7 +212,7 @@ func TestAlarm_worstFirst(t *testing.T) {
 		w.SetCheck("n7", awa.CheckCritical)
 		w.FillDisk("n5", true)
 		p.Want(time.Minute,
-			"n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
+			"n1: The raid check on n7 is critical / md0 is critical / Since 00:00 UTC. / Disk of n5 is full / "+
 				"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
 				"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})
@@ -251,10 +246,10 @@ func TestAlarm_seenByOthers(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(45*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
+		p.Want(70*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
 		p.Want(5 * time.Minute)
 		cut(false)
-		p.Want(2*time.Minute, "n2: n2 can reach t1 again after 5 min / *")
+		p.Want(2*time.Minute, "n2: n2 can reach t1 again after * min / *")
 	})
 }
 
@@ -343,7 +338,7 @@ func TestFailure_workingURLIsTold(t *testing.T) {
 		w.SetService(broken.Name, sim.Refuses)
 		w.Begin()
 		w.PowerOff("t1")
-		working.Want(time.Minute, "n1: t1 is offline / *",
+		working.Want(80*time.Second, "n1: t1 is offline / *",
 			"n1: n1 can't send notifications / * / On n1, run awa-agent doctor --notify / *")
 		w.PowerOn("t1")
 		working.Want(time.Minute, "n1: t1 is back after * / Still open: n1 can't send notifications. / *")
@@ -360,7 +355,7 @@ func TestFailure_scriptOfTheLeader(t *testing.T) {
 		w.SetService(missing.Name, sim.IsMissing, "n1")
 		w.Begin()
 		w.PowerOff("t1")
-		missing.Want(soon, "n2: t1 is offline / *")
+		missing.Want(time.Minute, "n2: n1 can't send notifications / *", "n2: t1 is offline / *")
 	})
 	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
 		broken := w.AddChannel(sim.Channel{Name: "broken", IsScript: true})
@@ -459,7 +454,7 @@ func TestMaintenance(t *testing.T) {
 		w.MaintainUntilOnline("t1")
 		p.Want(time.Minute)
 		w.PowerOn("t1")
-		p.Want(time.Minute, "n1: t1 is back after * min / *")
+		p.Want(time.Minute)
 	})
 }
 

@@ -22,6 +22,8 @@ type story struct {
 	open     []diagnosis.Finding // the other problems that remain
 	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
 	escalated map[subject]bool
+	// stable is how long the alarms stay open after their problems, if one of those has come back.
+	stable time.Duration
 }
 
 // Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
@@ -35,7 +37,7 @@ const (
 // text returns the notification. It includes ends only if resolved is set, and is zero if nothing remains to be said.
 //
 //	db1 is offline
-//	Server up, agent not running. Since 03:12.
+//	Server up, agent not running. Since 03:12 CET.
 //	On db1, run journalctl -u awa-agent -e, then systemctl start awa-agent
 //	On web1, silence it with awa-agent node maintain db1 --until-online
 //	Still open: Disk of web2 is full.
@@ -54,6 +56,7 @@ func (s story) text(resolved bool) delivery.Text {
 	case len(problems) > 0:
 		title = s.headline(problems[0])
 		severity = problems[0].Severity
+		rest = s.consequences(len(problems) == 1)
 	case len(ends) > 0:
 		title = ends[0].headline
 		rest = ends[0].details
@@ -74,6 +77,30 @@ func (s story) text(resolved bool) delivery.Text {
 	}
 	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
 }
+
+// consequences returns the lines about what follows from the alarms. isOne is set if they have one cause.
+func (s story) consequences(isOne bool) (lines []string) {
+	var explained []diagnosis.Finding
+	seen := map[subject]bool{}
+	for _, alarm := range s.alarms {
+		for _, f := range alarm.Explains {
+			if key := f.Subject(""); !f.IsAboutNodes() && !seen[key] {
+				seen[key] = true
+				explained = append(explained, f)
+			}
+		}
+	}
+	if len(explained) > 0 {
+		lines = append(lines, "As a result: "+listFindings(s.group(explained), openRoom/2)+".")
+	}
+	if s.stable > 0 && isOne {
+		lines = append(lines, "This has happened before, so the alarm ends only after "+awa.Ago(s.stable)+" without it.")
+	}
+	return lines
+}
+
+// zone returns the time zone of the story's times. Its reader may be in another one.
+func (s story) zone() string { return s.now.Format("MST") }
 
 // summary returns the story in one line. If it has nothing for people, the line names the script's events.
 func (s story) summary(events, open []Event) string {
@@ -117,6 +144,7 @@ func (s story) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	}
 	groups := diagnosis.Group(findings, s.status.Nodes)
 	for i, f := range groups {
+		groups[i].Zone = s.zone()
 		if ages.common(f) == 0 {
 			groups[i].Since = time.Time{}
 		}
@@ -145,7 +173,8 @@ func (s story) describe(problems []diagnosis.Finding, room int) (lines []string)
 		if advice := f.Advice().String(); advice != "" && !slices.Contains(lines, advice) {
 			more = append(more, advice)
 		}
-		if silence := f.Silence().String(); silence != "" && len(problems) == 1 && s.status.Leader != "" {
+		maySilence := i == 0 && s.status.Leader != "" && f.Cause != diagnosis.IsCutOff
+		if silence := f.Silence().String(); silence != "" && maySilence {
 			more = append(more, silence)
 		}
 		room -= len(strings.Join(more, "\n")) + 1
@@ -164,8 +193,8 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 	if strings.EqualFold(f.Why(), f.Headline()) {
 		why = ""
 	}
-	if !f.Since.IsZero() && f.Cause != diagnosis.Crashed { // the cause of a crash has its time
-		since := "Since " + diagnosis.Clock(f.Since, s.now) + "."
+	if !f.Since.IsZero() && !f.Cause.Policy().Once { // the cause of news has its time
+		since := "Since " + diagnosis.Clock(f.Since, s.now) + " " + s.zone() + "."
 		if strings.HasSuffix(why, ".") || why == "" {
 			why = strings.TrimSpace(why + " " + since)
 		} else {
@@ -175,6 +204,9 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 	}
 	if why != "" {
 		lines = append(lines, why)
+	}
+	if f.Missing != nil && f.Missing.Label != "" {
+		f = *f.Missing
 	}
 	if f.Label != "" {
 		lines = append(lines, "Nodes: "+f.Names()+".")

@@ -114,7 +114,7 @@ func (m teammate) rank() rank {
 // newTeam returns the team of a channel, for the agent with the uid own.
 func newTeam(v *view, known answers, own, channel string) team {
 	t := team{own: own, mates: map[string]teammate{}, alone: true}
-	me := v.nodes[v.Agent]
+	me := v.Node(v.Agent)
 	listed := me != nil && me.Node.UID == own
 	isRegular := func(name string) bool { return !v.longList || slices.Contains(v.Voters, name) }
 	for i := range v.Nodes {
@@ -170,9 +170,13 @@ func (t team) leftWhileSending(r record) bool {
 	return ok && !m.isRunning() && m.channel.State == awa.ChannelSending
 }
 
-// mayHaveSent reports whether a teammate may have sent a message after a time, of which this agent has not learned.
-func (t team) mayHaveSent(after time.Time) bool {
-	return slices.ContainsFunc(t.gone, func(m teammate) bool { return t.alone || m.status.Since.After(after) })
+// mayHaveSent reports whether a teammate may have sent a message after a record, of which this agent has not learned. No
+// agent ends the alarm about itself while its sender runs.
+func (t team) mayHaveSent(r record) bool {
+	return slices.ContainsFunc(t.gone, func(m teammate) bool {
+		isSubject := m.status.Node.Name == r.Node && r.By == t.own
+		return !isSubject && (t.alone || m.status.Since.After(r.learnedAt))
+	})
 }
 
 // lostSender reports whether an agent that was on duty before this one, other than the named node, went away in a

@@ -33,6 +33,7 @@ type tracker struct {
 	// announced has the nodes whose agents have said goodbye and not returned. rebooted has those that have returned
 	// from a reboot since the last sweep, with whether they announced it.
 	announced, rebooted map[uint64]bool
+	rebootedAt          time.Time // see diagnosis.Watch
 }
 
 func newTracker() *tracker {
@@ -60,21 +61,17 @@ func (t *tracker) add(events []awa.Event) {
 // update returns the view after a sweep that ended at the time now.
 func (t *tracker) update(s Sweep, now time.Time) *view {
 	before := t.last
-	if before == nil || now.Sub(before.at) > 2*s.Interval+lateSweep {
-		before = &view{since: now}
+	if before == nil || now.Sub(before.Now) > 2*s.Interval+lateSweep {
+		before = &view{Survey: &diagnosis.Survey{Watch: diagnosis.Watch{Since: now}}}
 	}
-	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since, interval: s.Interval,
-		cutOff:   diagnosis.NetworkOf(s.Status, now).Unanswered,
-		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
-	v.lossy = lossyNodesOf(s.Findings)
+	t.noteOwnReboot(s.Status, now)
+	watch := diagnosis.Watch{Now: now, Since: before.Since, Interval: s.Interval, RebootedAt: t.rebootedAt}
+	v := &view{Survey: diagnosis.NewSurvey(s.Status, s.Findings, watch), sweeps: before.sweeps + 1,
+		subjects: map[subject]observation{}}
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
-	for i := range v.Nodes {
-		v.nodes[v.Nodes[i].Node.Name] = &v.Nodes[i]
-	}
-	for _, f := range sendable(s.Findings) {
-		key := subjectOf(v.ClusterName, f)
-		_, isDuplicate := v.subjects[key] // two unlisted agents can have the same subject
-		if !isDuplicate && f.Severity != awa.SeverityOK {
+	for _, f := range v.Alarms {
+		key := f.Subject(v.ClusterName)
+		if _, isDuplicate := v.subjects[key]; !isDuplicate {
 			v.subjects[key] = t.withFinding(before, v, key, f)
 		}
 	}
@@ -90,9 +87,21 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	return v
 }
 
+// noteOwnReboot records that this agent's server was shut down and has booted, if the first sweep shows that.
+func (t *tracker) noteOwnReboot(st awa.ClusterStatus, now time.Time) {
+	if t.last != nil {
+		return
+	}
+	for _, e := range t.events {
+		if e.Node == st.Agent && e.Kind == awa.EventRebooted && !e.Crashed {
+			t.rebootedAt = now
+		}
+	}
+}
+
 // keepFor returns how long a subject is observed once it is fine.
 func (v *view) keepFor(key subject) time.Duration {
-	if key.name != "" && v.nodes[key.name] == nil {
+	if key.Name != "" && v.Node(key.Name) == nil {
 		return keepRemoved
 	}
 	return keepObserving
@@ -101,12 +110,8 @@ func (v *view) keepFor(key subject) time.Duration {
 // withFinding returns the observation of a subject that has a finding.
 func (t *tracker) withFinding(before, v *view, key subject, f diagnosis.Finding) observation {
 	old := before.subjects[key]
-	o := old.next(stateOf(f), &f, before.watched(key), v.at)
-	o.event = alarmEvent(f, v.nodes[key.name], t.events[key.node], o.steady.since)
-	if f.Cause == diagnosis.Crashed {
-		crash := v.nodes[key.name].Crash
-		o.crash = crashID{Boot: crash.Boot, Back: crash.Back}
-	}
+	o := old.next(stateOf(f), &f, before.watched(key), v)
+	o.event = alarmEvent(f, v.Node(key.Name), t.events[key.Node], o.steady.since)
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, o.steady.since)
 	}
@@ -123,18 +128,22 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 			old.interrupted.streak = old.steady
 		}
 		if s != old.state {
-			old.steady = streak{since: v.at}
+			old.steady = v.newStreak(0)
 		}
 		old.state = s
 		old.steady.sweeps++
 		old.event = maintenanceEvent(old.event, old.steady.since)
 		return old
 	}
-	o := old.next(fine, nil, before.watched(key), v.at)
-	o.event = v.endEvent(key, t.events[key.node], o.steady.since)
+	o := old.next(fine, nil, before.watched(key), v)
+	o.event = v.endEvent(key, t.events[key.Node], o.steady.since)
+	if old.finding.Cause == diagnosis.IsCutOff && o.event.Verdict == awa.Online { // the watcher has no event for it
+		o.event.Event = awa.Event{At: inMilliseconds(o.steady.since), Kind: awa.EventOnline, Verdict: awa.Online,
+			NodeID: key.Node, Node: key.Name}
+	}
 	o.event.Announced = old.event.Announced
-	if old.state == maintained && key.node != 0 && len(old.finding.Nodes) > 0 {
-		_, o.awaited = old.finding.Nodes[0].UntilOnline()
+	if old.state == maintained && key.Node != 0 && len(old.finding.Nodes) > 0 {
+		_, o.hasReturned = old.finding.Nodes[0].UntilOnline()
 	}
 	return o
 }
@@ -148,19 +157,18 @@ func (t *tracker) noteReboots(before, v *view) {
 			continue
 		}
 		delete(t.rebooted, n.Node.ID)
-		key := subject{cluster: v.ClusterName, node: n.Node.ID, name: n.Node.Name}
+		key := subject{Cluster: v.ClusterName, Node: n.Node.ID, Name: n.Node.Name}
 		o := v.of(key)
-		if o.state != fine || n.Node.InMaintenance(v.at) {
+		if o.state != fine || n.Node.InMaintenance(v.Now) {
 			continue
 		}
-		o.steady = streak{since: v.at, sweeps: 1}
-		o.rebooted = true
-		o.event = v.endEvent(key, t.events[key.node], v.at)
+		o.steady = v.newStreak(1)
+		o.hasReturned = true
+		o.event = v.endEvent(key, t.events[key.Node], v.Now)
 		o.event.Announced = announced
 		if !before.subjects[key].away.active {
-			o.problem = streak{since: v.at}
+			o.problem = v.newStreak(0)
 			o.worst = diagnosis.Finding{}
-			o.awaited = false
 		}
 		v.subjects[key] = o
 	}
@@ -169,7 +177,7 @@ func (t *tracker) noteReboots(before, v *view) {
 // forgetRemoved forgets the events of nodes that have left the list.
 func (t *tracker) forgetRemoved(v *view) {
 	for id, e := range t.events {
-		if n := v.nodes[e.Node]; n == nil || n.Node.ID != id {
+		if n := v.Node(e.Node); n == nil || n.Node.ID != id {
 			delete(t.events, id)
 			delete(t.announced, id)
 			delete(t.rebooted, id)

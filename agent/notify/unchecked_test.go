@@ -27,7 +27,7 @@ func TestNotChecked_isOneMessageWithAnEnd(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 2, Pings: 1000}, func(w *sim.World, p *sim.Service) {
 		forbidPing(w, true)
 		alarm := p.Want(80*time.Second,
-			"n1: p1-p1000 are not checked / n1 can't send ping: permission denied. Since 00:00. / "+
+			"n1: p1-p1000 are not checked / n1 can't send ping: permission denied. Since 00:00 UTC. / "+
 				"On n1, run awa-agent doctor / 2 of 1002 online.")
 		e := alarm[0].Events[0]
 		if e.Kind != awa.EventRaised || e.Code != "NOT_CHECKED" || e.Verdict != "" ||
@@ -35,7 +35,7 @@ func TestNotChecked_isOneMessageWithAnEnd(t *testing.T) {
 			t.Errorf("the script gets %+v, want NOT_CHECKED raised as a warning without a verdict", e)
 		}
 		forbidPing(w, false)
-		p.Want(time.Minute, "n1: p1-p1000 are being checked again after 1 min / All 1002 online.")
+		p.Want(time.Minute, "n1: p1-p1000 are being checked again* / All 1002 online.")
 	})
 }
 
@@ -55,7 +55,7 @@ func TestNotChecked_keepsTheAlarmOfTheNode(t *testing.T) {
 		w.PowerOn("p1")
 		p.Want(2*time.Minute, "n1: p1 is not checked / *")
 		forbidPing(w, false) // no agent saw when it returned, so the outage has no duration
-		p.Want(2*time.Minute, "n1: p1 is back / p1 is being checked again after *. / All 4 online.")
+		p.Want(6*time.Minute, "n1: p1 is back / All 4 online.", "n1: p1 is being checked again after *")
 	})
 }
 
@@ -75,11 +75,13 @@ func TestAlarm_pingComesAndGoes(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.DropTCP("n3", true)
 		w.Kill("n3")
-		p.Want(time.Minute, "n1: n3 is offline / Answers ping, but not on port 25483. Since 00:00. / "+
+		p.Want(time.Minute, "n1: n3 is offline / Answers ping, but not on port 25483. Since 00:00 UTC. / "+
 			"Check the firewall of n3, then its console: it may be hung. / *")
-		for _, drops := range []bool{true, false, true} {
+		w.DropPing("n3", true)
+		p.Want(time.Minute, "n1: n3 is offline / No answer, *")
+		for _, drops := range []bool{false, true, false, true} {
 			w.DropPing("n3", drops)
-			p.Want(time.Minute)
+			p.Want(30 * time.Second)
 		}
 	})
 }

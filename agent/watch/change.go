@@ -296,10 +296,15 @@ func (s *sweep) status(nodes []awa.NodeStatus) awa.ClusterStatus {
 	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours), SweptAt: s.w.cfg.Clock()}
 }
 
-// isOwnOutage reports whether several nodes failed and nothing answered, so that this agent's network is the suspect.
+// isOwnOutage reports whether several nodes failed, and this agent's own network is the suspect.
 func (s *sweep) isOwnOutage() bool {
 	failed := s.where(func(t *task) bool { return !t.IsSelf && t.Own.IsMiss() })
-	return len(failed) > 1 && diagnosis.NetworkOf(s.status(s.everyone()), s.w.cfg.Clock()).Unanswered
+	if len(failed) < 2 {
+		return false
+	}
+	st, now := s.status(s.everyone()), s.w.cfg.Clock()
+	st.Voters = []string{st.Agent} // half of the agents are no minority here
+	return diagnosis.NetworkOf(st, now).Unanswered || !diagnosis.MinoritySince(st, now).IsZero()
 }
 
 // explain adds the cause and the advice to the changes that are problems.

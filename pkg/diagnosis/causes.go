@@ -271,9 +271,6 @@ var wordings = map[Cause]wording{
 	Cause(awa.NoKey):     code("{Nodes} {still}[has|have] no key", "{Nodes} [has|have] a key now"),
 }
 
-// setAsideLapsed ends the alarm for awa.SetAside after SetAsideWarningPeriod.
-const setAsideLapsed = "Saved changes of {nodes} are still in a file, but no longer a warning"
-
 // code returns the wording of a health code.
 func code(present, ended string) wording {
 	return wording{title: title{present: present, ended: ended}, why: "{detail}"}

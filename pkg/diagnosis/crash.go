@@ -70,6 +70,7 @@ func (f Finding) downtime() string {
 	if first != last {
 		text = " between " + first + " and " + last
 	}
+	text = f.withZone(text)
 	switch {
 	case f.Down.Longest == 0, first != last:
 		return text

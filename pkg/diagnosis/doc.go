@@ -10,6 +10,8 @@
 // [Finding] for each subject that has a problem. An output selects the findings that it covers, and [Group] merges
 // those with one cause, worst first. Words come last.
 //
+// For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
+//
 // Two health codes are never in a status, because released programs would warn of them: Diagnose derives
 // awa.UnexpectedReboot and awa.PacketLoss from the fields of each node.
 //

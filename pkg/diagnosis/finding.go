@@ -30,8 +30,8 @@ type Finding struct {
 	Maintained bool
 	// Redundant is set for a health code that only restates the finding about a node. Sentences leave it out.
 	Redundant bool
-	// Lapsed is set for the end of an alarm whose health code is still active, but no longer a warning.
-	Lapsed bool
+	// Lapse is set for the end of an alarm whose problem may last.
+	Lapse Lapse
 
 	// Observer is the agent whose view this is. At is the time of that view, in the zone of the reader.
 	Observer string
@@ -78,6 +78,21 @@ type Finding struct {
 	// Note is further advice for a person who looks at the cluster right now. Notifications leave it out, because it
 	// may be out of date when they are read.
 	Note string
+
+	// The rest is only set for the alarms of a Survey.
+
+	// Explains has the findings that follow from this one. They have IsExplained, and are no messages of their own.
+	Explains    []Finding
+	IsExplained bool
+	// Missing has the Nodes that the subject of IsCutOff can't reach, as a group.
+	Missing *Finding
+	// IsOutOfReach is set for a silent node if the observer is in a minority, which must not call it offline.
+	IsOutOfReach bool
+	// Age is how old the newest evidence is.
+	Age        time.Duration
+	Occurrence Occurrence
+	// Zone is the name of the time zone of At, for a reader who may be elsewhere.
+	Zone string
 }
 
 // Name returns the name of the finding's first subject, or "" if it has none.
@@ -89,7 +104,9 @@ func (f Finding) Name() string {
 }
 
 // IsHealthCode reports whether the finding is a health code.
-func (f Finding) IsHealthCode() bool { return f.Cause == Cause(f.Code) || f.Cause == LossyPath }
+func (f Finding) IsHealthCode() bool {
+	return f.Cause == Cause(f.Code) || f.Cause == LossyPath || f.Cause == Cause(awa.NoMajority)
+}
 
 // isCondition reports whether the finding is a health code whose details and advice come with an awa.Condition.
 func (f Finding) isCondition() bool { return f.IsHealthCode() && !f.Code.Derived() }
@@ -110,6 +127,11 @@ func unixTime(seconds int64) time.Time {
 
 // IsAboutNodes reports whether the subjects themselves are the problem: they are not online, or are flapping.
 func (f Finding) IsAboutNodes() bool { return f.Verdict != "" }
+
+// IsOutage reports whether the finding is about nodes that are not reached or not checked. A short pause can cause that.
+func (f Finding) IsOutage() bool {
+	return f.IsAboutNodes() || f.IsNotChecked() || f.Code == awa.NotReached
+}
 
 // IsNotChecked reports whether the subjects are not checked for a reason that lasts.
 func (f Finding) IsNotChecked() bool {

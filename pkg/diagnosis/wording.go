@@ -26,11 +26,11 @@ func (f Finding) EndHeadline(lasted time.Duration) string {
 	if f.Cause == CheckRemoved {
 		return f.expand(checkRemoved, "")
 	}
-	if f.Lapsed {
-		return f.expand(setAsideLapsed, "")
+	if f.Lapse != NoLapse {
+		return f.expand(lapseTitles[f.Lapse], "")
 	}
 	text := f.expand(f.title().ended, "")
-	if lasted <= 0 || f.IsFlapping() {
+	if lasted <= 0 || f.outlastsProblem() {
 		return text
 	}
 	return text + " after " + awa.Ago(lasted)
@@ -38,15 +38,18 @@ func (f Finding) EndHeadline(lasted time.Duration) string {
 
 // PastHeadline is the EndHeadline for a reader who may not have heard of the problem: "db1 was offline for 4 min".
 func (f Finding) PastHeadline(lasted time.Duration) string {
-	if f.title().past == "" {
+	if f.title().past == "" || f.Lapse != NoLapse {
 		return f.EndHeadline(lasted)
 	}
 	text := f.expand(f.title().past, "")
-	if lasted <= 0 {
+	if lasted <= 0 || f.outlastsProblem() {
 		return text + " for a while"
 	}
 	return text + " for " + awa.Ago(lasted)
 }
+
+// outlastsProblem reports whether the finding ends minutes after its problem, so that its duration would mislead.
+func (f Finding) outlastsProblem() bool { return f.IsFlapping() || f.Code == awa.PacketLoss }
 
 // IsFlapping reports whether the subjects are fine now, and the problem is that they keep failing.
 func (f Finding) IsFlapping() bool { return f.Cause == Flapping || f.Cause == CheckFlapping }
@@ -159,6 +162,10 @@ func (f Finding) Names() string {
 func (f Finding) wording() wording {
 	w, known := wordings[f.Cause]
 	switch {
+	case f.Cause == IsCutOff:
+		return cutOffWording
+	case f.IsOutOfReach:
+		w.title = unreachable
 	case !known:
 		return unknownCause
 	case f.Cause == Unreachable && f.AnswersPing:
@@ -239,6 +246,10 @@ func (f Finding) field(name string) string {
 		return f.WatchFrom
 	case "cutOff":
 		return f.CutOff
+	case "missing":
+		return f.missing()
+	case "lossPlace":
+		return f.lossPlace()
 	case "host":
 		return f.host()
 	case "port":
@@ -256,7 +267,7 @@ func (f Finding) field(name string) string {
 	case "seenBy":
 		return f.seenBy()
 	case "announced":
-		return At(f.Announced, f.At)
+		return f.withZone(At(f.Announced, f.At))
 	case "grace":
 		return f.Grace.In(f.At.Location()).Format(timeOfDay)
 	case "away":
@@ -401,6 +412,8 @@ const (
 	// today is the age up to which a time is shown without its date.
 	today = 20 * time.Hour
 )
+
+func (f Finding) withZone(clock string) string { return strings.TrimSuffix(clock+" "+f.Zone, " ") }
 
 // Clock formats a time in the zone of now: "12:03", with the date if it is not recent.
 func Clock(at, now time.Time) string {

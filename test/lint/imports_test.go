@@ -69,7 +69,7 @@ var allowed = map[string][]string{
 		"pkg/ratelog",
 	},
 	"agent/notify/delivery": {"pkg/awa"},
-	"agent/probe":           {"pkg/awa"},
+	"agent/probe":           {"agent/watch/verdict", "pkg/awa"},
 	"agent/probe/echo":      {"pkg/awa"},
 	"agent/status":          {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
 	"agent/watch":           {"agent/loss", "agent/probe", "agent/watch/verdict", "pkg/awa", "pkg/diagnosis"},

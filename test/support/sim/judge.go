@@ -135,7 +135,7 @@ func (w *World) Finish() {
 
 // checkEnded reports whether nothing is open, some time after the last fault. It fails the test if that takes too long.
 func (j *Judge) checkEnded(since time.Duration) bool {
-	const usual = longestRetry + 2*time.Minute
+	const usual = longestRetry + gatheredWithin
 	longer := map[awa.HealthCode]time.Duration{awa.PacketLoss: 2 * lossRemembered, awa.UnexpectedReboot: crashWarnsFor}
 	isOpen := len(j.problems) > 0 && since < usual
 	for key, t := range j.received {
@@ -143,7 +143,7 @@ func (j *Judge) checkEnded(since time.Duration) bool {
 			continue
 		}
 		isOpen = true
-		if since > usual+longer[key.code] {
+		if since > usual+max(longer[key.code], t.stableTime()) {
 			j.fail("the alarm %q has not ended on %s", EventsText(t.last), key.service.Name)
 		}
 	}

@@ -33,6 +33,9 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 		return "it is under maintenance"
 	case j.wasMisjudged(s):
 		return ""
+	case e.Cause == string(diagnosis.IsCutOff):
+		lately := j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed)
+		return unless(lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, a.from) }), "it reaches most agents")
 	case e.Code == awa.UnexpectedReboot:
 		hasCrashed := func(m *moment) bool {
 			return m.of(s).warnsOfCrash(a.Composed.Add(-viewAge)) && isSameCrash(m.of(s).lastCrash.Back, e.At.Unix())
@@ -143,6 +146,9 @@ func (j *Judge) falseOfDuration(a Arrival, e notify.Event, before *received) str
 		return ""
 	}
 	if before.last.Severity == awa.SeverityOK {
+		return ""
+	}
+	if before.wasCutOff || e.Node == a.Agent {
 		return ""
 	}
 	j.Counts["durations compared with the truth"]++

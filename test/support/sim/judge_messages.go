@@ -2,6 +2,7 @@ package sim
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // This part of the judge follows what the services have received, and checks that a message fits the earlier ones.
@@ -31,13 +33,15 @@ func topicOf(s *Service, e notify.Event) topic { return topic{s, e.Node, e.Code,
 
 // received is what a service has received about a topic.
 type received struct {
-	last     notify.Event
-	by       *server // nil if there was nothing
-	at       time.Time
-	wasLate  bool      // the message waited for the link, and other messages overtook it
-	alarmAt  time.Time // of the last alarm
-	alarmBy  *server
-	repeated time.Time // the last alarm or reminder
+	last      notify.Event
+	by        *server // nil if there was nothing
+	at        time.Time
+	wasLate   bool      // the message waited for the link, and other messages overtook it
+	alarmAt   time.Time // of the last alarm
+	alarmBy   *server
+	wasCutOff bool      // in any alarm, whose duration is that of the cut
+	hasEnded  bool      // an earlier alarm
+	repeated  time.Time // the last alarm or reminder
 }
 
 func (j *Judge) receivedOf(key topic) *received {
@@ -49,10 +53,20 @@ func (j *Judge) receivedOf(key topic) *received {
 
 // record stores an event of a message as the latest one.
 func (t *received) record(e notify.Event, a Arrival) {
+	t.hasEnded = t.hasEnded || e.Severity == awa.SeverityOK
+	t.wasCutOff = t.wasCutOff || e.Cause == string(diagnosis.IsCutOff)
 	t.last = e
 	t.by = a.from
 	t.at = a.Arrived
 	t.wasLate = a.Arrived.After(a.Composed)
+}
+
+// stableTime returns how much longer than usual the end of an alarm may take.
+func (t *received) stableTime() time.Duration {
+	if t.hasEnded {
+		return longestStable
+	}
+	return 0
 }
 
 func (a Arrival) isReminder() bool { return len(a.Events) == 0 }
@@ -111,12 +125,21 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	followsAlarm := before.last.Severity != awa.SeverityOK || before.last.Kind == awa.EventMaintenance
 	missedEnd := !before.alarmAt.IsZero() && before.by != a.from
 	switch {
+	case e.Code == "" && j.named(e.Node).hasAgent() && (followsAlarm || missedEnd || a.Again):
+	case e.Cause == string(diagnosis.IsCutOff), e.Code == "" && j.watchesFor(s, j.named(e.Node)):
 	case !j.isFor(s, e.Node, e.Peer, true):
 		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
 	default:
 		j.fail("%s got %q, but only critical problems", s.Name, EventsText(e))
 	}
+}
+
+// watchesFor reports whether a service gets the problems of a node that is watched only from an agent's site.
+func (j *Judge) watchesFor(s *Service, agent *server) bool {
+	return agent.hasAgent() && slices.ContainsFunc(j.servers, func(node *server) bool {
+		return j.now().of(node).onlyFrom == j.now().of(agent).site() && j.isFor(s, node.name, "", false)
+	})
 }
 
 type incidentKey struct {
@@ -179,11 +202,9 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	}
 	if cut := saysCutOff.FindStringSubmatch(a.Title); cut != nil {
 		minutes, _ := strconv.Atoi(cut[2])
-		alone := count(j.history, func(m *moment) bool {
-			return count(j.servers, func(other *server) bool { return m.answers(a.from, other) }) <= 1
-		})
+		alone := count(j.history, func(m *moment) bool { return j.mayBeCutOff(m, a.from) })
 		if alone < (minutes-1)*60 {
-			j.fail("%q is false: it reached nothing for %d s", a.Title, alone)
+			j.fail("%q is false: it was for %d s", a.Title, alone)
 		}
 	}
 	for _, e := range a.Events {

@@ -54,7 +54,8 @@ func (j *Judge) followProblems() {
 // problemOf returns the problem behind a finding. ok is false if that need not be sent.
 func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, ok bool) {
 	p = shownProblem{agent: agent, name: f.Name(), code: f.Code}
-	isHeldBack := f.Maintained || !f.Grace.IsZero()
+	isExplained := f.Code == awa.NoMajority || len(f.Watchers) > 0 || (f.Cause == diagnosis.NoWatcher && f.CutOff != "")
+	isHeldBack := f.Maintained || !f.Grace.IsZero() || isExplained
 	if f.Severity == awa.SeverityOK || isHeldBack || f.Code == awa.NotNotified {
 		return p, false
 	}
@@ -97,6 +98,9 @@ func (j *Judge) followChannels() {
 func (j *Judge) checkProblemsSent(s *Service) {
 	for p, since := range j.problems {
 		due := since.Add(sentWithin - sweepEvery + s.After)
+		if p.back != 0 { // it is gathered with the good news
+			due = due.Add(gatheredWithin)
+		}
 		if time.Now().Before(due) || !slices.Contains(p.agent.channels, s) || !j.isFor(s, p.name, p.peer, p.critical) {
 			continue
 		}
@@ -109,6 +113,8 @@ func (j *Judge) checkProblemsSent(s *Service) {
 		switch {
 		case time.Since(j.troubleAt[s]) < sentWithin: // NOT_NOTIFIED was active
 		case p.back != 0 && j.knowsCrash(s, p.name, p.back):
+		case p.back != 0 && j.awaitsEnd(s, p.name):
+		case p.code == "" && (j.isExplainedByCut(s, p.agent) || j.sharesReboot(s, p.agent, j.named(p.name))):
 		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
@@ -121,6 +127,12 @@ func (j *Judge) checkProblemsSent(s *Service) {
 				p.code, time.Since(since), p.critical, s.Name)
 		}
 	}
+}
+
+// awaitsEnd reports whether a node has or has just had an alarm, with whose end its crash is told.
+func (j *Judge) awaitsEnd(s *Service, name string) bool {
+	t := j.receivedOf(topic{service: s, name: name})
+	return t.last.Severity != awa.SeverityOK || time.Since(t.at) < gatheredWithin
 }
 
 // isFor reports whether a service is meant to get a problem of the named node, or of the list if the name is "". peer is
@@ -219,6 +231,9 @@ func (j *Judge) owesAlarm(s *Service, agent, dead *server, t *received) bool {
 	}
 	within += j.lag(agent, dead)
 	knowsLastMessage := t.by == nil || t.by == agent || !j.wasOutOfTouch(agent, t)
+	if j.isExplainedByCut(s, agent) || j.sharesReboot(s, agent, dead) {
+		return false
+	}
 	return isDue(within) && knowsLastMessage && !j.inGrace(dead, within) && !j.hadTrouble(s, agent)
 }
 

@@ -37,6 +37,9 @@ const (
 
 	// sentWithin is the time in which a problem of check_awa is sent.
 	sentWithin = time.Minute
+	// gatheredWithin is how long good news waits for more. The end of a problem that came back waits up to longestStable.
+	gatheredWithin = 5*time.Minute + 30*time.Second
+	longestStable  = 30 * time.Minute
 	// viewAge is how old the sweep behind a message can be when its sender composes it.
 	viewAge = 15 * time.Second
 	// longestRetry is the longest pause after a message has failed.

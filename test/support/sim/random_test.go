@@ -67,9 +67,8 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		lasts = 6 * time.Minute
 	}
 	sim.Run(t, options, func(w *sim.World) {
-		f := &fate{World: w, Rand: random, options: options, nodes: w.Names(), sites: map[string][]string{},
-			agenda: map[int][]func(){}, busyUntil: map[string]int{}}
-		f.agents = f.nodes[:options.Agents]
+		f := newFate(w, random, options)
+		f.spreadOverSites()
 		f.arrangeNodes()
 		f.arrangeChannels()
 		counts = w.Judge(knownFaults...).Counts
@@ -99,6 +98,11 @@ type fate struct {
 	busyUntil map[string]int
 }
 
+func newFate(w *sim.World, random *rand.Rand, options sim.Options) *fate {
+	return &fate{World: w, Rand: random, options: options, nodes: w.Names(), agents: w.Names()[:options.Agents],
+		sites: map[string][]string{}, agenda: map[int][]func(){}, busyUntil: map[string]int{}}
+}
+
 func oneOf[T any](f *fate, all ...T) T { return all[f.IntN(len(all))] }
 
 func (f *fate) oneIn(n int) bool { return f.IntN(n) == 0 }
@@ -109,14 +113,17 @@ func (f *fate) anySite() string  { return oneOf(f, "a", "b") }
 // devices returns the nodes without an agent.
 func (f *fate) devices() []string { return f.nodes[len(f.agents):][:f.options.Ports+f.options.Pings] }
 
-// arrangeNodes spreads the nodes over two sites, and gives some of them a peculiarity.
-func (f *fate) arrangeNodes() {
+func (f *fate) spreadOverSites() {
 	for i, name := range f.nodes {
 		site := []string{"a", "b"}[i%2]
 		f.sites[site] = append(f.sites[site], name)
 	}
 	f.Label("site", "a", f.sites["a"]...)
 	f.Label("site", "b", f.sites["b"]...)
+}
+
+// arrangeNodes gives some nodes a peculiarity.
+func (f *fate) arrangeNodes() {
 	f.SetSiteDelay(oneOf[time.Duration](f, 0, 0, 0, 20, 80, 300, 700) * time.Millisecond)
 	for _, name := range f.agents {
 		if !f.oneIn(5) {

@@ -28,14 +28,14 @@ type Options struct {
 
 // World is a simulated cluster. Only the test's own goroutine may call its methods.
 type World struct {
-	t       *testing.T
-	options Options
-	began   time.Time
-	servers []*server // agents first
-	byName  map[string]*server
-	byHost  map[string]*server
-	present atomic.Pointer[moment]
-	checks  sync.WaitGroup // see StartCheck
+	t, outer *testing.T // inside and outside of the simulated clock
+	options  Options
+	began    time.Time
+	servers  []*server // agents first
+	byName   map[string]*server
+	byHost   map[string]*server
+	present  atomic.Pointer[moment]
+	checks   sync.WaitGroup // see StartCheck
 
 	leaderless time.Time // when the cluster lost its leader
 
@@ -69,8 +69,9 @@ func (s *server) hostName() string { return s.name + ".test" }
 // Run runs a test in a new world. No agent runs before World.Begin.
 func Run(t *testing.T, o Options, test func(w *World)) {
 	t.Helper()
+	outer := t
 	synctest.Test(t, func(t *testing.T) {
-		w := &World{t: t, options: o, began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 1)),
+		w := &World{t: t, outer: outer, options: o, began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 1)),
 			byName: map[string]*server{}, byHost: map[string]*server{}}
 		m := &moment{paths: map[route]path{}, listState: 1}
 		w.addServers(m, "n", o.Agents, awa.KindAgent)
@@ -116,7 +117,7 @@ func (w *World) end() {
 	}
 	w.checks.Wait()
 	<-time.After(time.Minute) // for the packets under way
-	if w.t.Failed() {
+	if w.t.Failed() || w.outer.Failed() {
 		w.t.Log("The story:\n" + w.story.code(w.options))
 	}
 }

@@ -1,0 +1,146 @@
+package notify
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// How long a change waits until it is due. Bad news goes when it is sure. Good news waits until it is stable, and is
+// gathered.
+
+const (
+	// minSweeps is how many sweeps any state must last.
+	minSweeps = 2
+	// sureSweeps is how many intervals an outage must last, and its end too.
+	sureSweeps = 4
+
+	// These are for the default interval, and shrink with a shorter one.
+
+	// patience is how long an end waits for nodes that went away together with its own, and a milder cause for the end.
+	patience = 50 * time.Second
+	// stableFor is how long at least a problem that has come back must be over. No good news waits longer for others.
+	stableFor = 5 * time.Minute
+	// relapseWithin is how soon after its end a problem counts as one that has come back.
+	relapseWithin = 15 * time.Minute
+)
+
+// sureAfter returns sureSweeps as a time. A failed ping proves the rest of it.
+func (v *view) sureAfter() time.Duration { return sureSweeps*v.Interval - v.Interval/5 }
+
+func (v *view) scaled(d time.Duration) time.Duration {
+	return d / awa.DefaultWatch * min(v.Interval, awa.DefaultWatch)
+}
+
+// gravity orders the states of a subject. It is 0 if people need not care.
+func gravity(s state, severity awa.Severity) int {
+	switch {
+	case s == silent, s == cutOff:
+		return 4
+	case s == flapping:
+		return 1
+	case !s.isProblem():
+		return 0
+	case severity == awa.SeverityCritical:
+		return 3
+	}
+	return 2
+}
+
+func (r record) gravity() int      { return gravity(r.state(), r.Severity) }
+func (o observation) gravity() int { return gravity(o.state, o.event.Severity) }
+
+// surelyTold returns the milder of what people were told about a subject, and what they may have been told since.
+func (s situation) surelyTold(key subject) record {
+	sent, last := s.ledger.sent[key], s.ledger.last(key)
+	if last.gravity() < sent.gravity() {
+		return last
+	}
+	return sent
+}
+
+// isBad reports whether a change is worse than what people know, or is an alarm that they must get again.
+func (s situation) isBad(c change) bool {
+	told := s.surelyTold(c.subject)
+	isAgain := c.gravity() > 0 && c.state == told.state()
+	return !c.isOnce() && (c.gravity() > told.gravity() || isAgain)
+}
+
+// hasLasted reports whether a change would be due if it were the only one.
+func (s situation) hasLasted(c change) bool {
+	v := s.view
+	switch {
+	case s.isBad(c):
+		return s.isSure(c)
+	case c.steady.sweeps < minSweeps:
+		return false
+	case c.isOnce():
+		return !s.awaitsEndOfOutage(c)
+	case c.gravity() > 0: // it is milder, and a flapping subject will soon be worse again
+		return c.finding.Changes == 0 && c.steady.lasted(v) >= v.scaled(patience)
+	case c.isGathered():
+		stable := time.Duration(s.ledger.sent[c.subject].Stable) * time.Millisecond
+		return c.steady.lasted(v) >= v.sureAfter() && c.stableFor(v) >= stable
+	}
+	return true // somebody has edited the list
+}
+
+// isSure reports whether bad news has lasted long enough. Only the time up to its newest evidence counts.
+func (s situation) isSure(c change) bool {
+	v, f := s.view, c.finding
+	if c.state == flapping {
+		return v.Now.Sub(c.flapsSince) >= s.options.after
+	}
+	hold := f.Cause.Policy().Hold
+	isConfirmed := f.Cause.Policy().IsConfirmed && c.steady.began.Equal(c.problem.began)
+	if (f.IsOutage() && !isConfirmed) || f.Changes > 0 {
+		hold = v.sureAfter()
+	}
+	lasting, began := c.steady, c.steady.began
+	if !s.surelyTold(c.subject).state().isProblem() { // a new problem is sent even if its cause keeps changing
+		lasting = c.problem
+		if !s.selects(c, awa.SeverityWarning) {
+			lasting = c.critical
+		}
+		began = lasting.began
+		if !c.wasExplained {
+			began = earlier(began, f.Since)
+		}
+		if s.options.after > 0 {
+			hold = max(s.options.after, f.Cause.Policy().Hold)
+		}
+	}
+	provenAt := v.SweptAt.Add(-f.Age)
+	isOld := lasting.began.Sub(provenAt) > freshFor
+	return lasting.sweeps >= minSweeps && !isOld && (hold == 0 || provenAt.Sub(began) >= hold)
+}
+
+// goesAlong reports whether a new problem joins an alarm with the same cause before it is sure. The phone rings anyway,
+// and a dead rack is one message.
+func (s situation) goesAlong(c change, causes map[diagnosis.Cause]bool) bool {
+	isNearlyDue := s.view.Now.Sub(earlier(c.problem.since, c.finding.Since)) >= s.options.after-s.view.sureAfter()
+	return s.isBad(c) && causes[c.finding.Cause] && isNearlyDue && c.finding.Age <= freshFor && !c.wasExplained
+}
+
+// stableTime returns how long the problem of an alarm must be over before its end is sent, if it has come back: longer
+// than it was over the last time.
+func (s situation) stableTime(c change) time.Duration {
+	before := s.ledger.sent[c.subject]
+	if before.isAlarm() {
+		return time.Duration(before.Stable) * time.Millisecond
+	}
+	over := c.steady.since.Sub(before.At)
+	if !before.EndsAlarm || c.isOnce() || over >= s.view.scaled(relapseWithin) {
+		return 0
+	}
+	return max(s.view.scaled(stableFor), 2*over)
+}
+
+// earlier returns the earlier time. b may be zero for unknown.
+func earlier(a, b time.Time) time.Time {
+	if !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

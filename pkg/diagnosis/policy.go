@@ -1,0 +1,80 @@
+package diagnosis
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Policy says how the findings with one cause behave as alarms. With the zero Policy, a finding is sent as soon as a
+// second sweep has it, unless it is an outage. It is repeated, and people hear of its end.
+type Policy struct {
+	// Hold is how long the problem must last.
+	Hold time.Duration
+	// IsConfirmed is set for an outage that is found only after it has lasted.
+	IsConfirmed bool
+	// IsSilence is set if nothing comes from the server. That is worse than other causes of the same severity.
+	IsSilence bool
+	// Once is set for news. Each Occurrence is sent once, without reminders, and only scripts hear of its end.
+	Once bool
+}
+
+// readOnlyHold is far longer than an election, or than the restart of all voters.
+const readOnlyHold = 3 * time.Minute
+
+var policies = map[Cause]Policy{
+	NoAnswer:      {IsSilence: true},
+	NoNetwork:     {IsSilence: true},
+	RebootOverdue: {IsSilence: true},
+	ShutDown:      {IsSilence: true},
+	StoppedSilent: {IsSilence: true},
+	IsCutOff:      {IsSilence: true},
+	PortClosed:    {IsConfirmed: true},
+	Crashed:       {Once: true},
+
+	Cause(awa.NoMajority): {Hold: readOnlyHold},
+	Cause(awa.NoLeader):   {Hold: readOnlyHold},
+	// An agent still has this code for a few sweeps after an outage of its network.
+	Cause(awa.NotNotified): {Hold: 15 * time.Second},
+}
+
+// Policy returns the policy of the cause.
+func (c Cause) Policy() Policy { return policies[c] }
+
+// Subject is what a finding is about. A rename makes it a different subject, because receivers know problems by name.
+type Subject struct {
+	Cluster string // the cluster name
+	Node    uint64 // 0 for a health code or a local check
+	Code    awa.HealthCode
+	Name    string // of the node, or of the agent that has the code
+	Peer    string // the other end of a path that loses packets
+}
+
+// Subject returns the subject of a finding that is not a group.
+func (f Finding) Subject(cluster string) Subject {
+	s := Subject{Cluster: cluster, Name: f.Name()}
+	if f.IsAboutNodes() {
+		s.Node = f.Nodes[0].ID
+		return s
+	}
+	s.Code = f.Code
+	if f.Cause == LossyPath {
+		s.Peer = f.Loss.Paths[0].A.Name
+	}
+	return s
+}
+
+// Occurrence tells the findings about one subject apart that are each news, such as two crashes of a server. It is zero
+// for other findings. Agents store and exchange its JSON.
+type Occurrence struct {
+	ID string `json:"boot"`
+	// At orders the occurrences, in Unix seconds.
+	At int64 `json:"back"`
+	// IsCurrent is set if it is the latest one, whatever the clocks say.
+	IsCurrent bool `json:"-"`
+}
+
+// Follows reports whether o is news after another occurrence.
+func (o Occurrence) Follows(told Occurrence) bool {
+	return o.ID != told.ID && (o.IsCurrent || o.At > told.At)
+}

@@ -1,0 +1,116 @@
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Resolution is what it means that a subject has no finding.
+type Resolution int
+
+// The resolutions.
+const (
+	Ended      Resolution = iota // also if the subject has left the list or has another name
+	Unknown                      // the sweep can't show it
+	Maintained                   // likewise, and it is under maintenance
+)
+
+// Resolve says what it means that a subject has no finding. last is its last one, or zero if the observer saw none.
+func (s *Survey) Resolve(key Subject, last Finding) Resolution {
+	n := s.nodes[key.Name]
+	switch {
+	case key.Cluster != s.ClusterName:
+		return Ended
+	case key.Code == awa.NoMajority && s.hasCondition(key): // a released agent has sent it under this code
+		return Unknown
+	case n == nil:
+		return Ended
+	case key.Code == awa.PacketLoss:
+		return s.resolveLoss(key, cmp.Or(last.At, s.Since))
+	case s.Shows(key):
+		return Ended
+	case key.Code == awa.UnexpectedReboot && s.Now.Sub(cmp.Or(last.Since, s.Since)) >= awa.CrashWarningPeriod:
+		return Ended
+	case key.Code == "" && n.Node.ID != key.Node: // another node has its name now
+		return Ended
+	case n.Node.InMaintenance(s.Now):
+		return Maintained
+	}
+	return Unknown
+}
+
+// Shows reports whether the survey would have a finding if a subject had a problem.
+func (s *Survey) Shows(key Subject) bool {
+	n := s.nodes[key.Name]
+	switch {
+	case key.Cluster != s.ClusterName:
+		return false
+	case n == nil:
+		return key.Code != ""
+	case key.Code == "":
+		return !n.NotChecked()
+	case key.Code == NotChecked:
+		return n.Verdict != awa.Unjudged || n.NotChecked()
+	}
+	return !Undecided(n, key.Code)
+}
+
+func (s *Survey) hasCondition(key Subject) bool {
+	return slices.ContainsFunc(s.Health, func(c awa.Condition) bool { return c.Code == key.Code && c.Agent == key.Name })
+}
+
+// MaintainedNode returns the name of a subject's node, or of the other end of its path, if that is under maintenance.
+func (s *Survey) MaintainedNode(key Subject) string {
+	for _, n := range s.nodesOf(key) {
+		if n != nil && n.Node.InMaintenance(s.Now) {
+			return n.Node.Name
+		}
+	}
+	return ""
+}
+
+// Lapse is why an alarm ends although its problem may last.
+type Lapse int
+
+// The lapses.
+const (
+	NoLapse     Lapse = iota
+	StillInFile       // saved changes are no longer a warning
+	Unmeasured        // packet loss is not measured, or for too short a time
+	Elsewhere         // it is blamed on a path of the link's node, or on the link of one of the path's ends
+)
+
+var lapseTitles = map[Lapse]string{
+	StillInFile: "Saved changes of {nodes} are still in a file, but no longer a warning",
+	Unmeasured:  "Packet loss is no longer measured on {lossPlace}",
+	Elsewhere:   "Packet loss is no longer traced to {lossPlace}",
+}
+
+// Ending completes what is remembered of an alarm, for the words of its end.
+func (s *Survey) Ending(key Subject, f Finding) Finding {
+	n := s.nodes[key.Name]
+	if n != nil {
+		f.Nodes = []awa.Node{n.Node}
+	} else if key.Name != "" {
+		f.Nodes = []awa.Node{{Name: key.Name}}
+	}
+	switch {
+	case IsRemovedCheck(n, key.Code):
+		f.Cause = CheckRemoved
+	case key.Code == awa.PacketLoss:
+		return s.endingOfLoss(key, f)
+	case key.Code == awa.SetAside && s.hasCondition(key):
+		f.Lapse = StillInFile
+	}
+	return f
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

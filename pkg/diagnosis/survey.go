@@ -1,0 +1,130 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// NotChecked is the code under which a node that is not checked is sent. As a subject of its own, it neither ends nor
+// replaces an alarm of the node, and scripts don't take it for the node's status.
+const NotChecked awa.HealthCode = "NOT_CHECKED"
+
+// Watch is what an agent knows about its own background sweeps.
+type Watch struct {
+	Now      time.Time
+	Since    time.Time     // when it began to watch
+	Interval time.Duration // between sweeps
+	// RebootedAt is when its first sweep after an announced reboot ended, or zero.
+	RebootedAt time.Time
+}
+
+// Survey is a background sweep as notifications need it: one finding for each cause, and what it means that a subject
+// has none. It is not modified.
+type Survey struct {
+	awa.ClusterStatus
+	Watch
+	// Alarms are the findings that matter to people. If two have the same subject, the first one counts.
+	Alarms []Finding
+	// MayBeCutOff is set if the observer is in a minority, or nothing answers it.
+	MayBeCutOff bool
+
+	nodes map[string]*awa.NodeStatus
+	lossy lossyNodes
+}
+
+// NewSurvey returns the survey of a status of all nodes, given its findings.
+func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
+	s := &Survey{ClusterStatus: st, Watch: w, nodes: make(map[string]*awa.NodeStatus, len(st.Nodes)),
+		lossy: lossyNodesOf(findings)}
+	for i := range st.Nodes {
+		s.nodes[st.Nodes[i].Node.Name] = &st.Nodes[i]
+	}
+	for _, f := range findings {
+		if f.IsNotChecked() && f.Maintained { // that ends the node's own alarm
+			s.Alarms = append(s.Alarms, f)
+		}
+		if f.Severity != awa.SeverityOK {
+			s.Alarms = append(s.Alarms, s.asAlarm(f))
+		}
+	}
+	s.shareOwnReboot()
+	s.explainByCut()
+	s.explainByAgents()
+	return s
+}
+
+// Node returns the status of the node with a name, or nil.
+func (s *Survey) Node(name string) *awa.NodeStatus { return s.nodes[name] }
+
+// asAlarm returns a finding with the subject under which it is sent, and with what only alarms have.
+func (s *Survey) asAlarm(f Finding) Finding {
+	n := s.nodes[f.Name()]
+	switch {
+	case f.IsNotChecked():
+		f.Verdict = ""
+		f.Code = NotChecked
+		f.Changes = 0
+	case f.IsAboutNodes() && n.Node.Kind() != awa.KindAgent:
+		f.Age = n.Age
+	case f.Code == awa.NoMajority && len(f.Nodes) == 0: // a read-only list is one subject
+		f.Code = awa.NoLeader
+	case f.Cause == Crashed: // in a long list, it may be from an old answer
+		f.Occurrence = Occurrence{ID: n.Crash.Boot, At: n.Crash.Back, IsCurrent: n.Self != nil}
+	case f.Code == awa.SetAside && n != nil && n.Self != nil:
+		f.Occurrence = Occurrence{ID: fmt.Sprint(n.Self.SavedAt), At: f.Since.Unix()}
+	case f.Code == awa.SetAside, f.Cause.Policy().Once:
+		f.Occurrence = Occurrence{ID: fmt.Sprint(f.Since.Unix()), At: f.Since.Unix()}
+	}
+	return f
+}
+
+// shareOwnReboot gives the grace of the observer's reboot to the agents that went away during it. If all servers reboot,
+// the first one to return has missed their goodbyes. An agent that has been running all the time knows better.
+func (s *Survey) shareOwnReboot() {
+	grace := s.RebootedAt.Add(awa.RebootGrace)
+	knowsBetter := func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && n.Self != nil && n.Since.Before(s.RebootedAt.Add(-awa.RebootGrace))
+	}
+	if !s.Now.Before(grace) || slices.ContainsFunc(s.Nodes, knowsBetter) {
+		return
+	}
+	for i := range s.Alarms {
+		f := &s.Alarms[i]
+		isBooting := f.Cause == NoAnswer || f.Cause == OnlyPing || f.Cause == AgentDown
+		if isBooting && f.allRegistered() && f.Since.Sub(s.RebootedAt).Abs() < awa.DefaultWatch {
+			f.Grace = grace
+		}
+	}
+}
+
+// explainByAgents lets an agent that is away explain that its nodes are not checked, and that the list is read-only.
+func (s *Survey) explainByAgents() {
+	away := map[string]*Finding{}
+	for i := range s.Alarms {
+		if f := &s.Alarms[i]; f.IsAboutNodes() && f.Verdict != awa.Online && f.Cause != IsCutOff {
+			away[f.Name()] = f
+		}
+	}
+	for i := range s.Alarms {
+		f := &s.Alarms[i]
+		agents := f.Watchers
+		if f.Cause == Cause(awa.NoMajority) {
+			agents = s.Voters
+		}
+		for _, name := range agents {
+			if cause := away[name]; cause != nil {
+				cause.explain(f)
+			}
+		}
+	}
+}
+
+func (f *Finding) explain(other *Finding) {
+	other.IsExplained = true
+	if !other.Maintained {
+		f.Explains = append(f.Explains, *other)
+	}
+}

@@ -1,0 +1,202 @@
+package sim_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// night is a healthy cluster in which one thing happens, and the phone of the person on call.
+type night struct {
+	*fate
+	t     *testing.T
+	phone *sim.Service
+	rings []sim.Arrival
+}
+
+// causes has what can happen, with the least and the most messages that it may bring.
+var causes = []struct {
+	name        string
+	happen      func(*night)
+	least, most int
+}{
+	{"patch night", (*night).patch, 0, 0},
+	{"maintenance", (*night).repair, 0, 0},
+	{"short pause", (*night).pause, 0, 0},
+	{"death", (*night).death, 2, 2},
+	{"worse cause", (*night).deathAfterAgent, 3, 3},
+	{"unplugged server", (*night).unplug, 2, 4}, // both sides can send
+	{"cut between sites", (*night).cut, 2, 4},
+	{"power cut of a site", (*night).powerCut, 2, 2},
+	{"an hour of flapping", (*night).flap, 1, 4},
+}
+
+// One cause is one alarm: this is the other side of TestRandom, under the same judge.
+func TestBudget(t *testing.T) {
+	seeds := testaid.Seeds(t, 4*len(causes))
+	if testing.Short() {
+		seeds = min(seeds, len(causes)-1)
+	}
+	var mu sync.Mutex
+	total := map[string]int{}
+	t.Cleanup(func() {
+		for _, name := range slices.Sorted(maps.Keys(total)) {
+			t.Logf("%8d messages for: %s", total[name], name)
+		}
+	})
+	for seed := range seeds {
+		cause := causes[seed%len(causes)]
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			withNight(t, uint64(seed), func(n *night) {
+				cause.happen(n)
+				if got := len(n.rings); got < cause.least || got > cause.most {
+					t.Errorf("%s: the phone got %d messages, want %d to %d", cause.name, got, cause.least, cause.most)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				total[cause.name] += len(n.rings)
+			})
+		})
+	}
+}
+
+func withNight(t *testing.T, seed uint64, test func(*night)) {
+	random := rand.New(rand.NewPCG(seed, 72))
+	options := sim.Options{Agents: 2 + random.IntN(5), Ports: random.IntN(3), Pings: random.IntN(4), Seed: seed}
+	sim.Run(t, options, func(w *sim.World) {
+		n := &night{fate: newFate(w, random, options), t: t, phone: w.AddChannel(sim.Channel{Name: "phone"})}
+		n.spreadOverSites()
+		w.NoteCrashes(n.agents...)
+		w.Judge()
+		w.Begin()
+		n.wait(20, 30)
+		test(n)
+	})
+}
+
+// wait lets a random number of seconds pass.
+func (n *night) wait(least, most int) {
+	n.rings = append(n.rings, n.phone.Take(time.Duration(least+n.IntN(1+most-least))*time.Second)...)
+}
+
+// calmDown waits for the last good news.
+func (n *night) calmDown() { n.wait(150, 150) }
+
+func (n *night) shuffled(names []string) []string {
+	names = slices.Clone(names)
+	n.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names
+}
+
+// patch reboots all servers: one or two at a time, or all at once.
+func (n *night) patch() {
+	for batch := range slices.Chunk(n.shuffled(n.agents), oneOf(n.fate, 1, 2, len(n.agents))) {
+		for _, name := range batch {
+			n.Stop(name, awa.StopReboot)
+			n.PowerOff(name)
+			n.wait(0, 2)
+		}
+		for _, name := range n.shuffled(batch) {
+			n.wait(20, 100)
+			n.PowerOn(name)
+		}
+		n.wait(5, 30)
+	}
+	n.calmDown()
+}
+
+func (n *night) repair() {
+	name := n.anyNode()
+	n.Maintain(name, 6*time.Minute)
+	n.wait(1, 10)
+	n.isolate(name, true)
+	n.wait(30, 280)
+	n.isolate(name, false)
+	n.calmDown()
+}
+
+// isolate cuts a server off from all others, but not from the phone.
+func (n *night) isolate(name string, isCut bool) {
+	for _, other := range n.nodes {
+		if other != name {
+			n.Block(name, other, isCut)
+			n.Block(other, name, isCut)
+		}
+	}
+}
+
+func (n *night) pause() {
+	name := n.anyNode()
+	n.SetLink(name, false)
+	n.wait(1, 18)
+	n.SetLink(name, true)
+	n.calmDown()
+}
+
+func (n *night) death() {
+	name := n.anyAgent()
+	n.PowerOff(name)
+	n.wait(35, 35)
+	if len(n.rings) == 0 {
+		n.t.Errorf("the phone is silent 35 s after the death of %s, want an alarm", name)
+	}
+	n.wait(10, 240)
+	n.PowerOn(name)
+	n.calmDown()
+}
+
+func (n *night) deathAfterAgent() {
+	name := n.agents[1+n.IntN(len(n.agents)-1)]
+	n.Kill(name)
+	n.wait(40, 120)
+	n.PowerOff(name)
+	n.wait(40, 120)
+	n.PowerOn(name)
+	n.calmDown()
+}
+
+func (n *night) unplug() {
+	name := n.anyAgent()
+	n.isolate(name, true)
+	n.wait(45, 240)
+	n.isolate(name, false)
+	n.calmDown()
+}
+
+func (n *night) cut() {
+	n.CutSites(true)
+	n.wait(45, 240)
+	n.CutSites(false)
+	n.calmDown()
+}
+
+func (n *night) powerCut() {
+	site := n.sites[n.anySite()]
+	n.PowerOff(site...)
+	n.wait(45, 240)
+	for _, name := range n.shuffled(site) {
+		n.PowerOn(name)
+		n.wait(0, 30)
+	}
+	n.calmDown()
+}
+
+func (n *night) flap() {
+	name := n.nodes[1+n.IntN(len(n.nodes)-1)]
+	away, back := oneOf(n.fate, 15, 50, 120), oneOf(n.fate, 15, 70, 200)
+	for began := time.Now(); time.Since(began) < time.Hour; {
+		n.PowerOff(name)
+		n.wait(away, away*3/2)
+		n.PowerOn(name)
+		n.wait(back, back*5/4)
+	}
+}

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// This part of the judge knows when one alarm may stand for other problems.
+
+// mayBeCutOff reports whether an agent surely reaches at most half of the agents that should run, or no node at all.
+func (j *Judge) mayBeCutOff(m *moment, agent *server) bool {
+	lead, others := 0, 0
+	for _, s := range j.servers {
+		isUnresolved := m.dnsIsDown && m.of(s).node.Host != s.ip
+		isReached := m.reaches(agent, s) && !m.isLossy(agent, s) && !isUnresolved
+		if isReached && s != agent && m.mayTry(agent, s) && m.mayAnswer(agent, s) {
+			others++
+		}
+		if s.hasAgent() {
+			lead += map[bool]int{true: 1, false: -1}[isReached]
+		}
+	}
+	return lead <= 0 || others == 0
+}
+
+// isExplainedByCut reports whether a service need not have an alarm about a node that an agent doesn't reach: an agent on
+// its side has an alarm or is under maintenance, or the sides have changed too lately.
+func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
+	lately := j.lately(sentWithin + s.After + resultLasts)
+	if !lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, agent) }) {
+		return false
+	}
+	now := j.now()
+	for _, other := range j.servers {
+		if lately.ever(func(m *moment) bool { return m.answers(agent, other) != now.answers(agent, other) }) {
+			return true
+		}
+	}
+	return j.anyAgent(func(other *server) bool {
+		t := j.receivedOf(topic{service: s, name: other.name})
+		isMaintained := lately.ever(func(m *moment) bool { return m.of(other).isMaintained(time.Now().Add(-sentWithin - s.After)) })
+		wasReplaced := t.by != nil && t.by != agent && !t.alarmAt.IsZero() && !now.answers(agent, t.by)
+		return now.mayAnswer(agent, other) && (t.last.Severity == awa.SeverityCritical || isMaintained || wasReplaced)
+	})
+}
+
+// sharesReboot reports whether an agent has returned from an announced reboot lately, and has not seen a node since.
+func (j *Judge) sharesReboot(s *Service, agent, node *server) bool {
+	started := j.now().of(agent).process.started
+	hasBooted := j.during(started.Add(-time.Second), started).ever(func(m *moment) bool { return !m.of(agent).powered })
+	wasSeen := j.during(started, time.Now()).longest(func(m *moment) bool { return m.answers(agent, node) }) > viewAge
+	return node.hasAgent() && hasBooted && !wasSeen && time.Since(started) < graceOf(awa.StopReboot)+sentWithin+s.After
+}
