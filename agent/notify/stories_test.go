@@ -8,6 +8,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestAlarm_andItsEnd(t *testing.T) {
@@ -47,9 +48,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 }
 
 func TestAlarm_uplinkLost(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	sim.Run(t, sim.Options{Agents: 1, Ports: 30}, func(w *sim.World) {
 		p := w.AddChannel(sim.Channel{Name: "phone"})
 		w.Begin()
@@ -182,9 +181,7 @@ func TestAlarm_backBehindFirewall(t *testing.T) {
 }
 
 func TestAlarm_rack(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	sim.Run(t, sim.Options{Agents: 3, Ports: 40}, func(w *sim.World) {
 		rack := w.Names()[3:]
 		w.Label("rack", "r7", rack...)
@@ -311,9 +308,7 @@ func TestAfter(t *testing.T) {
 }
 
 func TestFailure_newProblemIsTriedAtOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	withPhone(t, sim.Options{Agents: 3, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		w.SetService(p.Name, sim.Refuses)
 		w.PowerOff("t1")
@@ -506,9 +501,7 @@ func TestEnd_underTheOldName(t *testing.T) {
 
 // A message has at most MaxEvents events, and the next one has the rest.
 func TestAlarm_many(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	withPhone(t, sim.Options{Agents: 1, Ports: 1500, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		for _, name := range w.Names()[1:] {
 			w.Kill(name)

@@ -9,6 +9,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
 
 // forbidPing sets whether all agents lack the permission to send ping.
@@ -21,9 +22,7 @@ func forbidPing(w *sim.World, forbidden bool) {
 }
 
 func TestNotChecked_isOneMessageWithAnEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	withPhone(t, sim.Options{Agents: 2, Pings: 1000}, func(w *sim.World, p *sim.Service) {
 		forbidPing(w, true)
 		alarm := p.Want(80*time.Second,

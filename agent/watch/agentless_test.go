@@ -7,13 +7,12 @@ import (
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // A node without an agent is judged by pings and never by other agents' reports. It is not pinged too often.
 func TestRun_nodesWithoutAgent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		agents, hosts int
 		voter         bool

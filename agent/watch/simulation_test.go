@@ -19,6 +19,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Simulations run a cluster of real Watchers on an in-memory network and a simulated clock (`make simulation`).
@@ -406,9 +407,7 @@ func lossLasts() time.Duration {
 // TestSimulation injects faults into clusters of several sizes. No agent may report a node offline that it can reach, or
 // ping more than 50 nodes a second.
 func TestSimulation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	fmt.Printf("%-8s%-36s%8s%8s%8s%8s%10s\n", "agents", "what happens", "half", "99 %", "99.9 %", "all", "pings/s")
 	for text := range strings.SplitSeq(os.Getenv("AWA_TEST_AGENTS"), ",") {
 		n, err := strconv.Atoi(text)
