@@ -25,7 +25,6 @@ func TestMaintain_lateVoterKeepsItsLog(t *testing.T) {
 			t.Fatalf("a voter has dropped its log while its leader calls, want it to wait:\n%s", log)
 		}
 		c.disconnect(2)
-		time.Sleep(5 * time.Second)
 		c.tickUntil("it drops its log, because no leader calls", func() bool { return late.Meta().Index == 0 })
 	})
 }
@@ -43,12 +42,13 @@ func TestExtend_keepsEditInFlight(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, 3, func(t *testing.T, c *cluster) {
 				c.tickUntil("all vote", c.votersAre(0, 1, 2))
+				// On synctest's clock, slow links keep the first call in flight until the second one starts.
 				c.tap(func(net.Conn) { time.Sleep(50 * time.Millisecond) })
 				leader := c.leader()
 				from := leader.list.Position()
 				edited := make(chan error, 1)
 				time.AfterFunc(test.editAfter, func() { edited <- c.tryEdit(leader, "edit") })
-				time.Sleep(10 * time.Millisecond)
+				time.Sleep(10 * time.Millisecond) // simulated, so the order of the two calls is certain
 				if err := leader.Extend(t.Context(), from, testlist.Changes(t, 2), 0); !errors.Is(err, test.want) {
 					t.Errorf("Extend = %v, want %v", err, test.want)
 				}

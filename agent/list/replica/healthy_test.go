@@ -13,7 +13,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Clusters in which nothing fails, but disks and links differ in speed. All sleeps are simulated.
+// Clusters in which nothing fails, but disks and links differ in speed. The sleeps model those delays on
+// synctest's clock, and take no real time.
 
 // pace is how long a server takes for a write to its disk, and for a message to the other voters.
 type pace struct{ disk, link time.Duration }
@@ -104,6 +105,7 @@ func (l *lab) editAtOnce(all []*labAgent, editsEach int) (confirmed []string) {
 	for client := range 16 {
 		clients.Go(func() {
 			for i := range editsEach {
+				// Uneven simulated pauses let an edit meet the others at every stage.
 				time.Sleep(time.Duration((client*7+i*13)%50) * time.Millisecond)
 				name := fmt.Sprintf("x%d-%d", client, i)
 				through := all[(client+i)%len(all)]

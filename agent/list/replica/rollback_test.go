@@ -114,7 +114,7 @@ func TestLab_editDuringChangeOfCluster(t *testing.T) {
 		})
 		l.waitForListing(alone)
 		n1.mustEdit(awa.Create, `{"name":"n3","host":"10.0.0.3","port":1}`)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // on synctest's clock: enough for n3 to change its cluster, which it must not do
 		if !alone.hasNode("x1") {
 			l.t.Errorf("n3 has the nodes %v, want the confirmed x1 among them\n%s", alone.st.Nodes(), alone.log)
 		}
