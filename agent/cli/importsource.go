@@ -157,7 +157,8 @@ func (f *sourceFinder) isNextVersion(k *knownSource) bool {
 	if k.same == 0 || !f.comesLike(k) {
 		return false
 	}
-	return k.isHalfListed() || (!f.file.isPipe() && len(f.sources(f.comesLike)) == 1)
+	isOnlyCandidate := !f.file.isPipe() && len(f.sources(f.comesLike)) == 1
+	return k.isHalfListed() || isOnlyCandidate
 }
 
 func (f *sourceFinder) isCopy(k *knownSource) bool { return f.isPlacedLike(k) && f.resembles(k) }
@@ -188,7 +189,8 @@ func (f *sourceFinder) isPlacedLike(k *knownSource) bool {
 
 // isNamesake reports whether k, or its file, has the base name of the list.
 func (f *sourceFinder) isNamesake(k *knownSource) bool {
-	return f.isBaseName(k.name) || k.file != nil && f.file.hasNameOf(*k.file)
+	sharesFileName := k.file != nil && f.file.hasNameOf(*k.file)
+	return f.isBaseName(k.name) || sharesFileName
 }
 
 // isBaseName reports whether name is that of the file, or of the symlink to it.
@@ -215,9 +217,11 @@ func (f *sourceFinder) fileFor(source importSource) *importFile {
 	if source.file == nil {
 		return &f.file
 	}
-	isFirstLink := f.file.isLinked() && !source.file.isLinked()
-	isIncomplete := source.file.Typed == "" && !f.file.is(*source.file) && f.file.way() == source.file.way()
-	if isIncomplete || isFirstLink && f.file.Server == source.file.Server {
+	isOnSameServer := f.file.Server == source.file.Server
+	isFirstLink := isOnSameServer && f.file.isLinked() && !source.file.isLinked()
+	isReplacement := !f.file.is(*source.file) && f.file.way() == source.file.way()
+	isIncomplete := source.file.Typed == "" && isReplacement
+	if isIncomplete || isFirstLink {
 		return &f.file
 	}
 	return source.file
