@@ -154,7 +154,10 @@ type keyCertCmd struct {
 
 // Help returns the long description for --help.
 func (c *keyCertCmd) Help() string {
-	return `The certificate is valid as long as its key, or for --days. Set the TLS server name to agent.awa.internal for every agent. It works with curl, Prometheus and other TLS 1.3 programs. Chrome and Firefox reject it, because it uses Ed25519.`
+	return "The certificate is valid as long as its key, or for --days. " +
+		"Set the TLS server name to agent.awa.internal for every agent. " +
+		"It works with curl, Prometheus and other TLS 1.3 programs. " +
+		"Chrome and Firefox reject it, because it uses Ed25519."
 }
 
 // maxCertDays is a hundred years.

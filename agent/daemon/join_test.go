@@ -157,8 +157,10 @@ func TestOpen_ErrorsSayWhatToDo(t *testing.T) {
 	}{
 		"bad name": {func(c *daemon.Config) { c.Name = "a b" },
 			"my_name: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first"},
-		"no host":           {func(c *daemon.Config) { c.Host = "" }, `my_host: the host is empty: give a DNS name or an IP address`},
-		"no data directory": {func(c *daemon.Config) { c.DataDir = "" }, `data_dir is empty: name the directory for the node list`},
+		"no host": {func(c *daemon.Config) { c.Host = "" },
+			`my_host: the host is empty: give a DNS name or an IP address`},
+		"no data directory": {func(c *daemon.Config) { c.DataDir = "" },
+			`data_dir is empty: name the directory for the node list`},
 		"bad join": {func(c *daemon.Config) { c.First, c.Join = false, []string{"a:b"} },
 			`join: "b" is not a port: use a number from 1 to 65535`},
 		"watch":        {func(c *daemon.Config) { c.Watch = time.Millisecond }, `watch: use 100ms to 1h, not 1ms`},

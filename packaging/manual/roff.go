@@ -130,7 +130,8 @@ func synopsis(commands []command) string {
 		if c.path != "" {
 			lines = append(lines, ".Cm "+c.path)
 		}
-		if len(shared) > 0 && slices.ContainsFunc(shared, func(f *kong.Flag) bool { return len(owners(commands, f)) < len(commands) }) {
+		isOnlyForSome := func(f *kong.Flag) bool { return len(owners(commands, f)) < len(commands) }
+		if slices.ContainsFunc(shared, isOnlyForSome) {
 			lines = append(lines, ".Op Ar option ...")
 		}
 		for _, f := range own {

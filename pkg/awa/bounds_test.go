@@ -370,7 +370,8 @@ func TestPredicates(t *testing.T) {
 		"a recovery was needless":  {recovered.GivesWay(time.Hour, now), recovered.GivesWay(maxClockSkew, now)},
 		"an agent matches by uid":  {registered.IsAgent(&Self{UID: testUID}), registered.IsAgent(&Self{Name: "n7"})},
 		"an agent matches by name": {planned.IsAgent(&Self{Name: "n7"}), planned.IsAgent(&Self{Name: "n8"})},
-		"two changes are the same": {removal(`{"id":1}`).Same(removal(`{"id": 1}`)), removal(`{"id":1}`).Same(removal(`{"id":2}`))},
+		"two changes are the same": {removal(`{"id":1}`).Same(removal(`{"id": 1}`)),
+			removal(`{"id":1}`).Same(removal(`{"id":2}`))},
 		"a check fails":            {CheckState("critical").Fails(), CheckOK.Fails() || CheckPending.Fails()},
 		"an update changes a node": {changes("1"), changes("25483")},
 	} {

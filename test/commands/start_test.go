@@ -249,8 +249,9 @@ func TestStart_originalsFile(t *testing.T) {
 			`"data_dir": "data", "log_format": "json"}`,
 		"my_port is a number": `{"my_name": "web1", "my_host": "127.0.0.1", "my_port": PORT, "first": true, "data_dir": ` +
 			`"data", "log_format": "json"}`,
-		"with all flags": `{"my_name": "web1", "my_host": "127.0.0.1", "my_port": "PORT", "listen": "127.0.0.1:PORT", "data_dir": "data", "first": true, "join": [],
-			"insecure": false, "watch": "1s", "ping_timeout": "500ms", "web": "127.0.0.1:0", "log_format": "json", "log_level": "info"}`,
+		"with all flags": `{"my_name": "web1", "my_host": "127.0.0.1", "my_port": "PORT", "listen": "127.0.0.1:PORT",
+			"data_dir": "data", "first": true, "join": [], "insecure": false, "watch": "1s", "ping_timeout": "500ms",
+			"web": "127.0.0.1:0", "log_format": "json", "log_level": "info"}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
