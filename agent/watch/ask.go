@@ -33,8 +33,8 @@ type asking struct {
 	goodbye *awa.Goodbye
 }
 
-// question has the agents to ask about a node. For a node without an agent they take turns until one reaches it, because each
-// of them may probe it. Otherwise all are asked at once.
+// question has the agents to ask about a node. For a node without an agent they take turns until one reaches it,
+// because each of them may probe it. Otherwise all are asked at once.
 type question struct {
 	*task
 	queue []*awa.Node

@@ -211,7 +211,8 @@ func (s *sweep) chooseLast(t *task) []*awa.Node {
 func (t *task) awaitsTurn() bool {
 	all := append([]*verdict.Evidence{t.Own}, t.Opinions...)
 	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }
-	return t.kind == awa.KindPing && slices.ContainsFunc(all, isAtIt) && !slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)
+	hasResult := slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)
+	return t.kind == awa.KindPing && slices.ContainsFunc(all, isAtIt) && !hasResult
 }
 
 // sparesInTurn returns the spares that try a node in this sweep.

@@ -180,8 +180,8 @@ func (f facts) onlyCalls() (d Decision) {
 	return d
 }
 
-// nobodyReaches describes a node without an agent by the failure of the agent that reached it last, because the others may never
-// have had a route to it.
+// nobodyReaches describes a node without an agent by the failure of the agent that reached it last, because the
+// others may never have had a route to it.
 func (f facts) nobodyReaches() (d Decision) {
 	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
