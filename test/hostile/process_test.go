@@ -3,6 +3,7 @@
 package hostile
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -368,24 +369,20 @@ func blockOpens(t *testing.T, path string) (waits func() bool) {
 
 // TestSignal_again checks that a second signal ends a graceful shutdown at once.
 func TestSignal_again(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	testaid.NoError(t, err)
-	defer silent.Close()
-	a := startAlone(t, "", "--ping-timeout", "10s")
-	_, port, _ := net.SplitHostPort(silent.Addr().String())
-	command(t, a, "", "node", "add", "silent", "127.0.0.1", port)
+	a := startAlone(t, "")
 	conn := connect(t, a, "")
-	// This request delays the shutdown by a second.
-	if _, err := io.WriteString(conn, "GET /status HTTP/1.1\r\nHost: a1\r\n\r\n"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := silent.Accept(); err != nil {
-		t.Fatal(err)
+	conn.SetDeadline(time.Now().Add(30 * time.Second))
+	// A request whose body never comes delays the shutdown by a second. "100 Continue" shows that it is under way.
+	const request = "POST /v1/changes HTTP/1.1\r\nHost: a1\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n"
+	_, err := io.WriteString(conn, request)
+	testaid.NoError(t, err)
+	if line, err := bufio.NewReader(conn).ReadString('\n'); line != "HTTP/1.1 100 Continue\r\n" {
+		t.Fatalf("the answer to %q is %q (%v), want 100 Continue", request, line, err)
 	}
 	for tick := time.NewTicker(50 * time.Millisecond); a.Alive(); <-tick.C {
 		syscall.Kill(a.PID(), syscall.SIGTERM)
 	}
 	if code := a.Wait(time.Second); code != -1 {
-		t.Errorf("it ended with %d, and not by the second signal", code)
+		t.Errorf("after repeated SIGTERM the agent exited with %d, want it killed by the second signal", code)
 	}
 }
