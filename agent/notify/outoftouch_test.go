@@ -79,7 +79,7 @@ func TestOutOfTouch_alarmInAFailedAttemptEndsAgain(t *testing.T) {
 
 // A message of n2 waits for its link, and names an alarm as open that n1 ends meanwhile.
 func TestOutOfTouch_alarmInALateMessageEndsAgain(t *testing.T) {
-	for delay := 6 * time.Second; delay <= 14*time.Second; delay += 2 * time.Second {
+	for delay := 2 * time.Second; delay <= 14*time.Second; delay += 2 * time.Second {
 		sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
 			script := w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2")
 			w.Begin()
