@@ -192,3 +192,20 @@ func TestTracker_forgetsRemovedNodes(t *testing.T) {
 		t.Errorf("two minutes after an offline node was removed, the view has %d subjects, want 0", len(s.view.subjects))
 	}
 }
+
+// A read-only list that no absent voter explains is one alarm after three minutes, whichever code it has.
+func TestDecide_readOnlyList(t *testing.T) {
+	var sweeps []awa.ClusterStatus
+	for i := range 38 {
+		st := bigCluster(3, "n1")
+		st.Nodes[2].Verdict = awa.Online
+		st.Health = []awa.Condition{{Code: []awa.HealthCode{awa.NoLeader, awa.NoMajority}[i%2], Text: "read-only"}}
+		sweeps = append(sweeps, st)
+	}
+	if _, d := decideAfterAll(sweeps[:35]); d.mustSend() {
+		t.Errorf("decide sends %d changes after 170 s, want none", len(d.changes))
+	}
+	if _, d := decideAfterAll(sweeps); len(d.changes) != 1 {
+		t.Errorf("decide sends %d changes after 185 s, want one", len(d.changes))
+	}
+}

@@ -26,7 +26,7 @@ func (s situation) expectsMore(changes []change) bool {
 		if alarm := s.ledger.sent[c.subject]; c.isGathered() && alarm.isAlarm() && c.Node != 0 {
 			outages = append(outages, alarm.At)
 		}
-		awaitsNode = awaitsNode || (c.isBehindCut && c.Node != 0)
+		awaitsNode = awaitsNode || (c.isBehindCut && !c.isGathered())
 	}
 	quiet := v.SweptAt.Sub(v.Since)
 	for _, o := range v.subjects {
@@ -65,5 +65,6 @@ func (s situation) endOfCut() time.Time {
 // isBehindCut reports whether a change is told with the end of a cut: a node has stayed away, or has returned with news.
 func (s situation) isBehindCut(c change, endOfCut time.Time) bool {
 	hasStayedAway := c.Node != 0 && c.state.isProblem() && c.finding.Since.Before(endOfCut.Add(learnTime))
-	return !endOfCut.IsZero() && (c.isOnce() || (hasStayedAway && !s.ledger.last(c.subject).isAlarm()))
+	isUntold := (hasStayedAway || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
+	return !endOfCut.IsZero() && (c.isOnce() || isUntold)
 }

@@ -137,12 +137,13 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	}
 	o := old.next(fine, nil, before.watched(key), v)
 	o.event = v.endEvent(key, t.events[key.Node], o.steady.since)
-	if old.finding.Cause == diagnosis.IsCutOff && o.event.Verdict == awa.Online { // the watcher has no event for it
+	wasCutOff := old.finding.Cause == diagnosis.IsCutOff
+	if wasCutOff && o.event.Verdict == awa.Online { // the watcher has no event for it
 		o.event.Event = awa.Event{At: inMilliseconds(o.steady.since), Kind: awa.EventOnline, Verdict: awa.Online,
 			NodeID: key.Node, Node: key.Name}
 	}
 	o.event.Announced = old.event.Announced
-	if old.state == maintained && key.Node != 0 && len(old.finding.Nodes) > 0 {
+	if old.state == maintained && key.Node != 0 && len(old.finding.Nodes) > 0 && !wasCutOff {
 		_, o.hasReturned = old.finding.Nodes[0].UntilOnline()
 	}
 	return o

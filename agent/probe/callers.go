@@ -22,7 +22,7 @@ func (all *callers) add(ctx context.Context, done func(Result), gaveUp func() (r
 	})
 }
 
-// release gives a result to all callers, from another goroutine.
+// release passes a result to all callers, from another goroutine.
 func (all *callers) release(r Result) {
 	if waiting := *all; len(waiting) > 0 {
 		*all = nil

@@ -60,7 +60,7 @@ func (h *host) pause(r *round) time.Duration {
 	return time.Duration(r.requests) * repeatStep
 }
 
-// addAnswer records the answer to a round's request, counted from 1. The end of an outage is no sample of loss.
+// addAnswer records the answer to a round's request, counted from 1. The end of an outage is not a sample of loss.
 func (h *host) addAnswer(r *round, request int, rtt time.Duration, now time.Time) {
 	wasUp := !r.wasDown && !h.answeredAt.IsZero()
 	if wasUp && request > 1 {

@@ -130,9 +130,7 @@ func randomSite(t *testing.T, r *rand.Rand) (s *site, seeing []*siteAgent) {
 
 // With random routes, callers and outages, a host's status is correct in time, and its firewall's rate limit is never hit.
 func TestAssigned_random(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	for seed := range testaid.Seeds(t, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -246,9 +244,7 @@ func TestAssigned_from(t *testing.T) {
 
 // A host that is added while it is off is found when it boots, even if only the last of many agents reaches it.
 func TestAssigned_sparesTryInTurn(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	withSite(t, 20, func(s *site) {
 		for _, a := range s.agents[:19] {
 			a.blind = true

@@ -303,7 +303,7 @@ func (s *sweep) isOwnOutage() bool {
 		return false
 	}
 	st, now := s.status(s.everyone()), s.w.cfg.Clock()
-	st.Voters = []string{st.Agent} // half of the agents are no minority here
+	st.Voters = []string{st.Agent} // half of the agents are not a minority here
 	return diagnosis.NetworkOf(st, now).Unanswered || !diagnosis.MinoritySince(st, now).IsZero()
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // lossCase is a place at which half of the packets get lost. The first agent pings the victim over it.
@@ -46,9 +47,7 @@ func eachLossCase(t *testing.T, seeds uint64, lasted time.Duration, test func(n 
 
 // The test begins once the flapping that the first missed pings can cause has settled.
 func TestRun_lossyNodeStaysOnline(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	eachLossCase(t, 1, 8*time.Minute, func(n *lossyNet, _ lossCase) {
 		if found := n.findingsDuring(10 * time.Minute); len(found) > 0 {
 			n.Errorf("%d findings in 10 min, the first from %s; want none", len(found), found[0])
@@ -57,9 +56,7 @@ func TestRun_lossyNodeStaysOnline(t *testing.T) {
 }
 
 func TestRun_lossyNodeLosesPower(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	eachLossCase(t, 2, 3*time.Minute, func(n *lossyNet, c lossCase) {
 		n.end(c.victim, hostOff)
 		if took := n.timeUntil(c.victim, awa.Offline); took > 30*time.Second {
@@ -84,9 +81,7 @@ func TestRun_lossyAgentIsKilled(t *testing.T) {
 }
 
 func TestRun_lossyNodeIsBlockedOneWay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds of processor time")
-	}
+	testaid.Slow(t)
 	withLossyNet(t, 5, 0, func(n *lossyNet) {
 		n.lose(0.5, route{0, 1}, route{1, 0})
 		advance(3 * time.Minute)

@@ -86,7 +86,7 @@ def harmless: gsub("can\u0027t"; "cannot") | gsub("won\u0027t"; "will not") | gs
 	gsub("(?<c>[|\\\\;<>&$\"\u0027`])";
 		{"|": "/", "\\": "/", ";": ",", "<": "(", ">": ")", "&": "+", "$": "_"}[.c] // "");
 def is_crash: .code == "UNEXPECTED_REBOOT";
-def for_people: select(.events == [] or any(.events[]; .severity != "ok" or (is_crash | not)));
+def for_people: select(.events == [] or any(.events[]; .severity != "ok" or (is_crash or .announced | not)) or .title);
 def hosts: [.events[], (.open // [])[] | select(.node_id and (.code | not))] | group_by(.node)[] | last |
 	(if .severity == "ok" then "OK" elif .verdict == "offline" or .verdict == "mismatch" then "CRITICAL"
 		else "WARNING" end) as $state |

@@ -81,7 +81,7 @@ type Finding struct {
 
 	// The rest is only set for the alarms of a Survey.
 
-	// Explains has the findings that follow from this one. They have IsExplained, and are no messages of their own.
+	// Explains has the findings that follow from this one. They have IsExplained, and are not sent by themselves.
 	Explains    []Finding
 	IsExplained bool
 	// Missing has the Nodes that the subject of IsCutOff can't reach, as a group.

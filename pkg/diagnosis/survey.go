@@ -81,7 +81,7 @@ func (s *Survey) asAlarm(f Finding) Finding {
 	return f
 }
 
-// shareOwnReboot gives the grace of the observer's reboot to the agents that went away during it. If all servers reboot,
+// shareOwnReboot extends the grace of the observer's reboot to the agents that went away during it. If all servers reboot,
 // the first one to return has missed their goodbyes. An agent that has been running all the time knows better.
 func (s *Survey) shareOwnReboot() {
 	grace := s.RebootedAt.Add(awa.RebootGrace)

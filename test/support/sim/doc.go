@@ -14,5 +14,6 @@
 // # The judge
 //
 // [World.Judge] compares every verdict and every message with what really happened. It calls no rule of the product:
-// it has only the history of the world (truth.go), and the limits that the documents state (limits.go).
+// it has only the history of the world (truth.go), and the limits that the documents state (limits.go). To check
+// that nothing goes untold, it also reads what an administrator could: the problems of check_awa, and NOT_NOTIFIED.
 package sim

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // This part of the judge knows when one alarm may stand for other problems.
@@ -27,6 +28,9 @@ func (j *Judge) mayBeCutOff(m *moment, agent *server) bool {
 // isExplainedByCut reports whether a service need not have an alarm about a node that an agent doesn't reach: an agent on
 // its side has an alarm or is under maintenance, or the sides have changed too lately.
 func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
+	if j.anyAgent(func(a *server) bool { return j.awaitsEndOfCut(s, a) }) {
+		return true
+	}
 	lately := j.lately(sentWithin + s.After + resultLasts)
 	if !lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, agent) }) {
 		return false
@@ -39,10 +43,18 @@ func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
 	}
 	return j.anyAgent(func(other *server) bool {
 		t := j.receivedOf(topic{service: s, name: other.name})
-		isMaintained := lately.ever(func(m *moment) bool { return m.of(other).isMaintained(time.Now().Add(-sentWithin - s.After)) })
+		dueFrom := time.Now().Add(-sentWithin - s.After)
+		isMaintained := lately.ever(func(m *moment) bool { return m.of(other).isMaintained(dueFrom) })
 		wasReplaced := t.by != nil && t.by != agent && !t.alarmAt.IsZero() && !now.answers(agent, t.by)
 		return now.mayAnswer(agent, other) && (t.last.Severity == awa.SeverityCritical || isMaintained || wasReplaced)
 	})
+}
+
+// awaitsEndOfCut reports whether a service has the alarm of a cut that is just over. Its end names who has stayed away.
+func (j *Judge) awaitsEndOfCut(s *Service, agent *server) bool {
+	isCutOff := func(m *moment) bool { return j.mayBeCutOff(m, agent) }
+	isOpen := j.receivedOf(topic{service: s, name: agent.name}).last.Cause == string(diagnosis.IsCutOff)
+	return isOpen && j.lately(gatheredWithin).ever(isCutOff) && !isCutOff(j.now())
 }
 
 // sharesReboot reports whether an agent has returned from an announced reboot lately, and has not seen a node since.
