@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"syscall"
+	"time"
 )
 
 const (
@@ -13,6 +14,9 @@ const (
 	receiveBuffer = 1 << 20
 	// maxWriters limits the sending sockets of each address family.
 	maxWriters = 32
+	// renewEvery is how long an echo identifier is used. A router keeps a NAT entry, even a wrong one, for as long as
+	// requests with its identifier keep coming.
+	renewEvery = 30 * time.Second
 )
 
 // sockets are the ICMP sockets of one address family. They are opened when they are needed.
@@ -31,6 +35,8 @@ type sockets struct {
 	writers []int
 	current int // the index of the writer to try first
 	id, seq uint16
+	renewed time.Time // when id was chosen
+	retired []int     // readers that only wait for replies with the previous identifier
 }
 
 func newSockets(proto protocol, open opener) *sockets {
@@ -39,7 +45,10 @@ func newSockets(proto protocol, open opener) *sockets {
 
 // write sends one request. It never blocks.
 func (s *sockets) write(to address, t token) error {
-	if len(s.readers) == 0 {
+	if time.Since(s.renewed) >= renewEvery {
+		s.renew()
+	}
+	if len(s.readers) == len(s.retired) {
 		if err := s.openFirst(); err != nil {
 			return OpenError(err)
 		}
@@ -58,6 +67,22 @@ func (s *sockets) write(to address, t token) error {
 		s.current = (s.current + 1) % len(s.writers)
 	}
 	return s.writeToNew(packet, to)
+}
+
+// renew changes the echo identifier. The kernel gives a ping socket one for life, so those sockets are replaced.
+func (s *sockets) renew() {
+	s.renewed = time.Now()
+	s.id++
+	for _, fd := range s.retired {
+		syscall.Close(fd)
+	}
+	s.readers = slices.DeleteFunc(s.readers, func(fd int) bool { return slices.Contains(s.retired, fd) })
+	s.retired = nil
+	if s.kind == syscall.SOCK_DGRAM {
+		s.retired = s.writers
+		s.writers = nil
+		s.current = 0
+	}
 }
 
 // openFirst opens the first reader, which decides the kind of all sockets.
