@@ -145,7 +145,7 @@ func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) {
 	defer t.mu.Unlock()
 	waiting := s.running.waiting
 	s.running = nil
-	if errors.Is(r.Err, awa.ErrShortage) {
+	if errors.Is(r.Err, awa.ErrShortage) || errors.Is(r.Err, awa.ErrCantPing) {
 		waiting.release(r)
 		return
 	}

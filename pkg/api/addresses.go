@@ -2,6 +2,10 @@ package api
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -10,6 +14,9 @@ import (
 // Addresses returns the addresses of a node without an agent. A name that has left the DNS has none. If the name
 // servers fail or are slow, it returns the addresses of the last successful lookup. The error is an *awa.PingError.
 func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
+	if err := n.requireAnswer(ctx, host, toPort); err != nil {
+		return nil, err
+	}
 	name, lookupDone, patience := n.begin(host)
 	var fallback <-chan time.Time
 	if remembered, _ := n.result(name, toPort); len(remembered) > 0 {
@@ -29,3 +36,69 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
 	}
 	return nil, &awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer}
 }
+
+// Dial opens a TCP connection as net.Dialer.DialContext does, to one of the Addresses of the host in addr.
+func (n *Names) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	dial := new(net.Dialer).DialContext
+	host, service, splitErr := net.SplitHostPort(addr)
+	port, portErr := net.LookupPort(network, service)
+	_, ipErr := netip.ParseAddr(host)
+	if splitErr != nil || portErr != nil || ipErr == nil || host == "" {
+		return dial(ctx, network, addr)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	a := &attempts{dial: dial, port: awa.Port(port), to: toPort, done: make(chan *attempt)}
+	conn, err := a.run(ctx, n, host)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s %s: %w", network, addr, err)
+	}
+	return conn, nil
+}
+
+// requireAnswer returns an error with awa.ErrCantPing if a kept name has no address, and no name server has denied it.
+// It waits for a first lookup for half of the time, and leaves the rest to the node.
+//
+// A failed lookup of an agent is left to the caller, because the diagnosis compares it with the agent's own calls.
+func (n *Names) requireAnswer(ctx context.Context, host string, to target) error {
+	if !n.isKept.Load() {
+		return nil
+	}
+	h, settled, _ := n.begin(host)
+	addrs, err := n.result(h, to)
+	if len(addrs) == 0 && err == nil {
+		n.awaitFirst(ctx, settled)
+		addrs, err = n.result(h, to)
+	}
+	switch {
+	case len(addrs) > 0, isNotFound(err), err != nil && to == toAgent:
+		return nil
+	case err == nil:
+		err = errors.New("no answer yet")
+	}
+	return &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{rootCause(err)}}
+}
+
+func (n *Names) awaitFirst(ctx context.Context, settled <-chan struct{}) {
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+	wait := lookupTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = time.Until(deadline) / 2
+	}
+	select {
+	case <-settled:
+	case <-time.After(wait):
+	case <-ctx.Done():
+	case <-n.ctx.Done():
+	}
+}
+
+// noAddressError means that a host was not tried. It hides its cause, so that nobody takes the name server's silence
+// or refusal for the host's.
+type noAddressError struct{ cause error }
+
+func (e noAddressError) Error() string { return "can't look up the name: " + e.cause.Error() }
+func (noAddressError) Unwrap() error   { return awa.ErrCantPing }

@@ -25,7 +25,7 @@ type target int
 
 const (
 	toAgent target = iota
-	toPort         // of a node without an agent
+	toPort         // of a node without an agent, or of a service
 )
 
 // connect opens a connection to a host: an address, or a name, whose addresses are
@@ -69,6 +69,9 @@ type attempt struct {
 
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
 func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
+	if err := names.requireAnswer(ctx, host, a.to); err != nil {
+		return nil, err
+	}
 	name, lookupDone, patience := names.begin(host)
 	remembered, _ := names.result(name, a.to)
 	fallback := time.After(patience)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -15,8 +16,8 @@ import (
 
 // Names looks host names up for clients, and remembers the addresses that answered,
 // so that nodes stay reachable while the name servers fail. A lookup continues when
-// its caller has given up, and the next connection uses its result. Names is safe for
-// concurrent use.
+// its caller has given up, and the next connection uses its result. Each connection
+// starts a lookup, unless Keep was called. Names is safe for concurrent use.
 //
 // If a name has left the DNS, its last addresses are used only for agents. An agent says who it is, but an open port
 // can belong to any server that has taken over the address.
@@ -30,14 +31,23 @@ type Names struct {
 	slots chan struct{} // one for each lookup under way
 	log   *slog.Logger
 
-	mu     sync.Mutex
-	hosts  map[string]*hostName
-	outage bool      // lookups have failed, and it was logged
-	warned time.Time // when it was logged
+	isKept atomic.Bool
+	keeper sync.WaitGroup
+	wake   chan struct{} // holds a token when a caller waits for a new name
+
+	mu        sync.Mutex
+	nextQuery time.Time // the earliest time for it
+	hosts     map[string]*hostName
+	outage    bool      // lookups have failed, and it was logged
+	warned    time.Time // when it was logged
 }
 
 // hostName is what is known of a name.
 type hostName struct {
+	host         string
+	used         time.Time     // when it was last asked for
+	isUrgent     bool          // see Keep
+	settled      chan struct{} // closed when it stops being new
 	addrs        []string      // from the last successful lookup
 	lastAnswered string        // the address to which a connection was opened last, "" for none
 	err          error         // of the last lookup, nil when it succeeded
@@ -57,7 +67,7 @@ const (
 	lookupsAtOnce = 64
 	// warnEvery is the minimum time between two warnings about a DNS outage.
 	warnEvery = 10 * time.Minute
-	// maxNames limits the cached names. It is enough for the largest node list.
+	// maxNames limits the cached names. Keep forgets unused names instead.
 	maxNames = 20_000
 )
 
@@ -67,27 +77,48 @@ func NewNames(log *slog.Logger) *Names {
 		log = slog.New(slog.DiscardHandler)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	usual := net.DefaultResolver
-	strict := newStrictResolver(usual.Dial)
-	return &Names{
-		lookup:       usual.LookupHost,
-		strictLookup: strict.LookupHost,
-		ctx:          ctx,
-		close:        cancel,
-		slots:        make(chan struct{}, lookupsAtOnce),
-		hosts:        map[string]*hostName{},
-		log:          log,
+	n := &Names{
+		ctx:   ctx,
+		close: cancel,
+		slots: make(chan struct{}, lookupsAtOnce),
+		wake:  make(chan struct{}, 1),
+		hosts: map[string]*hostName{},
+		log:   log,
 	}
+	system := net.DefaultResolver
+	dial := system.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	// Go's resolver dials once for each query, so this counts search domains and repeats too.
+	paced := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if err := n.awaitQueries(ctx, 1); err != nil {
+			return nil, err
+		}
+		return dial(ctx, network, addr)
+	}
+	usual := &net.Resolver{PreferGo: system.PreferGo, StrictErrors: system.StrictErrors, Dial: paced}
+	n.lookup = usual.LookupHost
+	n.strictLookup = newStrictResolver(paced).LookupHost
+	return n
 }
 
 // UseLookup replaces the system's resolver. Call it before any other method.
 func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
-	n.lookup = lookup
-	n.strictLookup = lookup
+	n.lookup = func(ctx context.Context, host string) ([]string, error) {
+		if err := n.awaitQueries(ctx, queriesPerLookup); err != nil {
+			return nil, err
+		}
+		return lookup(ctx, host)
+	}
+	n.strictLookup = n.lookup
 }
 
 // Close ends the lookups that are under way, and all later ones.
-func (n *Names) Close() { n.close() }
+func (n *Names) Close() {
+	n.close()
+	n.keeper.Wait()
+}
 
 // Answered returns the address at which host last accepted a connection, or "".
 func (n *Names) Answered(host string) string {
@@ -107,37 +138,78 @@ func (n *Names) Gone(host string) bool {
 	return h != nil && h.gone
 }
 
-// Remember adds an address at which a name answered before this agent was restarted.
+// Remember adds an address that a name had before this agent was restarted. The first one counts as having answered.
+// It does nothing once the name has been looked up.
 func (n *Names) Remember(host, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.hosts[host] == nil {
-		n.hosts[host] = &hostName{addrs: []string{addr}, lastAnswered: addr}
+	h := n.use(host)
+	if h.began.IsZero() && !slices.Contains(h.addrs, addr) {
+		h.settle()
+		h.addrs = append(h.addrs, addr)
+		h.lastAnswered = h.addrs[0]
 	}
 }
 
-// begin starts a lookup unless one is running. done is closed when it ends. patience is how long to wait for it before
-// trying the cached addresses.
+// Remembered returns the last addresses of host in the order to try them, even if it is Gone. It starts no lookup.
+func (n *Names) Remembered(host string) []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h := n.hosts[host]; h != nil {
+		return inOrder(h.addrs, h.lastAnswered)
+	}
+	return nil
+}
+
+// use returns what is known of a name, which is new if nothing is. The caller holds mu.
+func (n *Names) use(host string) *hostName {
+	h := n.hosts[host]
+	if h == nil {
+		h = &hostName{host: host, settled: make(chan struct{})}
+		n.hosts[host] = h
+	}
+	h.used = time.Now()
+	return h
+}
+
+// begin starts a lookup unless one is running, or Keep does that. done is closed when there is a result. patience is
+// how long to wait for it before trying the cached addresses.
 func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h = n.hosts[host]
-	if h == nil {
-		if len(n.hosts) >= maxNames {
-			clear(n.hosts)
-		}
-		h = &hostName{}
-		n.hosts[host] = h
+	if n.isKept.Load() {
+		h = n.use(host)
+		return h, h.settled, 0
 	}
-	if h.done == nil {
-		h.done = make(chan struct{})
-		h.began = time.Now()
-		go n.run(host, h, h.isKnown())
+	if len(n.hosts) > maxNames {
+		clear(n.hosts)
 	}
+	h = n.use(host)
+	done = n.start(h)
 	if h.err == nil {
 		patience = max(0, lookupWait-time.Since(h.began))
 	}
-	return h, h.done, patience
+	return h, done, patience
+}
+
+// start starts a lookup unless one is running. done is closed when it ends. The caller holds mu.
+func (n *Names) start(h *hostName) (done <-chan struct{}) {
+	if h.done == nil {
+		h.done = make(chan struct{})
+		h.began = time.Now()
+		go n.run(h.host, h, h.isKnown())
+	}
+	return h.done
+}
+
+// isNew reports whether the name has neither an address nor an error yet.
+func (h *hostName) isNew() bool { return len(h.addrs) == 0 && h.err == nil }
+
+// settle must be called before the name gets an address or an error.
+func (h *hostName) settle() {
+	if h.isNew() {
+		close(h.settled)
+	}
 }
 
 // isKnown reports whether the name has addresses and is not gone.
@@ -152,7 +224,7 @@ func (n *Names) run(host string, h *hostName, known bool) {
 	select {
 	case n.slots <- struct{}{}:
 		addrs, err = n.lookup(ctx, host)
-		if known && isNotFound(err) {
+		if n.isBadNews(h, addrs, err) {
 			// A lookup has several queries, for search domains and address families.
 			// A denial of one query can hide that the query for the real name failed.
 			addrs, err = n.strictLookup(ctx, host)
@@ -165,6 +237,7 @@ func (n *Names) run(host string, h *hostName, known bool) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	h.settle()
 	h.err = err
 	if err == nil {
 		h.addrs = addrs
@@ -179,6 +252,19 @@ func (n *Names) run(host string, h *hostName, known bool) {
 	close(h.done)
 	h.done = nil
 }
+
+// isBadNews reports whether a lookup newly denies a name, or lacks the family of the address that is tried first.
+func (n *Names) isBadNews(h *hostName, addrs []string, err error) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err != nil || !h.isKnown() {
+		return isNotFound(err) && !isNotFound(h.err)
+	}
+	first := inOrder(h.addrs, h.lastAnswered)[0]
+	return !slices.ContainsFunc(addrs, func(addr string) bool { return isSameFamily(addr, first) })
+}
+
+func isSameFamily(a, b string) bool { return strings.Contains(a, ":") == strings.Contains(b, ":") }
 
 // isNotFound reports whether a lookup's error says that the name has no address.
 func isNotFound(err error) bool {
@@ -229,7 +315,7 @@ func inOrder(addrs []string, lastAnswered string) []string {
 		addrs[0], addrs[i] = lastAnswered, addrs[0]
 	}
 	for i := 1; i < len(addrs); i++ {
-		differs := func(addr string) bool { return strings.Contains(addr, ":") != strings.Contains(addrs[i-1], ":") }
+		differs := func(addr string) bool { return !isSameFamily(addr, addrs[i-1]) }
 		if j := slices.IndexFunc(addrs[i:], differs); j > 0 {
 			addrs[i], addrs[i+j] = addrs[i+j], addrs[i]
 		}

@@ -7,11 +7,8 @@ import (
 )
 
 // newStrictResolver returns a resolver whose lookups fail if any of their queries times out, fails or is refused.
-// dial connects to a name server; nil is net.Dialer's.
+// dial connects to a name server.
 func newStrictResolver(dial Dial) *net.Resolver {
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
-	}
 	dialStrict := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if udp, ok := conn.(*net.UDPConn); ok {

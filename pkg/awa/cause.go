@@ -28,7 +28,7 @@ const (
 	CauseNameServer                  // the name server doesn't answer, or can't look the name up
 	CauseNameServerDown              // the name server's host refuses the request
 	CauseOnlyPing                    // like CauseNoAnswer, but the server answers ICMP echo
-	CauseCantPing                    // the caller couldn't send ICMP echo, so the node is Unjudged
+	CauseCantPing                    // the caller had no ICMP socket or no address, so the node is Unjudged
 	CauseNoWatcher                   // no agent with the labels of Node.From answers, so the node is Unjudged
 )
 
@@ -64,7 +64,7 @@ func (n NodeStatus) Cause() Cause {
 // ErrNoSuchHost is the error of a ping whose name the name server doesn't know.
 var ErrNoSuchHost = errors.New(NoSuchHost)
 
-// ErrCantPing is in the error of an ICMP echo request that was not sent. It says nothing about the node.
+// ErrCantPing is in the error of a probe that lacked an ICMP socket or an address. It says nothing about the node.
 var ErrCantPing = errors.New("can't send ping")
 
 // NameServerError is the failure of a name server.
