@@ -13,10 +13,11 @@ import (
 	"are-we-alive/pkg/ratelog"
 )
 
-// Agent is what a Dispatcher needs from its agent. All fields must be set.
+// Agent is what a Dispatcher needs from its agent. All fields except Dial must be set.
 type Agent struct {
 	UID   string
 	Store Memory
+	Dial  delivery.Dial
 	// Ask asks the agent at addr to send a notice.
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
 	// Fetch returns what Dispatcher.Sent returns on the agent at addr.
@@ -86,11 +87,11 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 		to := Program{Path: script, Log: d.agent.Log}
 		channels = append(channels, Channel{ID: delivery.ScriptID(script), To: to, Repeat: repeat, IsScript: true})
 	}
-	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }
+	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx, d.agent.Dial) }
 	senders := map[string]sender{heartbeat.ID(): beat}
 	for _, t := range targets {
 		id := t.URL.ID()
-		to := NewReceiver(t)
+		to := NewReceiver(t, d.agent.Dial)
 		to.Others = func(ctx context.Context, text delivery.Text) error {
 			notice := noticeOf(id, text)
 			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")

@@ -46,7 +46,7 @@ func othersFail(v *view) bool {
 // beat calls the heartbeat URL. If that fails, it asks another agent to call it.
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const successText = "can't reach the heartbeat_url: another agent called it"
-	err := url.Call(ctx)
+	err := url.Call(ctx, d.agent.Dial)
 	fails := false
 	if err != nil && ctx.Err() == nil {
 		othersErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText)

@@ -28,6 +28,7 @@ type URLReceiver struct {
 	// Others, if not nil, asks other agents to send a text that this agent can't.
 	Others func(context.Context, delivery.Text) error
 
+	dial delivery.Dial
 	send sender
 	// arrived has the parts that were delivered since the last whole message. A retry skips them, or a service with a rate
 	// limit would never get the last part.
@@ -40,17 +41,17 @@ type URLReceiver struct {
 	busyUntil time.Time
 }
 
-// NewReceiver returns the Receiver of a Target.
-func NewReceiver(t Target) *URLReceiver {
-	service := &delivery.Sender{URL: t.URL}
-	return &URLReceiver{Target: t, send: service.Send, arrived: map[partID]bool{}}
+// NewReceiver returns the Receiver of a Target. dial may be nil.
+func NewReceiver(t Target, dial delivery.Dial) *URLReceiver {
+	service := &delivery.Sender{URL: t.URL, Dial: dial}
+	return &URLReceiver{Target: t, dial: dial, send: service.Send, arrived: map[partID]bool{}}
 }
 
 // Check implements Receiver. It returns nil, because a service can only be tested by sending a message.
 func (r *URLReceiver) Check() error { return nil }
 
 // Reach implements Receiver.
-func (r *URLReceiver) Reach(ctx context.Context) error { return r.URL.Reach(ctx) }
+func (r *URLReceiver) Reach(ctx context.Context) error { return r.URL.Reach(ctx, r.dial) }
 
 // Tell implements Receiver.
 func (r *URLReceiver) Tell(ctx context.Context, m Message) error {

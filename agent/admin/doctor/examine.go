@@ -109,7 +109,7 @@ func SendEach(ctx context.Context, targets []notify.Target, textFor func(notify.
 	var all sync.WaitGroup
 	for i, t := range targets {
 		if text := textFor(t); text != (delivery.Text{}) {
-			all.Go(func() { answers[i] = notify.NewReceiver(t).Send(ctx, text) })
+			all.Go(func() { answers[i] = notify.NewReceiver(t, nil).Send(ctx, text) })
 		}
 	}
 	all.Wait()

@@ -8,10 +8,10 @@ import (
 
 // Call sends a GET request to an http or https URL, follows redirects, and fails on a status of 400 or more. Errors
 // contain no secrets.
-func (u URL) Call(ctx context.Context) error {
+func (u URL) Call(ctx context.Context, dial Dial) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()
-	got, err := realNetwork().exchange(ctx, u, request{method: http.MethodGet, url: u.open(), follows: true})
+	got, err := realNetwork(dial).exchange(ctx, u, request{method: http.MethodGet, url: u.open(), follows: true})
 	if err != nil {
 		return err
 	}

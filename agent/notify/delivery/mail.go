@@ -54,6 +54,7 @@ type smtpSession struct {
 	mailSettings
 	url     URL
 	limits  mailLimits
+	dial    Dial
 	address string         // to connect to
 	roots   *x509.CertPool // nil means the system's
 
@@ -71,11 +72,12 @@ type smtpSession struct {
 // whole mail but didn't answer, the error wraps ErrUnconfirmed. Errors contain no secrets.
 //
 // One refused recipient stops the mail for all, so split the URL with eachRecipient first.
-func (u URL) sendMail(ctx context.Context, text Text) error {
+func (u URL) sendMail(ctx context.Context, dial Dial, text Text) error {
 	session, err := u.smtpSession()
 	if err != nil {
 		return fmt.Errorf("%s: %w", u, err)
 	}
+	session.dial = dial
 	return session.send(ctx, text)
 }
 
@@ -105,8 +107,9 @@ func (s *smtpSession) send(ctx context.Context, text Text) error {
 func (s *smtpSession) run(ctx context.Context, text Text) error {
 	s.step = smtpConnect
 	s.began = time.Now()
-	dialer := net.Dialer{Timeout: cmp.Or(s.timeout, s.limits.step)}
-	conn, err := dialer.DialContext(ctx, "tcp", s.address)
+	dialing, cancel := context.WithTimeout(ctx, cmp.Or(s.timeout, s.limits.step))
+	defer cancel()
+	conn, err := s.dial.orDefault()(dialing, "tcp", s.address)
 	if err != nil {
 		return err
 	}

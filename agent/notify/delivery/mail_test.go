@@ -173,7 +173,7 @@ func TestSMTPSession_namesTheRemedy(t *testing.T) {
 func TestURL_sendMail_noNetwork(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	u := mailURL(t, "smtp://"+smtpTestLogin+testaid.FreeAddr(t)+smtpTestQuery)
-	mailWantError(t, u, u.sendMail(t.Context(), Test("web1")), "connection refused")
+	mailWantError(t, u, u.sendMail(t.Context(), nil, Test("web1")), "connection refused")
 }
 
 // An HTTP server waits for a request, so this also tests the limit for the whole session.
@@ -199,7 +199,7 @@ func TestURL_sendMail_endsWithContext(t *testing.T) {
 			address, _, commands := server.start(t)
 			u := mailURL(t, "smtp://"+address+smtpTestQuery)
 			began := time.Now()
-			mailWantError(t, u, u.sendMail(ctx, Test("web1")), want)
+			mailWantError(t, u, u.sendMail(ctx, nil, Test("web1")), want)
 			if time.Since(began) > 10*time.Second {
 				t.Error("the session outlived its context")
 			}

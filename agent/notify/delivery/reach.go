@@ -13,7 +13,7 @@ import (
 
 // Reach returns an error if the network keeps texts from being delivered now. It connects to the service, if the URL shows
 // where that is. In doubt it returns nil.
-func (u URL) Reach(ctx context.Context) error {
+func (u URL) Reach(ctx context.Context, dial Dial) error {
 	addrs := u.addresses()
 	if len(addrs) == 0 {
 		return nil
@@ -22,7 +22,7 @@ func (u URL) Reach(ctx context.Context) error {
 	defer cancel()
 	results := make(chan error, len(addrs))
 	for _, addr := range addrs {
-		go func() { results <- connect(ctx, addr) }()
+		go func() { results <- connect(ctx, dial.orDefault(), addr) }()
 	}
 	var failure error
 	reached := false
@@ -40,8 +40,8 @@ func (u URL) Reach(ctx context.Context) error {
 }
 
 // connect returns nil if the host of addr answers. If it refuses, the message itself gets a quick and better error.
-func connect(ctx context.Context, addr string) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+func connect(ctx context.Context, dial Dial, addr string) error {
+	conn, err := dial(ctx, "tcp", addr)
 	switch {
 	case err == nil:
 		return conn.Close()

@@ -27,5 +27,5 @@ func TestURL_Reach(t *testing.T) {
 	}
 	url, err := ParseURL("generic+http://" + listener.Addr().String() + "/hook")
 	testaid.NoError(t, err)
-	testaid.NoError(t, url.Reach(t.Context()))
+	testaid.NoError(t, url.Reach(t.Context(), nil))
 }

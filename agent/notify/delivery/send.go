@@ -29,7 +29,8 @@ func (u URL) check(ignored *ignoredParts) error {
 
 // Sender sends to one URL. It is safe for concurrent use.
 type Sender struct {
-	URL URL
+	URL  URL
+	Dial Dial
 
 	network *network // nil for the real one
 }
@@ -39,7 +40,7 @@ type Sender struct {
 func (s *Sender) Send(ctx context.Context, text Text) error {
 	text = text.Plain()
 	if s.URL.service() == "smtp" {
-		return s.URL.sendMail(ctx, text)
+		return s.URL.sendMail(ctx, s.Dial, text)
 	}
 	requests, err := s.URL.requests(text, new(ignoredParts))
 	if err != nil {
@@ -47,7 +48,7 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	}
 	network := s.network
 	if network == nil {
-		network = realNetwork()
+		network = realNetwork(s.Dial)
 	}
 	ctx, cancel := context.WithTimeout(ctx, network.sendWithin+network.answerWithin)
 	defer cancel()

@@ -397,13 +397,13 @@ func TestURL_Call(t *testing.T) {
 	mux.Handle("/ok", answering(200, ""))
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	testaid.NoError(t, mustParse(t, server.URL+"/moved").Call(t.Context()))
+	testaid.NoError(t, mustParse(t, server.URL+"/moved").Call(t.Context(), nil))
 	closed := testaid.FreeAddr(t)
 	for host, want := range map[string]string{
 		server.Listener.Addr().String(): "/… answers 503 Service Unavailable",
 		closed:                          "/…: dial tcp " + closed + ": connect: connection refused",
 	} {
-		err := mustParse(t, "http://"+host+"/geheim?key=geheim").Call(t.Context())
+		err := mustParse(t, "http://"+host+"/geheim?key=geheim").Call(t.Context(), nil)
 		if err == nil || err.Error() != "http://"+host+want {
 			t.Errorf("the call fails with %v, want %s", err, want)
 		}

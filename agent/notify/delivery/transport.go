@@ -26,14 +26,14 @@ const maxAnswer = 1 << 20
 // network carries the requests to all HTTP services.
 type network struct {
 	proxy func(*http.Request) (*url.URL, error)
-	dial  func(ctx context.Context, network, addr string) (net.Conn, error)
+	dial  Dial
 	roots *x509.CertPool // nil for the system's
 
 	sendWithin, answerWithin time.Duration
 }
 
-func realNetwork() *network {
-	return &network{proxy: http.ProxyFromEnvironment, dial: new(net.Dialer).DialContext, sendWithin: sendWithin,
+func realNetwork(dial Dial) *network {
+	return &network{proxy: http.ProxyFromEnvironment, dial: dial.orDefault(), sendWithin: sendWithin,
 		answerWithin: answerWithin}
 }
 

@@ -1,0 +1,40 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+)
+
+// Dial opens a connection to a service or its proxy. TLS verifies the name, whichever address Dial chooses. A nil Dial
+// is net.Dialer's.
+type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+func (d Dial) orDefault() Dial {
+	if d == nil {
+		return new(net.Dialer).DialContext
+	}
+	return d
+}
+
+// Host returns the host that a message or a call connects to: the service's or its proxy's. It is "" if u is invalid.
+func (u URL) Host() string { return u.host(http.ProxyFromEnvironment) }
+
+func (u URL) host(proxyFor func(*http.Request) (*url.URL, error)) string {
+	address := u.open()
+	if u.service() != "smtp" && u.CheckHTTP() != nil {
+		requests, err := u.requests(Test("check"), new(ignoredParts))
+		if err != nil || len(requests) == 0 {
+			return ""
+		}
+		address = requests[0].url
+	}
+	service, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	proxy, _ := proxyFor(&http.Request{URL: service}) // nil for mail; a message reports the error
+	return cmp.Or(proxy, service).Hostname()
+}
