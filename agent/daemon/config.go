@@ -169,5 +169,6 @@ func isZeroOrBetween(d, least, most time.Duration) bool {
 // Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields.
 func (d *Daemon) Reconfigure(cfg Config) {
 	d.checks.Set(cfg.Checks)
+	d.setChannelHosts(cfg)
 	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
 }

@@ -83,6 +83,8 @@ type Daemon struct {
 	waiting     chan struct{}          // closed after the first failed attempt to join
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
+	channelHosts atomic.Pointer[[]string] // of the notify URLs and the heartbeat
+
 	refusal  atomic.Pointer[string] // see SetRefusal
 	lacksWeb atomic.Bool            // the agent can't listen on the address of the web port
 
@@ -224,7 +226,7 @@ func (d *Daemon) wire() {
 	d.recorder = events.NewRecorder(d.store, d.events)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
-		Log: d.log,
+		Dial: d.names.Dial, Log: d.log,
 	})
 	d.Reconfigure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}

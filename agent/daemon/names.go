@@ -2,7 +2,11 @@ package daemon
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -17,8 +21,9 @@ func (d *Daemon) loadAddresses() {
 	if err != nil {
 		d.log.Warn("can't read the last known addresses", "error", err)
 	}
-	for host, addr := range all {
-		d.names.Remember(host, addr)
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		host, _, _ := strings.Cut(key, " ")
+		d.names.Remember(host, all[key])
 	}
 }
 
@@ -38,27 +43,67 @@ func (d *Daemon) saveAddresses(ctx context.Context) error {
 	return nil
 }
 
-// addresses maps the host names of nodes and of agents to join to the addresses at which they answered.
+// addresses returns the addresses of the host names in use. The key of a name's first address is the name, which is
+// all that released versions use. The others have the keys "NAME 1", "NAME 2" and so on.
 func (d *Daemon) addresses() map[string]string {
-	all := map[string]string{}
-	add := func(host string) {
-		if _, err := netip.ParseAddr(host); err == nil {
-			return
-		}
-		if addr := d.names.Answered(host); addr != "" {
-			all[host] = addr
-		}
-	}
+	hasAgent := map[string]bool{}
 	for _, n := range d.store.Nodes() {
-		// The address of a name that is gone must not return with a restart, unless an agent can be expected there.
-		if n.Kind() == awa.KindAgent || !d.names.Gone(n.Host) {
-			add(n.Host)
+		if n.Kind() == awa.KindAgent {
+			hasAgent[n.Host] = true
 		}
 	}
-	for _, addr := range d.cfg.Join {
-		if host, _, err := awa.ParseAddr(addr, awa.DefaultPort); err == nil {
-			add(host)
+	for _, host := range d.joinHosts() {
+		hasAgent[host] = true
+	}
+	all := map[string]string{}
+	for host := range d.hostNames() {
+		addrs := d.names.Remembered(host)
+		// The address of a name that is gone must not return with a restart, unless an agent can be expected there.
+		if len(addrs) == 0 || (d.names.Gone(host) && !hasAgent[host]) {
+			continue
+		}
+		all[host] = addrs[0]
+		for i, addr := range addrs[1:] {
+			all[fmt.Sprint(host, " ", i+1)] = addr
 		}
 	}
 	return all
+}
+
+// hostNames returns the names in use, for api.Names.Keep. Only those of nodes that are not missed can wait.
+func (d *Daemon) hostNames() map[string]bool {
+	isUrgent := map[string]bool{}
+	for _, n := range d.store.Nodes() {
+		if isHostName(n.Host) {
+			seen, ok := d.watch.Seen(n)
+			isUrgent[n.Host] = isUrgent[n.Host] || (ok && !seen.Online)
+		}
+	}
+	for _, host := range append(d.joinHosts(), *d.channelHosts.Load()...) {
+		if isHostName(host) {
+			isUrgent[host] = true
+		}
+	}
+	return isUrgent
+}
+
+func isHostName(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err != nil && host != ""
+}
+
+func (d *Daemon) joinHosts() (hosts []string) {
+	for _, addr := range d.cfg.Join {
+		host, _, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
+		hosts = append(hosts, host)
+	}
+	return hosts
+}
+
+func (d *Daemon) setChannelHosts(cfg Config) {
+	hosts := []string{cfg.Heartbeat.Host()}
+	for _, t := range cfg.Notify {
+		hosts = append(hosts, t.URL.Host())
+	}
+	d.channelHosts.Store(&hosts)
 }

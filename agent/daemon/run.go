@@ -18,6 +18,7 @@ import (
 func (d *Daemon) Run(ctx context.Context) error {
 	d.crashes.Begin()
 	d.loadAddresses()
+	d.names.Keep(d.hostNames)
 	ending, end := context.WithCancel(ctx)
 	defer end()
 	working, stop := context.WithCancel(context.Background())
