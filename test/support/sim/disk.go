@@ -15,7 +15,7 @@ type disk struct {
 	mu        sync.Mutex
 	values    map[string][]byte
 	sightings map[uint64]awa.Sighting
-	addresses map[string]string // at which hosts have accepted a connection
+	addresses map[string]string // of host names
 }
 
 func newDisk() *disk {

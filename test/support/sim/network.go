@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"net"
 	"syscall"
 	"time"
 
@@ -63,17 +62,6 @@ func (p *process) deliver(ctx context.Context, to *server, along route) (resent 
 	return resent, pause(ctx, p.roundTrip(to)/2)
 }
 
-// lookUp asks the name server.
-func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
-	for range 2 {
-		if !p.w.now().dnsIsDown && p.state().linked {
-			return []string{p.w.byHost[host].ip}, nil
-		}
-		pause(ctx, 5*time.Second)
-	}
-	return nil, &net.DNSError{Err: "i/o timeout", Name: host, IsTimeout: true}
-}
-
 // resolve returns the server that has a name or an address.
 func (p *process) resolve(ctx context.Context, host string) (*server, error) {
 	if s := p.w.byHost[host]; s.ip == host {
@@ -110,7 +98,6 @@ func (p *process) connect(ctx context.Context, host string) error {
 	if !isOpen {
 		return failed(awa.StageConnect, syscall.ECONNREFUSED)
 	}
-	p.server.disk.rememberName(host, to.ip)
 	return nil
 }
 

@@ -37,6 +37,7 @@ type process struct {
 
 	// World.mu guards the rest.
 	idle     map[*server][]*process // for each idle connection to a server, the process at its other end
+	lookups  []lookup               // of the last minute
 	findings []diagnosis.Finding    // of its latest background sweep
 }
 
@@ -87,6 +88,7 @@ func (p *process) setChannels() {
 // run starts the agent's loops.
 func (p *process) run() {
 	ctx, cancel := context.WithCancel(p.life)
+	p.names.Keep(p.hostNames)
 	var loops sync.WaitGroup
 	loops.Go(func() { p.watcher.Run(ctx) })
 	loops.Go(func() { p.dispatcher.Run(ctx) })

@@ -16,10 +16,7 @@ import (
 )
 
 // knownFaults are the mistakes that the product still makes. Delete a row when its fault is mended.
-var knownFaults = []sim.KnownFault{
-	{Mistake: sim.AliveIsDead, Circumstance: sim.NoNameServer},
-	{Mistake: sim.ReachedIsMissed, Circumstance: sim.NoNameServer},
-}
+var knownFaults = []sim.KnownFault{}
 
 // Random faults must not break these rules: no verdict is wrong for longer than the documents allow, a problem that
 // check_awa has shown for a minute has been sent, no message is false, and every alarm ends.

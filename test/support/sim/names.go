@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+)
+
+// The budget of an agent at the name server.
+const (
+	queriesPerSecond = 10
+	queriesPerLookup = 2 // A and AAAA
+	// refreshesPerMinute allows a known name one lookup in 30 s, and one for each time that its node falls silent.
+	refreshesPerMinute = 6
+)
+
+// lookup is a pair of queries.
+type lookup struct {
+	host      string
+	at        time.Time
+	isRefresh bool
+}
+
+// hostNames returns the names on the list, with true for those of silent nodes.
+func (p *process) hostNames() map[string]bool {
+	all := map[string]bool{}
+	for _, n := range (list{p.w}).Nodes() {
+		if s := p.w.byHost[n.Host]; s.ip != n.Host {
+			seen, ok := p.watcher.Seen(n)
+			all[n.Host] = ok && !seen.Online
+		}
+	}
+	return all
+}
+
+// lookUp asks the name server.
+func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
+	l := lookup{host: host, at: time.Now(), isRefresh: len(p.names.Remembered(host)) > 0}
+	p.w.observe(func(j *Judge) { j.countLookup(p, l) })
+	if p.w.now().dnsIsDown || !p.state().linked {
+		pause(ctx, 5*time.Second)
+		return nil, &net.DNSError{Err: "i/o timeout", Name: host, IsTimeout: true}
+	}
+	ip := p.w.byHost[host].ip
+	p.server.disk.rememberName(host, ip)
+	return []string{ip}, nil
+}
+
+// countLookup checks that an agent keeps to its budget.
+func (j *Judge) countLookup(p *process, l lookup) {
+	j.Counts["name queries"] += queriesPerLookup
+	p.lookups = slices.DeleteFunc(append(p.lookups, l), func(e lookup) bool { return l.at.Sub(e.at) >= time.Minute })
+	queries := 0
+	refreshes := 0
+	for _, e := range p.lookups {
+		if l.at.Sub(e.at) < time.Second {
+			queries += queriesPerLookup
+		}
+		if e.host == l.host && e.isRefresh {
+			refreshes++
+		}
+	}
+	if queries > queriesPerSecond {
+		j.fail("%s sent %d name queries in a second, want at most %d", p.server.name, queries, queriesPerSecond)
+	}
+	if refreshes > refreshesPerMinute {
+		j.fail("%s looked %s up %d times in a minute, want at most %d", p.server.name, l.host, refreshes,
+			refreshesPerMinute)
+	}
+}
