@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -191,7 +192,7 @@ func (p *pinger) ended(t turn, request int, rtt time.Duration, err error) {
 	t.r.isOver = true
 	if err == nil {
 		t.addAnswer(t.r, request, rtt, time.Now())
-	} else {
+	} else if !errors.Is(err, awa.ErrNotLookedUp) {
 		t.believe(Result{Err: err}, time.Now())
 		t.misses = 0
 	}

@@ -51,7 +51,7 @@ func (h *host) echo(ctx context.Context, _ string, sent func(), done func(time.D
 	defer h.mu.Unlock()
 	answer := h.ping
 	go func() {
-		if answer != awa.ErrCantPing {
+		if !errors.Is(answer, awa.ErrCantPing) {
 			sent()
 		}
 		done(0, deliver(ctx, answer))
@@ -189,6 +189,18 @@ func TestTCP_forgetsShortage(t *testing.T) {
 		}
 		h.setAnswers(errSilent, nil)
 		h.wantAfter(0, "alive, 0s old, tried [22 22]")
+	})
+}
+
+func TestProbers_nameThatWaitsIsNotProbedYet(t *testing.T) {
+	withHost(t, ssh, func(h *host) {
+		waits := errors.Join(awa.ErrCantPing, awa.ErrNotLookedUp)
+		h.setAnswers(waits, waits)
+		for _, h.node = range []awa.Node{h.node, awa.Node{Host: "printer"}.WithPing()} {
+			if r := h.probe(time.Second); r.Err != probe.ErrNotYet {
+				h.Errorf("a probe of the kind %s: %v, want ErrNotYet", h.node.Kind(), r.Err)
+			}
+		}
 	})
 }
 

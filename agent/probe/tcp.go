@@ -145,6 +145,10 @@ func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) {
 	defer t.mu.Unlock()
 	waiting := s.running.waiting
 	s.running = nil
+	if errors.Is(r.Err, awa.ErrNotLookedUp) {
+		waiting.release(Result{Err: ErrNotYet})
+		return
+	}
 	if errors.Is(r.Err, awa.ErrShortage) || errors.Is(r.Err, awa.ErrCantPing) {
 		waiting.release(r)
 		return

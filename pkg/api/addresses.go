@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -74,7 +73,7 @@ func (n *Names) requireAnswer(ctx context.Context, host string, to target) error
 	case len(addrs) > 0, isNotFound(err), err != nil && to == toAgent:
 		return nil
 	case err == nil:
-		err = errors.New("no answer yet")
+		err = awa.ErrNotLookedUp
 	}
 	return &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{rootCause(err)}}
 }
@@ -101,4 +100,7 @@ func (n *Names) awaitFirst(ctx context.Context, settled <-chan struct{}) {
 type noAddressError struct{ cause error }
 
 func (e noAddressError) Error() string { return "can't look up the name: " + e.cause.Error() }
-func (noAddressError) Unwrap() error   { return awa.ErrCantPing }
+
+func (e noAddressError) Is(target error) bool {
+	return target == awa.ErrCantPing || (target == awa.ErrNotLookedUp && e.cause == target)
+}

@@ -67,6 +67,9 @@ var ErrNoSuchHost = errors.New(NoSuchHost)
 // ErrCantPing is in the error of a probe that lacked an ICMP socket or an address. It says nothing about the node.
 var ErrCantPing = errors.New("can't send ping")
 
+// ErrNotLookedUp comes with ErrCantPing if a name still waits for its first lookup, which is not a fault.
+var ErrNotLookedUp = errors.New("no answer yet")
+
 // NameServerError is the failure of a name server.
 type NameServerError struct {
 	Server string // its address
