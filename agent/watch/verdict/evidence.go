@@ -96,6 +96,8 @@ func OfError(err error) Evidence {
 	switch {
 	case errors.Is(err, awa.ErrShortage):
 		return Evidence{Doubt: Shortage}
+	case errors.Is(err, awa.ErrNotLookedUp):
+		return Evidence{Doubt: ShortWait}
 	case e.Symptom == awa.CauseCantPing:
 		return Evidence{Symptom: e.Symptom, Error: e.Error}
 	case hasCode && (e.Stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden):
