@@ -53,6 +53,16 @@ func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
 	}
 }
 
+// doubtLoneLoss marks the silence of a node that loses this agent's few pings, if the other watchers' opinions got lost
+// too. The caller holds w.mu.
+func (t *task) doubtLoneLoss() {
+	lacksOpinions := len(t.Opinions) > 0 && !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain)
+	if t.node.losesPings && lacksOpinions && t.Own.MayBeLoss() && t.node.evidence.Answer() != nil {
+		t.Own = new(*t.Own)
+		t.Own.Doubt = verdict.Loss
+	}
+}
+
 // showsLoss reports whether there are signs of packet loss between this agent and a node. The caller holds w.mu.
 func (s *sweep) showsLoss(t *task) bool {
 	if !t.mayFollowUp() {
