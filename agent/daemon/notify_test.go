@@ -94,6 +94,8 @@ func TestNotify(t *testing.T) {
 	server.awaitTitles(c, "n2 is offline")
 	c.Start(2)
 	server.awaitTitles(c, "n2 is offline; n2 is back")
+	c.MustEdit(2, awatest.CreateEdit("db1"))
+	server.awaitTitles(c, "n2 is offline; n2 is back; db1 is offline")
 }
 
 // monitor is an outside service that expects a heartbeat.
