@@ -31,6 +31,9 @@ import (
 
 // This file has the builders of the chat services, except Matrix and Teams.
 
+// discordHooks names a version of the API, because without one Retry-After is in milliseconds.
+const discordHooks = "https://discord.com/api/v10/webhooks/"
+
 func sendDiscord(c *discord.Config, m message) ([]request, error) {
 	if c.JSON {
 		m.ignored.add("the JSON mode", "remove /raw and json")
@@ -51,7 +54,7 @@ func sendDiscord(c *discord.Config, m message) ([]request, error) {
 		}
 	}
 	// Without wait, Discord answers before it has stored the message, and reports no error.
-	address := discord.HooksBaseURL + "/" + c.WebhookID + "/" + url.PathEscape(c.Token) + "?" +
+	address := discordHooks + c.WebhookID + "/" + url.PathEscape(c.Token) + "?" +
 		encode(map[string]string{"wait": "true", "thread_id": c.ThreadID})
 	payload := object{"content": m.Title, "embeds": embeds, "username": c.Username, "avatar_url": c.Avatar,
 		"allowed_mentions": object{"parse": []string{}}}

@@ -45,7 +45,7 @@ func examples() map[string]example {
 	googleChat.url = "googlechat" + googleChat.url
 	return map[string]example{
 		"bark": {"bark://:geheim@bark.test", "bark.test:443/push", 200, `{"code":200}`, `{"code":400}`},
-		"discord": {"discord://geheim@1234", "discord.com:443/api/webhooks/1234/geheim?wait=true", 200, `{"id":"1"}`,
+		"discord": {"discord://geheim@1234", "discord.com:443/api/v10/webhooks/1234/geheim?wait=true", 200, `{"id":"1"}`,
 			"no"},
 		"generic":    {"generic+https://hook.test/geheim?key=geheim2", "hook.test:443/geheim?key=geheim2", 204, "", ""},
 		"googlechat": googleChat,
