@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
 	"strings"
 
@@ -122,18 +123,25 @@ func addContexts(event, details object, text string, ignored *ignoredParts) {
 	}
 }
 
+// jiraPath is where Jira Service Management, the successor of Opsgenie, has the same API.
+const jiraPath = "/jsm/ops/integration/"
+
 // sendOpsgenie uses the Alert API v2.
 func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
-	if len(m.segments()) != 1 {
-		return nil, errors.New("the path must be the API key")
+	base, key := path.Split(path.Join("/", m.url.Path))
+	if key == "" || (base != "/" && base != jiraPath) {
+		return nil, errors.New("the path must be the API key, or " + jiraPath + " and the key")
+	}
+	if base == jiraPath {
+		m.url.Host = cmp.Or(m.url.Host, "api.atlassian.com")
 	}
 	priority := m.choice("priority", []string{"P1", "P2", "P3", "P4", "P5"}, bySeverity(m, "P1", "P3", "P5"))
 	m.url.Host = cmp.Or(m.url.Host, "api.opsgenie.com")
 	alias := m.incidentKey(c.Alias)
 	source := cmp.Or(c.Source, defaultSource)
-	call := func(path string, body any) request {
-		r := postJSON(m.at("/v2/alerts")+path, body, isResult)
-		r.header["Authorization"] = "GenieKey " + m.segments()[0]
+	call := func(rest string, body any) request {
+		r := postJSON(m.at(base+"v2/alerts")+rest, body, isResult)
+		r.header["Authorization"] = "GenieKey " + key
 		return r
 	}
 	change := func(action string, body object) request {
