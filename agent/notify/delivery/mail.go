@@ -58,6 +58,8 @@ type smtpSession struct {
 	address string         // to connect to
 	roots   *x509.CertPool // nil means the system's
 
+	hostname string // of this server
+
 	conn   net.Conn // below any TLS
 	client *smtp.Client
 
@@ -78,6 +80,10 @@ func (u URL) sendMail(ctx context.Context, dial Dial, text Text) error {
 		return fmt.Errorf("%s: %w", u, err)
 	}
 	session.dial = dial
+	if session.clientHost == "" {
+		hostname, _ := os.Hostname() // smtpClientName replaces ""
+		session.hostname = fullHostname(ctx, hostname, net.DefaultResolver.LookupCNAME)
+	}
 	return session.send(ctx, text)
 }
 
@@ -166,8 +172,7 @@ func (s *smtpSession) greet() (err error) {
 		return err
 	}
 	s.begin(smtpHello, s.limits.step)
-	hostname, _ := os.Hostname() // smtpClientName replaces ""
-	return s.client.Hello(cmp.Or(s.clientHost, smtpClientName(hostname, conn.LocalAddr())))
+	return s.client.Hello(cmp.Or(s.clientHost, smtpClientName(s.hostname, conn.LocalAddr())))
 }
 
 func (s *smtpSession) tlsConfig() *tls.Config {
@@ -251,8 +256,22 @@ func (s *smtpSession) transfer(message []byte) error {
 	return err
 }
 
-// smtpDomain matches the names that servers accept in EHLO.
-var smtpDomain = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]*(\.[A-Za-z0-9-]+)*$`)
+// fullHostname adds the domain to a short host name, as hostname -f does. If that fails, it returns the name as it is.
+func fullHostname(ctx context.Context, name string, canonical func(context.Context, string) (string, error)) string {
+	if strings.Contains(name, ".") {
+		return name
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // the alarm may be about the name server
+	defer cancel()
+	full, err := canonical(ctx, name)
+	if err != nil {
+		return name
+	}
+	return strings.TrimSuffix(full, ".")
+}
+
+// smtpDomain matches the names that servers accept in EHLO. Strict ones refuse a name without a domain.
+var smtpDomain = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]*(\.[A-Za-z0-9-]+)+$`)
 
 // smtpClientName returns the name for EHLO: the host name, or the local address if the name is useless (RFC 5321, 4.1.4).
 func smtpClientName(hostname string, local net.Addr) string {

@@ -212,12 +212,27 @@ func TestSMTPClientName(t *testing.T) {
 	for _, c := range []struct{ hostname, ip, want string }{
 		{"web1.example.org", "192.0.2.1", "web1.example.org"},
 		{"localhost.localdomain", "192.0.2.1", "[192.0.2.1]"},
+		{"web1", "192.0.2.1", "[192.0.2.1]"},
 		{"web_1", "192.0.2.1", "[192.0.2.1]"},
 		{"", "2001:db8::1", "[IPv6:2001:db8::1]"},
 	} {
 		got := smtpClientName(c.hostname, &net.TCPAddr{IP: net.ParseIP(c.ip)})
 		if got != c.want {
 			t.Errorf("%q at %s is %s, want %s", c.hostname, c.ip, got, c.want)
+		}
+	}
+}
+
+func TestFullHostname(t *testing.T) {
+	canonical := func(_ context.Context, name string) (string, error) {
+		if name == "unknown" {
+			return "", &net.DNSError{IsNotFound: true}
+		}
+		return name + ".example.org.", nil
+	}
+	for name, want := range map[string]string{"web1": "web1.example.org", "a.test": "a.test", "unknown": "unknown"} {
+		if got := fullHostname(t.Context(), name, canonical); got != want {
+			t.Errorf("fullHostname(%q) = %q, want %q", name, got, want)
 		}
 	}
 }
