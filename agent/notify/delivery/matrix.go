@@ -10,7 +10,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 )
 
-// sendMatrix logs in if the URL has a user, joins the URL's rooms or lists the joined ones, and sends to each.
+// sendMatrix joins the URL's rooms or lists the joined ones, and sends to each.
 func sendMatrix(c *matrix.Config, m message) ([]request, error) {
 	if c.Password == "" {
 		return nil, errors.New("the password or access token is missing")
@@ -18,25 +18,26 @@ func sendMatrix(c *matrix.Config, m message) ([]request, error) {
 	if len(c.Rooms) == 0 && m.url.Fragment != "" && endsWithRooms.MatchString(m.url.RawQuery) {
 		return nil, errors.New("the room is missing") // without one, all of the user's rooms would get the text
 	}
-	session := matrixSession{api: m.at("/_matrix/client/v3/"), token: c.Password, text: m.whole()}
+	session := matrixSession{api: m.at("/_matrix/client/v3/"), text: m.whole()}
 	if c.User == "" {
+		session.token = c.Password
 		return session.toRooms(c.Rooms), nil
 	}
 	login := postJSON(session.api+"login", object{"type": "m.login.password", "password": c.Password,
 		"identifier": object{"type": "m.id.user", "user": c.User}}, hasText("access_token"))
 	login.prepares = true
-	login.then = func(a answer) []request {
-		session.token = a.text("access_token")
-		return session.toRooms(c.Rooms)
-	}
-	return []request{login}, nil
+	session.login = &login
+	return session.toRooms(c.Rooms), nil
 }
 
 // endsWithRooms matches a query that the # of a room's alias has cut off.
 var endsWithRooms = regexp.MustCompile(`(?i)\brooms?=$`)
 
-// matrixSession builds the requests of a user who is logged in.
-type matrixSession struct{ api, token, text string }
+// matrixSession builds the requests of a user, who has either a token or a login.
+type matrixSession struct {
+	api, token, text string
+	login            *request
+}
 
 func (s matrixSession) toRooms(rooms []string) (requests []request) {
 	if len(rooms) == 0 {
@@ -76,6 +77,7 @@ func (s matrixSession) toRoom(id string) request {
 func (s matrixSession) call(method, path string, body object, confirms func(answer) bool) request {
 	r := postJSON(s.api+path, body, confirms)
 	r.method = method
+	r.login = s.login
 	r.header["Authorization"] = "Bearer " + s.token
 	return r
 }

@@ -22,6 +22,8 @@ type request struct {
 	confirms func(answer) bool
 	// then, if not nil, returns the requests to send after this one has succeeded.
 	then func(answer) []request
+	// login is set if the request needs the token of a login.
+	login *request
 	// prepares is true if the text is not in this request, but in a later one.
 	prepares bool
 	// insecure turns the certificate check off.

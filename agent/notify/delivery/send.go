@@ -35,7 +35,7 @@ type Sender struct {
 	network *network // nil for the real one
 }
 
-// Send sends a text and waits until the service accepts it, for at most MaxSend. It never repeats a request. The error
+// Send sends a text and waits until the service accepts it, for at most MaxSend. It never sends a text twice. The error
 // contains no secrets, and may wrap ErrUnconfirmed or a *BusyError.
 func (s *Sender) Send(ctx context.Context, text Text) error {
 	text = text.Plain()
@@ -60,7 +60,11 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 func (n *network) sendAll(ctx context.Context, u URL, requests []request) error {
 	var first error
 	for _, r := range requests {
-		got, err := n.send(ctx, u, r)
+		send := n.send
+		if r.login != nil {
+			send = n.sendLoggedIn
+		}
+		got, err := send(ctx, u, r)
 		if err == nil && r.then != nil {
 			err = n.sendAll(ctx, u, r.then(got))
 		}

@@ -19,12 +19,14 @@ import (
 type URL struct {
 	secret  *string
 	unsplit *string // the address that Each took this one from, or nil
+
+	login *login // shared by all copies, and by the results of Each
 }
 
 // ParseURL parses an address. Errors never quote it.
 func ParseURL(text string) (URL, error) {
 	text = strings.TrimSpace(text)
-	u := URL{secret: &text}
+	u := URL{secret: &text, login: new(login)}
 	parsed, err := url.Parse(text)
 	unreadable := err != nil && strings.Contains(text, "@")
 	switch {
@@ -167,7 +169,7 @@ func (u URL) split(keys []string) (all []URL) {
 			one.Set(key, recipient)
 			parsed.RawQuery = one.Encode()
 			text := parsed.String()
-			all = append(all, URL{secret: &text, unsplit: u.secret})
+			all = append(all, URL{secret: &text, unsplit: u.secret, login: u.login})
 		}
 	}
 	if len(all) < 2 {
