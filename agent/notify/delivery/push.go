@@ -54,6 +54,9 @@ func sendGotify(c *gotify.Config, m message) ([]request, error) {
 	if extras := m.object("extras"); extras != nil {
 		payload["extras"] = extras
 	}
+	if strings.Contains(m.query.Get("extras"), "markdown") {
+		payload["message"] = escapeMarkdown(m.details())
+	}
 	r := postJSON(m.at(path.Join("/", c.Path, "message")), payload, isResult)
 	if c.UseHeader {
 		r.header["X-Gotify-Key"] = c.Token

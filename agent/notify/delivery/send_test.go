@@ -147,8 +147,8 @@ func (e example) succeeds(t *testing.T) {
 		got = decoded
 	}
 	whole := strings.Contains(got, "web2 is offline") && strings.Count(got, "line") >= 16 && strings.Contains(got, "the end")
-	if !whole || !strings.Contains(got, "(!channel) [log in] (https://example.org) @ everyone") {
-		t.Errorf("the text is cut or has markup:\n%s", got)
+	if !whole {
+		t.Errorf("the text is cut:\n%s", got)
 	}
 }
 

@@ -97,7 +97,7 @@ func (u URL) requests(text Text, ignored *ignoredParts) ([]request, error) {
 	if !known {
 		return nil, u.unknownService()
 	}
-	m := message{Text: text, secret: u, scheme: "https", ignored: ignored}
+	m := message{Text: text.escaped(escapeFor(name)), secret: u, scheme: "https", ignored: ignored}
 	requests, err := m.requests(s)
 	if err != nil {
 		return nil, fmt.Errorf("is not a URL for %s: %w. The usual form is %s://%s", name, ignored.explain(err),

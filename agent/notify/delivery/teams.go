@@ -43,7 +43,7 @@ func sendTeamsConnector(m message) ([]request, error) {
 	}
 	webhook.Path = strings.Join(path, "/")
 	var sections []object
-	for line := range strings.SplitSeq(m.whole(), "\n") {
+	for line := range strings.SplitSeq(escapeWithEntities(m.whole()), "\n") {
 		sections = append(sections, object{"text": line})
 	}
 	card := object{"@type": "MessageCard", "@context": "http://schema.org/extensions", "summary": m.Title,

@@ -38,18 +38,13 @@ func (t Text) Drill() Text {
 	return t
 }
 
-// markup replaces the characters that start markup or a mention in any service. No escape syntax works in all of
-// them.
-var markup = strings.NewReplacer("<", "(", ">", ")", "@ ", "@ ", "@", "@ ", "`", "'", "](", "] (", "&#", "& #",
-	"*", "∗", "~~", "~ ~", "__", "_ _", "||", "| |")
-
-// Plain returns t cleaned, shortened and without markup.
+// Plain returns t cleaned and shortened. Markup is left to the agent that delivers it, of whichever version.
 func (t Text) Plain() Text {
 	var lines []string
 	for line := range strings.SplitSeq(t.Body, "\n") {
-		lines = append(lines, markup.Replace(awa.CleanText(line)))
+		lines = append(lines, awa.CleanText(line))
 	}
-	t.Title = words.Shorten(markup.Replace(awa.CleanText(t.Title)), MaxTitle)
+	t.Title = words.Shorten(awa.CleanText(t.Title), MaxTitle)
 	t.Body = words.Shorten(strings.Join(lines, "\n"), MaxBody)
 	return t
 }
