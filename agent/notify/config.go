@@ -75,18 +75,21 @@ func (c *Config) UnmarshalText(text []byte) error {
 	return errors.Join(wrong...)
 }
 
+// entryKeys are the keys of an entry. Any other key may be a URL or a token in the wrong place.
+var entryKeys = []string{"url", "label", "except_label", "severity", "after", "repeat", "resolved"}
+
 // addEntry adds the valid URLs of an entry. If a key appears twice, the later value counts. key is a misspelled or
 // repeated key of a wrong entry, or "".
 func (c *Config) addEntry(entry json.RawMessage) (key string, err error) {
 	members := conf.Members(entry)
 	t, urls, err := readTarget(entry)
 	if err != nil {
-		known := []string{"url", "label", "except_label", "severity", "after", "repeat", "resolved"}
-		return conf.Misspelled(members, known), err
+		return conf.Misspelled(members, entryKeys), err
 	}
 	for _, url := range splitURLs(urls) {
 		err = cmp.Or(err, c.addURL(t, url))
 	}
+	members = slices.DeleteFunc(members, func(m conf.Member) bool { return strings.HasPrefix(m.Key, "#") })
 	if key := conf.Repeated(members); key != "" && err == nil {
 		return key, fmt.Errorf("has %s twice: keep one, or write two entries", key)
 	}
@@ -191,11 +194,22 @@ func (t *Target) readOption(key string, value json.RawMessage) (err error) {
 		t.Routes[0].CriticalOnly, err = readSeverity(value)
 	default:
 		if !strings.HasPrefix(key, "#") {
-			err = fmt.Errorf("has the unknown key %q: use url, label, except_label, severity, after, repeat and resolved",
-				awa.Clip(key))
+			err = unknownKey(key)
 		}
 	}
 	return err
+}
+
+// shortWord matches the keys that can't be a URL or a token.
+var shortWord = regexp.MustCompile(`^[a-z_]{1,12}$`)
+
+// unknownKey returns the error about a key, which it quotes only if that is safe.
+func unknownKey(key string) error {
+	known := awa.Series(entryKeys, "and")
+	if shortWord.MatchString(key) || conf.Nearest(key, entryKeys) != "" {
+		return fmt.Errorf("has the unknown key %q: use %s", key, known)
+	}
+	return fmt.Errorf("has an unknown key: use %s", known)
 }
 
 // readLabels reads "KEY=VALUE", or an array of those that must all match. option is the entry's key.

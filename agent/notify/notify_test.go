@@ -34,14 +34,15 @@ func TestConfig(t *testing.T) {
 	}
 	const first = "has a mistake: entry 1 "
 	for config, want := range map[string]string{
-		`17`:                                               first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
-		`["ntfy.example/geheim"]`:                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
-		`["slak://geheim"]`:                                first + `names the unknown service "slak": use bark, `,
-		`["logger://"]`:                                    first + `names the unknown service "logger": use bark, `,
-		`["ntfy://ntfy.example"]`:                          first + "is not a URL for ntfy: topic is required",
-		`["slack://geheim"]`:                               first + "is not a URL for slack: ",
-		`["telegram://1:geheim@telegram"]`:                 first + "is not a URL for telegram: ",
-		`["ntfy://%zz:geheim@a/b"]`:                        first + "is not a URL",
+		`17`:                                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`["ntfy.example/geheim"]`:                     first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`["slak://geheim"]`:                           first + `names the unknown service "slak": use bark, `,
+		`["logger://"]`:                               first + `names the unknown service "logger": use bark, `,
+		`["ntfy://ntfy.example"]`:                     first + "is not a URL for ntfy: topic is required",
+		`["slack://geheim"]`:                          first + "is not a URL for slack: ",
+		`["telegram://1:geheim@telegram"]`:            first + "is not a URL for telegram: ",
+		`["ntfy://%zz:geheim@a/b"]`:                   first + "is not a URL",
+		`{"url": "ntfy://a/b", "ntfy://a/geheim": 1}`: first + "has an unknown key: use url",
 		`[7]`:                                              first + "must be a URL, or an object such as ",
 		`["ntfy://a/b", {"after": "2m"}]`:                  "has a mistake: entry 2 has no url",
 		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has an invalid after: use a time up to 24h`,
