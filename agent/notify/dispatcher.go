@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -30,11 +31,10 @@ type Agent struct {
 // Dispatcher runs all channels of an agent. Each has its own notifier, so a failing channel does not delay the others.
 // It is safe for concurrent use.
 type Dispatcher struct {
-	agent     Agent
-	swept     chan struct{}   // holds a token when there was a sweep
-	deputy    atomic.Uint32   // which of the other agents is asked first
-	asked     ratelog.Limiter // limits log lines about messages sent by other agents
-	beatFails atomic.Bool     // the last heartbeat failed
+	agent  Agent
+	swept  chan struct{}   // holds a token when there was a sweep
+	deputy atomic.Uint32   // which of the other agents is asked first
+	asked  ratelog.Limiter // limits log lines about messages sent by other agents
 
 	tracking sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
 	tracker  *tracker
@@ -48,7 +48,8 @@ type Dispatcher struct {
 	answers      answers
 	others       map[string]int // see awa.Channel.Others, by id
 	lastBeat     time.Time      // when the last heartbeat was due
-	notices      int            // sent for other agents since noticesSince
+	beatFails    beatFailures
+	notices      int // sent for other agents since noticesSince
 	noticesSince time.Time
 }
 
@@ -104,7 +105,7 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	defer d.mu.Unlock()
 	d.senders = senders
 	d.hasURLs = len(targets) > 0
-	d.heartbeat = heartbeat
+	d.setHeartbeat(heartbeat)
 }
 
 // SetChannels is like Set for any Receivers. A channel that remains keeps its ledger.
@@ -187,7 +188,7 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 	self.NotifyURLs = d.hasURLs
 	d.mu.Unlock()
 	self.Notifies = len(notifiers) > 0
-	troubled := false
+	troubled := d.beatTrouble() != ""
 	for _, n := range notifiers {
 		c, why, works := n.status()
 		self.Channels = append(self.Channels, c)
@@ -207,7 +208,10 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 }
 
 // Trouble returns the error of the first channel that has failed for a while, or "".
-func (d *Dispatcher) Trouble() string {
+func (d *Dispatcher) Trouble() string { return cmp.Or(d.messageTrouble(), d.beatTrouble()) }
+
+// messageTrouble is like Trouble, without the heartbeat.
+func (d *Dispatcher) messageTrouble() string {
 	for _, n := range d.allNotifiers() {
 		if _, why, _ := n.status(); why != "" {
 			return why

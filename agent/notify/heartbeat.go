@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -11,6 +12,16 @@ import (
 
 // beatEvery is how often the agent on duty calls the heartbeat URL.
 const beatEvery = time.Minute
+
+// lastingFailures is how many calls in a row must fail before that becomes a health code.
+const lastingFailures = 3
+
+// beatFailures are the calls that have failed in a row, while this agent was on duty. They don't make the channel
+// awa.ChannelFailing, because that stops the calls of all agents.
+type beatFailures struct {
+	count int
+	last  error
+}
 
 // An external monitor raises an alarm when the calls stop: if no agent is on duty, sweeps hang, or notifications
 // fail.
@@ -22,16 +33,42 @@ func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	due = !url.IsZero() && time.Since(d.lastBeat) >= beatEvery
 	d.mu.Unlock()
 	v, known := d.latest()
-	if !due || d.Trouble() != "" || othersFail(v) {
+	if !due {
 		return url, false
 	}
-	if !newTeam(v, known, d.agent.UID, url.ID()).onDuty() {
-		return url, false
-	}
+	onDuty := newTeam(v, known, d.agent.UID, url.ID()).onDuty()
+	due = onDuty && d.messageTrouble() == "" && !othersFail(v)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.lastBeat = time.Now()
-	return url, true
+	if !onDuty {
+		d.beatFails = beatFailures{}
+	}
+	if due {
+		d.lastBeat = time.Now()
+	}
+	return url, due
+}
+
+// setHeartbeat sets the heartbeat URL. A new or failing one is called after the next sweep. The caller holds d.mu.
+func (d *Dispatcher) setHeartbeat(url delivery.URL) {
+	isNew := url.ID() != d.heartbeat.ID()
+	if isNew || d.beatFails.count > 0 {
+		d.lastBeat = time.Time{}
+	}
+	if isNew {
+		d.beatFails = beatFailures{}
+	}
+	d.heartbeat = url
+}
+
+// beatTrouble returns the error of the heartbeat URL if that has failed for a while, or "".
+func (d *Dispatcher) beatTrouble() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.beatFails.count < lastingFailures {
+		return ""
+	}
+	return "heartbeat_url " + d.beatFails.last.Error()
 }
 
 // othersFail reports whether an agent has messages that it fails to deliver. It may serve a channel that this agent
@@ -47,13 +84,31 @@ func othersFail(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const successText = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx, d.agent.Dial)
-	fails := false
-	if err != nil && ctx.Err() == nil {
-		othersErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText)
-		fails = othersErr != nil
+	isRefused := errors.Is(err, delivery.ErrUnknownCheck) // a released agent would take that answer for a success
+	if err != nil && !isRefused && ctx.Err() == nil {
+		if d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText) == nil {
+			err = nil
+		}
 	}
-	failedBefore := d.beatFails.Swap(fails)
-	if fails && !failedBefore {
+	if ctx.Err() == nil && d.recordBeat(url, err) {
 		d.agent.Log.Warn("can't call the heartbeat_url", "error", err)
 	}
+}
+
+// recordBeat records the result of a call, and reports whether it is the first failure in a row.
+func (d *Dispatcher) recordBeat(url delivery.URL, err error) (isFirst bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case url.ID() != d.heartbeat.ID(): // it was replaced during the call
+	case err == nil:
+		d.beatFails = beatFailures{}
+	default:
+		isFirst = d.beatFails.last == nil
+		d.beatFails.last = err
+		if !d.view.Isolated { // being cut off explains the failure
+			d.beatFails.count++
+		}
+	}
+	return isFirst
 }

@@ -18,5 +18,8 @@ func (u URL) Call(ctx context.Context, dial Dial) error {
 	if got.status >= http.StatusBadRequest {
 		return fmt.Errorf("%s answers %s", u, statusText(got.status))
 	}
+	if got.body == unknownCheck {
+		return fmt.Errorf("%s answers %q: %w", u, unknownCheck, ErrUnknownCheck)
+	}
 	return nil
 }

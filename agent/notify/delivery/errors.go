@@ -9,6 +9,12 @@ import (
 // so sending it again at once would only make copies.
 var ErrUnconfirmed = errors.New("no answer in time")
 
+// ErrUnknownCheck is in the error of a Call that the service accepts, but doesn't count.
+var ErrUnknownCheck = errors.New("it has no check with this id")
+
+// unknownCheck is how Healthchecks says so, with status 200.
+const unknownCheck = "OK (not found)"
+
 // BusyError is the error of a service that asks for a pause, as with HTTP status 429.
 type BusyError struct {
 	// RetryAfter is how long the service wants to be left alone, or 0 if it doesn't say.

@@ -103,7 +103,12 @@ func (n *network) do(req *http.Request, r request) (answer, error) {
 	defer res.Body.Close()
 	got := answer{status: res.StatusCode, header: res.Header, host: req.URL.Hostname()}
 	statusIsEnough := got.succeeded() && r.confirms == nil && !isDetour(req, res.Request)
-	if statusIsEnough || r.follows {
+	if r.follows {
+		start, _ := io.ReadAll(io.LimitReader(res.Body, int64(len(unknownCheck)))) // without it, the status decides
+		got.body = string(start)
+		return got, nil
+	}
+	if statusIsEnough {
 		return got, nil
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
