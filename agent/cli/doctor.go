@@ -18,7 +18,7 @@ import (
 // doctorCmd is awa-agent doctor.
 type doctorCmd struct {
 	Config string `placeholder:"FILE" help:"Check only this configuration, before an agent uses it."`
-	Notify bool   `help:"Send a test message through the on_event script and the URLs of notify, and show the result."`
+	Notify bool   `help:"Send a test message through on_event and the URLs of notify, and call heartbeat_url."`
 }
 
 // Help returns the long description for --help.

@@ -25,6 +25,9 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
+	if len(targets) == 0 {
+		return noTargets(loaded)
+	}
 	st, err := c.status(ctx, false)
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 
 // notifyCmd is awa-agent notify.
 type notifyCmd struct {
-	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and show the result."`
+	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and call heartbeat_url."`
 	Drill notifyDrillCmd `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
 }
 
@@ -34,6 +34,12 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
+	if err := loaded.WrongValue("heartbeat_url"); err != nil {
+		return usageError{err}
+	}
+	if len(targets) == 0 && loaded.HeartbeatURL.IsZero() {
+		return noTargets(loaded)
+	}
 	s := doctor.Describe(loaded)
 	disconnect, _ := s.Connect() // without a key, the findings say that the agent can't be asked
 	defer disconnect()
@@ -41,7 +47,19 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	answers := doctor.SendEach(ctx, targets, textFor)
 	nodes := localNodes(ctx, s)
 	failed := printAnswers(std, targets, answers, textFor, func(t notify.Target) []string { return coverage(t, nodes) })
-	return cmp.Or(failed, compareChannels(ctx, std, s))
+	return cmp.Or(failed, callHeartbeat(ctx, std, loaded.HeartbeatURL), compareChannels(ctx, std, s))
+}
+
+// callHeartbeat calls the heartbeat URL, if there is one, and prints the result.
+func callHeartbeat(ctx context.Context, std streams, url delivery.URL) error {
+	if url.IsZero() {
+		return nil
+	}
+	if err := url.Call(ctx, nil); err != nil {
+		return cmp.Or(printf(std.out, "FAILED: heartbeat_url %v\n", err),
+			errors.New("the call of heartbeat_url failed: check the URL, and this server's connection to the service"))
+	}
+	return printf(std.out, "%s (heartbeat_url) accepted a call\n", url)
 }
 
 // listWithin is how long notify test waits for the node list.
@@ -79,7 +97,7 @@ func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
 	return nil
 }
 
-// loadTargets loads a configuration that must have notification targets, and returns those too.
+// loadTargets loads a configuration, and returns its notification targets too.
 func loadTargets(named string) (*config.Config, []notify.Target, error) {
 	loaded, err := config.Load(named)
 	if errors.Is(err, fs.ErrPermission) {
@@ -92,11 +110,13 @@ func loadTargets(named string) (*config.Config, []notify.Target, error) {
 	if err := loaded.WrongValue("notify"); err != nil { // so that a test can't miss a channel
 		return nil, nil, usageError{err}
 	}
-	if len(targets) == 0 {
-		return nil, nil, usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
-			cmp.Or(loaded.File.Path, awa.ConfigFile))}
-	}
 	return loaded, targets, nil
+}
+
+// noTargets returns the error of a configuration without notify.
+func noTargets(loaded *config.Config) error {
+	return usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
+		cmp.Or(loaded.File.Path, awa.ConfigFile))}
 }
 
 // sendAll sends each target its text, and prints the results.

@@ -148,3 +148,27 @@ func TestDoctor_slowService(t *testing.T) {
 		t.Errorf("doctor says %s", got)
 	}
 }
+
+func TestNotify_triesHeartbeat(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	mux := http.NewServeMux()
+	mux.HandleFunc("/geheim/ok", func(http.ResponseWriter, *http.Request) {})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	for _, c := range []struct {
+		path, want string
+		code       int
+	}{{"/geheim/ok", "(heartbeat_url) accepted a call", 0}, {"/geheim/typo", "answers 404 Not Found", 1}} {
+		config := fmt.Sprintf(`{"first": true, "my_host": "127.0.0.1", "key_file": "", "listen": %q,
+			"heartbeat_url": %q}`, testaid.FreeAddr(t), server.URL+c.path)
+		writeFile(t, dir, awa.ConfigName, config, 0o600)
+		code, out, _ := runCommand(t, dir, "notify", "test")
+		if code != c.code || !strings.Contains(out, c.want) || strings.Contains(out, "geheim") {
+			t.Errorf("notify test exits with %d and prints %q, want %d and %q", code, out, c.code, c.want)
+		}
+		if out := doctorOutput(t, "--notify"); !strings.Contains(out, c.want) || strings.Contains(out, "on_event") {
+			t.Errorf("doctor --notify prints %q, want %q and nothing about on_event", out, c.want)
+		}
+	}
+}

@@ -334,7 +334,7 @@ _awa-agent_notify() {
     local curcontext="$curcontext" state line
     local -A opt_args
     local -a commands=(
-        'test:Send a test message to each URL of notify, and show the result'
+        'test:Send a test message to each URL of notify, and call heartbeat_url'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
     )
     _arguments -s -S -C \
@@ -394,7 +394,7 @@ _awa-agent_doctor() {
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--config=[Check only this configuration, before an agent uses it]:FILE:_files' \
-        '--notify[Send a test message through the on_event script and the URLs of notify, and show the result]'
+        '--notify[Send a test message through on_event and the URLs of notify, and call heartbeat_url]'
 }
 
 _awa-agent_recover() {

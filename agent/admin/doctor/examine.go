@@ -19,7 +19,7 @@ import (
 type Options struct {
 	// ConfigFile limits the examination to this configuration and the files that it names. "" means the whole server.
 	ConfigFile string
-	// Notify sends a test message through the on_event script and the URLs of notify.
+	// Notify sends a test message through the on_event script and the URLs of notify, and calls heartbeat_url.
 	Notify bool
 }
 
@@ -68,12 +68,16 @@ func Examine(ctx context.Context, opts Options) Report {
 		report.Findings, s.Broken = configFindings(s, loaded)
 	}
 	var targets []notify.Target
+	var heartbeat delivery.URL
 	if opts.Notify {
+		heartbeat = loaded.HeartbeatURL
 		targets = s.Targets
-		s.Notify = s.OnEvent != "" || len(targets) == 0
+		s.Notify = s.OnEvent != "" || (len(targets) == 0 && heartbeat.IsZero())
 	}
 	name := s.Name
-	go func() { testMessages <- tryTargets(ctx, targets, name) }() // concurrently, because the checks are slow too
+	go func() { // concurrently, because the checks are slow too
+		testMessages <- append(tryTargets(ctx, targets, name), tryHeartbeat(ctx, heartbeat)...)
+	}()
 	switch {
 	case opts.ConfigFile == "":
 		disconnect, err := s.Connect()
@@ -101,6 +105,18 @@ func tryTargets(ctx context.Context, targets []notify.Target, name string) (foun
 		found = append(found, f...)
 	}
 	return found
+}
+
+// tryHeartbeat calls the heartbeat URL, if there is one.
+func tryHeartbeat(ctx context.Context, url delivery.URL) []Finding {
+	if url.IsZero() {
+		return nil
+	}
+	if err := url.Call(ctx, nil); err != nil {
+		return Fault("A call of heartbeat_url failed: "+err.Error(),
+			"Check the URL and the connection to the service, and try again", "awa-agent notify test")
+	}
+	return Fine(url.String() + " (heartbeat_url) accepted a call")
 }
 
 // SendEach sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
