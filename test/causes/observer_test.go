@@ -18,6 +18,7 @@ type observer struct {
 	*cluster
 	dispatcher *notify.Dispatcher
 	inbox      inbox
+	sweptAt    time.Time
 	history    []awa.Event
 	findings   []diagnosis.Finding // of the last sweep
 	// impatient ends each sweep as soon as all agents but one have answered.
@@ -32,7 +33,8 @@ func newObserver(c *cluster) *observer {
 	return o
 }
 
-// sweepInterval is the interval that the dispatcher is given.
+// sweepInterval is the interval that the dispatcher is given after the clock has jumped, so that the jump doesn't
+// count as a gap in the watch.
 const sweepInterval = time.Hour
 
 // sweep makes a background sweep, and passes it on as package daemon does.
@@ -55,8 +57,12 @@ func (o *observer) sweep() {
 	status := known.Status
 	status.Health = known.Facts()
 	o.findings = diagnosis.Diagnose(status, o.now())
-	// The clock jumps between sweeps, and a long interval keeps that from counting as a gap in the watch.
-	o.dispatcher.Swept(notify.Sweep{Status: status, Findings: o.findings, Interval: sweepInterval})
+	interval := 100 * time.Millisecond // so that messages are due soon
+	if o.now().Sub(o.sweptAt) > 10*time.Second {
+		interval = sweepInterval
+	}
+	o.sweptAt = o.now()
+	o.dispatcher.Swept(notify.Sweep{Status: status, Findings: o.findings, Interval: interval})
 }
 
 func (o *observer) sweepImpatiently() {
@@ -103,7 +109,7 @@ func (o *observer) send() notify.Message {
 	defer running.Wait()
 	defer cancel()
 	running.Go(func() { o.dispatcher.Run(ctx) })
-	const maxSweeps = 4
+	const maxSweeps = 200 // a read-only list waits for three minutes
 	for range maxSweeps {
 		select {
 		case m := <-o.inbox:
