@@ -41,10 +41,14 @@ type URLReceiver struct {
 	busyUntil time.Time
 }
 
-// NewReceiver returns the Receiver of a Target. dial may be nil.
+// NewReceiver returns the Receiver of a Target. dial is nil for a command, which sends only once.
 func NewReceiver(t Target, dial delivery.Dial) *URLReceiver {
-	service := &delivery.Sender{URL: t.URL, Dial: dial}
-	return &URLReceiver{Target: t, dial: dial, send: service.Send, arrived: map[partID]bool{}}
+	sendWith := func(dial delivery.Dial) sender { return (&delivery.Sender{URL: t.URL, Dial: dial}).Send }
+	send := sendWith(nil)
+	if dial != nil {
+		send = freshSender(dial, sendWith)
+	}
+	return &URLReceiver{Target: t, dial: dial, send: send, arrived: map[partID]bool{}}
 }
 
 // Check implements Receiver. It returns nil, because a service can only be tested by sending a message.
