@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -11,16 +10,15 @@ import (
 // Judge compares what the agents of a world say with the truth. Its unexported methods run with World.mu held.
 type Judge struct {
 	*World
-	// Counts has the statistics of the run by description, and how often each known fault was met. Read it after Finish.
+	// Counts has the statistics of the run by description. Read it after Finish.
 	Counts map[string]int
 
-	known     []KnownFault
-	misjudged map[*server]time.Time // when a known fault last gave each node a wrong verdict
-	hasFailed bool                  // only the first failure is reported, because the rest follow from it
+	hasFailed bool // only the first failure is reported, because the rest follow from it
 
 	received  map[topic]*received
 	incidents map[incidentKey]incident // those that would be open if a service were PagerDuty
 	crashes   map[toldCrash]*server    // the last sender of each
+	saysAlive map[route]bool           // by the last background sweep of each agent
 	goodbyes  map[route]goodbye
 	problems  map[shownProblem]time.Time // since when check_awa has shown each
 	troubleAt map[*Service]time.Time     // when NOT_NOTIFIED was last active because of each
@@ -54,21 +52,11 @@ const (
 	OnlyOthers     Circumstance = "the node doesn't answer this agent"
 )
 
-// KnownFault is a mistake that the product is known to make in a circumstance. The judge counts it, and goes on.
-type KnownFault struct {
-	Mistake
-	Circumstance
-}
-
-func (f KnownFault) String() string {
-	return fmt.Sprintf("known fault: %s when %s", f.Mistake, f.Circumstance)
-}
-
 // Judge has everything judged from now on. Call it before Begin.
-func (w *World) Judge(known ...KnownFault) *Judge {
+func (w *World) Judge() *Judge {
 	w.tell("Judge")
 	w.judge = &Judge{
-		World: w, Counts: map[string]int{}, known: known, misjudged: map[*server]time.Time{},
+		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{},
 		received: map[topic]*received{}, incidents: map[incidentKey]incident{}, crashes: map[toldCrash]*server{},
 		goodbyes: map[route]goodbye{}, troubleAt: map[*Service]time.Time{}, isSending: map[*Service]bool{},
 	}
@@ -92,20 +80,9 @@ func (j *Judge) fail(format string, args ...any) {
 	}
 }
 
-// noteMistake fails the test, unless the mistake about a node is a known fault.
-func (j *Judge) noteMistake(mistake Mistake, node *server, circumstances []Circumstance, what string) {
-	for _, f := range j.known {
-		if f.Mistake == mistake && slices.Contains(circumstances, f.Circumstance) {
-			j.Counts[f.String()]++
-			j.misjudged[node] = time.Now()
-			return
-		}
-	}
+func (j *Judge) noteMistake(mistake Mistake, circumstances []Circumstance, what string) {
 	j.fail("%s: %s; the circumstances are %q", mistake, what, circumstances)
 }
-
-// wasMisjudged reports whether messages about a node may follow from a known fault.
-func (j *Judge) wasMisjudged(node *server) bool { return time.Since(j.misjudged[node]) < flapWindow }
 
 func (j *Judge) everySecond() {
 	j.followProblems()

@@ -31,8 +31,6 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 		return unless(was(maintainedAt(a.Composed.Add(-viewAge))), "it is not")
 	case e.Severity != awa.SeverityOK && j.during(a.Composed.Add(-viewAge), a.Composed).always(maintainedAt(a.Composed)):
 		return "it is under maintenance"
-	case j.wasMisjudged(s):
-		return ""
 	case e.Cause == string(diagnosis.IsCutOff):
 		lately := j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed)
 		return unless(lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, a.from) }), "it reaches most agents")
@@ -124,17 +122,17 @@ func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) 
 			return m.reaches(source, node) && (st.hung || m.isLossy(source, node))
 		case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:
 			isReported := j.hasLongList() && m.isDown(node) // reports have no cause
-			return !m.reaches(source, node) || m.isLossy(source, node) || isReported || st.pingLimit > 0
+			return !m.reaches(source, node) || m.isLossy(source, node) || isReported
 		}
 		isUnresolved := m.dnsIsDown && st.node.Host != node.ip
-		return !m.mayAnswer(source, node) || m.isLossy(source, node) || isUnresolved || st.pingLimit > 0
+		return !m.mayAnswer(source, node) || m.isLossy(source, node) || isUnresolved
 	})
 }
 
 func (j *Judge) falseOfList(a Arrival, e notify.Event) string {
 	voters := j.voters()
 	lacksMajority := func(m *moment) bool {
-		return 2*count(voters, func(v *server) bool { return m.answers(a.from, v) && !j.wasMisjudged(v) }) <= len(voters)
+		return 2*count(voters, func(v *server) bool { return m.answers(a.from, v) }) <= len(voters)
 	}
 	lately := j.during(a.Composed.Add(-viewAge), a.Composed)
 	return unless(e.Kind != awa.EventRaised || lately.ever(lacksMajority), "a majority answers")
@@ -176,9 +174,9 @@ func (j *Judge) falseOfLoss(a Arrival, e notify.Event) string {
 	isLossy := func(m *moment) bool {
 		if e.Peer != "" {
 			peer := j.named(e.Peer)
-			return m.isLossy(node, peer) || m.of(node).pingLimit+m.of(peer).pingLimit > 0
+			return m.isLossy(node, peer)
 		}
-		return m.of(node).pingLimit > 0 || j.anyAgent(func(agent *server) bool { return m.isLossy(agent, node) })
+		return j.anyAgent(func(agent *server) bool { return m.isLossy(agent, node) })
 	}
 	if e.Kind == awa.EventRaised {
 		j.Counts["alarms about packet loss"]++

@@ -194,7 +194,7 @@ func (j *Judge) checkDeathsSent(s *Service) {
 		return
 	}
 	for _, dead := range j.servers {
-		if !j.now().isDown(dead) || !j.isFor(s, dead.name, "", true) || j.wasMisjudged(dead) {
+		if !j.now().isDown(dead) || !j.isFor(s, dead.name, "", true) {
 			continue
 		}
 		t := j.receivedOf(topic{service: s, name: dead.name})

@@ -47,12 +47,45 @@ func (j *Judge) checkVerdicts(a answer) {
 		if node == a.by.server {
 			continue
 		}
+		j.checkAgreement(a, n, node)
 		if mistake := j.mistakeIn(a, n, node); mistake != "" {
 			what := fmt.Sprintf("%s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v", a.Agent,
 				node.name, n.Verdict, n.Error, n.Asked, n.Told, n.Age, a.Took, a.within)
-			j.noteMistake(mistake, node, j.circumstancesOf(a, n, node), what)
+			j.noteMistake(mistake, j.circumstancesOf(a, n, node), what)
 		}
 	}
+}
+
+// checkAgreement compares a verdict with the background sweeps of all agents, once they have long been reaching each other
+// and nothing has changed for the node. So a check, with or without --node, must agree with them too.
+func (j *Judge) checkAgreement(a answer, n *awa.NodeStatus, node *server) {
+	isAlive := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
+	if n.Verdict == awa.Unjudged || j.hasLongList() {
+		delete(j.saysAlive, route{a.by.server, node})
+		return
+	}
+	if a.within == 0 {
+		j.saysAlive[route{a.by.server, node}] = isAlive
+	}
+	for _, other := range j.agents() {
+		theirs, hasVerdict := j.saysAlive[route{other, node}]
+		if hasVerdict && theirs != isAlive && j.now().of(other).works() && j.isSettled(node) {
+			j.fail("%s calls %s %s with the limit %v, and the background sweeps of %s disagree", a.Agent, node.name,
+				n.Verdict, a.within, other.name)
+		}
+	}
+}
+
+func (j *Judge) isSettled(node *server) bool {
+	now := j.now()
+	span := closedPortWithin + j.searchTime(node)
+	return time.Since(j.began) > span && j.lately(span).always(func(m *moment) bool {
+		return !m.dnsIsDown && !j.anyAgent(func(a *server) bool {
+			missesPeer := j.anyAgent(func(b *server) bool { return b != node && now.of(b).works() && !m.answers(a, b) })
+			hasChanged := m.answers(a, node) != now.answers(a, node) || m.answers(node, a) != now.answers(node, a)
+			return hasChanged || m.isLossy(a, node) || (a != node && now.of(a).works() && missesPeer)
+		})
+	})
 }
 
 // before returns the moments of an answer's sweep, and of a time before it.
@@ -211,7 +244,7 @@ func (j *Judge) checkMaintenances() {
 		began := j.now().of(node).maintainedUntil.AddDate(-1, 0, 0)
 		if isBack && j.during(began, time.Now()).longest(wasDead) > closedPortWithin {
 			circumstances := j.circumstancesOf(answer{by: p}, &awa.NodeStatus{}, node)
-			j.noteMistake(EndlessMaintenance, node, circumstances, leader.name+" keeps "+node.name+" under maintenance")
+			j.noteMistake(EndlessMaintenance, circumstances, leader.name+" keeps "+node.name+" under maintenance")
 		}
 	}
 }

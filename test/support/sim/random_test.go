@@ -15,9 +15,6 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// knownFaults are the mistakes that the product still makes. Delete a row when its fault is mended.
-var knownFaults = []sim.KnownFault{}
-
 // Random faults must not break these rules: no verdict is wrong for longer than the documents allow, a problem that
 // check_awa has shown for a minute has been sent, no message is false, and every alarm ends.
 func TestRandom(t *testing.T) {
@@ -68,7 +65,7 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		f.spreadOverSites()
 		f.arrangeNodes()
 		f.arrangeChannels()
-		counts = w.Judge(knownFaults...).Counts
+		counts = w.Judge().Counts
 		w.Begin()
 		f.play(t, int(lasts.Seconds()))
 		if seed%40 != 10 { // the warning's hour makes a run four times as long
