@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Good news is gathered, so that servers that return one after the other are one message.
@@ -64,7 +65,8 @@ func (s situation) endOfCut() time.Time {
 
 // isBehindCut reports whether a change is told with the end of a cut: a node has stayed away, or has returned with news.
 func (s situation) isBehindCut(c change, endOfCut time.Time) bool {
-	hasStayedAway := c.Node != 0 && c.state.isProblem() && c.finding.Since.Before(endOfCut.Add(learnTime))
+	isDead := c.Node != 0 && c.state.isProblem() && diagnosis.IsDead(c.finding.Verdict)
+	hasStayedAway := isDead && c.finding.Since.Before(endOfCut.Add(learnTime))
 	isUntold := (hasStayedAway || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
 	return !endOfCut.IsZero() && (c.isOnce() || isUntold)
 }

@@ -123,7 +123,7 @@ func stateOf(f diagnosis.Finding) state {
 	switch {
 	case f.Maintained:
 		return maintained
-	case !f.Grace.IsZero(), f.IsExplained, f.Verdict == awa.Unjudged:
+	case !f.Grace.IsZero(), f.IsExplained:
 		return undecided
 	}
 	return stateOfCause(f.Cause, f.Verdict, f.CheckState)

@@ -83,7 +83,7 @@ func TestExplained_sharesTheMaintenance(t *testing.T) {
 		w.Maintain("n3", 5*time.Minute)
 		w.PowerOff("n3")
 		p.Want(290 * time.Second)
-		p.Want(time.Minute, "n1: n3 is offline / * / As a result: p1 is not checked: *")
+		p.Want(time.Minute, "n1: n3 is offline / * / As a result: p1 is not checked. / *")
 	})
 }
 

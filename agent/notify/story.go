@@ -90,8 +90,12 @@ func (s story) consequences(isOne bool) (lines []string) {
 			}
 		}
 	}
-	if len(explained) > 0 {
-		lines = append(lines, "As a result: "+listFindings(s.group(explained), openRoom/2)+".")
+	var results []ending
+	for _, f := range s.group(explained) {
+		results = append(results, ending{line: f.Headline(), subjects: subjectsOf(f)})
+	}
+	if len(results) > 0 {
+		lines = append(lines, "As a result: "+listEndings(results, openRoom*2/3)+".")
 	}
 	if s.stable > 0 && isOne {
 		lines = append(lines, "This has happened before, so the alarm ends only after "+awa.Ago(s.stable)+" without it.")

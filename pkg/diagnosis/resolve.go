@@ -51,7 +51,7 @@ func (s *Survey) Shows(key Subject) bool {
 	case n == nil:
 		return key.Code != ""
 	case key.Code == "":
-		return !n.NotChecked()
+		return n.Verdict != awa.Unjudged
 	case key.Code == NotChecked:
 		return n.Verdict != awa.Unjudged || n.NotChecked()
 	}

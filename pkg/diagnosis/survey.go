@@ -46,7 +46,7 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 		if f.IsNotChecked() && f.Maintained { // that ends the node's own alarm
 			s.Alarms = append(s.Alarms, f)
 		}
-		if f.Severity != awa.SeverityOK {
+		if f.Severity != awa.SeverityOK && f.Cause != NotAsked {
 			s.Alarms = append(s.Alarms, s.asAlarm(f))
 		}
 	}

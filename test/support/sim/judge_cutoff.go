@@ -28,7 +28,7 @@ func (j *Judge) mayBeCutOff(m *moment, agent *server) bool {
 // isExplainedByCut reports whether a service need not have an alarm about a node that an agent doesn't reach: an agent on
 // its side has an alarm or is under maintenance, or the sides have changed too lately.
 func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
-	if j.anyAgent(func(a *server) bool { return j.awaitsEndOfCut(s, a) }) {
+	if j.anyAgent(func(a *server) bool { return j.awaitsEndOfCut(s, agent, a) }) {
 		return true
 	}
 	lately := j.lately(sentWithin + s.After + resultLasts)
@@ -37,7 +37,10 @@ func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
 	}
 	now := j.now()
 	for _, other := range j.servers {
-		if lately.ever(func(m *moment) bool { return m.answers(agent, other) != now.answers(agent, other) }) {
+		differs := func(m *moment) bool {
+			return m.answers(agent, other) != now.answers(agent, other) || m.of(other).works() != now.of(other).works()
+		}
+		if lately.ever(differs) {
 			return true
 		}
 	}
@@ -50,11 +53,13 @@ func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
 	})
 }
 
-// awaitsEndOfCut reports whether a service has the alarm of a cut that is just over. Its end names who has stayed away.
-func (j *Judge) awaitsEndOfCut(s *Service, agent *server) bool {
-	isCutOff := func(m *moment) bool { return j.mayBeCutOff(m, agent) }
-	isOpen := j.receivedOf(topic{service: s, name: agent.name}).last.Cause == string(diagnosis.IsCutOff)
-	return isOpen && j.lately(gatheredWithin).ever(isCutOff) && !isCutOff(j.now())
+// awaitsEndOfCut reports whether a service has, or just had, the alarm of a cut that an observer has lately seen end. That
+// end names who has stayed away.
+func (j *Judge) awaitsEndOfCut(s *Service, observer, agent *server) bool {
+	t := j.receivedOf(topic{service: s, name: agent.name})
+	isOpen := t.last.Cause == string(diagnosis.IsCutOff) || (t.wasCutOff && time.Since(t.at) < resultLasts)
+	isOver := func(m *moment) bool { return m.answers(observer, agent) && !j.mayBeCutOff(m, observer) }
+	return isOpen && j.lately(resultLasts).ever(isOver) && !j.lately(gatheredWithin).always(isOver)
 }
 
 // sharesReboot reports whether an agent has returned from an announced reboot lately, and has not seen a node since.

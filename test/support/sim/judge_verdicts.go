@@ -60,7 +60,8 @@ func (j *Judge) checkVerdicts(a answer) {
 // and nothing has changed for the node. So a check, with or without --node, must agree with them too.
 func (j *Judge) checkAgreement(a answer, n *awa.NodeStatus, node *server) {
 	isAlive := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
-	if n.Verdict == awa.Unjudged || j.hasLongList() {
+	onlyCalls := n.Verdict == awa.Unreachable && n.Calls && a.isHasty() // nobody could be asked in time
+	if n.Verdict == awa.Unjudged || onlyCalls || j.hasLongList() {
 		delete(j.saysAlive, route{a.by.server, node})
 		return
 	}
