@@ -177,8 +177,7 @@ func (s story) describe(problems []diagnosis.Finding, room int) (lines []string)
 		if advice := f.Advice().String(); advice != "" && !slices.Contains(lines, advice) {
 			more = append(more, advice)
 		}
-		maySilence := i == 0 && s.status.Leader != "" && f.Cause != diagnosis.IsCutOff
-		if silence := f.Silence().String(); silence != "" && maySilence {
+		if silence := f.Silence().String(); silence != "" && i == 0 && s.status.Leader != "" {
 			more = append(more, silence)
 		}
 		room -= len(strings.Join(more, "\n")) + 1

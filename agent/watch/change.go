@@ -46,6 +46,7 @@ func (g *sighting) update(st *awa.NodeStatus, swept time.Time, goodbye *awa.Good
 		g.Since = began
 	}
 	st.Since = g.Since
+	g.flaps.noteCause(st, restart)
 	return append(g.changes(before, st, at, restart), g.stillFlapping(st, at)...)
 }
 
@@ -97,6 +98,7 @@ func isLaterGoodbye(a, b *awa.Goodbye) bool { return a.Instance != b.Instance &&
 func (g *sighting) complete(st *awa.NodeStatus) {
 	if g.flaps.flapping() {
 		st.Flapping = len(g.flaps.changes)
+		st.FlapCause = string(g.flaps.cause)
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
 		st.Goodbye = g.Goodbye

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // What counts as flapping.
@@ -24,6 +25,7 @@ type flaps struct {
 	changes []time.Time // within flapWindow of the latest, at most awa.MaxFlapping
 	since   time.Time   // start of the flapping; zero if not flapping
 	away    time.Duration
+	cause   diagnosis.Cause // of the last outage
 
 	reportedAt time.Time // of the last awa.EventFlapping
 	maintained bool      // the node was under maintenance then
@@ -34,6 +36,18 @@ func (f *flaps) add(at time.Time) int {
 	f.changes = slices.DeleteFunc(append(f.changes, at), func(c time.Time) bool { return at.Sub(c) > flapWindow })
 	f.changes = f.changes[max(0, len(f.changes)-awa.MaxFlapping):]
 	return len(f.changes)
+}
+
+// noteCause records why a node is away, or was until a restart. restart may be "".
+func (f *flaps) noteCause(st *awa.NodeStatus, restart awa.EventKind) {
+	switch {
+	case restart == awa.EventRestarted:
+		f.cause = diagnosis.AgentDown
+	case restart == awa.EventRebooted:
+		f.cause = diagnosis.NoAnswer
+	case st.Verdict != awa.Online && st.Verdict != awa.Unjudged:
+		f.cause = diagnosis.FlapCauseOf(st)
+	}
 }
 
 func (f *flaps) flapping() bool { return !f.since.IsZero() }

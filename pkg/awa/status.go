@@ -198,6 +198,8 @@ type NodeStatus struct {
 	Goodbye *Goodbye
 	// Flapping is the number of recent verdict changes if the node is flapping, otherwise 0.
 	Flapping int
+	// FlapCause is then the cause of its last outage, such as "agent_down". Released agents leave it empty.
+	FlapCause string
 
 	// Told is the number of other agents whose reports the verdict is based on, or 0 if the queried agent pinged
 	// the node itself. Most verdicts in a long list come from reports (see WatchShare).

@@ -3,6 +3,8 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
+	"strings"
+	"unicode"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -31,6 +33,8 @@ func (f Finding) advice() wording {
 		w.do = "check the network of {cutOff} first"
 	case f.CutOff != "":
 		w.do = "check the network of {cutOff}, then the power of {nodes}"
+	case f.Cause == Flapping && flapAdvice[f.FlapCause].do != "":
+		w = flapAdvice[f.FlapCause]
 	case f.Cause == NoAnswer && f.isMany():
 		w.do = "check what they share: power, switch, uplink"
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
@@ -89,10 +93,28 @@ func (f Finding) Servers() (observer bool, others []awa.Node) {
 	return on == "{both}" || len(others) < len(f.Nodes), others
 }
 
-// Silence says how to silence the alarm about a single dead node. It is zero for other findings.
+// Silence says how to silence the alarm about a few dead nodes, or those of a label. It is zero for other findings.
 func (f Finding) Silence() awa.Advice {
-	if len(f.Nodes) != 1 || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" {
+	command := f.MaintainCommand(words.Few)
+	if command == "" || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" || f.Cause == IsCutOff {
 		return awa.Advice{}
 	}
-	return awa.Advice{On: f.Observer, Do: "silence it with `awa-agent node maintain " + f.Name() + " --until-online`"}
+	return awa.Advice{On: f.Observer, Do: f.expand("silence [it|them] with `", "") + command + " --until-online`"}
+}
+
+// MaintainCommand returns the start of the command that puts the subjects under maintenance. It is "" if that would take
+// more names than most.
+func (f Finding) MaintainCommand(most int) string {
+	command := "awa-agent node maintain"
+	isUnsafe := func(r rune) bool { return r == '`' || !unicode.IsPrint(r) }
+	switch {
+	case f.Label != "" && !strings.ContainsFunc(f.Label, isUnsafe):
+		return command + " --label " + awa.ShellWord(f.Label)
+	case len(f.Nodes) > most:
+		return ""
+	}
+	for _, n := range f.Nodes {
+		command += " " + awa.ShellWord(n.Name)
+	}
+	return command
 }

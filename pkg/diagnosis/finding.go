@@ -62,6 +62,8 @@ type Finding struct {
 	Announced time.Time
 	// Changes is how often the subject changed lately if it is flapping, and otherwise 0.
 	Changes int
+	// FlapCause is the cause of the last outage of a node that is flapping, or "" if that is unknown.
+	FlapCause Cause
 	// CheckState is the state of a local check.
 	CheckState awa.CheckState
 	// Down is when the subjects of Crashed were down. For them, Since is when the first one was back.

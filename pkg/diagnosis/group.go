@@ -2,12 +2,10 @@ package diagnosis
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/words"
 )
 
 // Group merges the findings that have one cause, and sorts the result worst first: by severity, then nodes before
@@ -15,19 +13,12 @@ import (
 // nodes of a group share. It is nil if only some nodes are known.
 func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 	var groups []Finding
-	index := map[groupKey]int{}
-	for _, f := range findings {
-		i, known := index[keyOf(f)]
-		if known && len(f.Nodes) > 0 {
-			groups[i].add(f)
-			continue
-		}
-		index[keyOf(f)] = len(groups)
-		f.Nodes = slices.Clone(f.Nodes)
-		f.Loss.Paths = slices.Clone(f.Loss.Paths)
-		groups = append(groups, f)
-	}
 	labels := labelCounter{list: list}
+	for _, same := range byKey(findings) {
+		for _, part := range labels.split(same) {
+			groups = append(groups, merge(part))
+		}
+	}
 	for i := range groups {
 		g := &groups[i]
 		if g.Cause == LossyPath { // a label of the subjects would say nothing about the other ends
@@ -40,6 +31,31 @@ func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 	}
 	slices.SortStableFunc(groups, WorstFirst)
 	return groups
+}
+
+// byKey returns the findings that have one cause, in the order of the first of each.
+func byKey(findings []Finding) (all [][]*Finding) {
+	index := map[groupKey]int{}
+	for i := range findings {
+		f := &findings[i]
+		key := keyOf(*f)
+		if _, isKnown := index[key]; !isKnown || len(f.Nodes) == 0 {
+			index[key] = len(all)
+			all = append(all, nil)
+		}
+		all[index[key]] = append(all[index[key]], f)
+	}
+	return all
+}
+
+func merge(same []*Finding) Finding {
+	group := *same[0]
+	group.Nodes = slices.Clone(group.Nodes)
+	group.Loss.Paths = slices.Clone(group.Loss.Paths)
+	for _, f := range same[1:] {
+		group.add(*f)
+	}
+	return group
 }
 
 // groupKey is what the findings of a group agree on.
@@ -67,6 +83,8 @@ func keyOf(f Finding) groupKey {
 	case f.Cause == Unresolved: // one fault of the observer, whether or not the nodes are known to be up
 		key.severity = ""
 		key.verdict = ""
+	case f.Cause == Flapping:
+		key.detail = string(f.FlapCause)
 	case f.IsNotChecked():
 		key.detail = f.WatchFrom + f.Detail
 	case f.Verdict != "":
@@ -147,44 +165,4 @@ func (f Finding) subjectRank() int {
 		return 1
 	}
 	return 2
-}
-
-// CommonLabel returns a label that exactly these nodes of a list have, such as "rack=r7", or "". With it, a dead rack
-// is one failure. It needs a few nodes, and ignores a label that the whole list has.
-func CommonLabel(nodes []awa.Node, list []awa.NodeStatus) string {
-	return (&labelCounter{list: list}).common(nodes)
-}
-
-// labelCounter counts the labels of a list when they are first needed.
-type labelCounter struct {
-	list   []awa.NodeStatus
-	counts map[label]int
-}
-
-type label struct{ key, value string }
-
-func (c *labelCounter) common(nodes []awa.Node) string {
-	if len(nodes) < words.Few || len(nodes) >= len(c.list) {
-		return ""
-	}
-	for _, key := range slices.Sorted(maps.Keys(nodes[0].Labels)) {
-		value := nodes[0].Labels[key]
-		lacks := func(n awa.Node) bool { return n.Labels[key] != value }
-		if !slices.ContainsFunc(nodes, lacks) && c.count(label{key, value}) == len(nodes) {
-			return key + "=" + value
-		}
-	}
-	return ""
-}
-
-func (c *labelCounter) count(l label) int {
-	if c.counts == nil {
-		c.counts = map[label]int{}
-		for i := range c.list {
-			for key, value := range c.list[i].Node.Labels {
-				c.counts[label{key, value}]++
-			}
-		}
-	}
-	return c.counts[l]
 }

@@ -20,6 +20,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
 	f.Since = n.Since
 	f.Changes = n.Flapping
+	f.FlapCause = Cause(n.FlapCause)
 	f.SeenBy = n.SeenBy
 	f.CallsFrom = n.CallsFrom
 	f.AnswersPing = n.Cause() == awa.CauseOnlyPing

@@ -25,6 +25,10 @@ func (t *table) advise(r Result) {
 		if f.Note != "" {
 			t.addSentence("", safe(f.Note))
 		}
+		needsQuotes := awa.ShellWord(f.Label) != f.Label // which this output can't have
+		if silence := f.Silence(); f.Label != "" && silence.Do != "" && !needsQuotes && !r.IsReadOnly() {
+			t.addSentence("", t.adviceText(r, silence))
+		}
 	}
 	if len(shown) < len(all) {
 		t.addSentence("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())

@@ -88,13 +88,8 @@ func (f finding) silence() []awa.Step {
 	if !isOwnProblem || mayBeFine || f.state == OK || f.Grace.After(f.At) {
 		return nil
 	}
-	command := "awa-agent node maintain "
-	switch {
-	case f.Label != "" && printable(f.Label) == f.Label:
-		command += "--label " + awa.ShellWord(f.Label)
-	case len(f.Nodes) <= maxSilenced:
-		command += strings.Join(each(f.names(), awa.ShellWord), " ")
-	default:
+	command := f.MaintainCommand(maxSilenced)
+	if command == "" {
 		return nil
 	}
 	step := awa.Step{Purpose: "Silence for 2 hours", On: f.Observer, Command: command + " --for 2h", Edits: true}

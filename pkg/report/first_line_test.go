@@ -70,13 +70,14 @@ func TestHeadline(t *testing.T) {
 		{web(9).withRange(2, 4, both(silent, labelled)), "",
 			"CRITICAL - All 3 nodes of a=1 are offline: no answer (6 of 9 online)"},
 		{app(300).withRange(13, 23, silent), "", "CRITICAL - app013-app023 are offline: no answer (289 of 300 online)"},
-		{app(300).withRange(13, 36, silent), "", "CRITICAL - app013-app036 are offline: no answer (276 of 300 online)"},
+		{app(300).withRange(13, 36, silent), "", "CRITICAL - All 12 nodes of rack=r2 are offline: no answer. All 12 nodes of rack=r3 " +
+			"are offline: no answer (276 of 300 online)"},
 		{app(300).withRange(13, 24, silent).with(refusing, 51), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer. app051 is offline: server up, agent not " +
 				"running (287 of 300 online)"},
 		{app(300).withRange(13, 24, silent).with(refusing, 51).with(silent, 61), "",
-			"CRITICAL - app013-app024 and app061 are offline: no answer. app051 is offline: server up, agent not " +
-				"running (286 of 300 online)"},
+			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer. app061 is offline: no answer. " +
+				"app051 is offline: server up, agent not running (286 of 300 online)"},
 		{app(300).withRange(21, 29, silent).with(refusing, 51, 53).with(nameUnknown, 61), "",
 			"CRITICAL - app021-app029 are offline: no answer. app051 and app053 are offline: server up, agent not " +
 				"running. app061 is offline: name unknown (288 of 300 online)"},
@@ -88,7 +89,7 @@ func TestHeadline(t *testing.T) {
 				"not running (200 of 300 online)"},
 		{web(9).withRange(2, 8, ownCause), "", "CRITICAL - web2 is offline: reply: …. web7 is offline. 1 more problem (…"},
 		{web(5).with(flapping, 3), "",
-			"OK - 5 nodes online. web3 keeps going offline: 7 changes in 10 min, online now"},
+			"WARNING - web3 keeps going offline: 7 changes in 10 min, online now (5 nodes online)"},
 
 		// Networks.
 		{web(3).with(unreachable(0), 2), "",
@@ -109,7 +110,8 @@ func TestHeadline(t *testing.T) {
 				"lookup fails on web1 (1 of 4 online)"},
 		{app(40).withRange(13, 40, silent), "",
 			"CRITICAL - app013-app040 are offline: no answer, though rack=r1 itself may be cut off (12 of 40 online)"},
-		{app(24).withRange(13, 24, silent), "", "CRITICAL - app013-app024 are offline: no answer (12 of 24 online)"},
+		{app(24).withRange(13, 24, silent), "", "CRITICAL - All 8 nodes of rack=r2 are offline: no answer. app021-app024 are offline: " +
+			"no answer (12 of 24 online)"},
 		{split(40, 13, 24), "",
 			"OK - 40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
 		{split(awa.WatchAllMost, 2, 2), "", "OK - 250 nodes online. app002 is cut off: only app001 sees it"},
@@ -255,4 +257,11 @@ func TestResult_Summary(t *testing.T) {
 	assertMatch(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · change 3")
 	assertMatch(t, judge(t, cluster(0), "").Summary(nil), "the node list of n1 is empty…")
 	assertMatch(t, report.NoAnswer(nil, report.Critical, now).Summary(nil), "no agent was asked")
+}
+
+func TestFlapping_isAWarningAboutThePast(t *testing.T) {
+	st := web(5).with(func(n *node) { n.Flapping = 7 }, 3)
+	assertMatch(t, judge(t, st, "health=FLAPPING=critical").State.String(), "CRITICAL")
+	rules, selection, _ := report.Settings{IgnorePast: true}.Parse()
+	assertMatch(t, report.Evaluate(*judge(t, st, "").Status, selection, rules, now).State.String(), "OK")
 }

@@ -44,6 +44,11 @@ func (r Rules) healthState(f diagnosis.Finding) State {
 	return stateOf(f.Severity)
 }
 
+// flappingState returns the state for a node or a local check that is fine now, but keeps failing.
+func (r Rules) flappingState() State {
+	return r.healthState(diagnosis.Finding{Code: diagnosis.FlappingCode, Severity: awa.SeverityWarning})
+}
+
 // covers reports whether the check covers a health code. It covers those of the selected nodes that are not under
 // maintenance. Codes of the cluster and of unlisted agents are omitted if nodes are selected by name, and those of the
 // cluster also with any other selection if they are OK. The queried agent's awa.OldList always counts.

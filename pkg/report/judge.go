@@ -83,6 +83,9 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 				continue
 			}
 			f.state = r.rules.checkState(f.CheckState)
+			if f.IsFlapping() {
+				f.state = r.rules.flappingState()
+			}
 		default: // clocks are judged by Rules.Skew
 			continue
 		}
@@ -103,10 +106,12 @@ func (r Result) selectedNodes() map[nodeKey]*awa.NodeStatus {
 	return nodes
 }
 
-// nodeState returns the state that the rules give to a node for its status.
+// nodeState returns the state that the rules give to a node that is not online, or is flapping.
 func (r Result) nodeState(n awa.NodeStatus) State {
 	status, state := r.statusOf(n)
 	switch status {
+	case statusOnline:
+		return r.rules.flappingState()
 	case statusOffline, statusMismatch:
 		return r.rules.Dead.state(float64(r.Counts.Dead()), r.Counts.Nodes)
 	case statusUnreachable:

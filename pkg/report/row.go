@@ -77,6 +77,7 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 	}
 	if n.Flapping > 0 {
 		why = append(why, flappingText(n))
+		row.State = worse(row.State, r.rules.flappingState())
 	}
 	for _, c := range r.codes[keyOf(n.Node)] {
 		if c.shown {
@@ -100,6 +101,9 @@ func (r Result) notesOn(n awa.NodeStatus, usualVersion string) (state State, not
 		if c.State != awa.CheckOK {
 			state = worse(state, r.rules.checkState(c.State))
 			notes = append(notes, r.checkNote(c))
+		} else if c.Flapping > 0 && r.rules.Checks != OK {
+			state = worse(state, r.rules.flappingState())
+			notes = append(notes, c.Name+" keeps failing")
 		}
 	}
 	for _, a := range r.readings(n) {

@@ -163,14 +163,18 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 			r.Health[code] = OK
 		}
 	}
+	if s.IgnorePast {
+		r.Health[diagnosis.FlappingCode] = OK
+	}
+	known := append(awa.HealthCodes(), diagnosis.FlappingCode)
 	for _, text := range s.lists[settingHealth] {
 		name, value, ok := strings.Cut(text, "=")
 		code := awa.HealthCode(strings.ToUpper(name))
 		if !ok {
 			return fmt.Errorf("%q has no state: give CODE=STATE, such as LAST_MAJORITY=warning", text)
 		}
-		if !slices.Contains(awa.HealthCodes(), code) {
-			codes := each(awa.HealthCodes(), func(code awa.HealthCode) string { return string(code) })
+		if !slices.Contains(known, code) {
+			codes := each(known, func(code awa.HealthCode) string { return string(code) })
 			return fmt.Errorf("%q is not a health code: use one of %s", name, strings.Join(codes, ", "))
 		}
 		state, err := ParseState(value)

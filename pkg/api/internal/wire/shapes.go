@@ -76,15 +76,16 @@ type NodeStatus struct {
 	// Background is set if the check had no time for the node. AgeMS is then set for every kind of node.
 	Background bool `json:"background,omitempty"`
 	// Goodbye is the stop announcement of a node that is not online, if it sent one.
-	Goodbye  *awa.Goodbye      `json:"goodbye,omitempty"`
-	Flapping int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
-	Status   *awa.Self         `json:"status"`
-	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
-	Checks   []awa.CheckResult `json:"checks,omitempty"`
-	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
-	Crash    *awa.Crash        `json:"crash,omitempty"`
-	Loss     *awa.Loss         `json:"loss,omitempty"`
-	Why      *Why              `json:"why,omitempty"`
+	Goodbye   *awa.Goodbye      `json:"goodbye,omitempty"`
+	Flapping  int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
+	FlapCause string            `json:"flap_cause,omitempty"`
+	Status    *awa.Self         `json:"status"`
+	TCP       []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
+	Checks    []awa.CheckResult `json:"checks,omitempty"`
+	Groups    []string          `json:"member_of,omitempty"` // of a node that is in several
+	Crash     *awa.Crash        `json:"crash,omitempty"`
+	Loss      *awa.Loss         `json:"loss,omitempty"`
+	Why       *Why              `json:"why,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -134,8 +135,9 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 	return NodeStatus{
 		NodeFields: awa.NodeFields(n.Node), Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTTMS: toMS(n.RTT),
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
-		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
-		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
+		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, FlapCause: n.FlapCause,
+		Status: n.Self,
+		TCP:    n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 		Background: n.Background, Why: newWhy(n.Why),
@@ -165,7 +167,8 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Self:  n.Status,
 			Told:  n.Told,
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
-			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
+			Goodbye: n.Goodbye, Flapping: n.Flapping, FlapCause: n.FlapCause,
+			Checks:  n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
 			Background: n.Background, Why: n.Why.explanation(),
