@@ -13,30 +13,46 @@ func CertainSkew(n awa.NodeStatus) (skew time.Duration, known bool) {
 	return max(0, n.Skew.Abs()-n.SkewError), n.SkewError > 0
 }
 
-// OwnClockIsWrong reports whether the observer's clock is the likely fault, given how many of the compared clocks
-// differ from it.
-func OwnClockIsWrong(differing, compared int) bool { return differing > 1 && 2*differing > compared }
+// Clocks is how the clocks of the other agents compare with the observer's clock.
+type Clocks struct {
+	Compared  int
+	Differing []awa.NodeStatus
+}
+
+// CompareClocks compares the clocks of the online nodes with the observer's clock. differs judges a CertainSkew.
+func CompareClocks(nodes []awa.NodeStatus, observer string, differs func(time.Duration) bool) (c Clocks) {
+	for i := range nodes {
+		n := &nodes[i]
+		skew, known := CertainSkew(*n)
+		if n.Verdict != awa.Online || !known || n.Node.Name == observer {
+			continue
+		}
+		c.Compared++
+		if differs(skew) {
+			c.Differing = append(c.Differing, *n)
+		}
+	}
+	return c
+}
+
+// IsSkewed reports whether a CertainSkew is a problem by default.
+func IsSkewed(skew time.Duration) bool { return skew > awa.DefaultMaxSkew }
+
+// OwnIsWrong reports whether the observer's clock is the likely fault.
+func (c Clocks) OwnIsWrong() bool { return len(c.Differing) > 1 && 2*len(c.Differing) > c.Compared }
 
 // ofClocks returns a finding for each clock that is more than awa.DefaultMaxSkew from the observer's clock, or one for
 // the observer if its own clock is wrong.
 func (v *view) ofClocks() (all []Finding) {
-	compared := 0
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		skew, known := CertainSkew(*n)
-		if n.Verdict != awa.Online || !known || n.Node.Name == v.Agent {
-			continue
-		}
-		compared++
-		if skew > awa.DefaultMaxSkew {
-			f := v.newWarning(n.Node, ClockDiffers)
-			f.Code = awa.ClockSkew
-			f.Detail = awa.Ago(n.Skew.Abs())
-			all = append(all, f)
-		}
+	clocks := CompareClocks(v.Nodes, v.Agent, IsSkewed)
+	for _, n := range clocks.Differing {
+		f := v.newWarning(n.Node, ClockDiffers)
+		f.Code = awa.ClockSkew
+		f.Detail = awa.Ago(n.Skew.Abs())
+		all = append(all, f)
 	}
 	own := slices.IndexFunc(v.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == v.Agent })
-	if own < 0 || !OwnClockIsWrong(len(all), compared) {
+	if own < 0 || !clocks.OwnIsWrong() {
 		return all
 	}
 	f := v.newWarning(v.Nodes[own].Node, OwnClockWrong)

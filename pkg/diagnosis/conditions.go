@@ -109,7 +109,7 @@ func (a Agent) codesOf(n *awa.NodeStatus) []awa.HealthCode {
 		}
 		codes = append(codes, n.Self.Health...)
 	}
-	if skew, known := CertainSkew(*n); known && skew > awa.DefaultMaxSkew {
+	if skew, known := CertainSkew(*n); known && IsSkewed(skew) {
 		codes = append(codes, awa.ClockSkew)
 	}
 	if n.Behind > 0 {

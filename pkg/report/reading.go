@@ -50,26 +50,27 @@ func (r Result) readings(n awa.NodeStatus) (all []reading) {
 // judgeReadings returns a finding for each kind of reading that is a problem.
 func (r Result) judgeReadings() []finding {
 	var bad []reading
-	clocks := 0 // those that were compared with the queried agent's
 	for _, n := range r.Status.Nodes {
 		if !r.isInService(n) {
 			continue
 		}
 		bad = append(bad, filter(r.readings(n), func(a reading) bool { return a.state != OK })...)
-		if _, known := diagnosis.CertainSkew(n); known && n.Node.Name != r.Status.Agent {
-			clocks++
-		}
 	}
 	slices.SortStableFunc(bad, func(a, b reading) int {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), worstFirst(a.state, b.state), cmp.Compare(b.value, a.value))
 	})
 	kinds := groupBy(bad, func(a reading) int { return a.kind })
-	return each(kinds, func(same []reading) finding { return r.readingFinding(same, clocks) })
+	return each(kinds, r.readingFinding)
 }
 
-// readingFinding returns the finding for readings of one kind, which are sorted worst first. clocks is how many clocks
-// were compared with the queried agent's clock.
-func (r Result) readingFinding(same []reading, clocks int) finding {
+// clocks compares the clocks of the selected nodes by the rules.
+func (r Result) clocks() diagnosis.Clocks {
+	differs := func(skew time.Duration) bool { return r.rules.Skew.state(inSeconds(skew), 0) != OK }
+	return diagnosis.CompareClocks(filter(r.Status.Nodes, r.isInService), r.Status.Agent, differs)
+}
+
+// readingFinding returns the finding for readings of one kind, which are sorted worst first.
+func (r Result) readingFinding(same []reading) finding {
 	worst := each(same[:min(few, len(same))], func(a reading) string { return nodeName(a.node.Name) + " " + a.text })
 	f := finding{state: same[0].state, measured: strings.Join(worst, ", ")}
 	if len(worst) < len(same) {
@@ -85,7 +86,7 @@ func (r Result) readingFinding(same []reading, clocks int) finding {
 		f.Cause = diagnosis.Cause(awa.Behind)
 		f.Code = awa.Behind
 		f.Do = awa.Behind.Condition("").Do
-	case diagnosis.OwnClockIsWrong(len(same), clocks):
+	case r.clocks().OwnIsWrong():
 		f.Cause = diagnosis.OwnClockWrong
 		f.Nodes = []awa.Node{{Name: r.Status.Agent}}
 		f.measured = f.Headline() + ": " + f.measured

@@ -16,18 +16,8 @@ import (
 // clocks compares this server's clock with the other agents' clocks.
 func clocks(ctx context.Context, e *exam) []Finding {
 	st := e.pinged()
-	compared := 0
-	var differing []awa.NodeStatus
-	for _, n := range st.Nodes {
-		skew, known := diagnosis.CertainSkew(n)
-		if !known || n.Node.Name == st.Agent { // a clone has this server's name, and its own finding
-			continue
-		}
-		compared++
-		if skew > awa.DefaultMaxSkew {
-			differing = append(differing, n)
-		}
-	}
+	found := diagnosis.CompareClocks(st.Nodes, st.Agent, diagnosis.IsSkewed)
+	compared, differing := found.Compared, found.Differing
 	switch {
 	case compared == 0:
 		return nil
@@ -40,7 +30,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	})
 	f := diagnosis.Group(all, st.Nodes)[0]
 	text := f.Headline() + ": " + skews(differing)
-	if diagnosis.OwnClockIsWrong(len(differing), compared) {
+	if found.OwnIsWrong() {
 		text = fmt.Sprintf("%s: it differs from %d of %d other agents. %s", f.Headline(), len(differing), compared,
 			skews(differing))
 	}
