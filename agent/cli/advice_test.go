@@ -21,6 +21,8 @@ func allAdvice() (all []awa.Advice) {
 		for _, cause := range diagnosis.Causes() {
 			f := diagnosis.Finding{Cause: cause, Nodes: nodes, Verdict: awa.Offline, Observer: "web1", CallsFrom: "192.0.2.9"}
 			all = append(all, f.Advice(), f.Silence())
+			f.Label = "rack=r7"
+			all = append(all, f.Silence())
 		}
 	}
 	for _, code := range awa.HealthCodes() {

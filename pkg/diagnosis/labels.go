@@ -41,8 +41,14 @@ func (c *labelCounter) count(l label) int {
 	if c.counts == nil {
 		c.counts = map[label]int{}
 		for i := range c.list {
-			for key, value := range c.list[i].Node.Labels {
+			n := &c.list[i].Node
+			for key, value := range n.Labels {
 				c.counts[label{key, value}]++
+			}
+			for _, group := range n.Groups() { // --label selects by these too
+				if group != n.Labels[awa.LabelGroup] {
+					c.counts[label{awa.LabelGroup, group}]++
+				}
 			}
 		}
 	}
@@ -53,7 +59,7 @@ func (c *labelCounter) count(l label) int {
 // dies. Each must have a quarter of the group at least, or a large outage would fall into many pieces.
 func (c *labelCounter) split(same []*Finding) (parts [][]*Finding) {
 	isOneOutage := same[0].CutOff != "" || len(same) >= len(c.list)
-	if isOneOutage || same[0].Cause == LossyPath {
+	if isOneOutage || same[0].Cause.involvesOthers() {
 		return [][]*Finding{same}
 	}
 	least := max(words.Few, len(same)/4)
@@ -74,6 +80,13 @@ func (c *labelCounter) split(same []*Finding) (parts [][]*Finding) {
 		same = rest
 	}
 	return append(parts, same)
+}
+
+// involvesOthers reports whether the fault may lie with the observer or another node, so that the labels of the
+// subjects don't divide it.
+func (c Cause) involvesOthers() bool {
+	return slices.Contains([]Cause{Unresolved, NoNameServer, OutboundBlocked, OwnKeyWrong, OwnKeyMissing, NotAsked,
+		CantPing, ClockDiffers, LossyPath}, c)
 }
 
 // largestWithin returns the label with the most nodes that only the subjects of some findings have.
