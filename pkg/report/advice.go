@@ -26,13 +26,21 @@ func (t *table) advise(r Result) {
 			t.addSentence("", safe(f.Note))
 		}
 		needsQuotes := awa.ShellWord(f.Label) != f.Label // which this output can't have
-		if silence := f.Silence(); f.Label != "" && silence.Do != "" && !needsQuotes && !r.IsReadOnly() {
+		if silence := r.groupSilence(f); silence.Do != "" && !needsQuotes {
 			t.addSentence("", t.adviceText(r, silence))
 		}
 	}
 	if len(shown) < len(all) {
 		t.addSentence("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())
 	}
+}
+
+// groupSilence returns how to silence the nodes of a label, or zero if the command is not needed or would fail.
+func (r Result) groupSilence(f finding) awa.Advice {
+	if f.Label == "" || f.silence() == nil || r.IsReadOnly() {
+		return awa.Advice{}
+	}
+	return f.Silence()
 }
 
 // conditions adds the wanted health codes, each with its advice. Without -vv, many agents with one code share a line.

@@ -125,13 +125,18 @@ type objectFinding struct {
 	Why      string      `json:"why,omitempty"`
 	Advice   *awa.Advice `json:"advice,omitempty"`
 	Note     string      `json:"note,omitempty"`
+	Silence  *awa.Advice `json:"silence,omitempty"` // for the dead nodes of a label
 }
 
-func newObjectFinding(f Finding) objectFinding {
+func (r Result) objectFinding(found finding) objectFinding {
+	f := found.export()
 	o := objectFinding{Cause: f.Cause, State: f.State.ExitCode(), Nodes: f.Nodes, Label: f.Label,
 		Since: timeText(f.Since), Headline: f.Headline, Why: f.Why, Note: f.Note}
 	if f.Advice.Do != "" {
 		o.Advice = new(f.Advice)
+	}
+	if silence := r.groupSilence(found); silence.Do != "" {
+		o.Silence = &silence
 	}
 	return o
 }
@@ -184,7 +189,7 @@ func JSON(w io.Writer, r Result) error {
 		for _, c := range r.health {
 			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.peer(), c.state.ExitCode(), c.Text})
 		}
-		o.Findings = each(r.Findings(), newObjectFinding)
+		o.Findings = each(r.findings, r.objectFinding)
 		o.BehindMax = r.Maxima.Behind
 		o.LossMax = r.Maxima.Loss
 		if r.Maxima.RTT != nil {

@@ -30,12 +30,27 @@ func (r *Result) judge(diagnosed []diagnosis.Finding) {
 		r.judgeVoters())
 	r.judgePending()
 	sortFindings(r.findings)
+	r.groups = labelsByNode(r.findings)
 	slices.SortStableFunc(r.health, func(a, b finding) int { return worstFirst(a.state, b.state) })
 	for _, all := range [][]finding{r.findings, r.health} {
 		if len(all) > 0 {
 			r.State = worse(r.State, all[0].state)
 		}
 	}
+}
+
+// labelsByNode returns the value of Result.groups.
+func labelsByNode(findings []finding) map[nodeKey]string {
+	labels := map[nodeKey]string{}
+	for _, f := range findings {
+		if f.Label == "" || !f.isAbsence() {
+			continue
+		}
+		for _, n := range f.Nodes {
+			labels[keyOf(n)] = f.Label
+		}
+	}
+	return labels
 }
 
 // selectFindings returns the findings that the check covers, each with its state. It also fills in the indexes that

@@ -173,6 +173,7 @@ type Result struct {
 	findings, health []finding
 	// absences has the finding about each selected node that is not online or is flapping, even under maintenance.
 	absences map[nodeKey]*diagnosis.Finding
+	groups   map[nodeKey]string     // for a node that is not online, the label of its finding
 	codes    map[nodeKey][]nodeCode // health, by node
 	failing  map[failedCheck]int    // the number of nodes
 	remarks  []string               // sentences that follow the findings, and have no state

@@ -35,6 +35,7 @@ type Row struct {
 	Probed, Watched string
 
 	nodes []awa.NodeStatus // the nodes that the row represents
+	group string           // see Result.groups
 }
 
 func (row Row) online() bool { return row.NodeStatus.Verdict == awa.Online }
@@ -65,6 +66,7 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), nodes: []awa.NodeStatus{n}}
 	row.Status, row.State = r.statusOf(n)
 	row.Loss = lossText(n)
+	row.group = r.groups[keyOf(n.Node)]
 	var why []string
 	switch n.Verdict {
 	case awa.Online:
@@ -127,9 +129,9 @@ func (r Result) notesOn(n awa.NodeStatus, usualVersion string) (state State, not
 }
 
 // rowKey is the key that groups rows by cause.
-type rowKey struct{ status, why string }
+type rowKey struct{ status, why, group string }
 
-func (row Row) key() rowKey { return rowKey{row.Status, row.Why} }
+func (row Row) key() rowKey { return rowKey{row.Status, row.Why, row.group} }
 
 // nodesOf returns the nodes of rows.
 func nodesOf(rows []Row) (nodes []awa.NodeStatus) {
