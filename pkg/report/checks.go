@@ -14,8 +14,13 @@ type failedCheck struct {
 }
 
 // checkState converts a local check's state to a State, capped at r.Checks.
-func (r Rules) checkState(s awa.CheckState) State {
-	if state := State(s.Number()); worse(state, r.Checks) == r.Checks {
+func (r Rules) checkState(s awa.CheckState) State { return r.capCheck(State(s.Number())) }
+
+// flappingCheckState returns the state of a local check that is OK, but keeps failing.
+func (r Rules) flappingCheckState() State { return r.capCheck(r.flappingState()) }
+
+func (r Rules) capCheck(state State) State {
+	if worse(state, r.Checks) == r.Checks {
 		return state
 	}
 	return r.Checks

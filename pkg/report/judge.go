@@ -99,7 +99,7 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 			}
 			f.state = r.rules.checkState(f.CheckState)
 			if f.IsFlapping() {
-				f.state = r.rules.flappingState()
+				f.state = r.rules.flappingCheckState()
 			}
 		default: // clocks are judged by Rules.Skew
 			continue

@@ -104,7 +104,7 @@ func (r Result) notesOn(n awa.NodeStatus, usualVersion string) (state State, not
 			state = worse(state, r.rules.checkState(c.State))
 			notes = append(notes, r.checkNote(c))
 		} else if c.Flapping > 0 && r.rules.Checks != OK {
-			state = worse(state, r.rules.flappingState())
+			state = worse(state, r.rules.flappingCheckState())
 			notes = append(notes, c.Name+" keeps failing")
 		}
 	}
