@@ -70,8 +70,9 @@ func TestHeadline(t *testing.T) {
 		{web(9).withRange(2, 4, both(silent, labelled)), "",
 			"CRITICAL - All 3 nodes of a=1 are offline: no answer (6 of 9 online)"},
 		{app(300).withRange(13, 23, silent), "", "CRITICAL - app013-app023 are offline: no answer (289 of 300 online)"},
-		{app(300).withRange(13, 36, silent), "", "CRITICAL - All 12 nodes of rack=r2 are offline: no answer. All 12 nodes of rack=r3 " +
-			"are offline: no answer (276 of 300 online)"},
+		{app(300).withRange(13, 36, silent), "",
+			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer. All 12 nodes of rack=r3 " +
+				"are offline: no answer (276 of 300 online)"},
 		{app(300).withRange(13, 24, silent).with(refusing, 51), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer. app051 is offline: server up, agent not " +
 				"running (287 of 300 online)"},
@@ -110,8 +111,9 @@ func TestHeadline(t *testing.T) {
 				"lookup fails on web1 (1 of 4 online)"},
 		{app(40).withRange(13, 40, silent), "",
 			"CRITICAL - app013-app040 are offline: no answer, though rack=r1 itself may be cut off (12 of 40 online)"},
-		{app(24).withRange(13, 24, silent), "", "CRITICAL - All 8 nodes of rack=r2 are offline: no answer. app021-app024 are offline: " +
-			"no answer (12 of 24 online)"},
+		{app(24).withRange(13, 24, silent), "",
+			"CRITICAL - All 8 nodes of rack=r2 are offline: no answer. app021-app024 are offline: " +
+				"no answer (12 of 24 online)"},
 		{split(40, 13, 24), "",
 			"OK - 40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
 		{split(awa.WatchAllMost, 2, 2), "", "OK - 250 nodes online. app002 is cut off: only app001 sees it"},
