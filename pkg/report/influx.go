@@ -45,7 +45,7 @@ import (
 //	  text         string  what is wrong and what to do
 //	awa_node     tags cluster, cluster_name, host, node and the node's labels
 //	  agent        string  as above
-//	  online       int     1 or 0
+//	  online       int     1 or 0; omitted for a node that is not checked
 //	  verdict      string
 //	  since        int     when the verdict last changed, in Unix seconds; if known
 //	  health       int     health codes of the node that count as a problem
@@ -150,7 +150,9 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 		}
 	}
 	e.start("awa_node", tags)
-	e.field("online", n.Verdict == awa.Online)
+	if !n.NotChecked() { // a query would count 0 as downtime
+		e.field("online", n.Verdict == awa.Online)
+	}
 	e.field("verdict", string(n.Verdict))
 	if !n.Since.IsZero() {
 		e.field("since", n.Since.Unix())
