@@ -8,8 +8,8 @@ import (
 )
 
 // derivedFindings returns the unexpected reboots, lossy links and lossy paths that maintenance doesn't silence.
-func (s scrape) derivedFindings() (all []diagnosis.Finding) {
-	for _, f := range diagnosis.Diagnose(s.ClusterStatus, s.now) {
+func derivedFindings(findings []diagnosis.Finding) (all []diagnosis.Finding) {
+	for _, f := range findings {
 		if f.Code.Derived() && !f.Maintained {
 			all = append(all, f)
 		}

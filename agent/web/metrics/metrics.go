@@ -8,7 +8,6 @@ package metrics
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,12 +16,13 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // ContentType is the media type of what Text returns.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
-// Scope selects the nodes for which an agent exports per-node metrics. With AllNodes, n agents export n × n series.
+// Scope selects the healthy nodes that get per-node metrics. With AllNodes, n agents export n × n series.
 type Scope string
 
 // The values of Scope.
@@ -32,19 +32,25 @@ const (
 	NoNodes  Scope = "none"
 )
 
-// filter returns the nodes of st that are in scope.
-func (scope Scope) filter(st awa.ClusterStatus) []awa.NodeStatus {
-	switch scope {
-	case NoNodes:
-		return nil
-	case OwnNode:
-		own := func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(st.Agent) }
-		if i := slices.IndexFunc(st.Nodes, own); i >= 0 {
-			return st.Nodes[i : i+1]
+// includes reports whether n is in the scope of the named agent.
+func (scope Scope) includes(n awa.Node, agent string) bool {
+	return scope != NoNodes && (scope != OwnNode || n.Key() == awa.NameKey(agent))
+}
+
+// exportedNodes returns the nodes in scope and those with a finding. A dead node can't export its own status.
+func (s scrape) exportedNodes(findings []diagnosis.Finding) (nodes []awa.NodeStatus) {
+	hasFinding := map[uint64]bool{}
+	for _, f := range findings {
+		for _, n := range f.Concerned() {
+			hasFinding[n.ID] = true
 		}
-		return nil
 	}
-	return st.Nodes
+	for _, n := range s.Nodes {
+		if n.Verdict != awa.Online || hasFinding[n.Node.ID] || s.scope.includes(n.Node, s.Agent) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
@@ -85,11 +91,12 @@ func (scrape) Describe(chan<- *prometheus.Desc) {}
 func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.to = to
 	s.agent()
-	derived := s.derivedFindings()
+	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
+	derived := derivedFindings(findings)
 	s.health(derived)
 	s.blamed(derived)
 	s.cluster()
-	nodes := s.scope.filter(s.ClusterStatus)
+	nodes := s.exportedNodes(findings)
 	s.statuses(nodes)
 	s.answers(nodes)
 	s.lossesAndCrashes(nodes)

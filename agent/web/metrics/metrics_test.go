@@ -234,3 +234,15 @@ func TestText_nodesWithoutAnAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestText_deadNodeInEveryScope(t *testing.T) {
+	st := cluster(4)
+	setVerdict(st, 3, awa.Offline)
+	for _, scope := range []metrics.Scope{metrics.OwnNode, metrics.NoNodes} {
+		got, err := metrics.Text(st, now, scope)
+		testaid.NoError(t, err)
+		if !bytes.Contains(got, []byte(`awa_node_online{node="n4"} 0`)) || bytes.Contains(got, []byte(`node="n2"`)) {
+			t.Errorf("Text(%s) = %s, want the dead n4 and not the healthy n2", scope, got)
+		}
+	}
+}
