@@ -137,7 +137,10 @@ groups:
           description: 'Nodes are still checked. Check the logs of the voters.'
 
       - alert: AwaAgentIsolated
-        expr: awa_isolated == 1
+        expr: |
+          awa_isolated == 1
+          unless on (awa_cluster, instance)
+            label_replace(awa_node_maintenance == 1, "instance", "$1", "node", "(.+)")
         for: 1m
         labels:
           severity: warning
@@ -147,7 +150,9 @@ groups:
           description: 'Either it is cut off, or all other agents are down.'
 
       - alert: AwaDuplicate
-        expr: max by (awa_cluster, node) (awa_health{code="DUPLICATE"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="DUPLICATE"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 30s
         labels:
           severity: critical
@@ -157,7 +162,9 @@ groups:
           description: 'check_awa shows both addresses: stop the wrong agent.'
 
       - alert: AwaOtherCluster
-        expr: max by (awa_cluster, node) (awa_health{code="OTHER_CLUSTER"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="OTHER_CLUSTER"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: critical
@@ -167,7 +174,9 @@ groups:
           description: 'check_awa shows which: stop the wrong agent, move its data directory away, and start it with join.'
 
       - alert: AwaOtherHistory
-        expr: max by (awa_cluster, node) (awa_health{code="OTHER_HISTORY"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="OTHER_HISTORY"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: critical
@@ -177,7 +186,9 @@ groups:
           description: 'check_awa shows which agent, and what happens next.'
 
       - alert: AwaDiverged
-        expr: max by (awa_cluster, node) (awa_health{code="DIVERGED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="DIVERGED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: critical
@@ -187,7 +198,9 @@ groups:
           description: 'It saves its own changes to a file and recovers. If this lasts, check its log.'
 
       - alert: AwaDataDamaged
-        expr: max by (awa_cluster, node) (awa_health{code="DATA_DAMAGED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="DATA_DAMAGED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 0s
         labels:
           severity: critical
@@ -197,7 +210,9 @@ groups:
           description: 'Check its disk. Stop its agent, move its data directory away, and start it with join.'
 
       - alert: AwaDiskFull
-        expr: max by (awa_cluster, node) (awa_health{code="DISK_FULL"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="DISK_FULL"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
           severity: critical
@@ -207,7 +222,9 @@ groups:
           description: 'Its agent misses changes and has no vote. Free disk space. The agent then recovers.'
 
       - alert: AwaDiskReadonly
-        expr: max by (awa_cluster, node) (awa_health{code="DISK_READONLY"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="DISK_READONLY"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
           severity: critical
@@ -217,7 +234,9 @@ groups:
           description: 'Check its disk and its mounts. The agent recovers when it can write.'
 
       - alert: AwaNotReached
-        expr: max by (awa_cluster, node) (awa_health{code="NOT_REACHED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="NOT_REACHED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 30s
         labels:
           severity: warning
@@ -227,7 +246,9 @@ groups:
           description: 'It runs and reaches them: check_awa -H {{ $labels.node }} shows at which stage they fail, and what to set.'
 
       - alert: AwaUnlisted
-        expr: max by (awa_cluster, node) (awa_health{code="UNLISTED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="UNLISTED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: warning
@@ -237,7 +258,9 @@ groups:
           description: 'check_awa shows where it runs: stop it, or start it with --join.'
 
       - alert: AwaNotNotified
-        expr: max by (awa_cluster, node) (awa_health{code="NOT_NOTIFIED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="NOT_NOTIFIED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: warning
@@ -247,7 +270,9 @@ groups:
           description: 'A channel or its on_event script fails: run awa-agent doctor --notify there.'
 
       - alert: AwaNotReloaded
-        expr: max by (awa_cluster, node) (awa_health{code="NOT_RELOADED"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="NOT_RELOADED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: warning
@@ -257,7 +282,9 @@ groups:
           description: 'Its configuration or key file has a mistake: run awa-agent doctor there.'
 
       - alert: AwaOldList
-        expr: max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: warning
@@ -299,7 +326,9 @@ groups:
           description: 'Check the route between them, then the cable and switch port at both ends.'
 
       - alert: AwaSetAsideRecently
-        expr: max by (awa_cluster, node) (awa_health_state{code="SET_ASIDE"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health_state{code="SET_ASIDE"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: warning
@@ -309,7 +338,9 @@ groups:
           description: 'Nodes may have left the list. Repeat the changes that you need, then remove the file: check_awa -H {{ $labels.node }} names it.'
 
       - alert: AwaSetAside
-        expr: max by (awa_cluster, node) (awa_health{code="SET_ASIDE"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="SET_ASIDE"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: info
@@ -319,7 +350,9 @@ groups:
           description: 'Repeat the changes that you need, then remove the file: check_awa -H {{ $labels.node }} names it.'
 
       - alert: AwaOtherName
-        expr: max by (awa_cluster, node) (awa_health{code="OTHER_NAME"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="OTHER_NAME"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
           severity: info
@@ -329,7 +362,9 @@ groups:
           description: 'Rename its node with awa-agent node set, or set my_name in its configuration.'
 
       - alert: AwaLastMajority
-        expr: max by (awa_cluster, node) (awa_health{code="LAST_MAJORITY"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="LAST_MAJORITY"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 10m
         labels:
           severity: info
@@ -339,7 +374,9 @@ groups:
           description: 'Do not stop, reinstall or move a server until another agent has become a voter.'
 
       - alert: AwaNoKey
-        expr: max by (awa_cluster, node) (awa_health{code="NO_KEY"}) > 0
+        expr: |
+          max by (awa_cluster, node) (awa_health{code="NO_KEY"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1h
         labels:
           severity: info

@@ -317,3 +317,14 @@ tests:
             exp_annotations:
               summary: 'db2 is losing packets: about 16%.'
               description: 'Check the cable and switch port of db2.'
+
+  - name: maintenance silences health codes
+    interval: 15s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'awa_isolated{instance="db1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'awa_node_maintenance{node="db1", instance="db1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'awa_health{node="db1", code="DISK_FULL", instance="db1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'awa_health{node="db1", code="NOT_REACHED", instance="db1", awa_cluster="c"}', values: '1x20'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 3m, exp_samples: []}
