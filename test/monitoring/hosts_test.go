@@ -127,6 +127,7 @@ func TestIcinga_hosts(t *testing.T) {
 
 	i.awaitStates(map[string]int{"db1": 0, "db1!awa-node": 2, "web2!awa-node": 0, "generic-host:node": 0})
 	i.checkOddLabels()
+	i.checkNotifies(map[string]bool{"db1!ping4": false, "db1!awa-node": true, "web2!ping4": true})
 	s["web1"].MustRun("node list --label role=web --exclude WEB1", "web2", "!web1", "!db1")
 	h.killVoter(db1)
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
@@ -162,6 +163,18 @@ func (i *icinga) awaitStates(states map[string]int) {
 			}
 			return fmt.Errorf("%s is not in the hard state %d: %+v (%v)", name, want, found.Last, err)
 		})
+	}
+}
+
+// checkNotifies checks which services have notifications turned on.
+func (i *icinga) checkNotifies(services map[string]bool) {
+	i.t.Helper()
+	for name, want := range services {
+		var found []struct{ Attrs map[string]any }
+		testaid.NoError(i.t, i.ask("objects/services/"+name, "", &found))
+		if got := found[0].Attrs["enable_notifications"]; got != want {
+			i.t.Errorf("enable_notifications of %s = %v, want %v", name, got, want)
+		}
 	}
 }
 
