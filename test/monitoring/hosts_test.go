@@ -235,6 +235,10 @@ func TestNagios_hosts(t *testing.T) {
 	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
 	h.reloadWith(reload)
 
+	unloaded := exec.Command("../../packaging/hosts/awa-hosts", "nagios")
+	unloaded.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "AWA_HOSTS_FILE=/run/unloaded.cfg"}
+	wantText(t, outputOf(t, unloaded), "was not created: nagios doesn't load it", "exit 1$")
+
 	db1 := h.join("null")
 	var outputs [2]string
 	var runs sync.WaitGroup
