@@ -14,6 +14,7 @@
 //   - At most MaxEvents events are kept, and none older than MaxAge.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Maintenance, and time in which the agent was not watching, count neither as uptime nor as downtime.
+//     But an unplanned outage that began before its maintenance counts to its end.
 //   - A History is computed from the events on each call, so it costs nothing until somebody asks.
 //
 // # How a History is made

@@ -69,7 +69,7 @@ const (
 	Online
 	// Problem: online, with a health code or a local check that is not OK.
 	Problem
-	// Maintenance hides whatever else happened.
+	// Maintenance hides all but an unplanned outage that began before it.
 	Maintenance
 	// Planned: down after an announced reboot, restart or stop, and not overdue.
 	Planned

@@ -129,8 +129,8 @@ func TestHistory_spansAndOutages(t *testing.T) {
 
 		"a maintenance during an outage": {
 			events: []awa.Event{at(10, offline), at(12, until(20)), at(20, ended(8)), at(21, online)},
-			spans:  "down 10, maintenance 12, down 20, online 21", sums: "52 0 3 0 0",
-			outages: `unplanned 1 no answer | maintenance 8 "disks", set by ann | unplanned 2 no answer`},
+			spans:  "down 10, online 21", sums: "60 0 11 0 0",
+			outages: `unplanned 11 no answer`},
 		"a maintenance that expired in a gap": {events: []awa.Event{at(5, until(15)), at(20, watching(10)), at(50, offline)},
 			spans: "maintenance 5, unwatched 15, online 20, down 50", sums: "45 0 10 0 0",
 			outages: `unplanned 10 no answer (ongoing) | maintenance 10 "disks", set by ann`},

@@ -27,12 +27,16 @@ func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
 	maintained := cursor[*maintenance]{rest: t.maintained}
 	problems := cursor[*problem]{rest: t.problems}
 	first := 0 // the first piece of the present state
+
+	// Silencing an unplanned outage does not end it.
+	var unplanned *episode
 	for at := t.floor; at < 0; {
 		stateEnds := min(0, states.seek(at))
 		to := min(stateEnds, gaps.seek(at), planned.seek(at), maintained.seek(at), problems.seek(at))
 		p := piece{from: at, to: to, kind: states.value.kind, state: states.value}
+		isStillDown := p.kind == Down && p.state.episode == unplanned
 		switch {
-		case maintained.value != nil:
+		case maintained.value != nil && !isStillDown:
 			p.kind = Maintenance
 			p.maintenance = maintained.value
 		case gaps.value:
@@ -47,6 +51,9 @@ func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
 			} else if p.state.episode.crashed {
 				p.kind = Crashed
 			}
+		}
+		if p.kind == Down || p.kind == Crashed {
+			unplanned = p.state.episode
 		}
 		all = append(all, p)
 		if to == stateEnds {

@@ -31,6 +31,7 @@ type world struct {
 	network *fakeNetwork
 	until   [worldNodes + 1]time.Time // the end of each node's maintenance
 	truth   [worldNodes + 1]awa.Uptime
+	failed  [worldNodes + 1]bool // the present outage was seen outside of maintenance
 
 	list     *list
 	missed   []string // the edits that the observer's list lacks
@@ -133,7 +134,13 @@ func (w *world) second() {
 		w.last = w.watcher.Sweep(context.Background())
 		w.recorder.Swept(w.last, nil)
 		for _, n := range w.network.nodes {
-			if truth := &w.truth[n.node.ID]; !time.Now().Before(w.until[n.node.ID]) {
+			id := n.node.ID
+			isMaintained := time.Now().Before(w.until[id])
+			isFlapping := slices.ContainsFunc(w.last, func(s awa.NodeStatus) bool {
+				return s.Node.ID == id && s.Flapping > 0
+			})
+			w.failed[id] = n.dead && !isFlapping && (w.failed[id] || !isMaintained)
+			if truth := &w.truth[id]; !isMaintained || w.failed[id] {
 				truth.Watched += awa.Seconds(time.Second)
 				if !n.dead {
 					truth.Online += awa.Seconds(time.Second)
