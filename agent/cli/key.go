@@ -120,8 +120,8 @@ func (c *keyCheckCmd) Run(std streams) error {
 		return err
 	}
 	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
-Next: copy the file to the monitoring hosts as %s, and let their monitoring group read it:
-chown root:nagios %[3]s && chmod 640 %[3]s
+Next: copy the file to the monitoring hosts as %s, and there give each monitoring user a copy:
+awa-agent key check --for nagios
 `, keys[0].ID(), c.File, awa.CheckKeyFile)
 }
 

@@ -49,7 +49,7 @@ func TestDebian_examples(t *testing.T) {
 	m.sh(`useradd --system telegraf && mkdir -p /etc/telegraf/telegraf.d &&
 		printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/telegraf.service && systemctl daemon-reload`)
 
-	const plugin = "/usr/lib/nagios/plugins/check_awa -H 127.0.0.1 -k /etc/are-we-alive/check.key"
+	const plugin = "/usr/lib/nagios/plugins/check_awa -H 127.0.0.1"
 	const ownAddress = `sed -i 's/10\.0\.0\.[0-9]*/127.0.0.1/g' `
 	examples := []example{
 		{"nagios/example.cfg", ownAddress + "example.cfg", "nagios", plugin, "AWA OK - 1 node"},
@@ -81,7 +81,7 @@ func TestDebian_examples(t *testing.T) {
 			if len(commands) == 0 {
 				t.Fatal("its head has no commands")
 			}
-			m.sh("rm -rf /root/example /etc/are-we-alive/check.key; cp -r /usr/share/doc/are-we-alive/examples/" +
+			m.sh("rm -rf /root/example /etc/are-we-alive/check*.key; cp -r /usr/share/doc/are-we-alive/examples/" +
 				filepath.Dir(e.file) + " /root/example")
 			m.sh("set -e; cd /root/example; " + e.change + "\n" + strings.Join(commands, "\n"))
 			check := []string{"sh", "-c", e.command}
