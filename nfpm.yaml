@@ -52,6 +52,18 @@ contents:
     dst: /usr/lib/sysusers.d/are-we-alive.conf
     file_info: { mode: 0644 }
 
+  - src: packaging/hosts/awa-hosts
+    dst: /usr/sbin/awa-hosts
+    file_info: { mode: 0755 }
+  - src: packaging/hosts/awa-hosts@.*
+    dst: /lib/systemd/system/
+    file_info: { mode: 0644 }
+    packager: deb
+  - src: packaging/hosts/awa-hosts@.*
+    dst: /usr/lib/systemd/system/
+    file_info: { mode: 0644 }
+    packager: rpm
+
   # The keys in it are readable by their owners alone.
   - dst: /etc/are-we-alive
     type: dir
