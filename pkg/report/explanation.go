@@ -93,6 +93,9 @@ func (f finding) silence() []awa.Step {
 		return nil
 	}
 	step := awa.Step{Purpose: "Silence for 2 hours", On: f.Observer, Command: command + " --for 2h", Edits: true}
+	if _, isCheck := f.Code.CheckName(); isCheck {
+		step.Purpose = "Silence the whole node for 2 hours"
+	}
 	if f.IsAboutNodes() && diagnosis.IsDead(f.Verdict) {
 		step.Purpose = "Silence until back online"
 		step.Command = command + " --until-online"
