@@ -42,6 +42,11 @@ func Examine(ctx context.Context, opts Options) Report {
 	testMessages := make(chan []Finding, 1)
 	report := Report{TestMessages: testMessages}
 	loaded, readErr := config.Load(opts.ConfigFile)
+	if loaded.File.Path == "" && isMonitoringHost(Describe(loaded)) {
+		testMessages <- nil
+		report.Findings = monitoringFindings(ctx)
+		return report
+	}
 	if loaded.File.Path == "" && system.HasService() {
 		testMessages <- nil
 		report.Findings = notSetUp()
