@@ -140,7 +140,7 @@ groups:
         expr: |
           awa_isolated == 1
           unless on (awa_cluster, instance)
-            label_replace(awa_node_maintenance == 1, "instance", "$1", "node", "(.+)")
+            label_replace(max by (awa_cluster, node) (awa_node_maintenance) == 1, "instance", "$1", "node", "(.+)")
         for: 1m
         labels:
           severity: warning

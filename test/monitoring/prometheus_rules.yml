@@ -324,6 +324,7 @@ tests:
       - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '1x20'}
       - {series: 'awa_isolated{instance="db1", awa_cluster="c"}', values: '1x20'}
       - {series: 'awa_node_maintenance{node="db1", instance="db1", awa_cluster="c"}', values: '1x20'}
+      - {series: 'awa_node_maintenance{node="db1", instance="web1", awa_cluster="c"}', values: '1x20'}
       - {series: 'awa_health{node="db1", code="DISK_FULL", instance="db1", awa_cluster="c"}', values: '1x20'}
       - {series: 'awa_health{node="db1", code="NOT_REACHED", instance="db1", awa_cluster="c"}', values: '1x20'}
     promql_expr_test:
