@@ -74,22 +74,22 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 		return client.Events(ctx, addr, q)
 	}
 	isEmpty := true
-	needsHeader := c.Output != "json"
+	var rows eventTable
 	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
 		found = append(found, set.Events...)
 		if set.Through > q.After {
 			q.After = set.Through
 			return true, nil
 		}
-		if needsHeader {
-			err = printf(std.out, eventRow, "When", "Node", "Event", "After", "Why")
-		}
 		slices.SortStableFunc(found, func(a, b awa.Event) int { return a.At.Compare(b.At) })
-		for _, e := range found {
-			err = cmp.Or(err, c.print(std, e))
+		if c.Output == "json" {
+			for _, e := range found {
+				err = cmp.Or(err, printJSONLine(std.out, e))
+			}
+		} else {
+			err = rows.print(std.out, found)
 		}
 		isEmpty = len(found) == 0
-		needsHeader = false
 		found = nil
 		return false, err
 	})
@@ -108,13 +108,34 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 }
 
 // eventRow is the format of a table row: time, node, event, duration, reason.
-const eventRow = "%-19s  %-15s  %-17s  %-11s  %s\n"
+const eventRow = "%-19s  %-*s  %-17s  %-11s  %s\n"
 
-// print writes one event.
-func (c *eventsCmd) print(std streams, e awa.Event) error {
-	if c.Output == "json" {
-		return printJSONLine(std.out, e)
+// minNodeColumn is the least width of the column Node.
+const minNodeColumn = 15
+
+// eventTable prints events as they arrive.
+type eventTable struct {
+	nodeColumn int // its width; 0 before the header
+}
+
+// print writes events. The header comes first, and again if a longer name moves the columns.
+func (t *eventTable) print(w io.Writer, events []awa.Event) (err error) {
+	width := minNodeColumn
+	for _, e := range events {
+		width = max(width, len(e.Node))
 	}
+	if width > t.nodeColumn {
+		t.nodeColumn = width
+		err = printf(w, eventRow, "When", width, "Node", "Event", "After", "Why")
+	}
+	for _, e := range events {
+		err = cmp.Or(err, t.printRow(w, e))
+	}
+	return err
+}
+
+// printRow writes one event.
+func (t *eventTable) printRow(w io.Writer, e awa.Event) error {
 	what := strings.ReplaceAll(string(e.Kind), "_", " ")
 	if e.Added {
 		what = "added"
@@ -135,8 +156,9 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	if e.By != "" {
 		why = strings.TrimSpace(why + " (by " + e.By + ")")
 	}
-	line := fmt.Sprintf(eventRow, e.At.Local().Format(time.DateTime), e.Node, what, spanText(time.Duration(lasted)), why)
-	return printf(std.out, "%s\n", strings.TrimRight(line, " \n"))
+	when := e.At.Local().Format(time.DateTime)
+	line := fmt.Sprintf(eventRow, when, t.nodeColumn, e.Node, what, spanText(time.Duration(lasted)), why)
+	return printf(w, "%s\n", strings.TrimRight(line, " \n"))
 }
 
 // spanText formats d for a table: "2 d 3 h", "4 min 12 s", "3.5 s". It returns "" if d is unknown (0).

@@ -35,6 +35,26 @@ func TestParseSince(t *testing.T) {
 	}
 }
 
+func TestEventTable_keepsItsColumns(t *testing.T) {
+	var out strings.Builder
+	var rows eventTable
+	for _, name := range []string{"cache-37.fra1.example.com", "db1", strings.Repeat("x", awa.MaxName)} {
+		events := []awa.Event{{Node: "web1", Kind: awa.EventOffline}, {Node: name, Kind: awa.EventOffline}}
+		testaid.NoError(t, rows.print(&out, events))
+	}
+	want := 0
+	for line := range strings.Lines(out.String()) {
+		if strings.HasPrefix(line, "When") {
+			want = strings.Index(line, "Event")
+		} else if got := strings.Index(line, "offline"); got != want {
+			t.Errorf("print puts the event in column %d, want %d: %q", got, want, line)
+		}
+	}
+	if got := strings.Count(out.String(), "When"); got != 2 {
+		t.Errorf("print wrote %d headers, want 2:\n%s", got, &out)
+	}
+}
+
 func TestSpanText(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		0: "", time.Millisecond: "100 ms", 320 * time.Millisecond: "300 ms", 9960 * time.Millisecond: "10 s",
@@ -103,7 +123,7 @@ func TestEventsCmd_print(t *testing.T) {
 	} {
 		e.At = at
 		var out strings.Builder
-		if err := new(eventsCmd).print(streams{out: &out}, e); err != nil || out.String() != want {
+		if err := (&eventTable{minNodeColumn}).printRow(&out, e); err != nil || out.String() != want {
 			t.Errorf("%q, %v\nwant %q", out.String(), err, want)
 		}
 	}
