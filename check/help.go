@@ -77,7 +77,7 @@ func explain(program *kong.Application) {
 		"wait": {"TIME", "Repeat the check until it is OK, for at most this time, such as 5m or 300. Prints the last " +
 			"result. Waits for pending local checks, but not for warnings about the past, such as a crash."},
 		"mesh":    {"", "Also show which agents can't reach which nodes."},
-		"verbose": {"", "Add the table of all nodes. Twice: shorten nothing, and show all health codes."},
+		"verbose": {"", "Show a row for each node. Twice: shorten nothing, and show all health codes."},
 		"version": {"", "Show the version."},
 		"help":    {"", "Show this help."},
 	}

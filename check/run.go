@@ -185,8 +185,8 @@ func (p printer) print(r report.Result) int {
 	var b bytes.Buffer
 	columns, lines, isTerminal := sizeOf(p.stdout)
 	p.options.Color = useColor(p.color, isTerminal)
-	if isTerminal && p.options.Verbose < 2 { // -vv shortens nothing
-		p.options.Width = columns
+	p.options.Width = columns
+	if isTerminal && p.options.Verbose == 0 {
 		p.options.Lines = lines - 1 // leave a line for the prompt
 	}
 	if p.format.NamesOnly() && r.Counts.All() == 0 {

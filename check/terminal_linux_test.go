@@ -53,6 +53,23 @@ func TestProcess_terminal(t *testing.T) {
 	}
 }
 
+// Only -v makes the table longer than the screen.
+func TestProcess_verboseOnATerminal(t *testing.T) {
+	addr := serve(t, statusAgent{st: cluster(40, 2)})
+	for args, want := range map[string]bool{"": false, "-v": true, "-vv": true} {
+		master, slave := openTerminal(t)
+		cmd := command(t, append(strings.Fields(args), "-H", addr)...)
+		cmd.Stdout = slave
+		testaid.NoError(t, cmd.Start())
+		slave.Close()
+		out, _ := io.ReadAll(master)
+		exitCode(t, cmd.Wait())
+		if got := bytes.Contains(out, []byte("\nn40 ")); got != want {
+			t.Errorf("check_awa %s shows n40: %t, want %t:\n%s", args, got, want, out)
+		}
+	}
+}
+
 // The plugin's line can be requested on a terminal, to see what a monitoring system gets.
 func TestProcess_nagios(t *testing.T) {
 	addr := serve(t, statusAgent{st: cluster(3, 2)})

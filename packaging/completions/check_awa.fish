@@ -34,6 +34,6 @@ complete -c check_awa -l color -x -a 'auto always never' -d 'Colors in the table
 complete -c check_awa -l mesh -d 'Also show which agents can\'t reach which nodes'
 complete -c check_awa -l watch -d 'Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C'
 complete -c check_awa -l wait -x -d 'Repeat the check until it is OK, for at most this time, such as 5m or 300'
-complete -c check_awa -l verbose -s v -d 'Add the table of all nodes'
+complete -c check_awa -l verbose -s v -d 'Show a row for each node'
 complete -c check_awa -l version -s V -d 'Show the version'
 complete -c check_awa -l help -s h -d 'Show this help'

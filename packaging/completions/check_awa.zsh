@@ -36,7 +36,7 @@ _check_awa() {
         '--mesh[Also show which agents can'\''t reach which nodes]' \
         '--watch[Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C]' \
         '--wait=[Repeat the check until it is OK, for at most this time, such as 5m or 300]:TIME: ' \
-        '*'{-v,--verbose}'[Add the table of all nodes]' \
+        '*'{-v,--verbose}'[Show a row for each node]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '(-h --help)'{-h,--help}'[Show this help]'
 }

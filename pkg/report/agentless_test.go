@@ -83,7 +83,7 @@ printer  Offline  1 min  -       12 s ago  server up, port closed
 bmc7     Online   1 h    0.2 ms  12 s ago  seen by db3, watched from site=b
 nas      Online   1 h    0.2 ms  just now
 ups1     Online   1 h    0.2 ms  just now
-leader …
+4 of … nodes selected · asked …
 not shown: Host:Port (-vv shows all)
 `)
 }

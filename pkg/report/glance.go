@@ -53,7 +53,7 @@ func (t *table) glance(r Result, below []string) {
 	parts.history(r, *r.Glance)
 	parts.addLine("")
 	room := max(0, t.o.Lines-len(t.lines)-len(below)-1)
-	if t.o.Changed != nil && len(parts.lines) > room+1 {
+	if t.isLive() && len(parts.lines) > room+1 {
 		more := "and " + words.Count(len(parts.lines)-1-room, "more line")
 		parts.lines = append(parts.lines[:room], t.paint(bright, more))
 	}

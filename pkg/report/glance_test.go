@@ -57,7 +57,7 @@ Outage        Lasted      Type         Cause
 14 Nov 18:00  2 h         Maintenance  "more?[2J memory", set by root@n1
 and 12 more. On n1, list all with awa-agent events --node n2
 
-leader n2 …`)
+1 of 3 nodes selected …`)
 }
 
 func TestTable_glanceWithoutOutages(t *testing.T) {
@@ -72,7 +72,8 @@ func TestTable_glanceWithoutOutages(t *testing.T) {
 		"Availability: 24 hours 100%\nNo outage since 2026-11-22 at 17:58":               aged(day + time.Minute),
 		"Availability: 24 hours 100% · 3 days 100%\nNo outage since 2026-11-20 at 17:59": aged(3 * day),
 	} {
-		assertMatch(t, glanceAtN2(t, cluster(3), g, report.Options{Width: 80}), "AWA OK - …:25483\n\n"+want+"\n\nleader…")
+		assertMatch(t, glanceAtN2(t, cluster(3), g, report.Options{Width: 80}),
+			"AWA OK - …:25483\n\n"+want+"\n\n1 of 3 nodes selected…")
 	}
 }
 
@@ -94,7 +95,7 @@ func TestTable_glanceFits(t *testing.T) {
 		}
 	}
 	live := glanceAtN2(t, st, pastOfN2(), report.Options{Width: 80, Lines: 23, Changed: map[uint64]bool{}})
-	assertMatch(t, live, "…more lines\nleader…")
+	assertMatch(t, live, "…more lines\n1 of 3 nodes selected…")
 	if n := strings.Count(live, "\n"); n != 23 {
 		t.Errorf("a live view has %d lines:\n%s", n, live)
 	}

@@ -141,30 +141,74 @@ func nodesOf(rows []Row) (nodes []awa.NodeStatus) {
 	return nodes
 }
 
-// tally counts the nodes of rows by their status: "12 Offline".
-func tally(rows []Row) (counts []string) {
-	for _, same := range groupBy(rows, func(row Row) string { return row.Status }) {
-		counts = append(counts, strconv.Itoa(len(nodesOf(same)))+" "+same[0].Status)
+// countNodes returns how many nodes the rows represent.
+func countNodes(rows []Row) (n int) {
+	for i := range rows {
+		n += len(rows[i].nodes)
 	}
-	return counts
+	return n
 }
 
-// byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running".
+// tally counts the nodes of rows by their status: "12 Offline".
+func tally(rows []Row) []string {
+	var statuses []string
+	counts := map[string]int{}
+	for i := range rows {
+		status := rows[i].Status
+		if counts[status] == 0 {
+			statuses = append(statuses, status)
+		}
+		counts[status] += len(rows[i].nodes)
+	}
+	return each(statuses, func(status string) string { return strconv.Itoa(counts[status]) + " " + status })
+}
+
+// byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running". The nodes
+// of a finding that is named after a label get a row of their own.
 func (r Result) byCause(rows []Row) (all []Row) {
-	byKey := map[rowKey][]Row{}
+	labels := map[uint64]string{}
+	for _, f := range filter(r.findings, finding.isAbsence) {
+		for _, n := range f.Nodes {
+			labels[n.ID] = f.Label
+		}
+	}
+	type group struct {
+		rowKey
+		label string
+	}
+	groupOf := func(row Row) group { return group{row.key(), labels[row.NodeStatus.Node.ID]} }
+	groups := map[group][]Row{}
 	for _, row := range rows {
-		byKey[row.key()] = append(byKey[row.key()], row)
+		groups[groupOf(row)] = append(groups[groupOf(row)], row)
 	}
 	for _, row := range rows {
-		same := byKey[row.key()]
+		same := groups[groupOf(row)]
 		switch {
 		case row.Why == "" || len(same) <= few:
 			all = append(all, row)
 		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
-			all = append(all, r.mergeRows(same))
+			merged := r.mergeRows(same)
+			merged.Name = groupName(merged, groupOf(row).label)
+			all = append(all, merged)
 		}
 	}
 	return all
+}
+
+// maxGroupName is the widest name of a merged row that leaves room for its cause in 80 columns.
+const maxGroupName = 44
+
+// groupName names a merged row by its label, which may be "", or by its nodes. If that is too wide, it counts them.
+func groupName(merged Row, label string) string {
+	nodes := words.Count(len(merged.nodes), "node")
+	name := merged.Name
+	if label != "" {
+		name = nodes + " of " + safe(label)
+	}
+	if displayWidth(name) > maxGroupName {
+		return nodes
+	}
+	return name
 }
 
 // mergeRows returns one row for several nodes, with their common labels and the age of the oldest result.

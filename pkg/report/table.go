@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -37,10 +36,11 @@ const (
 // A result without nodes has only the summary. For health codes that need no action, see Notes.
 //
 // On a terminal (Options.Width and Options.Lines), empty columns are omitted, wide cells are truncated and sentences
-// are wrapped. Many nodes with one cause share a row. Rows that don't fit are only counted, and columns that don't fit
-// are named in the last line. Otherwise nothing is truncated, all columns appear, and empty cells except the last show a
-// dash. The column Probed appears only for nodes without an agent, and Loss only with -vv and if it is measured. No cell
-// contains a |, so the table can follow a plugin's line.
+// are wrapped. Rows that don't fit are merged by cause or only counted, and the last line says what is left out. The
+// leader, the voters and the change appear only with -vv, or if something is wrong with them. Without a terminal,
+// nothing is truncated, all columns appear, and empty cells except the last show a dash. The column Probed appears only
+// for nodes without an agent, and Loss only with -vv and if it is measured. No cell contains a |, so the table can
+// follow a plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	if !o.followsPluginLine {
@@ -49,14 +49,10 @@ func Table(w io.Writer, r Result, o Options) error {
 	if r.Counts.All() > 0 {
 		t.advise(r)
 		t.conditions(r, finding.isShown)
-		rows := r.Rows(o.Order, o.Problems)
 		below := r.belowTable(o)
-		if o.Width > 0 {
-			rows = r.byCause(rows)
-		}
-		columns, hidden := t.layOut(rows[:t.room(len(rows), below)])
-		below = append(below, t.hiddenColumns(hidden)...)
-		t.rows(rows, columns, below)
+		fitted := t.fitRows(r, o.Lines-len(t.lines)-len(below))
+		t.lines = append(t.lines, fitted.rows...)
+		below = append(below, fitted.hints...)
 		if r.Glance != nil && r.Counts.All() == 1 {
 			t.glance(r, below)
 		}
@@ -86,8 +82,20 @@ func (r Result) belowTable(o Options) []string {
 	if r.Took > 0 {
 		asked += ", " + sinceText(r.Took) + " ago"
 	}
-	t.addSentence("", strings.Join(append(r.facts(), asked), " · "))
+	showsList := o.Width == 0 || o.Verbose > 1 || r.hasListProblem()
+	t.addSentence("", strings.Join(append(r.facts(showsList), asked), " · "))
 	return t.lines
+}
+
+// hasListProblem reports whether something is wrong with the leader, a voter, or an agent's copy of the node list.
+func (r Result) hasListProblem() bool {
+	isMissingVoter := func(n awa.NodeStatus) bool {
+		return n.Verdict != awa.Online && slices.Contains(r.Status.Voters, n.Node.Name)
+	}
+	codes := []awa.HealthCode{awa.NoLeader, awa.NoMajority, awa.OldList, awa.Diverged}
+	isAboutList := func(f finding) bool { return slices.Contains(codes, f.Code) }
+	return r.IsReadOnly() || slices.ContainsFunc(r.Status.Nodes, isMissingVoter) ||
+		slices.ContainsFunc(r.health, isAboutList)
 }
 
 // Notes writes a line for each health code that needs no action.
@@ -161,17 +169,19 @@ func (r Result) Summary([]Row) string {
 	if r.Status == nil || r.Counts.All() == 0 {
 		return r.Text()
 	}
-	return r.clusterPrefix() + strings.Join(append([]string{r.onlineText()}, r.facts()...), " · ")
+	return r.clusterPrefix() + strings.Join(append([]string{r.onlineText()}, r.facts(true)...), " · ")
 }
 
-// facts returns the cluster-wide facts for the footer.
-func (r Result) facts() []string {
+// facts returns the cluster-wide facts for the footer. showsList adds the leader, the voters and the change.
+func (r Result) facts(showsList bool) (facts []string) {
 	st := r.Status
 	leader := "no leader"
 	if st.Leader != "" {
 		leader = "leader " + safe(st.Leader)
 	}
-	facts := []string{leader, words.Count(len(st.Voters), "voter"), fmt.Sprintf("change %d", st.State)}
+	if showsList {
+		facts = []string{leader, words.Count(len(st.Voters), "voter"), fmt.Sprintf("change %d", st.State)}
+	}
 	if all := len(r.all); r.Counts.All() < all {
 		facts = append(facts, fmt.Sprintf("%d of %d nodes selected", r.Counts.All(), all))
 	}
@@ -186,15 +196,6 @@ func sinceText(d time.Duration) string {
 	return awa.Ago(d)
 }
 
-// room returns how many of n rows fit above the lines in below.
-func (t *table) room(n int, below []string) int {
-	room := t.o.Lines - len(t.lines) - 1 - len(below)
-	if t.o.Lines == 0 || n <= room {
-		return n
-	}
-	return max(0, room-1)
-}
-
 // cellsOf returns the texts of a row.
 func (t *table) cellsOf(row Row) cells {
 	if t.o.Verbose < 2 {
@@ -206,20 +207,24 @@ func (t *table) cellsOf(row Row) cells {
 
 // gutter returns the room for the marks of changed rows.
 func (t *table) gutter() string {
-	if t.o.Changed == nil {
+	if !t.isLive() {
 		return ""
 	}
 	return gap
 }
 
-// layOut returns the column widths for rows, and the names of the columns that have values but don't fit.
+// layOut returns the column widths for rows, and the names of the columns that have values but don't fit. With -v, a
+// name stays whole even if the terminal is too narrow for it, because two cut names can look alike.
 func (t *table) layOut(rows []Row) (columns widths, hidden []string) {
 	width := t.o.Width
-	if t.o.Changed != nil {
+	if t.isLive() {
 		width = max(1, width-len(t.gutter()))
 	}
 	all := each(rows, t.cellsOf)
 	columns = fit(all, width)
+	if over := columns.lineWidth() - width; width > 0 && over > 0 && t.o.Verbose == 0 {
+		columns[columnName] = max(1, columns[columnName]-over)
+	}
 	for column, w := range columns {
 		if w == 0 && slices.ContainsFunc(all, func(c cells) bool { return c[column] != "" }) {
 			hidden = append(hidden, heads[column])
@@ -228,30 +233,34 @@ func (t *table) layOut(rows []Row) (columns widths, hidden []string) {
 	return columns, hidden
 }
 
-// hiddenColumns returns the lines that name the hidden columns, if there are any.
-func (t *table) hiddenColumns(names []string) []string {
-	note := table{o: t.o}
-	if len(names) > 0 {
-		note.addSentence("", "not shown: "+awa.Series(names, "and")+t.howToSeeAll())
-	}
-	return note.lines
-}
-
-// rows adds the header and as many rows as fit above the lines in below.
-func (t *table) rows(rows []Row, w widths, below []string) {
-	shown := rows[:t.room(len(rows), below)]
-	if len(shown) > 0 {
+// rows adds the header and the rows.
+func (t *table) rows(rows []Row, w widths) {
+	if len(rows) > 0 {
 		t.addLine(t.gutter() + t.paint(bright, t.cells(heads, w, "")))
 	}
-	for _, row := range shown {
+	for _, row := range rows {
 		mark := t.gutter()
 		if slices.ContainsFunc(row.nodes, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] }) {
 			mark = t.paint(reverse, "*") + " "
 		}
-		t.addLine(mark + t.cells(t.cellsOf(row), w, statusColor(row)))
+		c := t.cellsOf(row)
+		t.addLine(mark + t.cells(c, w, statusColor(row)))
+		if t.continuesRows() {
+			t.continueRow(c, w)
+		}
 	}
-	if len(shown) < len(rows) {
-		t.addLine(t.paint(bright, Cut(t.leftOut(rows[len(shown):]), cmp.Or(t.o.Width, math.MaxInt))))
+}
+
+// continueRow adds the cells of a row that are cut or have no column, indented.
+func (t *table) continueRow(c cells, w widths) {
+	var rest []string
+	for column, text := range c {
+		if displayWidth(text) > w[column] {
+			rest = append(rest, heads[column]+" "+text)
+		}
+	}
+	for _, line := range fold(strings.Join(rest, " · "), max(1, t.o.Width-len(gap))) {
+		t.addLine(gap + line)
 	}
 }
 
@@ -289,25 +298,6 @@ func statusColor(row Row) string {
 		return stateColor(row.State)
 	}
 	return stateColor(worse(row.State, Warning))
-}
-
-// leftOut says which rows are not shown: "and 274 more: 12 Offline, 262 Online (-vv shows
-// all)".
-func (t *table) leftOut(rows []Row) string {
-	all := len(nodesOf(rows))
-	text := words.More(all) + " " + rows[0].Status
-	if counts := tally(rows); len(counts) > 1 {
-		text = words.More(all) + ": " + strings.Join(counts, ", ")
-	}
-	return text + t.howToSeeAll()
-}
-
-// howToSeeAll returns the hint that follows a count of what is not shown.
-func (t *table) howToSeeAll() string {
-	if t.o.Changed != nil { // the display is refreshing continuously
-		return ""
-	}
-	return " (-vv shows all)"
 }
 
 // Names writes the names of the nodes, one a line, as Result.Rows has them. A result without

@@ -86,17 +86,18 @@ func TestTable_options(t *testing.T) {
 		o    report.Options
 		want string
 	}{
-		{cluster(12), report.Options{Lines: 15}, "…\nn12 …"},
-		{cluster(12), report.Options{Lines: 14}, "…\nand 2 more Online (-vv shows all)"},
-		{cluster(12), report.Options{Width: 80, Lines: 3}, "AWA OK - 12 nodes online\nand 12 more Online (-vv shows all)"},
-		{cluster(3), report.Options{Problems: true}, "AWA OK - 3 nodes online"},
-		{web(9).withRange(2, 4, silent).withRange(5, 8, refusing), report.Options{Width: 80},
-			"…\nweb4  …\nweb5-web8  Offline…"},
+		{cluster(12), report.Options{Lines: 15}, "…\nn12 …\nleader …asked n1\n"},
+		{cluster(12), report.Options{Lines: 14}, "…\nand 3 more Online\nleader …\n-v lists all 12 nodes\n"},
+		{cluster(12), report.Options{Width: 80, Lines: 4},
+			"AWA OK - 12 nodes online\nand 12 more Online\nasked n1\n-v lists all 12 nodes\n"},
+		{cluster(3), report.Options{Problems: true}, "AWA OK - 3 nodes online\nleader …"},
+		{cluster(19).withRange(2, 4, silent).withRange(5, 18, refusing), report.Options{Width: 80, Lines: 16},
+			"…\nn4  …\nn5-n18  Offline…\n-v lists all 19 nodes…"},
 		{allKinds(rack(12)), report.Options{Width: 80, Changed: map[uint64]bool{2: true}}, "…\n  web1 …\n* web2 …"},
 	} {
 		var b strings.Builder
 		testaid.NoError(t, report.Table(&b, judge(t, c.st, ""), c.o))
-		assertMatch(t, b.String(), c.want+"\nleader …")
+		assertMatch(t, b.String(), c.want)
 		checkWidth(t, b.String(), c.o.Width)
 	}
 }

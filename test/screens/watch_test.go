@@ -78,7 +78,7 @@ func TestWatch(t *testing.T) {
 
 	screen := w.awaitScreen(`^AWA OK - 3 nodes online$`)
 	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1 s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
-		`(?m)^  a3 +Online +`, `(?m) asked a1(?:, \d+ s ago)?$`)
+		`(?m)^  a3 +Online +`, `(?m)asked a1(?:, \d+ s ago)?$`)
 	w.checkSize(screen, 80, 24)
 
 	a3.Kill()
@@ -89,7 +89,7 @@ func TestWatch(t *testing.T) {
 	w.checkSize(screen, 80, 24)
 
 	w.tmux("resize-window", "-x", "120", "-y", "12")
-	w.awaitScreen(`^leader .* · asked a1`)
+	w.awaitScreen(`asked a1`)
 	w.awaitScreen(`agent not running`)
 	w.checkSize(w.screen(), 120, 12)
 	w.tmux("resize-window", "-x", "40", "-y", "14")
@@ -98,16 +98,16 @@ func TestWatch(t *testing.T) {
 	w.tmux("resize-window", "-x", "80", "-y", "24")
 
 	a1.Signal(syscall.SIGSTOP) // it hangs, so the next -H is asked in parallel
-	w.awaitScreen(`leader .* asked a2(?:, \d+ s ago)?$`)
+	w.awaitScreen(`asked a2(?:, \d+ s ago)?$`)
 	a1.Signal(syscall.SIGCONT)
-	w.awaitScreen(`leader .* asked a1(?:, \d+ s ago)?$`)
+	w.awaitScreen(`asked a1(?:, \d+ s ago)?$`)
 	a1.Kill() // the next -H is asked at once
 	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
-	w.awaitScreen(` asked a2(?:, \d+ s ago)?$`)
+	w.awaitScreen(`asked a2(?:, \d+ s ago)?$`)
 	a2.Kill() // no agent is left: the last view stays, with its age
 	w.awaitScreen(`^AWA CRITICAL - no status: agent `)
 	w.awaitScreen(`^the last answer:$`)
-	w.awaitScreen(` asked a2, \d+ s ago$`)
+	w.awaitScreen(`asked a2, \d+ s ago$`)
 	a2.Start()
 	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
 	a1.Start()
