@@ -334,7 +334,7 @@ type nodeAnswer struct {
 	} `json:"loss"`
 }
 
-// ask runs check_awa with default options on the monitor. It uses the first of the agents that
+// ask runs check_awa on the monitor. It uses the first of the agents that
 // answers.
 func (c *cluster) ask(agents ...*agent) answer {
 	c.t.Helper()
@@ -351,7 +351,8 @@ func (c *cluster) askWith(args []string, agents ...*agent) answer {
 
 // check is like askWith, but safe to call from any goroutine.
 func (c *cluster) check(args []string, agents ...*agent) (answer, error) {
-	args = append([]string{"-o", "json", "-k", c.checkKey()}, args...)
+	// Repeated faults make nodes flap. That warning outlasts a test, and would hide a false OK.
+	args = append([]string{"-o", "json", "-k", c.checkKey(), "--health", "FLAPPING=ok"}, args...)
 	for _, a := range agents {
 		args = append(args, "-H", a.host.addr)
 	}
