@@ -63,7 +63,7 @@ func TestCutOff_deathBehindItIsNews(t *testing.T) {
 	})
 }
 
-// An old death is no reason to take the planned absence of the other agent for a cut.
+// An old death doesn't make the planned absence of the other agent look like a cut.
 func TestCutOff_notByPlannedWork(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n3", "p1", "p2")

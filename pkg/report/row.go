@@ -166,29 +166,18 @@ func tally(rows []Row) []string {
 // byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running". The nodes
 // of a finding that is named after a label get a row of their own.
 func (r Result) byCause(rows []Row) (all []Row) {
-	labels := map[uint64]string{}
-	for _, f := range filter(r.findings, finding.isAbsence) {
-		for _, n := range f.Nodes {
-			labels[n.ID] = f.Label
-		}
-	}
-	type group struct {
-		rowKey
-		label string
-	}
-	groupOf := func(row Row) group { return group{row.key(), labels[row.NodeStatus.Node.ID]} }
-	groups := map[group][]Row{}
+	groups := map[rowKey][]Row{}
 	for _, row := range rows {
-		groups[groupOf(row)] = append(groups[groupOf(row)], row)
+		groups[row.key()] = append(groups[row.key()], row)
 	}
 	for _, row := range rows {
-		same := groups[groupOf(row)]
+		same := groups[row.key()]
 		switch {
 		case row.Why == "" || len(same) <= few:
 			all = append(all, row)
 		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
 			merged := r.mergeRows(same)
-			merged.Name = groupName(merged, groupOf(row).label)
+			merged.Name = groupName(merged, row.group)
 			all = append(all, merged)
 		}
 	}
