@@ -90,7 +90,7 @@ func deliveredURLs() []urlsToPlace {
 	}
 	return []urlsToPlace{
 		to(`<{tls}/push> "device_key":"key"`, "bark://:key@{tls}", "", "?sound=a&sound=b"),
-		to("<discord.com/api/webhooks/123456789012345678/"+hex+hex+">", "discord://"+hex+hex,
+		to("<discord.com/api/ /webhooks/123456789012345678/"+hex+hex+">", "discord://"+hex+hex,
 			"@123456789012345678", ":x@123456789012345678", "@123456789012345678?username=awa#1"),
 		to("POST <{plain}/hook> <?a=1>", "generic+http://{plain}/hook?a=1",
 			"", "#ops", "#ops&@X-Key=1", "&b=100%", "&method=POST&method=PUT", "&@X-Key=a%09b",
