@@ -78,6 +78,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	next := time.NewTicker(attemptDelay)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
+	var recheckDone <-chan struct{}
 	for lookupDone != nil || len(a.running) > 0 {
 		select {
 		case <-lookupDone:
@@ -93,6 +94,14 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 		case <-fallback:
 			a.add(ctx, remembered)
 		case <-next.C:
+			if recheckDone == nil && a.to == toAgent {
+				recheckDone = names.recheck(name)
+			}
+			a.try(ctx)
+		case <-recheckDone:
+			recheckDone = nil
+			addrs, _ := names.result(name, a.to)
+			a.add(ctx, addrs)
 			a.try(ctx)
 		case d := <-a.done:
 			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })

@@ -67,6 +67,19 @@ func (n *Names) plan(hosts map[string]bool) (due []*hostName) {
 	return due
 }
 
+// recheck looks a kept name up out of turn, because its address is silent and its server may have moved. It returns nil
+// for an urgent name, which has had that turn, and if it was done within refreshEvery, or for any name within planEvery.
+func (n *Names) recheck(h *hostName) (done <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.isKept.Load() || h.isUrgent || time.Since(h.rechecked) < refreshEvery || time.Since(n.rechecked) < planEvery {
+		return nil
+	}
+	h.rechecked = time.Now()
+	n.rechecked = h.rechecked
+	return n.start(h)
+}
+
 // turn is the place of a name in the order of lookups.
 type turn int
 

@@ -37,6 +37,7 @@ type Names struct {
 
 	mu        sync.Mutex
 	nextQuery time.Time // the earliest time for it
+	rechecked time.Time // see recheck
 	hosts     map[string]*hostName
 	outage    bool      // lookups have failed, and it was logged
 	warned    time.Time // when it was logged
@@ -53,6 +54,7 @@ type hostName struct {
 	err          error         // of the last lookup, nil when it succeeded
 	done         chan struct{} // closed when the lookup under way ends; nil when there is none
 	began        time.Time     // when the last lookup began
+	rechecked    time.Time     // see recheck
 	gone         bool          // the name had addresses, was denied, and has not been found since
 }
 
