@@ -77,7 +77,8 @@ func newPingCluster(t *testing.T, groups string) *cluster {
 	return c
 }
 
-// checkPingNodes fails the test if a living node is not online. It returns an error unless all dead nodes are offline.
+// checkPingNodes fails the test if a living node is called anything but online. It returns an error unless all nodes
+// have had their first ping, and the dead ones are offline.
 func checkPingNodes(t *testing.T, got answer) error {
 	t.Helper()
 	if len(got.Nodes) != 1+deadAddresses+livingAddresses {
@@ -86,6 +87,10 @@ func checkPingNodes(t *testing.T, got answer) error {
 	var err error
 	for _, n := range got.Nodes {
 		isDead := strings.HasPrefix(n.Name, "dead")
+		if n.Verdict == string(awa.Unjudged) {
+			err = fmt.Errorf("%s is %s: %s", n.Name, n.Verdict, n.Error)
+			continue
+		}
 		if !isDead && n.Verdict != string(awa.Online) {
 			t.Fatalf("%s is %s: %s", n.Name, n.Verdict, n.Error)
 		}

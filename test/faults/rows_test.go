@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // rows returns the truth table: each fault, and what must be reported for it.
@@ -365,7 +367,7 @@ func editRows() []row {
 			}
 			return nil
 		}})},
-		within: inAll,
+		within: awa.DefaultWatch + inAll, // a check doesn't wait for such a node, so a background sweep decides
 		mend: func(c *cluster) {
 			c.n(3).revive()
 			c.edit(c.n(2), "node", "maintain", "n3", "--off")
