@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,13 +21,19 @@ func newAlarmCluster(t *testing.T, size int) (*cluster, *receiver) {
 // The leader of two agents dies. The other agent is the last one alive, and sends the alarm and its end.
 func TestAlarm_lastAlive(t *testing.T) {
 	t.Parallel()
-	for name, die := range map[string]func(*agent){"kill -9": (*agent).kill, "power loss": (*agent).powerOff} {
+	for name, death := range map[string]struct {
+		die   func(*agent)
+		title string
+	}{
+		"kill -9":    {(*agent).kill, "n1 "},
+		"power loss": {(*agent).powerOff, "n2 can't reach n1"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, r := newAlarmCluster(t, 2)
-			die(c.n(1))
+			death.die(c.n(1))
 			r.awaitAlarm(c.n(1))
-			r.awaitTitle("n1 ")
+			r.awaitTitle(death.title)
 			c.n(1).start()
 			r.awaitAllClear()
 			r.compare()
@@ -47,7 +52,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	c.n(1).powerOff()
 	c.n(2).powerOff()
 	r.awaitAlarm(c.n(1), c.n(2))
-	r.awaitTitle("n1 and n2 are offline")
+	r.awaitTitle("n3 can't reach n1 and n2")
 	c.n(1).start()
 	c.n(2).start()
 	r.awaitAllClear()
@@ -67,7 +72,7 @@ func TestAlarm_leaderLosesUplink(t *testing.T)   { testUplinkLost(t, true) }
 func TestAlarm_followerLosesUplink(t *testing.T) { testUplinkLost(t, false) }
 
 // testUplinkLost cuts an agent off, so that it reaches neither nodes nor the receiver. The others report it as offline and
-// back. After its return it says once that it was cut off, and nothing about the nodes that ran all along.
+// back. After its return it has nothing to add.
 func testUplinkLost(t *testing.T, leads bool) {
 	t.Parallel()
 	c, r := newAlarmCluster(t, 3)
@@ -90,31 +95,14 @@ func testUplinkLost(t *testing.T, leads bool) {
 	<-over
 
 	r.compare()
-	r.onlyCutOff(cut)
+	titles := r.titles()
+	if len(titles) != 2 || titles[0] != cut.name+" is offline" || !strings.HasPrefix(titles[1], cut.name+" is back after ") {
+		t.Errorf("the webhook got %q, want only that %s is offline and back", titles, cut.name)
+	}
 	// Its connections go silent first, which must not be reported as a hung agent.
 	r.neverSaid("recover", "reply: ", "doesn't reply")
 	if seen := witness.log.sightings(from); len(seen) == 0 || seen[0].Stage != "connect" {
 		t.Errorf("%s logs %+v", witness.name, seen)
-	}
-}
-
-// onlyCutOff checks that the webhook was told once that an agent was cut off, and of no other agent's outage.
-func (r *receiver) onlyCutOff(cut *agent) {
-	r.t.Helper()
-	want := cut.name + " was cut off for "
-	titles := r.titles()
-	count := 0
-	for _, title := range titles {
-		if strings.HasPrefix(title, want) {
-			count++
-		}
-		aboutOthers := slices.ContainsFunc(titleClaims(title), func(c claim) bool { return c.node != cut.name })
-		if aboutOthers || strings.HasPrefix(title, cut.name+" can't reach") {
-			r.t.Errorf("only %s was away, but the webhook got %q", cut.name, title)
-		}
-	}
-	if count != 1 {
-		r.t.Errorf("%d titles start with %q, want 1: %q", count, want, titles)
 	}
 }
 

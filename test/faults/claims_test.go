@@ -21,10 +21,14 @@ type claim struct {
 type nodeState int
 
 const (
-	isAway  nodeState = iota // offline or unreachable
-	isBack                   // online after an outage
-	wasAway                  // the outage is over; the present state is not mentioned
+	isAway   nodeState = iota // offline or unreachable
+	isBack                    // online after an outage
+	wasAway                   // the outage is over; the present state is not mentioned
+	isCutOff                  // from other agents, or those are dead
 )
+
+// cutOffCause is the cause of the alarm with which a minority reports all that it can't reach.
+const cutOffCause = "cut_off"
 
 // claims returns what the events or the title of a message say about nodes.
 func (m message) claims() []claim {
@@ -44,6 +48,9 @@ func (m message) claims() []claim {
 func (e messageEvent) claim() (claim, bool) {
 	if e.Code != "" || e.Event == "flapping" || e.Verdict == "" || e.Verdict == "mismatch" {
 		return claim{}, false
+	}
+	if e.Cause == cutOffCause {
+		return claim{node: e.Node, state: isCutOff}, e.Verdict != "online"
 	}
 	if e.Verdict != "online" {
 		return claim{node: e.Node, state: isAway}, true

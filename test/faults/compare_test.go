@@ -51,7 +51,7 @@ func (r *receiver) compare() (outages int) {
 			}
 			outages++
 			due := down.from.Add(min(testaid.Stretch(alarmWithin), down.length()))
-			if r.alarms(due)[subject{node: a.name}].Severity != "critical" {
+			if !r.hasAlarm(a, due) {
 				r.t.Errorf("%s died at %s, and had no alarm at %s", a.name, down.from.Format(clockFormat),
 					due.Format(clockFormat))
 			}
@@ -74,7 +74,10 @@ func (r *receiver) verify(c claim, m message) error {
 	}
 	away := r.truth.away(node, viewer)
 	recently := span{m.arrived.Add(-testaid.Stretch(shortly)), m.arrived}
+	isMissed := func(a *agent) bool { return slices.ContainsFunc(r.truth.away(a.host, viewer), recently.overlaps) }
 	switch {
+	case c.state == isCutOff && !slices.ContainsFunc(r.c.agents, isMissed):
+		return errors.New("its sender reached all agents")
 	case c.state == isAway && !slices.ContainsFunc(away, recently.overlaps):
 		return fmt.Errorf("%s was not away from its sender", c.node)
 	case c.state == isBack && slices.ContainsFunc(r.truth.down(node), recently.within):
@@ -158,13 +161,22 @@ func (r *receiver) alarms(at time.Time) map[subject]messageEvent {
 	return open
 }
 
+// hasAlarm reports whether a critical alarm covered a dead agent at a time: its own, or that of a minority.
+func (r *receiver) hasAlarm(a *agent, at time.Time) bool {
+	for about, e := range r.alarms(at) {
+		if e.Severity == "critical" && (about == subject{node: a.name} || e.Cause == cutOffCause) {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitAlarm waits until the script has a critical alarm for each agent.
 func (r *receiver) awaitAlarm(agents ...*agent) {
 	r.t.Helper()
 	testaid.Await(r.t, alarmWithin, func() error {
-		open := r.alarms(time.Now())
 		for _, a := range agents {
-			if open[subject{node: a.name}].Severity != "critical" {
+			if !r.hasAlarm(a, time.Now()) {
 				return errors.New("there is no alarm for " + a.name)
 			}
 		}

@@ -43,6 +43,7 @@ type messageEvent struct {
 	Event    string  `json:"event"`
 	Node     string  `json:"node"`
 	Code     string  `json:"code"`
+	Cause    string  `json:"cause"`
 	Severity string  `json:"severity"`
 	Verdict  string  `json:"verdict"`
 	Before   string  `json:"before"`
