@@ -106,6 +106,8 @@ func stories() []story {
 		{"nobody can ping", awa.Unjudged, NobodyCanTry, []Round{alive(), tried(cantPing(), noReply("n2"))}},
 		{"no watcher", awa.Unjudged, NobodyCanTry, []Round{alive(), {IsUndisputed: true, LacksWatcher: true}}},
 		{"it calls", awa.Unreachable, OnlyCalls, []Round{{Own: silence(""), Call: &Call{}, HasAgent: true}}},
+		{"it calls, and a hasty check has asked nobody", awa.Offline, NobodyReaches,
+			[]Round{dead(), hasty(), {Own: silence(""), Call: &Call{}, HasAgent: true, ReusesOpinions: true}}},
 		{"a death", awa.Offline, NobodyReaches, []Round{alive(), dead()}},
 		{"a death without witnesses", awa.Offline, NobodyReaches, []Round{alive(), tried(silence(""), noReply("n2"))}},
 		{"overload, confirmed", awa.Offline, NobodyReaches, []Round{alive(), tried(doubted("", Overload), silence("n2"))}},

@@ -66,7 +66,8 @@ func (r *Record) addOwn(e *Evidence) {
 	}
 }
 
-// addOpinions replaces the opinions with those of a round. An agent that was asked in vain keeps its earlier one.
+// addOpinions replaces the opinions with those of a round. An agent that was asked in vain keeps its earlier one, and
+// a round that had no time to learn anything drops no failure.
 func (r *Record) addOpinions(round *Round) {
 	var all []*Evidence
 	askedBefore := r.askedAt
@@ -80,8 +81,10 @@ func (r *Record) addOpinions(round *Round) {
 	if i := slices.IndexFunc(all, (*Evidence).IsAnswer); i >= 0 {
 		r.noteReached(all[i])
 	}
+	hasLearned := round.has((*Evidence).IsCertain)
 	for _, e := range r.opinions {
-		stillCounts := round.ReusesOpinions || opinionBy(round.Opinions, e.By) != nil || e.Began.After(round.Began)
+		stillCounts := round.ReusesOpinions || opinionBy(round.Opinions, e.By) != nil || e.Began.After(round.Began) ||
+			(!hasLearned && e.IsFailure())
 		if stillCounts && opinionBy(all, e.By) == nil && round.Began.Sub(e.Ended) <= opinionLasts {
 			all = append(all, e)
 		}
