@@ -75,6 +75,7 @@ func (r *receiver) verify(c claim, m message) error {
 	away := r.truth.away(node, viewer)
 	recently := span{m.arrived.Add(-testaid.Stretch(shortly)), m.arrived}
 	isMissed := func(a *agent) bool { return slices.ContainsFunc(r.truth.away(a.host, viewer), recently.overlaps) }
+	before := r.alarms(m.arrived.Add(-time.Nanosecond))[subject{node: c.node}]
 	switch {
 	case c.state == isCutOff && !slices.ContainsFunc(r.c.agents, isMissed):
 		return errors.New("its sender reached all agents")
@@ -82,6 +83,7 @@ func (r *receiver) verify(c claim, m message) error {
 		return fmt.Errorf("%s was not away from its sender", c.node)
 	case c.state == isBack && slices.ContainsFunc(r.truth.down(node), recently.within):
 		return fmt.Errorf("%s was not running", c.node)
+	case before.Cause == cutOffCause: // its duration is that of the others' absence
 	case c.most > 0 && !c.fits(away, m.arrived):
 		return fmt.Errorf("%s had no outage of %v, only %v", c.node, c.least, away)
 	}
