@@ -33,10 +33,10 @@ const (
 // flags is the command line as kong reads it. Kong's own -h isn't used, because it exits with 0. The help texts are in
 // explain. A flag that has the name of one of report.SettingNames is that setting, and has its default.
 type flags struct {
-	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT"`
+	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT,AWA_AGENTS"`
 	Port     *string  `short:"p"`
 	Timeout  string   `short:"t" default:"${timeout}"`
-	KeyFile  *string  `short:"k" env:"AWA_KEY_FILE"`
+	KeyFile  *string  `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY"`
 	Warning  string   `short:"w"`
 	Critical string   `short:"c"`
 

@@ -195,3 +195,15 @@ func TestProcess_brokenPipe(t *testing.T) {
 		w.Close()
 	}
 }
+
+// Telegraf passes on the variables of /etc/default/telegraf.
+func TestProcess_variablesOfTelegraf(t *testing.T) {
+	addr := serve(t, statusAgent{st: cluster(3)})
+	for key, want := range map[string]string{"": "AWA OK - 3 nodes", "/missing.key": "/missing.key"} {
+		cmd := command(t)
+		cmd.Env = append(cmd.Env, "AWA_AGENTS="+addr, "AWA_CHECK_KEY="+key)
+		if out, err := cmd.Output(); !strings.Contains(string(out), want) {
+			t.Errorf("check_awa with AWA_CHECK_KEY=%s = %s, %v, want %q in it", key, out, err, want)
+		}
+	}
+}

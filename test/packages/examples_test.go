@@ -60,12 +60,11 @@ func TestDebian_examples(t *testing.T) {
 		{"prometheus/are-we-alive.yml", "{ sed 's/web2/web1/' are-we-alive.yml; echo 'rule_files: [are-we-alive.rules.yml]'; } " +
 			">/etc/prometheus/prometheus.yml", "", "promtool query instant http://localhost:9090 awa_node_online", `node="web1"`},
 	}
-	const byTelegraf = `. /etc/default/telegraf; check_awa -H 127.0.0.1 -k "$AWA_CHECK_KEY"`
 	for _, name := range []string{"nagios", "influx", "nagios-before-1.39", "influx-before-1.39"} {
-		e := example{file: "telegraf/check_awa-" + name + ".conf", user: "telegraf", command: byTelegraf,
+		e := example{file: "telegraf/check_awa-" + name + ".conf", user: "telegraf", command: plugin,
 			want: "AWA OK - 1 node"}
 		if strings.HasPrefix(name, "influx") {
-			e.command, e.want = byTelegraf+" -o influx", "awa_cluster,asked=127.0.0.1:25483,"
+			e.command, e.want = plugin+" -o influx", "awa_cluster,asked=127.0.0.1:25483,"
 		}
 		examples = append(examples, e)
 	}
