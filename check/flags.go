@@ -56,6 +56,7 @@ type flags struct {
 	Health              []string `sep:"none"`
 	NoAnswerState       *string
 	TimeoutState        string `default:"unknown"`
+	LastState           string
 
 	// With sep:"none" the help shows one value for each.
 	Node    []string `sep:"none" complete:"node"`
@@ -94,6 +95,7 @@ type config struct {
 	noAnswer        report.State // when no agent answers
 	wrongKey        report.State // when all agents reject the key, or there is none
 	timedOut        report.State // when no agent answers and at least one timed out
+	wasDown         bool         // the monitoring system has the host as DOWN
 	selection       report.Selection
 	format          report.Format
 	tableOnTerminal bool // set if no format was requested
@@ -210,6 +212,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
 	}
 	c.timedOut = parseFlag(bad, "--timeout-state", f.TimeoutState, report.ParseState)
+	c.wasDown = parseFlag(bad, "--last-state", f.LastState, parseLastState)
 	c.noAnswer = report.Critical
 	c.wrongKey = report.Unknown
 	if f.NoAnswerState != nil {

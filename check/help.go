@@ -13,7 +13,7 @@ import (
 const description = `Asks an agent which servers of its cluster are alive.
 
 Exit code: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN; with -o influx 0 whenever lines were printed. ` +
-	`A node under maintenance never counts. If no agent answers, the state is CRITICAL,
+	`A node under maintenance doesn't count. If no agent answers, the state is CRITICAL,
 or UNKNOWN on a timeout. If the key is missing or no agent accepts it, the state is UNKNOWN.
 
 A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
@@ -61,9 +61,11 @@ func explain(program *kong.Application) {
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
 			"critical; unknown for a wrong or missing key"},
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
-		"node":          {"NAME", "Only this node, as in a host check; can be repeated."},
-		"label":         {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
-		"exclude":       {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
+		"last-state": {"STATE", "The host's state in Icinga or Nagios. If it is down, maintenance doesn't make a dead " +
+			"node OK."},
+		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
+		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
+		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
 		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
 		"perfdata": {"WHICH", "cluster, or nodes to add each node's round trip on later lines. " +

@@ -118,6 +118,9 @@ func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time)
 		o.result = cfg.failureResult(errs)
 	} else {
 		a.status.Answered = a.status.Answered || confirmsSilence(cfg.agents[a.agent], errs)
+		if cfg.wasDown {
+			keepDown(a.status.Nodes)
+		}
 		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
 		o.result.Failures = failures(cfg, errs)
 		o.result.ShowMesh = cfg.options.Mesh

@@ -15,7 +15,7 @@ _check_awa() {
         -H|--hostname)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        -p|--port|-t|--timeout|-w|--warning|-c|--critical|--unreachable-warning|--unreachable-critical|--behind-warning|--behind-critical|--skew-warning|--skew-critical|--rtt-warning|--rtt-critical|--loss-warning|--loss-critical|--stopped-state|--checks|--health|--label|--exclude|--wait)
+        -p|--port|-t|--timeout|-w|--warning|-c|--critical|--unreachable-warning|--unreachable-critical|--behind-warning|--behind-critical|--skew-warning|--skew-critical|--rtt-warning|--rtt-critical|--loss-warning|--loss-critical|--stopped-state|--checks|--health|--last-state|--label|--exclude|--wait)
             return ;;
         -k|--key-file)
             compopt -o default
@@ -42,7 +42,7 @@ _check_awa() {
 
     local words=''
     if [[ $cur == -* ]]; then
-        words='-H --hostname -p --port -t --timeout -k --key-file -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --checks --health --no-answer-state --timeout-state --node --label --exclude -o --output --perfdata --problems --sort --color --mesh --watch --wait -v --verbose -V --version -h --help'
+        words='-H --hostname -p --port -t --timeout -k --key-file -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --checks --health --no-answer-state --timeout-state --last-state --node --label --exclude -o --output --perfdata --problems --sort --color --mesh --watch --wait -v --verbose -V --version -h --help'
     fi
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$cur")
 }

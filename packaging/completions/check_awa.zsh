@@ -25,6 +25,7 @@ _check_awa() {
         '*--health=[State for an active health code, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
         '--timeout-state=[State when no agent answers and at least one timed out]:STATE:(ok warning critical unknown)' \
+        '--last-state=[The host'\''s state in Icinga or Nagios]:STATE: ' \
         '*--node=[Only this node, as in a host check]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
         '*--label=[Only nodes with this label]:KEY=VALUE: ' \
         '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \

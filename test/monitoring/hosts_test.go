@@ -134,12 +134,62 @@ func TestIcinga_hosts(t *testing.T) {
 	down, err := i.record("hosts", "db1")
 	testaid.NoError(t, err)
 	wantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+startAdvice("db1"))
+	i.checkSilence(h)
 	s["web1"].MustRun("node remove db1")
 	wantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
 		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
 	awaitText(t, func() string { return i.names("hosts") }, exactly("generic-host:node web1 web2"))
 	s["web1"].Kill() // the only agent that the monitoring host names
 	i.awaitStates(map[string]int{"web1": 1, "web2!awa-node": 0})
+}
+
+// checkSilence silences the dead db1 and the living web1. Only db1 gets a downtime, and it stays DOWN.
+func (i *icinga) checkSilence(h hostsScript) {
+	i.t.Helper()
+	h.site["web1"].MustRun("node maintain db1 --until-online")
+	h.site["web1"].MustRun("node maintain web1 --for 1h")
+	wantText(i.t, h.run(), "installed", "exit 0$")
+	i.awaitCheck("db1", 1, 1)
+	i.awaitCheck("web1", 0, 0)
+	h.site["web1"].MustRun("node maintain db1 --off")
+	h.site["web1"].MustRun("node maintain web1 --off")
+	wantText(i.t, h.run(), "installed", "exit 0$")
+	i.awaitCheck("db1", 1, 0)
+}
+
+// awaitCheck forces checks of a host until a new one leaves it in a state, and in a number of downtimes.
+func (i *icinga) awaitCheck(name string, state, downtimes float64) {
+	i.t.Helper()
+	began := float64(time.Now().UnixMilli()) / 1000
+	testaid.Await(i.t, time.Minute, func() error {
+		i.force("Host", name)
+		var found []struct {
+			Attrs struct {
+				State     float64
+				Downtimes float64 `json:"downtime_depth"`
+				CheckedAt float64 `json:"last_check"`
+			}
+		}
+		if err := i.ask("objects/hosts/"+name, "", &found); err != nil {
+			return err
+		}
+		if len(found) == 0 {
+			return fmt.Errorf("there is no host %s", name)
+		}
+		if got := found[0].Attrs; got.State != state || got.Downtimes != downtimes || got.CheckedAt < began {
+			return fmt.Errorf("%s has %+v, want a new check, the state %v and %v downtimes", name, got, state, downtimes)
+		}
+		return nil
+	})
+}
+
+// force starts a check of a Host or a Service, unless one was just started.
+func (i *icinga) force(kind, name string) {
+	if time.Since(i.forced) > 200*time.Millisecond {
+		i.forced = time.Now()
+		body := fmt.Sprintf(`{"type": %q, %q: %q, "force": true}`, kind, strings.ToLower(kind), name)
+		i.ask("actions/reschedule-check", body, new([]any)) // fails while Icinga reloads
+	}
 }
 
 // awaitStates forces checks of the named hosts and services until they are in these hard states.
@@ -156,11 +206,7 @@ func (i *icinga) awaitStates(states map[string]int) {
 			if err == nil && found.State == want && found.StateType == 1 && strings.HasPrefix(found.Last.Output, "AWA") {
 				return nil
 			}
-			if time.Since(i.forced) > 200*time.Millisecond {
-				i.forced = time.Now()
-				body := fmt.Sprintf(`{"type": %q, %q: %q, "force": true}`, kind, lower, name)
-				i.ask("actions/reschedule-check", body, new([]any)) // fails while Icinga reloads
-			}
+			i.force(kind, name)
 			return fmt.Errorf("%s is not in the hard state %d: %+v (%v)", name, want, found.Last, err)
 		})
 	}
@@ -263,8 +309,10 @@ func TestNagios_hosts(t *testing.T) {
 	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	s["web1"].MustRun("node maintain db1 --for 1h")
-	wantText(t, h.run(existing), "^exit 0$")
-	awaitNagios(t, "db1", "", "0", "AWA OK .*maintenance.*")
+	wantText(t, h.run(existing), "installed", "exit 0$")
+	awaitNagios(t, "db1", "awa-node", "0", "AWA OK .*maintenance.*")
+	s["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check of the host shows this address
+	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", `long_plugin_output=.*10\.0\.0\.4`)
 
 	s["web1"].MustRun("node remove db1")
 	h.checkRefusals(existing)

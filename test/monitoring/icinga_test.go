@@ -157,7 +157,7 @@ var everyOption = [][2]string{
 }
 
 // checkEveryOption checks that all variables reach the command line and that check_awa accepts
-// them. Every flag in check_awa -h must be covered, except those that make no sense for a plugin.
+// them. Every flag in check_awa -h must be covered, except those that make no sense for a service.
 func (i *icinga) checkEveryOption() {
 	i.t.Helper()
 	const name = "web-cluster!awa every option"
@@ -171,9 +171,10 @@ func (i *icinga) checkEveryOption() {
 		}
 	}
 	flags := regexp.MustCompile(`(?m)^  (?:-\w|    --[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
+	omitted := []string{"-o", "-V", "-h", "--color", "--watch", "--wait", "--last-state"}
 	for _, f := range flags {
 		f = strings.TrimSpace(f)
-		if !slices.Contains([]string{"-o", "-V", "-h", "--color", "--watch", "--wait"}, f) && !strings.Contains(line, " "+f+" ") {
+		if !slices.Contains(omitted, f) && !strings.Contains(line, " "+f+" ") {
 			i.t.Errorf("no variable sets %s: %s", f, line)
 		}
 	}

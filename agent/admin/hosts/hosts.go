@@ -2,7 +2,8 @@
 // list can replace the one in an installed file. It leaves asking agents and installing the file to its callers.
 //
 // The objects use the commands and templates in packaging/icinga2 and packaging/nagios. They depend only on names,
-// addresses, labels and groups, so a maintenance or an outage doesn't change them.
+// addresses, labels and groups, so an outage doesn't change them. In a file that is kept up to date, a maintenance also
+// stops the reminders about a host that is DOWN.
 package hosts
 
 import (
@@ -14,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -68,10 +70,11 @@ type file struct {
 
 // host is a node as the monitoring system sees it.
 type host struct {
-	node   awa.Node
-	name   string
-	exists bool
-	groups []string // names of its host groups, sorted
+	node       awa.Node
+	name       string
+	exists     bool
+	isSilenced bool
+	groups     []string // names of its host groups, sorted
 }
 
 // group is the host group of the nodes that have a label.
@@ -165,6 +168,7 @@ func (f *file) plan(nodes []awa.Node, reserved []string) ([]host, map[string]gro
 			continue
 		}
 		h := host{node: n, name: n.Name, exists: f.Exists(n)}
+		h.isSilenced = f.Position && n.InMaintenance(time.Now()) // a file that nobody replaces would silence it for good
 		if f.Domain != "" && !strings.HasSuffix(n.Key(), "."+strings.ToLower(f.Domain)) {
 			h.name += "." + f.Domain
 		}

@@ -42,7 +42,10 @@ func (f *file) nagiosHost(h host) {
 		address = f.replace(address, address+".")
 	}
 	f.directive("address", address)
-	f.directive("check_command", "check_awa_node!"+h.node.Name)
+	f.directive("check_command", "check_awa_node!"+h.node.Name+"!--last-state $HOSTSTATE$")
+	if h.isSilenced {
+		f.directive("notification_interval", "0")
+	}
 	if len(h.groups) > 0 {
 		f.directive("hostgroups", "+"+strings.Join(h.groups, ",")) // + keeps the groups of templates
 	}
