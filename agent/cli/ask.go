@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,14 @@ import (
 type askFlags struct {
 	keyFlag
 	Agent []string `placeholder:"HOST[:PORT]" env:"AWA_AGENT" help:"${help_agent}"`
+
+	choice *agentChoice // shared by all copies; nil without the parser
+}
+
+// BeforeReset is called by kong.
+func (f *askFlags) BeforeReset() error {
+	f.choice = new(agentChoice)
+	return nil
 }
 
 // target adds the output format to askFlags.
@@ -75,10 +84,21 @@ func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (
 		return none, err
 	}
 	defer c.Close()
-	return askWith(ctx, c, found, role, do)
+	return askChosen(ctx, f.choice, c, found, role, do)
 }
 
-// askWith is like ask, with the results of askFlags.open, so that many requests can share a connection.
+// askChosen is like ask, with the results of askFlags.open, so that many requests can share a connection.
+func askChosen[T any](ctx context.Context, choice *agentChoice, c *api.Client, found conf.Client, role awa.Role,
+	do request[T]) (T, error) {
+	choice = cmp.Or(choice, new(agentChoice))
+	found.Agents = choice.order(ctx, c, found.Agents)
+	return askWith(ctx, c, found, role, func(ctx context.Context, c *api.Client, addr string) (T, error) {
+		choice.addr = addr
+		return do(ctx, c, addr)
+	})
+}
+
+// askWith tries the agents in their order.
 func askWith[T any](ctx context.Context, c *api.Client, found conf.Client, role awa.Role,
 	do request[T]) (none T, err error) {
 	var failed []string

@@ -57,7 +57,8 @@ func (c *clusterNameCmd) rename(ctx context.Context, client *api.Client, addr st
 		return editResult{}, nil
 	}
 	// The cluster name travels in a node update, so update any node without changing it.
-	return editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {
+	var e nodeEditor
+	return e.edit(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {
 		fields["cluster_name"] = c.NewName
 		return nil
 	})

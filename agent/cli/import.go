@@ -149,7 +149,7 @@ func (c *nodeImportCmd) apply(ctx context.Context, steps []importStep, terminal 
 	progress := progressLine{out: terminal, total: len(steps), shownAt: time.Now()}
 	defer progress.clear()
 	for i, s := range steps {
-		if _, err := askWith(ctx, client, found, awa.RoleMember, s.edit.send); err != nil {
+		if _, err := askChosen(ctx, c.choice, client, found, awa.RoleMember, s.edit.send); err != nil {
 			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i,
 				words.Count(len(steps), "change"))
 		}

@@ -131,16 +131,34 @@ type fieldsOf func(n awa.Node, fields map[string]any) error
 // fails partway, the error says how many nodes were changed.
 func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf,
 	done func(editResult) error) error {
-	if err := s.check(); err != nil {
-		return usageError{err}
-	}
-	nodes, err := t.nodes(ctx, awa.RoleMember)
-	if err == nil {
-		nodes, err = s.of(nodes)
-	}
+	nodes, err := t.selected(ctx, s)
 	if err != nil {
 		return err
 	}
+	return t.editSelected(ctx, s, nodes, a, fields, done)
+}
+
+// selected returns the nodes of a selection.
+func (t target) selected(ctx context.Context, s selection) ([]awa.Node, error) {
+	if err := s.check(); err != nil {
+		return nil, usageError{err}
+	}
+	nodes, err := t.nodes(ctx, awa.RoleMember)
+	if err != nil {
+		return nil, err
+	}
+	return s.of(nodes)
+}
+
+// editSelected is like editNodes, with the result of selected.
+func (t target) editSelected(ctx context.Context, s selection, nodes []awa.Node, a awa.Action, fields fieldsOf,
+	done func(editResult) error) error {
+	client, found, err := t.open(awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var e nodeEditor
 	for i, n := range nodes {
 		fields := func(now awa.Node, f map[string]any) error {
 			if !s.has(now) {
@@ -149,9 +167,9 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 			return fields(now, f)
 		}
 		edit := func(ctx context.Context, client *api.Client, addr string) (editResult, error) {
-			return editNode(ctx, client, addr, n, a, fields)
+			return e.edit(ctx, client, addr, n, a, fields)
 		}
-		m, err := ask(ctx, t.askFlags, awa.RoleMember, edit)
+		m, err := askChosen(ctx, t.choice, client, found, awa.RoleMember, edit)
 		if err == nil {
 			err = done(m)
 		}
@@ -165,9 +183,14 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 	return nil
 }
 
-// editNode edits n, unless the edit would change nothing. If someone else changed n first, it rereads the node and
+// nodeEditor makes the edits of one command.
+type nodeEditor struct {
+	atLeader map[uint64]uint64 // Node.Changed by id; nil until it is needed
+}
+
+// edit edits n, unless the edit would change nothing. If someone else changed n first, it rereads the node and
 // retries, so that their edit is not silently overwritten.
-func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
+func (e *nodeEditor) edit(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
 	fields fieldsOf) (editResult, error) {
 	pauses := newPauses()
 	for try := 1; ; try++ {
@@ -183,7 +206,7 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 		edit := nodeEdit{action: a, fields: f, ifChanged: n.Changed}
 		parsed, err := edit.parse()
 		changesNothing := err == nil && a == awa.Update && !parsed.Changes(n)
-		if changesNothing && isNewest(ctx, client, addr, n) {
+		if changesNothing && e.isNewest(ctx, client, addr, n) {
 			return editResult{node: n}, nil
 		}
 		m, err := edit.send(ctx, client, addr)
@@ -210,20 +233,35 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 
 // isNewest reports whether the leader has the same version of n. An agent that has just started may lack the latest
 // edits.
-func isNewest(ctx context.Context, client *api.Client, addr string, n awa.Node) bool {
+func (e *nodeEditor) isNewest(ctx context.Context, client *api.Client, addr string, n awa.Node) bool {
+	if e.atLeader == nil {
+		e.atLeader = versionsAtLeader(ctx, client, addr)
+	}
+	changed, ok := e.atLeader[n.ID]
+	return ok && changed == n.Changed
+}
+
+// versionsAtLeader returns nodeEditor.atLeader, which is empty if the leader doesn't answer.
+func versionsAtLeader(ctx context.Context, client *api.Client, addr string) map[uint64]uint64 {
 	ctx, cancel := context.WithTimeout(ctx, aliveWait)
 	defer cancel()
+	versions := map[uint64]uint64{}
 	self, err := client.Ping(ctx, addr, true)
 	if err != nil || self.Leader == "" {
-		return false
+		return versions
 	}
 	set, err := client.Nodes(ctx, addr)
 	i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.UID == self.Leader })
 	if err != nil || i < 0 {
-		return false
+		return versions
 	}
-	set, err = client.Nodes(ctx, set.Nodes[i].Addr())
-	return err == nil && slices.ContainsFunc(set.Nodes, func(other awa.Node) bool {
-		return other.ID == n.ID && other.Changed == n.Changed
-	})
+	if self.Leader != self.UID {
+		if set, err = client.Nodes(ctx, set.Nodes[i].Addr()); err != nil {
+			return versions
+		}
+	}
+	for _, n := range set.Nodes {
+		versions[n.ID] = n.Changed
+	}
+	return versions
 }
