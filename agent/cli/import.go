@@ -129,7 +129,12 @@ func (c *nodeImportCmd) confirm(std streams, changes string) error {
 	if !isTerminal(std.in) {
 		return usageError{fmt.Errorf("nothing was changed: add --yes to make %s", changes)}
 	}
-	fmt.Fprintf(std.err, "Make %s? [y/N] ", changes)
+	return askForYes(std, "Make "+changes+"?")
+}
+
+// askForYes asks a question, and returns an error unless the answer is yes.
+func askForYes(std streams, question string) error {
+	fmt.Fprint(std.err, question+" [y/N] ")
 	answer, _ := bufio.NewReader(std.in).ReadString('\n') // a read error counts as "no"
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	if answer != "y" && answer != "yes" {

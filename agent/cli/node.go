@@ -303,31 +303,6 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 	return nil
 }
 
-// nodeRemoveCmd is awa-agent node remove.
-type nodeRemoveCmd struct {
-	target
-	selection
-}
-
-// Run removes the nodes.
-func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
-	nothing := func(awa.Node, map[string]any) error { return nil }
-	return c.editNodes(ctx, c.selection, awa.Delete, nothing, func(m editResult) error {
-		if err := c.print(std, m, "Removed "+m.node.Name); err != nil || m.node.UID == "" {
-			return err
-		}
-		return c.read(ctx, func(ctx context.Context, client *api.Client, _ string) error {
-			ctx, cancel := context.WithTimeout(ctx, aliveWait)
-			defer cancel()
-			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {
-				printf(std.err, "%s still answers at %s: stop its agent. To put it back, run awa-agent node add "+
-					"%[1]s %[3]s %[4]s\n", m.node.Name, m.node.Addr(), m.node.Host, m.node.Port)
-			}
-			return nil
-		})
-	})
-}
-
 // aliveWait is the timeout for a command's extra calls to agents other than --agent.
 const aliveWait = time.Second
 
