@@ -131,7 +131,7 @@ func (p *importPlan) groupNotes() (notes []string) {
 	var overfull, unchanged []string
 	leftOut := 0
 	for _, s := range p.steps {
-		if !s.isImported() {
+		if s.what == keepElsewhere {
 			lacks := func(group string) bool { return !s.node.HasLabel(awa.LabelGroup, group) }
 			if slices.ContainsFunc(s.server.Groups, lacks) {
 				unchanged = append(unchanged, s.node.Name)
@@ -149,7 +149,7 @@ func (p *importPlan) groupNotes() (notes []string) {
 	}
 	if len(unchanged) > 0 {
 		notes = append(notes, "left out groups of "+someNodes(unchanged)+
-			": an import doesn't change nodes that have an agent or are not from this list")
+			": an import doesn't change nodes that are not from this list")
 	}
 	return notes
 }

@@ -21,3 +21,16 @@ func TestImport_groups(t *testing.T) {
 	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"version"`, "exit 0")
 	a.AwaitOutput("awa-agent node list -o json", "member_of")
 }
+
+func TestImport_groupsOfAnAgent(t *testing.T) {
+	t.Parallel()
+	a := startAlone(t)
+	file := filepath.Join(t.TempDir(), "servers.csv")
+	write(t, file, "name,host,group\na1,a1.onion,db\nw1,w1.onion,web\n")
+	a.AwaitOutput("awa-agent node list", "a1")
+	a.MustRun("node import --yes " + file)
+	a.AwaitOutput("check_awa --label group=db", "a1", "exit 0")
+	a.MustRun("node import --yes "+file, "nothing was changed")
+	write(t, file, "name,host,group\nw1,w1.onion,web\n")
+	a.MustRun("node import --yes --prune "+file, "nothing was changed")
+}
