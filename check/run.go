@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/report"
 )
 
@@ -52,6 +53,9 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	case help != "":
 		p.write([]byte(help))
 		return report.Unknown.ExitCode() // as the monitoring plugins do
+	}
+	if cfg.here {
+		fmt.Fprint(stderr, conf.HereNote())
 	}
 	_, _, isTerminal := sizeOf(stdout)
 	if isTerminal && cfg.tableOnTerminal {

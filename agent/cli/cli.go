@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -148,12 +149,25 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	if err != nil {
 		err = usageError{withHint(err, parser.Model.Node, args)}
 	} else {
+		noteHere(std, parsed)
 		err = parsed.Run()
 	}
 	if err == nil {
 		return exitOK
 	}
 	return fail(std.err, err)
+}
+
+// noteHere prints conf.HereNote, unless the command line says which agent it means.
+func noteHere(std streams, line *kong.Context) {
+	namesAgent := func(f *kong.Flag) bool { return (f.Name == "agent" || f.Name == "config") && !f.Target.IsZero() }
+	setsUp := slices.Contains([]string{"init", "join", "new"}, line.Selected().Name)
+	if setsUp || slices.ContainsFunc(line.Flags(), namesAgent) {
+		return
+	}
+	if note := conf.HereNote(); note != "" {
+		fmt.Fprint(std.err, note)
+	}
 }
 
 // fail prints err and returns the exit code for it. It blocks on stderr for at most logFlush.

@@ -95,6 +95,11 @@ func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" && c.File != "" {
 		return usageError{errors.New("--for chooses the file name: leave out " + c.File)}
 	}
+	dir := filepath.Dir(awa.CheckKeyFile)
+	if c.path() == conf.HereKeyFile && (c.For != "" || filepath.Dir(c.File) == dir) {
+		return usageError{fmt.Errorf("this would put the key of this directory's agent into %s: run cd / first, or add "+
+			"--key-file ./%s if you mean that key", dir, conf.HereKeyFile)}
+	}
 	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && system.Exists(file) { // a monitoring host
 		c.KeyFile = &file
 	}

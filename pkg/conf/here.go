@@ -36,6 +36,17 @@ func HasHere() bool {
 	return IsHere(path)
 }
 
+// HereNote returns the line that a command prints if it uses the agent of the working directory, although this server is
+// set up for another cluster. Otherwise it returns "".
+func HereNote() string { return hereNote(awa.ConfigFile, awa.CheckConfigFile) }
+
+func hereNote(serverFiles ...string) string {
+	if !slices.ContainsFunc(serverFiles, exists) || !HasHere() {
+		return ""
+	}
+	return "Note: using this directory's agent. For the server's cluster, run cd / first.\n"
+}
+
 // StartHere returns the command that sets up and starts the agent of the working directory.
 func StartHere() string { return Program("awa-agent") + " init --here" }
 
