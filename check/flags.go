@@ -110,6 +110,9 @@ type config struct {
 // parse reads the command line. With -h or -V it returns the text to print
 // instead of a config.
 func parse(args []string) (cfg config, help string, err error) {
+	if len(args) == 1 && (args[0] == "help" || args[0] == "version") {
+		args = []string{"--" + args[0]}
+	}
 	var f flags
 	var out strings.Builder
 	kctx, err := newParser(&f, kong.Writers(&out, &out)).Parse(args)

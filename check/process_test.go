@@ -124,6 +124,7 @@ func TestProcess(t *testing.T) {
 		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
 		"nobody":              {"-p 1", 2, "AWA CRITICAL - " + noStatus + "127.0.0.1:1 refuses connections |"},
 		"help":                {"-h", 3, "Usage: check_awa [flags]\n"},
+		"help as a word":      {"help", 3, "Usage: check_awa [flags]\n"},
 		"version":             {"-V", 3, "check_awa v" + awa.Version + " (are-we-alive)\n"},
 		"wrong usage":         {"-c x", 3, "AWA UNKNOWN - bad -c: x is not a range"},
 	}

@@ -142,7 +142,7 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 		kong.BindTo(ctx, (*context.Context)(nil)),
 		kong.Bind(std, end),
 	)
-	parsed, err := parser.Parse(args)
+	parsed, err := parser.Parse(withFlagForWord(parser.Model.Node, args))
 	if exited || errors.Is(err, syscall.EPIPE) { // --help or --version, perhaps piped into head
 		return code
 	}

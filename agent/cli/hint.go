@@ -67,6 +67,23 @@ func (h hint) Error() string {
 	return text + "To " + h.purpose + ", run: " + conf.Pastable(h.command)
 }
 
+// withFlagForWord returns args with the flag in place of the command help or version.
+func withFlagForWord(root *kong.Node, args []string) []string {
+	group, known := descend(root, args)
+	if known == len(args) || group.Leaf() {
+		return args
+	}
+	switch strings.ToLower(args[known]) {
+	case "help":
+		topic := args[known+1:]
+		_, count := descend(group, topic)
+		return slices.Concat(args[:known], topic[:count], []string{"--help"})
+	case "version":
+		return []string{"--version"}
+	}
+	return args
+}
+
 // withHint returns the error for a command line that the parser has refused with err.
 func withHint(err error, root *kong.Node, args []string) error {
 	if h, ok := hintFor(root, args); ok {
@@ -117,11 +134,6 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 	word := strings.ToLower(args[known])
 	rest := args[known+1:]
 	h := hint{typed: strings.Join(args[:known+1], " ")}
-	if word == "help" {
-		h.purpose = "see the help"
-		h.command = helpCommand(group, rest)
-		return h, true
-	}
 	meant, ok := guess(word, meanings)
 	if !ok || !meant.fits(group) {
 		return hint{}, false

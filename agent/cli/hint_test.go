@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/agent/admin/setup"
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
@@ -25,12 +26,7 @@ func TestHint(t *testing.T) {
 		"check":                  ": check_awa",
 		"cluster status":         ": check_awa",
 		"stat":                   ": check_awa",
-		"version":                ": awa-agent --version",
 		"-v":                     ": awa-agent --version",
-		"help":                   ": awa-agent --help",
-		"help node":              ": awa-agent node --help",
-		"help node add db1":      ": awa-agent node add --help",
-		"node help":              ": awa-agent node --help",
 		"node rm db1":            `"node rm" is not a command. Did you mean: awa-agent node remove db1`,
 		"node delete a;b":        ": awa-agent node remove 'a;b'",
 		"node ls -o json":        ": awa-agent node list -o json",
@@ -163,6 +159,21 @@ func TestWithHint_flagWithoutValue(t *testing.T) {
 			if err := withHint(os.ErrInvalid, root, args); !strings.HasPrefix(err.Error(), "--"+flag.Name+" needs a value") {
 				t.Errorf("withHint(%s) = %v, want that the flag needs a value", args, err)
 			}
+		}
+	}
+}
+
+func TestHelpAndVersionAsWords(t *testing.T) {
+	for line, want := range map[string]string{
+		"version":           awa.Version,
+		"help":              "Usage: awa-agent <command>",
+		"node help":         "Usage: awa-agent node <command>",
+		"help node add db1": "Usage: awa-agent node add",
+	} {
+		var out strings.Builder
+		code := run(t.Context(), strings.Fields(line), nil, &out, &out)
+		if code != 0 || !strings.Contains(out.String(), want) {
+			t.Errorf("%s exits with %d and prints %q, want 0 and %q", line, code, &out, want)
 		}
 	}
 }
