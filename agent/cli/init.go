@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"are-we-alive/agent/admin/setup"
 	"are-we-alive/pkg/awa"
@@ -16,6 +19,22 @@ type initCmd struct {
 	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
 	ShowJoin bool   `xor:"web,join" help:"Only print the join command for other servers."`
 	Here     bool   `xor:"host,join" help:"${help_here}"`
+	identityFlags
+}
+
+// identityFlags are the flags of init and join that describe this server's node.
+type identityFlags struct {
+	MyName string            `placeholder:"NAME" help:"Name of this node. Default: the host name."`
+	Label  map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of this node; can be repeated."`
+}
+
+// text returns the flags for a shell.
+func (f identityFlags) text() string {
+	text := flagText("--my-name", f.MyName)
+	for _, key := range slices.Sorted(maps.Keys(f.Label)) {
+		text += flagText("--label", key+"="+f.Label[key])
+	}
+	return text
 }
 
 // Help returns the long description for --help.
@@ -47,7 +66,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		}
 		return printf(std.out, "%s\n", line)
 	}
-	if err := s.SetWeb(c.Web); err != nil {
+	if err := cmp.Or(s.SetName(c.MyName), s.SetLabels(c.Label), s.SetWeb(c.Web)); err != nil {
 		return usageError{err}
 	}
 	err := s.Init(ctx)
@@ -62,7 +81,7 @@ func (c *initCmd) runHere(ctx context.Context, s *setup.Server) error {
 	if err := s.ReadHere(); err != nil {
 		return usageError{err}
 	}
-	if err := s.SetWeb(c.Web); err != nil {
+	if err := cmp.Or(s.SetName(c.MyName), s.SetLabels(c.Label), s.SetWeb(c.Web)); err != nil {
 		return usageError{err}
 	}
 	return s.InitHere(ctx)
@@ -75,8 +94,8 @@ func (c *initCmd) needsRoot() error {
 	if c.ShowJoin {
 		return errors.New(withSudo + " --show-join")
 	}
-	web := flagText("--web", c.Web)
-	return fmt.Errorf("%s%s\nTo watch servers from this directory without root, run: %s%[2]s", withSudo, web,
+	flags := c.text() + flagText("--web", c.Web)
+	return fmt.Errorf("%s%s\nTo watch servers from this directory without root, run: %s%[2]s", withSudo, flags,
 		conf.StartHere())
 }
 

@@ -79,3 +79,21 @@ func TestJoin_withoutSystemd(t *testing.T) {
 		t.Errorf("it prints\n%s", out)
 	}
 }
+
+func TestInit_nameAndLabels(t *testing.T) {
+	b := newTestServer(t, "web1")
+	b.noSystemd, b.host = true, "web1"
+	writeFile(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	given := identityFlags{MyName: "shop", Label: map[string]string{"role": `a"b`}}
+	b.mustRun("", &initCmd{identityFlags: given})
+	b.mustRun("", &initCmd{identityFlags: given})
+	for _, other := range []identityFlags{{MyName: "db1"}, {MyName: "a b"}, {Label: map[string]string{"role": "db"}}} {
+		if _, err := b.run("", &initCmd{identityFlags: other}); err == nil {
+			t.Errorf("init%s succeeds, want a refusal", other.text())
+		}
+	}
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	if want := `"labels": {"role":"a\"b"}, "my_name": "shop"`; !strings.Contains(string(text), want) {
+		t.Errorf("the configuration is %s (%v), want %s in it", text, err, want)
+	}
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type joinCmd struct {
 	Token  []string `arg:"" optional:"" help:"The token that awa-agent init prints; - reads it from standard input."`
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
 	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
+	identityFlags
 }
 
 // Help returns the long description for --help.
@@ -55,7 +57,7 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 	if err := s.Read(c.MyHost); err != nil {
 		return usageError{err}
 	}
-	if err := s.SetWeb(c.Web); err != nil {
+	if err := cmp.Or(s.SetName(c.MyName), s.SetLabels(c.Label), s.SetWeb(c.Web)); err != nil {
 		return usageError{err}
 	}
 	return s.Join(ctx, c.Host, addr, keys)
@@ -75,7 +77,7 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 	}
 	if !root { // suggest "-", because sudo logs all arguments
 		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
-			conf.Program("awa-agent"), c.Host, flagText("--my-host", c.MyHost)+flagText("--web", c.Web))
+			conf.Program("awa-agent"), c.Host, flagText("--my-host", c.MyHost)+c.text()+flagText("--web", c.Web))
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {
