@@ -76,3 +76,15 @@ echo "$all" | while read -r mode source target; do
 	uninstall) remove "$target" ;;
 	esac
 done
+
+# Only these prefixes have units that systemd reads.
+case $1:$DESTDIR$PREFIX in
+install:/usr | install:/usr/local)
+	echo "To use the service, run: systemd-sysusers && systemctl daemon-reload"
+	echo "Then run awa-agent init, or after an upgrade: systemctl try-restart awa-agent"
+	;;
+uninstall:/usr | uninstall:/usr/local)
+	echo "If the service ran here, run: systemctl stop awa-agent; systemctl disable awa-agent; systemctl daemon-reload"
+	echo "The configuration, the keys and the node list stay."
+	;;
+esac
