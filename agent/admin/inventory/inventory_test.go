@@ -40,6 +40,8 @@ var samples = map[string]struct{ text, want, err string }{
 	"hypervisor first":  {text: "Node,Name,IP\npve1,web1,10.0.0.1\npve1,db1,10.0.0.2", want: two},
 	"NetBox": {text: "Name,Status,Primary IP\nAP 01,Active,10.0.0.2/24\nsw2,Active,2001:db8::2/64\nsw3,Planned,—",
 		want: "AP-01 10.0.0.2; sw2 2001:db8::2; sw3 sw3"},
+	"unknown titles": {text: "Name,iLO,Runs on,v4address,Service IP\nweb1,10.0.9.1,10.0.8.1,10.0.0.1,10.0.7.1\n" +
+		"db1,10.0.9.2,10.0.8.1,,10.0.0.2", want: two},
 	"prefixes without a header": {text: "web1,10.0.0.1/24\ndb1,10.0.0.2/31", want: two},
 	"Markdown":                  {text: "| Host | IP |\n|---|:-:|\n| web1 | 10.0.0.1 |\n| db1 | 10.0.0.2 fd00::2 |", want: two},
 

@@ -42,7 +42,9 @@ func (l *List) readTable(text string) {
 	titles := rows[at].cells
 	repeatsTitles := func(r row) bool { return slices.Equal(r.cells, titles) }
 	h := newHeader(titles)
-	l.readRows(h, slices.DeleteFunc(rows[at+1:], repeatsTitles))
+	rows = slices.DeleteFunc(rows[at+1:], repeatsTitles)
+	h.findAddresses(rows)
+	l.readRows(h, rows)
 	if !h.hasAddresses() {
 		l.refuseIfMostlyInvalid()
 	}
