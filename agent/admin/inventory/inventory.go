@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"iter"
 	"maps"
@@ -131,10 +132,17 @@ func (l *List) lines(text string) iter.Seq2[int, string] {
 
 // add checks and adds a server, which needs a name or a host. Either may end with :PORT.
 func (l *List) add(s Server, ports string) {
+	if ports == "0" {
+		ports = ""
+		l.Ignored = append(l.Ignored, fmt.Sprint("port 0 in line ", s.Line))
+	}
 	checked, err := s.normalized(ports)
 	if err != nil {
 		l.reject(s, err)
 		return
+	}
+	if len(cmp.Or(s.Name, checked.Host)) > awa.MaxName {
+		l.Notes = append(l.Notes, fmt.Sprintf("the name in line %d is too long, and became %s", s.Line, checked.Name))
 	}
 	i, known := l.byName[awa.NameKey(checked.Name)]
 	switch {
@@ -161,6 +169,7 @@ func (s Server) normalized(ports string) (Server, error) {
 	if s.Name == "" || s.Host == "" {
 		s.Name = strings.Trim(strings.ReplaceAll(host, ":", "-"), "-.") // a name can't have the colons of IPv6
 	}
+	s.Name = shortened(s.Name)
 	s.Host = host
 	if port != 0 {
 		s.Ports = []awa.Port{port}
@@ -169,6 +178,15 @@ func (s Server) normalized(ports string) (Server, error) {
 		s.Ports, err = awa.ParsePorts(ports)
 	}
 	return s, cmp.Or(err, awa.CheckName(s.Name), awa.CheckReachable(host), awa.CheckLabels(s.Labels))
+}
+
+// shortened returns a name that is not too long for a node. A checksum keeps similar names apart.
+func shortened(name string) string {
+	if len(name) <= awa.MaxName {
+		return name
+	}
+	sum := fmt.Sprintf("-%08x", crc32.ChecksumIEEE([]byte(awa.NameKey(name))))
+	return name[:awa.MaxName-len(sum)] + sum
 }
 
 // merge adds the groups and the new labels of a repeated entry to the first one.

@@ -42,6 +42,9 @@ var samples = map[string]struct{ text, want, err string }{
 		want: "AP-01 10.0.0.2; sw2 2001:db8::2; sw3 sw3"},
 	"unknown titles": {text: "Name,iLO,Runs on,v4address,Service IP\nweb1,10.0.9.1,10.0.8.1,10.0.0.1,10.0.7.1\n" +
 		"db1,10.0.9.2,10.0.8.1,,10.0.0.2", want: two},
+	"port 0": {text: "name,ip,port\nweb1,10.0.0.1,0\ndb1,10.0.0.2,0", want: two},
+	"long name": {text: "name,ip\n" + strings.Repeat("x", 70) + ",10.0.0.1",
+		want: strings.Repeat("x", 54) + "-8c28fe39 10.0.0.1"},
 	"prefixes without a header": {text: "web1,10.0.0.1/24\ndb1,10.0.0.2/31", want: two},
 	"Markdown":                  {text: "| Host | IP |\n|---|:-:|\n| web1 | 10.0.0.1 |\n| db1 | 10.0.0.2 fd00::2 |", want: two},
 
