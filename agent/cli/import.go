@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -89,6 +91,10 @@ func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
 	}
 	list, err := read(from)
 	if err == nil {
+		if c.File != "-" && system.Exists(filepath.Join(filepath.Dir(c.File), "host_vars")) {
+			list.Notes = append(list.Notes, "host_vars is not read. If it has addresses or ports, import the output of "+
+				"ansible-inventory --list")
+		}
 		return list, nil
 	}
 	fmt.Fprintf(std.err, "%s: %s\n", printable(name), escape(err.Error(), "\n"))
