@@ -147,7 +147,7 @@ var wordings = map[Cause]wording{
 		do: "check the routes between {prober} and {nodes}"},
 	AgentDown: {title: offline, why: "server up, agent not running", on: "{nodes}", do: startAgent},
 	PortClosed: {title: offline, why: "server up, port closed", on: "{nodes}",
-		do: "start the service on {port}. If its port has changed, correct it on {observer} with awa-agent node set"},
+		do: "start the service on {port}. If its port has changed, correct it in the node list"},
 	Hung: {title: offline, why: "agent accepts connections but doesn't reply", on: "{nodes}",
 		do: "check the load, then run `systemctl restart awa-agent`"},
 	NameUnknown: {title: offline, why: "name unknown",
