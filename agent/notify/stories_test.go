@@ -193,7 +193,8 @@ func TestAlarm_rack(t *testing.T) {
 		}
 		p.Want(9*time.Minute+20*time.Second,
 			"n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
-				"Check what they share: power, switch, uplink. / 3 of 43 online.")
+				"Check what they share: power, switch, uplink. / "+
+				"On n1, silence them with awa-agent node maintain --label rack=r7 --until-online / 3 of 43 online.")
 		w.PowerOn(rack[1:]...)
 		p.Want(70*time.Second,
 			"n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
