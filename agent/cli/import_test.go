@@ -10,7 +10,7 @@ import (
 func TestNodeImport_groups(t *testing.T) {
 	k := newListKeeper(t)
 	k.save("list", "name,group w1,web|prod w2,web|db|prod d1,db a1,db")
-	k.run(importing+"list", `w2 .*group=web \(also in db, prod\)`, "left out groups of a1")
+	k.run(importing+"list", `w2 .*group=web \(also in db, prod\)`, `a1 .*\(also in db\)`)
 	k.run(importing+"list", "already up to date")
 	k.run("node maintain --label group=db --for 1h", "w2", "d1", "!w1")
 	k.run("node maintain --label group=db --label group=prod --off", "w2", "!d1", "!w1")
@@ -19,6 +19,7 @@ func TestNodeImport_groups(t *testing.T) {
 
 	k.save("list", "name,group w1 w2")
 	k.run(importing + "list --prune")
+	k.run("node set a1 --label group=")
 	k.run("node list", "group=mail", "!web|also in")
 }
 
@@ -62,7 +63,7 @@ func TestNodeImport_sharedAddress(t *testing.T) {
 
 func TestNodeImport_largePreview(t *testing.T) {
 	k := newListKeeper(t)
-	k.save("list", "[web] web[001:500] a1")
+	k.save("list", "a1 [web] web[001:500]")
 	_, text := k.output("node import DIR/list")
 	for _, want := range []string{"Plan: add 500, change 0, remove 0, keep 1", "has an agent", "Showing 11 of 501",
 		"make 500 changes (add 500, change 0, remove 0)"} {

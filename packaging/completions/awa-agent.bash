@@ -20,7 +20,7 @@ _awa_agent() {
         --my-host|--join|--agent|--host)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --web|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since)
+        --web|--my-name|--label|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since)
             return ;;
         --key-file|--config|--replaces|--file)
             compopt -o default
@@ -58,7 +58,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--web|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since|--key-file|--config|--replaces|--file|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--web|--my-name|--label|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since|--key-file|--config|--replaces|--file|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -97,8 +97,8 @@ _awa_agent() {
     if [[ $cur == -* ]]; then
         case $path in
             '') words='-h --help -V --version' ;;
-            'init') words='-h --help -V --version --my-host --web --show-join --here' ;;
-            'join') words='-h --help -V --version --my-host --web' ;;
+            'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
+            'join') words='-h --help -V --version --my-host --web --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;
@@ -109,7 +109,7 @@ _awa_agent() {
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label' ;;
             'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --skip-invalid --show-all -y --yes' ;;
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
-            'node remove') words='-h --help -V --version --key-file --agent -o --output --label' ;;
+            'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
             'cluster') words='-h --help -V --version' ;;
             'cluster name') words='-h --help -V --version --key-file --agent -o --output' ;;

@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --web --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --reason --since --key-file --config --replaces --file --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --web --my-name --label --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --for --days --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --reason --since --key-file --config --replaces --file --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -52,11 +52,15 @@ complete -c awa-agent -n "__awa_agent_at 'init'" -l my-host -x -a '(__fish_print
 complete -c awa-agent -n "__awa_agent_at 'init'" -l web -x -d 'Serve the status page and metrics, without a key'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l show-join -d 'Only print the join command for other servers'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l here -d 'Without root or systemd'
+complete -c awa-agent -n "__awa_agent_at 'init'" -l my-name -x -d 'Name of this node'
+complete -c awa-agent -n "__awa_agent_at 'init'" -l label -x -d 'Label of this node'
 complete -c awa-agent -n "__awa_agent_at 'join' 0" -a '(__fish_print_hostnames)'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l web -x -d 'Serve the status page and metrics, without a key'
+complete -c awa-agent -n "__awa_agent_at 'join'" -l my-name -x -d 'Name of this node'
+complete -c awa-agent -n "__awa_agent_at 'join'" -l label -x -d 'Label of this node'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l key-file -r -F -d 'Key file'
@@ -169,6 +173,7 @@ complete -c awa-agent -n "__awa_agent_at 'node remove'" -l key-file -r -F -d 'Ke
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -l label -x -d 'Select nodes by label instead of by name'
+complete -c awa-agent -n "__awa_agent_at 'node remove'" -l yes -s y -d 'Don\'t ask for confirmation'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l version -s V -d 'Show the version'

@@ -53,7 +53,9 @@ _awa-agent_init() {
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
         '--show-join[Only print the join command for other servers]' \
-        '--here[Without root or systemd]'
+        '--here[Without root or systemd]' \
+        '--my-name=[Name of this node]:NAME: ' \
+        '*--label=[Label of this node]:K=V: '
 }
 
 _awa-agent_join() {
@@ -62,6 +64,8 @@ _awa-agent_join() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
+        '--my-name=[Name of this node]:NAME: ' \
+        '*--label=[Label of this node]:K=V: ' \
         '1::HOST:_hosts' \
         '*:TOKEN:( )'
 }
@@ -256,6 +260,7 @@ _awa-agent_node_remove() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '*--label=[Select nodes by label instead of by name]:K=V: ' \
+        '(-y --yes)'{-y,--yes}'[Don'\''t ask for confirmation]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 

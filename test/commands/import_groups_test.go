@@ -29,7 +29,7 @@ func TestImport_groupsOfAnAgent(t *testing.T) {
 	write(t, file, "name,host,group\na1,a1.onion,db\nw1,w1.onion,web\n")
 	a.AwaitOutput("awa-agent node list", "a1")
 	a.MustRun("node import --yes " + file)
-	a.AwaitOutput("check_awa --label group=db", "a1", "exit 0")
+	a.AwaitOutput("check_awa --label group=db", "1 node online", "exit 0")
 	a.MustRun("node import --yes "+file, "nothing was changed")
 	write(t, file, "name,host,group\nw1,w1.onion,web\n")
 	a.MustRun("node import --yes --prune "+file, "nothing was changed")

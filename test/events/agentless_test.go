@@ -33,8 +33,8 @@ func TestAgentless(t *testing.T) {
 	a.AwaitOutput("awa-agent node import --yes "+file, "line 7: ", "exit 2")
 	// No resolver asks a name server about .onion (RFC 7686).
 	write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
-	a.AwaitOutput("awa-agent node import "+file, `keep: has an agent +a1`, "add --yes to make 29 changes", "exit 2")
-	a.AwaitOutput("awa-agent node import --yes "+file, "Made 29 changes", "exit 0")
+	a.AwaitOutput("awa-agent node import "+file, `change +a1 .*also in web`, "add --yes to make 30 changes", "exit 2")
+	a.AwaitOutput("awa-agent node import --yes "+file, "Made 30 changes", "exit 0")
 	a.AwaitOutput("awa-agent node import "+file, "already up to date", "exit 0")
 	a.AwaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
 	a.AwaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open),
