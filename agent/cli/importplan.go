@@ -143,7 +143,7 @@ func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, erro
 	return step, err
 }
 
-// stepForAgent gives a node with an agent the groups that the list has for it. The node doesn't join the source, so it is
+// stepForAgent returns the step that sets the groups of a node with an agent. The node doesn't join the source, so it is
 // never pruned.
 func stepForAgent(s inventory.Server, old awa.Node) importStep {
 	groups, _ := awa.FitGroups(s.Groups)
