@@ -34,6 +34,8 @@ var policies = map[Cause]Policy{
 
 	Cause(awa.NoMajority): {Hold: readOnlyHold},
 	Cause(awa.NoLeader):   {Hold: readOnlyHold},
+	// A server is removed from the list first, and then its agent is stopped.
+	Cause(awa.Unlisted): {Hold: 3 * time.Minute},
 	// An agent still has this code for a few sweeps after an outage of its network.
 	Cause(awa.NotNotified): {Hold: 15 * time.Second},
 }
