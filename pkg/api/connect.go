@@ -78,7 +78,11 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	next := time.NewTicker(attemptDelay)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
+	var isSilent <-chan time.Time
 	var recheckDone <-chan struct{}
+	if a.to == toAgent && names.isKept.Load() {
+		isSilent = time.After(lookupWait)
+	}
 	for lookupDone != nil || len(a.running) > 0 {
 		select {
 		case <-lookupDone:
@@ -94,15 +98,13 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 		case <-fallback:
 			a.add(ctx, remembered)
 		case <-next.C:
-			if recheckDone == nil && a.to == toAgent {
-				recheckDone = names.recheck(name)
-			}
 			a.try(ctx)
+		case <-isSilent:
+			recheckDone = names.recheck(name)
+			a.tryNew(ctx, names.Remembered(host)) // another connection's lookup may have just ended
 		case <-recheckDone:
 			recheckDone = nil
-			addrs, _ := names.result(name, a.to)
-			a.add(ctx, addrs)
-			a.try(ctx)
+			a.tryNew(ctx, names.Remembered(host))
 		case d := <-a.done:
 			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })
 			if d.err == nil {
@@ -133,6 +135,15 @@ func (a *attempts) add(ctx context.Context, addrs []string) {
 		}
 	}
 	if len(a.running) == 0 {
+		a.try(ctx)
+	}
+}
+
+// tryNew is like add, but tries a new address at once.
+func (a *attempts) tryNew(ctx context.Context, addrs []string) {
+	known := len(a.addrs)
+	a.add(ctx, addrs)
+	if a.tried == known {
 		a.try(ctx)
 	}
 }

@@ -67,17 +67,16 @@ func (n *Names) plan(hosts map[string]bool) (due []*hostName) {
 	return due
 }
 
-// recheck looks a kept name up out of turn, because its address is silent and its server may have moved. It returns nil
-// for an urgent name, which has had that turn, and if it was done within refreshEvery, or for any name within planEvery.
+// recheck looks a kept name up out of turn, because its address is silent and its server may have moved. It does so
+// once in planEvery at most, and not for an urgent name, which has had that turn. done is nil if no lookup is running.
 func (n *Names) recheck(h *hostName) (done <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.isKept.Load() || h.isUrgent || time.Since(h.rechecked) < refreshEvery || time.Since(n.rechecked) < planEvery {
-		return nil
+	if !h.isUrgent && time.Since(n.rechecked) >= planEvery {
+		n.rechecked = time.Now()
+		n.start(h)
 	}
-	h.rechecked = time.Now()
-	n.rechecked = h.rechecked
-	return n.start(h)
+	return h.done
 }
 
 // turn is the place of a name in the order of lookups.

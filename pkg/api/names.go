@@ -54,7 +54,6 @@ type hostName struct {
 	err          error         // of the last lookup, nil when it succeeded
 	done         chan struct{} // closed when the lookup under way ends; nil when there is none
 	began        time.Time     // when the last lookup began
-	rechecked    time.Time     // see recheck
 	gone         bool          // the name had addresses, was denied, and has not been found since
 }
 
