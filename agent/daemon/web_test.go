@@ -208,13 +208,19 @@ func TestPage(t *testing.T) {
 	awaitPage(t, c, 0, "/?node=n1", `<a href="http://`+c.WebAddr(1)+`/`)
 	awaitPage(t, c, 0, "/?refresh=off", "resume&nbsp;refresh")
 
+	c.Kill(1)
+	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off">`, "<b>n1</b> is offline after ",
+		"n1</a>: server up, agent not running</h2>")
+}
+
+func TestPage_edits(t *testing.T) {
+	t.Parallel()
+	c := awatest.New(t, 1, withWeb(nil))
+	c.WaitSame()
 	_, n := c.MustEdit(0, awatest.CreateEdit("gone"))
 	awaitPage(t, c, 0, "/", "gone was added")
 	c.MustEdit(0, awatest.DeleteEdit(n.ID))
 	awaitPage(t, c, 0, "/", "gone was removed")
-	c.Kill(1)
-	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off">`, "<b>n1</b> is offline after ",
-		"n1</a>: server up, agent not running</h2>")
 }
 
 // An agent that can no longer check the nodes marks its page as stale, and doesn't show the last OK.
