@@ -25,6 +25,7 @@ type listKeeper struct {
 	self    awa.Self // the answer of every agent on the list
 	list    *awa.List
 	changes []awa.Change
+	reads   int // calls of Nodes
 }
 
 // newListKeeper returns an agent whose list has the agent a1, with the label site=b.
@@ -68,6 +69,7 @@ func (k *listKeeper) Edit(_ context.Context, e awa.ParsedEdit, _ int) (uint64, a
 func (k *listKeeper) Nodes() (awa.NodeSet, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	k.reads++
 	return awa.NodeSet{Cluster: "c", History: k.self.History, State: k.list.State(), Nodes: k.list.Nodes()}, nil
 }
 
