@@ -3,7 +3,6 @@ package inventory
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -83,29 +82,6 @@ func newHeader(titles []string) *header {
 		h.columns[columnName] = names[:1] // the others name something else, so they can't replace an empty cell
 	}
 	return h
-}
-
-// otherAddresses matches the titles of columns whose addresses answer while the server is dead, or are none.
-var otherAddresses = regexp.MustCompile(`gateway|^gw|router|switch|mask|subnet|dns|bmc|ilo|drac|ipmi|oob|version|firmware`)
-
-// findAddresses adds the columns with unknown titles that have only addresses, after those with known titles. If most
-// rows share their addresses, the column describes something else, such as the hypervisor.
-func (h *header) findAddresses(rows []row) {
-	for i, title := range h.titles {
-		if meaning, _ := columnOf(title); meaning != "" || otherAddresses.MatchString(titleWord(title)) {
-			continue
-		}
-		var cells []string
-		for _, r := range rows {
-			if cell := r.cell(i); cell != "" {
-				cells = append(cells, cell)
-			}
-		}
-		isOther := func(cell string) bool { return addressesIn(cell) == nil }
-		if !slices.ContainsFunc(cells, isOther) && 2*len(sortedSet(cells)) > len(cells) {
-			h.columns[columnIP] = append(h.columns[columnIP], i)
-		}
-	}
 }
 
 // server returns the server in a row, and its ports.

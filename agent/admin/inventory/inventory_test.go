@@ -48,6 +48,15 @@ var samples = map[string]struct{ text, want, err string }{
 	"prefixes without a header": {text: "web1,10.0.0.1/24\ndb1,10.0.0.2/31", want: two},
 	"Markdown":                  {text: "| Host | IP |\n|---|:-:|\n| web1 | 10.0.0.1 |\n| db1 | 10.0.0.2 fd00::2 |", want: two},
 
+	"unknown title": {text: "name,v4address\nweb1,10.0.0.1\ndb1,10.0.0.2\ndb1,10.0.0.2", want: two},
+	"EC2": {text: "Name,Instance ID,Public IPv4 address,Private IP address\nweb1,i-1,10.0.0.1,10.1.0.1\ndb1,i-2,–,10.0.0.2",
+		want: two},
+	"gcloud": {text: "NAME,ZONE,INTERNAL_IP,EXTERNAL_IP\nweb1,a,10.0.0.1,192.0.2.1\ndb1,a,10.0.0.2,", want: two},
+	"addresses of others": {text: "Hostname;Net;Parent;iLO;Service IP\nweb1;10.1.0.0/24;10.2.0.1;10.3.0.1;10.0.0.1\n" +
+		"db1;10.4.0.0/24;10.2.0.1;10.3.0.2;10.0.0.2", want: two},
+	"gateway of one server": {text: "name,gateway\nweb1,10.0.0.254", want: "web1 web1"},
+	"known title first":     {text: "name,backup,host\nweb1,10.1.0.1,10.0.0.1\ndb1,10.0.0.2,", want: two},
+
 	"network":                  {text: "10.0.0.0/24", err: "line 1: 10.0.0.0/24 is a network"},
 	"space without an address": {text: "name,ip\nAP 01,", err: "line 2: \"AP 01\" contains a space"},
 

@@ -21,7 +21,7 @@ type row struct {
 
 // cell returns the value in a column, or "" if the cell is missing or has only a placeholder.
 func (r row) cell(column int) string {
-	if column >= len(r.cells) || slices.Contains([]string{"-", "—", "n/a", "N/A"}, r.cells[column]) {
+	if column >= len(r.cells) || slices.Contains([]string{"-", "–", "—", "n/a", "N/A", "None", "<none>"}, r.cells[column]) {
 		return ""
 	}
 	return r.cells[column]
@@ -98,8 +98,7 @@ func (l *List) addRow(s Server, ports string) {
 		addr = &s.Name
 	}
 	if prefix, err := netip.ParsePrefix(*addr); err == nil {
-		hostBits := prefix.Addr().BitLen() - prefix.Bits()
-		if hostBits > 1 && prefix == prefix.Masked() { // both addresses of a /31 are usable (RFC 3021)
+		if isNetwork(*addr) {
 			l.reject(s, fmt.Errorf("%s is a network: list the addresses of its servers", prefix))
 			return
 		}
