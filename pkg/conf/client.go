@@ -42,10 +42,7 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 		return hereAgent(keyFile)
 	}
 	if len(agents) == 0 || keyFile == nil {
-		path := awa.CheckConfigFile
-		if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {
-			path = filepath.Join(dir, userClientFile)
-		}
+		path := clientFile()
 		c = localAgent()
 		if exists(path) {
 			err = c.read(path)
@@ -56,6 +53,14 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 	}
 	c.KeyFile = cmp.Or(keyFile, c.KeyFile)
 	return c, err
+}
+
+// clientFile returns the user's check.json if it exists, and otherwise the system-wide one.
+func clientFile() string {
+	if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {
+		return filepath.Join(dir, userClientFile)
+	}
+	return awa.CheckConfigFile
 }
 
 // hereAgent returns the Client for the agent of the working directory. It never guesses an address.

@@ -38,7 +38,7 @@ func HasHere() bool {
 
 // HereNote returns the line that a command prints if it uses the agent of the working directory, although this server is
 // set up for another cluster. Otherwise it returns "".
-func HereNote() string { return hereNote(awa.ConfigFile, awa.CheckConfigFile) }
+func HereNote() string { return hereNote(awa.ConfigFile, clientFile()) }
 
 func hereNote(serverFiles ...string) string {
 	if !slices.ContainsFunc(serverFiles, exists) || !HasHere() {
