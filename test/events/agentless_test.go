@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
@@ -35,6 +36,7 @@ func TestAgentless(t *testing.T) {
 	write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
 	a.AwaitOutput("awa-agent node import "+file, `change +a1 .*also in web`, "add --yes to make 30 changes", "exit 2")
 	a.AwaitOutput("awa-agent node import --yes "+file, "Made 30 changes", "exit 0")
+	imported := time.Now()
 	a.AwaitOutput("awa-agent node import "+file, "already up to date", "exit 0")
 	a.AwaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
 	a.AwaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open),
@@ -55,6 +57,8 @@ func TestAgentless(t *testing.T) {
 	told.awaitDead("closed", "lost", "silent")
 
 	a.AwaitOutput("awa-agent node maintain closed --until-online", "exit 0")
+	// An agent takes a node that comes online in its first 10 s for one that was never away.
+	testaid.Eventually(t, "the agent has watched for over 10 s", func() bool { return time.Since(imported) > 12*time.Second })
 	a.AwaitOutput(fmt.Sprint("awa-agent node set closed --port ", open), "exit 0")
 	program.NewAgent(t, "web01", "--key-file", "", "--join", a.Addr()).Start()
 	a.AwaitOutput("check_awa --node lost --node web01 -o json", `"asked":1`, `"version"`)
