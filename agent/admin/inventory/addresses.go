@@ -16,7 +16,8 @@ var otherAddress = regexp.MustCompile(`gateway|^gw|router|switch|mask|subnet|dns
 func (h *header) findAddresses(rows []row) {
 	hasAddresses := func(column int) bool { return h.hasOwnAddresses(rows, column) }
 	meaning := columnIP
-	if slices.ContainsFunc(h.columns[columnHost], hasAddresses) {
+	hasNameAndHost := len(h.columns[columnName]) > 0 && len(h.columns[columnHost]) > 0
+	if hasNameAndHost || slices.ContainsFunc(h.columns[columnHost], hasAddresses) {
 		meaning = columnHost
 	}
 	for i, title := range h.titles {

@@ -115,7 +115,10 @@ func (h *header) server(r row) (s Server, ports string) {
 // take returns the best cell of a row that has this meaning and a value, or "".
 func (h *header) take(r row, meaning string) string {
 	for _, i := range h.columns[meaning] {
-		if cell := r.cell(i); cell != "" {
+		cell := r.cell(i)
+		known, _ := columnOf(h.titles[i])
+		isRemark := known == "" && addressesIn(cell) == nil // in a column from findAddresses
+		if cell != "" && !isRemark {
 			h.used[i] = true
 			return cell
 		}

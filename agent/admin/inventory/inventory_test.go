@@ -55,6 +55,9 @@ var samples = map[string]struct{ text, want, err string }{
 	"addresses of others": {text: "Hostname;Net;Parent;iLO;Service IP\nweb1;10.1.0.0/24;10.2.0.1;10.3.0.1;10.0.0.1\n" +
 		"db1;10.4.0.0/24;10.2.0.1;10.3.0.2;10.0.0.2", want: two},
 	"gateway of one server": {text: "name,gateway\nweb1,10.0.0.254", want: "web1 web1"},
+	"known host name first": {text: "name,host,backup\nweb1,w.example,10.1.0.1", want: "web1 w.example"},
+	"text among addresses":  {text: "name,v4\nweb1,10.0.0.1\ndb1,10.0.0.2\nsw3,by DHCP", want: two + "; sw3 sw3"},
+	"None as a label":       {text: "name,role\nweb1,None", want: "web1 web1  map[role:None]"},
 	"known title first":     {text: "name,backup,host\nweb1,10.1.0.1,10.0.0.1\ndb1,10.0.0.2,", want: two},
 
 	"network":                  {text: "10.0.0.0/24", err: "line 1: 10.0.0.0/24 is a network"},

@@ -21,7 +21,7 @@ type row struct {
 
 // cell returns the value in a column, or "" if the cell is missing or has only a placeholder.
 func (r row) cell(column int) string {
-	if column >= len(r.cells) || slices.Contains([]string{"-", "–", "—", "n/a", "N/A", "None", "<none>"}, r.cells[column]) {
+	if column >= len(r.cells) || slices.Contains([]string{"-", "–", "—", "n/a", "N/A"}, r.cells[column]) {
 		return ""
 	}
 	return r.cells[column]
