@@ -70,7 +70,7 @@ func (d *Daemon) addresses() map[string]string {
 	return all
 }
 
-// hostNames returns the names in use, for api.Names.Keep. Only those of nodes that are not missed can wait.
+// hostNames returns the names in use, for api.Names.Keep. Channels, join hosts and failing nodes are urgent.
 func (d *Daemon) hostNames() map[string]bool {
 	isUrgent := map[string]bool{}
 	for _, n := range d.store.Nodes() {

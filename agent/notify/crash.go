@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// An unexpected reboot is told in the message that ends its outage, in place of "is back".
+// An unexpected reboot is reported in the recovery message, instead of "is back".
 
 // crashSubject returns the subject of the unexpected reboots of a change's node.
 func (c change) crashSubject() subject {
@@ -63,8 +63,8 @@ func (s situation) newsBehind(c change) *diagnosis.Finding {
 	return &crash.finding
 }
 
-// newsEndings tells of outages that ended with an unexpected reboot, unless the story has that as an alarm. It doesn't
-// on a channel that gets no warnings.
+// newsEndings returns the recoveries of crashed nodes whose crash is not an alarm in this message, as on a channel
+// that gets no warnings.
 func (s story) newsEndings(ends []end) (all []ending) {
 	isAlarm := map[string]bool{}
 	for _, f := range s.alarms {

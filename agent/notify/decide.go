@@ -109,7 +109,7 @@ func decide(s situation) decision {
 
 // due returns the changes that this agent must send now. It notes in d why the others wait.
 func (s situation) due(changes []change, d *decision) (due []change) {
-	var held []change
+	var pending []change
 	causes := map[diagnosis.Cause]bool{}
 	expectsMore := s.expectsMore(changes)
 	for _, c := range changes {
@@ -124,7 +124,7 @@ func (s situation) due(changes []change, d *decision) (due []change) {
 			d.reason = othersFirst
 		}
 		if !isDue {
-			held = append(held, c)
+			pending = append(pending, c)
 			continue
 		}
 		due = append(due, c)
@@ -133,7 +133,7 @@ func (s situation) due(changes []change, d *decision) (due []change) {
 		}
 	}
 	endsCut := slices.ContainsFunc(due, func(c change) bool { return s.ledger.sent[c.subject].state() == cutOff })
-	for _, c := range held {
+	for _, c := range pending {
 		joinsAlarm := len(causes) > 0 && c.isGathered() && s.goesFirst(c)
 		joins := joinsAlarm || (endsCut && c.isBehindCut)
 		if (joins && s.hasLasted(c)) || s.goesAlong(c, causes) {

@@ -138,7 +138,7 @@ func TestAgain_reopenedAlarm(t *testing.T) {
 
 func TestSituation_isUntold(t *testing.T) {
 	key := subject{Code: awa.UnexpectedReboot, Name: "db1"}
-	told := ledger{sent: map[subject]record{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
+	before := ledger{sent: map[subject]record{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
 	for name, test := range map[string]struct {
 		crash diagnosis.Occurrence
 		want  bool
@@ -148,12 +148,12 @@ func TestSituation_isUntold(t *testing.T) {
 		"a later one, from an old answer":    {diagnosis.Occurrence{ID: "b", At: 1030}, true},
 		"an earlier one, from an old answer": {diagnosis.Occurrence{ID: "b", At: 900}, false},
 	} {
-		s := situation{ledger: told, view: &view{Survey: &diagnosis.Survey{}}}
+		s := situation{ledger: before, view: &view{Survey: &diagnosis.Survey{}}}
 		c := change{subject: key, observation: observation{state: raised, finding: diagnosis.Finding{Occurrence: test.crash}}}
 		if got := s.isUntold(c); got != test.want {
 			t.Errorf("%s: isUntold = %v, want %v", name, got, test.want)
 		}
-		s.ledger = told.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
+		s.ledger = before.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
 			Severity: awa.SeverityWarning})}, time.Now())
 		if s.isUntold(c) {
 			t.Errorf("%s: it would be sent again and again", name)

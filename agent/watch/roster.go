@@ -225,7 +225,9 @@ func (s *sweep) sparesInTurn(t *task) (inTurn []*awa.Node) {
 	hasWitness := s.candidate(t, s.witnessOf(t)) != nil
 	leads := len(r.watchers) > 0 && r.watchers[0] == s.own
 	mayGoOn := t.kind != awa.KindPing || time.Now().After(n.nextTurn)
-	isSearching := !hasWitness && n.sparesTried < len(r.spares) && (n.sparesTried == 0 || leads && mayGoOn)
+	hasUntried := n.sparesTried < len(r.spares)
+	hasTurn := n.sparesTried == 0 || (leads && mayGoOn)
+	isSearching := !hasWitness && hasUntried && hasTurn
 	switch {
 	case isSearching:
 		inTurn = r.spares[n.sparesTried:min(n.sparesTried+searchAtOnce, len(r.spares))]

@@ -63,7 +63,7 @@ func (f *file) icingaHost(h host) {
 }
 
 // icingaDowntime writes a flexible downtime. It starts only if the host is DOWN when the file is loaded, so planned work
-// sends no mail. It ends when it leaves the file, or after a week in case the file is no longer replaced.
+// sends no mail. Removing it from the file ends it. The one-week limit guards against a stale file.
 func (f *file) icingaDowntime(h host) {
 	f.printf("\nif (NodeName != %s) { object Downtime \"awa-maintenance\" {\n", icingaString(h.name))
 	f.printf("\thost_name = %s\n", icingaString(h.name))
