@@ -57,7 +57,7 @@ func (s situation) newsBehind(c change) *diagnosis.Finding {
 	case alarm.isAlarm():
 		began = alarm.At
 	}
-	if !s.isUntold(crash) || crash.finding.Since.Before(began.Add(-learnTime)) {
+	if !s.isUnsent(crash) || crash.finding.Since.Before(began.Add(-learnTime)) {
 		return nil
 	}
 	return &crash.finding

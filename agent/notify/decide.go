@@ -164,7 +164,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	isOpen := sent.state() != fine
 	isSame := isOpen && sent.says(c.state)
 	if c.occurs() {
-		isSame = !s.isUntold(c)
+		isSame = !s.isUnsent(c)
 	}
 	c.maybeSent = tried || isSame || sent.hidesMessage || s.othersMayHaveSent(c)
 	switch {
@@ -190,8 +190,8 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	return c, s.team.onDuty() && s.isNews(c)
 }
 
-// isUntold reports whether the channel has not been sent the occurrence of a change.
-func (s situation) isUntold(c change) bool {
+// isUnsent reports whether the channel has not been sent the occurrence of a change.
+func (s situation) isUnsent(c change) bool {
 	sent := s.ledger.sent[c.subject]
 	if sent.Occurrence == nil { // released versions store only some
 		return !sent.isAlarm() || c.finding.Since.After(time.UnixMilli(sent.Stamp))

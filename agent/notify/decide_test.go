@@ -136,7 +136,7 @@ func TestAgain_reopenedAlarm(t *testing.T) {
 	}
 }
 
-func TestSituation_isUntold(t *testing.T) {
+func TestSituation_isUnsent(t *testing.T) {
 	key := subject{Code: awa.UnexpectedReboot, Name: "db1"}
 	before := ledger{sent: map[subject]record{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
 	for name, test := range map[string]struct {
@@ -150,12 +150,12 @@ func TestSituation_isUntold(t *testing.T) {
 	} {
 		s := situation{ledger: before, view: &view{Survey: &diagnosis.Survey{}}}
 		c := change{subject: key, observation: observation{state: raised, finding: diagnosis.Finding{Occurrence: test.crash}}}
-		if got := s.isUntold(c); got != test.want {
-			t.Errorf("%s: isUntold = %v, want %v", name, got, test.want)
+		if got := s.isUnsent(c); got != test.want {
+			t.Errorf("%s: isUnsent = %v, want %v", name, got, test.want)
 		}
 		s.ledger = before.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
 			Severity: awa.SeverityWarning})}, time.Now())
-		if s.isUntold(c) {
+		if s.isUnsent(c) {
 			t.Errorf("%s: it would be sent again and again", name)
 		}
 	}

@@ -63,10 +63,10 @@ func (s situation) endOfCut() time.Time {
 	return time.Time{}
 }
 
-// isBehindCut reports whether a change is told with the end of a cut: a node has stayed away, or has returned with news.
+// isBehindCut reports whether a change is sent with the end of a cut: a node has stayed away, or has returned with news.
 func (s situation) isBehindCut(c change, endOfCut time.Time) bool {
 	isDead := c.Node != 0 && c.state.isProblem() && diagnosis.IsDead(c.finding.Verdict)
 	hasStayedAway := isDead && c.finding.Since.Before(endOfCut.Add(learnTime))
-	isUntold := (hasStayedAway || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
-	return !endOfCut.IsZero() && (c.isOnce() || isUntold)
+	isUnsent := (hasStayedAway || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
+	return !endOfCut.IsZero() && (c.isOnce() || isUnsent)
 }

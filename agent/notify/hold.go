@@ -51,8 +51,8 @@ func gravity(s state, severity awa.Severity) int {
 func (r record) gravity() int      { return gravity(r.state(), r.Severity) }
 func (o observation) gravity() int { return gravity(o.state, o.event.Severity) }
 
-// surelyTold returns the milder of what people were told about a subject, and what they may have been told since.
-func (s situation) surelyTold(key subject) record {
+// mildestSent returns the milder of a subject's last delivered message and its last attempted one.
+func (s situation) mildestSent(key subject) record {
 	sent, last := s.ledger.sent[key], s.ledger.last(key)
 	if last.gravity() < sent.gravity() {
 		return last
@@ -62,9 +62,9 @@ func (s situation) surelyTold(key subject) record {
 
 // isBad reports whether a change is worse than what people know, or is an alarm that they must get again.
 func (s situation) isBad(c change) bool {
-	told := s.surelyTold(c.subject)
-	isAgain := c.gravity() > 0 && c.state == told.state()
-	return !c.isOnce() && (c.gravity() > told.gravity() || isAgain)
+	sent := s.mildestSent(c.subject)
+	isAgain := c.gravity() > 0 && c.state == sent.state()
+	return !c.isOnce() && (c.gravity() > sent.gravity() || isAgain)
 }
 
 // hasLasted reports whether a change would be due if it were the only one.
@@ -98,7 +98,7 @@ func (s situation) isSure(c change) bool {
 		hold = v.sureAfter()
 	}
 	lasting, began := c.steady, c.steady.began
-	if !s.surelyTold(c.subject).state().isProblem() { // a new problem is sent even if its cause keeps changing
+	if !s.mildestSent(c.subject).state().isProblem() { // a new problem is sent even if its cause keeps changing
 		lasting = c.problem
 		if !s.selects(c, awa.SeverityWarning) {
 			lasting = c.critical

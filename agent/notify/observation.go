@@ -69,7 +69,7 @@ type observation struct {
 	hasReturned bool
 }
 
-// isOnce reports whether the subject has a finding that is told once.
+// isOnce reports whether the subject has a finding that is sent once.
 func (o observation) isOnce() bool { return o.state == raised && o.finding.Cause.Policy().Once }
 
 // occurs reports whether the subject has a finding with an occurrence.

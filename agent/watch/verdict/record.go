@@ -83,8 +83,9 @@ func (r *Record) addOpinions(round *Round) {
 	}
 	hasLearned := round.has((*Evidence).IsCertain)
 	for _, e := range r.opinions {
-		stillCounts := round.ReusesOpinions || opinionBy(round.Opinions, e.By) != nil || e.Began.After(round.Began) ||
-			(!hasLearned && e.IsFailure())
+		wasAsked := opinionBy(round.Opinions, e.By) != nil
+		isUnrefuted := !hasLearned && e.IsFailure()
+		stillCounts := round.ReusesOpinions || wasAsked || isUnrefuted || e.Began.After(round.Began)
 		if stillCounts && opinionBy(all, e.By) == nil && round.Began.Sub(e.Ended) <= opinionLasts {
 			all = append(all, e)
 		}

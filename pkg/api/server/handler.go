@@ -41,7 +41,7 @@ type Agent interface {
 	Push(c awa.Change) (applied bool, err error)
 	// Edit submits an edit, and returns when it is decided. hops counts the forwards so far.
 	Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error)
-	// Probe pings nodes by id, skipping unknown ids. within limits the time; 0 means one ping timeout.
+	// Probe pings nodes by id, skipping unknown ids.
 	Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion
 	// Events returns one page of events, with this agent's name.
 	Events(q awa.EventQuery) (awa.EventSet, error)
