@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
@@ -34,6 +35,7 @@ func (a *agent) Self() awa.Self {
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list
 	a.Describe(&self)
 	self.Name = a.listedName()
+	self.Build = ownBuild()
 	self.SavedAt = a.SavedAt()
 	rumors := a.watch.Rumors()
 	self.Sees = rumors.Sees
@@ -161,3 +163,11 @@ func (a *agent) Sent(channel string) ([]byte, error) {
 	}
 	return ledger, nil
 }
+
+// ownBuild returns the value of awa.Self.Build.
+var ownBuild = sync.OnceValue(func() string {
+	if build := awa.BuildVersion(); build != awa.Version {
+		return build
+	}
+	return ""
+})

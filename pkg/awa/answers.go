@@ -19,6 +19,7 @@ func (s Self) Check() error {
 		checkWord("cluster", s.Cluster, true),
 		checkWord("leader", s.Leader, true),
 		checkWord("version", s.Version, true),
+		checkWord("build", s.Build, true),
 		checkWords("health", s.Health),
 		checkWords("kinds", s.Kinds),
 		checkWords("voters", s.VoterSet().UIDs),

@@ -70,6 +70,8 @@ type Self struct {
 	// restarted, the oldest first. Other agents and released versions omit them.
 	LedDuring []Period `json:"led_during,omitempty"`
 	Version   string   `json:"version"`
+	// Build is the agent's BuildVersion, if that differs from Version. Released versions omit it.
+	Build string `json:"build,omitempty"`
 	// WebPort is the port of the status page on the node's host, or 0 if there is none or others can't reach it.
 	WebPort Port `json:"web_port,omitempty"`
 	// LogIndex is the index of the newest Raft log entry on disk, or 0 if there is none.

@@ -208,6 +208,7 @@ func (d *documentCluster) withDocumentAddresses(text string) string {
 
 // random replaces the test agents' random values with the document's fixed ones.
 var random = []replacement{
+	{regexp.MustCompile(`(?m)^ *"build": .*\n`), ""}, // only a development build has it
 	{regexp.MustCompile(`"web_port": "\d+"`), `"web_port": "25484"`},
 	{regexp.MustCompile(`([0-9a-f]{2}:){5}[0-9a-f]{2}`), "52:54:00:12:34:56"}, // address of a network card
 	{regexp.MustCompile(`("__meta_awa_host": )"127.0.0.1"(,\s*"__meta_awa_id": "(\d)")`), `$1"10.0.0.$3"$2`},

@@ -83,6 +83,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	case l.err == nil && l.self.Version != awa.Version:
 		return e.then("restart", Fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
 			restartIt))
+	case l.err == nil && buildOf(l.self) != awa.BuildVersion():
+		return e.then("restart", Warning("The agent runs build "+buildOf(l.self)+", and this program is "+awa.BuildVersion(),
+			restartIt))
 	case l.err == nil:
 		return Fine("The agent " + l.self.Name + " answers on port " + port)
 	case l.err != nil && e.Denied:

@@ -222,12 +222,15 @@ func (e *exam) isReportedElsewhere(code awa.HealthCode) bool {
 	return false
 }
 
-// versions says which versions run. They may differ during an upgrade, so that is not a fault.
+// versions says which versions and builds run. They may differ during an upgrade, so that is not a fault.
 func versions(_ context.Context, e *exam) []Finding {
+	shared := "" // the version, if all have one build
 	byVersion := map[string][]awa.Node{}
 	for _, a := range e.answers() {
 		if a.err == nil && a.self.Version != "" {
-			byVersion[a.self.Version] = append(byVersion[a.self.Version], a.node)
+			build := buildOf(a.self)
+			byVersion[build] = append(byVersion[build], a.node)
+			shared = a.self.Version
 		}
 	}
 	if len(byVersion) == 0 {
@@ -236,13 +239,16 @@ func versions(_ context.Context, e *exam) []Finding {
 	var texts []string
 	for version, nodes := range byVersion {
 		if len(byVersion) == 1 {
-			return Fine("All agents that answer run version " + version)
+			return Fine("All agents that answer run version " + shared)
 		}
 		texts = append(texts, version+" ("+names(nodes)+")")
 	}
 	slices.Sort(texts)
 	return Fine("Several versions run: " + strings.Join(texts, ", "))
 }
+
+// buildOf returns an agent's version, with the commit if it has sent one.
+func buildOf(agent awa.Self) string { return cmp.Or(agent.Build, agent.Version) }
 
 func nodesOf(all []answer) []awa.Node {
 	nodes := make([]awa.Node, len(all))

@@ -29,6 +29,7 @@ type world struct {
 	seen   awa.NodeStatus           // how the other agents see this server
 	online map[string]bool          // nodes that are online in every agent's status
 	health []awa.Condition
+	builds map[string]string // by node name
 
 	elsewhere map[string]string         // second addresses at which nodes answer, by node name
 	agent     map[string]awa.NodeStatus // how this server's agent sees other nodes
@@ -66,7 +67,7 @@ func (w *world) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
 	if err := w.fails[n.Name]; err != nil || n.Name == "" {
 		return awa.Self{}, err
 	}
-	self := awa.Self{Name: n.Name, UID: n.UID, Cluster: "c", Version: awa.Version,
+	self := awa.Self{Name: n.Name, UID: n.UID, Cluster: "c", Version: awa.Version, Build: w.builds[n.Name],
 		TimeMS: time.Now().Add(w.ahead[n.Name]).UnixMilli()}
 	if uid := w.uids[n.Name]; uid != "" {
 		self.UID, self.Name = uid, "other"
@@ -164,6 +165,9 @@ func TestLook(t *testing.T) {
 		"all is well": {300, func(*world, *Server) {}, []string{"300 of 300 agents answer\n",
 			"The agent web1 answers on port 7\n", "web2, web3 and web4 reach web1 at 127.1.0.2:7\n",
 			"The clock agrees with those of 299 other agents\n"}, "✗"},
+		"two builds": {2, func(w *world, _ *Server) { w.builds = map[string]string{"web1": awa.Version + "+abc"} },
+			[]string{"The agent runs build " + awa.Version + "+abc, ",
+				"Several versions run: " + awa.Version + " (web2), " + awa.Version + "+abc (web1)"}, "✗"},
 		"three of 300": {300, func(w *world, _ *Server) {
 			w.fails["web7"], w.fails["web9"], w.fails["web8"] = refused, refused, silent
 		}, []string{"297 of 300 agents answer\n",
