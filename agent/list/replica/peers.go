@@ -23,6 +23,7 @@ type peer struct {
 	diskFailedAt time.Time         // since when it has reported an unusable disk
 	nextPush     uint64            // the next change to push to it, or 0
 	pushing      bool              // a push to it is under way
+	streamsFrom  string            // the instance whose Raft stream was accepted last
 	isOriginal   bool              // it has answered like the original program
 	updated      time.Time         // when this record was last written
 	indexed      indexKeys         // where the indexes of the peerTable have it

@@ -259,14 +259,22 @@ func (r *Replica) Describe(self *awa.Self) {
 // AcceptRaft returns nil if Raft streams from an agent are accepted now, and otherwise the reason. An agent obeys no
 // leader and votes for no candidate whose voters are older than its own.
 func (r *Replica) AcceptRaft(from awa.Caller) error {
-	if r.hasOlderVoters(from) {
+	if !r.follows(from) && r.hasOlderVoters(from) {
 		return awa.Faultf(awa.ErrConflict, "%s knows newer voters than %s, which must catch up first", r.ownName(),
 			r.name(from.UID))
 	}
 	if !r.raft.Running() {
 		return awa.Faultf(awa.ErrStopping, "the agent is starting or stopping: try again")
 	}
+	r.updatePeer(from.UID, func(p *peer) { p.streamsFrom = from.Instance })
 	return nil
+}
+
+// follows reports whether a caller is the process whose log this agent is applying. That process knows the voters
+// that came from its log, even if it has not applied them yet.
+func (r *Replica) follows(from awa.Caller) bool {
+	leader, _, _ := r.raft.Leader()
+	return from.UID == leader && from.Instance != "" && from.Instance == r.peer(leader).streamsFrom
 }
 
 // RaftStream takes over a Raft stream.

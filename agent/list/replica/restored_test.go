@@ -427,6 +427,19 @@ func TestLab_StreamFromOlderVoters(t *testing.T) {
 	})
 }
 
+// A follower can apply a change of the voters before its leader does, or while the leader's request is under way.
+func TestLab_StreamFromOwnLeader(t *testing.T) {
+	testaid.Slow(t)
+	withLab(t, func(l *lab) {
+		all := l.startAgents(3)
+		overtaken := Caller(all[0].st, all[0].addr, all[0].cfg.Instance)
+		l.waitForVoters(3)
+		if err := all[1].AcceptRaft(overtaken); err != nil {
+			t.Errorf("AcceptRaft(the leader that made n2 a voter) = %v, want nil", err)
+		}
+	})
+}
+
 // An agent hears of a recovered list from an agent that is still fetching it. It waits, so that it drops no change
 // that the recovered list has.
 func TestLab_SwitchThroughLaggingAgent(t *testing.T) {
