@@ -160,7 +160,8 @@ func (m *machine) awaitEvent(node, line string) {
 func (m *machine) awaitOwnEvent() {
 	m.t.Helper()
 	testaid.Await(m.t, bootMost, func() error {
-		all := m.eventsOf(m.name)
+		// The first sweep can end before the join is recorded.
+		all := slices.DeleteFunc(m.eventsOf(m.name), func(line string) bool { return strings.HasPrefix(line, "joined") })
 		isBack := func(kind string) bool { return len(all) > 0 && strings.HasPrefix(all[len(all)-1], kind) }
 		if !slices.ContainsFunc([]string{"online", "restarted", "rebooted"}, isBack) {
 			return fmt.Errorf("%s says of itself\n%s", m.name, strings.Join(all, "\n"))
