@@ -76,8 +76,9 @@ func (s *sweep) decide(t *task) verdict.Decision {
 // by Config.Clock. The caller holds w.mu.
 func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeStatus {
 	last, _ := t.node.evidence.Last()
-	wasOnlineBeforeRestart := last.Verdict == "" && t.node.Verdict == awa.Online // however long ago that was
-	if t.rests || (s.isShare() && !d.IsNew && !wasOnlineBeforeRestart) {
+	wasAlive := t.node.Verdict == awa.Online || t.node.Verdict == awa.Unreachable
+	wasAliveBeforeRestart := last.Verdict == "" && wasAlive // however long ago that was
+	if t.rests || (s.isShare() && !d.IsNew && !wasAliveBeforeRestart) {
 		return s.lastStatus(t)
 	}
 	st := d.Status(t.entry, s.began, s.ended)
