@@ -178,7 +178,7 @@ const (
 	missedByMany = iota
 	missedByOne
 	unheard   // too few reports, or the node is new
-	shareAway // it was away and is in the share
+	shareAway // it was away and is in the share, or only others reach it, so that no report shows its death
 	otherAway // it was away and is outside the share, or is ailing
 	reasons   // the number of reasons
 )
@@ -195,7 +195,7 @@ func (s *sweep) moreTasks() []*task {
 		}
 		because := func(reason int) { nodes[reason] = append(nodes[reason], t) }
 		switch {
-		case t.node.isAway() && t.inShare:
+		case t.node.isAway() && t.inShare, t.node.Verdict == awa.Unreachable:
 			because(shareAway)
 		case t.node.isAway() || r.ails > 0:
 			because(otherAway)
