@@ -17,7 +17,8 @@
 // # Nodes without an agent
 //
 // Package probe reaches them, and limits how often one agent tries a port or sends a ping. This package limits how many
-// agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three.
+// agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three. While all
+// three fail, the first one gives the other agents that it reaches a turn each.
 //
 // # Packet loss
 //

@@ -38,7 +38,8 @@ func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
 	now := j.now()
 	for _, other := range j.servers {
 		differs := func(m *moment) bool {
-			return m.answers(agent, other) != now.answers(agent, other) || m.of(other).works() != now.of(other).works()
+			return m.answers(agent, other) != now.answers(agent, other) || m.of(other).works() != now.of(other).works() ||
+				m.mayAnswer(agent, other) != now.mayAnswer(agent, other)
 		}
 		if lately.ever(differs) {
 			return true
@@ -65,7 +66,16 @@ func (j *Judge) awaitsEndOfCut(s *Service, observer, agent *server) bool {
 // sharesReboot reports whether an agent has returned from an announced reboot lately, and has not seen a node since.
 func (j *Judge) sharesReboot(s *Service, agent, node *server) bool {
 	started := j.now().of(agent).process.started
-	hasBooted := j.during(started.Add(-time.Second), started).ever(func(m *moment) bool { return !m.of(agent).powered })
+	hasBooted := false
+	var ran time.Duration
+	for _, m := range j.during(started.Add(-graceOf(awa.StopReboot)), started) {
+		if !m.of(agent).powered {
+			hasBooted, ran = true, 0
+		} else if m.of(agent).works() {
+			ran += time.Second
+		}
+	}
+	isFirstSweep := hasBooted && ran < sweepEvery
 	wasSeen := j.during(started, time.Now()).longest(func(m *moment) bool { return m.answers(agent, node) }) > viewAge
-	return node.hasAgent() && hasBooted && !wasSeen && time.Since(started) < graceOf(awa.StopReboot)+sentWithin+s.After
+	return node.hasAgent() && isFirstSweep && !wasSeen && time.Since(started) < graceOf(awa.StopReboot)+sentWithin+s.After
 }

@@ -140,6 +140,9 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 	if n.Verdict == awa.Unreachable {
 		lag = max(lag, resultLasts)
 	}
+	if n.Verdict == awa.Unreachable && j.hasLongList() {
+		lag = max(lag, opinionLasts)
+	}
 	isOff := func(m *moment) bool { return !m.of(node).powered }
 	if node.kind == awa.KindTCP && !n.Background && j.before(a, silentPortWithin).always(isOff) {
 		return true
@@ -160,7 +163,8 @@ func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool 
 	if mayBeSpare && j.hasReachChanged(j.before(a, lag), node) {
 		return false
 	}
-	return j.before(a, lag).always(func(m *moment) bool { return m.answers(a.by.server, node) })
+	reaches := func(m *moment) bool { return m.answers(a.by.server, node) && j.getsTurn(m, a.by.server, node) }
+	return j.before(a, lag).always(reaches)
 }
 
 // isSurelyReachedByOthers reports whether an agent that can be asked has long been reaching a node.
@@ -178,8 +182,23 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 	}
 	return j.anyAgent(func(witness *server) bool {
 		vouches := func(m *moment) bool { return m.answers(a.by.server, witness) && m.answers(witness, node) }
-		return witness != node && lately.always(vouches)
+		hasTurn := func(m *moment) bool { return j.getsTurn(m, witness, node) }
+		return witness != node && lately.always(vouches) && lately.always(hasTurn)
 	})
+}
+
+// getsTurn reports whether an agent gets to probe a node. For a node without an agent, the first watcher hands out the
+// turns of the spares, so it must reach them.
+func (j *Judge) getsTurn(m *moment, agent, node *server) bool {
+	if node.hasAgent() || agent.index < watchers {
+		return true
+	}
+	for _, first := range j.agents() {
+		if m.of(first).works() && m.mayTry(first, node) {
+			return m.answers(first, agent)
+		}
+	}
+	return false
 }
 
 // hasReachChanged reports whether any agent has lost or found a node in a period.

@@ -13,6 +13,8 @@ const (
 	sweepEvery = 6 * time.Second
 	// resultLasts is how long an earlier answer, report or second opinion may count.
 	resultLasts = 30 * time.Second
+	// opinionLasts is that time for a second opinion in a long list, where a node can wait for its turn.
+	opinionLasts = 45 * time.Second
 	// A node that is watched by a port is offline within silentPortWithin if its server is silent, and otherwise within
 	// closedPortWithin. A port that refuses is left alone for portPause.
 	silentPortWithin = 45 * time.Second
