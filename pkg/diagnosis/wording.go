@@ -368,7 +368,7 @@ func (f Finding) callerHint() string {
 	if _, err := netip.ParseAddr(f.host()); err == nil || f.CallsFrom == "" {
 		return ""
 	}
-	return ". If " + f.host() + " has a different address from " + f.CallsFrom + ", from which it calls, correct that name"
+	return ". Also check that " + f.host() + " resolves to " + f.CallsFrom
 }
 
 // correctAddress says how to correct an address. An agent registers its configured address at each start, which would

@@ -290,7 +290,7 @@ func TestDoctor(t *testing.T) {
 		leaderless := time.After(15 * time.Second) // it then has no leader, but that is not the cause
 		<-leaderless
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has a different address from "+subnet+"12")
+		web1.awaitAlarm(t, "web2 is up but unreachable", "Also check that web2.awa.test resolves to "+subnet+"12")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
 		web2.startFromFile()
