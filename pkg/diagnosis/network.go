@@ -12,7 +12,8 @@ import (
 // Network is what a status shows about the network of the agent whose view it is. The zero Network works.
 type Network struct {
 	// CutOff is the agent's name if nodes are silent and nothing answers from outside its server. If the agent reaches
-	// only the nodes with one label, such as its rack, and most nodes are silent, CutOff is that label.
+	// only the nodes with one label, such as its rack, and most nodes are silent, CutOff is that label. The majority of the
+	// agents is never cut off from the minority.
 	CutOff string
 	// Unanswered is set if CutOff is the agent itself.
 	Unanswered bool
@@ -49,10 +50,18 @@ func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
 	case silent > 0 && !answered:
 		network.CutOff = st.Agent
 		network.Unanswered = true
-	case 2*silent > len(st.Nodes):
+	case 2*silent > len(st.Nodes) && !outnumbersSilent(st, now):
 		network.CutOff = islandOf(st.Nodes)
 	}
 	return network
+}
+
+// outnumbersSilent reports whether the other side of a cut has agents too, and they are the minority.
+func outnumbersSilent(st awa.ClusterStatus, now time.Time) bool {
+	isSilentAgent := func(n awa.NodeStatus) bool {
+		return n.Node.UID != "" && isSilent(&n) && !isPlanned(&n, now) && !n.Since.IsZero()
+	}
+	return slices.ContainsFunc(st.Nodes, isSilentAgent) && MinoritySince(st, now).IsZero()
 }
 
 // Answered reports whether the nodes of a status show that something outside the agent's server answered it.

@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -27,6 +28,29 @@ func TestAnswered_reusedResults(t *testing.T) {
 		}}
 		if got := diagnosis.Answered(st); got != c.want {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+// Site b is silent, and has most of the nodes.
+func TestNetworkOf_onlyAMinorityDoubtsItself(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	for agentsOfB, want := range map[int]string{0: "site=a", 2: "", 4: "site=a"} {
+		st := awa.ClusterStatus{Agent: "n0", SweptAt: now}
+		for i := range 8 {
+			n := awa.NodeStatus{Verdict: awa.Online, Since: now, Node: awa.Node{ID: uint64(i + 1), Name: fmt.Sprint("n", i),
+				Host: fmt.Sprint("10.0.0.", i+1), Labels: map[string]string{"site": "a"}}}
+			if i >= 3 {
+				n.Verdict = awa.Offline
+				n.Node.Labels["site"] = "b"
+			}
+			if i < 3+agentsOfB {
+				n.Node.UID = n.Node.Name
+			}
+			st.Nodes = append(st.Nodes, n)
+		}
+		if got := diagnosis.NetworkOf(st, now).CutOff; got != want {
+			t.Errorf("NetworkOf(3 agents against %d).CutOff = %q, want %q", agentsOfB, got, want)
 		}
 	}
 }
