@@ -196,7 +196,7 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 	if strings.EqualFold(f.Why(), f.Headline()) {
 		why = ""
 	}
-	if !f.Since.IsZero() && !f.Cause.Policy().Once { // the cause of news has its time
+	if !f.Since.IsZero() && !f.Cause.NamesItsTime() {
 		since := "Since " + diagnosis.Clock(f.Since, s.now) + " " + s.zone() + "."
 		if strings.HasSuffix(why, ".") || why == "" {
 			why = strings.TrimSpace(why + " " + since)

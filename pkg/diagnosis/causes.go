@@ -88,6 +88,9 @@ func Causes() []Cause { return slices.Sorted(maps.Keys(wordings)) }
 // server works now.
 func (c Cause) IsPast() bool { return wordings[c].isPast }
 
+// NamesItsTime reports whether the words for the cause already say when the problem began.
+func (c Cause) NamesItsTime() bool { return c == Crashed || c == ShutDown }
+
 // wording has the words for a cause, as templates; see Finding.expand. They have no possessives, because a plugin's
 // output can't have apostrophes.
 type wording struct {
