@@ -95,7 +95,7 @@ type config struct {
 	noAnswer        report.State // when no agent answers
 	wrongKey        report.State // when all agents reject the key, or there is none
 	timedOut        report.State // when no agent answers and at least one timed out
-	wasDown         bool         // the monitoring system has the host as DOWN
+	last            lastState
 	selection       report.Selection
 	format          report.Format
 	tableOnTerminal bool // set if no format was requested
@@ -215,7 +215,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
 	}
 	c.timedOut = parseFlag(bad, "--timeout-state", f.TimeoutState, report.ParseState)
-	c.wasDown = parseFlag(bad, "--last-state", f.LastState, parseLastState)
+	c.last = parseFlag(bad, "--last-state", f.LastState, parseLastState)
 	c.noAnswer = report.Critical
 	c.wrongKey = report.Unknown
 	if f.NoAnswerState != nil {

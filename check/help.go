@@ -61,11 +61,10 @@ func explain(program *kong.Application) {
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
 			"critical; unknown for a wrong or missing key"},
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
-		"last-state": {"STATE", "The host's state in Icinga or Nagios. If it is down, maintenance doesn't make a dead " +
-			"node OK."},
-		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
-		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
-		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
+		"last-state":    {"STATE", "The state in Icinga or Nagios, which a maintenance keeps while the problem lasts."},
+		"node":          {"NAME", "Only this node, as in a host check; can be repeated."},
+		"label":         {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
+		"exclude":       {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
 		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
 		"perfdata": {"WHICH", "cluster, or nodes to add each node's round trip on later lines. " +

@@ -2,28 +2,54 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
 )
 
-// parseLastState reports whether a host state of Icinga or Nagios is a problem. It is "" before the first check.
-func parseLastState(state string) (isDown bool, err error) {
-	switch strings.ToLower(state) {
-	case "", "up":
-		return false, nil
-	case "down", "unreachable":
-		return true, nil
-	}
-	return false, fmt.Errorf("%q is not one of up, down or unreachable", state)
+// lastState is the problem that Icinga or Nagios has notified. A maintenance doesn't end it, because silencing a node
+// would then look like its recovery. The zero lastState stands for none.
+type lastState struct {
+	state  report.State
+	isHost bool // a host is only UP or DOWN
 }
 
-// keepDown drops the maintenance of the nodes that no agent reaches. Otherwise, silencing a dead node would look like its
-// recovery to the monitoring system.
-func keepDown(nodes []awa.NodeStatus) {
-	for i := range nodes {
-		if n := &nodes[i]; n.Verdict != awa.Online && n.Verdict != awa.Unreachable {
-			n.Node.Maintenance = ""
+// parseLastState parses the state of a host or a service, which can be followed by ",soft" or ",hard". It is "" before
+// the first check.
+func parseLastState(text string) (last lastState, err error) {
+	name, isSoft := strings.CutSuffix(strings.ToLower(text), ",soft")
+	switch name = strings.TrimSuffix(name, ",hard"); name {
+	case "", "up":
+	case "down", "unreachable":
+		last = lastState{state: report.Critical, isHost: true}
+	default:
+		if last.state, err = report.ParseState(name); err != nil {
+			return last, fmt.Errorf("%q is not the state of a host or a service, such as down or warning", awa.Clip(text))
 		}
 	}
+	if isSoft { // nobody was notified
+		return lastState{}, nil
+	}
+	return last, nil
+}
+
+// evaluate judges a status. If only a maintenance makes it OK, the result keeps the last state.
+func (c config) evaluate(st awa.ClusterStatus, now time.Time) report.Result {
+	result := report.Evaluate(st, c.selection, c.rules, now)
+	if c.last.state == report.OK || result.State != report.OK {
+		return result
+	}
+	st.Nodes = slices.Clone(st.Nodes)
+	for i := range st.Nodes {
+		st.Nodes[i].Node.Maintenance = ""
+	}
+	bare := report.Evaluate(st, c.selection, c.rules, now)
+	if bare.State == report.OK || (c.last.isHost && bare.State == report.Warning) {
+		return result
+	}
+	bare.State = c.last.state // any change would be notified
+	return bare
 }

@@ -122,10 +122,7 @@ func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time)
 		o.result = cfg.failureResult(errs)
 	} else {
 		a.status.Answered = a.status.Answered || confirmsSilence(cfg.agents[a.agent], errs)
-		if cfg.wasDown {
-			keepDown(a.status.Nodes)
-		}
-		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
+		o.result = cfg.evaluate(a.status, time.Now())
 		o.result.Failures = failures(cfg, errs)
 		o.result.ShowMesh = cfg.options.Mesh
 		o.agent = cfg.agents[a.agent]

@@ -106,7 +106,11 @@ func (c *nodeListCmd) printHosts(ctx context.Context, std streams, language host
 	if err != nil {
 		return usageError{err}
 	}
-	set, err := c.bestList(ctx, client, found)
+	options.Replaces, err = readInstalled(c.Replaces)
+	if err != nil {
+		return fmt.Errorf("--replaces %s: %w", c.Replaces, err)
+	}
+	set, err := c.bestList(ctx, client, found, options.Replaces)
 	if err != nil {
 		return err
 	}
@@ -150,11 +154,8 @@ func (c *nodeListCmd) hostOptions(found conf.Client) (hosts.Options, error) {
 }
 
 // bestList asks all agents at once, and returns the best list that can replace the installed one.
-func (c *nodeListCmd) bestList(ctx context.Context, client *api.Client, found conf.Client) (awa.NodeSet, error) {
-	installed, err := readInstalled(c.Replaces)
-	if err != nil {
-		return awa.NodeSet{}, fmt.Errorf("--replaces %s: %w", c.Replaces, err)
-	}
+func (c *nodeListCmd) bestList(ctx context.Context, client *api.Client, found conf.Client,
+	installed hosts.Installed) (awa.NodeSet, error) {
 	nodes := func(ctx context.Context, client *api.Client, addr string) (awa.NodeSet, error) {
 		set, err := client.Nodes(ctx, addr)
 		if err != nil {
@@ -183,7 +184,7 @@ func (c *nodeListCmd) bestList(ctx context.Context, client *api.Client, found co
 	if len(usable) > 0 {
 		return slices.MaxFunc(usable, hosts.Compare), nil
 	}
-	err = errors.Join(errs...)
+	err := errors.Join(errs...)
 	if errors.Is(err, hosts.ErrOtherCluster) || errors.Is(err, hosts.ErrOlder) {
 		err = fmt.Errorf("%w\nAsk other agents with --agent. Only if awa-agent node list shows the right nodes, remove %s",
 			err, c.Replaces)

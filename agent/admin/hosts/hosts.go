@@ -3,7 +3,7 @@
 //
 // The objects use the commands and templates in packaging/icinga2 and packaging/nagios. They depend only on names,
 // addresses, labels and groups, so an outage doesn't change them. In a file that is kept up to date, a maintenance also
-// stops the reminders about a host that is DOWN.
+// pauses the reminders (silence.go).
 package hosts
 
 import (
@@ -15,7 +15,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -35,6 +34,7 @@ type Options struct {
 	Selects  func(awa.Node) bool // reports whether a node is written
 	Exists   func(awa.Node) bool // reports whether a node has a host already, and gets only a service
 	Position bool                // also write the list's history and state, for ReadInstalled
+	Replaces Installed
 }
 
 // Errors of Write for a file without nodes, which would end all monitoring.
@@ -70,11 +70,10 @@ type file struct {
 
 // host is a node as the monitoring system sees it.
 type host struct {
-	node       awa.Node
-	name       string
-	exists     bool
-	isSilenced bool
-	groups     []string // names of its host groups, sorted
+	node   awa.Node
+	name   string
+	exists bool
+	groups []string // names of its host groups, sorted
 }
 
 // group is the host group of the nodes that have a label.
@@ -168,7 +167,6 @@ func (f *file) plan(nodes []awa.Node, reserved []string) ([]host, map[string]gro
 			continue
 		}
 		h := host{node: n, name: n.Name, exists: f.Exists(n)}
-		h.isSilenced = f.Position && n.InMaintenance(time.Now()) // a file that nobody replaces would silence it for good
 		if f.Domain != "" && !strings.HasSuffix(n.Key(), "."+strings.ToLower(f.Domain)) {
 			h.name += "." + f.Domain
 		}

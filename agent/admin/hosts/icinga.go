@@ -53,27 +53,13 @@ func (f *file) icingaHost(h host) {
 		f.printf("\tgroups += %s\n", icingaArray(h.groups))
 	}
 	f.printf("\tvars.awa_node = %s\n", icingaVariable(h.node.Name))
-	f.printf("\tvars.awa_last_state = {{ if (host.last_check_result) { macro(\"$host.state$\") } }}\n")
+	f.icingaLastState(h, "host", "")
 	f.icingaAgents()
 	f.icingaLabels(h)
 	f.printf("} }\n")
-	if h.isSilenced {
+	if f.isSilenced(h.node) {
 		f.icingaDowntime(h)
 	}
-}
-
-// icingaDowntime writes a flexible downtime. It starts only if the host is DOWN when the file is loaded, so planned work
-// sends no mail. Removing it from the file ends it. The one-week limit guards against a stale file.
-func (f *file) icingaDowntime(h host) {
-	f.printf("\nif (NodeName != %s) { object Downtime \"awa-maintenance\" {\n", icingaString(h.name))
-	f.printf("\thost_name = %s\n", icingaString(h.name))
-	f.printf("\tauthor = \"are-we-alive\"\n")
-	f.printf("\tcomment = \"The node is under maintenance.\"\n")
-	f.printf("\tfixed = false\n")
-	f.printf("\tstart_time = get_time()\n")
-	f.printf("\tend_time = get_time() + 5m\n")
-	f.printf("\tduration = 7d\n")
-	f.printf("} }\n")
 }
 
 func (f *file) icingaService(h host) {
@@ -88,6 +74,7 @@ func (f *file) icingaService(h host) {
 	f.printf("\thost_name = %s\n", icingaString(h.name))
 	f.printf("\tcheck_command = \"awa\"\n")
 	f.printf("\tvars.awa_nodes = %s\n", icingaVariable(h.node.Name))
+	f.icingaLastState(h, "service", serviceName)
 	f.icingaAgents()
 	f.icingaLabels(h)
 	f.printf("}\n")

@@ -25,9 +25,10 @@ var (
 
 // Installed identifies the list from which a file was written. The zero value means no file.
 type Installed struct {
-	cluster string
-	history awa.History
-	state   uint64
+	cluster  string
+	history  awa.History
+	state    uint64
+	silences map[string]int64 // see silenceMark
 }
 
 func (f *file) writeHeader(set awa.NodeSet, needs string) {
@@ -40,9 +41,9 @@ func (f *file) writeHeader(set awa.NodeSet, needs string) {
 	}
 }
 
-// ReadInstalled reads the header of a file that Write returned. It ignores all other text.
+// ReadInstalled reads the marks in a file that Write returned. It ignores all other text.
 func ReadInstalled(text string) (Installed, error) {
-	var in Installed
+	in := Installed{silences: map[string]int64{}}
 	var history string
 	var err error
 	for line := range strings.Lines(text) {
@@ -51,6 +52,12 @@ func ReadInstalled(text string) (Installed, error) {
 		}
 		if rest, ok := strings.CutPrefix(line, positionMark); ok {
 			_, err = fmt.Sscanf(rest, "%q %d", &history, &in.state)
+		}
+		if rest, ok := strings.CutPrefix(line, silenceMark); ok {
+			var name string
+			var ended int64
+			_, err = fmt.Sscan(rest, &name, &ended)
+			in.silences[name] = ended
 		}
 		if err != nil {
 			return Installed{}, fmt.Errorf("the line %q is damaged", awa.Clip(strings.TrimSpace(line)))

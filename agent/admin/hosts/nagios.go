@@ -42,10 +42,8 @@ func (f *file) nagiosHost(h host) {
 		address = f.replace(address, address+".")
 	}
 	f.directive("address", address)
-	f.directive("check_command", "check_awa_node!"+h.node.Name+"!--last-state $HOSTSTATE$")
-	if h.isSilenced {
-		f.directive("notification_interval", "0")
-	}
+	f.directive("check_command", "check_awa_node!"+h.node.Name+"!--last-state $HOSTSTATE$,$HOSTSTATETYPE$")
+	f.nagiosSilence(h)
 	if len(h.groups) > 0 {
 		f.directive("hostgroups", "+"+strings.Join(h.groups, ",")) // + keeps the groups of templates
 	}
@@ -63,7 +61,8 @@ func (f *file) nagiosService(h host) {
 	}
 	f.directive("host_name", h.name)
 	f.directive("service_description", serviceName)
-	f.directive("check_command", "check_awa_node_service!"+h.node.Name)
+	f.directive("check_command", "check_awa_node_service!"+h.node.Name+"!--last-state $SERVICESTATE$,$SERVICESTATETYPE$")
+	f.nagiosSilence(h)
 	f.nagiosAgents()
 	f.nagiosLabels(h)
 	f.printf("}\n")
