@@ -13,8 +13,8 @@
 #
 # Before 2.43: copy the job into the scrape_configs of prometheus.yml.
 #
-# Replace web1 and web2 with two of your agents. Each has the whole node list.
-# Change port 25484 if --web uses another one. All agents need the same port.
+# Replace web1, web2 and db1 with the names of three of your agents.
+# Change port 25484 if --web uses another one. All three need the same port.
 scrape_configs:
   - job_name: are-we-alive
     http_sd_configs:
@@ -25,11 +25,10 @@ scrape_configs:
       - url: http://web2:25484/sd
         refresh_interval: 30s
     relabel_configs:
-      # In a large cluster a few agents are enough, because each reports all nodes:
-      # awa-agent node set web1 --label prometheus=yes
-      #- source_labels: [__meta_awa_label_prometheus]
-      #  regex: 'yes'
-      #  action: keep
+      # Each agent reports all nodes, so three are enough for a cluster of any size.
+      - source_labels: [__meta_awa_node]
+        regex: 'web1|web2|db1'
+        action: keep
       - source_labels: [__meta_awa_host]
         target_label: __address__
         replacement: '$1:25484'
