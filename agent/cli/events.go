@@ -153,7 +153,9 @@ func (t *eventTable) printRow(w io.Writer, e awa.Event) error {
 	if e.Away > 0 || lastedOnline { // the uptime would be taken for the downtime
 		lasted = e.Away
 	}
-	if e.By != "" {
+	if e.By == awa.ByReturn {
+		why = strings.TrimSpace(why + " (the node is back)")
+	} else if e.By != "" {
 		why = strings.TrimSpace(why + " (by " + e.By + ")")
 	}
 	when := e.At.Local().Format(time.DateTime)

@@ -34,7 +34,9 @@ func eventText(e awa.Event, names []string) string {
 	if why != "" && e.Cause != string(diagnosis.CheckRemoved) {
 		text += ": " + safe(why)
 	}
-	if e.By != "" {
+	if e.By == awa.ByReturn {
+		text += " (the node is back)"
+	} else if e.By != "" {
 		text += fmt.Sprintf(" (by %s)", safe(e.By))
 	}
 	return contracted(text)

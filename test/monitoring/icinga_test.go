@@ -54,7 +54,7 @@ func TestIcinga(t *testing.T) {
 			table:    icingaTable("Online", "", false),
 			perfdata: icingaValues("1", "0", "0", "0.5", "1")},
 		up("web1"), up("web2"), up("db1"),
-		{"hosts", "web-cluster", 0, `a cluster is as its service says`, "", nil},
+		{"hosts", "web-cluster", 0, `The service awa shows the state of this cluster.`, "", nil},
 		{"hosts", "db1.example.org", 0, `AWA OK - db1 online.*`, "", icingaValues("1", "0", "null", "0", "1")},
 		{"hosts", "web2.example.org", 0, `AWA OK - web2 online.*`, "", icingaValues("1", "0", "null", "0", "1")},
 	}
