@@ -96,7 +96,7 @@ package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 bench: build ## Speed beside yardsticks and the release ed740e50; half an hour.
 	$(GO) run ./test/bench
 
-SYSTEM_DIRS = $(addprefix ./test/,monitoring events screens install terminal inventory original) ./agent/probe/echo
+SYSTEM_DIRS = $(addprefix ./test/,monitoring causes events screens install terminal inventory original) ./agent/probe/echo
 
 system-test:
 	test/install-debian.sh

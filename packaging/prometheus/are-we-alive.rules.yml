@@ -68,7 +68,7 @@ groups:
           ) > 0
         for: 5m
         labels:
-          severity: warning
+          severity: info
           code: BEHIND
         annotations:
           summary: 'The node list of {{ $labels.node }} lacks {{ $value }} changes.'
@@ -116,6 +116,15 @@ groups:
           summary: 'The check {{ $labels.check }} on {{ $labels.node }} warns or has no result.'
           description: 'check_awa --node {{ $labels.node }} shows its output.'
 
+      - alert: AwaFlapping
+        expr: max by (awa_cluster, node, cause) (awa_finding{cause=~"flapping|check_flapping"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.node }} or one of its checks keeps failing.'
+          description: 'check_awa --node {{ $labels.node }} shows what to do.'
+
       - alert: AwaNoMajority
         expr: max by (awa_cluster) (awa_majority) == 0
         for: 1m
@@ -143,7 +152,7 @@ groups:
             label_replace(max by (awa_cluster, node) (awa_node_maintenance) == 1, "instance", "$1", "node", "(.+)")
         for: 1m
         labels:
-          severity: warning
+          severity: info
           code: ISOLATED
         annotations:
           summary: 'The agent of {{ $labels.instance }} reaches no other agent.'
@@ -281,10 +290,9 @@ groups:
           summary: "{{ $labels.node }} can't use a setting."
           description: 'Its configuration or key file has a mistake: run awa-agent doctor there.'
 
+      # Maintenance doesn't silence this, because other nodes may go unwatched.
       - alert: AwaOldList
-        expr: |
-          max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
-          unless on (awa_cluster, node) awa_node_maintenance == 1
+        expr: max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
         for: 1m
         labels:
           severity: warning

@@ -220,10 +220,10 @@ var wordings = map[Cause]wording{
 
 	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline",
 		"{Nodes} [has|have] been stable for 5 min", ""},
-		why: "{changes}, online now", do: "check the power and cable of {nodes}"},
+		why: "{changes}, online now", do: "check the power and cable of {nodes}", isPast: true},
 	CheckFails: {title: checkFails, why: "{detail}"},
 	CheckFlapping: {title: title{theCheck + " {still}[keeps|keep] failing",
-		theCheck + " [has|have] been OK for 5 min", ""}, why: "{changes}, OK now"},
+		theCheck + " [has|have] been OK for 5 min", ""}, why: "{changes}, OK now", isPast: true},
 	ClockDiffers: {title: title{"The clocks of {both} {still}differ", "The clocks of {both} agree again", ""},
 		why: "{apart}", on: "{both}", do: setNTP},
 	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},

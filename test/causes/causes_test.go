@@ -63,13 +63,18 @@ func initLibraries() {
 	new(fasthttp.ResponseHeader).Header()
 }
 
-// sectionOf runs a failure, and compares its outputs with its section of the golden file.
-func sectionOf(t *testing.T, f failure) (text string) {
+// simulate calls f with a simulated clock.
+func simulate(t *testing.T, f func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // a goroutine of fasthttp sleeps on after Shutdown
 		<-time.After(12 * time.Hour)                    // the clock begins at midnight, where outputs add a date
-		text = normalize(run(t, f))
+		f(t)
 	})
+}
+
+// sectionOf runs a failure, and compares its outputs with its section of the golden file.
+func sectionOf(t *testing.T, f failure) (text string) {
+	simulate(t, func(t *testing.T) { text = normalize(run(t, f)) })
 	if *update {
 		return text
 	}
@@ -86,8 +91,8 @@ func sectionOf(t *testing.T, f failure) (text string) {
 // heading returns the first line of a failure's section.
 func (f failure) heading() string { return fmt.Sprintf("== %s: %s\n", f.cause, f.story) }
 
-// run triggers a failure in a new cluster, repairs it, and returns its section of the golden file.
-func run(t testing.TB, f failure) string {
+// trigger returns the observer of a new cluster in which a failure has lasted for a while.
+func trigger(t testing.TB, f failure) *observer {
 	if f.nodes == nil {
 		f.nodes = []string{"web1", "db1", "web2"}
 	}
@@ -104,7 +109,12 @@ func run(t testing.TB, f failure) string {
 	o.advance(lasts)
 	o.sweep()
 	o.sweep()
+	return o
+}
 
+// run triggers a failure, repairs it, and returns its section of the golden file.
+func run(t testing.TB, f failure) string {
+	o := trigger(t, f)
 	st := o.status()
 	s := &section{t: t, finding: findingWith(t, st, o.now(), f.cause)}
 	s.text.WriteString(f.heading())

@@ -13,6 +13,7 @@ import (
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/web"
 	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
@@ -27,14 +28,19 @@ func (o *observer) status() awa.ClusterStatus {
 	return st
 }
 
-// checkAwa returns the output of check_awa in a format.
-func (o *observer) checkAwa(st awa.ClusterStatus, name string, options report.Options) string {
+// result judges a status with the default settings.
+func (o *observer) result(st awa.ClusterStatus) report.Result {
 	rules, selection, err := report.Settings{}.Parse()
 	testaid.NoError(o.t, err)
+	return report.Evaluate(st, selection, rules, o.now())
+}
+
+// checkAwa returns the output of check_awa in a format.
+func (o *observer) checkAwa(st awa.ClusterStatus, name string, options report.Options) string {
 	format, err := report.ParseFormat(name)
 	testaid.NoError(o.t, err)
 	var text strings.Builder
-	testaid.NoError(o.t, format.Write(&text, report.Evaluate(st, selection, rules, o.now()), options))
+	testaid.NoError(o.t, format.Write(&text, o.result(st), options))
 	return text.String()
 }
 
@@ -82,16 +88,22 @@ var (
 	htmlElement = regexp.MustCompile(`<[^>]*>`)
 )
 
-// cards returns the text of each card of the status page.
-func (o *observer) cards(st awa.ClusterStatus) (all []string) {
+// get returns what the web port serves at a path.
+func (o *observer) get(st awa.ClusterStatus, path string) server.Content {
 	pages := web.New(web.Config{
+		Live: func(awa.StatusQuery) (awa.ClusterStatus, error) { return st, nil },
 		Name: func() string { return st.Agent }, Ready: func() error { return nil },
 		Last: func() awa.ClusterStatus { return st }, List: noDisk{}, Clock: o.now,
 		Events: events.New(noDisk{}, o.now, slog.New(slog.DiscardHandler)),
 	})
-	page, err := pages["/"](nil)
+	page, err := pages[path](nil)
 	testaid.NoError(o.t, err)
-	for _, card := range htmlCard.FindAllStringSubmatch(string(page.Body), -1) {
+	return page
+}
+
+// cards returns the text of each card of the status page.
+func (o *observer) cards(st awa.ClusterStatus) (all []string) {
+	for _, card := range htmlCard.FindAllStringSubmatch(string(o.get(st, "/").Body), -1) {
 		text := htmlEndOfP.ReplaceAllString(strings.ReplaceAll(card[1], "\n", ""), "\n")
 		text = htmlElement.ReplaceAllString(text, "")
 		all = append(all, strings.TrimSpace(html.UnescapeString(text)))

@@ -89,8 +89,8 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 4m
         exp_samples:
-          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="warning", code="ISOLATED", awa_cluster="c", instance="web1"}', value: 1}
-          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="warning", code="ISOLATED", awa_cluster="two", instance="a"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="info", code="ISOLATED", awa_cluster="c", instance="web1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="info", code="ISOLATED", awa_cluster="two", instance="a"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="two", node="b", verdict="offline"}', value: 1}
 
   - name: mismatch, not checked, unreachable, and unreachable to one while offline to another
@@ -131,7 +131,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 6m
         exp_samples:
-          - {labels: 'ALERTS{alertname="AwaNodeBehind", alertstate="firing", severity="warning", code="BEHIND", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeBehind", alertstate="firing", severity="info", code="BEHIND", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNodeClockSkew", alertstate="firing", severity="warning", code="CLOCK_SKEW", awa_cluster="c", node="db1"}', value: 1}
     alert_rule_test:
       - alertname: AwaNodeClockSkew
@@ -144,7 +144,7 @@ tests:
       - alertname: AwaNodeBehind
         eval_time: 6m
         exp_alerts:
-          - exp_labels: {severity: warning, code: BEHIND, awa_cluster: c, node: db1}
+          - exp_labels: {severity: info, code: BEHIND, awa_cluster: c, node: db1}
             exp_annotations:
               summary: The node list of db1 lacks 3 changes.
               description: 'Its agent has not caught up for 5 minutes: check its log.'

@@ -40,6 +40,21 @@ func (s scrape) health(derived []diagnosis.Finding) {
 	}
 }
 
+// findings adds the problems that no maintenance silences.
+func (s scrape) findings(all []diagnosis.Finding) {
+	type series struct{ cause, node string }
+	worst := map[series]float64{}
+	for _, f := range all {
+		if key := (series{string(f.Cause), f.Name()}); !f.Maintained && f.Severity != awa.SeverityOK {
+			worst[key] = max(worst[key], states[f.Severity])
+		}
+	}
+	finding := s.gauge("awa_finding", "Each problem outside of maintenance: 1 WARNING, 2 CRITICAL.", "cause", "node")
+	for key, state := range worst {
+		finding.set(state, key.cause, key.node)
+	}
+}
+
 // states has the number of each severity, as in a plugin's exit code.
 var states = map[awa.Severity]float64{awa.SeverityOK: 0, awa.SeverityWarning: 1, awa.SeverityCritical: 2}
 

@@ -93,6 +93,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.agent()
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
 	derived := derivedFindings(findings)
+	s.findings(findings)
 	s.health(derived)
 	s.blamed(derived)
 	s.cluster()
