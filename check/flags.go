@@ -34,46 +34,46 @@ const (
 // explain. A flag that has the name of one of report.SettingNames is that setting, and has its default.
 type flags struct {
 	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT,AWA_AGENTS"`
-	Port     *string  `short:"p"`
-	Timeout  string   `short:"t" default:"${timeout}"`
-	KeyFile  *string  `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY"`
-	Warning  string   `short:"w"`
-	Critical string   `short:"c"`
-
-	UnreachableWarning  string
-	UnreachableCritical string
-	BehindWarning       string
-	BehindCritical      string
-	SkewWarning         string
-	SkewCritical        string
-	RTTWarning          string `name:"rtt-warning"`
-	RTTCritical         string `name:"rtt-critical"`
-	LossWarning         string
-	LossCritical        string
-	NoMajorityState     string
-	StoppedState        string
-	Checks              string
-	Health              []string `sep:"none"`
-	NoAnswerState       *string
-	TimeoutState        string `default:"unknown"`
-	LastState           string
-
-	// With sep:"none" the help shows one value for each.
-	Node    []string `sep:"none" complete:"node"`
+	Verbose  int  `short:"v" type:"counter"`
+	Node    []string `sep:"none" complete:"node"` // with sep:"none" the help shows one value
 	Label   []string `sep:"none"`
 	Exclude []string `sep:"none"`
-
-	Output   string `short:"o"`
-	Perfdata string `default:"cluster"`
-	Problems bool
-	Sort     string `default:"${sort}"`
-	Color    string `default:"auto"`
-	Mesh     bool
 	Watch    string `type:"optional" default:""`
 	Wait     string
-	Verbose  int  `short:"v" type:"counter"`
+	Output   string `short:"o"`
 	Version  bool `short:"V"`
 	Help     bool `short:"h"`
+
+	Port *string `short:"p" group:"Connection:"`
+	Timeout string `short:"t" default:"${timeout}" group:"Connection:"`
+	KeyFile *string `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY" group:"Connection:"`
+
+	Problems bool `group:"Output:"`
+	Sort string `default:"${sort}" group:"Output:"`
+	Mesh bool `group:"Output:"`
+	Color string `default:"auto" group:"Output:"`
+	Perfdata string `default:"cluster" group:"Output:"`
+
+	Warning string `short:"w" group:"Thresholds:"`
+	Critical string `short:"c" group:"Thresholds:"`
+	UnreachableWarning string `group:"Thresholds:"`
+	UnreachableCritical string `group:"Thresholds:"`
+	BehindWarning string `group:"Thresholds:"`
+	BehindCritical string `group:"Thresholds:"`
+	SkewWarning string `group:"Thresholds:"`
+	SkewCritical string `group:"Thresholds:"`
+	RTTWarning string `name:"rtt-warning" group:"Thresholds:"`
+	RTTCritical string `name:"rtt-critical" group:"Thresholds:"`
+	LossWarning string `group:"Thresholds:"`
+	LossCritical string `group:"Thresholds:"`
+
+	NoMajorityState string `group:"States:"`
+	StoppedState string `group:"States:"`
+	Checks string `group:"States:"`
+	Health []string `sep:"none" group:"States:"`
+	NoAnswerState *string `group:"States:"`
+	TimeoutState string `default:"unknown" group:"States:"`
+	LastState string `group:"States:"`
 }
 
 // The values of --perfdata.

@@ -57,19 +57,21 @@ func Main() int {
 
 // cli is the command line.
 type cli struct {
-	Init    initCmd    `cmd:"" help:"Set up the first server of a cluster."`
-	Join    joinCmd    `cmd:"" help:"Set up another server, which joins the cluster."`
-	Run     runCmd     `cmd:"" help:"Run the agent of this server."`
-	Key     keyCmd     `cmd:"" help:"Create cluster keys, check keys and certificates."`
-	Node    nodeCmd    `cmd:"" help:"Read and change the node list."`
-	Cluster clusterCmd `cmd:"" help:"Name the cluster."`
-	Changes changesCmd `cmd:"" help:"Show who changed the node list, and when."`
-	Events  eventsCmd  `cmd:"" help:"Show what happened to the nodes, as seen by one agent."`
-	Notify  notifyCmd  `cmd:"" help:"Test the configured notifications."`
-	Backup  backupCmd  `cmd:"" help:"Save the node list of a running agent to a file."`
-	Restore restoreCmd `cmd:"" help:"Restore the node list from a backup, on a stopped agent."`
-	Doctor  doctorCmd  `cmd:"" help:"Show why the agent doesn't work on this server, and how to fix it."`
-	Recover recoverCmd `cmd:"" help:"Make a stopped agent the only voter, if most voters are lost for good."`
+	Node    nodeCmd    `cmd:"" group:"daily" help:"Read and change the node list."`
+	Events  eventsCmd  `cmd:"" group:"daily" help:"Show what happened to the nodes, as seen by one agent."`
+	Changes changesCmd `cmd:"" group:"daily" help:"Show who changed the node list, and when."`
+	Doctor  doctorCmd  `cmd:"" group:"daily" help:"Show why the agent doesn't work on this server, and how to fix it."`
+
+	Init    initCmd    `cmd:"" group:"setup" help:"Set up the first server of a cluster."`
+	Join    joinCmd    `cmd:"" group:"setup" help:"Set up another server, which joins the cluster."`
+	Run     runCmd     `cmd:"" group:"setup" help:"Run the agent of this server."`
+	Notify  notifyCmd  `cmd:"" group:"setup" help:"Test the configured notifications."`
+	Key     keyCmd     `cmd:"" group:"setup" help:"Create cluster keys, check keys and certificates."`
+	Cluster clusterCmd `cmd:"" group:"setup" help:"Name the cluster."`
+
+	Backup  backupCmd  `cmd:"" group:"lost" help:"Save the node list of a running agent to a file."`
+	Restore restoreCmd `cmd:"" group:"lost" help:"Restore the node list from a backup, on a stopped agent."`
+	Recover recoverCmd `cmd:"" group:"lost" help:"Make a stopped agent the only voter, if most voters are lost for good."`
 
 	Version kong.VersionFlag `short:"V" help:"Show the version."`
 }
@@ -197,6 +199,7 @@ func newParser(options ...kong.Option) *kong.Kong {
 		kong.Description("The are-we-alive agent keeps a cluster's node list and reports which nodes are alive."),
 		kong.UsageOnError(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Groups{"daily": "Daily use:", "setup": "Setting up:", "lost": "When servers are lost:"},
 		vars(),
 	)...)
 	if err != nil {

@@ -17,13 +17,19 @@ _awa_agent() {
     fi
 
     case $prev in
-        --my-host|--join|--agent|--host)
+        --key-file|--replaces|--file|--config)
+            compopt -o default
+            return ;;
+        --agent|--host|--my-host|--join)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --web|--my-name|--label|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since)
+        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
             return ;;
-        --key-file|--config|--replaces|--file)
-            compopt -o default
+        -o|--output)
+            mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
+            return ;;
+        --node)
+            mapfile -t COMPREPLY < <(compgen -W "$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }')" -- "$cur")
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -40,12 +46,6 @@ _awa_agent() {
         --role)
             mapfile -t COMPREPLY < <(compgen -W 'check member' -- "$cur")
             return ;;
-        -o|--output)
-            mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
-            return ;;
-        --node)
-            mapfile -t COMPREPLY < <(compgen -W "$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }')" -- "$cur")
-            return ;;
     esac
 
     # The command so far, and how many arguments follow it.
@@ -58,17 +58,10 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--web|--my-name|--label|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--for|--days|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--reason|--since|--key-file|--config|--replaces|--file|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
-                        'init') path='init' ;;
-                        'join') path='join' ;;
-                        'run') path='run' ;;
-                        'key') path='key' ;;
-                        'key new') path='key new' ;;
-                        'key check') path='key check' ;;
-                        'key cert') path='key cert' ;;
                         'node') path='node' ;;
                         'node list') path='node list' ;;
                         'node add') path='node add' ;;
@@ -76,16 +69,23 @@ _awa_agent() {
                         'node set') path='node set' ;;
                         'node remove') path='node remove' ;;
                         'node maintain') path='node maintain' ;;
-                        'cluster') path='cluster' ;;
-                        'cluster name') path='cluster name' ;;
-                        'changes') path='changes' ;;
                         'events') path='events' ;;
+                        'changes') path='changes' ;;
+                        'doctor') path='doctor' ;;
+                        'init') path='init' ;;
+                        'join') path='join' ;;
+                        'run') path='run' ;;
                         'notify') path='notify' ;;
                         'notify test') path='notify test' ;;
                         'notify drill') path='notify drill' ;;
+                        'key') path='key' ;;
+                        'key new') path='key new' ;;
+                        'key check') path='key check' ;;
+                        'key cert') path='key cert' ;;
+                        'cluster') path='cluster' ;;
+                        'cluster name') path='cluster name' ;;
                         'backup') path='backup' ;;
                         'restore') path='restore' ;;
-                        'doctor') path='doctor' ;;
                         'recover') path='recover' ;;
                         *) ((count += 1)) ;;
                     esac ;;
@@ -97,13 +97,6 @@ _awa_agent() {
     if [[ $cur == -* ]]; then
         case $path in
             '') words='-h --help -V --version' ;;
-            'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
-            'join') words='-h --help -V --version --my-host --web --my-name --label' ;;
-            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
-            'key') words='-h --help -V --version' ;;
-            'key new') words='-h --help -V --version' ;;
-            'key check') words='-h --help -V --version --key-file --for' ;;
-            'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output --label --exclude --existing --domain --prefix --host-template --service-template --replaces' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label' ;;
@@ -111,33 +104,40 @@ _awa_agent() {
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
-            'cluster') words='-h --help -V --version' ;;
-            'cluster name') words='-h --help -V --version --key-file --agent -o --output' ;;
-            'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'events') words='-h --help -V --version --key-file --agent -o --output --node --since -f --follow --availability' ;;
+            'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
+            'doctor') words='-h --help -V --version --config --notify' ;;
+            'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
+            'join') words='-h --help -V --version --my-host --web --my-name --label' ;;
+            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'notify') words='-h --help -V --version' ;;
             'notify test') words='-h --help -V --version --config' ;;
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
+            'key') words='-h --help -V --version' ;;
+            'key new') words='-h --help -V --version' ;;
+            'key check') words='-h --help -V --version --key-file --for' ;;
+            'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
+            'cluster') words='-h --help -V --version' ;;
+            'cluster name') words='-h --help -V --version --key-file --agent -o --output' ;;
             'backup') words='-h --help -V --version --key-file --agent' ;;
             'restore') words='-h --help -V --version --key-file --data-dir --force' ;;
-            'doctor') words='-h --help -V --version --config --notify' ;;
             'recover') words='-h --help -V --version --key-file --data-dir --force' ;;
         esac
     else
         case $path:$count in
-            '':0) words='init join run key node cluster changes events notify backup restore doctor recover' ;;
-            'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
-            'key':0) words='new check cert' ;;
-            'key new':0) compopt -o default; return ;;
-            'key check':0) compopt -o default; return ;;
+            '':0) words='node events changes doctor init join run notify key cluster backup restore recover' ;;
             'node':0) words='list add import set remove maintain' ;;
             'node add':1) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'node import':0) compopt -o default; return ;;
             'node set':0) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node remove':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
-            'cluster':0) words='name' ;;
+            'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'notify':0) words='test drill' ;;
+            'key':0) words='new check cert' ;;
+            'key new':0) compopt -o default; return ;;
+            'key check':0) compopt -o default; return ;;
+            'cluster':0) words='name' ;;
             'backup':0) compopt -o default; return ;;
             'restore':0) compopt -o default; return ;;
         esac

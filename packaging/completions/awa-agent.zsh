@@ -5,18 +5,18 @@ _awa-agent() {
     local curcontext="$curcontext" state line
     local -A opt_args
     local -a commands=(
+        'node:Read and change the node list'
+        'events:Show what happened to the nodes, as seen by one agent'
+        'changes:Show who changed the node list, and when'
+        'doctor:Show why the agent doesn'\''t work on this server, and how to fix it'
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
         'run:Run the agent of this server'
-        'key:Create cluster keys, check keys and certificates'
-        'node:Read and change the node list'
-        'cluster:Name the cluster'
-        'changes:Show who changed the node list, and when'
-        'events:Show what happened to the nodes, as seen by one agent'
         'notify:Test the configured notifications'
+        'key:Create cluster keys, check keys and certificates'
+        'cluster:Name the cluster'
         'backup:Save the node list of a running agent to a file'
         'restore:Restore the node list from a backup, on a stopped agent'
-        'doctor:Show why the agent doesn'\''t work on this server, and how to fix it'
         'recover:Make a stopped agent the only voter, if most voters are lost for good'
     )
     _arguments -s -S -C \
@@ -29,128 +29,21 @@ _awa-agent() {
         rest)
             curcontext="${curcontext%:*}-$line[1]:"
             case $line[1] in
+                node) _awa-agent_node ;;
+                events) _awa-agent_events ;;
+                changes) _awa-agent_changes ;;
+                doctor) _awa-agent_doctor ;;
                 init) _awa-agent_init ;;
                 join) _awa-agent_join ;;
                 run) _awa-agent_run ;;
-                key) _awa-agent_key ;;
-                node) _awa-agent_node ;;
-                cluster) _awa-agent_cluster ;;
-                changes) _awa-agent_changes ;;
-                events) _awa-agent_events ;;
                 notify) _awa-agent_notify ;;
+                key) _awa-agent_key ;;
+                cluster) _awa-agent_cluster ;;
                 backup) _awa-agent_backup ;;
                 restore) _awa-agent_restore ;;
-                doctor) _awa-agent_doctor ;;
                 recover) _awa-agent_recover ;;
             esac ;;
     esac
-}
-
-_awa-agent_init() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
-        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
-        '--show-join[Only print the join command for other servers]' \
-        '--here[Without root or systemd]' \
-        '--my-name=[Name of this node]:NAME: ' \
-        '*--label=[Label of this node]:K=V: '
-}
-
-_awa-agent_join() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
-        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
-        '--my-name=[Name of this node]:NAME: ' \
-        '*--label=[Label of this node]:K=V: ' \
-        '1::HOST:_hosts' \
-        '*:TOKEN:( )'
-}
-
-_awa-agent_run() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[Key file]:FILE:_files' \
-        '--config=[Configuration file]:FILE:_files' \
-        '--my-name=[Name of this node]:NAME: ' \
-        '--my-host=[DNS name or IP address at which other servers reach this node]:HOST:_hosts' \
-        '--my-port=[Port at which other servers reach this node]:PORT: ' \
-        '--ephemeral=[Remove this node after it has been offline for this long, such as 72h]:TIME: ' \
-        '--listen=[Address to listen on]:ADDR[\:PORT]: ' \
-        '--data-dir=[Directory of the node list (/var/lib/are-we-alive)]:DIR:_files -/' \
-        '--first[Start a new cluster if the data directory has no node list]' \
-        '--cluster-name=[Name of the cluster, if it has none yet]:NAME: ' \
-        '*--join=[Agents of the cluster to join]:HOST[\:PORT]:_hosts' \
-        '--take-over[Take this node over from its old agent at once]' \
-        '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
-        '--watch=[Time between background checks (5s)]:TIME: ' \
-        '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
-        '--tcp-interval=[Minimum time between two probes of an open port by one agent (30s)]:TIME: ' \
-        '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
-        '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
-        '--on-event=[Script that one agent runs with events as JSON on standard input]:PROGRAM: ' \
-        '--log-format=[Log format on stderr]:text|json:(text json)' \
-        '--log-level=[Log level]:debug|info|warn|error:(debug info warn error)' \
-        '--on-event-repeat=[While a problem lasts, run the on_event script again after this time, such as 5m]:TIME: ' \
-        '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
-        '--heartbeat-url=[URL that one agent calls every minute, for an outside watchdog]:URL: ' \
-        '--checks=[Commands that check this server, by name]:JSON: ' \
-        '*--label=[Label for this node]:K=V: '
-}
-
-_awa-agent_key() {
-    local curcontext="$curcontext" state line
-    local -A opt_args
-    local -a commands=(
-        'new:Create a cluster key'
-        'check:Derive the check key, which can only read, for monitoring hosts'
-        'cert:Create a certificate as PEM files, for curl, Prometheus and others'
-    )
-    _arguments -s -S -C \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '1: :->command' \
-        '*:: :->rest'
-    case $state in
-        command) _describe command commands ;;
-        rest)
-            curcontext="${curcontext%:*}-$line[1]:"
-            case $line[1] in
-                new) _awa-agent_key_new ;;
-                check) _awa-agent_key_check ;;
-                cert) _awa-agent_key_cert ;;
-            esac ;;
-    esac
-}
-
-_awa-agent_key_new() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '1::FILE:_files'
-}
-
-_awa-agent_key_check() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[Key file]:FILE:_files' \
-        '--for=[Local user who gets the key, in a file that check_awa finds]:USER: ' \
-        '1::FILE:_files'
-}
-
-_awa-agent_key_cert() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[Key file]:FILE:_files' \
-        '--role=[Permissions]:ROLE:(check member)' \
-        '--out=[Directory for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/' \
-        '--days=[Let the certificate expire after this many days]:N: '
 }
 
 _awa-agent_node() {
@@ -279,35 +172,17 @@ _awa-agent_node_maintain() {
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
-_awa-agent_cluster() {
-    local curcontext="$curcontext" state line
-    local -A opt_args
-    local -a commands=(
-        'name:Show or change the name of the cluster'
-    )
-    _arguments -s -S -C \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '1: :->command' \
-        '*:: :->rest'
-    case $state in
-        command) _describe command commands ;;
-        rest)
-            curcontext="${curcontext%:*}-$line[1]:"
-            case $line[1] in
-                name) _awa-agent_cluster_name ;;
-            esac ;;
-    esac
-}
-
-_awa-agent_cluster_name() {
+_awa-agent_events() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
-        '1::NAME:( )'
+        '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '--since=[Show only events since this time]:TIME: ' \
+        '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \
+        '--availability[Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime]'
 }
 
 _awa-agent_changes() {
@@ -322,17 +197,68 @@ _awa-agent_changes() {
         '--file=[File with changes that an agent saved (SET_ASIDE)]:FILE:_files'
 }
 
-_awa-agent_events() {
+_awa-agent_doctor() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--config=[Check only this configuration, before an agent uses it]:FILE:_files' \
+        '--notify[Send a test message through on_event and the URLs of notify, and call heartbeat_url]'
+}
+
+_awa-agent_init() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
+        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
+        '--show-join[Only print the join command for other servers]' \
+        '--here[Without root or systemd]' \
+        '--my-name=[Name of this node]:NAME: ' \
+        '*--label=[Label of this node]:K=V: '
+}
+
+_awa-agent_join() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
+        '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
+        '--my-name=[Name of this node]:NAME: ' \
+        '*--label=[Label of this node]:K=V: ' \
+        '1::HOST:_hosts' \
+        '*:TOKEN:( )'
+}
+
+_awa-agent_run() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
-        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
-        '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '--since=[Show only events since this time]:TIME: ' \
-        '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \
-        '--availability[Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime]'
+        '--config=[Configuration file]:FILE:_files' \
+        '--my-name=[Name of this node]:NAME: ' \
+        '--my-host=[DNS name or IP address at which other servers reach this node]:HOST:_hosts' \
+        '--my-port=[Port at which other servers reach this node]:PORT: ' \
+        '--ephemeral=[Remove this node after it has been offline for this long, such as 72h]:TIME: ' \
+        '--listen=[Address to listen on]:ADDR[\:PORT]: ' \
+        '--data-dir=[Directory of the node list (/var/lib/are-we-alive)]:DIR:_files -/' \
+        '--first[Start a new cluster if the data directory has no node list]' \
+        '--cluster-name=[Name of the cluster, if it has none yet]:NAME: ' \
+        '*--join=[Agents of the cluster to join]:HOST[\:PORT]:_hosts' \
+        '--take-over[Take this node over from its old agent at once]' \
+        '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
+        '--watch=[Time between background checks (5s)]:TIME: ' \
+        '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
+        '--tcp-interval=[Minimum time between two probes of an open port by one agent (30s)]:TIME: ' \
+        '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
+        '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
+        '--on-event=[Script that one agent runs with events as JSON on standard input]:PROGRAM: ' \
+        '--log-format=[Log format on stderr]:text|json:(text json)' \
+        '--log-level=[Log level]:debug|info|warn|error:(debug info warn error)' \
+        '--on-event-repeat=[While a problem lasts, run the on_event script again after this time, such as 5m]:TIME: ' \
+        '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
+        '--heartbeat-url=[URL that one agent calls every minute, for an outside watchdog]:URL: ' \
+        '--checks=[Commands that check this server, by name]:JSON: ' \
+        '*--label=[Label for this node]:K=V: '
 }
 
 _awa-agent_notify() {
@@ -375,6 +301,88 @@ _awa-agent_notify_drill() {
         '1::NODE:( )'
 }
 
+_awa-agent_key() {
+    local curcontext="$curcontext" state line
+    local -A opt_args
+    local -a commands=(
+        'new:Create a cluster key'
+        'check:Derive the check key, which can only read, for monitoring hosts'
+        'cert:Create a certificate as PEM files, for curl, Prometheus and others'
+    )
+    _arguments -s -S -C \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '1: :->command' \
+        '*:: :->rest'
+    case $state in
+        command) _describe command commands ;;
+        rest)
+            curcontext="${curcontext%:*}-$line[1]:"
+            case $line[1] in
+                new) _awa-agent_key_new ;;
+                check) _awa-agent_key_check ;;
+                cert) _awa-agent_key_cert ;;
+            esac ;;
+    esac
+}
+
+_awa-agent_key_new() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '1::FILE:_files'
+}
+
+_awa-agent_key_check() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '--for=[Local user who gets the key, in a file that check_awa finds]:USER: ' \
+        '1::FILE:_files'
+}
+
+_awa-agent_key_cert() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '--role=[Permissions]:ROLE:(check member)' \
+        '--out=[Directory for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/' \
+        '--days=[Let the certificate expire after this many days]:N: '
+}
+
+_awa-agent_cluster() {
+    local curcontext="$curcontext" state line
+    local -A opt_args
+    local -a commands=(
+        'name:Show or change the name of the cluster'
+    )
+    _arguments -s -S -C \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '1: :->command' \
+        '*:: :->rest'
+    case $state in
+        command) _describe command commands ;;
+        rest)
+            curcontext="${curcontext%:*}-$line[1]:"
+            case $line[1] in
+                name) _awa-agent_cluster_name ;;
+            esac ;;
+    esac
+}
+
+_awa-agent_cluster_name() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '1::NAME:( )'
+}
+
 _awa-agent_backup() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
@@ -392,14 +400,6 @@ _awa-agent_restore() {
         '--data-dir=[Empty data directory of a stopped agent (/var/lib/are-we-alive)]:DIR:_files -/' \
         '--force[Reset running agents to the backup too]' \
         '1::FILE:_files'
-}
-
-_awa-agent_doctor() {
-    _arguments -s -S \
-        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '--config=[Check only this configuration, before an agent uses it]:FILE:_files' \
-        '--notify[Send a test message through on_event and the URLs of notify, and call heartbeat_url]'
 }
 
 _awa-agent_recover() {

@@ -15,22 +15,16 @@ _check_awa() {
         -H|--hostname)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        -p|--port|-t|--timeout|-w|--warning|-c|--critical|--unreachable-warning|--unreachable-critical|--behind-warning|--behind-critical|--skew-warning|--skew-critical|--rtt-warning|--rtt-critical|--loss-warning|--loss-critical|--stopped-state|--checks|--health|--last-state|--label|--exclude|--wait)
-            return ;;
-        -k|--key-file)
-            compopt -o default
-            return ;;
-        --no-majority-state|--no-answer-state|--timeout-state)
-            mapfile -t COMPREPLY < <(compgen -W 'ok warning critical unknown' -- "$cur")
-            return ;;
         --node)
             mapfile -t COMPREPLY < <(compgen -W "$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }')" -- "$cur")
+            return ;;
+        --label|--exclude|--wait|-p|--port|-t|--timeout|-w|--warning|-c|--critical|--unreachable-warning|--unreachable-critical|--behind-warning|--behind-critical|--skew-warning|--skew-critical|--rtt-warning|--rtt-critical|--loss-warning|--loss-critical|--stopped-state|--checks|--health|--last-state)
             return ;;
         -o|--output)
             mapfile -t COMPREPLY < <(compgen -W 'nagios table influx json names' -- "$cur")
             return ;;
-        --perfdata)
-            mapfile -t COMPREPLY < <(compgen -W 'cluster nodes' -- "$cur")
+        -k|--key-file)
+            compopt -o default
             return ;;
         --sort)
             mapfile -t COMPREPLY < <(compgen -W 'problems name rtt since' -- "$cur")
@@ -38,11 +32,17 @@ _check_awa() {
         --color)
             mapfile -t COMPREPLY < <(compgen -W 'auto always never' -- "$cur")
             return ;;
+        --perfdata)
+            mapfile -t COMPREPLY < <(compgen -W 'cluster nodes' -- "$cur")
+            return ;;
+        --no-majority-state|--no-answer-state|--timeout-state)
+            mapfile -t COMPREPLY < <(compgen -W 'ok warning critical unknown' -- "$cur")
+            return ;;
     esac
 
     local words=''
     if [[ $cur == -* ]]; then
-        words='-H --hostname -p --port -t --timeout -k --key-file -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --checks --health --no-answer-state --timeout-state --last-state --node --label --exclude -o --output --perfdata --problems --sort --color --mesh --watch --wait -v --verbose -V --version -h --help'
+        words='-H --hostname -v --verbose --node --label --exclude --watch --wait -o --output -V --version -h --help -p --port -t --timeout -k --key-file --problems --sort --mesh --color --perfdata -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --checks --health --no-answer-state --timeout-state --last-state'
     fi
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$cur")
 }

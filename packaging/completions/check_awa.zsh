@@ -4,9 +4,23 @@
 _check_awa() {
     _arguments -s -S \
         '*'{-H+,--hostname=}'[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '*'{-v,--verbose}'[Show a row for each node]' \
+        '*--node=[Only this node, as in a host check]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '*--label=[Only nodes with this label]:KEY=VALUE: ' \
+        '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \
+        '--watch[Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C]' \
+        '--wait=[Repeat the check until it is OK, for at most this time, such as 5m or 300]:TIME: ' \
+        '(-o --output)'{-o+,--output=}'[nagios, table, influx, json or names]:FORMAT:(nagios table influx json names)' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '(-h --help)'{-h,--help}'[Show this help]' \
         '(-p --port)'{-p+,--port=}'[Port of an agent given without one]:PORT: ' \
         '(-t --timeout)'{-t+,--timeout=}'[Maximum run time]:SECONDS: ' \
         '(-k --key-file)'{-k+,--key-file=}'[Check key or cluster key]:FILE:_files' \
+        '--problems[List only nodes with a problem, in the table and with -o names]' \
+        '--sort=[problems, name, rtt or since]:ORDER:(problems name rtt since)' \
+        '--mesh[Also show which agents can'\''t reach which nodes]' \
+        '--color=[Colors in the table]:WHEN:(auto always never)' \
+        '--perfdata=[cluster, or nodes to add each node'\''s round trip on later lines]:WHICH:(cluster nodes)' \
         '(-w --warning)'{-w+,--warning=}'[WARNING when the number of offline or mismatched nodes is outside this range, such as 1 or 10%]:RANGE: ' \
         '(-c --critical)'{-c+,--critical=}'[CRITICAL when that number is outside this range]:RANGE: ' \
         '--unreachable-warning=[WARNING for the number of nodes that only other agents reach]:RANGE: ' \
@@ -25,21 +39,7 @@ _check_awa() {
         '*--health=[State for an active health code, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
         '--timeout-state=[State when no agent answers and at least one timed out]:STATE:(ok warning critical unknown)' \
-        '--last-state=[The host'\''s state in Icinga or Nagios]:STATE: ' \
-        '*--node=[Only this node, as in a host check]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '*--label=[Only nodes with this label]:KEY=VALUE: ' \
-        '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \
-        '(-o --output)'{-o+,--output=}'[nagios, table, influx, json or names]:FORMAT:(nagios table influx json names)' \
-        '--perfdata=[cluster, or nodes to add each node'\''s round trip on later lines]:WHICH:(cluster nodes)' \
-        '--problems[List only nodes with a problem, in the table and with -o names]' \
-        '--sort=[problems, name, rtt or since]:ORDER:(problems name rtt since)' \
-        '--color=[Colors in the table]:WHEN:(auto always never)' \
-        '--mesh[Also show which agents can'\''t reach which nodes]' \
-        '--watch[Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C]' \
-        '--wait=[Repeat the check until it is OK, for at most this time, such as 5m or 300]:TIME: ' \
-        '*'{-v,--verbose}'[Show a row for each node]' \
-        '(-V --version)'{-V,--version}'[Show the version]' \
-        '(-h --help)'{-h,--help}'[Show this help]'
+        '--last-state=[The state in Icinga or Nagios, which a maintenance keeps while the problem lasts]:STATE: '
 }
 
 _check_awa "$@"
