@@ -158,3 +158,33 @@ func TestStory_verdictFromBeforeRestartIsNotShown(t *testing.T) {
 		}
 	})
 }
+
+// n1 hears of p1 only through n3, which has it from the watcher n2.
+func TestStory_secondHandAnswerEndsWithItsWatcher(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
+		w.Label("site", "b", "n2")
+		w.WatchFrom("p1", "b")
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Advance(time.Minute)
+		w.PowerOff("n2", "p1")
+		w.Advance(time.Minute)
+		if st := w.Check("n1", sim.Usual).Status.Nodes[3]; st.Symptom != awa.CauseNoWatcher {
+			t.Errorf("a check calls p1 %s (%s), want it to lack a watcher", st.Verdict, st.Error)
+		}
+	})
+}
+
+// The agent that a firewall keeps out can't see why a node has gone.
+func TestStory_witnessKnowsTheCause(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Begin()
+		w.Block("n1", "n3", true)
+		w.Advance(time.Minute)
+		w.Kill("n3")
+		w.Advance(30 * time.Second)
+		if st := w.Check("n1", sim.Usual).Status.Nodes[2]; st.Symptom != awa.CauseRefused {
+			t.Errorf("a check calls n3 %s (%s), want the refusal that n2 gets", st.Verdict, st.Error)
+		}
+	})
+}

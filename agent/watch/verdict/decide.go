@@ -180,14 +180,14 @@ func (f facts) onlyCalls() (d Decision) {
 	return d
 }
 
-// nobodyReaches describes a node without an agent by the failure of the agent that reached it last, because the
+// nobodyReaches describes a node by the failure of the agent that reached it last, because the
 // others may never have had a route to it.
 func (f facts) nobodyReaches() (d Decision) {
 	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
 		return d
 	}
-	if !f.round.HasAgent && f.witness != nil {
+	if f.witness != nil {
 		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
 	}
 	return f.withOpinions(basis.verdict(), basis)

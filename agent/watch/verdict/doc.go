@@ -23,6 +23,9 @@
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 3 lets an older answer stand in
 // for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost.
 //
+// For a node without an agent, an answer can be a result that package probe reuses. Rule 4 then applies only to its three
+// watchers, and only if they fail both before and after the other agent's success.
+//
 // Another agent's opinion counts until that agent gives a new one, goes away or says that it misses the node, and at most
 // for 45 s. An opinion that doesn't arrive thus changes nothing. timing.go has all such times.
 package verdict

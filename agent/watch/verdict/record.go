@@ -49,7 +49,7 @@ func (r *Record) Add(round *Round) {
 	case round.cantPing() && round.Own.replaces(r.own):
 		r.own = nil
 	}
-	if !r.answers(round) && round.wasTried() {
+	if !r.answers(round) && (round.wasTried() || round.LacksWatcher) {
 		r.addOpinions(round)
 	}
 }
