@@ -87,7 +87,7 @@ func (s *Survey) unansweredSince() (since time.Time) {
 }
 
 // explainByCut adds the alarm that the observer is cut off, in place of those about all that it can't reach. If the
-// observer is not in a minority, that takes several nodes.
+// observer is neither in a minority nor under maintenance, that takes several nodes.
 func (s *Survey) explainByCut() {
 	since := MinoritySince(s.ClusterStatus, s.Now)
 	isMinority := !since.IsZero()
@@ -106,7 +106,10 @@ func (s *Survey) explainByCut() {
 		}
 	}
 	agent := s.firstOnThisSide()
-	if agent == nil || since.IsZero() || len(missing) == 0 || (len(missing) == 1 && !isMinority) {
+	if agent == nil || since.IsZero() || len(missing) == 0 {
+		return
+	}
+	if len(missing) == 1 && !isMinority && !agent.InMaintenance(s.Now) {
 		return
 	}
 	cut := Finding{Cause: IsCutOff, Severity: awa.SeverityCritical, Nodes: []awa.Node{*agent}, Verdict: awa.Offline,
