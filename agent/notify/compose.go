@@ -237,7 +237,7 @@ func (s situation) endOf(c change, e Event) end {
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
 	result.finding = s.view.Ending(c.subject, result.finding)
 	result.lasted = durationOf(s.period(c.observation, alarm))
-	result.isRoutine = c.hasReturned && alarm.state() == fine && !s.mayHaveAlarm(c)
+	result.isRoutine = c.hasReturned && alarm.state() == fine && !s.mayBeOpen(c)
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= stableFor)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
 	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again

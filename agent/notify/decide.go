@@ -273,9 +273,13 @@ func (s situation) isNews(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
 	}
+	return (s.mayBeOpen(c) || (c.hasReturned && s.isUnrecorded(c))) && s.now.Sub(c.steady.since) < relapseWithin
+}
+
+// mayBeOpen is like mayHaveAlarm for a problem that is over, which must have lasted long enough for an alarm.
+func (s situation) mayBeOpen(c change) bool {
 	wasNearlyDue := c.steady.since.Sub(c.problem.since) >= cmp.Or(s.options.after, s.view.sureAfter())-s.view.Interval
-	mayBeOpen := s.mayHaveAlarm(c) && (wasNearlyDue || !c.worst.IsOutage() && s.options.after == 0)
-	return (mayBeOpen || (c.hasReturned && s.isUnrecorded(c))) && s.now.Sub(c.steady.since) < relapseWithin
+	return s.mayHaveAlarm(c) && (wasNearlyDue || !c.worst.IsOutage() && s.options.after == 0)
 }
 
 // isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.

@@ -67,6 +67,6 @@ func (s situation) endOfCut() time.Time {
 func (s situation) isBehindCut(c change, endOfCut time.Time) bool {
 	isDead := c.Node != 0 && c.state.isProblem() && diagnosis.IsDead(c.finding.Verdict)
 	hasStayedAway := isDead && c.finding.Since.Before(endOfCut.Add(learnTime))
-	isUnsent := (hasStayedAway || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
+	isUnsent := (hasStayedAway || c.mayBeBack() || c.hasReturned) && !s.ledger.last(c.subject).isAlarm()
 	return !endOfCut.IsZero() && (c.isOnce() || isUnsent)
 }

@@ -72,7 +72,7 @@ func (s situation) hasLasted(c change) bool {
 	v := s.view
 	switch {
 	case s.isBad(c):
-		return s.isSure(c)
+		return s.isSure(c) && !c.mayBeBack()
 	case c.steady.sweeps < minSweeps:
 		return false
 	case c.isOnce():

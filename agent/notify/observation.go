@@ -77,6 +77,11 @@ func (o observation) occurs() bool {
 	return o.state == raised && o.finding.Occurrence != diagnosis.Occurrence{}
 }
 
+// mayBeBack reports whether a node may have returned between this agent's ping and the second opinions.
+func (o observation) mayBeBack() bool {
+	return o.state == state(awa.Unreachable) && o.steady.sweeps < minSweeps
+}
+
 // stableFor returns how long ago a subject that is fine had its last problem, apart from flapping.
 func (o observation) stableFor(v *view) time.Duration {
 	return v.Now.Sub(earlier(o.steady.since, o.away.to))
