@@ -9,7 +9,8 @@ import (
 
 // otherAddress matches the titles of columns that look like a server's address, but would stay online when it dies, or
 // never answer. In a short table, the cells don't show that.
-var otherAddress = regexp.MustCompile(`gateway|^gw|router|switch|mask|subnet|dns|bmc|ilo|drac|ipmi|oob|version|firmware`)
+var otherAddress = regexp.MustCompile(`gateway|^gw|router|switch|hypervisor|esx|` +
+	`mask|subnet|dns|bmc|ilo|drac|ipmi|oob|version|firmware`)
 
 // findAddresses adds the columns with unknown titles that have addresses, from left to right, after those whose titles
 // say so.

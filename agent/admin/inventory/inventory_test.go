@@ -54,6 +54,8 @@ var samples = map[string]struct{ text, want, err string }{
 	"gcloud": {text: "NAME,ZONE,INTERNAL_IP,EXTERNAL_IP\nweb1,a,10.0.0.1,192.0.2.1\ndb1,a,10.0.0.2,", want: two},
 	"addresses of others": {text: "Hostname;Net;Parent;iLO;Service IP\nweb1;10.1.0.0/24;10.2.0.1;10.3.0.1;10.0.0.1\n" +
 		"db1;10.4.0.0/24;10.2.0.1;10.3.0.2;10.0.0.2", want: two},
+	"cloud consoles":        {text: "Name,Networks\nweb1,10.0.0.1 (nic0)\ndb1,\"private=10.0.0.2, 192.0.2.1\"", want: two},
+	"stopped machine":       {text: "Name,IP,Hypervisor\nweb1,,10.0.9.1", want: "web1 web1"},
 	"gateway of one server": {text: "name,gateway\nweb1,10.0.0.254", want: "web1 web1"},
 	"known host name first": {text: "name,host,backup\nweb1,w.example,10.1.0.1", want: "web1 w.example"},
 	"text among addresses":  {text: "name,v4\nweb1,10.0.0.1\ndb1,10.0.0.2\nsw3,by DHCP", want: two + "; sw3 sw3"},

@@ -68,8 +68,11 @@ func (l *List) readRows(h *header, rows []row) {
 		if s.Host == "" && len(parts) == 1 && h.hasAddresses() {
 			unaddressed = append(unaddressed, awa.Clip(s.Name))
 		}
-		if addrs := addressesIn(s.Host); len(addrs) > 1 {
+		addrs := addressesIn(s.Host)
+		if len(addrs) > 0 {
 			s.Host = addrs[0]
+		}
+		if len(addrs) > 1 {
 			multihomed = append(multihomed, fmt.Sprint("line ", r.line))
 		}
 		l.addRow(s, ports)
@@ -107,9 +110,12 @@ func (l *List) addRow(s Server, ports string) {
 	l.add(s, ports)
 }
 
+// networkName matches what cloud consoles write beside an address: "10.0.0.1 (nic0)", "private=10.0.0.1".
+var networkName = regexp.MustCompile(`\([\w.-]+\)|[\w.-]+=`)
+
 // addressesIn returns the addresses in a cell, or nil if it has anything else.
 func addressesIn(cell string) []string {
-	addrs := splitValues(strings.ReplaceAll(cell, " ", ","))
+	addrs := splitValues(strings.ReplaceAll(networkName.ReplaceAllString(cell, ""), " ", ","))
 	if slices.ContainsFunc(addrs, func(s string) bool { return !isAddress(s) }) {
 		return nil
 	}
