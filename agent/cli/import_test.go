@@ -23,6 +23,21 @@ func TestNodeImport_groups(t *testing.T) {
 	k.run("node list", "group=mail", "!web|also in")
 }
 
+func TestNodeImport_groupsOfAnAgent(t *testing.T) {
+	k := newListKeeper(t)
+	writeFile(t, k.dir, "site", "[db]\na1 ansible_connection=local\nd1\n", 0o600)
+	writeFile(t, k.dir, "host_vars", "", 0o600)
+	k.run(importing+"site", `a1 .*\(also in db\)`, "host_vars is not read")
+	k.save("more", "[backup] a1")
+	k.run(importing+"more --prune", `a1 .*\(also in backup, db\)`)
+	k.run(importing+"site --prune", "already up to date")
+	k.save("site", "[db] d1 [web] a1")
+	k.run(importing+"site", `a1 .*\(also in backup, web\)`)
+	k.save("site", "[db] d1")
+	k.run(importing + "site --prune")
+	k.run("node list", `a1 .*\(also in backup\)`)
+}
+
 func TestNodeImport_groupsThatDontWork(t *testing.T) {
 	k := newListKeeper(t)
 	k.self.Ping = false

@@ -64,6 +64,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node)
 		}
 		p.steps = append(p.steps, step)
 	}
+	p.steps = append(p.steps, p.regroupAgents(unlisted)...)
 	if flags.Prune {
 		p.steps = append(p.prune(unlisted), p.steps...)
 	}
@@ -124,7 +125,7 @@ func (p *importPlan) unknownSkipped() *inventory.Skipped {
 func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
 	switch {
 	case old.UID != "":
-		return stepForAgent(s, old), nil
+		return p.stepForAgent(s, old), nil
 	case old.ID != 0 && !p.source.mayChange(old, s.Host):
 		return importStep{what: keepElsewhere, server: s, node: old}, nil
 	}
@@ -141,19 +142,6 @@ func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, erro
 	}
 	step.node = parsed.Node()
 	return step, err
-}
-
-// stepForAgent returns the step that sets the groups of a node with an agent. The node doesn't join the source, so it is
-// never pruned.
-func stepForAgent(s inventory.Server, old awa.Node) importStep {
-	groups, _ := awa.FitGroups(s.Groups)
-	isOnlyTheLabel := old.Groups() == nil && slices.Equal(groups, []string{old.Labels[awa.LabelGroup]})
-	if len(groups) == 0 || isOnlyTheLabel || slices.Equal(groups, old.Groups()) {
-		return importStep{what: keepAgent, server: s, node: old}
-	}
-	fields := map[string]any{"id": old.ID, "name": old.Name, "host": old.Host, "port": old.Port, awa.KeyGroups: groups}
-	edit := nodeEdit{awa.Update, fields, old.Changed}
-	return importStep{what: importChange, server: s, node: old.WithGroups(groups), edit: edit}
 }
 
 // fieldsFor returns the fields of the edit that turns old into s.

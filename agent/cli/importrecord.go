@@ -13,6 +13,8 @@ type importRecord struct {
 	File   *importFile       `json:"file,omitempty"` // nil with --source, and from bbdfedb
 	Ports  []awa.Port        `json:"ports,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
+	// Groups has those of a node with an agent, by source.
+	Groups map[string][]string `json:"groups,omitempty"`
 }
 
 // recordOf returns the record of n. It is zero if n has no valid one.
@@ -25,7 +27,7 @@ func recordOf(n awa.Node) (r importRecord) {
 
 // setField sets the edit field that stores r in the node old.
 func (r importRecord) setField(fields map[string]any, old awa.Node) {
-	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 {
+	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 && len(r.Groups) == 0 {
 		removeKey(fields, old, awa.KeyImportRecord)
 		return
 	}

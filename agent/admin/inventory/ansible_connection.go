@@ -43,9 +43,11 @@ func (a *ansible) server(h *ansibleHost) (ansibleServer, bool) {
 	switch {
 	case isLocalHost(h.name, plugin, host):
 		a.ignore(h.line, "%s, which is local", name)
+		a.list.Unaddressed = append(a.list.Unaddressed, s.Server)
 		return s, false
 	case isIndirectPlugin(plugin):
 		a.ignore(h.line, "%s, which Ansible reaches through %s and not at an address", name, plugin)
+		a.list.Unaddressed = append(a.list.Unaddressed, s.Server)
 		return s, false
 	case host.flaw != "":
 		s.err = fmt.Errorf("%s of %s is %s: set it to the address", hostVar, name, host.flaw)

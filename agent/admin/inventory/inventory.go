@@ -41,6 +41,8 @@ type List struct {
 	Ignored []string  // descriptions of the parts that are not used
 	Notes   []string  // sentences about what was adapted, or may be misread
 	Skipped []Skipped // the invalid entries, see ReadValid
+	// Unaddressed are the hosts that Ansible reaches without an address. They have only names and groups.
+	Unaddressed []Server
 
 	skipsInvalid bool
 	byName       map[string]int // index in Servers
