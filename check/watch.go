@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
@@ -29,6 +30,7 @@ const (
 
 // watcher implements check_awa --watch: it refreshes the table until the user quits.
 type watcher struct {
+	note   string // the first line, or ""
 	agents fetcher
 	cfg    config
 	screen *screen
@@ -56,6 +58,9 @@ func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.
 		return p.fail(err.Error())
 	}
 	w := watcher{agents: agents, cfg: cfg, screen: screen, changed: map[uint64]time.Time{}}
+	if cfg.here {
+		w.note = strings.TrimSpace(conf.HereNote())
+	}
 	if err := w.run(ctx); err != nil {
 		fmt.Fprintf(p.stderr, "check_awa: %v\n", err)
 		return report.Unknown.ExitCode()
@@ -157,6 +162,9 @@ func (w *watcher) frame(now time.Time) []string {
 	o.Changed = map[uint64]bool{}
 	var top, middle, bottom []string
 	add := func(part *[]string, line string) { *part = append(*part, report.Cut(line, columns)) }
+	if w.note != "" {
+		add(&top, w.note)
+	}
 	latest := w.latest.result
 	switch {
 	case w.latest.asked.IsZero():

@@ -53,7 +53,7 @@ func Recover(ctx context.Context, dataDir string, ping Ping, force bool) (done R
 	}
 	st, err := store.Open(path)
 	if errors.Is(err, awa.ErrInUse) {
-		return done, fmt.Errorf("the agent of %s is running: stop it first (systemctl stop awa-agent), then try again; "+
+		return done, fmt.Errorf("the agent of %s is running: stop it first, then try again; "+
 			"nothing was changed", dataDir)
 	}
 	if err != nil {
