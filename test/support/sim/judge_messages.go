@@ -91,7 +91,8 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 		if t.by == nil {
 			j.fail("%s is open on %s without an alarm", EventsText(e), s.Name)
 		}
-		if t.last.Severity != e.Severity { // a receiver raises every problem that is listed as open
+		namesCut := e.Cause == string(diagnosis.IsCutOff) && t.last.Cause != e.Cause
+		if t.last.Severity != e.Severity || namesCut { // a receiver raises every problem that is listed as open
 			t.record(e, a)
 		}
 		if a.isReminder() {
