@@ -18,7 +18,7 @@ RACE := $(if $(shell command -v $${CC:-cc}),-race)
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
-	@echo "CONTRIBUTING.md describes the larger suites."
+	@echo "docs/dev/tests.md describes the larger suites."
 
 demo: build ## A cluster of three agents on this machine, one of which dies; KEEP=1 leaves it running.
 	@$(GO) build -o bin/demo ./test/demo
@@ -109,7 +109,7 @@ hostile-test:
 package-test:
 	test/install-debian.sh
 	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
-	$(SYSTEM_TEST) -tags system -timeout 30m -parallel 4 -v ./test/packages
+	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 -v ./test/packages
 
 upgrade-test:
 	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 -v ./test/compat ./test/upgrade

@@ -67,6 +67,7 @@ documents() {
 		gzip -9nc "$page" >"$build/man/${page##*/}.gz"
 	done
 	cp -r README.md docs $build/doc/
+	rm -r $build/doc/docs/dev
 	gzip -9nc CHANGELOG.md >$build/doc/changelog.gz
 	licenses >$build/licenses.txt # not in a pipe, which would hide its failure
 	gzip -9nc $build/licenses.txt >$build/doc/third-party-licenses.gz

@@ -32,7 +32,7 @@ files() {
 	for handler in packaging/handlers/*; do
 		echo "755 $handler $datadir/are-we-alive/handlers/${handler##*/}"
 	done
-	find README.md docs -type f | while read -r document; do
+	find README.md docs -type f ! -path 'docs/dev/*' | while read -r document; do
 		echo "644 $document $docdir/$document"
 	done
 	echo "644 packaging/cluster_info.json.example $docdir/examples/cluster_info.json"

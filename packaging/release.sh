@@ -2,7 +2,7 @@
 # Builds a release in dist/: the packages, the tarballs, a list of each program's libraries
 # (a CycloneDX SBOM in JSON), and SHA256SUMS for all of them. The build is reproducible. It
 # takes the same environment variables as build.sh, but TARBALL_TARGETS defaults to all
-# systems. See docs/RELEASE.md for the next steps.
+# systems. See docs/dev/releases.md for the next steps.
 set -eu
 cd "$(dirname "$0")/.."
 

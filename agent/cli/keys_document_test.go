@@ -13,10 +13,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The tables of docs/configuration.md, which cluster_info.json(5) includes, have every key with its default and its
-// allowed values, and no other key.
+// The tables of docs/reference/configuration.md, which cluster_info.json(5) includes, have every key with its default
+// and its allowed values, and no other key.
 func TestManual_keys(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../docs/reference/configuration.md")
 	testaid.NoError(t, err)
 	type row struct{ value, byDefault string }
 	rows := map[string]row{}
@@ -33,20 +33,20 @@ func TestManual_keys(t *testing.T) {
 		}
 		r, found := rows[key]
 		if !found {
-			t.Errorf("docs/configuration.md has no row for the key %s", key)
+			t.Errorf("docs/reference/configuration.md has no row for the key %s", key)
 			continue
 		}
 		delete(rows, key)
 		if f.Default != "" && r.byDefault != "`"+f.Default+"`" {
-			t.Errorf("the default of %s is %s, and docs/configuration.md says %s", key, f.Default, r.byDefault)
+			t.Errorf("the default of %s is %s, and docs/reference/configuration.md says %s", key, f.Default, r.byDefault)
 		}
 		for _, value := range f.EnumSlice() {
 			if value != "" && !strings.Contains(r.value, "`"+value+"`") {
-				t.Errorf("docs/configuration.md lacks the value %s of %s", value, key)
+				t.Errorf("docs/reference/configuration.md lacks the value %s of %s", value, key)
 			}
 		}
 	}
 	for key := range rows {
-		t.Errorf("docs/configuration.md has the key %s, and the agent doesn't", key)
+		t.Errorf("docs/reference/configuration.md has the key %s, and the agent doesn't", key)
 	}
 }

@@ -75,7 +75,7 @@ func TestManual_examples(t *testing.T) {
 			}
 		}
 	}
-	if commands < 5 || files != 5 {
+	if commands < 5 || files != 2 {
 		t.Errorf("%d commands and %d configurations were tried", commands, files)
 	}
 }

@@ -123,7 +123,7 @@ func (c *nodeListCmd) printHosts(ctx context.Context, std streams, language host
 	}
 	if replaced > 0 {
 		printf(std.err, "Warning: names or labels that %s can't express were partly replaced: %d. "+
-			"See \"Labels in Icinga and Nagios\" in docs/monitoring.md.\n", c.Output, replaced)
+			"See \"Labels in Icinga and Nagios\" in docs/reference/generated-hosts.md.\n", c.Output, replaced)
 	}
 	_, err = io.WriteString(std.out, text)
 	return err

@@ -2,7 +2,7 @@
 // owns how often a server may be disturbed. Package watch decides which agents probe, and what a failure means.
 //
 // To add a kind, write its Prober and add a row to NewTable. Its properties are in the table of kinds in package awa.
-// CONTRIBUTING.md has all steps.
+// docs/dev/recipes.md has all steps.
 package probe
 
 import (

@@ -301,7 +301,4 @@ func (m *mdoc) inline(n ast.Node, b *strings.Builder) {
 }
 
 // pages maps each document to the man page with the same content.
-var pages = map[string]string{
-	"configuration": "cluster_info.json(5)", "health-codes": "check_awa(8)", "http-api": "awa-http(7)",
-	"keys": "awa-agent(8)", "when-servers-are-lost": "awa-agent(8)", "monitoring": "check_awa(8)",
-}
+var pages = map[string]string{"configuration": "cluster_info.json(5)", "http-api": "awa-http(7)"}

@@ -46,7 +46,7 @@ func TestNodeFields_released(t *testing.T) {
 	released := []string{"id", "name", "host", "port", "uid", "labels", "maintenance", "reason", "ephemeral", "configured"}
 	for i, f := range nodeFields {
 		if i >= len(released) || f.key != released[i] {
-			t.Errorf("%s must stay in Extra: see Add a field to a node in CONTRIBUTING.md", f.key)
+			t.Errorf("%s must stay in Extra: see Add a field to a node in docs/dev/recipes.md", f.key)
 		}
 	}
 	const sent = `{"id":1,"name":"a","host":"h","port":"1","zone":"","later":{"b": 1, "a":"<"},"gone":null}`

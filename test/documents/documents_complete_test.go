@@ -14,7 +14,7 @@ import (
 )
 
 // TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
-// Only one section of docs/RELEASE.md names the builds that have no version.
+// Only one section of docs/reference/upgrades.md names the builds that have no version.
 func TestDocuments_noCommitHashes(t *testing.T) {
 	t.Parallel()
 	// Git abbreviates a hash to 7 to 12 digits. The ids in examples are longer.
@@ -26,33 +26,26 @@ func TestDocuments_noCommitHashes(t *testing.T) {
 			continue
 		}
 		text := codeBlock.ReplaceAllString(fileText(t, "../../"+file), "")
-		if file == "docs/RELEASE.md" {
+		if file == "docs/reference/upgrades.md" {
 			text = upgradeSection.ReplaceAllString(text, "")
 		}
 		for _, word := range hash.FindAllString(text, -1) {
 			if strings.ContainsAny(word, "abcdef") { // not a number
-				t.Errorf("%s names the commit %s: move the fact to the upgrade table of docs/RELEASE.md", file, word)
+				t.Errorf("%s names the commit %s: move the fact to the upgrade table of docs/reference/upgrades.md", file, word)
 			}
 		}
 	}
 }
 
-// TestDocuments_causes checks that docs/troubleshooting.md explains every cause of the diagnosis, and no other.
+// TestDocuments_causes checks that docs/reference/causes.md has a row for every cause of the diagnosis, and for no
+// other. Health codes have their own page.
 func TestDocuments_causes(t *testing.T) {
 	t.Parallel()
-	page := fileText(t, "../../docs/troubleshooting.md")
 	known := diagnosis.Causes()
 	explained := map[diagnosis.Cause]bool{}
-	for section := range strings.SplitSeq(page, "\n### ") {
-		text, rest, found := strings.Cut(section, "\nCause in JSON: ")
-		if !found {
-			continue
-		}
-		line, _, _ := strings.Cut(rest, "\n")
-		if strings.Count(text, ".\n") < 2 {
-			t.Errorf("the section for %s needs two sentences: what it means, and what to do", line)
-		}
-		for name := range strings.SplitSeq(line, ", ") {
+	row := regexp.MustCompile(`(?m)^\| .+ \| .+\. \| (.+) \|$`) // a message, a sentence, and causes
+	for _, found := range row.FindAllStringSubmatch(fileText(t, "../../docs/reference/causes.md"), -1) {
+		for name := range strings.SplitSeq(found[1], ", ") {
 			cause := diagnosis.Cause(strings.Trim(name, "`"))
 			explained[cause] = true
 			if !slices.Contains(known, cause) {
@@ -61,20 +54,16 @@ func TestDocuments_causes(t *testing.T) {
 		}
 	}
 	for _, cause := range known {
-		if slices.Contains(awa.HealthCodes(), awa.HealthCode(cause)) {
-			if link := "(health-codes.md#" + anchorOf(string(cause)) + ")"; !strings.Contains(page, link) {
-				t.Errorf("docs/troubleshooting.md has no link %s: add it to the last table", link)
-			}
-		} else if !explained[cause] {
-			t.Errorf("no section of docs/troubleshooting.md ends with \"Cause in JSON: `%s`\"", cause)
+		if !explained[cause] && !slices.Contains(awa.HealthCodes(), awa.HealthCode(cause)) {
+			t.Errorf("docs/reference/causes.md has no row for the cause %s", cause)
 		}
 	}
 }
 
-// TestDocuments_cron runs the cron line of docs/compared.md as cron would: in sh, with a short PATH and no terminal.
+// TestDocuments_cron runs the cron line of docs/daily-use.md as cron would: in sh, with a short PATH and no terminal.
 func TestDocuments_cron(t *testing.T) {
 	t.Parallel()
-	line := documents(t)["docs/compared.md"].CodeOf("Recurring maintenance")[0]
+	line := documents(t)["docs/daily-use.md"].CodeOf("Recurring maintenance")[0]
 	// Cron would end the command at a %.
 	entry := regexp.MustCompile(`^(?:[\d*]+ ){5}root /usr/bin/awa-agent ([^%\n]+)\n$`).FindStringSubmatch(line)
 	if entry == nil {

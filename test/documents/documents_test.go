@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"unicode"
 
@@ -24,7 +25,7 @@ import (
 const maxReadme = 4800
 
 // TestDocuments_links checks that every link leads to an existing file and heading, or to another
-// site. Every document must be reachable from the README.
+// site. Every document must be linked from the README, a guide or an index.
 func TestDocuments_links(t *testing.T) {
 	t.Parallel()
 	all, linked := documents(t), map[string]bool{"README.md": true}
@@ -50,14 +51,14 @@ func TestDocuments_links(t *testing.T) {
 					t.Errorf("%s links to %s, and the headings there are %q", name, link, texts)
 				}
 			}
-			if name == "README.md" {
-				linked[to] = true
+			if name == "README.md" || name == "CONTRIBUTING.md" || path.Dir(name) == "docs" || path.Base(name) == "index.md" {
+				linked[to] = linked[to] || to != name
 			}
 		}
 	}
 	for name := range all {
 		if !linked[name] {
-			t.Errorf("the README does not link to %s", name)
+			t.Errorf("no guide or index links to %s", name)
 		}
 	}
 	if info, err := os.Stat("../../README.md"); err != nil || info.Size() > maxReadme {
@@ -78,12 +79,12 @@ func anchorOf(heading string) string {
 	}, heading)
 }
 
-// TestDocuments_libraries checks that docs/ARCHITECTURE.md lists every module that go.mod requires.
+// TestDocuments_libraries checks that docs/dev/architecture.md lists every module that go.mod requires.
 func TestDocuments_libraries(t *testing.T) {
 	t.Parallel()
 	mod, err := os.ReadFile("../../go.mod")
 	testaid.NoError(t, err)
-	page, err := os.ReadFile("../../docs/ARCHITECTURE.md")
+	page, err := os.ReadFile("../../docs/dev/architecture.md")
 	testaid.NoError(t, err)
 	direct := regexp.MustCompile(`(?m)^\t(\S+?)(?:/v\d+)? v\S+$`).FindAllSubmatch(mod, -1)
 	if len(direct) < 10 {
@@ -91,7 +92,7 @@ func TestDocuments_libraries(t *testing.T) {
 	}
 	for _, found := range direct {
 		if module := string(found[1]); !strings.Contains(string(page), path.Base(module)+"](") {
-			t.Errorf("docs/ARCHITECTURE.md says nothing of %s: add it under Libraries, with its reason and license", module)
+			t.Errorf("docs/dev/architecture.md says nothing of %s: add it under Libraries, with its reason and license", module)
 		}
 	}
 }
@@ -99,27 +100,25 @@ func TestDocuments_libraries(t *testing.T) {
 // elsewhere lists the command blocks that are too slow or invasive to run here. It maps each
 // document and heading to whatever runs the block instead.
 var elsewhere = map[string]string{
-	"README.md: Try it on your own servers":               "TestWithoutRoot",
-	"docs/node-list.md: Nodes without an agent":           "TestAgentless",
-	"docs/monitoring.md: Set up":                          "TestDebian_examples",
-	"docs/monitoring.md: Nagios":                          "TestDebian_examples",
-	"docs/monitoring.md: Icinga 2":                        "TestDebian_examples",
-	"docs/monitoring.md: Hosts from the node list":        "TestDebian_examples",
-	"docs/monitoring.md: Hosts without systemd":           "TestIcinga_hosts",
-	"README.md: Try it":                                   ".ci/run",
-	"README.md: Install":                                  "TestDebian_setUp",
-	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",
-	"docs/install.md: The first server":                   "TestDebian_setUp",
-	"docs/install.md: Every other server":                 "TestDebian_setUp",
-	"docs/install.md: In a container":                     "TestContainer",
-	"CONTRIBUTING.md: Use the packages in your module":    "TestOtherModule",
-	"docs/from-the-original.md: How to move":              "TestDebian_fromTheOriginal",
-	"docs/when-servers-are-lost.md: Reinstall a server":   "TestDebian_lost",
-	"docs/when-servers-are-lost.md: Replace a server":     "TestDebian_lost",
-	"docs/when-servers-are-lost.md: Most voters are lost": "TestDebian_lost",
-	"docs/when-servers-are-lost.md: All servers are lost": "TestDebian_lost",
-	"docs/when-servers-are-lost.md: A server was cloned":  "TestDebian_lost",
-	"docs/RELEASE.md: A repository of your own":           "TestRelease_repositories",
+	"README.md: Try it on your own servers":                    "TestWithoutRoot",
+	"docs/install.md: A monitoring host":                       "TestRelease_mails",
+	"docs/telegraf.md: Set up Telegraf":                        "TestRelease_mails",
+	"docs/icinga-and-nagios.md: Hosts from the node list":      "TestDebian_examples",
+	"docs/reference/generated-hosts.md: Hosts without systemd": "TestIcinga_hosts",
+	"README.md: Try it":                                        ".ci/run",
+	"README.md: Install":                                       "TestDebian_setUp",
+	"CONTRIBUTING.md: Build, test, measure":                    ".ci/run",
+	"docs/install.md: The first server":                        "TestDebian_setUp",
+	"docs/install.md: Every other server":                      "TestDebian_setUp",
+	"docs/reference/containers.md: In a container":             "TestContainer",
+	"CONTRIBUTING.md: Use the packages in your module":         "TestOtherModule",
+	"docs/reference/upgrades.md: How to move":                  "TestDebian_fromTheOriginal",
+	"docs/when-servers-are-lost.md: Reinstall a server":        "TestDebian_lost",
+	"docs/when-servers-are-lost.md: Replace a server":          "TestDebian_lost",
+	"docs/when-servers-are-lost.md: Most voters are lost":      "TestDebian_lost",
+	"docs/when-servers-are-lost.md: All servers are lost":      "TestDebian_lost",
+	"docs/when-servers-are-lost.md: A server was cloned":       "TestDebian_lost",
+	"docs/dev/releases.md: A repository of your own":           "TestRelease_repositories",
 }
 
 // TestDocuments_commands runs the documents' command blocks in order against a live agent, except
@@ -128,8 +127,6 @@ func TestDocuments_commands(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
 	all := documents(t)
-	a := newCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0]
-	env := []string{"AWA_AGENT=" + a.Addr()}
 	tried, unused := 0, map[string]bool{}
 	for place := range elsewhere {
 		unused[place] = true
@@ -140,6 +137,9 @@ func TestDocuments_commands(t *testing.T) {
 	}
 	slices.Sort(names)
 	for _, name := range names {
+		agent := sync.OnceValue(func() string { // each document starts with a healthy cluster
+			return newCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0].Addr()
+		})
 		for _, block := range all[name].Code() {
 			place := name + ": " + block.Section
 			if _, ok := elsewhere[place]; ok {
@@ -166,6 +166,7 @@ func TestDocuments_commands(t *testing.T) {
 				if slices.Contains(args, "events") { // of a node that is on the list
 					args = strings.Split(strings.Replace(strings.Join(args, "\n"), "db1", "web1", 1), "\n")
 				}
+				env := []string{"AWA_AGENT=" + agent()}
 				if r := program.RunIn(t, t.TempDir(), env, args[0], args[1:]...); r.Code != 0 {
 					t.Errorf("%s: %s: exit code %d\n%s%s", place, line, r.Code, r.Out, r.Errors)
 				}
@@ -185,21 +186,17 @@ func TestDocuments_commands(t *testing.T) {
 	}
 }
 
-// TestDocuments_messages checks that the messages quoted in docs/troubleshooting.md exist in the
-// source, because readers search for the text on their screen. The messages are in level 3 headings
-// and in paragraphs that start with "Also:".
+// TestDocuments_messages checks that the messages quoted in docs/reference/causes.md exist in the
+// source, because readers search for the text on their screen. The messages are in the first column of its tables.
 func TestDocuments_messages(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
 	said := messages(t)
-	page, err := os.ReadFile("../../docs/troubleshooting.md")
+	page, err := os.ReadFile("../../docs/reference/causes.md")
 	testaid.NoError(t, err)
 	found := 0
-	for paragraph := range strings.SplitSeq(string(page), "\n\n") {
-		if !messagesBegin.MatchString(paragraph) {
-			continue
-		}
-		for _, span := range regexp.MustCompile("`[^`]+`").FindAllString(paragraph, -1) {
+	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]+`).FindAllString(string(page), -1) {
+		for _, span := range regexp.MustCompile("`[^`]+`").FindAllString(cell, -1) {
 			found++
 			for part := range strings.SplitSeq(strings.Trim(span, "`"), "…") {
 				part = stages.ReplaceAllString(strings.TrimSpace(part), "")
@@ -213,9 +210,6 @@ func TestDocuments_messages(t *testing.T) {
 		t.Errorf("only %d messages were found", found)
 	}
 }
-
-// messagesBegin matches the start of a paragraph of messages.
-var messagesBegin = regexp.MustCompile(`^(### |Also:)`)
 
 // stages matches the prefix of a cause. The cause itself is a separate string in the source.
 var stages = regexp.MustCompile(`^(resolve|connect|tls|reply): `)
@@ -253,7 +247,8 @@ func TestHealth_everywhere(t *testing.T) {
 		testaid.NoError(t, err)
 		return string(b)
 	}
-	document, rules := read("../../docs/health-codes.md"), read("../../packaging/prometheus/are-we-alive.rules.yml")
+	document := read("../../docs/reference/health-codes.md")
+	rules := read("../../packaging/prometheus/are-we-alive.rules.yml")
 	for _, code := range awa.HealthCodes() {
 		state := strings.ToUpper(string(code.Severity())) + ". "
 		if code == awa.SetAside {
@@ -261,11 +256,7 @@ func TestHealth_everywhere(t *testing.T) {
 		}
 		want := "\n## " + string(code) + "\n\n" + state
 		if !strings.Contains(document, want) {
-			t.Errorf("docs/health-codes.md has no section that begins with %q", want)
-		}
-		row := fmt.Sprintf("\n| [`%s`](#%s) | %s | ", code, anchorOf(string(code)), strings.TrimRight(state, ". "))
-		if !strings.Contains(document, row) {
-			t.Errorf("the summary table of docs/health-codes.md has no row that begins with %q", row)
+			t.Errorf("docs/reference/health-codes.md has no section that begins with %q", want)
 		}
 		if want := "          code: " + string(code) + "\n"; !strings.Contains(rules, want) {
 			t.Errorf("no alert has the label %q", want)

@@ -21,12 +21,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestHTTPDocument sends the requests in docs/http-api.md to an agent, in order, and compares the
+// TestHTTPDocument sends the requests in docs/reference/http-api.md to an agent, in order, and compares the
 // responses with the documented ones. -update rewrites them.
 func TestHTTPDocument(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	path := filepath.Join("../..", "docs", "http-api.md")
+	path := filepath.Join("../..", "docs", "reference", "http-api.md")
 	document, err := manual.ReadDocument(path)
 	testaid.NoError(t, err)
 	source, err := os.ReadFile(path)

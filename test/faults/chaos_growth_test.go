@@ -277,7 +277,7 @@ func (g *growth) referenceAgent() *agent {
 	return g.agents[0]
 }
 
-// votersFor returns the number of voters that docs/ARCHITECTURE.md promises for a number of agents.
+// votersFor returns the number of voters that docs/dev/architecture.md promises for a number of agents.
 func votersFor(agents int) int {
 	switch {
 	case agents <= 2:

@@ -69,7 +69,7 @@ func (l *ledger) explain(e sentEdit, found whereabouts) reason {
 		return noAnswer
 	case e.Outcome == refused && made:
 		return refusedMade
-	case e.Outcome == rejected && made: // the exception to guarantee 2 in docs/ARCHITECTURE.md
+	case e.Outcome == rejected && made: // the exception to guarantee 2 in docs/dev/architecture.md
 		return firstCopy
 	case e.Outcome != acknowledged:
 		return notMade

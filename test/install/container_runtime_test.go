@@ -18,7 +18,7 @@ import (
 )
 
 // dockerHost is a server with a network namespace and a /srv of its own. It carries out the docker commands of
-// docs/install.md with namespaces, and fails the test for any instruction or flag that it doesn't know.
+// the document with namespaces, and fails the test for any instruction or flag that it doesn't know.
 type dockerHost struct {
 	t          *testing.T
 	name       string // its host name, and the name of its network namespace

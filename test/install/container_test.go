@@ -13,12 +13,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestContainer follows "In a container" of docs/install.md on two servers.
+// TestContainer follows "In a container" of docs/reference/containers.md on two servers.
 func TestContainer(t *testing.T) {
 	if !ownHost(t, "nsenter", "unshare", "mount") {
 		return
 	}
-	document, err := manual.ReadDocument("../../docs/install.md")
+	document, err := manual.ReadDocument("../../docs/reference/containers.md")
 	testaid.NoError(t, err)
 	var blocks []string // the Dockerfile, and the commands of each server
 	for _, block := range document.Code() {

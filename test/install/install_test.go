@@ -27,9 +27,9 @@ func TestInstall(t *testing.T) {
 	startAlone(t).WantOutput("check_awa", "^AWA OK - 1 node online", "exit 0")
 	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ")
 	wantText(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
-	document := groupOf(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/example.cfg"), `See (\S+\.md)`)
+	document := groupOf(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/hosts/awa-hosts"), `See (\S+\.md)`)
 	wantText(t, document, "^"+regexp.QuoteMeta(prefix))
-	wantText(t, fileText(t, document), "## Nagios")
+	wantText(t, fileText(t, document), "## Hosts from the node list")
 	wantText(t, runMake("uninstall", "PREFIX="+prefix), "exit 0$")
 	if left, err := os.ReadDir(prefix); err != nil || len(left) > 0 {
 		t.Errorf("make uninstall leaves %v (%v)", left, err)

@@ -119,7 +119,7 @@ func TestIcinga_hosts(t *testing.T) {
 	edit(t, icingaConf+"/conf.d/app.conf", `false`, `false, enable_service_checks = false`) // only forced checks run
 	i := runIcinga(t, "web2")
 	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
-	byHand := documents(t)["docs/monitoring.md"].CodeOf("Hosts without systemd")[0]
+	byHand := documents(t)["docs/reference/generated-hosts.md"].CodeOf("Hosts without systemd")[0]
 	must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
 	wantText(t, fileText(t, h.file), `object Host "web1"`)
 	db1 := h.join("generic-host")

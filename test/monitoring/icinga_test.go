@@ -170,7 +170,7 @@ func (i *icinga) checkEveryOption() {
 			i.t.Errorf("of %s comes not %s but %s", o[0], o[1], line)
 		}
 	}
-	flags := regexp.MustCompile(`(?m)^  (?:-\w|    --[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
+	flags := regexp.MustCompile(`(?m)^  (?:-\w|(?:    )?--[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
 	omitted := []string{"-o", "-V", "-h", "--color", "--watch", "--wait", "--last-state"}
 	for _, f := range flags {
 		f = strings.TrimSpace(f)

@@ -33,7 +33,7 @@ func TestInfluxDB(t *testing.T) {
 	c.AwaitNodes(3)
 	record()
 
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(fileText(t, "../../docs/monitoring.md"), -1)
+	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(fileText(t, "../../docs/telegraf.md"), -1)
 	want := [][]string{ // each row's tag, and the values after the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
 		{`a3 -1`, `a3 1`},

@@ -81,7 +81,7 @@ func TestSecrets(t *testing.T) {
 	leader.AwaitOutput("check_awa -vv", "cannot send notifications")
 
 	texts := map[string]string{"log of b1": alone.Log.String()}
-	document, err := os.ReadFile("../../docs/http-api.md")
+	document, err := os.ReadFile("../../docs/reference/http-api.md")
 	testaid.NoError(t, err)
 	for _, p := range all[:2] {
 		texts["log of "+p.Name] = p.Log.String()

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestRelease_repositories builds and signs the repositories of docs/RELEASE.md, and verifies them
+// TestRelease_repositories builds and signs the repositories of docs/dev/releases.md, and verifies them
 // with apt and rpm.
 func TestRelease_repositories(t *testing.T) {
 	testaid.ReleaseOnly(t)
@@ -25,7 +25,7 @@ func TestRelease_repositories(t *testing.T) {
 	must(t, "sh", "-c", `gpg --armor --export >"$0"`, filepath.Join(dir, "site.asc"))
 	must(t, "sh", "-c", `printf '%%_gpg_name %s\n%%__gpg /usr/bin/gpg\n' "$1" >"$0/.rpmmacros"
 		mkdir -p "$0/srv/dnf"; ln -s "$2" "$0/dist"`, dir, who, theStage.first)
-	blocks := codeOf(t, "docs/RELEASE.md", "A repository of your own")
+	blocks := codeOf(t, "docs/dev/releases.md", "A repository of your own")
 	if len(blocks) != 3 {
 		t.Fatalf("there are %d blocks, and the third one is a file", len(blocks))
 	}

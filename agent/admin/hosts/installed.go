@@ -34,7 +34,7 @@ type Installed struct {
 func (f *file) writeHeader(set awa.NodeSet, needs string) {
 	f.printf("# Written by awa-agent node list. Don't edit this file: change the node list.\n")
 	f.printf("# It needs the commands and templates in %s.\n", needs)
-	f.printf("# See \"Hosts from the node list\" in /usr/share/doc/are-we-alive/docs/monitoring.md.\n")
+	f.printf("# See \"Hosts from the node list\" in /usr/share/doc/are-we-alive/docs/icinga-and-nagios.md.\n")
 	f.printf("%s%q\n", clusterMark, set.Cluster)
 	if f.Position {
 		f.printf("%s%q %d\n", positionMark, set.History, set.State)

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// docs/http-api.md must match the routes, error codes and limits in the code.
+// docs/reference/http-api.md must match the routes, error codes and limits in the code.
 func TestDocument_http(t *testing.T) {
 	read := func(path string) string {
 		t.Helper()
@@ -20,11 +20,11 @@ func TestDocument_http(t *testing.T) {
 		testaid.NoError(t, err)
 		return string(b)
 	}
-	document := read("../../../docs/http-api.md")
+	document := read("../../../docs/reference/http-api.md")
 	mustContain := func(want string) {
 		t.Helper()
 		if !strings.Contains(document, want) {
-			t.Errorf("docs/http-api.md does not say %q", want)
+			t.Errorf("docs/reference/http-api.md does not say %q", want)
 		}
 	}
 	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
