@@ -5,7 +5,6 @@ package packages
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -35,7 +34,7 @@ type example struct {
 	want    string // expected in its output
 }
 
-// TestDebian_examples follows docs/monitoring.md and the examples' headers on a server that
+// TestDebian_examples follows docs/icinga-and-nagios.md and the examples' headers on a server that
 // monitors itself, with Debian's monitoring systems.
 func TestDebian_examples(t *testing.T) {
 	t.Parallel()
@@ -45,9 +44,7 @@ func TestDebian_examples(t *testing.T) {
 	m.write("/etc/are-we-alive/cluster_info.json", `{"my_name": "web1", "my_host": "web1", "web": ":25484"}`)
 	m.must("awa-agent", "init")
 	m.awaitOK(1)
-	// Debian doesn't package Telegraf, so fake its user, directory and unit.
-	m.sh(`useradd --system telegraf && mkdir -p /etc/telegraf/telegraf.d &&
-		printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/telegraf.service && systemctl daemon-reload`)
+	m.addTelegraf()
 
 	const plugin = "/usr/lib/nagios/plugins/check_awa -H 127.0.0.1"
 	const ownAddress = `sed -i 's/10\.0\.0\.[0-9]*/127.0.0.1/g' `
@@ -74,9 +71,6 @@ func TestDebian_examples(t *testing.T) {
 			m.t = t
 			text := m.sh("cat /usr/share/doc/are-we-alive/examples/" + e.file)
 			commands := headCommands(text)
-			if section := regexp.MustCompile(`monitoring.md, "(.+)"`).FindStringSubmatch(text); len(commands) == 0 && section != nil {
-				commands = append(codeOf(t, "docs/monitoring.md", "Set up"), codeOf(t, "docs/monitoring.md", section[1])...)
-			}
 			if len(commands) == 0 {
 				t.Fatal("its head has no commands")
 			}
