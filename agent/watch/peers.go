@@ -93,7 +93,8 @@ func (s *sweep) sortedPeers() []peer {
 }
 
 // choosePeers returns the first peers, and the node's witness. So a node is offline only if the agent that last reached
-// it doesn't any more. A background sweep asks nobody if it has recent opinions or credible reports.
+// it doesn't any more. A background sweep asks nobody if it has recent opinions or credible reports,
+// which say nothing new about an unreachable node.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
 	s.withdrawOpinions(t)
@@ -102,7 +103,7 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	reachesIt := func(p peer) bool { return reportsAll(p.self) && !p.misses(t) }
 	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.isShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
-	if t.ReusesOpinions || t.Report.IsFailure() {
+	if t.ReusesOpinions || (t.Report.IsFailure() && t.node.Verdict != awa.Unreachable) {
 		return nil
 	}
 	add := func(agent *awa.Node) {
