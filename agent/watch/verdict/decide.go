@@ -181,13 +181,13 @@ func (f facts) onlyCalls() (d Decision) {
 }
 
 // nobodyReaches describes a node by the failure of the agent that reached it last, because the
-// others may never have had a route to it.
+// others may never have had a route to it. What an agent's server tells this agent itself goes first.
 func (f facts) nobodyReaches() (d Decision) {
 	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
 		return d
 	}
-	if f.witness != nil {
+	if f.witness != nil && (!f.round.HasAgent || basis.Outcome == Silent) {
 		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
 	}
 	return f.withOpinions(basis.verdict(), basis)

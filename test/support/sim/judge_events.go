@@ -114,7 +114,7 @@ func (j *Judge) hasGrace(a Arrival, node *server) bool {
 // fitsCause reports whether a node fails in the way that a cause describes.
 func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) bool {
 	st := m.of(node)
-	return j.anySource(from, node, func(source *server) bool {
+	fits := func(source *server) bool {
 		switch cause {
 		case diagnosis.AgentDown, diagnosis.PortClosed, diagnosis.Stopped, diagnosis.RestartFailed:
 			return m.reaches(source, node) && !st.running
@@ -126,7 +126,9 @@ func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) 
 		}
 		isUnresolved := m.dnsIsDown && st.node.Host != node.ip
 		return !m.mayAnswer(source, node) || m.isLossy(source, node) || isUnresolved
-	})
+	}
+	needsWitness := !m.reaches(from, node) || m.isLossy(from, node)
+	return j.anySource(from, node, fits) || (needsWitness && j.anyAgent(fits))
 }
 
 func (j *Judge) falseOfList(a Arrival, e notify.Event) string {
