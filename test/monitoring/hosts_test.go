@@ -61,7 +61,8 @@ func newHostsScript(t *testing.T, s site, format, file, reload string) hostsScri
 }
 
 func (h hostsScript) reloadWith(line string) {
-	testaid.NoError(h.t, os.WriteFile("/usr/local/bin/systemctl", []byte("#!/bin/sh\n"+line+"\n"), 0o755))
+	script := "#!/bin/sh\n[ $1 != is-active ] || exit 0\n" + line + "\n"
+	testaid.NoError(h.t, os.WriteFile("/usr/local/bin/systemctl", []byte(script), 0o755))
 }
 
 func (h hostsScript) run(args ...string) string {

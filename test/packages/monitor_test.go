@@ -98,6 +98,8 @@ func (m *monitor) setUp(system string) {
 	case "nrpe":
 		m.follow("cd " + nrpe + "\n" + strings.Join(headCommands(m.sh("cat "+nrpe+"/*")), "\n"))
 	default:
-		m.follow(codeOf(m.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0], "icinga2", system)
+		out := m.follow(codeOf(m.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0], "icinga2", system)
+		_, advised, _ := strings.Cut(out, "is not running: run ") // Debian doesn't start Nagios
+		m.sh(advised)
 	}
 }
