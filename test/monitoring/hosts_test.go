@@ -144,41 +144,28 @@ func TestIcinga_hosts(t *testing.T) {
 	i.awaitStates(map[string]int{"web1": 1, "web2!awa-node": 0})
 }
 
-// checkSilence silences the dead db1 and the living web1. Only db1 gets a downtime, and it stays DOWN.
+// checkSilence silences the dead db1. It stays DOWN, and each check moves its reminder two intervals ahead.
 func (i *icinga) checkSilence(h hostsScript) {
 	i.t.Helper()
 	h.site["web1"].MustRun("node maintain db1 --until-online")
-	h.site["web1"].MustRun("node maintain web1 --for 1h")
 	wantText(i.t, h.run(), "installed", "exit 0$")
-	i.awaitCheck("db1", 1, 1)
-	i.awaitCheck("web1", 0, 0)
-	h.site["web1"].MustRun("node maintain db1 --off")
-	h.site["web1"].MustRun("node maintain web1 --off")
-	wantText(i.t, h.run(), "installed", "exit 0$")
-	i.awaitCheck("db1", 1, 0)
-}
-
-// awaitCheck forces checks of a host until a new one leaves it in a state, and in a number of downtimes.
-func (i *icinga) awaitCheck(name string, state, downtimes float64) {
-	i.t.Helper()
-	began := float64(time.Now().UnixMilli()) / 1000
+	h.site["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check shows this address
 	testaid.Await(i.t, time.Minute, func() error {
-		i.force("Host", name)
+		i.force("Host", "db1")
+		db1, err := i.record("hosts", "db1")
+		if err != nil || db1.State != 1 || !strings.Contains(db1.Last.Output, "10.0.0.4") {
+			return fmt.Errorf("db1 has %+v (%v), want it DOWN at its new address", db1, err)
+		}
 		var found []struct {
 			Attrs struct {
-				State     float64
-				Downtimes float64 `json:"downtime_depth"`
-				CheckedAt float64 `json:"last_check"`
+				Next float64 `json:"next_notification"`
 			}
 		}
-		if err := i.ask("objects/hosts/"+name, "", &found); err != nil {
-			return err
+		if err := i.ask("objects/notifications/db1!mail-icingaadmin", "", &found); err != nil || len(found) == 0 {
+			return fmt.Errorf("db1 has no notification (%v)", err)
 		}
-		if len(found) == 0 {
-			return fmt.Errorf("there is no host %s", name)
-		}
-		if got := found[0].Attrs; got.State != state || got.Downtimes != downtimes || got.CheckedAt < began {
-			return fmt.Errorf("%s has %+v, want a new check, the state %v and %v downtimes", name, got, state, downtimes)
+		if left := time.Until(time.Unix(int64(found[0].Attrs.Next), 0)); left < time.Minute || left > 2*time.Minute {
+			return fmt.Errorf("the next reminder about db1 is in %v, want 1 to 2 min", left)
 		}
 		return nil
 	})

@@ -46,7 +46,6 @@ func (m *monitor) badNight() {
 	// The alarm about ups takes two checks, in which the silence has had its effect on the others.
 	m.admin("node maintain db1 --until-online")
 	m.admin("node maintain nas web3 --for 1h")
-	m.awaitMails([]string{"Icinga DOWNTIMESTART db1 DOWN", "Icinga DOWNTIMESTART nas DOWN"})
 	m.powerOff("ups")
 	m.awaitMails(fromBoth("PROBLEM ups DOWN"))
 

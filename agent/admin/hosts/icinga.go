@@ -57,9 +57,6 @@ func (f *file) icingaHost(h host) {
 	f.icingaAgents()
 	f.icingaLabels(h)
 	f.printf("} }\n")
-	if f.isSilenced(h.node) {
-		f.icingaDowntime(h)
-	}
 }
 
 func (f *file) icingaService(h host) {

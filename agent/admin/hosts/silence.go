@@ -7,7 +7,7 @@ import (
 )
 
 // A maintenance pauses the reminders about a node's problem. If the problem outlasts it, one reminder follows soon. The
-// checks keep their state meanwhile, with check_awa --last-state.
+// checks keep their state meanwhile, with check_awa --last-state. A real downtime would send mails of its own.
 
 const (
 	// silenceMark starts a comment with a node's name and the Unix time at which its maintenance ended, or 0 while it lasts.
@@ -56,18 +56,4 @@ func (f *file) icingaLastState(h host, kind, service string) {
 	}
 	f.printf("\t\tif (%[1]s.last_check_result) { macro(\"$%[1]s.state$,$%[1]s.state_type$\") }\n", kind)
 	f.printf("\t}}\n")
-}
-
-// icingaDowntime writes a flexible downtime. It starts only if the host is DOWN when the file is loaded, so planned work
-// sends no mail. Removing it from the file ends it. The one-week limit guards against a stale file.
-func (f *file) icingaDowntime(h host) {
-	f.printf("\nif (NodeName != %s) { object Downtime \"awa-maintenance\" {\n", icingaString(h.name))
-	f.printf("\thost_name = %s\n", icingaString(h.name))
-	f.printf("\tauthor = \"are-we-alive\"\n")
-	f.printf("\tcomment = \"The node is under maintenance.\"\n")
-	f.printf("\tfixed = false\n")
-	f.printf("\tstart_time = get_time()\n")
-	f.printf("\tend_time = get_time() + 5m\n")
-	f.printf("\tduration = 7d\n")
-	f.printf("} }\n")
 }
