@@ -17,11 +17,11 @@ type lastState struct {
 	isHost bool // a host is only UP or DOWN
 }
 
-// parseLastState parses the state of a host or a service, which can be followed by ",soft" or ",hard". It is "" before
-// the first check.
+// parseLastState parses the state of a host or a service. After a comma, it can have the state's type or the number
+// of its notifications. It is "" before the first check.
 func parseLastState(text string) (last lastState, err error) {
-	name, isSoft := strings.CutSuffix(strings.ToLower(text), ",soft")
-	switch name = strings.TrimSuffix(name, ",hard"); name {
+	name, detail, _ := strings.Cut(strings.ToLower(text), ",")
+	switch name {
 	case "", "up":
 	case "down", "unreachable":
 		last = lastState{state: report.Critical, isHost: true}
@@ -30,7 +30,7 @@ func parseLastState(text string) (last lastState, err error) {
 			return last, fmt.Errorf("%q is not the state of a host or a service, such as down or warning", awa.Clip(text))
 		}
 	}
-	if isSoft { // nobody was notified
+	if detail == "soft" || detail == "0" { // nobody was notified
 		return lastState{}, nil
 	}
 	return last, nil

@@ -12,16 +12,18 @@ func TestProcess_lastState(t *testing.T) {
 	}
 	addr := serve(t, statusAgent{st: st})
 	for args, want := range map[string]int{
-		"--node n2":                        0,
-		"--node n2 --last-state UP":        0,
-		"--node n2 --last-state DOWN":      2,
-		"--node n3 --last-state DOWN":      0,
-		"--node n2 --last-state DOWN,HARD": 2,
-		"--node n2 --last-state DOWN,SOFT": 0,
-		"--node n2 --last-state CRITICAL":  2,
-		"--node n2 --last-state WARNING":   1,
-		"--node n3 --last-state WARNING":   0,
-		"--node n2 --last-state 1":         3,
+		"--node n2":                         0,
+		"--node n2 --last-state UP":         0,
+		"--node n2 --last-state DOWN":       2,
+		"--node n3 --last-state DOWN":       0,
+		"--node n2 --last-state DOWN,HARD":  2,
+		"--node n2 --last-state DOWN,SOFT":  0,
+		"--node n2 --last-state CRITICAL":   2,
+		"--node n2 --last-state CRITICAL,0": 0,
+		"--node n2 --last-state CRITICAL,1": 2,
+		"--node n2 --last-state WARNING":    1,
+		"--node n3 --last-state WARNING":    0,
+		"--node n2 --last-state 1":          3,
 	} {
 		out, err := command(t, append(strings.Fields(args), "-H", addr)...).Output()
 		if got := exitCode(t, err); got != want {

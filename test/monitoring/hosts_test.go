@@ -300,7 +300,6 @@ func TestNagios_hosts(t *testing.T) {
 	wantText(t, h.run(existing), "installed", "exit 0$")
 	s["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check of the host shows this address
 	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", `long_plugin_output=.*10\.0\.0\.4`)
-	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", `long_plugin_output=.*10\.0\.0\.4`)
 
 	s["web1"].MustRun("node remove db1")
 	h.checkRefusals(existing)

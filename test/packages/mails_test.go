@@ -27,7 +27,7 @@ func TestRelease_mails(t *testing.T) {
 			for system := range strings.FieldsSeq(order) {
 				m.setUp(system)
 			}
-			m.awaitOutput("/usr/lib/nagios/plugins/check_nrpe -H 127.0.0.1 -c check_awa", "AWA OK - 8 nodes")
+			m.awaitOutput("/usr/lib/nagios/plugins/check_nrpe -H 127.0.0.1 -c check_awa", "AWA OK - 9 nodes")
 			m.awaitOutput("runuser -u telegraf -- check_awa -o influx", "state=0i")
 			wantText(t, "doctor", m.must("awa-agent", "doctor"), "nagios", "telegraf")
 			m.badNight()
@@ -46,6 +46,9 @@ func (m *monitor) badNight() {
 	// The alarm about ups takes two checks, in which the silence has had its effect on the others.
 	m.admin("node maintain db1 --until-online")
 	m.admin("node maintain nas web3 --for 1h")
+	m.powerOff("pdu")
+	m.awaitOutput("cat /var/log/nagios4/nagios.log", "HOST ALERT: pdu;DOWN;SOFT")
+	m.admin("node maintain pdu --for 1h") // just before its alarm
 	m.powerOff("ups")
 	m.awaitMails(fromBoth("PROBLEM ups DOWN"))
 
@@ -120,7 +123,7 @@ func (m *monitor) mails() (all []string) {
 // awaitOutput repeats a shell line until it prints a text.
 func (m *monitor) awaitOutput(line, want string) {
 	m.t.Helper()
-	testaid.Await(m.t, bootMost, func() error {
+	testaid.Await(m.t, 2*bootMost, func() error {
 		if r := m.run("sh", "-c", line); !strings.Contains(r.out, want) {
 			return fmt.Errorf("%s prints %s, want %q", line, r.all(), want)
 		}

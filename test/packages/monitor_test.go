@@ -18,7 +18,7 @@ type monitor struct {
 // addresses has those of the cluster's nodes.
 var addresses = map[string]string{
 	"web1": "127.0.0.11", "web2": "127.0.0.12", "web3": "127.0.0.13", "db1": "127.0.0.14", "app1": "127.0.0.15",
-	"nas": "127.0.0.21", "ups": "127.0.0.22", "shy": "127.0.0.23",
+	"nas": "127.0.0.21", "ups": "127.0.0.22", "shy": "127.0.0.23", "pdu": "127.0.0.24",
 }
 
 // asAdmin makes the commands of a shell line work as on a server of the cluster.
@@ -54,7 +54,7 @@ func (m *machine) addTelegraf() {
 		printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/telegraf.service && systemctl daemon-reload`)
 }
 
-// startCluster starts five agents, and adds two ping nodes and shy, which has an open port but drops pings.
+// startCluster starts five agents, and adds three ping nodes and shy, which has an open port but drops pings.
 func (m *monitor) startCluster() {
 	m.sh(`awa-agent key new /srv/cluster.key && nft 'add table ip power; add set ip power off { type ipv4_addr; };
 		add chain ip power in { type filter hook input priority 0; }; add rule ip power in ip daddr @off drop;
@@ -70,10 +70,11 @@ func (m *monitor) startCluster() {
 		role = `"join": "web1"`
 	}
 	m.awaitOutput(asAdmin+"check_awa -o table", "5 voters")
-	m.admin("node add nas " + addresses["nas"] + " --ping")
-	m.admin("node add ups " + addresses["ups"] + " --ping")
+	for _, name := range []string{"nas", "ups", "pdu"} {
+		m.admin("node add " + name + " " + addresses[name] + " --ping")
+	}
 	m.admin("node add shy " + addresses["shy"] + " 5666 --tcp") // NRPE listens on all addresses
-	m.awaitOutput(asAdmin+"check_awa", "AWA OK - 8 nodes online")
+	m.awaitOutput(asAdmin+"check_awa", "AWA OK - 9 nodes online")
 }
 
 func (m *monitor) admin(command string) { m.sh(asAdmin + "awa-agent " + command) }

@@ -61,7 +61,9 @@ func (f *file) nagiosService(h host) {
 	}
 	f.directive("host_name", h.name)
 	f.directive("service_description", serviceName)
-	f.directive("check_command", "check_awa_node_service!"+h.node.Name+"!--last-state $SERVICESTATE$,$SERVICESTATETYPE$")
+	// The service of a host that is DOWN is hard at once, without a notification.
+	const lastState = "--last-state $SERVICESTATE$,$SERVICENOTIFICATIONNUMBER$"
+	f.directive("check_command", "check_awa_node_service!"+h.node.Name+"!"+lastState)
 	f.nagiosSilence(h)
 	f.nagiosAgents()
 	f.nagiosLabels(h)
