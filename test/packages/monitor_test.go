@@ -48,6 +48,26 @@ func newMonitor(t *testing.T) *monitor {
 	return m
 }
 
+// TestDebian_monitoringHost pastes what doctor advises on a host whose files were made with a strict umask.
+func TestDebian_monitoringHost(t *testing.T) {
+	t.Parallel()
+	first := setUpFounder(t, "web1")
+	m := boot(t, "monitor", first)
+	m.install(file(t, theStage.first, debs[0]))
+	m.addTelegraf()
+	m.write("/etc/are-we-alive/check.key", first.must("awa-agent", "key", "check"))
+	m.write("/etc/are-we-alive/check.json", `{"agents": ["web1"]}`)
+	m.sh("chmod 600 /etc/are-we-alive/check.*")
+	for _, advice := range []string{
+		"chmod a+rX /etc/are-we-alive /etc/are-we-alive/check.json", "awa-agent key check --for telegraf",
+	} {
+		wantText(t, "doctor", m.must("awa-agent", "doctor"), "monitoring host", advice)
+		m.sh(advice)
+	}
+	wantText(t, "doctor", m.must("awa-agent", "doctor"), "The user telegraf can use")
+	wantText(t, "check_awa as telegraf", m.sh("runuser -u telegraf check_awa"), "AWA OK")
+}
+
 // addTelegraf fakes the user, directory and unit of Telegraf, which Debian doesn't package.
 func (m *machine) addTelegraf() {
 	m.sh(`useradd --system telegraf && mkdir -p /etc/telegraf/telegraf.d &&

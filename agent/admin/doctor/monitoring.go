@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -78,6 +79,10 @@ func askNamedAgents(ctx context.Context, named conf.Client, keys []trust.Key) []
 func userKeyFinding(ctx context.Context, u User, named *string, keys []trust.Key) []Finding {
 	if !u.canRunAs() {
 		return nil
+	}
+	if file := awa.CheckConfigFile; system.Exists(file) && !u.may(ctx, "-r", file) {
+		return Warning("The user "+u.Name+" can't read "+file, "It has no secret, so let all users read it",
+			"chmod a+rX "+filepath.Dir(file)+" "+file)
 	}
 	files := []string{conf.UserKeyFile(u.UID), awa.CheckKeyFile}
 	remedy := "If it runs check_awa, give it a copy"
