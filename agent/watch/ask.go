@@ -176,8 +176,7 @@ func (q *inquiry) isSettled() bool {
 	q.s.w.mu.Lock()
 	defer q.s.w.mu.Unlock()
 	return !slices.ContainsFunc(q.questions, func(one question) bool {
-		byWatcher := func(e *verdict.Evidence) bool { return e.IsAnswer() && q.s.isWatcher(one.task, e.By) }
-		return !(one.probes && one.Own.IsAnswer()) && !slices.ContainsFunc(one.Opinions, byWatcher)
+		return !(one.probes && one.Own.IsAnswer()) && !q.s.watcherReaches(one.task)
 	})
 }
 

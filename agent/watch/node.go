@@ -24,6 +24,7 @@ type node struct {
 	losesPings  bool              // see probe.Result.LosesPackets
 	sparesTried int               // how many spares have tried since it was reached
 	nextTurn    time.Time         // when the next one may
+	isWatched   bool              // another watcher reached it at the last decision
 }
 
 // track returns the node of an entry. A node that has moved starts without evidence, and another agent also without a

@@ -139,6 +139,11 @@ func (s *sweep) isWatcher(t *task, name string) bool {
 	return !t.HasAgent && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
 }
 
+// watcherReaches reports whether another watcher has reached a node in this sweep.
+func (s *sweep) watcherReaches(t *task) bool {
+	return slices.ContainsFunc(t.Opinions, func(e *verdict.Evidence) bool { return e.IsAnswer() && s.isWatcher(t, e.By) })
+}
+
 // candidate returns the named agent if it can be asked to probe a node, or else nil.
 func (s *sweep) candidate(t *task, name string) *awa.Node {
 	agent := s.own
@@ -174,7 +179,11 @@ func (s *sweep) isWitness(t *task) bool {
 // chooseWatchers returns a node's watchers, its witness, and more agents, without this one if it probes anyway.
 func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 	r := s.rosterOf(t)
-	all := slices.Concat(r.watchers, r.relays, []*awa.Node{s.candidate(t, s.witnessOf(t))}, more)
+	witness := s.candidate(t, s.witnessOf(t))
+	if witness == s.own && t.node.isWatched { // a spare that answers sooner than the watchers would otherwise stay the witness
+		witness = nil
+	}
+	all := slices.Concat(r.watchers, r.relays, []*awa.Node{witness}, more)
 	return slices.DeleteFunc(all, func(agent *awa.Node) bool { return agent == nil || (agent == s.own && t.probes) })
 }
 

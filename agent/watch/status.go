@@ -68,6 +68,7 @@ func (s *sweep) decide(t *task) verdict.Decision {
 	if d.IsNew {
 		record.Conclude(&t.Round, d)
 		t.countTurn()
+		t.node.isWatched = s.watcherReaches(t)
 	}
 	return d
 }

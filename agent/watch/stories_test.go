@@ -188,3 +188,26 @@ func TestStory_witnessKnowsTheCause(t *testing.T) {
 		}
 	})
 }
+
+// A spare that has stood in for the watchers stops pinging, even if it is always quicker than they are.
+func TestStory_spareIsRelieved(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, Pings: 300}, func(w *sim.World) {
+		w.Label("site", "a", w.Names()...)
+		w.Label("site", "b", "n4")
+		w.SetSiteDelay(300 * time.Millisecond)
+		w.Begin()
+		for _, isCut := range []bool{true, false} {
+			for _, watcher := range []string{"n1", "n2", "n3"} {
+				w.Block("n4", watcher, isCut)
+			}
+			for i := range 120 {
+				w.StartCheck(w.Names()[i%4], sim.Usual)
+				w.Advance(time.Second / 2)
+			}
+		}
+		isReported := func(st awa.NodeStatus) bool { return len(st.ReportedBy) > 0 }
+		if own := slices.DeleteFunc(slices.Clone(w.Cached("n4").Status.Nodes[4:]), isReported); len(own) > 0 {
+			t.Errorf("n4 pings %d nodes itself, want it to use the results of the watchers", len(own))
+		}
+	})
+}
