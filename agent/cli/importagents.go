@@ -36,7 +36,10 @@ func (p *importPlan) stepForAgent(s inventory.Server, old awa.Node) importStep {
 	fields := map[string]any{"id": old.ID, "name": old.Name, "host": old.Host, "port": old.Port, awa.KeyGroups: groups}
 	record.setField(fields, old)
 	edit := nodeEdit{awa.Update, fields, old.Changed}
-	return importStep{what: importChange, server: s, node: old.WithGroups(groups), edit: edit}
+	shown := old
+	shown.Extra = maps.Clone(old.Extra)
+	delete(shown.Extra, awa.KeyGroups) // WithGroups would keep them if there are none
+	return importStep{what: importChange, server: s, node: shown.WithGroups(groups), edit: edit}
 }
 
 // regroupAgents returns the steps for the nodes with an agent for which the list has no address. They get their groups

@@ -32,5 +32,6 @@ func TestImport_groupsOfAnAgent(t *testing.T) {
 	a.AwaitOutput("check_awa --label group=db", "1 node online", "exit 0")
 	a.MustRun("node import --yes "+file, "nothing was changed")
 	write(t, file, "name,host,group\nw1,w1.onion,web\n")
-	a.MustRun("node import --yes --prune "+file, "nothing was changed")
+	a.MustRun("node import --yes --prune "+file, "change 1, remove 0", "!also in db")
+	a.MustRun("node list", "a1", "!also in db")
 }
