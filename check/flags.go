@@ -33,47 +33,47 @@ const (
 // flags is the command line as kong reads it. Kong's own -h isn't used, because it exits with 0. The help texts are in
 // explain. A flag that has the name of one of report.SettingNames is that setting, and has its default.
 type flags struct {
-	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT,AWA_AGENTS"`
-	Verbose  int  `short:"v" type:"counter"`
+	Host    []string `short:"H" name:"hostname" env:"AWA_AGENT,AWA_AGENTS"`
+	Verbose int      `short:"v" type:"counter"`
 	Node    []string `sep:"none" complete:"node"` // with sep:"none" the help shows one value
 	Label   []string `sep:"none"`
 	Exclude []string `sep:"none"`
-	Watch    string `type:"optional" default:""`
-	Wait     string
-	Output   string `short:"o"`
-	Version  bool `short:"V"`
-	Help     bool `short:"h"`
+	Watch   string   `type:"optional" default:""`
+	Wait    string
+	Output  string `short:"o"`
+	Version bool   `short:"V"`
+	Help    bool   `short:"h"`
 
-	Port *string `short:"p" group:"Connection:"`
-	Timeout string `short:"t" default:"${timeout}" group:"Connection:"`
+	Port    *string `short:"p" group:"Connection:"`
+	Timeout string  `short:"t" default:"${timeout}" group:"Connection:"`
 	KeyFile *string `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY" group:"Connection:"`
 
-	Problems bool `group:"Output:"`
-	Sort string `default:"${sort}" group:"Output:"`
-	Mesh bool `group:"Output:"`
-	Color string `default:"auto" group:"Output:"`
+	Problems bool   `group:"Output:"`
+	Sort     string `default:"${sort}" group:"Output:"`
+	Mesh     bool   `group:"Output:"`
+	Color    string `default:"auto" group:"Output:"`
 	Perfdata string `default:"cluster" group:"Output:"`
 
-	Warning string `short:"w" group:"Thresholds:"`
-	Critical string `short:"c" group:"Thresholds:"`
-	UnreachableWarning string `group:"Thresholds:"`
+	Warning             string `short:"w" group:"Thresholds:"`
+	Critical            string `short:"c" group:"Thresholds:"`
+	UnreachableWarning  string `group:"Thresholds:"`
 	UnreachableCritical string `group:"Thresholds:"`
-	BehindWarning string `group:"Thresholds:"`
-	BehindCritical string `group:"Thresholds:"`
-	SkewWarning string `group:"Thresholds:"`
-	SkewCritical string `group:"Thresholds:"`
-	RTTWarning string `name:"rtt-warning" group:"Thresholds:"`
-	RTTCritical string `name:"rtt-critical" group:"Thresholds:"`
-	LossWarning string `group:"Thresholds:"`
-	LossCritical string `group:"Thresholds:"`
+	BehindWarning       string `group:"Thresholds:"`
+	BehindCritical      string `group:"Thresholds:"`
+	SkewWarning         string `group:"Thresholds:"`
+	SkewCritical        string `group:"Thresholds:"`
+	RTTWarning          string `name:"rtt-warning" group:"Thresholds:"`
+	RTTCritical         string `name:"rtt-critical" group:"Thresholds:"`
+	LossWarning         string `group:"Thresholds:"`
+	LossCritical        string `group:"Thresholds:"`
 
-	NoMajorityState string `group:"States:"`
-	StoppedState string `group:"States:"`
-	Checks string `group:"States:"`
-	Health []string `sep:"none" group:"States:"`
-	NoAnswerState *string `group:"States:"`
-	TimeoutState string `default:"unknown" group:"States:"`
-	LastState string `group:"States:"`
+	NoMajorityState string   `group:"States:"`
+	StoppedState    string   `group:"States:"`
+	Checks          string   `group:"States:"`
+	Health          []string `sep:"none" group:"States:"`
+	NoAnswerState   *string  `group:"States:"`
+	TimeoutState    string   `default:"unknown" group:"States:"`
+	LastState       string   `group:"States:"`
 }
 
 // The values of --perfdata.
