@@ -65,7 +65,7 @@ func TestAgentless(t *testing.T) {
 	a.AwaitOutput("awa-agent node list", "!maintenance", `web02 .*\(no agent, from servers\)`, "!web01 .*no agent")
 
 	write(t, file, strings.Replace(well, "01:", "02:", 1))
-	a.AwaitOutput("awa-agent node import --prune --source other "+file, "already up to date")
+	a.AwaitOutput("awa-agent node import --prune --source other "+file, "change 1, remove 0", "change +a1 ")
 	a.AwaitOutput("awa-agent node import --prune --yes "+file, "Made 3 changes")
 	a.AwaitOutput("check_awa", "OK - 28 nodes online")
 	told.awaitDead()
