@@ -11,7 +11,7 @@ import (
 )
 
 // lastState is the problem that Icinga or Nagios has notified. A maintenance doesn't end it, because silencing a node
-// would then look like its recovery. The zero lastState stands for none.
+// would then look like its recovery. The zero value means that nothing was notified.
 type lastState struct {
 	state  report.State
 	isHost bool // a host is only UP or DOWN

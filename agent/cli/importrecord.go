@@ -13,7 +13,7 @@ type importRecord struct {
 	File   *importFile       `json:"file,omitempty"` // nil with --source, and from bbdfedb
 	Ports  []awa.Port        `json:"ports,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
-	// Groups has those of a node with an agent, by source.
+	// Groups maps each source to the groups that it assigned. Only nodes with an agent use it.
 	Groups map[string][]string `json:"groups,omitempty"`
 }
 

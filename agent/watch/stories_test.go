@@ -189,7 +189,7 @@ func TestStory_witnessKnowsTheCause(t *testing.T) {
 	})
 }
 
-// A spare that has stood in for the watchers stops pinging, even if it is always quicker than they are.
+// A spare stops pinging once the watchers are back, even if it always gets its result first.
 func TestStory_spareIsRelieved(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 4, Pings: 300}, func(w *sim.World) {
 		w.Label("site", "a", w.Names()...)

@@ -181,7 +181,7 @@ func (f facts) onlyCalls() (d Decision) {
 }
 
 // nobodyReaches describes a node by the failure of the agent that reached it last, because the
-// others may never have had a route to it. What an agent's server tells this agent itself goes first.
+// others may never have had a route to it. For a node with an agent, this applies only if our own ping timed out.
 func (f facts) nobodyReaches() (d Decision) {
 	basis := cmp.Or(f.ownFailure(), first(f.round.Opinions, (*Evidence).IsFailure))
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
