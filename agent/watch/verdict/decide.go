@@ -127,9 +127,13 @@ func (f facts) lacksAttempt() bool {
 // isAway reports whether the node was not online at the last decision, and has not answered since.
 func (f facts) isAway() bool { return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed) }
 
+// answersNow lets a later failure of an overlapping sweep undo an answer only if that sweep came to a verdict.
 func (f facts) answersNow() (d Decision) {
-	if f.answers(f.round) {
+	switch {
+	case f.answers(f.round):
 		return online(f.own)
+	case f.round.Own.IsAnswer() && !f.isAway():
+		return online(f.round.Own)
 	}
 	return d
 }

@@ -167,14 +167,34 @@ func TestExcuses_endsWithin30Seconds(t *testing.T) {
 // Sweeps overlap, and the one that began first can end last.
 func TestDecide_overtakenSweep(t *testing.T) {
 	for name, test := range map[string]struct{ later, earlier Round }{
-		"it couldn't ping": {tried(answer("")), tried(cantPing())},
-		"it got an answer": {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}}, tried(answer(""))},
+		"it couldn't ping":                     {tried(answer("")), tried(cantPing())},
+		"the later one was too hasty to judge": {tried(silence(""), doubted("n3", ShortWait)), tried(answer(""))},
+		"it got an answer":                     {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}}, tried(answer(""))},
 	} {
 		s := newSweeper()
 		s.judge(test.later)
 		s.now = s.now.Add(-2 * defaults.Watch)
 		if d := s.judge(test.earlier); d.Verdict != awa.Online {
-			t.Errorf("%s: Decide = %s by %s, want online, as in the later sweep", name, d.Verdict, d.Rule)
+			t.Errorf("%s: Decide = %s by %s, want online", name, d.Verdict, d.Rule)
 		}
+	}
+}
+
+func TestDecide_earlierAnswerRevivesNoNode(t *testing.T) {
+	s := newSweeper()
+	s.judge(tried(silence(""), silence("n2")))
+	s.now = s.now.Add(-2 * defaults.Watch)
+	if d := s.judge(tried(answer(""))); d.Verdict != awa.Offline {
+		t.Errorf("Decide = %s by %s, want offline, as in the later sweep", d.Verdict, d.Rule)
+	}
+}
+
+// A spare that asks itself has its answer both in the round and in the record.
+func TestExplain_showsAnAgentsAnswerOnce(t *testing.T) {
+	s := newSweeper()
+	d := s.judge(tried(answer("")))
+	round := tried(new(*d.Basis))
+	if got := Explain(&s.record, &round, d, "n1", s.now).Evidence; len(got) != 1 {
+		t.Errorf("Explain has the evidence %+v, want one answer", got)
 	}
 }

@@ -24,9 +24,7 @@ func Explain(r *Record, round *Round, d Decision, agent string, now time.Time) *
 	}
 	counted := append([]*Evidence{d.Basis}, d.Opinions...)
 	for _, e := range slices.Concat([]*Evidence{round.Own}, counted, round.Opinions) {
-		// A short attempt adds nothing to the same agent's full one that has failed.
-		isRepeat := e != nil && !e.IsCertain() && opinionBy(counted, e.By).IsFailure()
-		if !isRepeat {
+		if e != nil && !e.repeats(opinionBy(counted, e.By)) {
 			add(awa.EvidenceProbe, e)
 		}
 	}
@@ -37,6 +35,13 @@ func Explain(r *Record, round *Round, d Decision, agent string, now time.Time) *
 	}
 	add(awa.EvidenceLastAnswer, r.witness)
 	return why
+}
+
+// repeats reports whether e adds nothing to the same agent's evidence that counted, which may be nil.
+func (e *Evidence) repeats(counted *Evidence) bool {
+	isSecondAnswer := e != counted && e.IsAnswer() && counted.IsAnswer()
+	isShorterAttempt := !e.IsCertain() && counted.IsFailure()
+	return isSecondAnswer || isShorterAttempt
 }
 
 func (e *Evidence) describe(kind awa.EvidenceKind, now time.Time) awa.Evidence {
