@@ -28,7 +28,9 @@ type roster struct {
 	watchers []*awa.Node
 	// spares are the others. They probe it only when they are asked.
 	spares []*awa.Node
-	// relays reach the agents that this agent can't ask. They are set only if it can ask none.
+	// relayed names the agents that only others can ask.
+	relayed []string
+	// relays reach those agents. They are set only if this agent can ask no watcher.
 	relays []*awa.Node
 	// senders is how many watchers there are while all agents answer.
 	senders int
@@ -72,6 +74,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		case self != nil && !s.canJudge(self, kind):
 		case !answers:
 			if relay := s.whoReaches(agent); relay != nil {
+				r.relayed = append(r.relayed, agent.Name)
 				r.relays = append(r.relays, relay)
 				places--
 			}

@@ -96,6 +96,7 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 	if d.Verdict != awa.Online && !st.Background && t.HasAgent {
 		st.Age = 0 // this sweep agrees with the earlier result
 	}
+	s.nameProbers(t, d, &st)
 	if d.Rule == verdict.IsSelf {
 		st.Self = &s.ours
 		st.Checks = s.ours.Checks
@@ -105,6 +106,20 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 		st.Why = verdict.Explain(&t.node.evidence, &t.Round, d, s.own.Name, s.ended)
 	}
 	return st
+}
+
+// nameProbers lets the ReportedBy of a dead node begin with an agent that is meant to reach it, because the advice is to
+// test it from there. The caller holds w.mu.
+func (s *sweep) nameProbers(t *task, d verdict.Decision, st *awa.NodeStatus) {
+	if st.Verdict == awa.Online || len(st.ReportedBy) == 0 {
+		return
+	}
+	if relayed := s.rosterOf(t).relayed; d.Basis.IsHearsay && len(relayed) > 0 {
+		st.ReportedBy = relayed[:1:1]
+	}
+	if i := slices.Index(st.ReportedBy, s.witnessOf(t)); i > 0 {
+		st.ReportedBy[0], st.ReportedBy[i] = st.ReportedBy[i], st.ReportedBy[0]
+	}
 }
 
 // lastStatus returns the status of a node about which a background sweep has learned nothing. Its Verdict is "" if the

@@ -72,3 +72,26 @@ func TestWitness_thatIsTooFarForAHastyCheckKillsNoNode(t *testing.T) {
 		wantVerdictIn(t, w.Check("n1", 1800*time.Millisecond), "p1", awa.Unreachable, awa.Unjudged)
 	})
 }
+
+// An agent that never had a route to the node is no place to test it from.
+func TestWitness_isNamedFirstForADeadNode(t *testing.T) {
+	for name, limit := range map[string]func(*sim.World){
+		"only it has a route": func(w *sim.World) { blockFor(w, "p1", "n1", "n2") },
+		"n2 passes its results on": func(w *sim.World) {
+			w.WatchFrom("p1", "b")
+			blockFor(w, "n3", "n1")
+		},
+	} {
+		sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
+			w.Label("site", "b", "n3")
+			w.Begin()
+			limit(w)
+			w.Advance(time.Minute)
+			w.PowerOff("p1")
+			w.Advance(time.Minute)
+			if got := w.Check("n1", sim.Usual).Status.Nodes[3].ReportedBy; slices.Index(got, "n3") != 0 {
+				t.Errorf("%s: p1 is reported by %v, want n3 first", name, got)
+			}
+		})
+	}
+}
