@@ -38,6 +38,20 @@ func TestNodeImport_groupsOfAnAgent(t *testing.T) {
 	k.run("node list", `a1 .*\(also in backup\)`)
 }
 
+// A file of agents has no node of its own that could remember it.
+func TestNodeImport_filesOfOneNameWithOnlyAgents(t *testing.T) {
+	k := newListKeeper(t)
+	k.save("prod/hosts", "[db] a1")
+	k.save("stage/hosts", "[web] a1 w1 w2")
+	k.save("test/hosts", "[ci] a1")
+	k.run(importing + "prod/hosts")
+	k.run(importing+"stage/hosts --prune", `a1 .*\(also in db, web\)`, "!keeps")
+	k.refuses(importing+"test/hosts", "its own name: --source test/hosts")
+	k.run(importing+"prod/hosts --prune", "already up to date")
+	k.save("copy/prod/hosts", "[mail] a1")
+	k.run(importing+"copy/prod/hosts", `a1 .*\(also in mail, web\)`)
+}
+
 func TestNodeImport_groupsThatDontWork(t *testing.T) {
 	k := newListKeeper(t)
 	k.self.Ping = false

@@ -10,6 +10,31 @@ import (
 
 // A node with an agent belongs to no source, so it is never pruned. It has the groups that any source gives it.
 
+// addSourcesOfAgents adds the sources that have no node of their own, and have only given groups to agents.
+func (f *sourceFinder) addSourcesOfAgents(listed []inventory.Server, nodes []awa.Node) {
+	isListed := map[string]bool{}
+	for _, s := range listed {
+		isListed[awa.NameKey(s.Name)] = true
+	}
+	for _, n := range nodes {
+		if n.UID == "" {
+			continue
+		}
+		for name, file := range recordOf(n).Files {
+			if f.known[name] == nil {
+				f.known[name] = &knownSource{importSource: importSource{name: name, file: file}, hasOnlyAgents: true}
+			}
+			switch source := f.known[name]; {
+			case !source.hasOnlyAgents:
+			case isListed[n.Key()]:
+				source.same++
+			default:
+				source.missing = append(source.missing, n.Name)
+			}
+		}
+	}
+}
+
 // stepForAgent returns the step that replaces the groups that a node with an agent has from this source.
 func (p *importPlan) stepForAgent(s inventory.Server, old awa.Node) importStep {
 	record := recordOf(old)
@@ -19,20 +44,14 @@ func (p *importPlan) stepForAgent(s inventory.Server, old awa.Node) importStep {
 	if slices.Equal(listed, before) && !slices.ContainsFunc(listed, lacks) {
 		return importStep{what: keepAgent, server: s, node: old}
 	}
-	bySource := map[string][]string{}
-	maps.Copy(bySource, record.Groups)
-	delete(bySource, p.source.name)
-	ofOthers := slices.Concat(slices.Collect(maps.Values(bySource))...)
+	record.setGroups(p.source, listed)
+	assigned := slices.Concat(slices.Collect(maps.Values(record.Groups))...)
 	groups := slices.DeleteFunc(slices.Clone(old.Groups()), func(group string) bool {
-		return slices.Contains(before, group) && !slices.Contains(ofOthers, group)
+		return slices.Contains(before, group) && !slices.Contains(assigned, group)
 	})
 	groups = append(groups, listed...)
 	slices.Sort(groups)
 	groups, _ = awa.FitGroups(slices.Compact(groups))
-	if len(listed) > 0 {
-		bySource[p.source.name] = listed
-	}
-	record.Groups = bySource
 	fields := map[string]any{"id": old.ID, "name": old.Name, "host": old.Host, "port": old.Port, awa.KeyGroups: groups}
 	record.setField(fields, old)
 	edit := nodeEdit{awa.Update, fields, old.Changed}

@@ -78,6 +78,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node)
 
 func (p *importPlan) findSource(nodes []awa.Node) (err error) {
 	finder := newSourceFinder(p.flags.File, p.flags.Prune, p.list.Servers, nodes)
+	finder.addSourcesOfAgents(slices.Concat(p.list.Servers, p.list.Unaddressed), nodes)
 	if p.flags.Source != "" {
 		p.source = finder.named(p.flags.Source)
 	} else {

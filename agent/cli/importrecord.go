@@ -15,6 +15,8 @@ type importRecord struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Groups maps each source to the groups that it assigned. Only nodes with an agent use it.
 	Groups map[string][]string `json:"groups,omitempty"`
+	// Files has the File of each source in Groups, because a source of only agents has no other node to record it.
+	Files map[string]*importFile `json:"files,omitempty"`
 }
 
 // recordOf returns the record of n. It is zero if n has no valid one.
@@ -32,6 +34,23 @@ func (r importRecord) setField(fields map[string]any, old awa.Node) {
 		return
 	}
 	fields[awa.KeyImportRecord] = r
+}
+
+// setGroups records the groups that a source assigns. Without any, it forgets the source.
+func (r *importRecord) setGroups(source importSource, groups []string) {
+	if len(groups) == 0 {
+		delete(r.Groups, source.name)
+		delete(r.Files, source.name)
+		return
+	}
+	if r.Groups == nil {
+		r.Groups = map[string][]string{}
+	}
+	if r.Files == nil {
+		r.Files = map[string]*importFile{}
+	}
+	r.Groups[source.name] = groups
+	r.Files[source.name] = source.file
 }
 
 // labelsByHand returns a copy of labels without those that came from the list.
