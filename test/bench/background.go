@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,9 +23,6 @@ func background(ctx context.Context, b *bench) error {
 		if err := b.backgroundOf(ctx, n); err != nil {
 			return fmt.Errorf("%d agents: %w", n, err)
 		}
-	}
-	if err := b.backgroundOfFleet(ctx, slices.Max(b.lists)); err != nil {
-		return err
 	}
 	b.note("(over %v each; bytes are what TCP carries, both ways; the agent is not a voter, see -only idle for "+
 		"what that costs)", b.watchTime())
@@ -103,32 +99,52 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	return nil
 }
 
-// backgroundOfFleet measures a list that is too long for real agents in this process.
-func (b *bench) backgroundOfFleet(ctx context.Context, n int) (err error) {
-	v, err := b.current()
+// idleLists measures the background sweeps of both versions at the same time, among fake nodes.
+func idleLists(ctx context.Context, b *bench) error {
+	versions, err := b.versions()
 	if err != nil {
 		return err
 	}
-	f, err := b.startFleet(ctx, v, fleetConfig{nodes: n, tls: true})
+	b.columns()
+	const shortList = 100
+	for _, n := range append([]int{shortList}, b.lists...) {
+		cfg := fleetConfig{nodes: n, tls: true}
+		if err := b.idleListOf(ctx, versions, cfg); err != nil {
+			return fmt.Errorf("%v: %w", cfg, err)
+		}
+	}
+	b.note("(over %v each)", b.watchTime())
+	return nil
+}
+
+func (b *bench) idleListOf(ctx context.Context, versions pair[version], cfg fleetConfig) (err error) {
+	var agents pair[*agentProcess]
+	for i, v := range versions {
+		f, failed := b.startFleet(ctx, v, cfg)
+		if failed != nil {
+			return failed
+		}
+		defer func() { err = errors.Join(err, f.stop()) }()
+		agents[i] = f.agentProcess
+	}
+	// The first sweeps make the handshakes.
+	if _, err := cpuOf(ctx, agents[:], b.idle); err != nil {
+		return err
+	}
+	cpu, err := cpuOf(ctx, agents[:], b.watchTime())
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.stop()) }()
-	cpu, err := cpuOf(ctx, []*agentProcess{f.agentProcess}, b.watchTime())
-	if err != nil {
-		return err
+	var memory pair[float64]
+	for i, a := range agents {
+		memory[i], err = rss(a.pid())
+		if err != nil {
+			return err
+		}
 	}
-	memory, err := rss(f.pid())
-	if err != nil {
-		return err
-	}
-	sockets, err := sockets(f.pid())
-	if err != nil {
-		return err
-	}
-	b.atMost(fmt.Sprintf("%d fake nodes, share of one core", n), cpu[0], 3, "%.2f %%")
-	b.figure(fmt.Sprintf("%d fake nodes, resident memory", n), fmt.Sprintf("%.0f MB", memory))
-	b.figure(fmt.Sprintf("%d fake nodes, sockets", n), fmt.Sprint(sockets))
+	b.note("%v", cfg)
+	b.bothAtMost("  share of one core", pair[float64](cpu), cpu[released], "%.2f %%")
+	b.bothAtMost("  resident memory", memory, memory[released], "%.0f MB")
 	return nil
 }
 
