@@ -37,7 +37,8 @@
 // Background sweeps ping every node if the list has at most awa.WatchAllMost agents. In a longer list, an agent
 // pings only its share (awa.WatchShare), twice as often, plus suspect nodes (share.go). It learns about the other
 // nodes from ping answers, which list the nodes that the answering agent can't reach. The cost per agent therefore
-// does not grow with the list, and all agents soon ping a node that one agent reports missing.
+// does not grow with the list, and all agents soon ping a node that one agent reports missing. Shares are random,
+// so that takes two or three sweeps; on a ring, 10,000 nodes would need 100.
 //
 // A report normally triggers a ping and is not a verdict. If more nodes are reported than an agent may ping, it
 // takes as evidence the word of

@@ -14,7 +14,7 @@
 //   - enlisted: the leader sends it a snapshot and the log, but it has no vote yet.
 //   - voter: one of at most five.
 //   - leader: the voter that a majority elected. It decides edits, and changes the voters one step
-//     at a time (see nextStep).
+//     at a time (see nextStep). It hands over before it shuts down, or if it can't reach a voter that other voters reach.
 //   - held: Raft is stopped because another agent runs with the same uid.
 //   - disk unwritable: the agent accepts no entries, grants no votes and gives up the leadership
 //     until writes succeed again (see Disk).

@@ -20,6 +20,9 @@ import (
 //   - newer voters: it stores them (learnVoters), and Raft then follows them;
 //   - a later history: it switches to it (followHistory), unless that history must give way.
 //
+// Before its first decision, a leader pings the listed agents that it hasn't heard from. One that was restored with its
+// memory, or whose list names no other agent, learns of newer data from the first call or sweep.
+//
 // What came from the leader's own log is never news to it, although other agents often apply it first (see news).
 
 // isNewerThan reports whether a list of the same cluster has something that own lacks. A list without a digest, from the
