@@ -74,6 +74,7 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 		RTT:     row.RTT,
 		Addr:    strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),
 		Labels:  node.Labels,
+		Groups:  node.Groups(),
 		Uptime:  history.Uptime,
 		Outages: history.Counts.Unplanned + history.Counts.Planned,
 	}

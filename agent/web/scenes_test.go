@@ -259,3 +259,10 @@ func youngScene() *scene {
 	s.withoutAgent(4, s.Nodes[3].Node.WithPing())
 	return s
 }
+
+// groupScene returns a cluster in which one node is in two groups.
+func groupScene() *scene {
+	s := newScene(3, 3)
+	s.Nodes[1].Node = s.Nodes[1].Node.WithGroups([]string{"db", "backup"})
+	return s
+}

@@ -26,12 +26,13 @@ type Node struct {
 	RTT    string
 	Addr   string
 	Labels map[string]string
+	Groups []string // see awa.Node.Groups
 	// Uptime and Outages cover the page's range, without maintenance.
 	Uptime  awa.Uptime
 	Outages int
 }
 
-// matches reports whether a filter is a part of the node's name, or one of its labels. It ignores case.
+// matches reports whether a filter is a part of the node's name, or one of its labels or groups. It ignores case.
 func (n Node) matches(filter string) bool {
 	key, value, isLabel := strings.Cut(filter, "=")
 	if !isLabel {
@@ -42,7 +43,8 @@ func (n Node) matches(filter string) bool {
 			return true
 		}
 	}
-	return false
+	isWanted := func(group string) bool { return strings.EqualFold(group, value) }
+	return strings.EqualFold(key, awa.LabelGroup) && slices.ContainsFunc(n.Groups, isWanted)
 }
 
 // byGravity has the states, the worst first.
