@@ -39,9 +39,9 @@ func Explain(r *Record, round *Round, d Decision, agent string, now time.Time) *
 
 // repeats reports whether e adds nothing to the same agent's evidence that counted, which may be nil.
 func (e *Evidence) repeats(counted *Evidence) bool {
-	isSecondAnswer := e != counted && e.IsAnswer() && counted.IsAnswer()
+	isSameResult := counted != nil && e != counted && e.Outcome == counted.Outcome
 	isShorterAttempt := !e.IsCertain() && counted.IsFailure()
-	return isSecondAnswer || isShorterAttempt
+	return isSameResult || isShorterAttempt
 }
 
 func (e *Evidence) describe(kind awa.EvidenceKind, now time.Time) awa.Evidence {
