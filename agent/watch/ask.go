@@ -27,8 +27,9 @@ type Prober interface {
 // asking is what a task keeps of its questions, apart from the opinions.
 type asking struct {
 	chosen      []*awa.Node // the agents that have been put into a queue
-	witnesses   []string    // the agents that others have named as reaching the node
 	sparesAsked int         // how many spares had their turn
+	// hearsay has an answer for each agent that others have named as reaching the node.
+	hearsay []*verdict.Evidence
 	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
 	goodbye *awa.Goodbye
 }
@@ -262,8 +263,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			e = verdict.OfOpinion(r.agent.Name, *o)
 			e.Began, e.Ended = missing.Began, missing.Ended
 			s.doubtOpinion(t, &e, within)
-			t.asking.note(o, now)
-			s.addHearsay(t, o.Witness, &e)
+			t.asking.note(o, &e, now)
+			s.addHearsay(t)
 		} else if ranOutOfTime && t.kind == awa.KindPing && s.witnessOf(t) == "" {
 			e.Doubt = verdict.ShortWait // its turn has not come at an agent that may be the only one to reach it
 		}
@@ -303,26 +304,28 @@ func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
 	}
 }
 
-// addHearsay takes an opinion's word that a witness reaches the node, if only other agents reach that witness. No agent
+// addHearsay takes the opinions' word that a witness reaches the node, if only other agents reach that witness. No agent
 // passes hearsay on. The caller holds w.mu.
-func (s *sweep) addHearsay(t *task, witness string, opinion *verdict.Evidence) {
-	if witness == "" || witness == opinion.By || t.isReached() {
+func (s *sweep) addHearsay(t *task) {
+	if t.asking == nil {
 		return
 	}
-	agent := s.list.named(witness)
-	if agent == nil {
-		return
-	}
-	if _, answers := s.standing(agent); !answers && s.whoReaches(agent) != nil {
-		t.Opinions = append(t.Opinions, &verdict.Evidence{Outcome: verdict.Answered, By: witness, IsHearsay: true,
-			Began: opinion.Began, Ended: opinion.Ended})
+	for _, e := range t.asking.hearsay {
+		agent := s.list.named(e.By)
+		if agent == nil || t.isReached() {
+			continue
+		}
+		if _, answers := s.standing(agent); !answers && s.whoReaches(agent) != nil {
+			t.Opinions = append(t.Opinions, e)
+		}
 	}
 }
 
-// note keeps what an opinion says besides its result. It arrived at the time now.
-func (a *asking) note(o *awa.Opinion, now time.Time) {
-	if o.Witness != "" {
-		a.witnesses = append(a.witnesses, o.Witness)
+// note keeps what an opinion says besides its result e. It arrived at the time now.
+func (a *asking) note(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
+	if o.Witness != "" && o.Witness != e.By {
+		a.hearsay = append(a.hearsay, &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsHearsay: true,
+			Began: e.Began, Ended: e.Ended})
 	}
 	at := now.Add(-o.GoodbyeAgo)
 	if o.Goodbye != nil && (a.goodbye == nil || at.After(a.goodbye.At)) {

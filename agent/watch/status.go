@@ -57,6 +57,7 @@ func (s *sweep) decide(t *task) verdict.Decision {
 		s.withdrawOpinions(t)
 		// No further wait would have brought an opinion from an agent that has gone away.
 		t.Opinions = slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() && s.isWithdrawn(t, e) })
+		s.addHearsay(t) // of a witness that this sweep has found to be unreachable
 		t.doubtLoneLoss()
 		t.Call = s.w.callOf(t)
 		t.IsSpare = !t.HasAgent && (!t.probes || t.node.losesPings)

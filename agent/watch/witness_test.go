@@ -95,3 +95,30 @@ func TestWitness_isNamedFirstForADeadNode(t *testing.T) {
 		})
 	}
 }
+
+// The sweep that loses the witness learns only at its end that other agents still reach it.
+func TestWitness_thatHasJustBeenCutOffCountsThroughOthers(t *testing.T) {
+	for _, node := range []string{"n4", "t1", "p1"} {
+		for name, look := range map[string]func(*sim.World) report.Result{
+			"background": func(w *sim.World) report.Result { return w.Cached("n1") },
+			"all nodes":  func(w *sim.World) report.Result { return w.Check("n1", sim.Usual) },
+			"one node":   func(w *sim.World) report.Result { return w.Check("n1", sim.Usual, node) },
+		} {
+			t.Run(node+", "+name, func(t *testing.T) { cutOffWitness(t, node, look) })
+		}
+	}
+}
+
+func cutOffWitness(t *testing.T, node string, look func(*sim.World) report.Result) {
+	sim.Run(t, sim.Options{Agents: 4, Ports: 1, Pings: 1}, func(w *sim.World) {
+		w.Begin()
+		blockFor(w, node, "n1", "n2", "n4")
+		blockFor(w, "n4", "n1")
+		w.Advance(2 * time.Minute)
+		blockFor(w, "n3", "n1")
+		for range 12 {
+			wantVerdictIn(t, look(w), node, awa.Unreachable)
+			w.Advance(time.Second)
+		}
+	})
+}
