@@ -5,6 +5,7 @@ package faults
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -64,7 +65,9 @@ func (c *chaos) judgeAlarms(r *receiver) {
 			dead = append(dead, n.Name)
 		}
 	}
-	r.awaitAllClear(dead...)
+	// A problem that came back within 15 min ends after 5 min, or after twice as long as it was gone.
+	longestGone := min(c.lasts, 15*time.Minute)
+	r.awaitAllClear(max(5*time.Minute, 2*longestGone), dead...)
 }
 
 // wasAffected reports whether anything happened to an agent, or to the one that was asked, during an answer.

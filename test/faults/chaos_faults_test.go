@@ -104,7 +104,20 @@ func (c *chaos) reinstall(a *agent) {
 	} else {
 		a.start("--join", other.host.addr)
 	}
+	c.awaitVote(a)
 	c.awaitFiveVoters()
+}
+
+// awaitVote waits until a reinstalled agent votes. Until then, five voters may include its predecessor.
+func (c *chaos) awaitVote(a *agent) {
+	c.t.Helper()
+	testaid.Await(c.t, 2*time.Minute, func() error {
+		self := c.ping(a)[a]
+		if self.Voters == nil || !slices.Contains(self.Voters.UIDs, self.UID) {
+			return fmt.Errorf("%s has no vote", a.name)
+		}
+		return nil
+	})
 }
 
 // fillDisk fills an agent's disk for a while, and may kill the agent meanwhile.

@@ -100,14 +100,17 @@ func (r *receiver) hostOf(matches func(*agent) bool) *host {
 }
 
 // fits reports whether the stated duration is that of a recent outage, or of several with short returns between them.
+// The last outage can be older, because the end of a relapse is held back.
 func (c claim) fits(away []span, arrived time.Time) bool {
 	tolerance := testaid.Stretch(blur)
 	missed := tolerance
 	if flaps(away, arrived) {
 		missed = max(missed, flapReturn)
 	}
+	wasNoticed := func(s span) bool { return s.length() > blur && s.to.Before(arrived) }
 	for last, end := range away {
-		if end.to.After(arrived) || arrived.Sub(end.to) > lateMost {
+		isOutdated := arrived.Sub(end.to) > lateMost && slices.ContainsFunc(away[last+1:], wasNoticed)
+		if end.to.After(arrived) || isOutdated {
 			continue
 		}
 		for first := last; first >= 0; first-- {
@@ -188,9 +191,10 @@ func (r *receiver) awaitAlarm(agents ...*agent) {
 
 // awaitAllClear waits until the script's alarms have ended, except those of the nodes that are still dead.
 // A flapping warning lasts for five stable minutes, and SET_ASIDE until you remove the file, so both can stay.
-func (r *receiver) awaitAllClear(dead ...string) {
+// held is how long agents may hold back the end of a problem that has come back.
+func (r *receiver) awaitAllClear(held time.Duration, dead ...string) {
 	r.t.Helper()
-	testaid.Await(r.t, 2*alarmWithin, func() error {
+	testaid.Await(r.t, held+2*alarmWithin, func() error {
 		open := r.alarms(time.Now())
 		maps.DeleteFunc(open, func(_ subject, e messageEvent) bool {
 			return e.Event == "flapping" || e.Code == string(awa.SetAside) || slices.Contains(dead, e.Node)
