@@ -276,7 +276,7 @@ func TestPing_nodes(t *testing.T) {
 		s.wantCheck(s.agents[8], "online  []")
 		advance(10 * time.Second)
 		s.setHostState(hostOff)
-		s.wantCheck(s.agents[0], "offline no_answer [n3 n4 n9]")
+		s.wantCheck(s.agents[0], "offline no_answer [n9 n4 n3]")
 	})
 }
 

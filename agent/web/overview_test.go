@@ -89,7 +89,7 @@ func sights() map[string]sight {
 			has: []string{"6 of 12 nodes match role=db", `name="range" value="7d"`, `name="refresh" value="off"`,
 				`href="?node=app002&amp;q=role%3Ddb&amp;range=7d&amp;refresh=off"`}, lacks: []string{">app011</a>"}},
 		"a second group": {scene: groupScene(), params: []string{"q=group=Backup"}, has: []string{"1 of 3 nodes matches"}},
-		"no match": {scene: mixedScene(), params: []string{"q=role=d"}, has: []string{"No node matches role=d"}},
+		"no match":       {scene: mixedScene(), params: []string{"q=role=d"}, has: []string{"No node matches role=d"}},
 		"a huge filter": {scene: mixedScene(), params: []string{"q=" + strings.Repeat(evil+"\x00\xff", 1000)},
 			has: []string{"No node matches"}},
 		"a check without an event": {scene: unrecorded, has: []string{"Critical DISK CRITICAL"}},
