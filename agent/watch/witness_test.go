@@ -73,7 +73,7 @@ func TestWitness_thatIsTooFarForAHastyCheckKillsNoNode(t *testing.T) {
 	})
 }
 
-// An agent that never had a route to the node is no place to test it from.
+// A test from an agent that never had a route to the node would prove nothing.
 func TestWitness_isNamedFirstForADeadNode(t *testing.T) {
 	for name, limit := range map[string]func(*sim.World){
 		"only it has a route": func(w *sim.World) { blockFor(w, "p1", "n1", "n2") },
