@@ -81,11 +81,16 @@ lint: ## gofmt, go vet, staticcheck, and the rules about words and imports.
 # one-second wait for remaining goroutines at exit. Whole agents run their slow tests too, except those tagged !race.
 RACE_TEST = $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 AWA_TEST_SEEDS=2 $(GO_TEST) $(RACE) -p 2 -parallel 1
 
+# The race detector itself can crash if two threads run the timers of one simulated clock (go.dev/issue/78156). It finds
+# races on one processor too.
+SERIAL_RACE_TEST = $(RACE_TEST) -cpu 1
+
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
 	$(RACE_TEST) -timeout 30m ./agent/daemon ./agent/list/consensus ./test/support/awatest
-	$(RACE_TEST) -timeout 30m -short $(or $(DIRS),$(addprefix ./agent/,watch notify list/replica probe events checks) ./pkg/api)
+	$(SERIAL_RACE_TEST) -timeout 30m -short \
+		$(or $(DIRS),$(addprefix ./agent/,watch notify list/replica probe events checks) ./pkg/api)
 
 manual: ## The man pages, the shells' completions and the expected help texts, again from the flags of the programs.
 	$(GO_TEST) -short ./agent/cli ./check -update
@@ -142,7 +147,7 @@ release-test:
 	GOOS=darwin $(GO) build ./agent ./check
 	GOOS=freebsd $(GO) build ./agent ./check
 	$(MAKE) race DIRS=./...
-	$(RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
+	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
 	$(SYSTEM_TEST) -tags system,only,timing -v ./test/faults
 	$(MAKE) upgrade-test hostile-test package-test system-test simulation fault-test quiet-test loss-test \
 		chaos-test CHAOS=30m
