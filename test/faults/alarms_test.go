@@ -35,7 +35,7 @@ func TestAlarm_lastAlive(t *testing.T) {
 			r.awaitAlarm(c.n(1))
 			r.awaitTitle(death.title)
 			c.n(1).start()
-			r.awaitAllClear(0)
+			r.awaitAllClear()
 			r.compare()
 			r.neverSaid("recover", "for good")
 		})
@@ -55,7 +55,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	r.awaitTitle("n3 can't reach n1 and n2")
 	c.n(1).start()
 	c.n(2).start()
-	r.awaitAllClear(0)
+	r.awaitAllClear()
 	r.compare()
 	r.neverSaid("recover", "for good")
 }
@@ -91,7 +91,7 @@ func testUplinkLost(t *testing.T, leads bool) {
 	<-over
 	cut.host.clearFirewall()
 	over = time.After(afterUplink)
-	r.awaitAllClear(0)
+	r.awaitAllClear()
 	<-over
 
 	r.compare()

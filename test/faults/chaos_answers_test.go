@@ -67,7 +67,22 @@ func (c *chaos) judgeAlarms(r *receiver) {
 	}
 	// A problem that came back within 15 min ends after 5 min, or after twice as long as it was gone.
 	longestGone := min(c.lasts, 15*time.Minute)
-	r.awaitAllClear(max(5*time.Minute, 2*longestGone), dead...)
+	endDelay := max(5*time.Minute, 2*longestGone)
+	r.awaitClearExcept(endDelay+2*alarmWithin, func(alarm messageEvent) bool {
+		return slices.Contains(dead, alarm.Node) || c.mayBeForgotten(alarm, r.all())
+	})
+}
+
+// mayBeForgotten reports whether the last sender of an alarm lost its data before the others could learn of the alarm.
+func (c *chaos) mayBeForgotten(alarm messageEvent, messages []message) bool {
+	for _, m := range slices.Backward(messages) {
+		if slices.Contains(m.events, alarm) {
+			return slices.ContainsFunc(c.dataLosses[m.source], func(lost time.Time) bool {
+				return lost.After(m.arrived) && lost.Sub(m.arrived) < blur
+			})
+		}
+	}
+	return false
 }
 
 // wasAffected reports whether anything happened to an agent, or to the one that was asked, during an answer.

@@ -245,12 +245,19 @@ func (c *cluster) backup(a *agent) (file string) {
 	return file
 }
 
-// wipe destroys the disk of an agent that is down, and its snapshots. It saves the set-aside files first.
+// wipe destroys the disk of an agent that is down, and its snapshots.
 func (c *chaos) wipe(a *agent) {
 	c.t.Helper()
-	c.collectSetAside(a)
+	c.loseData(a)
 	c.dropSnapshots(a)
+}
+
+// loseData empties an agent's data directory, and records the time. It saves the set-aside files first.
+func (c *chaos) loseData(a *agent) {
+	c.t.Helper()
+	c.collectSetAside(a)
 	a.empty()
+	c.dataLosses[a.host.addr] = append(c.dataLosses[a.host.addr], time.Now())
 }
 
 // empty empties the data directory of an agent that is down.

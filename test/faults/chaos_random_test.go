@@ -12,7 +12,7 @@ import (
 //
 // check_awa never says OK while lists conflict or a node is dead. It never reports an unaffected agent as offline, or
 // advises stopping a healthy one. No notification is false, every outage of a minute raises an alarm, and all alarms
-// end.
+// end that an agent still knows of.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	c := newChaos(t, 5)

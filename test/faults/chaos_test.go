@@ -24,12 +24,13 @@ type chaos struct {
 	snapshots map[*agent][]snapshot // oldest first
 	saved     string                // an earlier backup of the current history
 
-	happens  map[string]int
-	seen     map[position]seenList // each list that an agent had
-	differ   int                   // how often lists that contradict each other were seen
-	dead     []span                // when an agent was dead, or could not run
-	unlisted map[*agent][]span     // when an agent was not on the cluster's list
-	events   []event
+	happens    map[string]int
+	seen       map[position]seenList  // each list that an agent had
+	differ     int                    // how often lists that contradict each other were seen
+	dead       []span                 // when an agent was dead, or could not run
+	unlisted   map[*agent][]span      // when an agent was not on the cluster's list
+	dataLosses map[string][]time.Time // when a data directory was emptied, by the server's IP address
+	events     []event
 	ledger
 
 	powerLosses, kills int // how agents died
@@ -46,14 +47,15 @@ func newChaos(t *testing.T, servers int) *chaos {
 		}
 	}
 	c := &chaos{
-		cluster:   newSmallCluster(t, servers),
-		lasts:     *runFor,
-		rand:      rand.New(rand.NewPCG(seed, 15)),
-		writers:   map[*agent]*writer{},
-		snapshots: map[*agent][]snapshot{},
-		happens:   map[string]int{},
-		seen:      map[position]seenList{},
-		unlisted:  map[*agent][]span{},
+		cluster:    newSmallCluster(t, servers),
+		lasts:      *runFor,
+		rand:       rand.New(rand.NewPCG(seed, 15)),
+		writers:    map[*agent]*writer{},
+		snapshots:  map[*agent][]snapshot{},
+		happens:    map[string]int{},
+		seen:       map[position]seenList{},
+		unlisted:   map[*agent][]span{},
+		dataLosses: map[string][]time.Time{},
 	}
 	t.Logf("The chaos lasts %v; its seed is %d (%s=%[2]d has it happen again).", c.lasts, seed, envSeed)
 	c.connect()

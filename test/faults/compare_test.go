@@ -100,7 +100,7 @@ func (r *receiver) hostOf(matches func(*agent) bool) *host {
 }
 
 // fits reports whether the stated duration is that of a recent outage, or of several with short returns between them.
-// The last outage can be older, because the end of a relapse is held back.
+// The last outage can be older, because agents delay the end of a problem that came back.
 func (c claim) fits(away []span, arrived time.Time) bool {
 	tolerance := testaid.Stretch(blur)
 	missed := tolerance
@@ -189,15 +189,20 @@ func (r *receiver) awaitAlarm(agents ...*agent) {
 	})
 }
 
-// awaitAllClear waits until the script's alarms have ended, except those of the nodes that are still dead.
-// A flapping warning lasts for five stable minutes, and SET_ASIDE until you remove the file, so both can stay.
-// held is how long agents may hold back the end of a problem that has come back.
-func (r *receiver) awaitAllClear(held time.Duration, dead ...string) {
+// awaitAllClear waits until the script's alarms have ended.
+func (r *receiver) awaitAllClear() {
 	r.t.Helper()
-	testaid.Await(r.t, held+2*alarmWithin, func() error {
+	r.awaitClearExcept(2*alarmWithin, func(messageEvent) bool { return false })
+}
+
+// awaitClearExcept waits until only alarms are open that may stay. A flapping warning lasts for five stable minutes,
+// and SET_ASIDE until you remove the file, so these always may.
+func (r *receiver) awaitClearExcept(within time.Duration, mayStay func(messageEvent) bool) {
+	r.t.Helper()
+	testaid.Await(r.t, within, func() error {
 		open := r.alarms(time.Now())
 		maps.DeleteFunc(open, func(_ subject, e messageEvent) bool {
-			return e.Event == "flapping" || e.Code == string(awa.SetAside) || slices.Contains(dead, e.Node)
+			return e.Event == "flapping" || e.Code == string(awa.SetAside) || mayStay(e)
 		})
 		if len(open) > 0 {
 			return fmt.Errorf("these alarms have not ended: %+v", slices.Collect(maps.Values(open)))

@@ -122,8 +122,7 @@ func (c *chaos) restoreSnapshots(plan restorePlan) rollback {
 	r.undone.from = time.Now()
 	var story []string
 	for _, s := range plan.snapshots {
-		c.collectSetAside(s.agent)
-		s.agent.empty()
+		c.loseData(s.agent)
 		must(c.t, "cp", "-a", s.dir+"/.", s.agent.data())
 		if s.taken.Before(r.undone.from) {
 			r.undone.from = s.taken
