@@ -109,8 +109,8 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 	return st
 }
 
-// nameProbers lets the ReportedBy of a dead node begin with an agent that is meant to reach it, because the advice is to
-// test it from there. The caller holds w.mu.
+// nameProbers moves an agent that should reach a dead node to the front of ReportedBy. The advice tells users to test
+// the node from that agent. The caller holds w.mu.
 func (s *sweep) nameProbers(t *task, d verdict.Decision, st *awa.NodeStatus) {
 	if st.Verdict == awa.Online || len(st.ReportedBy) == 0 {
 		return

@@ -222,8 +222,8 @@ type NodeStatus struct {
 	// AnswersPing is set if the node's server answered ICMP echo in this sweep, however old the result is. It is not sent.
 	AnswersPing bool
 	// ReportedBy names the agents whose result this is, if the queried agent has none of its own for a node without an
-	// agent. An online node has one name, which is also in SeenBy. An offline node has those that don't reach it, the one
-	// that reached it last first.
+	// agent. An online node has one name, which is also in SeenBy. For an offline node, these are the agents that can't
+	// reach it. The list starts with the agent that reached it most recently.
 	ReportedBy []string
 
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.
