@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -95,7 +96,11 @@ func (b *testServer) server(out io.Writer) *setup.Server {
 	return s
 }
 
-// run runs a command and returns its output, with DIR and ADDR in place of this server's directory and address.
+// waitingLine is printed only if the agent takes some seconds to start, as it may on a busy machine.
+var waitingLine = regexp.MustCompile(`(?m)^Waiting for .* to be online: .*\n`)
+
+// run runs a command and returns its output, with DIR and ADDR in place of this server's directory and address, and
+// without a waitingLine.
 func (b *testServer) run(stdin string, cmd setupCommand) (string, error) {
 	b.t.Helper()
 	var out bytes.Buffer
@@ -104,7 +109,7 @@ func (b *testServer) run(stdin string, cmd setupCommand) (string, error) {
 	if err != nil {
 		err = errors.New(named.Replace(err.Error()))
 	}
-	return named.Replace(out.String()), err
+	return named.Replace(waitingLine.ReplaceAllString(out.String(), "")), err
 }
 
 // mustRun is like run, and fails the test on an error.

@@ -19,7 +19,8 @@ func TestChanges_file(t *testing.T) {
 	agent.grow(3)
 	history := awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
 	changes := agent.changes[:2:2]
-	until := time.Now().Add(2 * time.Hour).UTC().Format(time.RFC3339)
+	end := time.Now().Add(2 * time.Hour).Truncate(time.Second)
+	until := end.UTC().Format(time.RFC3339)
 	for _, c := range []struct{ action, data string }{
 		{"CREATE", `"id":3,"name":"db1","host":"10.0.0.3","port":"1","labels":{"role":"it's","a":"b"}`},
 		{"UPDATE", `"id":1,"name":"n9","host":"fd00::2","port":"1","ephemeral":"72h"`},
@@ -54,7 +55,10 @@ func TestChanges_file(t *testing.T) {
 			commands = append(commands, line)
 		}
 	}
-	got := strings.Replace(strings.Join(commands, "\n"), "--for 1h59m59s", "--for 2h0m0s", 1)
+	got := strings.Join(commands, "\n")
+	for left := 2 * time.Hour; left >= time.Until(end); left -= time.Second { // the test itself takes time
+		got = strings.Replace(got, "--for "+left.String(), "--for 2h0m0s", 1)
+	}
 	if want := `awa-agent node add db1 10.0.0.3 1 --label a=b --label 'role=it'\''s'
 awa-agent node set n1 --name n9 --host fd00::2 --ephemeral 72h
 awa-agent node set db1 --label role=db --label a=
