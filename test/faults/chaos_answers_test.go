@@ -7,13 +7,20 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
+
+// pollEvery is the time between two checks of one agent.
+const pollEvery = 2 * time.Second
 
 // judge compares all of check_awa's answers with what was really dead.
 func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
 	c.t.Helper()
-	dead := c.dead
+	var dead []span
+	for _, death := range c.dead {
+		dead = append(dead, c.afterLossGrace(death))
+	}
 	listed := c.listedNodes()
 	for _, change := range final.Changes { // otherwise it may have been dropped
 		if s, ok := listed[change.Key]; ok {
@@ -33,6 +40,18 @@ func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
 		}
 	}
 	c.t.Logf("%d answers of check_awa were compared with %d times in which something was dead.", len(answers), len(dead))
+}
+
+// afterLossGrace returns the part of an agent's death in which no answer may be OK. A short cut makes answers late, which
+// is a sign of packet loss. An agent that dies soon afterward stays online for the stated grace.
+func (c *chaos) afterLossGrace(death span) span {
+	const signsLast = 16 * pollEvery // an agent looks at a node's last 16 answers
+	before := span{death.from.Add(-signsLast), death.from}
+	cuts := c.monitor.truth.spans(func(f fault) bool { return f.kind == linkCut })
+	if slices.ContainsFunc(cuts, before.overlaps) {
+		death.from = death.from.Add(verdict.LossGrace)
+	}
+	return death
 }
 
 // listedNodes returns the time that each writer's node was on the list, by the key that added it. These nodes

@@ -26,7 +26,7 @@ func TestChaos(t *testing.T) {
 		c.writers[a] = startWriter(t, a)
 		c.takeSnapshot(a)
 	}
-	pollers := c.poll(2 * time.Second)
+	pollers := c.poll(pollEvery)
 	for end := time.Now().Add(c.lasts); time.Now().Before(end) && !t.Failed(); {
 		c.injectFault(len(c.events)%longEvery == longFirst)
 	}
