@@ -38,7 +38,7 @@ type cluster struct {
 // withCluster runs a test in a synctest bubble with n agents that share one list. Agent 0 is the leader.
 func withCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testaid.InRaftBubble(t, func(t *testing.T) {
 		c := &cluster{t: t, offline: map[string]time.Time{}, answers: map[string][]awa.Self{}}
 		for range n {
 			c.lists = append(c.lists, testlist.Open(t))

@@ -18,7 +18,7 @@ import (
 // The methods of Consensus are safe to call while Raft is not running: before Start, after Stop, and while the
 // agent is held.
 func TestConsensus_Stopped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testaid.InRaftBubble(t, func(t *testing.T) {
 		c := newTestConsensus(t, newBootstrapped(t))
 		checkStopped := func(when string) {
 			t.Helper()

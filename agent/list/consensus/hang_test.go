@@ -3,7 +3,6 @@ package consensus
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/test/support/testaid"
@@ -31,7 +30,7 @@ func (l *slowLog) Writing() time.Duration {
 
 // Raft can't stop while its main loop is in a write. Restart must wait, because its failure would stop the agent.
 func TestRestart_waitsForHungWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testaid.InRaftBubble(t, func(t *testing.T) {
 		cfg := newTestConsensus(t, newBootstrapped(t)).cfg
 		cfg.List = &slowLog{List: cfg.List}
 		c := New(cfg)

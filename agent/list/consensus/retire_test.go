@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -48,7 +47,7 @@ func stop(t *testing.T, c *Consensus) {
 // A voter that is demoted and then removed may never learn that the demotion was committed. It must still stop
 // reporting itself as a voter.
 func TestRetire_Demoted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testaid.InRaftBubble(t, func(t *testing.T) {
 		st := newBootstrapped(t)
 		c := newTestConsensus(t, st)
 		testaid.NoError(t, prepare(st, quiet))
@@ -84,7 +83,7 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 		"dropped a log of an earlier term": {dropped: place{2, 9}, leads: true},
 		"dropped a log of a later term":    {dropped: place{4, 1}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testaid.InRaftBubble(t, func(t *testing.T) {
 			st := testlist.New(t, nil)
 			c := newTestConsensus(t, st)
 			servers := raft.DecodeConfiguration(configEntry(1, c.uid).Data).Servers

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/agent/list/consensus"
@@ -56,7 +55,7 @@ type sighting struct {
 
 // withLab runs f with an empty lab.
 func withLab(t *testing.T, f func(l *lab)) {
-	synctest.Test(t, func(t *testing.T) {
+	testaid.InRaftBubble(t, func(t *testing.T) {
 		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}})
 	})
 }
