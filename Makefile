@@ -98,7 +98,7 @@ manual: ## The man pages, the shells' completions and the expected help texts, a
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
 
-bench: build ## Speed beside yardsticks and the release ed740e50; half an hour.
+bench: build ## Speed beside yardsticks and the release ed740e50; 45 minutes.
 	$(GO) run ./test/bench
 
 SYSTEM_DIRS = $(addprefix ./test/,monitoring causes events screens install terminal inventory original) ./agent/probe/echo

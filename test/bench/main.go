@@ -2,7 +2,7 @@
 // same run where there is one. `make bench` runs it after building the programs
 // into bin:
 //
-//	go run ./test/bench              everything, about half an hour
+//	go run ./test/bench              everything, about 45 minutes
 //	go run ./test/bench -only scale  the default settings and long lists, beside the release ed740e50
 //	go run ./test/bench -only edits  one part
 //
