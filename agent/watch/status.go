@@ -109,8 +109,8 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 	return st
 }
 
-// nameProbers moves an agent that should reach a dead node to the front of ReportedBy. The advice tells users to test
-// the node from that agent. The caller holds w.mu.
+// nameProbers orders ReportedBy for a node that is not online. An agent that normally reaches the node comes first,
+// because users are advised to test the connection from there. The caller holds w.mu.
 func (s *sweep) nameProbers(t *task, d verdict.Decision, st *awa.NodeStatus) {
 	if st.Verdict == awa.Online || len(st.ReportedBy) == 0 {
 		return
