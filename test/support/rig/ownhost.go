@@ -160,6 +160,10 @@ func NewSite(t *testing.T, network, names string, flags ...string) Site {
 	}
 	for _, a := range s {
 		a.AwaitOutput("check_awa", fmt.Sprintf("^AWA OK - %d node", len(s)))
+		// Notifications date an outage only if a background check saw the node online. The metrics show the last one.
+		for name := range s {
+			AwaitText(t, func() string { return ReadPage(a.Web() + "/metrics") }, `awa_node_online\{node="`+name+`"\} 1`)
+		}
 	}
 	return s
 }
