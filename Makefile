@@ -101,27 +101,30 @@ package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 bench: build ## Speed beside yardsticks and the release ed740e50; 45 minutes.
 	$(GO) run ./test/bench
 
+# -v shows skipped tests, but scatters the output of a failed test among that of all others.
+SHOW_SKIPS = $(if $(AWA_TEST_NO_SKIP),,-v)
+
 SYSTEM_DIRS = $(addprefix ./test/,monitoring causes events screens install terminal inventory original) ./agent/probe/echo
 
 system-test:
 	test/install-debian.sh
 	test/install-npm.sh
-	$(SYSTEM_TEST) -tags system -timeout 20m -p 2 -parallel 3 -v $(SYSTEM_DIRS)
+	$(SYSTEM_TEST) -tags system -timeout 20m -p 2 -parallel 3 $(SHOW_SKIPS) $(SYSTEM_DIRS)
 
 hostile-test:
-	$(SYSTEM_TEST) -tags system -timeout 20m -v ./test/hostile
+	$(SYSTEM_TEST) -tags system -timeout 20m $(SHOW_SKIPS) ./test/hostile
 
 package-test:
 	test/install-debian.sh
 	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
-	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 -v ./test/packages
+	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 $(SHOW_SKIPS) ./test/packages
 
 upgrade-test:
-	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 -v ./test/compat ./test/upgrade
+	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 $(SHOW_SKIPS) ./test/compat ./test/upgrade
 
 fault-test:
 	test/install-debian.sh iproute2 iptables nftables
-	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 8 -v ./test/faults -duration $(SOAK)
+	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 8 $(SHOW_SKIPS) ./test/faults -duration $(SOAK)
 
 chaos-test:
 	test/install-debian.sh iproute2 iptables strace
