@@ -170,13 +170,13 @@ func TestLook(t *testing.T) {
 				"Several versions run: " + awa.Version + " (web2), " + awa.Version + "+abc (web1)"}, "✗"},
 		"three of 300": {300, func(w *world, _ *Server) {
 			w.fails["web7"], w.fails["web9"], w.fails["web8"] = refused, refused, silent
-		}, []string{"297 of 300 agents answer\n",
+		}, []string{
 			"web7 and web9 are offline: server up, agent not running ✗ On web7 and web9, " +
 				"run journalctl -u awa-agent -e, then systemctl start awa-agent: for h in 127.1.0.8 127.1.0.10; do " +
 				"ssh $h journalctl -u awa-agent -e; done; for h in 127.1.0.8 127.1.0.10; do ssh $h systemctl start " +
 				"awa-agent; done\n",
 			"web8 is offline: no answer, confirmed by 1 other agent ✗ Check the power " +
-				"and network of web8"}, ""},
+				"and network of web8"}, "of 300 agents answer"},
 		"others reach it": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.online["web2"] = silent, true
 		}, []string{"web1 can't reach web2: web3 reaches it ✗ "}, "elsewhere"},
@@ -325,8 +325,7 @@ func TestLook(t *testing.T) {
 		"no node list, and an agent in join that is down": {3, func(w *world, s *Server) {
 			s.Join, s.Stored = []string{w.nodes[1].Addr(), w.nodes[2].Addr()}, func() ([]awa.Node, error) { return nil, nil }
 			w.fails["web1"], w.fails["web3"] = refused, refused
-		}, []string{"1 of 2 agents answer\n",
-			"127.1.0.4 is offline: server up, agent not running ✗ "}, "not on the node list"},
+		}, []string{"127.1.0.4 is offline: server up, agent not running ✗ "}, "not on the node list"},
 		"voters with another key are not lost": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = otherKey, otherKey
 			w.health = []awa.Condition{{Code: awa.NoMajority, Text: "the node list can't be changed here: …"}}

@@ -15,7 +15,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// others reports how many agents answer, and prints the diagnosis of the rest.
+// others reports that all agents answer, or prints the diagnosis of those that don't.
 func others(ctx context.Context, e *exam) []Finding {
 	st, hasOpinion := e.confirmed(ctx)
 	found := e.countAnswers()
@@ -39,25 +39,24 @@ func others(ctx context.Context, e *exam) []Finding {
 	return append(found, e.shortage()...)
 }
 
-// countAnswers says how many agents answer, if any does.
+// countAnswers says how many agents answer, unless one is missing: that is no good news, and has its own finding.
 func (e *exam) countAnswers() []Finding {
-	var answered, expected, maintained int
+	var answered, maintained int
 	for _, a := range e.answers() {
 		switch {
 		case e.isWell(a):
 			answered++
-			expected++
 		case e.isSpare(a): // spareFailures reports it
 		case a.node.InMaintenance(time.Now()):
 			maintained++
 		default:
-			expected++
+			return nil
 		}
 	}
 	if answered == 0 {
 		return nil
 	}
-	text := verb(expected, "1 agent answers", fmt.Sprintf("%d of %d agents answer", answered, expected))
+	text := verb(answered, "1 agent answers", fmt.Sprintf("%d of %[1]d agents answer", answered))
 	if maintained > 0 {
 		text += fmt.Sprintf(" (%d more under maintenance)", maintained)
 	}
