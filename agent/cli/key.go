@@ -125,9 +125,10 @@ func (c *keyCheckCmd) Run(std streams) error {
 		return err
 	}
 	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
-Next: copy the file to the monitoring hosts as %s, and there give each monitoring user a copy:
+Next: copy the file to the monitoring hosts as %s.
+There, list the agents to ask in %s, as {"agents": ["HOST", ...]}, and give each monitoring user a copy of the key:
 awa-agent key check --for nagios
-`, keys[0].ID(), c.File, awa.CheckKeyFile)
+`, keys[0].ID(), c.File, awa.CheckKeyFile, awa.CheckConfigFile)
 }
 
 // writeFor writes the check keys to the key file of the --for user, replacing any old file.
