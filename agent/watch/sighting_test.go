@@ -29,6 +29,30 @@ func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
 	})
 }
 
+// Events are shown by their times, so a change is never dated before the one that it undoes.
+func TestWatcher_Sweep_changes_keep_their_order(t *testing.T) {
+	withCluster(t, 3, func(s *scene) {
+		node := s.list[1]
+		s.setReplies(node, refuses)
+		s.sweep()
+		s.setReplies(s.list[2], blackHole) // keeps each sweep waiting
+		later := make(chan awa.NodeStatus)
+		time.AfterFunc(100*ms, func() {
+			s.setReplies(node, answers)
+			s.sweep()
+		})
+		time.AfterFunc(200*ms, func() {
+			s.setReplies(node, refuses)
+			later <- s.sweep()[1]
+		})
+		back := s.sweep()[1]
+		gone := <-later
+		s.want("in the first sweep", back.Verdict, awa.Online)
+		s.want("in the last sweep", gone.Verdict, awa.Offline)
+		s.want("it went before it was back", gone.Since.Before(back.Since), false)
+	})
+}
+
 // Each change is logged once. More than ten changes of one kind become one line with a count.
 func TestWatcher_Sweep_log(t *testing.T) {
 	withCluster(t, 40, func(s *scene) {

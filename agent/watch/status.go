@@ -84,8 +84,9 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 		return s.lastStatus(t)
 	}
 	st := d.Status(t.entry, s.began, s.ended)
+	isOvertaken := t.endedAt.Before(t.node.heldSince) // by the verdict of an overlapping sweep
 	switch {
-	case d.IsNew && d.Basis == t.Own && t.probes:
+	case d.IsNew && d.Basis == t.Own && t.probes && !isOvertaken:
 		st.Since = t.endedAt
 	case d.IsNew:
 		st.Since = now
