@@ -249,6 +249,12 @@ func TestLook(t *testing.T) {
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
 		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ On web2, run awa-agent doctor, open the port in " +
 			"the firewall and save the rule: ssh 127.1.0.3 awa-agent doctor\n"}, "power"},
+		"the same, and its server answers the agent's ping": {3, func(w *world, _ *Server) {
+			calling := offline
+			calling.Calls = true
+			calling.Symptom = awa.CauseOnlyPing
+			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
+		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ "}, "power"},
 		"a condition with a command, which starts with a name": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{awa.NewCondition(awa.Unlisted, "web1", "web1 was removed: by root", "run `true`")}
 		}, []string{"web1 is not on the node list (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"},

@@ -160,13 +160,22 @@ func (e *exam) reconsider(a answer, opinions []*verdict.Evidence, known awa.Node
 	n := decide(a.node, e.evidenceOf(a), opinions, isAlive)
 	switch {
 	case known.Verdict == "", n.Verdict == awa.Mismatch:
-	case hasFailed(known) && known.Stage == n.Stage && known.Cause() == n.Cause():
+	case hasFailed(known) && failsAlike(n, known):
 		n = known
 		n.Flapping = 0 // doctor reports the present state
 	default:
 		n.Goodbye = known.Goodbye
 	}
 	return n
+}
+
+// failsAlike reports whether doctor's ping failed like the agent's. Only the agent also tries an ICMP echo.
+func failsAlike(own, known awa.NodeStatus) bool {
+	cause := known.Cause()
+	if cause == awa.CauseOnlyPing {
+		cause = awa.CauseNoAnswer
+	}
+	return own.Stage == known.Stage && own.Cause() == cause
 }
 
 // agentView returns what the local agent sees now, or its last sweep if it doesn't reply in time.
