@@ -39,7 +39,7 @@ func others(ctx context.Context, e *exam) []Finding {
 	return append(found, e.shortage()...)
 }
 
-// countAnswers says how many agents answer, unless one is missing: that is no good news, and has its own finding.
+// countAnswers says how many agents answer, if all do. One that is missing has its own finding.
 func (e *exam) countAnswers() []Finding {
 	var answered, maintained int
 	for _, a := range e.answers() {
