@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // finish asserts the invariants after every test. With the network healed and every agent running,
@@ -68,14 +69,14 @@ func Main(m *testing.M) int {
 	return 0
 }
 
-// ignoredGoroutines lists the goroutines to ignore: they end on their own, or are shared by the whole
-// process.
+// ignoredGoroutines lists the goroutines to ignore: libraries give us no way to end them.
 func ignoredGoroutines() []goleak.Option {
 	return []goleak.Option{
 		// Checks only every ten seconds whether its server has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
 		// Updates the Date header for all servers in the process.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
+		goleak.IgnoreTopFunction(testaid.RaftFuture),
 	}
 }
 

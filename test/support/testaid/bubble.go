@@ -13,8 +13,11 @@ import (
 // bubbleTag is how a stack trace names a goroutine's bubble.
 var bubbleTag = regexp.MustCompile(`synctest bubble \d+\]`)
 
-// InRaftBubble is like synctest.Test, but f may leave goroutines that wait for a future of Raft. The library never
-// completes the futures that are queued when it shuts down. Any other goroutine that is left fails the test.
+// RaftFuture is the function that waits for a future of Raft. The library never completes the futures that are queued
+// when it shuts down.
+const RaftFuture = "github.com/hashicorp/raft.(*deferError).Error"
+
+// InRaftBubble is like synctest.Test, but f may leave goroutines in RaftFuture. Any other that is left fails the test.
 func InRaftBubble(t *testing.T, f func(*testing.T)) {
 	var tag string
 	defer func() {
@@ -35,7 +38,7 @@ func awaitsOnlyFutures(tag string) bool {
 	var stacks strings.Builder
 	pprof.Lookup("goroutine").WriteTo(&stacks, 2)
 	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
-		if strings.Contains(stack, tag) && !strings.Contains(stack, "raft.(*deferError).Error") {
+		if strings.Contains(stack, tag) && !strings.Contains(stack, RaftFuture) {
 			return false
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Cluster is the id of the cluster of New's lists.
@@ -30,7 +31,7 @@ func Open(t testing.TB) *store.Store {
 		if err := st.Close(); err != nil {
 			t.Error(err)
 		}
-		if err := goleak.Find(leaks); err != nil {
+		if err := goleak.Find(leaks, goleak.IgnoreTopFunction(testaid.RaftFuture)); err != nil {
 			t.Error(err)
 		}
 	})
