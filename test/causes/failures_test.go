@@ -60,7 +60,7 @@ func offlineFailures() []failure {
 			o.db1.set(fault{socket: o.blackHole()})
 			o.web2.set(fault{socket: o.blackHole()})
 		}},
-		{cause: diagnosis.OnlyPing, story: "db1 drops all connection requests, and answers ping", doctor: ownWords,
+		{cause: diagnosis.OnlyPing, story: "db1 drops all connection requests, and answers ping",
 			released: diagnosis.NoAnswer, begin: func(o *observer) {
 				o.db1.set(fault{socket: o.blackHole(), seenAs: func(n *awa.NodeStatus) { n.Symptom = awa.CauseOnlyPing }})
 			}},
