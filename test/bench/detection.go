@@ -75,6 +75,10 @@ func detection(ctx context.Context, b *bench) (err error) {
 			return err
 		}
 	}
+	// So many starts delay answers as packet loss does, and agents give a node more time until it has had 16 in time.
+	if err := sleep(ctx, 17*b.watch); err != nil {
+		return err
+	}
 	order := rand.Perm(b.processes)
 	silent := map[int]bool{}
 	for _, n := range []int{1, b.processes / 5} {
