@@ -52,11 +52,11 @@ func TestBudget(t *testing.T) {
 			t.Logf("%8d messages for: %s", total[name], name)
 		}
 	})
-	for seed := range seeds {
-		cause := causes[seed%len(causes)]
+	for seed := range testaid.SeedRange(t, seeds) {
+		cause := causes[seed%uint64(len(causes))]
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
-			withNight(t, uint64(seed), func(n *night) {
+			withNight(t, seed, func(n *night) {
 				cause.happen(n)
 				if got := len(n.rings); got < cause.least || got > cause.most {
 					t.Errorf("%s: the phone got %d messages, want %d to %d", cause.name, got, cause.least, cause.most)
@@ -72,6 +72,9 @@ func TestBudget(t *testing.T) {
 func withNight(t *testing.T, seed uint64, test func(*night)) {
 	random := rand.New(rand.NewPCG(seed, 72))
 	options := sim.Options{Agents: 2 + random.IntN(5), Ports: random.IntN(3), Pings: random.IntN(4), Seed: seed}
+	if seed%20 == 7 {
+		options.Agents = 8 + random.IntN(33)
+	}
 	sim.Run(t, options, func(w *sim.World) {
 		n := &night{fate: newFate(w, random, options), t: t, phone: w.AddChannel(sim.Channel{Name: "phone"})}
 		n.spreadOverSites()
@@ -91,23 +94,20 @@ func (n *night) wait(least, most int) {
 // calmDown waits for the last good news.
 func (n *night) calmDown() { n.wait(150, 150) }
 
-func (n *night) shuffled(names []string) []string {
-	names = slices.Clone(names)
-	n.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	return names
-}
-
-// patch reboots all servers: one or two at a time, or all at once.
+// patch reboots all servers: a few at a time, or all at once.
 func (n *night) patch() {
-	for batch := range slices.Chunk(n.shuffled(n.agents), oneOf(n.fate, 1, 2, len(n.agents))) {
+	bootsDiffer := 300
+	few := 1 + len(n.agents)/7
+	for batch := range slices.Chunk(n.shuffled(n.agents), oneOf(n.fate, few, few+1, len(n.agents))) {
 		for _, name := range batch {
 			n.Stop(name, awa.StopReboot)
 			n.PowerOff(name)
-			n.wait(0, 2)
+			n.wait(0, 2/few)
 		}
+		n.wait(20, 100)
 		for _, name := range n.shuffled(batch) {
-			n.wait(20, 100)
 			n.PowerOn(name)
+			n.wait(0, bootsDiffer/len(batch))
 		}
 		n.wait(5, 30)
 	}
@@ -193,7 +193,8 @@ func (n *night) powerCut() {
 func (n *night) flap() {
 	name := n.nodes[1+n.IntN(len(n.nodes)-1)]
 	away, back := oneOf(n.fate, 15, 50, 120), oneOf(n.fate, 15, 70, 200)
-	for began := time.Now(); time.Since(began) < time.Hour; {
+	lasts := time.Hour / time.Duration(1+len(n.agents)/8) // a large cluster is slow to simulate
+	for began := time.Now(); time.Since(began) < lasts; {
 		n.PowerOff(name)
 		n.wait(away, away*3/2)
 		n.PowerOn(name)

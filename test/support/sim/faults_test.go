@@ -13,7 +13,7 @@ import (
 // faults returns the faults of one story. One that is listed twice happens twice as often.
 func (f *fate) faults() []func() {
 	all := []func(){
-		f.powerLoss, f.powerLoss, f.siteLoss, f.crash, f.hungAgent, f.busyAgent, f.flapping,
+		f.powerLoss, f.powerLoss, f.siteLoss, f.crash, f.hungAgent, f.busyAgent, f.flapping, f.relapse,
 		f.uplinkLoss, f.brokenPath, f.closedPort, f.onlyOneReaches, f.siteCut, f.nameServerLoss,
 		f.reboot, f.restarts, f.restartOfAll, f.maintenance, f.silencedDeath,
 		f.failingCheck, f.flappingCheck, f.fullDisk, f.failingService,
@@ -95,6 +95,18 @@ func (f *fate) losePower(seconds int, names ...string) {
 
 func (f *fate) powerLoss() { f.losePower(f.duration(), f.anyNode()) }
 func (f *fate) siteLoss()  { f.losePower(f.duration(), f.sites[f.anySite()]...) }
+
+// relapse lets a server lose power twice, and then for minutes.
+func (f *fate) relapse() {
+	const short, back, long = 45, 90, 300
+	name := f.anyNode()
+	moments := []int{0, short, short + back, 2*short + back, 2 * (short + back), 2*(short+back) + long}
+	if len(f.nodes) < 15 && f.claim(name, moments[len(moments)-1]) {
+		for i, second := range moments {
+			f.schedule(second, func() { choose(i%2 == 0, f.PowerOff, f.PowerOn)(name) })
+		}
+	}
+}
 
 func (f *fate) rackLoss() {
 	size := len(f.nodes) / 4
@@ -212,6 +224,10 @@ func (f *fate) reboot() {
 	if f.oneIn(6) && len(f.nodes) <= 30 {
 		seconds = 17 * 60
 	}
+	f.rebootOf(name, seconds)
+}
+
+func (f *fate) rebootOf(name string, seconds int) {
 	if f.claim(name, seconds) {
 		f.announce(name, awa.StopReboot, 0, seconds)
 	}

@@ -1,81 +1,53 @@
 package sim
 
-import (
-	"time"
+import "time"
 
-	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
-)
-
-// This part of the judge knows when one alarm may stand for other problems.
+// This part of the judge knows when an agent can't tell a dead node from a broken way to it.
 
 // mayBeCutOff reports whether an agent surely reaches at most half of the agents that should run, or no node at all.
 func (j *Judge) mayBeCutOff(m *moment, agent *server) bool {
-	lead, others := 0, 0
-	for _, s := range j.servers {
-		isUnresolved := m.dnsIsDown && m.of(s).node.Host != s.ip
-		isReached := m.reaches(agent, s) && !m.isLossy(agent, s) && !isUnresolved
-		if isReached && s != agent && m.mayTry(agent, s) && m.mayAnswer(agent, s) {
-			others++
-		}
-		if s.hasAgent() {
-			lead += map[bool]int{true: 1, false: -1}[isReached]
-		}
-	}
-	return lead <= 0 || others == 0
+	agents := count(j.servers, (*server).hasAgent)
+	reached := count(j.servers, func(s *server) bool { return s.hasAgent() && m.surelyReaches(agent, s) })
+	return 2*reached <= agents || j.mayReachNothing(m, agent)
 }
 
-// isExplainedByCut reports whether a service need not have an alarm about a node that an agent doesn't reach: an agent on
-// its side has an alarm or is under maintenance, or the sides have changed too lately.
-func (j *Judge) isExplainedByCut(s *Service, agent *server) bool {
-	if j.anyAgent(func(a *server) bool { return j.awaitsEndOfCut(s, agent, a) }) {
-		return true
-	}
-	lately := j.lately(sentWithin + s.After + resultLasts)
-	if !lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, agent) }) {
-		return false
-	}
-	now := j.now()
-	for _, other := range j.servers {
-		differs := func(m *moment) bool {
-			return m.answers(agent, other) != now.answers(agent, other) || m.of(other).works() != now.of(other).works() ||
-				m.mayAnswer(agent, other) != now.mayAnswer(agent, other)
-		}
-		if lately.ever(differs) {
-			return true
-		}
-	}
-	return j.anyAgent(func(other *server) bool {
-		t := j.receivedOf(topic{service: s, name: other.name})
-		dueFrom := time.Now().Add(-sentWithin - s.After)
-		isMaintained := lately.ever(func(m *moment) bool { return m.of(other).isMaintained(dueFrom) })
-		wasReplaced := t.by != nil && t.by != agent && !t.alarmAt.IsZero() && !now.answers(agent, t.by)
-		return now.mayAnswer(agent, other) && (t.last.Severity == awa.SeverityCritical || isMaintained || wasReplaced)
+// surelyReaches reports whether a server's packets get to another one and back, under the host that the list has.
+func (m *moment) surelyReaches(from, to *server) bool {
+	isUnresolved := m.dnsIsDown && m.of(to).node.Host != to.ip
+	return m.reaches(from, to) && !m.isLossy(from, to) && !isUnresolved
+}
+
+// mayReachNothing reports whether no other node surely answers an agent.
+func (j *Judge) mayReachNothing(m *moment, agent *server) bool {
+	return count(j.servers, func(s *server) bool {
+		return s != agent && m.surelyReaches(agent, s) && m.mayTry(agent, s) && m.mayAnswer(agent, s)
+	}) == 0
+}
+
+// mayStayQuiet reports whether the one exception to "a maintenance covers only its own node" has applied to an agent
+// within some time: it was under maintenance and reached no node, and the list has at least two other agents.
+func (j *Judge) mayStayQuiet(agent *server, within time.Duration) bool {
+	from := time.Now().Add(-within)
+	return count(j.servers, (*server).hasAgent) > 2 && j.lately(within).ever(func(m *moment) bool {
+		return m.of(agent).isMaintained(from) && j.mayReachNothing(m, agent)
 	})
 }
 
-// awaitsEndOfCut reports whether a service has, or just had, the alarm of a cut that an observer has lately seen end. That
-// end names who has stayed away.
-func (j *Judge) awaitsEndOfCut(s *Service, observer, agent *server) bool {
-	t := j.receivedOf(topic{service: s, name: agent.name})
-	isOpen := t.last.Cause == string(diagnosis.IsCutOff) || (t.wasCutOff && time.Since(t.at) < resultLasts)
-	isOver := func(m *moment) bool { return m.answers(observer, agent) && !j.mayBeCutOff(m, observer) }
-	return isOpen && j.lately(resultLasts).ever(isOver) && !j.lately(gatheredWithin).always(isOver)
-}
-
-// sharesReboot reports whether an agent has returned from an announced reboot lately, and has not seen a node since.
-func (j *Judge) sharesReboot(s *Service, agent, node *server) bool {
-	started := j.now().of(agent).process.started
-	hasBooted := false
-	var ran time.Duration
-	for _, m := range j.during(started.Add(-graceOf(awa.StopReboot)), started) {
-		if !m.of(agent).powered {
-			hasBooted, ran = true, 0
-		} else if m.of(agent).works() {
-			ran += time.Second
+// awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node without an agent "not
+// checked": it has lost an agent that, when it last reached the node, had a way to it that other agents lacked.
+func (j *Judge) awaitsOnlyWitness(agent, node *server, within time.Duration) bool {
+	return !node.hasAgent() && j.anyAgent(func(witness *server) bool {
+		if j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) }) {
+			return false
 		}
-	}
-	isFirstSweep := hasBooted && ran < sweepEvery
-	wasSeen := j.during(started, time.Now()).longest(func(m *moment) bool { return m.answers(agent, node) }) > viewAge
-	return node.hasAgent() && isFirstSweep && !wasSeen && time.Since(started) < graceOf(awa.StopReboot)+sentWithin+s.After
+		mayVouch := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
+		last := len(j.history) - 1
+		for last > 0 && !mayVouch(j.history[last]) {
+			last--
+		}
+		at := j.began.Add(time.Duration(last) * time.Second)
+		return j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
+			return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
+		})
+	})
 }

@@ -31,9 +31,6 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 		return unless(was(maintainedAt(a.Composed.Add(-viewAge))), "it is not")
 	case e.Severity != awa.SeverityOK && j.during(a.Composed.Add(-viewAge), a.Composed).always(maintainedAt(a.Composed)):
 		return "it is under maintenance"
-	case e.Cause == string(diagnosis.IsCutOff):
-		lately := j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed)
-		return unless(lately.ever(func(m *moment) bool { return j.mayBeCutOff(m, a.from) }), "it reaches most agents")
 	case e.Code == awa.UnexpectedReboot:
 		hasCrashed := func(m *moment) bool {
 			return m.of(s).warnsOfCrash(a.Composed.Add(-viewAge)) && isSameCrash(m.of(s).lastCrash.Back, e.At.Unix())
@@ -148,12 +145,12 @@ func (j *Judge) falseOfDuration(a Arrival, e notify.Event, before *received) str
 	if before.last.Severity == awa.SeverityOK {
 		return ""
 	}
-	if before.wasCutOff || e.Node == a.Agent {
+	if e.Node == a.Agent {
 		return ""
 	}
 	j.Counts["durations compared with the truth"]++
 	node := j.named(e.Node)
-	lag := max(j.lag(a.from, node), j.searchTime(node))
+	lag := max(j.lag(a.from, node), j.foundWithin(node))
 	slack := resultLasts + lag
 	unseen := viewAge + lag // a short return can fall between two sweeps, or into a restart of the agent
 	isBack := func(m *moment) bool { return m.answers(a.from, node) && m.answers(before.alarmBy, node) }

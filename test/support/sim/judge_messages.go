@@ -10,7 +10,6 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // This part of the judge follows what the services have received, and checks that a message fits the earlier ones.
@@ -33,15 +32,14 @@ func topicOf(s *Service, e notify.Event) topic { return topic{s, e.Node, e.Code,
 
 // received is what a service has received about a topic.
 type received struct {
-	last      notify.Event
-	by        *server // nil if there was nothing
-	at        time.Time
-	wasLate   bool      // the message waited for the link, and other messages overtook it
-	alarmAt   time.Time // of the last alarm
-	alarmBy   *server
-	wasCutOff bool      // in any alarm, whose duration is that of the cut
-	hasEnded  bool      // an earlier alarm
-	repeated  time.Time // the last alarm or reminder
+	last     notify.Event
+	by       *server // nil if there was nothing
+	at       time.Time
+	wasLate  bool      // the message waited for the link, and other messages overtook it
+	alarmAt  time.Time // of the last alarm
+	alarmBy  *server
+	hasEnded bool      // an earlier alarm
+	repeated time.Time // the last alarm or reminder
 }
 
 func (j *Judge) receivedOf(key topic) *received {
@@ -54,7 +52,6 @@ func (j *Judge) receivedOf(key topic) *received {
 // record stores an event of a message as the latest one.
 func (t *received) record(e notify.Event, a Arrival) {
 	t.hasEnded = t.hasEnded || e.Severity == awa.SeverityOK
-	t.wasCutOff = t.wasCutOff || e.Cause == string(diagnosis.IsCutOff)
 	t.last = e
 	t.by = a.from
 	t.at = a.Arrived
@@ -77,6 +74,7 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 	j.checkText(s, a)
 	j.checkIncidents(s, a)
 	j.checkCrashes(s, a)
+	j.checkSenderLives(s, a)
 	if len(s.inbox) > 0 && a.isReminder() {
 		before := s.inbox[len(s.inbox)-1]
 		if before.isReminder() && before.from == a.from && before.Arrived.Equal(a.Arrived) {
@@ -91,12 +89,20 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 		if t.by == nil {
 			j.fail("%s is open on %s without an alarm", EventsText(e), s.Name)
 		}
-		namesCut := e.Cause == string(diagnosis.IsCutOff) && t.last.Cause != e.Cause
-		if t.last.Severity != e.Severity || namesCut { // a receiver raises every problem that is listed as open
+		if t.last.Severity != e.Severity { // a receiver raises every problem that is listed as open
 			t.record(e, a)
 		}
 		if a.isReminder() {
 			t.repeated = a.Arrived
+		}
+	}
+}
+
+// checkSenderLives checks that an agent doesn't report itself as dead, as news or as an open problem.
+func (j *Judge) checkSenderLives(s *Service, a Arrival) {
+	for _, e := range slices.Concat(a.Events, a.Open) {
+		if e.Node == a.Agent && e.Verdict == awa.Offline {
+			j.fail("%s is running, and told %s that it is offline", a.Agent, s.Name)
 		}
 	}
 }
@@ -127,7 +133,7 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	missedEnd := !before.alarmAt.IsZero() && before.by != a.from
 	switch {
 	case e.Code == "" && j.named(e.Node).hasAgent() && (followsAlarm || missedEnd || a.Again):
-	case e.Cause == string(diagnosis.IsCutOff), e.Code == "" && j.watchesFor(s, j.named(e.Node)):
+	case e.Code == "" && j.watchesFor(s, j.named(e.Node)):
 	case !j.isFor(s, e.Node, e.Peer, true):
 		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
@@ -181,7 +187,7 @@ func (j *Judge) checkIncidents(s *Service, a Arrival) {
 
 var (
 	saysBack     = regexp.MustCompile(`^(\w+) is back`)
-	saysCutOff   = regexp.MustCompile(`^(\w+) was cut off for (\d+) min`)
+	saysCutOff   = regexp.MustCompile(`^(\w+) couldn't reach any other node for (\d+) min`)
 	countsNodes  = regexp.MustCompile(`\d more|nodes|paths|[ntps]\d+-[ntps]\d`)
 	badSentence  = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NTPS]\d|[{}]|recover|\.\.\.|…`)
 	repeatsCrash = regexp.MustCompile(`Still open: .*rebooted unexpectedly|no longer a warning`)

@@ -114,7 +114,7 @@ func (j *Judge) checkProblemsSent(s *Service) {
 		case time.Since(j.troubleAt[s]) < sentWithin: // NOT_NOTIFIED was active
 		case p.back != 0 && j.knowsCrash(s, p.name, p.back):
 		case p.back != 0 && j.awaitsEnd(s, p.name):
-		case p.code == "" && (j.isExplainedByCut(s, p.agent) || j.sharesReboot(s, p.agent, j.named(p.name))):
+		case p.code == "" && j.mayStayQuiet(p.agent, sentWithin+s.After):
 		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
@@ -198,7 +198,7 @@ func (j *Judge) checkDeathsSent(s *Service) {
 			continue
 		}
 		t := j.receivedOf(topic{service: s, name: dead.name})
-		if t.last.Severity != awa.SeverityOK {
+		if t.last.Severity != awa.SeverityOK && !j.hasDiedAgain(dead, t) {
 			continue
 		}
 		for _, agent := range j.agents() {
@@ -207,6 +207,17 @@ func (j *Judge) checkDeathsSent(s *Service) {
 			}
 		}
 	}
+}
+
+// hasDiedAgain reports whether a node was back after people last heard of its open alarm, and has been dead for minutes
+// since. The alarm's sender has watched all of that.
+func (j *Judge) hasDiedAgain(dead *server, t *received) bool {
+	sender := j.now().of(t.by).process
+	sinceAlarm := j.during(t.repeated, time.Now())
+	lag := viewAge + j.lag(t.by, dead)
+	wasBack := sinceAlarm.longest(func(m *moment) bool { return m.answers(t.by, dead) }) > lag
+	staysDead := j.lately(newsAfter + sentWithin + lag).always(func(m *moment) bool { return m.isDown(dead) })
+	return wasBack && staysDead && sinceAlarm.always(sender.runsIn)
 }
 
 // isDown reports whether a node would answer nobody, however well the network works.
@@ -231,10 +242,10 @@ func (j *Judge) owesAlarm(s *Service, agent, dead *server, t *received) bool {
 	}
 	within += j.lag(agent, dead)
 	knowsLastMessage := t.by == nil || t.by == agent || !j.wasOutOfTouch(agent, t)
-	if j.isExplainedByCut(s, agent) || j.sharesReboot(s, agent, dead) {
+	if !isDue(within) || !knowsLastMessage || j.inGrace(dead, within) || j.hadTrouble(s, agent) {
 		return false
 	}
-	return isDue(within) && knowsLastMessage && !j.inGrace(dead, within) && !j.hadTrouble(s, agent)
+	return !j.mayStayQuiet(agent, within) && !j.awaitsOnlyWitness(agent, dead, within)
 }
 
 // inGrace reports whether the grace of a node's last goodbye ended less than some time ago. Agents pass a goodbye on. It

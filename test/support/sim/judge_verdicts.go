@@ -79,7 +79,7 @@ func (j *Judge) checkAgreement(a answer, n *awa.NodeStatus, node *server) {
 
 func (j *Judge) isSettled(node *server) bool {
 	now := j.now()
-	span := closedPortWithin + j.searchTime(node)
+	span := closedPortWithin + j.foundWithin(node)
 	return time.Since(j.began) > span && j.lately(span).always(func(m *moment) bool {
 		return !m.dnsIsDown && !j.anyAgent(func(a *server) bool {
 			missesPeer := j.anyAgent(func(b *server) bool { return b != node && now.of(b).works() && !m.answers(a, b) })
@@ -155,16 +155,15 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 
 // isSurelyReached reports whether a node has answered the agent itself for longer than a verdict may overlook.
 func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool {
-	lag := max(j.lagOf(a, n, node), j.searchTime(node))
+	lag := max(j.lagOf(a, n, node), j.foundWithin(node))
 	if a.within > 0 && j.now().roundTrip(a.by.server, node) > 0 { // a check doesn't wait long for a node that was down
 		lag += 2 * sweepEvery
 	}
 	mayBeSpare := !node.hasAgent() && a.by.server.index >= watchers
-	if mayBeSpare && j.hasReachChanged(j.before(a, lag), node) {
+	if mayBeSpare && j.hasRouteChanged(j.before(a, lag), node) {
 		return false
 	}
-	reaches := func(m *moment) bool { return m.answers(a.by.server, node) && j.getsTurn(m, a.by.server, node) }
-	return j.before(a, lag).always(reaches)
+	return j.before(a, lag).always(func(m *moment) bool { return m.answers(a.by.server, node) })
 }
 
 // isSurelyReachedByOthers reports whether an agent that can be asked has long been reaching a node.
@@ -172,52 +171,28 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 	if j.hasLongList() { // only a few agents are asked
 		return false
 	}
-	lately := j.before(a, max(resultLasts+sweepEvery, j.searchTime(node)))
+	lately := j.before(a, max(resultLasts+sweepEvery, j.foundWithin(node)))
 	askedAtOnce := 1 + agentsAsked
 	if !node.hasAgent() {
 		askedAtOnce = watchers
 	}
-	if j.options.Agents > askedAtOnce && j.hasReachChanged(lately, node) { // those that are asked first may have lost it too
+	if j.options.Agents > askedAtOnce && j.hasRouteChanged(lately, node) { // those that are asked first may have lost it too
 		return false
 	}
 	return j.anyAgent(func(witness *server) bool {
 		vouches := func(m *moment) bool { return m.answers(a.by.server, witness) && m.answers(witness, node) }
-		hasTurn := func(m *moment) bool { return j.getsTurn(m, witness, node) }
-		return witness != node && lately.always(vouches) && lately.always(hasTurn)
+		return witness != node && lately.always(vouches)
 	})
 }
 
-// getsTurn reports whether an agent gets to probe a node. For a node without an agent, the first watcher hands out the
-// turns of the spares, so it must reach them.
-func (j *Judge) getsTurn(m *moment, agent, node *server) bool {
-	if node.hasAgent() || agent.index < watchers {
-		return true
-	}
-	for _, first := range j.agents() {
-		if m.of(first).works() && m.mayTry(first, node) {
-			return m.answers(first, agent)
-		}
-	}
-	return false
-}
-
-// hasReachChanged reports whether any agent has lost or found a node in a period.
-func (j *Judge) hasReachChanged(p period, node *server) bool {
+// hasRouteChanged reports whether the way from any running agent to a node has opened or closed in a period. An agent
+// that stops or starts is no such change.
+func (j *Judge) hasRouteChanged(p period, node *server) bool {
 	return j.anyAgent(func(agent *server) bool {
-		return p.ever(func(m *moment) bool { return m.answers(agent, node) != j.now().answers(agent, node) })
+		answers := func(m *moment) bool { return m.answers(agent, node) }
+		fails := func(m *moment) bool { return m.of(agent).works() && !m.answers(agent, node) }
+		return p.ever(answers) && p.ever(fails)
 	})
-}
-
-// searchTime returns how long it can take until each agent has had its turn at a node without an agent, or else 0.
-func (j *Judge) searchTime(node *server) time.Duration {
-	turns := time.Duration(1 + max(0, j.options.Agents+j.options.StandIns-watchers))
-	switch node.kind {
-	case awa.KindTCP:
-		return turns * (portPause + 2*sweepEvery)
-	case awa.KindPing:
-		return pingWindow + turns*(pingPause+sweepEvery)
-	}
-	return 0
 }
 
 // canBeJudged reports whether there was time for a node, and an agent that could be asked to probe it.
@@ -225,6 +200,9 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 	mayTry := func(m *moment) bool { return m.mayTry(a.by.server, node) }
 	if n.Symptom == awa.CauseCantPing && j.before(a, time.Second).always(mayTry) {
 		return true
+	}
+	if n.Symptom == awa.CauseNoWatcher && j.now().of(node).onlyFrom == "" {
+		return !j.awaitsOnlyWitness(a.by.server, node, resultLasts+sweepEvery)
 	}
 	lately := j.before(a, resultLasts+sweepEvery)
 	if lacksTime := n.Symptom == awa.CauseOther || a.isHasty(); lacksTime {
@@ -236,7 +214,7 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		awaitsFirstPing := node.kind == awa.KindPing && j.options.Pings > livePings && time.Since(j.began) < resultLasts
 		// Three pings across the world take longer than a check waits for an opinion.
 		awaitsRepeats := node.kind == awa.KindPing && j.now().siteDelay > time.Second/2 &&
-			j.hasReachChanged(j.before(a, 2*sweepEvery), node)
+			j.hasRouteChanged(j.before(a, 2*sweepEvery), node)
 		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing || awaitsRepeats {
 			return false
 		}
@@ -255,7 +233,7 @@ func (j *Judge) checkMaintenances() {
 		}
 		p := j.now().of(leader).process
 		wasDead := func(m *moment) bool { return p.runsIn(m) && m.of(node).untilOnline && !j.isAlive(m, node) }
-		lately := j.lately(2*resultLasts + j.searchTime(node))
+		lately := j.lately(2*resultLasts + j.foundWithin(node))
 		isBack := j.anyAgent(func(witness *server) bool {
 			return witness != node && lately.always(func(m *moment) bool {
 				return m.leader == leader && m.answers(leader, witness) && m.answers(witness, node)

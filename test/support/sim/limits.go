@@ -16,17 +16,16 @@ const (
 	// opinionLasts is that time for a second opinion in a long list, where a node can wait for its turn.
 	opinionLasts = 45 * time.Second
 	// A node that is watched by a port is offline within silentPortWithin if its server is silent, and otherwise within
-	// closedPortWithin. A port that refuses is left alone for portPause.
+	// closedPortWithin.
 	silentPortWithin = 45 * time.Second
 	closedPortWithin = 80 * time.Second
-	portPause        = 35 * time.Second
 	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond.
 	pingWindow     = 30 * time.Second
 	pingsPerSecond = 100
 	// livePings is how many nodes a check has time to ping.
 	livePings = 50
-	// pingPause is the time between the turns of two agents that don't ping a node all the time.
-	pingPause = 10 * time.Second
+	// searchPerAgent is what each agent adds to the time in which a new way to a node without an agent is found.
+	searchPerAgent = 10 * time.Second
 	// agentsAsked is how many agents are asked for a second opinion.
 	agentsAsked = 3
 	// watchers is how many agents probe a node without an agent all the time.
@@ -39,6 +38,8 @@ const (
 
 	// sentWithin is the time in which a problem of check_awa is sent.
 	sentWithin = time.Minute
+	// newsAfter is how long an outage must last to be sent although an earlier alarm about the node is still open.
+	newsAfter = 2 * time.Minute
 	// gatheredWithin is how long good news waits for more. The end of a problem that came back waits up to longestStable.
 	gatheredWithin = 5*time.Minute + 30*time.Second
 	longestStable  = 30 * time.Minute
@@ -56,6 +57,14 @@ func graceOf(why awa.StopReason) time.Duration {
 }
 
 func (w *World) hasLongList() bool { return w.options.Agents+w.options.StandIns > longList }
+
+// foundWithin returns how long a node without an agent can stay offline after a way to it has opened, or else 0.
+func (w *World) foundWithin(node *server) time.Duration {
+	if node.hasAgent() {
+		return 0
+	}
+	return resultLasts + time.Duration(w.options.Agents+w.options.StandIns)*searchPerAgent
+}
 
 // lag returns how much older than a sweep the facts behind its verdict on a node can be.
 func (w *World) lag(agent, node *server) time.Duration {

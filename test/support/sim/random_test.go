@@ -32,7 +32,7 @@ func TestRandom(t *testing.T) {
 			t.Errorf("%d of %d events told people nothing new, want at most a fifth", twice, all)
 		}
 	})
-	for seed := range uint64(seeds) {
+	for seed := range testaid.SeedRange(t, seeds) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			counts := playSeed(t, seed)
@@ -59,12 +59,17 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		options.Agents = 1 + random.IntN(3)
 		options.Pings = 40
 		lasts = 6 * time.Minute
+	case seed%10 == 7: // most agents neither vote nor probe
+		options.Agents = 8 + random.IntN(33)
+		options.Pings++
+		lasts = 4 * time.Minute
 	}
 	sim.Run(t, options, func(w *sim.World) {
 		f := newFate(w, random, options)
 		f.spreadOverSites()
 		f.arrangeNodes()
 		f.arrangeChannels()
+		f.hideDevices(int(lasts.Seconds()))
 		counts = w.Judge().Counts
 		w.Begin()
 		f.play(t, int(lasts.Seconds()))
@@ -140,6 +145,32 @@ func (f *fate) arrangeNodes() {
 	}
 }
 
+// hideDevices puts some devices behind a firewall that lets only one to three agents through, for some seconds. The
+// servers of those agents are patched meanwhile.
+func (f *fate) hideDevices(seconds int) {
+	if len(f.agents) < 8 && !f.oneIn(5) {
+		return
+	}
+	admitted := f.shuffled(f.agents)[:min(len(f.agents), 1+f.IntN(3))]
+	for _, name := range f.devices()[f.IntN(1+len(f.devices())/2):] {
+		for _, agent := range f.agents {
+			if !slices.Contains(admitted, agent) && f.claim(agent+" to "+name, seconds) {
+				f.Block(agent, name, true)
+				f.schedule(seconds, func() { f.Block(agent, name, false) })
+			}
+		}
+	}
+	for _, name := range admitted {
+		f.schedule(f.IntN(seconds), func() { f.rebootOf(name, f.duration()) })
+	}
+}
+
+func (f *fate) shuffled(names []string) []string {
+	names = slices.Clone(names)
+	f.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names
+}
+
 func (f *fate) arrangeChannels() {
 	f.AddChannel(sim.Channel{Name: "script", IsScript: true, Repeat: oneOf(f, 0, 2*time.Minute)}, f.holders()...)
 	f.AddChannel(sim.Channel{Name: "chat", Routes: f.routes(3)}, f.holders()...)
@@ -168,9 +199,7 @@ func (f *fate) holders() []string {
 	if f.oneIn(2) {
 		return nil
 	}
-	all := slices.Clone(f.agents)
-	f.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all[:1+f.IntN(len(all))]
+	return f.shuffled(f.agents)[:1+f.IntN(len(f.agents))]
 }
 
 // play causes faults for some seconds, and then waits until the last one is repaired. Meanwhile it runs check_awa, most
@@ -182,13 +211,13 @@ func (f *fate) play(t *testing.T, seconds int) {
 		if f.second < seconds && f.oneIn(pace) {
 			oneOf(f, faults...)()
 		}
-		steps := f.agenda[f.second]
-		delete(f.agenda, f.second)
-		for _, step := range steps {
-			step()
+		hasChanged := len(f.agenda[f.second]) > 0
+		for i := 0; i < len(f.agenda[f.second]); i++ { // a step can add more
+			f.agenda[f.second][i]()
 		}
+		delete(f.agenda, f.second)
 		f.Advance(time.Second)
-		if (len(steps) > 0 && f.oneIn(2)) || f.oneIn(30) {
+		if (hasChanged && f.oneIn(2)) || f.oneIn(30) {
 			f.check()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -241,4 +242,20 @@ func Seeds(t testing.TB, usual int) int {
 		t.Fatal("AWA_TEST_SEEDS:", err)
 	}
 	return seeds
+}
+
+// SeedRange yields the seeds of a random test. They start at AWA_TEST_SEED, by default at 0.
+func SeedRange(t testing.TB, count int) iter.Seq[uint64] {
+	t.Helper()
+	first, err := strconv.ParseUint(cmp.Or(os.Getenv("AWA_TEST_SEED"), "0"), 10, 64)
+	if err != nil {
+		t.Fatal("AWA_TEST_SEED:", err)
+	}
+	return func(yield func(uint64) bool) {
+		for i := range uint64(count) {
+			if !yield(first + i) {
+				return
+			}
+		}
+	}
 }
