@@ -13,17 +13,17 @@ import (
 type nodeRemoveCmd struct {
 	target
 	selection
-	Yes bool `short:"y" help:"Don't ask for confirmation."`
+	Yes bool `short:"y" help:"Don't ask for confirmation. Only --label asks, at a terminal, for several nodes."`
 }
 
-// Run removes the nodes.
+// Run removes the nodes. It never asks about named nodes, because scripts can have a terminal too, as under ssh -tt.
 func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 	nodes, err := c.selected(ctx, c.selection)
 	if err != nil {
 		return err
 	}
 	isPerson := isTerminal(std.in) && terminalOrDiscard(std.out) != io.Discard && c.Output != "json"
-	if len(nodes) > 1 && isPerson && !c.Yes {
+	if len(c.Label) > 0 && len(nodes) > 1 && isPerson && !c.Yes {
 		if err := confirmRemoval(std, nodes); err != nil {
 			return err
 		}
