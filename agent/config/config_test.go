@@ -69,7 +69,7 @@ func wantSettings(t *testing.T, command string, c *Config, want string) {
 	cfg := c.Daemon()
 	all := map[string]any{"watch": cfg.Watch, "name": cfg.Name, "port": cfg.Port, "first": cfg.First, "key": cfg.KeyFile,
 		"join": strings.Join(cfg.Join, ","), "rejoin": cfg.Rejoin, "labels": cfg.Labels, "targets": len(cfg.Notify),
-		"ephemeral": cfg.Ephemeral}
+		"ephemeral": cfg.Ephemeral, "repeat": cfg.OnEventRepeat}
 	for setting := range strings.FieldsSeq(want) {
 		name, value, _ := strings.Cut(setting, "=")
 		if got := strings.ReplaceAll(fmt.Sprint(all[name]), " ", ","); got != value {

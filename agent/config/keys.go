@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Settings are the flags of awa-agent run. Each flag except --config is also a key of the file, with _ for -.
@@ -50,7 +52,8 @@ type Settings struct {
 	LogFormat   string        `enum:"text,json" default:"${log_format}" env:"AWA_LOG_FORMAT" help:"${help_log_format}"`
 	LogLevel    string        `enum:"debug,info,warn,error" default:"${log_level}" env:"AWA_LOG_LEVEL" help:"${help_log_level}"`
 
-	OnEventRepeat time.Duration `placeholder:"TIME" type:"span" env:"AWA_ON_EVENT_REPEAT" reload:"" help:"${help_on_event_repeat}"`
+	// OnEventRepeat is nil if it is not set. 0 means never.
+	OnEventRepeat *time.Duration `placeholder:"TIME" type:"span" env:"AWA_ON_EVENT_REPEAT" reload:"" help:"${help_on_event_repeat}"`
 
 	Notify channels `name:"notify-url" placeholder:"URL" env:"AWA_NOTIFY" key:"notify" entries:"" reload:"" accepts:"a URL, or an array of URLs and objects" help:"${help_notify}"`
 
@@ -114,7 +117,7 @@ func vars() kong.Vars {
 		"help_web_nodes": "Nodes in /metrics: all, own or none (" + webNodes + ").",
 		"help_on_event":  "Script that one agent runs with events as JSON on standard input. Set it on all agents.",
 		"help_on_event_repeat": "While a problem lasts, run the on_event script again after this time, such as 5m. " +
-			"Default: never.",
+			"Default: never, but " + words.Duration(alertmanagerRepeat) + " for the packaged alertmanager script.",
 		"help_notify": "Where to send notifications, such as ntfy://ntfy.sh/TOPIC. Set it in each agent's " +
 			"configuration file: other users can see a command line.",
 		"help_heartbeat_url": "URL that one agent calls every minute, for an outside watchdog. Set it on all agents.",
@@ -146,7 +149,7 @@ func (c *Config) Daemon() daemon.Config {
 		Web:           c.Web,
 		WebNodes:      c.WebNodes,
 		OnEvent:       c.OnEvent,
-		OnEventRepeat: c.OnEventRepeat,
+		OnEventRepeat: c.onEventRepeat(),
 		Notify:        c.Notify.Targets,
 		Heartbeat:     c.HeartbeatURL,
 		Checks:        c.Checks.Checks,
@@ -162,6 +165,31 @@ func (c *Config) Daemon() daemon.Config {
 		cfg.Ephemeral = c.Ephemeral.String()
 	}
 	return cfg
+}
+
+// alertmanagerRepeat is the default of on_event_repeat for the packaged Alertmanager script. Its alerts expire after
+// three intervals, so they end soon after their sender is switched off.
+const alertmanagerRepeat = 5 * time.Minute
+
+// onEventRepeat returns on_event_repeat or its default.
+func (c *Config) onEventRepeat() time.Duration {
+	switch {
+	case c.OnEventRepeat != nil:
+		return *c.OnEventRepeat
+	case isAlertmanagerScript(c.OnEvent):
+		return max(alertmanagerRepeat, c.Watch) // a repeat waits for a background check
+	}
+	return 0
+}
+
+// isAlertmanagerScript reports whether path leads to the packaged Alertmanager script, or to a copy of it.
+func isAlertmanagerScript(path string) bool {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil || filepath.Base(path) != "alertmanager" {
+		return false
+	}
+	_, err = os.Stat(filepath.Join(filepath.Dir(path), "common.sh"))
+	return err == nil
 }
 
 // KeyPath returns the agent's key file, or "" if there is none.

@@ -174,7 +174,7 @@ func readSpan(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err != nil {
 		return fmt.Errorf("%q is not a time: use one such as 30m, 2h or 7d", text)
 	}
-	target.SetInt(int64(d))
+	reflect.Indirect(target).SetInt(int64(d))
 	return nil
 }
 
