@@ -201,6 +201,28 @@ func TestHandlers_alertmanager_severity(t *testing.T) {
 	}
 }
 
+// TestHandlers_alertmanager_expiry checks how long an alert outlasts a sender that is switched off.
+func TestHandlers_alertmanager_expiry(t *testing.T) {
+	if !ownHost(t, "jq") {
+		return
+	}
+	installHandlers(t, "")
+	fakeProgram(t, "curl", withoutAlerts+`exec jq '(.[].endsAt | fromdate) - now | . / 300 | round * 5'`)
+	for _, test := range []struct {
+		fields  object
+		minutes int
+	}{
+		{nil, 7 * 24 * 60},
+		{object{"may_be_cut_off": true}, 12 * 60},
+		{object{"repeat_s": 300}, 15},
+		{object{"repeat_s": 86400, "may_be_cut_off": true}, 3 * 24 * 60},
+	} {
+		m := newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil))
+		maps.Copy(m, test.fields)
+		wantText(t, handle(t, "root", "alertmanager", m), exactly(fmt.Sprint(test.minutes, "\nexit 0")))
+	}
+}
+
 // withoutAlerts is the start of a fake curl that reports no firing alerts.
 const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; "
 
