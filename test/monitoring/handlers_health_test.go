@@ -61,3 +61,22 @@ func TestHandlers_alertmanager_health(t *testing.T) {
 	mustHandle(t, "alertmanager", newMessage(nil, ends...))
 	awaitAlerts(t, say, "PACKET_LOSS web2")
 }
+
+// TestHandlers_doubtOnce checks that people read once that the sender may be cut off. Older agents send no body.
+func TestHandlers_doubtOnce(t *testing.T) {
+	if !ownHost(t, "jq") {
+		return
+	}
+	installHandlers(t, "url=http://127.0.0.1:8065/\nsendmail="+handlerFolder+"/sendmail")
+	fakeProgram(t, "sendmail", "cat")
+	fakeProgram(t, "curl", `cat >/dev/null; echo "$*"`)
+	for _, name := range []string{"mail", "webhook"} {
+		m := newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil))
+		m["isolated"] = true
+		wantText(t, handle(t, "root", name, m), "the fault may be its own")
+		m["may_be_cut_off"] = true
+		m["title"] = "db1 is offline"
+		m["body"] = "no answer, though web1 itself may be cut off"
+		wantText(t, handle(t, "root", name, m), "may be cut off", "!the fault may be its own")
+	}
+}
