@@ -3,8 +3,8 @@
 // Package upgrade fills data directories with the released programs and opens them with today's. It
 // also runs rolling upgrades under concurrent edits and checks.
 //
-// It needs Go, tar and the repository's history, and uses only loopback. Run it with `make
-// upgrade-test`.
+// It needs Go, tar and the repository's history, and uses only loopback. TestScript_survivor also needs root and ip(8),
+// for a network namespace. Run it with `make upgrade-test`.
 package upgrade
 
 import (
