@@ -32,6 +32,9 @@ func (j *Judge) countPing(from, to *server) {
 	}
 	const most = int(pingWindow / time.Second)
 	n := to.pingsReceived.add(pingWindow)
+	if n > most && j.mayBeSearchedFor(to) {
+		n -= max(0, j.options.Agents-watchers)
+	}
 	if n > most+most/watchers || (n > most && !j.mayHaveChangedWatchers()) {
 		j.fail("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
 	}
@@ -44,4 +47,13 @@ func (j *Judge) mayHaveChangedWatchers() bool {
 			return m.of(a).cantPing || j.anyAgent(func(b *server) bool { return !m.answers(a, b) })
 		})
 	})
+}
+
+// mayBeSearchedFor reports whether each agent may have tried a node once, because an agent has missed it while the
+// cluster was new or another agent was away.
+func (j *Judge) mayBeSearchedFor(node *server) bool {
+	wasMissed := j.lately(pingWindow + sweepEvery).ever(func(m *moment) bool {
+		return j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
+	})
+	return wasMissed && (time.Since(j.began) < 2*pingWindow || j.mayHaveChangedWatchers())
 }
