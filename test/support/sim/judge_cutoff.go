@@ -34,20 +34,23 @@ func (j *Judge) mayStayQuiet(agent *server, within time.Duration) bool {
 }
 
 // awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node without an agent "not
-// checked": it has lost an agent that, when it last reached the node, had a way to it that other agents lacked.
+// checked": it has lost the only agent with a way to it.
 func (j *Judge) awaitsOnlyWitness(agent, node *server, within time.Duration) bool {
-	return !node.hasAgent() && j.anyAgent(func(witness *server) bool {
-		if j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) }) {
-			return false
-		}
-		mayVouch := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
-		last := len(j.history) - 1
-		for last > 0 && !mayVouch(j.history[last]) {
-			last--
-		}
-		at := j.began.Add(time.Duration(last) * time.Second)
-		return j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
-			return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
-		})
+	return j.anyAgent(func(witness *server) bool {
+		wasLost := !j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) })
+		return wasLost && j.mayBeOnlyWitness(witness, node)
+	})
+}
+
+// mayBeOnlyWitness reports whether an agent, when it last reached a node without an agent, had a way that others lacked.
+func (j *Judge) mayBeOnlyWitness(witness, node *server) bool {
+	mayVouch := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
+	last := len(j.history) - 1
+	for last > 0 && !mayVouch(j.history[last]) {
+		last--
+	}
+	at := j.began.Add(time.Duration(last) * time.Second)
+	return !node.hasAgent() && j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
+		return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
 	})
 }

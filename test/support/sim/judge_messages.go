@@ -142,10 +142,11 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	}
 }
 
-// watchesFor reports whether a service gets the problems of a node that is watched only from an agent's site.
+// watchesFor reports whether a service gets the problems of a node that only an agent or its site can watch.
 func (j *Judge) watchesFor(s *Service, agent *server) bool {
 	return agent.hasAgent() && slices.ContainsFunc(j.servers, func(node *server) bool {
-		return j.now().of(node).onlyFrom == j.now().of(agent).site() && j.isFor(s, node.name, "", false)
+		dependsOnIt := j.now().of(node).onlyFrom == j.now().of(agent).site() || j.mayBeOnlyWitness(agent, node)
+		return dependsOnIt && j.isFor(s, node.name, "", false)
 	})
 }
 

@@ -201,8 +201,8 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 	if n.Symptom == awa.CauseCantPing && j.before(a, time.Second).always(mayTry) {
 		return true
 	}
-	if n.Symptom == awa.CauseNoWatcher && j.now().of(node).onlyFrom == "" {
-		return !j.awaitsOnlyWitness(a.by.server, node, resultLasts+sweepEvery)
+	if n.Symptom == awa.CauseNoWatcher && j.awaitsOnlyWitness(a.by.server, node, resultLasts+sweepEvery) {
+		return false
 	}
 	lately := j.before(a, resultLasts+sweepEvery)
 	if lacksTime := n.Symptom == awa.CauseOther || a.isHasty(); lacksTime {
