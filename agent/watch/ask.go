@@ -26,8 +26,7 @@ type Prober interface {
 
 // asking is what a task keeps of its questions, apart from the opinions.
 type asking struct {
-	chosen      []*awa.Node // the agents that have been put into a queue
-	sparesAsked int         // how many spares had their turn
+	chosen []*awa.Node // the agents that have been put into a queue
 	// hearsay has an answer for each agent that others have named as reaching the node.
 	hearsay []*verdict.Evidence
 	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
@@ -138,7 +137,7 @@ func (q *inquiry) run() {
 			turns = max(turns, len(one.queue))
 		}
 	}
-	step := min(askNextAfter, time.Until(q.s.scope.limit(q.ends))/time.Duration(turns+2))
+	step := min(askNextAfter, time.Until(q.s.scope.limit(q.ends))/time.Duration(max(turns+2, 2*turns)))
 	for turn := range turns {
 		for _, r := range q.requests(turn) {
 			q.running++
@@ -233,10 +232,6 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 	s := q.s
 	wait, within := q.budget(r)
 	missing := verdict.Evidence{By: r.agent.Name, Began: time.Now()}
-	isTooFar := wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || (r.mayBeFar && !s.scope.due.IsZero())
-	if isTooFar || q.isHurried || r.agent == s.own {
-		missing.Doubt = verdict.ShortWait
-	}
 	var opinions []awa.Opinion
 	var err error
 	if within >= time.Millisecond {
@@ -246,8 +241,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 	}
 	if errors.Is(err, awa.ErrShortage) {
 		s.cantAsk.Store(&err)
-		missing.Doubt = verdict.Shortage
 	}
+	missing.Doubt = q.doubtOfNoReply(r, wait, err)
 	missing.Ended = time.Now()
 	ranOutOfTime := err == nil && missing.Ended.Sub(missing.Began) >= within.Truncate(time.Millisecond)
 	byID := make(map[uint64]*awa.Opinion, len(opinions))
@@ -265,10 +260,13 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			s.doubtOpinion(t, &e, within)
 			t.asking.note(o, &e, now)
 			s.addHearsay(t)
-		} else if ranOutOfTime && t.kind == awa.KindPing && s.witnessOf(t) == "" {
-			e.Doubt = verdict.ShortWait // its turn has not come at an agent that may be the only one to reach it
+		} else if ranOutOfTime {
+			s.doubtOmission(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)
+		if err != nil && r.mayBeFar && !t.HasAgent { // the next wave may ask again, and knows the distance
+			t.asking.chosen = slices.DeleteFunc(t.asking.chosen, func(agent *awa.Node) bool { return agent == r.agent })
+		}
 	}
 }
 

@@ -17,8 +17,8 @@
 // # Nodes without an agent
 //
 // Package probe reaches them, and limits how often one agent tries a port or sends a ping. This package limits how many
-// agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three. While all
-// three fail, the first one gives the other agents that it reaches a turn each.
+// agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three. If all three
+// fail, search.go looks for another agent that reaches the node.
 //
 // # Packet loss
 //
@@ -69,7 +69,7 @@
 //
 //   - A fault in this process never makes a node look down. A sweep is repeated if the process was paused (pulse),
 //     and its result is not shown if it ran out of descriptors, ports or memory (awa.ErrShortage).
-//   - A sweep takes at most 2.2 ping timeouts, plus the way to distant agents, and twice that if it is repeated. A
+//   - A sweep takes at most 2.2 ping timeouts, plus the round trips to distant agents, and twice that if it is repeated. A
 //     share sweep has a second round of pings and takes one more timeout. Thousands of silent nodes take longer if
 //     Config.MaxOpen is low. A caller can set a time limit (SweepShared) and gets the results known by then.
 //   - A sweep never silently uses an outdated list. If it hears of a newer list, it waits for one ping timeout or a

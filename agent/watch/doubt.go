@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Silence can be this agent's fault or the network's. The functions here say so in the evidence, before it is judged.
+// Silence can be this agent's fault or the network's. Only this file says so in the evidence, before it is judged.
 
 const (
 	// maxStalled is how many agents may accept a connection and not answer, before this agent suspects its own handshakes.
@@ -17,9 +18,23 @@ const (
 	crowdLasts = 5 * time.Second
 )
 
-// doubtWait marks the silence of a ping that was cut short, if it had too little time for the node's distance. The caller
-// holds w.mu.
-func (s *sweep) doubtWait(t *task, e *verdict.Evidence, waited time.Duration) {
+// The evidence of the pings that have no result: one for which there was no time, and one whose repeats are under way.
+var (
+	notStarted     = &verdict.Evidence{Doubt: verdict.ShortWait}
+	notAnsweredYet = &verdict.Evidence{Outcome: verdict.Silent, Doubt: verdict.ShortWait, Stage: awa.StageConnect,
+		Symptom: awa.CauseNoAnswer, Error: "no answer yet"}
+)
+
+// doubtWait marks the silence of a ping whose connection was still being set up, or that was cut short and had too little
+// time for the node's distance. The caller holds w.mu.
+func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
+	if a.wasProgressing {
+		e.Doubt = verdict.ShortWait
+	}
+	if !a.isCut {
+		return
+	}
+	waited := e.Ended.Sub(e.Began)
 	roundTrip, isKnown := t.node.evidence.RoundTrip()
 	enough := s.enoughTime(t.trips() * roundTrip)
 	if !isKnown && s.scope.isCheck {
@@ -30,6 +45,33 @@ func (s *sweep) doubtWait(t *task, e *verdict.Evidence, waited time.Duration) {
 	}
 	if waited <= roundTrip { // no answer could have arrived
 		e.Outcome = verdict.NotTried
+	}
+}
+
+// doubtOfNoReply returns the doubt of the opinions that a request doesn't bring. It had the time wait, and ended with err.
+func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verdict.Doubt {
+	isTooFar := wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || (r.mayBeFar && !q.s.scope.due.IsZero())
+	switch {
+	case errors.Is(err, awa.ErrShortage):
+		return verdict.Shortage
+	case isTooFar, q.isHurried, r.agent == q.s.own:
+		return verdict.ShortWait
+	}
+	return verdict.NoDoubt
+}
+
+// doubtOmission marks the opinion that an agent had no time for, if it may be the only one to reach a node without an
+// agent. The caller holds w.mu.
+func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
+	if !t.HasAgent && !s.hasWitness(t) {
+		e.Doubt = verdict.ShortWait
+	}
+}
+
+// doubtReport marks the reports of a long list that miss a node, unless they can be believed.
+func (t *task) doubtReport(isBelieved bool) {
+	if !isBelieved {
+		t.Report.Doubt = verdict.Unconfirmed
 	}
 }
 

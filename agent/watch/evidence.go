@@ -65,8 +65,7 @@ func evidenceOf(r probe.Result) verdict.Evidence {
 	case r.Err == probe.ErrNotYet:
 		return *notStarted
 	case r.IsOverdue:
-		return verdict.Evidence{Outcome: verdict.Silent, Doubt: verdict.ShortWait, Stage: awa.StageConnect,
-			Symptom: awa.CauseNoAnswer, Error: "no answer yet"}
+		return *notAnsweredYet
 	case r.Err != nil:
 		e = verdict.OfError(r.Err)
 	}
@@ -111,12 +110,7 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	isOwnDelay := !t.HasAgent || (e.IsAnswer() && took >= verdict.ResendDelay && s.w.cfg.Busy())
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	if a.isCut {
-		s.doubtWait(t, e, took)
-	}
-	if a.wasProgressing {
-		e.Doubt = verdict.ShortWait
-	}
+	s.doubtWait(t, e, a)
 	decides := !s.scope.onlyObserves || !t.HasAgent
 	if decides {
 		s.doubtLoss(t, e)

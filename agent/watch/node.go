@@ -19,12 +19,13 @@ type node struct {
 	followUntil time.Time // when its follow-ups end
 
 	// The rest is for a node without an agent.
-	failure     *verdict.Evidence // this agent's last probe of its ports if it failed, for the agents that ask
-	samples     probe.Samples     // those that package loss has got
-	losesPings  bool              // see probe.Result.LosesPackets
-	sparesTried int               // how many spares have tried since it was reached
-	nextTurn    time.Time         // when the next one may
-	isWatched   bool              // another watcher reached it at the last decision
+	failure    *verdict.Evidence // this agent's last probe of its ports if it failed, for the agents that ask
+	samples    probe.Samples     // those that package loss has got
+	losesPings bool              // see probe.Result.LosesPackets
+	offlineAt  time.Time         // when the last sweep began that found it offline
+	// onlyWitness names the agent that reached it last, if the other watchers had no way to it.
+	onlyWitness string
+	isWatched   bool // another watcher reached it at the last decision
 }
 
 // track returns the node of an entry. A node that has moved starts without evidence, and another agent also without a

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
@@ -17,9 +16,6 @@ const (
 	// firstPermits is how many pings a sweep begins with.
 	firstPermits = 32
 )
-
-// notStarted is the evidence of a ping for which no time was left.
-var notStarted = &verdict.Evidence{Doubt: verdict.ShortWait}
 
 // pingAll starts the pings of some tasks. It begins with few permits and adds one for each permit that is returned, so
 // their number doubles with each round trip.

@@ -2,7 +2,6 @@ package watch
 
 import (
 	"slices"
-	"time"
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch/verdict"
@@ -10,15 +9,6 @@ import (
 )
 
 // Who probes a node without an agent, and whom to ask about it. The caller of each function here holds w.mu.
-
-const (
-	// searchAtOnce is how many spares a sweep asks about a node that has no witness.
-	searchAtOnce = 8
-	// quietTurn is the time between two spares' attempts on a server that is up, and so may count them.
-	quietTurn = 35 * time.Second
-	// pingTurn is that time for each ping of a spare. The watchers leave three pings in 30 s.
-	pingTurn = 10 * time.Second
-)
 
 // roster has the agents that may probe a node without an agent, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
@@ -62,7 +52,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var released []*awa.Node
 	places := probe.Watchers
 	for agent := range s.eachAgent {
-		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+searchAtOnce {
+		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSearched() {
 			break // a check of one node must not read a long list
 		}
 		if !agent.HasLabels(from) {
@@ -195,8 +185,8 @@ func (s *sweep) chooseAhead(t *task) []*awa.Node {
 	switch {
 	case t.HasAgent, t.probes && s.isWitness(t):
 		return nil
-	case t.node.evidence.IsDown() && !t.isHurried:
-		return s.chooseWatchers(t, s.sparesInTurn(t)...)
+	case t.isLost() && s.scope.background:
+		return s.chooseWatchers(t, s.spareInTurn(t))
 	}
 	return s.chooseWatchers(t)
 }
@@ -213,8 +203,9 @@ func (s *sweep) chooseLast(t *task) []*awa.Node {
 	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.w.cfg.PingTimeout/4) {
 		more = append(more, s.candidate(t, s.own.Name))
 	}
-	if !t.node.evidence.IsDown() { // otherwise the spares have had their turn
-		more = append(more, s.sparesInTurn(t)...)
+	if s.needsSearch(t) {
+		spares := s.rosterOf(t).spares
+		more = append(more, spares[:min(len(spares), s.maxSearched())]...)
 	}
 	return s.chooseWatchers(t, more...)
 }
@@ -225,49 +216,4 @@ func (t *task) awaitsTurn() bool {
 	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }
 	hasResult := slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)
 	return t.kind == awa.KindPing && slices.ContainsFunc(all, isAtIt) && !hasResult
-}
-
-// sparesInTurn returns the spares that try a node in this sweep.
-//
-// If the node has no witness, every agent asks the first spares at once, so that a new node raises no false alarm. The
-// first watcher goes on through the rest. After that, or if there is a witness, it asks one spare at a time. The other
-// agents learn of a success from its opinions.
-func (s *sweep) sparesInTurn(t *task) (inTurn []*awa.Node) {
-	r, n := s.rosterOf(t), t.node
-	hasWitness := s.candidate(t, s.witnessOf(t)) != nil
-	leads := len(r.watchers) > 0 && r.watchers[0] == s.own
-	mayGoOn := t.kind != awa.KindPing || time.Now().After(n.nextTurn)
-	hasUntried := n.sparesTried < len(r.spares)
-	hasTurn := n.sparesTried == 0 || (leads && mayGoOn)
-	isSearching := !hasWitness && hasUntried && hasTurn
-	switch {
-	case isSearching:
-		inTurn = r.spares[n.sparesTried:min(n.sparesTried+searchAtOnce, len(r.spares))]
-	case leads && len(r.spares) > 0 && n.evidence.IsDown() && time.Now().After(n.nextTurn):
-		inTurn = []*awa.Node{r.spares[n.sparesTried%len(r.spares)]}
-	}
-	t.asked().sparesAsked = len(inTurn)
-	return inTurn
-}
-
-// countTurn records, after a decision, whether the spares have failed too.
-func (t *task) countTurn() {
-	n := t.node
-	switch {
-	case !n.evidence.IsDown():
-		n.sparesTried = 0
-	case t.asking != nil && t.asking.sparesAsked > 0:
-		n.sparesTried += t.asking.sparesAsked
-		n.nextTurn = time.Now()
-		if t.kind == awa.KindPing {
-			n.nextTurn = n.nextTurn.Add(min(time.Duration(t.asking.sparesAsked)*pingTurn, quietTurn))
-		} else if showsServer(t.Own) || slices.ContainsFunc(t.Opinions, showsServer) {
-			n.nextTurn = n.nextTurn.Add(quietTurn)
-		}
-	}
-}
-
-// showsServer reports whether a failure, which may be nil, shows that the server is up.
-func showsServer(e *verdict.Evidence) bool {
-	return e != nil && (e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing)
 }

@@ -99,9 +99,7 @@ func (s *sweep) addReports() {
 		case !t.HasAgent:
 		case r.isMissed():
 			t.Report = &verdict.Evidence{Outcome: verdict.Failed, Reporters: r.reporters(), Began: s.began, Ended: now}
-			if !r.isCredible() || !areConfirmed {
-				t.Report.Doubt = verdict.Unconfirmed
-			}
+			t.doubtReport(r.isCredible() && areConfirmed)
 		case s.heard.agents >= minAnswers && !s.isNew(t):
 			t.Report = fine
 		}

@@ -62,13 +62,14 @@ func (s *sweep) decide(t *task) verdict.Decision {
 		t.Call = s.w.callOf(t)
 		t.IsSpare = !t.HasAgent && (!t.probes || t.node.losesPings)
 		t.LacksWatcher = !t.HasAgent && !t.probes && t.entry.From() != nil
+		t.AbsentWitness = s.absentWitness(t)
 	}
 	record := &t.node.evidence
 	record.Add(&t.Round)
 	d := verdict.Decide(record, &t.Round, s.w.timing)
 	if d.IsNew {
 		record.Conclude(&t.Round, d)
-		t.countTurn()
+		s.noteOnlyWitness(t, d)
 		t.node.isWatched = s.watcherReaches(t)
 	}
 	return d
@@ -113,7 +114,7 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 // nameProbers orders ReportedBy for a node that is not online. An agent that normally reaches the node comes first,
 // because users are advised to test the connection from there. The caller holds w.mu.
 func (s *sweep) nameProbers(t *task, d verdict.Decision, st *awa.NodeStatus) {
-	if st.Verdict == awa.Online || len(st.ReportedBy) == 0 {
+	if st.Verdict == awa.Online || st.Verdict == awa.Unjudged || len(st.ReportedBy) == 0 {
 		return
 	}
 	if relayed := s.rosterOf(t).relayed; d.Basis.IsHearsay && len(relayed) > 0 {

@@ -118,7 +118,7 @@ func (w *Watcher) collect(ctx context.Context, sc scope) *sweep {
 //  2. After one ping timeout, it asks about every node that has not answered, even if its ping goes on.
 //  3. If nobody has reached a node without an agent, it looks for an agent that does.
 //
-// It skips the later waves if the sweep is in vain.
+// It skips the later waves if the sweep will be repeated.
 func (s *sweep) run(p *pulse, isInVain func() bool) {
 	timeout := s.w.cfg.PingTimeout
 	pings := s.plan()

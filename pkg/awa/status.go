@@ -224,6 +224,7 @@ type NodeStatus struct {
 	// ReportedBy names the agents whose result this is, if the queried agent has none of its own for a node without an
 	// agent. An online node has one name, which is also in SeenBy. For an offline node, these are the agents that can't
 	// reach it. The list starts with the agent that reached it most recently.
+	// For a node that is not checked, it names the absent agent that was the only one to reach it.
 	ReportedBy []string
 
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.

@@ -21,6 +21,7 @@ var ruleTexts = map[string]string{
 	"nobody_reaches":    "no agent reaches it",
 	"reported_missing":  "other agents report it missing",
 	"reported_fine":     "no agent that watches it reports it missing",
+	"witness_away":      "the only agent that reaches it is away",
 	"nobody_can_try":    "no running agent is able and allowed to check it",
 	"was_away":          "it was a moment ago, and nothing newer is known",
 	"answered_earlier":  "it answered a moment ago, and no attempt has failed since",

@@ -17,6 +17,7 @@ const (
 	OnlyOthersReach Rule = "only_others_reach"
 	OthersReach     Rule = "others_reach"
 	OnlyCalls       Rule = "only_calls"
+	WitnessAway     Rule = "witness_away"
 	NobodyReaches   Rule = "nobody_reaches"
 	ReportedMissing Rule = "reported_missing"
 	ReportedFine    Rule = "reported_fine"
@@ -51,6 +52,7 @@ var rules = []struct {
 	{OnlyOthersReach, facts.onlyOthersReach},
 	{OthersReach, facts.othersReach},
 	{OnlyCalls, facts.onlyCalls},
+	{WitnessAway, facts.witnessAway},
 	{NobodyReaches, facts.nobodyReaches},
 	{ReportedMissing, facts.reportedMissing},
 	{ReportedFine, facts.reportedFine},
@@ -182,6 +184,15 @@ func (f facts) onlyCalls() (d Decision) {
 		return f.withOpinions(awa.Unreachable, failure)
 	}
 	return d
+}
+
+// witnessAway takes no failure for a death, because those agents failed while the node was alive too.
+func (f facts) witnessAway() (d Decision) {
+	if f.round.AbsentWitness == "" || f.isDown {
+		return d
+	}
+	basis := &Evidence{By: f.round.AbsentWitness, Symptom: noWatcher.Symptom, Error: noWatcher.Error}
+	return Decision{Verdict: awa.Unjudged, Basis: basis, IsNew: f.round.has((*Evidence).IsCertain) && !f.lacksAttempt()}
 }
 
 // nobodyReaches describes a node by the failure of the agent that reached it last, because the

@@ -89,6 +89,7 @@ func stories() []story {
 		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsSpare: true}
 	}
 	missed := func() Round { return Round{Report: silence("")} }
+	lostWitness := func() Round { return Round{Own: silence(""), AbsentWitness: "n3"} }
 	return []story{
 		{"an answer", awa.Online, Answers, []Round{dead(), {Own: answer(""), Report: silence("")}}},
 		{"no hairpinning", awa.Online, IsSelf, []Round{{Own: silence(""), IsSelf: true}}},
@@ -101,6 +102,8 @@ func stories() []story {
 		{"a port has failed once", awa.Online, OthersReach, []Round{assigned()}},
 		{"a port fails around a success", awa.Unreachable, OnlyOthersReach, times(3, assigned)},
 		{"a spare fails in a search", awa.Online, OthersReach, times(3, spare)},
+		{"the only witness is away", awa.Unjudged, WitnessAway, []Round{assigned(), lostWitness()}},
+		{"it goes after the node has died", awa.Offline, NobodyReaches, []Round{dead(), lostWitness()}},
 		{"can't ping a living node", awa.Online, OthersReach, []Round{tried(cantPing(), answer("n2"))}},
 		{"can't ping a dead node", awa.Offline, NobodyReaches, []Round{tried(cantPing(), silence("n2"))}},
 		{"nobody can ping", awa.Unjudged, NobodyCanTry, []Round{alive(), tried(cantPing(), noReply("n2"))}},
@@ -114,6 +117,8 @@ func stories() []story {
 		{"overload", awa.Unjudged, NoTime, []Round{alive(), tried(doubted("", Overload))}},
 		{"haste", awa.Unjudged, NoTime, []Round{alive(), hasty()}},
 		{"haste with the opinions", awa.Unjudged, NoTime, []Round{alive(), tried(silence(""), doubted("n3", ShortWait))}},
+		{"a shortage, and another agent fails", awa.Unjudged, NoTime,
+			[]Round{alive(), tried(&Evidence{Doubt: Shortage}, silence("n2"))}},
 		{"haste is not recorded", awa.Online, AnsweredEarlier, []Round{alive(), hasty(), untried()}},
 		{"haste with a dead node", awa.Offline, NobodyReaches, []Round{dead(), hasty()}},
 		{"reports miss it", awa.Offline, ReportedMissing, []Round{missed()}},

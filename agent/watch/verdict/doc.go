@@ -12,13 +12,22 @@
 //	 4 OnlyOthersReach   this agent fails, and another agent reaches it                  unreachable
 //	 5 OthersReach       it has no agent, and another agent reaches it                   online
 //	 6 OnlyCalls         this agent fails, nobody could be asked, and its agent calls    unreachable
-//	 7 NobodyReaches     an agent fails for certain, and none lacked the time to try     offline, or a mismatch
-//	 8 ReportedMissing   nobody tried, and the reports of a long list miss it            offline, or as it was
-//	 9 ReportedFine      nobody failed, and no report of a long list misses it           online
-//	10 NobodyCanTry      no agent that answers is able and allowed to probe it           not checked
-//	11 WasAway           it was away at most 30 s ago, or a later sweep has judged it    as it was
-//	12 AnsweredEarlier   nobody failed, and it answered this agent at most 30 s ago      online
-//	13 NoTime            nothing above applies                                           unjudged
+//	 7 WitnessAway       it was alive, and the only agent with a way to it is away       not checked
+//	 8 NobodyReaches     an agent fails for certain, and none lacked time or means (a)   offline, or a mismatch
+//	 9 ReportedMissing   nobody tried, and the reports of a long list miss it (b)        offline, or as it was
+//	10 ReportedFine      nobody failed, and no report of a long list misses it (b)       online
+//	11 NobodyCanTry      no agent that answers is able and allowed to probe it           not checked
+//	12 WasAway           it was away at most 30 s ago, or a later sweep has judged it    as it was
+//	13 AnsweredEarlier   nobody failed, it answered this agent at most 30 s ago (c)      online
+//	14 NoTime            nothing above applies                                           unjudged
+//
+// (a) An attempt with the doubt ShortWait lacked the time. One with Shortage lacked the means, if it is this agent's own
+// or no other agent has an opinion. Neither counts if that agent has failed before, or the node is down already.
+//
+// (b) For 10 s, this agent's own result outranks the reports: they neither make a node offline that it has just pinged,
+// nor one online that it has just found away.
+//
+// (c) And nothing else speaks against that answer; see Round.IsUndisputed.
 //
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 3 lets an older answer stand in
 // for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost.
@@ -28,4 +37,18 @@
 //
 // Another agent's opinion counts until that agent gives a new one, goes away or says that it misses the node, and at most
 // for 45 s. An opinion that doesn't arrive thus changes nothing. timing.go has all such times.
+//
+// # The doubts
+//
+// [OfError] sets a doubt that an error itself shows, and doubt.go of package watch sets all others.
+//
+//	doubt         is set if
+//	ShortWait     a ping or a question was not started, or had less time than the distance needs
+//	              a check hurried a node that is down or under maintenance
+//	              a connection was still being set up, a name was not looked up yet, or repeats are under way
+//	              an agent had no time for a node without an agent, and no other is known to reach it
+//	Shortage      this agent lacked descriptors, ports or memory for a ping or a question
+//	Overload      a ping timed out while this agent was paused or overloaded, during a check of many nodes
+//	Loss          the node shows signs of packet loss, and answered in the last 20 s or all opinions got lost too
+//	Unconfirmed   too few agents report a node of a long list missing, or this agent's own pings contradict such reports
 package verdict

@@ -24,12 +24,14 @@ type Round struct {
 	// ReusesOpinions is set if nobody was asked because of Record.HasRecentOpinions.
 	ReusesOpinions bool
 	IsSelf         bool
-	// HasAgent is not set for a node that only some agents probe. They reuse their results, which so differ in age.
+	// HasAgent is not set for a node that only some agents probe. They cache their results, so the ages differ.
 	HasAgent bool
-	// IsSpare is set if this agent need not reach the node: it is not one of them, or its few pings can all get lost.
+	// IsSpare is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
 	IsSpare bool
 	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
 	LacksWatcher bool
+	// AbsentWitness names the only agent that had a way to a node without an agent, if that agent is away.
+	AbsentWitness string
 	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of
 	// another agent, and no outage that has just begun.
 	IsUndisputed bool

@@ -20,6 +20,8 @@ func (d Decision) Status(node *awa.Node, began, now time.Time) awa.NodeStatus {
 	}
 	st.Age = min(st.Age.Round(time.Millisecond), awa.MaxAge)
 	switch {
+	case d.Rule == WitnessAway:
+		st.ReportedBy = []string{e.By}
 	case d.Verdict != awa.Online:
 		d.describeMiss(&st)
 	case e.By != "":

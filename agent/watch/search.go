@@ -1,0 +1,123 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// The search for an agent that reaches a node whose watchers don't. The caller of each function here holds w.mu.
+//
+// If no agent is known to reach the node, all spares try once before it is offline. From then on they take slow turns.
+
+const (
+	// searchedInLongList bounds a search above awa.WatchAllMost agents, each of which would otherwise ask all others.
+	searchedInLongList = 8
+	// silentTurn is the time between two spares' attempts on a silent node. The watchers leave three pings in 30 s.
+	silentTurn = 10 * time.Second
+	// quietTurn is that time for a server that is up, and so may count the attempts.
+	quietTurn = 35 * time.Second
+	// returnNoticedWithin is how long a watcher that has a way to a node can still miss it after its return.
+	returnNoticedWithin = time.Minute
+)
+
+// maxSearched returns how many spares a search asks.
+func (s *sweep) maxSearched() int {
+	if len(s.list.agents) > awa.WatchAllMost {
+		return searchedInLongList
+	}
+	return len(s.list.agents)
+}
+
+// hasWitness reports whether the agent that reached a node last can be asked.
+func (s *sweep) hasWitness(t *task) bool { return s.candidate(t, s.witnessOf(t)) != nil }
+
+// isLost reports whether the last decision found no agent that reaches a node.
+func (t *task) isLost() bool {
+	last, _ := t.node.evidence.Last()
+	return t.node.evidence.IsDown() || last.Rule == verdict.WitnessAway
+}
+
+// needsSearch reports whether all spares must try a node that the watchers don't reach. A restart of this agent doesn't
+// repeat the search.
+func (s *sweep) needsSearch(t *task) bool {
+	wasOfflineBeforeRestart := t.node.Verdict == awa.Offline && t.node.heldSince.IsZero()
+	return !s.hasWitness(t) && !t.isLost() && !wasOfflineBeforeRestart
+}
+
+// spareInTurn returns the spare whose turn it is at a lost node, or nil. The clock decides, so that all agents ask the
+// same one, which probes once for all of them.
+func (s *sweep) spareInTurn(t *task) *awa.Node {
+	spares := s.rosterOf(t).spares
+	if len(spares) == 0 {
+		return nil
+	}
+	turn := silentTurn
+	if last, _ := t.node.evidence.Last(); showsServer(last.Basis) {
+		turn = quietTurn
+	}
+	turns := s.w.cfg.Clock().UnixMilli() / max(turn, s.w.cfg.Watch).Milliseconds()
+	return spares[uint64(turns)%uint64(len(spares))]
+}
+
+// showsServer reports whether a failure shows that the server is up.
+func showsServer(e *verdict.Evidence) bool {
+	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
+}
+
+// noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
+// as when one has just taken its place, an earlier finding stays.
+func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
+	if d.Verdict == awa.Offline {
+		t.node.offlineAt = s.began
+	}
+	if t.HasAgent || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
+		return
+	}
+	witness := s.witnessOf(t)
+	others, missing := 0, 0
+	for _, agent := range s.rosterOf(t).watchers {
+		if self, _ := s.standing(agent); agent.Name != witness && agent != s.own && self != nil {
+			others++
+			if (peer{agent, self}).misses(t) {
+				missing++
+			}
+		}
+	}
+	switch {
+	case missing == 0 && d.Verdict == awa.Online, s.began.Sub(t.node.offlineAt) < returnNoticedWithin:
+		t.node.onlyWitness = ""
+	case missing == others:
+		t.node.onlyWitness = witness
+	}
+}
+
+// absentWitness returns verdict.Round.AbsentWitness. An agent that has not seen the node reached since its own start takes
+// the word of the others.
+func (s *sweep) absentWitness(t *task) string {
+	if t.HasAgent {
+		return ""
+	}
+	switch witness := s.witnessOf(t); {
+	case witness != "" && witness == t.node.onlyWitness && s.isGone(witness):
+		return witness
+	case witness != "", t.asking == nil:
+		return ""
+	}
+	if i := slices.IndexFunc(t.asking.hearsay, func(e *verdict.Evidence) bool { return s.isGone(e.By) }); i >= 0 {
+		return t.asking.hearsay[i].By
+	}
+	return ""
+}
+
+// isGone reports whether the named agent is on the list, and no agent reaches it.
+func (s *sweep) isGone(name string) bool {
+	agent := s.list.named(name)
+	if agent == nil {
+		return false
+	}
+	_, answers := s.standing(agent)
+	return !answers && s.whoReaches(agent) == nil
+}
