@@ -20,9 +20,9 @@ func allAdvice() (all []awa.Advice) {
 	for _, nodes := range [][]awa.Node{{db1}, {planned}, {db1, db2}} {
 		for _, cause := range diagnosis.Causes() {
 			f := diagnosis.Finding{Cause: cause, Nodes: nodes, Verdict: awa.Offline, Observer: "web1", CallsFrom: "192.0.2.9"}
-			all = append(all, f.Advice(), f.Silence())
+			all = append(all, f.Advice(), f.Silence(false))
 			f.Label = "rack=r7"
-			all = append(all, f.Silence())
+			all = append(all, f.Silence(false))
 		}
 	}
 	for _, code := range awa.HealthCodes() {

@@ -21,7 +21,7 @@ func (d *Daemon) onSweep(result watch.Result) {
 		return
 	}
 	status, findings := d.status.Diagnose(result)
-	d.recorder.Swept(status.Nodes, findings)
+	d.recorder.Swept(status, findings, d.watch.Interval())
 	d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
 }
 

@@ -35,7 +35,8 @@ func TestRecorder_Swept_endOfAFailingCheck(t *testing.T) {
 		recorder.Begin("web1")
 		recorder.LoadActive()
 		for _, nodes := range [][]awa.NodeStatus{failing, failing, test.then, test.then} {
-			recorder.Swept(nodes, diagnosis.Diagnose(awa.ClusterStatus{Nodes: nodes}, time.Now()))
+			st := awa.ClusterStatus{Nodes: nodes}
+			recorder.Swept(st, diagnosis.Diagnose(st, time.Now()), time.Hour)
 		}
 		stop()
 		want := "The raid check on db1 " + test.want

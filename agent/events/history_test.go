@@ -277,3 +277,26 @@ func TestHistory_pending(t *testing.T) {
 		t.Errorf("got %+v (%v)", h, err)
 	}
 }
+
+// The agent's computer sleeps while a node is away.
+func TestHistory_leavesOutAPause(t *testing.T) {
+	now := start
+	log := events.New(&fakeStore{}, func() time.Time { return now }, slog.New(slog.DiscardHandler))
+	recorder := events.NewRecorder(&list{List: awa.NewList()}, log)
+	recorder.Begin("web1")
+	recorder.LoadActive()
+	sweep := func(n int, changes ...awa.Event) {
+		now = minute(n)
+		log.Add(changes...)
+		recorder.Swept(awa.ClusterStatus{}, nil, time.Minute)
+	}
+	sweep(0, at(0, online))
+	sweep(1, at(1, offline))
+	sweep(2)
+	sweep(59, at(59, online))
+	now = minute(60)
+	got := spansText(historyOf(t, log, awa.NodeStatus{Verdict: awa.Online}, lastHour).Spans)
+	if want := "online 0, down 1, unwatched 2, online 59"; got != want {
+		t.Errorf("the spans are %q, want %q", got, want)
+	}
+}

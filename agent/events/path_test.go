@@ -22,7 +22,8 @@ func TestRecorder_Swept_recordsALossyPath(t *testing.T) {
 	lossy := &awa.Loss{Paths: []awa.LossyPath{{From: "web1", Percent: 16}}}
 	for _, loss := range []*awa.Loss{lossy, lossy, {}, {}} {
 		nodes := []awa.NodeStatus{{Node: awa.Node{ID: 2, Name: "db1"}, Verdict: awa.Online, Loss: loss}}
-		recorder.Swept(nodes, diagnosis.Diagnose(awa.ClusterStatus{Nodes: nodes}, time.Now()))
+		st := awa.ClusterStatus{Nodes: nodes}
+		recorder.Swept(st, diagnosis.Diagnose(st, time.Now()), time.Hour)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

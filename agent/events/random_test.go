@@ -132,7 +132,7 @@ func (w *world) second() {
 			w.recorder.RecordEdits()
 		}
 		w.last = w.watcher.Sweep(context.Background())
-		w.recorder.Swept(w.last, nil)
+		w.recorder.Swept(awa.ClusterStatus{Nodes: w.last, Answered: true}, nil, 24*time.Hour)
 		for _, n := range w.network.nodes {
 			id := n.node.ID
 			isMaintained := time.Now().Before(w.until[id])

@@ -20,10 +20,10 @@ type record struct {
 	causes        map[cause]*cause  // by the event's fields; outages share them
 }
 
-// gap is a time in which this agent was not running, or was cut off.
+// gap is a time in which this agent was not running, was paused, or was cut off.
 type gap struct {
-	from, to  moment
-	wasCutOff bool
+	from, to      moment
+	isSameProcess bool
 }
 
 // read returns the record of some nodes, and passes each event that it reads to f. If onlyTheirs is set, it may skip the
@@ -102,7 +102,7 @@ func (r *record) add(e *awa.Event) {
 	t := r.tracks[e.NodeID]
 	switch {
 	case e.Kind == awa.EventWatching:
-		r.gaps = append(r.gaps, gap{at - time.Duration(e.Lasted), at, e.Cause == causeCutOff})
+		r.gaps = append(r.gaps, gap{at - time.Duration(e.Lasted), at, e.Cause == causeCutOff || e.Cause == causePaused})
 	case t == nil:
 	case e.Kind == awa.EventRemoved: // if the list was replaced, another node can get its id
 		*t = track{record: r}

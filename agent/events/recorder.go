@@ -24,6 +24,7 @@ type Recorder struct {
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
 	conditions    map[conditionKey]*condition  // nil before LoadActive
+	sweptAt       time.Time                    // when the last sweep ended
 	cutOff        cutOff
 }
 
@@ -238,11 +239,11 @@ func Raised(f diagnosis.Finding, at time.Time) awa.Event {
 
 // Swept processes a background sweep with its findings. It adds events for expired maintenance and for raised or
 // cleared health codes. It ignores codes that come and go from one sweep to the next, and does not clear the codes of an
-// agent that is not online.
-func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
+// agent that is not online. interval is the usual time between sweeps.
+func (r *Recorder) Swept(st awa.ClusterStatus, findings []diagnosis.Finding, interval time.Duration) {
 	byName := map[string]*awa.NodeStatus{}
-	for i := range nodes {
-		byName[nodes[i].Node.Key()] = &nodes[i]
+	for i := range st.Nodes {
+		byName[st.Nodes[i].Node.Key()] = &st.Nodes[i]
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -251,13 +252,7 @@ func (r *Recorder) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 	}
 	now := r.log.clock()
 	r.log.Add(r.maintenanceEvents(now)...) // expired maintenance; RecordEdits handles edits
-	if lasted := r.cutOff.swept(nodes, findings, now); lasted > 0 {
-		own, _ := r.list.Agent(r.list.Meta().UID)
-		e := nodeEvent(awa.EventWatching, own, now, "it was cut off")
-		e.Cause = causeCutOff
-		e.Lasted = awa.Seconds(lasted)
-		r.log.Add(e)
-	}
+	r.addGaps(st, interval, now)
 	active := map[conditionKey]bool{}
 	for _, f := range findings {
 		key := conditionKey{f.Code, f.Name()}

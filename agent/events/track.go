@@ -133,7 +133,7 @@ func (t *track) endAtGap(at moment) {
 	}
 	end := never
 	for i := len(t.gaps) - 1; i >= 0 && t.gaps[i].to > last.at; i-- {
-		if !t.gaps[i].wasCutOff {
+		if !t.gaps[i].isSameProcess {
 			end = max(t.gaps[i].from, last.at)
 		}
 	}

@@ -18,9 +18,11 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	events := []Event{}
 	inMessage := map[subject]bool{}
 	again := false
+	incidents := s.sharedIncidents(d.changes)
 	for _, c := range d.changes {
 		e := s.eventOf(c)
 		r := s.recordOf(c, e)
+		r.Incident = incidents[c.subject]
 		events = append(events, e)
 		changed = append(changed, r)
 		inMessage[c.subject] = true
@@ -55,7 +57,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		}
 	}
 	st.status.ClusterName = clusterName
+	st.incidents = s.incidentsAfter(changed)
 	m = newMessage(st, events, eventsOf(open))
+	m.MayBeCutOff = s.view.Partition.Exists()
 	m.More = d.leftOut
 	m.Again = again
 	m.Repeat = awa.Seconds(s.options.repeat)
@@ -88,7 +92,7 @@ func (s situation) alarmOf(key subject) record {
 
 // escalates reports whether an alarm must alert people although its incident is open.
 func (s situation) escalates(c change) bool {
-	if sent := s.ledger.sent[c.subject]; sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity()) {
+	if sent := s.ledger.sent[c.subject]; sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity() || s.isNewOutage(c)) {
 		return true
 	}
 	return c.event.Severity == awa.SeverityCritical && s.wasWarning(c)
@@ -235,9 +239,13 @@ func (s situation) endOf(c change, e Event) end {
 		result.finding = c.worst
 	}
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
+	if s.endsUntoldCut(c) {
+		result.finding.CutOff = s.view.Agent
+	}
 	result.finding = s.view.Ending(c.subject, result.finding)
 	result.lasted = durationOf(s.period(c.observation, alarm))
-	result.isRoutine = c.hasReturned && alarm.state() == fine && !s.mayBeOpen(c)
+	hasRebooted := c.hasReturned && alarm.state() == fine && !s.mayBeOpen(c)
+	result.isRoutine = hasRebooted || (s.endsUntoldCut(c) && s.wasReportedSince(alarm.At))
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= stableFor)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
 	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again

@@ -73,24 +73,20 @@ type change struct {
 	observation
 	// maybeSent is set if people may have been told already.
 	maybeSent bool
-	// isBehindCut is the result of situation.isBehindCut.
-	isBehindCut bool
 }
 
 // decide returns what a channel must be sent now.
 func decide(s situation) decision {
 	d := decision{reason: upToDate, waiting: map[subject]wait{}}
 	var changes []change
-	endOfCut := s.endOfCut()
 	for _, key := range s.subjects() {
 		if c, differs := s.compare(key); differs {
-			c.isBehindCut = s.isBehindCut(c, endOfCut)
 			changes = append(changes, c)
 		} else if w, known := s.waiting[key]; known && s.wasOnlyRepeated(key, w) {
 			d.waiting[key] = w
 		}
 	}
-	d.changes = s.withNews(s.due(changes, &d))
+	d.changes = s.withNews(s.withStragglers(s.due(changes, &d)))
 	if len(d.changes) == 0 && !s.reminderIsDue() {
 		return d
 	}
@@ -117,13 +113,13 @@ func (s situation) due(changes []change, d *decision) (due []change) {
 		switch {
 		case !s.hasLasted(c):
 			d.reason = unconfirmed
-		case c.isGathered() && expectsMore, c.isBehindCut:
+		case c.isGathered() && expectsMore:
 			d.reason = gathering
 		default:
 			d.waiting[c.subject], isDue = s.turn(c)
 			d.reason = othersFirst
 		}
-		if !isDue {
+		if !isDue || s.isOldRefusal(c) {
 			pending = append(pending, c)
 			continue
 		}
@@ -132,11 +128,9 @@ func (s situation) due(changes []change, d *decision) (due []change) {
 			causes[c.finding.Cause] = true
 		}
 	}
-	endsCut := slices.ContainsFunc(due, func(c change) bool { return s.ledger.sent[c.subject].state() == cutOff })
 	for _, c := range pending {
 		joinsAlarm := len(causes) > 0 && c.isGathered() && s.goesFirst(c)
-		joins := joinsAlarm || (endsCut && c.isBehindCut)
-		if (joins && s.hasLasted(c)) || s.goesAlong(c, causes) {
+		if (joinsAlarm && s.hasLasted(c)) || s.goesAlong(c, causes) {
 			due = append(due, c)
 		}
 	}
@@ -162,7 +156,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	sent := s.ledger.sent[key]
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
-	isSame := isOpen && sent.says(c.state)
+	isSame := isOpen && sent.says(c.state) && !s.isNewOutage(c)
 	if c.occurs() {
 		isSame = !s.isUnsent(c)
 	}
@@ -239,7 +233,7 @@ func (s situation) canJudge(c change) bool {
 	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.troubled // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
-	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached && c.state != cutOff
+	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached
 	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOwnTrouble && !isOwnAbsence
 }
 
@@ -297,9 +291,10 @@ func (s situation) isResponsible(r record) bool {
 }
 
 // listsAsOpen reports whether this agent lists an alarm as open. Another agent may have ended it without this one
-// knowing, so it must see the same, or be responsible for the alarm and not cut off.
+// knowing, so it must see the same, or be responsible for the alarm and not cut off. It never lists itself as away.
 func (s situation) listsAsOpen(r record) bool {
-	inCharge := s.isResponsible(r) && !s.view.MayBeCutOff
+	isOwnAbsence := r.Verdict != "" && r.Node == s.view.Agent
+	inCharge := s.isResponsible(r) && !s.view.Partition.Exists() && !isOwnAbsence
 	return inCharge || r.says(s.view.of(r.subject()).state)
 }
 

@@ -8,6 +8,7 @@
 //
 // One cause, one alarm. If check_awa reports a problem for a minute, a notification is sent, unless a stated rule holds
 // it back or NOT_NOTIFIED is active. diagnosis.Survey says which findings are alarms, and hold.go when they are due.
+// An alarm is about the nodes that are missing, also if its sender may be cut off (partition.go).
 //
 // # From a sweep to the phone
 //

@@ -17,7 +17,7 @@ type end struct {
 	event   Event
 	// lasted is 0 unless an agent has watched the problem from start to end.
 	lasted time.Duration
-	// expected is set if people got its alarm. isRoutine is set if none was ever due.
+	// expected is set if people got its alarm. isRoutine is set if none was due, or others have told them.
 	expected, isRoutine bool
 	// isStable is set if the problem kept coming back, and this agent has seen that stop.
 	isStable bool
@@ -42,7 +42,7 @@ const (
 // kind returns how to tell an end. sender is this agent.
 func (e end) kind(sender string) endKind {
 	f := e.finding
-	isOwnView := f.CutOff != "" || f.Verdict == awa.Unreachable || f.Cause == diagnosis.IsCutOff
+	isOwnView := f.CutOff != "" || f.Verdict == awa.Unreachable
 	cantSayMore := (isOwnView && f.Observer != sender) || (f.IsFlapping() && !e.isStable)
 	isEdit := e.event.Kind == awa.EventMaintenance || e.event.Kind == awa.EventRemoved
 	switch {
@@ -67,7 +67,6 @@ func (e end) restarted() bool {
 func (e end) ended() diagnosis.Finding {
 	f := e.finding
 	switch {
-	case f.Cause == diagnosis.IsCutOff:
 	case e.isStable && f.Verdict != "":
 		f.Cause = diagnosis.Flapping
 	case e.isStable && f.Cause == diagnosis.CheckFails:

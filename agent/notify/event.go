@@ -40,10 +40,6 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 		since = f.Since
 	}
 	switch {
-	case f.Cause == diagnosis.IsCutOff:
-		e = nodeEvent(&awa.NodeStatus{Node: n.Node, Verdict: f.Verdict, Since: f.Since}, awa.Event{}, since)
-		e.Severity = f.Severity
-		e.Why = f.Headline()
 	case f.Verdict != "":
 		e = nodeEvent(n, last, since)
 		e.Severity = f.Severity

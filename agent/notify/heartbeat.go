@@ -106,7 +106,7 @@ func (d *Dispatcher) recordBeat(url delivery.URL, err error) (isFirst bool) {
 	default:
 		isFirst = d.beatFails.last == nil
 		d.beatFails.last = err
-		if !d.view.Isolated && !d.view.MayBeCutOff { // being cut off explains the failure
+		if !d.view.Isolated && !d.view.Partition.Exists() { // being cut off explains the failure
 			d.beatFails.count++
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// How long a change waits until it is due. Bad news goes when it is sure. Good news waits until it is stable, and is
-// gathered.
+// How long a change waits until it is due. An alarm is sent once it is confirmed. A recovery message waits until the
+// recovery is stable, and for other recoveries.
 
 const (
 	// minSweeps is how many sweeps any state must last.
@@ -16,9 +16,15 @@ const (
 	// sureSweeps is how many intervals an outage must last, and its end too.
 	sureSweeps = 4
 
+	// newsAfter is how long an outage must last to be sent although an earlier alarm about its node is still open.
+	newsAfter = 2 * time.Minute
+	// allProbedWithin is how long it takes until each node has been probed again, with the default settings.
+	allProbedWithin = 40 * time.Second
+
 	// These are for the default interval, and shrink with a shorter one.
 
-	// patience is how long an end waits for nodes that went away together with its own, and a milder cause for the end.
+	// patience is how long a recovery message waits for other nodes that failed at the same time, and a milder cause
+	// for the recovery.
 	patience = 50 * time.Second
 	// stableFor is how long at least a problem that has come back must be over. No good news waits longer for others.
 	stableFor = 5 * time.Minute
@@ -26,7 +32,7 @@ const (
 	relapseWithin = 15 * time.Minute
 )
 
-// sureAfter returns sureSweeps as a time. A failed ping proves the rest of it.
+// sureAfter returns sureSweeps as a time. It subtracts the time that the failed ping took.
 func (v *view) sureAfter() time.Duration { return sureSweeps*v.Interval - v.Interval/5 }
 
 func (v *view) scaled(d time.Duration) time.Duration {
@@ -36,7 +42,7 @@ func (v *view) scaled(d time.Duration) time.Duration {
 // gravity orders the states of a subject. It is 0 if people need not care.
 func gravity(s state, severity awa.Severity) int {
 	switch {
-	case s == silent, s == cutOff:
+	case s == silent:
 		return 4
 	case s == flapping:
 		return 1
@@ -111,9 +117,29 @@ func (s situation) isSure(c change) bool {
 			hold = max(s.options.after, f.Cause.Policy().Hold)
 		}
 	}
+	if f.CutOff != "" && v.AnswersPredate(began) { // those nodes may be behind the same cut, which is one message
+		hold = max(hold, allProbedWithin)
+	}
 	provenAt := v.SweptAt.Add(-f.Age)
-	isOld := lasting.began.Sub(provenAt) > freshFor
-	return lasting.sweeps >= minSweeps && !isOld && (hold == 0 || provenAt.Sub(began) >= hold)
+	if f.IsOutage() && provenAt.Sub(v.rejoinedAt) < v.sureAfter() { // the node may be about to return too
+		return false
+	}
+	cantWait := isConfirmed && f.Age > v.Interval/10 // see isOldRefusal
+	return (cantWait || lasting.sweeps >= minSweeps) && (hold == 0 || provenAt.Sub(began) >= hold)
+}
+
+// isOldRefusal reports whether an alarm would rest on a refusal from before the last sweep. The port is left alone after
+// one, and may have opened since, so the alarm waits for the next.
+func (s situation) isOldRefusal(c change) bool {
+	return c.finding.Cause == diagnosis.PortClosed && s.isBad(c) && c.finding.Age > s.view.Interval+s.view.Interval/5
+}
+
+// isNewOutage reports whether a node with an open alarm was back, and has been away for minutes since. People may have
+// seen it online.
+func (s situation) isNewOutage(c change) bool {
+	lastTold := s.ledger.sent[c.subject].Reminded
+	isNew := c.Node != 0 && c.state.isProblem() && c.away.from.UnixMilli() > lastTold
+	return isNew && s.view.Now.Sub(c.away.from) >= max(newsAfter, s.options.after)
 }
 
 // goesAlong reports whether a new problem joins an alarm with the same cause before it is sure. The phone rings anyway,

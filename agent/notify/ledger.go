@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -38,6 +39,10 @@ type record struct {
 	CutOff    string `json:"cut_off,omitempty"`
 	Changes   int    `json:"changes,omitempty"`
 	Redundant bool   `json:"redundant,omitempty"`
+	// Incident is the id of the incident that it shares with the other nodes behind a cut, or "" if it has its own.
+	Incident string `json:"incident,omitempty"`
+	// AlsoIn has the shared incidents of the records that it has replaced, which other agents have opened meanwhile.
+	AlsoIn []string `json:"also_in,omitempty"`
 	// Stable is how many milliseconds the problem must be over before its end is sent, if it has come back.
 	Stable int64 `json:"stable,omitempty"`
 
@@ -154,6 +159,8 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 		key := r.subject()
 		known, ok := l.sent[key]
 		occurrence := laterOccurrence(known.Occurrence, r.Occurrence) // the newer record may repeat an earlier occurrence
+		incidents := slices.Concat(known.incidents(), r.incidents())
+		isOwnUpdate := r.By == known.By && r.isNewerThan(known)
 		if !ok || r.isNewerThan(known) {
 			r.hidesMessage = r.reopens(known) || (r.state() == maintained && l.tried[key].isAlarm())
 			known = r
@@ -163,6 +170,9 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 			known.learnedAt = now
 		}
 		known.Occurrence = occurrence
+		if known.isAlarm() && !isOwnUpdate {
+			known = known.alsoIn(incidents)
+		}
 		l.sent[key] = known
 		if !l.tried[key].isNewerThan(r) {
 			delete(l.tried, key)
@@ -188,7 +198,7 @@ func (l ledger) digest() string {
 	var sum uint64
 	for key, r := range l.sent {
 		h := fnv.New64a()
-		fmt.Fprintln(h, key.Cluster, key.Node, key.Code, key.Name+key.Peer, r.Stamp, r.By)
+		fmt.Fprintln(h, key.Cluster, key.Node, key.Code, key.Name+key.Peer, r.Stamp, r.By+strings.Join(r.AlsoIn, ""))
 		sum += h.Sum64()
 	}
 	return strconv.FormatUint(sum, 16)

@@ -21,6 +21,8 @@ type Message struct {
 	Test bool `json:"test,omitempty"`
 	// Isolated is set if the agent reaches no other agent, so the fault may be its own.
 	Isolated bool `json:"isolated,omitempty"`
+	// MayBeCutOff is set if the agent reaches nothing, or too few agents, so the nodes that it calls offline may be fine.
+	MayBeCutOff bool `json:"may_be_cut_off,omitempty"`
 	// Text is a one-line summary, suitable as a subject line.
 	Text string `json:"text"`
 	// Title and Body are the notification as a notify URL gets it, but with markup characters left in.

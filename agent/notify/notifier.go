@@ -190,7 +190,7 @@ func (n *notifier) isUsable() bool {
 func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
-	case !v.MayBeCutOff:
+	case !v.Partition.Exists():
 		if n.reach != (reachCheck{}) { // the outage explains the channel's trouble
 			n.noteIdle(upToDate)
 		}
@@ -210,7 +210,7 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	unreached := s.view.MayBeCutOff && n.reach.err != nil // the attempt fails without a message, however old the view is
+	unreached := s.view.Partition.Exists() && n.reach.err != nil // the attempt fails without a message, however old the view is
 	if !unreached && !n.mayDescribe(s.view, s.now) {
 		return false
 	}
@@ -279,7 +279,7 @@ func (n *notifier) reopenMaybeRepeated() {
 // have been reached before that sweep, or the network may have returned since.
 func (n *notifier) mayDescribe(v *view, now time.Time) bool {
 	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
-	return now.Sub(v.Now) <= freshFor && (!v.MayBeCutOff || wasReached)
+	return now.Sub(v.Now) <= freshFor && (!v.Partition.Exists() || wasReached)
 }
 
 func (n *notifier) situation() situation {

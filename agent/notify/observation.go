@@ -27,7 +27,6 @@ const (
 	flapping   state = "flapping"
 	blocked    state = "blocked" // a node is offline, but its agent runs
 	silent     state = "silent"  // a node is offline, and nothing comes from its server
-	cutOff     state = "cut off"
 	maintained state = "maintenance"
 	// undecided is never sent: the sweep can't show the state, another finding explains it, or its grace lasts.
 	undecided state = "undecided"
@@ -117,7 +116,7 @@ func (s span) next(active, inDoubt, watched bool, at time.Time) span {
 		s.to = at
 	}
 	s.active = active
-	if active && inDoubt {
+	if active && inDoubt && at.Sub(s.from) > allProbedWithin { // until then, the doubt may rest on old results
 		s.cutOff = true
 	}
 	return s
@@ -140,8 +139,6 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 		return flapping
 	case verdict == awa.Offline && (cause == diagnosis.Blocked || cause == diagnosis.Moved):
 		return blocked
-	case cause == diagnosis.IsCutOff:
-		return cutOff
 	case cause.Policy().IsSilence:
 		return silent
 	}
@@ -181,7 +178,7 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, v *view) 
 	if away && (!o.away.active || diagnosis.CompareSeverity(f.Severity, o.worst.Severity) >= 0) {
 		o.worst = *f
 	}
-	inDoubt := away && (f.CutOff != "" || f.IsOutOfReach)
+	inDoubt := away && f.CutOff != ""
 	o.away = o.away.next(away, inDoubt, watched, v.Now)
 	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
 	o.dead = o.dead.next(dead, inDoubt, watched, v.Now)

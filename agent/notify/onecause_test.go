@@ -1,26 +1,21 @@
 package notify_test
 
 import (
+	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
-
-// isolate cuts a server off from all others, but not from the services.
-func isolate(w *sim.World, name string) {
-	for _, other := range w.Names() {
-		w.Block(name, other, true)
-		w.Block(other, name, true)
-	}
-}
 
 // Both sides of a cut use one incident, which the maintenance of the unplugged server ends.
 func TestCutOff_isOneIncident(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 10}, func(w *sim.World, p *sim.Service) {
-		isolate(w, "n3")
+		cut(w, true, "n3")
 		all := p.TakeSome(time.Minute)
 		w.PowerOff("n3")
 		w.Maintain("n3", time.Hour)
@@ -47,10 +42,10 @@ func TestCutOff_lastSurvivorWakesTheRightPeople(t *testing.T) {
 		web := w.AddChannel(sim.Channel{Name: "web", Routes: route("web")})
 		w.Begin()
 		w.PowerOff("n1", "n2", "p1")
-		db.Want(5*time.Minute, "n3: n3 can't reach n1, n2 and p1 / *")
+		db.Want(5*time.Minute, "n3: p1 is offline / No answer, though n3 itself may be cut off. *")
 		web.Want(0)
 		w.PowerOff("p2") // a later death has another cause
-		web.Want(time.Minute, "n3: n3 can't reach p2 / *")
+		web.Want(time.Minute, "n3: p2 is offline / *")
 	})
 }
 
@@ -59,7 +54,7 @@ func TestCutOff_deathBehindItIsNews(t *testing.T) {
 		w.PowerOff(w.Names()[1:]...)
 		p.Want(time.Minute, "n1: n1 can't reach any of the other 5 nodes / *")
 		w.PowerOn("p1", "p2", "p3", "p5")
-		p.Want(70*time.Second, "n1: p4 is offline / * / n1 is no longer cut off after *")
+		p.Want(70*time.Second, "n1: p4 is offline / * / n1 can reach p1-p3 and p5 again after *")
 	})
 }
 
@@ -87,7 +82,7 @@ func TestExplained_sharesTheMaintenance(t *testing.T) {
 	})
 }
 
-// The first server to return has missed the other's goodbye, but must not wait for it for ever.
+// The first server to return has missed the other's goodbye, and gives it a little time to boot.
 func TestAlarm_afterRebootOfAll(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
 		for _, name := range []string{"n1", "n2"} {
@@ -96,8 +91,9 @@ func TestAlarm_afterRebootOfAll(t *testing.T) {
 		}
 		p.Want(time.Minute)
 		w.PowerOn("n1")
-		p.Want(14 * time.Minute)
-		p.Want(2*time.Minute, "n1: n2 is offline / *")
+		p.Want(40 * time.Second)
+		w.PowerOn("n2")
+		p.Want(2 * time.Minute)
 	})
 }
 
@@ -128,4 +124,31 @@ func TestAlarm_thatComesBackStaysOpen(t *testing.T) {
 			"n1: n3 is offline / * / This has happened before, so the alarm ends only after 5 min without it. / *",
 			"n1: n3 has been stable for 5 min / *")
 	})
+}
+
+// A server without an agent reboots, and its port refuses before and after. An alarm may only just miss its return.
+func TestAlarm_notFromAnOldRefusal(t *testing.T) {
+	testaid.Slow(t)
+	for seed := range uint64(testaid.Seeds(t, 200)) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		sim.Run(t, sim.Options{Agents: 1 + random.IntN(5), Ports: 1, Pings: 1, Seed: seed}, func(w *sim.World) {
+			wait := func(least, most int) { w.Advance(time.Duration(least+random.IntN(most-least)) * time.Second) }
+			p := w.AddChannel(sim.Channel{Name: "phone"})
+			w.Begin()
+			wait(0, 30)
+			w.Kill("t1")
+			wait(0, 8)
+			w.SetLink("t1", false)
+			wait(15, 35)
+			w.SetLink("t1", true)
+			wait(2, 12)
+			w.Start("t1")
+			opened := time.Now()
+			for _, a := range p.Take(40 * time.Second) {
+				if late := a.Arrived.Sub(opened); late > 6*time.Second && strings.Contains(a.Body, "port closed") {
+					t.Errorf("%v after the port has opened, the phone gets %q", late, a)
+				}
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// part is one text of a message. A service with incidents gets one for each problem, and other services one in all.
+// part is one text of a message. A service with incidents gets one for each incident, and other services one in all.
 type part struct {
 	id   partID
 	text delivery.Text
@@ -42,48 +43,74 @@ func (s story) parts(t Target) []part {
 		return nil
 	}
 	var parts []part
-	for _, f := range s.alarms {
-		if !f.Redundant {
-			parts = append(parts, s.opening(f))
-		}
+	ids, alarms := s.alarmsByIncident()
+	for _, id := range ids {
+		parts = append(parts, s.opening(id, alarms[id]))
 	}
 	slices.SortStableFunc(parts, func(a, b part) int { return diagnosis.CompareSeverity(b.text.Severity, a.text.Severity) })
-	if t.Resolved {
-		for _, e := range s.ends {
-			parts = append(parts, s.closing(e))
+	if !t.Resolved {
+		return parts
+	}
+	for _, id := range s.incidents.ended {
+		parts = append(parts, s.closing(id, s.ends))
+	}
+	for _, e := range s.ends {
+		id := incidentOf(s.status.Cluster, record{Event: e.event, Cluster: s.status.ClusterName}.subject())
+		if !s.incidents.isOpen[id] && !slices.Contains(s.incidents.ended, id) {
+			parts = append(parts, s.closing(id, []end{e}))
 		}
 	}
 	return parts
 }
 
-// opening returns the part that opens or repeats the incident of an alarm.
-func (s story) opening(f diagnosis.Finding) part {
-	s.alarms = []diagnosis.Finding{f}
+// alarmsByIncident returns the ids of the incidents in the order of the alarms, and the alarms of each.
+func (s story) alarmsByIncident() (ids []string, alarms map[string][]diagnosis.Finding) {
+	alarms = map[string][]diagnosis.Finding{}
+	for _, f := range s.alarms {
+		if f.Redundant {
+			continue
+		}
+		key := f.Subject(s.status.ClusterName)
+		id := cmp.Or(s.incidents.shared[key], incidentOf(s.status.Cluster, key))
+		if alarms[id] == nil {
+			ids = append(ids, id)
+		}
+		alarms[id] = append(alarms[id], f)
+	}
+	return ids, alarms
+}
+
+// opening returns the part that opens or repeats the incident of some alarms.
+func (s story) opening(id string, alarms []diagnosis.Finding) part {
+	s.alarms = alarms
 	s.ends = nil
 	s.open = nil
 	text := s.text(false)
-	key := f.Subject(s.status.ClusterName)
-	text.Incident = s.incidentOf(key)
-	text.Escalates = s.escalated[key]
-	return part{partID{text.Incident, text.Severity, f.Since.UnixMilli()}, text}
+	text.Incident = id
+	text.Escalates = s.incidents.hasGrown[id] || s.escalated[alarms[0].Subject(s.status.ClusterName)]
+	return part{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }
 
-// closing returns the part that closes the incident of a problem, even if people would not be told of that end.
-func (s story) closing(e end) part {
+// closing returns the part that closes an incident, even if people would not be told of its ends.
+func (s story) closing(id string, ends []end) part {
 	s.alarms = nil
-	s.ends = []end{e}
+	s.ends = ends
 	s.open = nil
 	text := s.text(true)
 	if text.Title == "" {
 		text = delivery.Text{Title: s.prefix() + "The problem has ended", Severity: awa.SeverityOK}
 	}
-	text.Incident = s.incidentOf(record{Event: e.event, Cluster: s.status.ClusterName}.subject())
-	return part{partID{text.Incident, text.Severity, e.event.At.UnixMilli()}, text}
+	text.Incident = id
+	at := s.now
+	if len(ends) > 0 {
+		at = ends[0].event.At
+	}
+	return part{partID{id, text.Severity, at.UnixMilli()}, text}
 }
 
 // incidentOf returns the id of a subject's incident. All agents compute the same, so that any of them can close it.
-func (s story) incidentOf(key subject) string {
-	id := fmt.Appendf(nil, "%q %q %d %q %q", s.status.Cluster, key.Cluster, key.Node, key.Code, key.Name)
+func incidentOf(cluster string, key subject) string {
+	id := fmt.Appendf(nil, "%q %q %d %q %q", cluster, key.Cluster, key.Node, key.Code, key.Name)
 	sum := sha256.Sum256(append(id, key.Peer...))
 	return "awa-" + hex.EncodeToString(sum[:16])
 }

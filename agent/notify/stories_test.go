@@ -30,12 +30,13 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		w.PowerOff("n1")
 		w.PowerOff("n2")
 		p.Want(4*time.Minute+20*time.Second,
-			"n3: n3 can't reach n1 and n2 / Either n3 is cut off, or the other side is down. * / "+
-				"Check the network of n3, then the power of the other side. / As a result: Node list is read-only. / *")
+			"n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
+				"Check the network of n3, then the power of n1 and n2. / "+
+				"You can't silence them while the node list is read-only. / *")
 		w.PowerOn("n1")
 		w.PowerOn("n2")
 		p.Want(2*time.Minute,
-			"n3: n3 is no longer cut off after 4 min / All 3 online.")
+			"n3: n1 and n2 are back after 4 min / All 3 online.")
 	})
 	// A router answers, and the second server dies later.
 	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) {
@@ -43,7 +44,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		p.Want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
 		w.PowerOff("n3")
 		p.Want(time.Minute,
-			"n2: n2 can't reach n1 and n3 / * / Still open: n2 can't reach n1: no answer*. / 2 of 4 online.")
+			"n2: n3 is offline / * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
 	})
 }
 
@@ -56,14 +57,14 @@ func TestAlarm_uplinkLost(t *testing.T) {
 			w.SetLink("n1", false)
 			p.Want(outage * time.Second)
 			w.SetLink("n1", true)
-			p.Want(11*time.Minute, "n1: n1 was cut off for 1 min / All 31 online.")
+			p.Want(11*time.Minute, "n1: n1 couldn't reach any other node for 1 min / All 31 online.")
 		}
 		w.SetLink("n1", false)
 		w.PowerOff("t7")
 		p.Want(20 * time.Minute)
 		w.SetLink("n1", true)
 		p.Want(40*time.Second,
-			"n1: t7 is offline / * / n1 was cut off for * min. / 30 of 31 online.")
+			"n1: t7 is offline / * / n1 couldn't reach * for * min. / 30 of 31 online.")
 	})
 }
 
@@ -76,9 +77,9 @@ func TestAlarm_cutOffFromNodes(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / Either n1 is cut off, *")
+		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / No answer from t1-t30. / *")
 		cut(false)
-		p.Want(time.Minute, "n1: n1 is no longer cut off after 1 min / All 31 online.")
+		p.Want(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
 	})
 }
 

@@ -22,6 +22,7 @@ type story struct {
 	open     []diagnosis.Finding // the other problems that remain
 	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
 	escalated map[subject]bool
+	incidents incidents
 	// stable is how long the alarms stay open after their problems, if one of those has come back.
 	stable time.Duration
 }
@@ -177,7 +178,7 @@ func (s story) describe(problems []diagnosis.Finding, room int) (lines []string)
 		if advice := f.Advice().String(); advice != "" && !slices.Contains(lines, advice) {
 			more = append(more, advice)
 		}
-		if silence := f.Silence().String(); silence != "" && i == 0 && s.status.Leader != "" {
+		if silence := f.Silence(diagnosis.IsReadOnly(s.status)).String(); silence != "" && i == 0 {
 			more = append(more, silence)
 		}
 		room -= len(strings.Join(more, "\n")) + 1
@@ -208,10 +209,9 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 	if why != "" {
 		lines = append(lines, why)
 	}
-	if f.Missing != nil && f.Missing.Label != "" {
-		f = *f.Missing
-	}
-	if f.Label != "" {
+	if f.IsWholeOutage() {
+		lines = append(lines, "No answer from "+f.Names()+".")
+	} else if f.Label != "" {
 		lines = append(lines, "Nodes: "+f.Names()+".")
 	}
 	return lines

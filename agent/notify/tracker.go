@@ -1,8 +1,10 @@
 package notify
 
 import (
+	"slices"
 	"time"
 
+	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -22,8 +24,6 @@ const (
 	keepObserving = time.Hour
 	// keepRemoved is that time for a node that has left the list. It is enough to confirm the end of its alarm.
 	keepRemoved = time.Minute
-	// lateSweep is how much longer than two intervals a pause between sweeps may be before it is a gap in the watch.
-	lateSweep = 15 * time.Second
 )
 
 // tracker turns sweeps into views. It is not safe for concurrent use.
@@ -41,8 +41,8 @@ func newTracker() *tracker {
 }
 
 // add records the watcher's events, which supply the details of later messages.
-func (t *tracker) add(events []awa.Event) {
-	for _, e := range events {
+func (t *tracker) add(all []awa.Event) {
+	for _, e := range all {
 		if e.Kind == awa.EventStopped {
 			t.announced[e.NodeID] = true
 		}
@@ -61,7 +61,7 @@ func (t *tracker) add(events []awa.Event) {
 // update returns the view after a sweep that ended at the time now.
 func (t *tracker) update(s Sweep, now time.Time) *view {
 	before := t.last
-	if before == nil || now.Sub(before.Now) > 2*s.Interval+lateSweep {
+	if before == nil || events.IsGap(before.Now, now, s.Interval) {
 		before = &view{Survey: &diagnosis.Survey{Watch: diagnosis.Watch{Since: now}}}
 	}
 	t.noteOwnReboot(s.Status, now)
@@ -69,6 +69,10 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v := &view{Survey: diagnosis.NewSurvey(s.Status, s.Findings, watch), sweeps: before.sweeps + 1,
 		subjects: map[subject]observation{}}
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
+	v.rejoinedAt = before.rejoinedAt
+	if slices.ContainsFunc(before.Partition.Missing, v.isOnline) {
+		v.rejoinedAt = v.SweptAt
+	}
 	for _, f := range v.Alarms {
 		key := f.Subject(v.ClusterName)
 		if _, isDuplicate := v.subjects[key]; !isDuplicate {
@@ -137,13 +141,8 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	}
 	o := old.next(fine, nil, before.watched(key), v)
 	o.event = v.endEvent(key, t.events[key.Node], o.steady.since)
-	wasCutOff := old.finding.Cause == diagnosis.IsCutOff
-	if wasCutOff && o.event.Verdict == awa.Online { // the watcher has no event for it
-		o.event.Event = awa.Event{At: inMilliseconds(o.steady.since), Kind: awa.EventOnline, Verdict: awa.Online,
-			NodeID: key.Node, Node: key.Name}
-	}
 	o.event.Announced = old.event.Announced
-	if old.state == maintained && key.Node != 0 && len(old.finding.Nodes) > 0 && !wasCutOff {
+	if old.state == maintained && key.Node != 0 && len(old.finding.Nodes) > 0 {
 		_, o.hasReturned = old.finding.Nodes[0].UntilOnline()
 	}
 	return o
@@ -158,7 +157,7 @@ func (t *tracker) noteReboots(before, v *view) {
 			continue
 		}
 		delete(t.rebooted, n.Node.ID)
-		key := subject{Cluster: v.ClusterName, Node: n.Node.ID, Name: n.Node.Name}
+		key := v.nodeSubject(n.Node)
 		o := v.of(key)
 		if o.state != fine || n.Node.InMaintenance(v.Now) {
 			continue

@@ -60,7 +60,11 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 	return w, s.hasWaited(w, w.place)
 }
 
-func (s situation) goesFirst(c change) bool { return s.team.onDuty() || s.isOwn(c.subject) }
+// goesFirst reports whether this agent sends a change without waiting. If all agents were cut off from each other, each
+// has an undelivered alarm, and one of them is enough to say so.
+func (s situation) goesFirst(c change) bool {
+	return s.team.onDuty() || (s.isOwn(c.subject) && !s.endsUntoldCut(c))
+}
 
 // hasWaited reports whether a wait is over for an agent in a place.
 func (s situation) hasWaited(w wait, place int) bool {

@@ -1,6 +1,8 @@
 package notify
 
 import (
+	"time"
+
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -10,6 +12,8 @@ type view struct {
 	*diagnosis.Survey
 	sweeps   int  // since this agent began to watch
 	longList bool // no agent pings the whole list
+	// rejoinedAt is when a node last returned from the other side of a partition, or zero.
+	rejoinedAt time.Time
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 }
@@ -25,6 +29,16 @@ func (v *view) of(key subject) observation {
 		o.event = maintenanceEvent(o.event, v.Now)
 	}
 	return o
+}
+
+// nodeSubject returns the subject of a node's own problems.
+func (v *view) nodeSubject(n awa.Node) subject {
+	return subject{Cluster: v.ClusterName, Node: n.ID, Name: n.Name}
+}
+
+func (v *view) isOnline(n awa.Node) bool {
+	st := v.Node(n.Name)
+	return st != nil && st.Verdict == awa.Online
 }
 
 // watched reports whether the view shows the state of a subject.

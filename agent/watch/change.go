@@ -298,15 +298,15 @@ func (s *sweep) status(nodes []awa.NodeStatus) awa.ClusterStatus {
 	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours), SweptAt: s.w.cfg.Clock()}
 }
 
-// isOwnOutage reports whether several nodes failed, and this agent's own network is the suspect.
+// isOwnOutage reports whether this agent's own network is the suspect, so that the failures don't count as flaps. A
+// single node's failure always counts, and so does that of an equal side, or no agent would count it.
 func (s *sweep) isOwnOutage() bool {
 	failed := s.where(func(t *task) bool { return !t.IsSelf && t.Own.IsMiss() })
 	if len(failed) < 2 {
 		return false
 	}
-	st, now := s.status(s.everyone()), s.w.cfg.Clock()
-	st.Voters = []string{st.Agent} // half of the agents are not a minority here
-	return diagnosis.NetworkOf(st, now).Unanswered || !diagnosis.MinoritySince(st, now).IsZero()
+	partition := diagnosis.PartitionOf(s.status(s.everyone()), s.w.cfg.Clock())
+	return partition.Exists() && !partition.IsTie
 }
 
 // explain adds the cause and the advice to the changes that are problems.

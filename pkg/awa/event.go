@@ -40,7 +40,7 @@ const (
 	// EventRaised and EventCleared: a health code became active or inactive.
 	EventRaised  EventKind = "raised"
 	EventCleared EventKind = "cleared"
-	// EventWatching: the agent that records the events started, or is no longer cut off. It saw nothing before.
+	// EventWatching: the agent that records the events started, or is no longer paused or cut off. It saw nothing before.
 	EventWatching EventKind = "watching"
 )
 

@@ -4,7 +4,7 @@ import "cmp"
 
 // Whole is what the causes and the advice for some nodes depend on in the rest of the list.
 type Whole struct {
-	// CutOff is the agent's name, or the label of its rack, if nothing answers from outside of that.
+	// CutOff names what may be cut off from the silent nodes: the agent, the agents on its side, or their label.
 	CutOff string
 	// CantResolve is set if the agent can't look up the names of the other agents, although its network works.
 	CantResolve bool

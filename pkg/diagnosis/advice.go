@@ -27,7 +27,7 @@ func (f Finding) Advice() awa.Advice {
 func (f Finding) advice() wording {
 	w := f.wording()
 	switch {
-	case f.isWholeOutage():
+	case f.IsWholeOutage():
 		w.do = "check the network of {observer} first"
 	case f.CutOff != "" && f.Cause == NoWatcher:
 		w.do = "check the network of {cutOff} first"
@@ -39,6 +39,8 @@ func (f Finding) advice() wording {
 		w.do = "check what they share: power, switch, uplink"
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
 		w.do += ", and whether a firewall blocks {probe}"
+	case f.Cause == NoWatcher && len(f.Watchers) > 0 && f.WatchFrom == "":
+		w.do = "bring back {watchers}"
 	case f.Cause == NoWatcher && len(f.Watchers) > 0:
 		w.do = "bring back {watchers}, or give another agent the label {watchFrom}"
 	case f.Cause == Unreachable && f.AnswersPing:
@@ -93,11 +95,20 @@ func (f Finding) Servers() (observer bool, others []awa.Node) {
 	return on == "{both}" || len(others) < len(f.Nodes), others
 }
 
-// Silence says how to silence the alarm about a few dead nodes, or those of a label. It is zero for other findings.
-func (f Finding) Silence() awa.Advice {
-	command := f.MaintainCommand(words.Few)
-	if command == "" || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" || f.Cause == IsCutOff {
+// maxSilenced is the most names in the command that silences an alarm. More would not fit into a notification.
+const maxSilenced = 12
+
+// Silence says how to silence the alarm about dead nodes, or why that can't be done. It is zero for other findings.
+// isReadOnly is set if the observer can't change the node list.
+func (f Finding) Silence(isReadOnly bool) awa.Advice {
+	command := f.MaintainCommand(maxSilenced)
+	switch {
+	case !f.IsAboutNodes() || !IsDead(f.Verdict):
 		return awa.Advice{}
+	case isReadOnly:
+		return awa.Advice{Do: f.expand("you can't silence [it|them] while the node list is read-only", "")}
+	case command == "": // not marked as a command, because it doesn't run as it is
+		return awa.Advice{On: f.Observer, Do: "silence them by name or --label with awa-agent node maintain --until-online"}
 	}
 	return awa.Advice{On: f.Observer, Do: f.expand("silence [it|them] with `", "") + command + " --until-online`"}
 }

@@ -127,20 +127,20 @@ func TestDiagnose_watcherReboots(t *testing.T) {
 }
 
 func TestNetworkOf_nodesWithoutAnAgent(t *testing.T) {
-	cutOff := Network{CutOff: "n1", Unanswered: true}
+	cutOff := network{side: "n1"}
 	closed := withPorts(failed("nas", awa.Offline, awa.StageConnect, awa.CausePortClosed), 22)
 	for name, test := range map[string]struct {
 		others []awa.NodeStatus
-		want   Network
+		want   network
 	}{
 		"an old answer":        {[]awa.NodeStatus{silent("n2"), aged(withPorts(online("nas"), 22))}, cutOff},
 		"an old report":        {[]awa.NodeStatus{silent("n2"), aged(reportedBy(closed, "n2"))}, cutOff},
-		"only an old refusal":  {[]awa.NodeStatus{aged(closed)}, Network{}},
+		"only an old refusal":  {[]awa.NodeStatus{aged(closed)}, network{}},
 		"only an old silence":  {[]awa.NodeStatus{aged(withPorts(silent("nas"), 22))}, cutOff},
-		"only ping answers":    {[]awa.NodeStatus{silent("n2"), onlyPing("n3")}, Network{}},
-		"a node isn't checked": {[]awa.NodeStatus{unwatched("ups1", siteB)}, Network{}},
+		"only ping answers":    {[]awa.NodeStatus{silent("n2"), onlyPing("n3")}, network{}},
+		"a node isn't checked": {[]awa.NodeStatus{unwatched("ups1", siteB)}, network{}},
 	} {
-		if got := NetworkOf(statusOf(test.others...), now); got != test.want {
+		if got := networkOf(statusOf(test.others...)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}

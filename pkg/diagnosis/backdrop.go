@@ -39,7 +39,7 @@ func pathEnds(n *awa.NodeStatus) (keys []string) {
 	return keys
 }
 
-// typicalOf returns the indexes of a few nodes of each sort that NetworkOf tells apart: the first ones, the one with the
+// typicalOf returns the indexes of a few nodes of each sort that NetworkOf and Answered tell apart: the first ones, the one with the
 // newest result, and the one that changed last.
 func typicalOf(v *view) (all []int) {
 	const firstFew = 8
@@ -107,7 +107,7 @@ func (b *Backdrop) agentsFor(nodes []awa.NodeStatus) []string {
 	for i := range nodes {
 		names = append(names, nodes[i].SeenBy...)
 		if nodes[i].Cause() == awa.CauseNoWatcher {
-			for _, agent := range b.whole.watchersOf(nodes[i].Node) {
+			for _, agent := range b.whole.watchersOf(&nodes[i]) {
 				names = append(names, agent.Node.Name)
 			}
 		}
@@ -118,12 +118,11 @@ func (b *Backdrop) agentsFor(nodes []awa.NodeStatus) []string {
 
 // Whole returns what the findings about some nodes depend on. st has those nodes, and those of Around.
 func (b *Backdrop) Whole(st awa.ClusterStatus, nodes []awa.NodeStatus, now time.Time) *awa.Whole {
-	network := NetworkOf(st, now)
-	whole := &awa.Whole{CantResolve: network.CantResolve, OtherAgents: b.whole.otherAgents, KeyLead: b.whole.keyLead()}
-	if network.Unanswered {
-		whole.CutOff = network.CutOff
-	} else if !b.whole.network.Unanswered { // only all nodes can show that a rack is cut off
-		whole.CutOff = b.whole.network.CutOff
+	whole := &awa.Whole{CantResolve: NetworkOf(st).CantResolve, OtherAgents: b.whole.otherAgents, KeyLead: b.whole.keyLead()}
+	if partition := PartitionOf(st, now); partition.Unanswered {
+		whole.CutOff = partition.Side
+	} else if !b.whole.partition.Unanswered { // only all nodes can show a minority
+		whole.CutOff = b.whole.partition.Side
 	}
 	agents := b.agentsFor(nodes)
 	for _, n := range st.Nodes {
@@ -140,7 +139,8 @@ func (b *Backdrop) Whole(st awa.ClusterStatus, nodes []awa.NodeStatus, now time.
 
 // adopt replaces what the view has concluded from some nodes by what the agent knows of all.
 func (v *view) adopt(whole *awa.Whole) {
-	v.network = Network{CutOff: whole.CutOff, Unanswered: whole.CutOff == v.Agent, CantResolve: whole.CantResolve}
+	v.network = Network{CantResolve: whole.CantResolve}
+	v.partition = Partition{Side: whole.CutOff}
 	v.otherAgents = whole.OtherAgents
 	v.keyLead = func() int { return whole.KeyLead }
 	v.agents = func() []*awa.NodeStatus { return agentsOf(awa.ClusterStatus{Nodes: whole.Agents}) }

@@ -181,7 +181,7 @@ func (v *view) isolated() awa.Condition {
 	}
 	if len(own) == 0 {
 		usual := awa.Isolated.Condition(v.Agent)
-		if !v.network.Unanswered { // its network works, and the findings about the nodes have the advice
+		if !v.partition.Unanswered { // its network works, and the findings about the nodes have the advice
 			return awa.NewCondition(awa.Isolated, v.Agent, usual.Detail, "")
 		}
 		return usual

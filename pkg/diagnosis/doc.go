@@ -10,6 +10,9 @@
 // [Finding] for each subject that has a problem. An output selects the findings that it covers, and [Group] merges
 // those with one cause, worst first. Words come last.
 //
+// [PartitionOf] is the one answer to whether an agent may be cut off. Findings, notifications, the count of flaps and
+// availability all read it.
+//
 // For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
 //
 // Two health codes are never in a status, because released programs would warn of them: Diagnose derives

@@ -36,8 +36,7 @@ type Finding struct {
 	// Observer is the agent whose view this is. At is the time of that view, in the zone of the reader.
 	Observer string
 	At       time.Time
-	// CutOff is set if the subjects may be fine, because nothing answers from outside of the observer's server or
-	// rack. It is the name of the observer, or the label of its rack.
+	// CutOff is Partition.Side if the subjects may be fine, because the observer may be cut off from them.
 	CutOff string
 	// Everyone is set by Group if Nodes are all nodes except the observer.
 	Everyone bool
@@ -51,7 +50,7 @@ type Finding struct {
 	// AnswersPing is set if the subjects answer ICMP echo, but not on their ports.
 	AnswersPing bool
 	// WatchFrom are labels of agents, such as "site=b": those that a node without a watcher requires, or one that would
-	// suit an unreachable node. Watchers are the agents that have the required labels and are not online.
+	// suit an unreachable node. Watchers are the agents that should watch the node, and are not online.
 	WatchFrom string
 	Watchers  []string
 	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.
@@ -86,10 +85,6 @@ type Finding struct {
 	// Explains has the findings that follow from this one. They have IsExplained, and are not sent by themselves.
 	Explains    []Finding
 	IsExplained bool
-	// Missing has the Nodes that the subject of IsCutOff can't reach, as a group.
-	Missing *Finding
-	// IsOutOfReach is set for a silent node if the observer is in a minority, which must not call it offline.
-	IsOutOfReach bool
 	// Age is how old the newest evidence is.
 	Age        time.Duration
 	Occurrence Occurrence
@@ -150,6 +145,9 @@ func Diagnose(st awa.ClusterStatus, now time.Time) []Finding { return newView(st
 func DiagnosePart(st awa.ClusterStatus, now time.Time) []Finding {
 	v := newView(st, now)
 	v.partial = st.Whole == nil
+	if v.partial && !v.partition.Unanswered { // only all nodes can show a minority
+		v.partition = Partition{}
+	}
 	return v.findings()
 }
 
@@ -177,6 +175,7 @@ type view struct {
 	awa.ClusterStatus
 	now, sweptAt time.Time
 	network      Network
+	partition    Partition
 	// keyLead returns the result of the function keyLead, which few statuses need.
 	keyLead func() int
 	// partial is set if the status may lack nodes of the list, and says nothing about them.
@@ -195,7 +194,7 @@ type view struct {
 }
 
 func newView(st awa.ClusterStatus, now time.Time) *view {
-	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now),
+	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st), partition: PartitionOf(st, now),
 		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
 	v.keyLead = sync.OnceValue(func() int { return keyLead(st) })
 	v.agents = sync.OnceValue(func() []*awa.NodeStatus { return agentsOf(st) })
@@ -272,7 +271,7 @@ func (v *view) ofCondition(c awa.Condition) Finding {
 		}
 	}
 	if c.Code == awa.NoMajority || c.Code == awa.NoLeader {
-		f.CutOff = v.network.CutOff
+		f.CutOff = v.partition.Side
 	}
 	if c.Detail != "" && suggestsLostVoters(c, v.ClusterStatus) { // a released agent has put the note into its text
 		f.Note = lostVotersNote

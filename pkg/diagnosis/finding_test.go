@@ -47,6 +47,16 @@ func diagnosisText(st awa.ClusterStatus) string {
 	return strings.Join(lines, "\n")
 }
 
+// network is all that a status shows about its agent's network.
+type network struct {
+	Network
+	side string // of the Partition
+}
+
+func networkOf(st awa.ClusterStatus) network {
+	return network{NetworkOf(st), PartitionOf(st, now).Side}
+}
+
 func TestNetworkOf(t *testing.T) {
 	unresolved := func(symptom awa.Cause) awa.NodeStatus { return failed("n2", awa.Offline, awa.StageResolve, symptom) }
 	router := online("router")
@@ -58,27 +68,27 @@ func TestNetworkOf(t *testing.T) {
 	stopped.Goodbye = &awa.Goodbye{Reason: awa.StopShutdown}
 	maintained := silent("n2")
 	maintained.Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
-	cutOff := Network{CutOff: "n1", Unanswered: true}
+	cutOff := network{side: "n1"}
 	for name, test := range map[string]struct {
 		others []awa.NodeStatus
-		want   Network
+		want   network
 	}{
 		"silence":                     {[]awa.NodeStatus{silent("n2"), silent("n3")}, cutOff},
 		"the only other agent":        {[]awa.NodeStatus{silent("n2")}, cutOff},
 		"only its own server answers": {[]awa.NodeStatus{silent("n2"), local}, cutOff},
 		"silent name servers":         {[]awa.NodeStatus{unresolved(awa.CauseNameServer), silent("n3")}, cutOff},
-		"a router answers":            {[]awa.NodeStatus{silent("n2"), router}, Network{}},
-		"a server refuses":            {[]awa.NodeStatus{silent("n2"), refusing("n3")}, Network{}},
-		"an agent hangs":              {[]awa.NodeStatus{failed("n2", awa.Offline, awa.StageTLS, awa.CauseTimeout)}, Network{}},
-		"it said goodbye":             {[]awa.NodeStatus{stopped}, Network{}},
-		"maintenance":                 {[]awa.NodeStatus{maintained}, Network{}},
-		"an unknown name":             {[]awa.NodeStatus{unresolved(awa.CauseNoSuchHost)}, Network{CantResolve: true}},
+		"a router answers":            {[]awa.NodeStatus{silent("n2"), router}, network{}},
+		"a server refuses":            {[]awa.NodeStatus{silent("n2"), refusing("n3")}, network{}},
+		"an agent hangs":              {[]awa.NodeStatus{failed("n2", awa.Offline, awa.StageTLS, awa.CauseTimeout)}, network{}},
+		"it said goodbye":             {[]awa.NodeStatus{stopped}, network{}},
+		"maintenance":                 {[]awa.NodeStatus{maintained}, network{}},
+		"an unknown name":             {[]awa.NodeStatus{unresolved(awa.CauseNoSuchHost)}, network{Network: Network{CantResolve: true}}},
 		"silent name servers, and a server refuses": {[]awa.NodeStatus{unresolved(awa.CauseNameServer), refusing("n3")},
-			Network{CantResolve: true}},
+			network{Network: Network{CantResolve: true}}},
 		"an agent calls": {[]awa.NodeStatus{failed("n2", awa.Unreachable, awa.StageConnect, awa.CauseNoAnswer), silent("n3")},
-			Network{CantCall: true}},
+			network{Network: Network{CantCall: true}}},
 	} {
-		if got := NetworkOf(statusOf(test.others...), now); got != test.want {
+		if got := networkOf(statusOf(test.others...)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}
@@ -153,15 +163,17 @@ func TestGroup(t *testing.T) {
 	}
 	for want, st := range map[string]awa.ClusterStatus{
 		"All 40 nodes of rack=r7 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
-			append(servers(2, 41, "r7", silent), online("n42"))...),
+			append(servers(2, 41, "r7", silent), servers(42, 81, "r8", online)...)...),
 		"n2-n40 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
-			append(servers(2, 40, "r7", silent), servers(41, 41, "r7", online)...)...),
+			append(servers(2, 40, "r7", silent), servers(41, 80, "r7", online)...)...),
 		"n2 and n3 are offline: no answer, though n1 itself may be cut off | Check the network of n1, then the power of " +
 			"n2 and n3.": statusOf(silent("n2"), silent("n3")),
 		"n1 can't reach any of the other 30 nodes: it may be cut off | Check the network of n1 first.": statusOf(
 			servers(2, 31, "r7", silent)...),
-		"All 6 nodes of rack=b are offline: no answer, though rack=a itself may be cut off | Check the network of rack=a, " +
+		"All 6 nodes of rack=b are offline: no answer, though rack=a may be cut off | Check the network of rack=a, " +
 			"then the power of all 6 nodes of rack=b.": island,
+		"n3-n7 are offline: no answer, though n1 and n2 may be cut off | Check the network of n1 and n2, then the power of " +
+			"n3-n7.": statusOf(append(servers(2, 2, "r7", online), servers(3, 7, "r7", silent)...)...),
 		"The raid check on n2 is critical: md0 degraded | \n" +
 			"The apt check on n2 has a warning: curl: (7) no | ": statusOf(checked),
 		"The clock of n1 is wrong: it differs from most agents, by about 1 min | On n1, run timedatectl set-ntp true": statusOf(

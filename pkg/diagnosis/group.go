@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -86,7 +87,7 @@ func keyOf(f Finding) groupKey {
 	case f.Cause == Flapping:
 		key.detail = string(f.FlapCause)
 	case f.IsNotChecked():
-		key.detail = f.WatchFrom + f.Detail
+		key.detail = f.WatchFrom + f.Detail + strings.Join(f.Watchers, " ")
 	case f.Verdict != "":
 		key.detail = f.Detail
 	}

@@ -34,6 +34,10 @@ func TestGroup_keepsLabels(t *testing.T) {
 	shared := inGroup(racks(0, 2))
 	shared.Nodes[9].Node.Labels[awa.LabelGroup] = "db"
 	shared.Nodes[9].Node = shared.Nodes[9].Node.WithGroups([]string{"db", "web"})
+	devices := racks(0, 30) // so many silent agents would be a partition
+	for i := 1; i < len(devices.Nodes); i++ {
+		devices.Nodes[i].Node.UID = ""
+	}
 	clocks := racks(0, -1)
 	for i := 1; i <= 6; i++ {
 		clocks.Nodes[i].Skew = time.Minute
@@ -49,7 +53,7 @@ func TestGroup_keepsLabels(t *testing.T) {
 		"most of a rack":             {racks(0, 3), "s0-s3"},
 		"a rack and one more":        {racks(4, 9), "rack=1; s4"},
 		"two racks":                  {racks(0, 9), "rack=0; rack=1"},
-		"a site and one more":        {racks(0, 30), "site=0; s30"},
+		"a site and one more":        {devices, "site=0; s30"},
 		"many racks":                 {racks(0, 24), "s0-s24"},
 		"the observer is cut off":    {racks(0, 59), "s0-s59"},
 		"clocks differ":              {clocks, "s0-s5"},

@@ -2,21 +2,14 @@ package diagnosis
 
 import (
 	"net"
-	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// Network is what a status shows about the network of the agent whose view it is. The zero Network works.
+// Network is what a status shows to be wrong on the server of the agent whose view it is. The zero Network works.
 type Network struct {
-	// CutOff is the agent's name if nodes are silent and nothing answers from outside its server. If the agent reaches
-	// only the nodes with one label, such as its rack, and most nodes are silent, CutOff is that label. The majority of the
-	// agents is never cut off from the minority.
-	CutOff string
-	// Unanswered is set if CutOff is the agent itself.
-	Unanswered bool
 	// CantResolve is set if the agent reaches no other agent and can't look up their names, although its network works.
 	CantResolve bool
 	// CantCall is set if the agent reaches no other agent, although some of them call it.
@@ -26,46 +19,29 @@ type Network struct {
 // AtFault reports whether the agent's own server is known to be the reason why it reaches no other agent.
 func (n Network) AtFault() bool { return n.CantResolve || n.CantCall }
 
-// NetworkOf judges the network of the agent whose view a status is. now decides whether a maintenance lasts.
-func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
-	var network Network
+// NetworkOf judges the network of the agent whose view a status is.
+func NetworkOf(st awa.ClusterStatus) (network Network) {
+	if !st.Isolated {
+		return network
+	}
 	answered := st.Answered || Answered(st)
-	silent := 0
 	for i := range st.Nodes {
-		n := &st.Nodes[i]
-		isExpected := n.Goodbye != nil || n.Node.InMaintenance(now)
-		if n.Verdict == awa.Offline && !isExpected && !isOldAnswer(*n) {
-			silent++
-		}
-		if !st.Isolated || n.Node.UID == "" || n.Verdict == awa.Online {
-			continue
-		}
-		if n.Stage == awa.StageResolve && answered { // a network outage also breaks DNS
+		switch n := &st.Nodes[i]; {
+		case n.Node.UID == "", n.Verdict == awa.Online:
+		case n.Stage == awa.StageResolve && answered: // a network outage also breaks DNS
 			network.CantResolve = true
-		} else if n.Verdict == awa.Unreachable {
+		case n.Verdict == awa.Unreachable:
 			network.CantCall = true
 		}
-	}
-	switch {
-	case silent > 0 && !answered:
-		network.CutOff = st.Agent
-		network.Unanswered = true
-	case 2*silent > len(st.Nodes) && !outnumbersSilent(st, now):
-		network.CutOff = islandOf(st.Nodes)
 	}
 	return network
 }
 
-// outnumbersSilent reports whether the other side of a cut has agents too, and they are the minority.
-func outnumbersSilent(st awa.ClusterStatus, now time.Time) bool {
-	isSilentAgent := func(n awa.NodeStatus) bool {
-		return n.Node.UID != "" && isSilent(&n) && !isPlanned(&n, now) && !n.Since.IsZero()
-	}
-	return slices.ContainsFunc(st.Nodes, isSilentAgent) && MinoritySince(st, now).IsZero()
-}
-
 // Answered reports whether the nodes of a status show that something outside the agent's server answered it.
-func Answered(st awa.ClusterStatus) bool {
+func Answered(st awa.ClusterStatus) bool { return hasCurrentSign(st, showsAnswer) }
+
+// hasCurrentSign reports whether a node outside the agent's server shows a sign that is newer than the last silence.
+func hasCurrentSign(st awa.ClusterStatus, showsSign func(*awa.NodeStatus) bool) bool {
 	ownHost := ""
 	for i := range st.Nodes {
 		if st.Nodes[i].Node.Name == st.Agent {
@@ -73,12 +49,12 @@ func Answered(st awa.ClusterStatus) bool {
 		}
 	}
 	onOneServer := ownHost == "" || IsLoopbackHost(ownHost) // such as a demo, which needs no network
-	maxAge := recent + sinceLastSilence(st)
+	maxAge := max(recent, sinceLastSilence(st))
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		isCurrent := signAge(n) <= maxAge
 		local := !onOneServer && (n.Node.Host == ownHost || IsLoopbackHost(n.Node.Host))
-		if n.Node.Name != st.Agent && !local && isCurrent && showsAnswer(n) {
+		if n.Node.Name != st.Agent && !local && isCurrent && showsSign(n) {
 			return true
 		}
 	}
@@ -102,7 +78,7 @@ func sinceLastSilence(st awa.ClusterStatus) time.Duration {
 	var last time.Time
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if n.Verdict != awa.Offline || responds(n) {
+		if !isSilent(n) {
 			continue
 		}
 		if n.Since.IsZero() {
@@ -123,9 +99,6 @@ func showsAnswer(n *awa.NodeStatus) bool {
 	return responds(n) || n.Asked+n.Told > 0 || nameServerAnswered(n)
 }
 
-// isOldAnswer reports whether a node's server answered a while ago, which says nothing about the network now.
-func isOldAnswer(n awa.NodeStatus) bool { return n.Age > recent && !n.AnswersPing && responds(&n) }
-
 // responds reports whether anything came from a node's server.
 func responds(n *awa.NodeStatus) bool {
 	switch {
@@ -140,22 +113,6 @@ func responds(n *awa.NodeStatus) bool {
 
 func nameServerAnswered(n *awa.NodeStatus) bool {
 	return n.Cause() == awa.CauseNoSuchHost || n.Cause() == awa.CauseNameServerDown
-}
-
-// islandOf returns a label that exactly the online nodes have, if nothing comes from any other node.
-func islandOf(nodes []awa.NodeStatus) string {
-	isNoEvidence := func(n awa.NodeStatus) bool { return n.NotChecked() || isOldAnswer(n) }
-	nodes = slices.DeleteFunc(slices.Clone(nodes), isNoEvidence)
-	var online []awa.Node
-	for i := range nodes {
-		n := &nodes[i]
-		if n.Verdict == awa.Online {
-			online = append(online, n.Node)
-		} else if responds(n) {
-			return ""
-		}
-	}
-	return CommonLabel(online, nodes)
 }
 
 // isUnresolved reports whether a node is offline only because the observer can't look up its name and could ask no

@@ -33,9 +33,9 @@ func TestAnswered_reusedResults(t *testing.T) {
 }
 
 // Site b is silent, and has most of the nodes.
-func TestNetworkOf_onlyAMinorityDoubtsItself(t *testing.T) {
+func TestPartitionOf_theMajorityHasNoDoubt(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	for agentsOfB, want := range map[int]string{0: "site=a", 2: "", 4: "site=a"} {
+	for agentsOfB, want := range map[int]string{0: "", 2: "", 3: "site=a", 4: "site=a"} {
 		st := awa.ClusterStatus{Agent: "n0", SweptAt: now}
 		for i := range 8 {
 			n := awa.NodeStatus{Verdict: awa.Online, Since: now, Node: awa.Node{ID: uint64(i + 1), Name: fmt.Sprint("n", i),
@@ -49,8 +49,8 @@ func TestNetworkOf_onlyAMinorityDoubtsItself(t *testing.T) {
 			}
 			st.Nodes = append(st.Nodes, n)
 		}
-		if got := diagnosis.NetworkOf(st, now).CutOff; got != want {
-			t.Errorf("NetworkOf(3 agents against %d).CutOff = %q, want %q", agentsOfB, got, want)
+		if got := diagnosis.PartitionOf(st, now).Side; got != want {
+			t.Errorf("PartitionOf(3 agents against %d).Side = %q, want %q", agentsOfB, got, want)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	switch f.Cause {
 	case NoAnswer, NoNetwork, NoNameServer:
 		f.Witnesses = max(n.Asked, n.Told)
-		f.CutOff = v.network.CutOff
+		f.CutOff = v.partition.Side
 	case PortClosed:
 		if n.Age > 0 {
 			f.Note = closedPortNote
@@ -44,9 +44,11 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	case CantPing:
 		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
 	case NoWatcher:
-		f.WatchFrom = LabelsText(n.Node.From())
-		f.CutOff = v.network.CutOff
-		v.addWatchers(&f)
+		if len(n.ReportedBy) == 0 {
+			f.WatchFrom = LabelsText(n.Node.From())
+		}
+		f.CutOff = v.partition.Side
+		v.addWatchers(&f, n)
 	case NoSuchWatcher:
 		f.WatchFrom = LabelsText(n.Node.From())
 	case Restarting:

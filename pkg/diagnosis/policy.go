@@ -15,7 +15,7 @@ type Policy struct {
 	IsConfirmed bool
 	// IsSilence is set if nothing comes from the server. That is worse than other causes of the same severity.
 	IsSilence bool
-	// Once is set for news. Each Occurrence is sent once, without reminders, and only scripts hear of its end.
+	// Once marks a one-time event, such as a crash. Each Occurrence is sent once, without reminders, and only scripts hear of its end.
 	Once bool
 }
 
@@ -28,7 +28,6 @@ var policies = map[Cause]Policy{
 	RebootOverdue: {IsSilence: true},
 	ShutDown:      {IsSilence: true},
 	StoppedSilent: {IsSilence: true},
-	IsCutOff:      {IsSilence: true},
 	PortClosed:    {IsConfirmed: true},
 	Crashed:       {Once: true},
 

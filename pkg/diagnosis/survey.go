@@ -28,8 +28,8 @@ type Survey struct {
 	Watch
 	// Alarms are the findings that matter to people. If two have the same subject, the first one counts.
 	Alarms []Finding
-	// MayBeCutOff is set if the observer is in a minority, or nothing answers it.
-	MayBeCutOff bool
+	// Partition is the observer's doubt about its own network.
+	Partition Partition
 
 	nodes map[string]*awa.NodeStatus
 	lossy lossyNodes
@@ -38,7 +38,7 @@ type Survey struct {
 // NewSurvey returns the survey of a status of all nodes, given its findings.
 func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 	s := &Survey{ClusterStatus: st, Watch: w, nodes: make(map[string]*awa.NodeStatus, len(st.Nodes)),
-		lossy: lossyNodesOf(findings)}
+		Partition: PartitionOf(st, w.Now), lossy: lossyNodesOf(findings)}
 	for i := range st.Nodes {
 		s.nodes[st.Nodes[i].Node.Name] = &st.Nodes[i]
 	}
@@ -50,8 +50,8 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 			s.Alarms = append(s.Alarms, s.asAlarm(f))
 		}
 	}
-	s.shareOwnReboot()
-	s.explainByCut()
+	s.awaitOtherBoots()
+	s.explainByOwnAbsence()
 	s.explainByAgents()
 	return s
 }
@@ -81,37 +81,69 @@ func (s *Survey) asAlarm(f Finding) Finding {
 	return f
 }
 
-// shareOwnReboot extends the grace of the observer's reboot to the agents that went away during it. If all servers reboot,
-// the first one to return has missed their goodbyes. An agent that has been running all the time knows better.
-func (s *Survey) shareOwnReboot() {
-	grace := s.RebootedAt.Add(awa.RebootGrace)
-	knowsBetter := func(n awa.NodeStatus) bool {
-		return n.Verdict == awa.Online && n.Self != nil && n.Since.Before(s.RebootedAt.Add(-awa.RebootGrace))
-	}
-	if !s.Now.Before(grace) || slices.ContainsFunc(s.Nodes, knowsBetter) {
+// bootsDiffer is how long after its own reboot an agent waits for others to boot. With the two sweeps that follow, a death
+// is still sent within a minute.
+const bootsDiffer = 40 * time.Second
+
+// awaitOtherBoots gives a short grace to the agents that went away during the observer's reboot. If all servers reboot
+// at once, the first one to stop has missed their goodbyes.
+func (s *Survey) awaitOtherBoots() {
+	grace := s.RebootedAt.Add(bootsDiffer)
+	if !s.Now.Before(grace) {
 		return
 	}
 	for i := range s.Alarms {
 		f := &s.Alarms[i]
 		isBooting := f.Cause == NoAnswer || f.Cause == OnlyPing || f.Cause == AgentDown
-		if isBooting && f.allRegistered() && f.Since.Sub(s.RebootedAt).Abs() < awa.DefaultWatch {
+		if isBooting && f.allRegistered() {
 			f.Grace = grace
 		}
 	}
+}
+
+// explainByOwnAbsence keeps an agent quiet that is under maintenance or temporary, and reaches no node: that is its own
+// unplugged cable, or a laptop at home. It takes two other permanent agents, so that each can report the other's death.
+func (s *Survey) explainByOwnAbsence() {
+	own := s.nodes[s.Agent]
+	mayBeAway := own != nil && (own.Node.InMaintenance(s.Now) || own.Node.Ephemeral != "")
+	if !mayBeAway || s.otherPermanentAgents() < 2 || hasCurrentSign(s.ClusterStatus, responds) {
+		return
+	}
+	for i := range s.Alarms {
+		if f := &s.Alarms[i]; f.IsOutage() || f.Code == awa.NoLeader {
+			f.IsExplained = true
+		}
+	}
+}
+
+func (s *Survey) otherPermanentAgents() (count int) {
+	for i := range s.Nodes {
+		if n := &s.Nodes[i].Node; n.UID != "" && n.Ephemeral == "" && n.Name != s.Agent {
+			count++
+		}
+	}
+	return count
+}
+
+// AnswersPredate reports whether a node is online only by a result from before a time.
+func (s *Survey) AnswersPredate(t time.Time) bool {
+	return slices.ContainsFunc(s.Nodes, func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && s.Now.Add(-signAge(&n)).Before(t)
+	})
 }
 
 // explainByAgents lets an agent that is away explain that its nodes are not checked, and that the list is read-only.
 func (s *Survey) explainByAgents() {
 	away := map[string]*Finding{}
 	for i := range s.Alarms {
-		if f := &s.Alarms[i]; f.IsAboutNodes() && f.Verdict != awa.Online && f.Cause != IsCutOff {
+		if f := &s.Alarms[i]; f.IsAboutNodes() && f.Verdict != awa.Online {
 			away[f.Name()] = f
 		}
 	}
 	for i := range s.Alarms {
 		f := &s.Alarms[i]
 		agents := f.Watchers
-		if f.Cause == Cause(awa.NoMajority) {
+		if f.Cause == Cause(awa.NoMajority) || (f.Code == awa.NoLeader && f.CutOff != "") {
 			agents = s.Voters
 		}
 		for _, name := range agents {

@@ -119,7 +119,7 @@ func (a Agent) WhyNoLeader() (why string, lost bool) {
 // returns none before the first sweep, or if this agent is isolated by its own fault.
 func (a Agent) votersCondition() awa.Condition {
 	st := a.Status
-	if st.SweptAt.IsZero() || NetworkOf(st, st.SweptAt).AtFault() {
+	if st.SweptAt.IsZero() || NetworkOf(st).AtFault() {
 		return awa.Condition{}
 	}
 	st.Voters = slices.Sorted(slices.Values(st.Voters))
@@ -225,4 +225,12 @@ func pronoun(names []string) string {
 		return "it"
 	}
 	return "them"
+}
+
+// IsReadOnly reports whether the agent whose view a status is can't change the node list.
+func IsReadOnly(st awa.ClusterStatus) bool {
+	return st.Leader == "" || slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
+		isOwn := c.Agent == "" || c.Agent == st.Agent
+		return isOwn && (c.Code == awa.NoMajority || c.Code == awa.NoLeader)
+	})
 }

@@ -24,23 +24,24 @@ func (v *view) whyUnjudged(n *awa.NodeStatus) Cause {
 		return CantPing
 	case n.Cause() != awa.CauseNoWatcher:
 		return NotAsked
-	case !v.partial && len(v.watchersOf(n.Node)) == 0:
+	case !v.partial && len(v.watchersOf(n)) == 0:
 		return NoSuchWatcher
 	}
 	return NoWatcher
 }
 
-// watchersOf returns the agents that have the labels of a node's From. Many nodes have the same labels, so it
-// remembers the result.
-func (v *view) watchersOf(n awa.Node) []*awa.NodeStatus {
-	from := n.From()
-	key := LabelsText(from)
+// watchersOf returns the agents that could check a node that is not checked: the only one that reached it, or else those
+// that have the labels of its From. Many nodes have the same, so it remembers the result.
+func (v *view) watchersOf(n *awa.NodeStatus) []*awa.NodeStatus {
+	from := n.Node.From()
+	key := LabelsText(from) + strings.Join(n.ReportedBy, " ")
 	all, known := v.watchers[key]
 	if known {
 		return all
 	}
 	for _, agent := range v.agents() {
-		if agent.Node.HasLabels(from) {
+		isWitness := len(n.ReportedBy) == 0 || n.ReportedBy[0] == agent.Node.Name
+		if isWitness && agent.Node.HasLabels(from) {
 			all = append(all, agent)
 		}
 	}
@@ -50,8 +51,8 @@ func (v *view) watchersOf(n awa.Node) []*awa.NodeStatus {
 
 // addWatchers adds the agents that should watch the subject. If one of them has announced its absence, the problem is
 // expected for as long as that absence.
-func (v *view) addWatchers(f *Finding) {
-	for _, agent := range v.watchersOf(f.Nodes[0]) {
+func (v *view) addWatchers(f *Finding, n *awa.NodeStatus) {
+	for _, agent := range v.watchersOf(n) {
 		if agent.Verdict == awa.Online {
 			continue
 		}
@@ -114,3 +115,7 @@ func (f Finding) canLimitWatchers() bool {
 	cannot := func(n awa.Node) bool { return n.Kind() == awa.KindAgent || n.From() != nil }
 	return len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, cannot)
 }
+
+// witnessAway is the wording of NoWatcher for nodes that any agent may watch, but only one has reached.
+var witnessAway = wording{title: notChecked, why: "the only agent that reaches [it|them] is away",
+	do: "bring back the only agent that reaches {nodes}"}

@@ -62,7 +62,7 @@ func (f Finding) Reason() string { return f.expand(cmp.Or(f.wording().reason, f.
 
 // Why is the cause with its evidence: "no answer, confirmed by 3 other agents".
 func (f Finding) Why() string {
-	if f.isWholeOutage() {
+	if f.IsWholeOutage() {
 		return "it may be cut off"
 	}
 	return strings.Join(append([]string{f.Brief()}, f.Evidence()...), ", ")
@@ -74,8 +74,10 @@ func (f Finding) Evidence() (all []string) {
 		return nil
 	}
 	switch {
-	case f.CutOff != "":
+	case f.CutOff != "" && f.CutOff == f.Observer:
 		all = append(all, "though "+f.CutOff+" itself may be cut off")
+	case f.CutOff != "":
+		all = append(all, "though "+f.CutOff+" may be cut off")
 	case len(f.ReportedBy) > 0:
 		all = append(all, "reported by "+words.Some(f.ReportedBy))
 	case f.Witnesses > 0:
@@ -162,10 +164,8 @@ func (f Finding) Names() string {
 func (f Finding) wording() wording {
 	w, known := wordings[f.Cause]
 	switch {
-	case f.Cause == IsCutOff:
-		return cutOffWording
-	case f.IsOutOfReach:
-		w.title = unreachable
+	case f.Cause == NoWatcher && f.WatchFrom == "":
+		return witnessAway
 	case !known:
 		return unknownCause
 	case f.Cause == Unreachable && f.AnswersPing:
@@ -175,7 +175,7 @@ func (f Finding) wording() wording {
 }
 
 func (f Finding) title() title {
-	if f.isWholeOutage() {
+	if f.IsWholeOutage() {
 		return title{"{observer} {still}can't reach any of the other {count} nodes",
 			"{observer} can reach all {count} other nodes again", "{observer} couldn't reach any other node"}
 	}
@@ -185,8 +185,8 @@ func (f Finding) title() title {
 	return f.wording().title
 }
 
-// isWholeOutage reports whether so many nodes are silent, and nothing else answers, that the observer is the suspect.
-func (f Finding) isWholeOutage() bool { return f.Everyone && len(f.Nodes) > words.Few }
+// IsWholeOutage reports whether so many nodes are silent, and nothing else answers, that the observer is the suspect.
+func (f Finding) IsWholeOutage() bool { return f.Everyone && len(f.Nodes) > words.Few }
 
 func (f Finding) allRegistered() bool {
 	return !slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return n.UID == "" })
@@ -246,8 +246,6 @@ func (f Finding) field(name string) string {
 		return f.WatchFrom
 	case "cutOff":
 		return f.CutOff
-	case "missing":
-		return f.missing()
 	case "lossPlace":
 		return f.lossPlace()
 	case "host":

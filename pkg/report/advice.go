@@ -40,7 +40,7 @@ func (r Result) groupSilence(f finding) awa.Advice {
 	if f.Label == "" || f.silence() == nil || r.IsReadOnly() {
 		return awa.Advice{}
 	}
-	return f.Silence()
+	return f.Silence(false)
 }
 
 // conditions adds the wanted health codes, each with its advice. Without -vv, many agents with one code share a line.

@@ -68,24 +68,18 @@ func (r Result) explain(f finding) Explanation {
 
 // IsReadOnly reports whether the queried agent can't change the node list at the moment.
 func (r Result) IsReadOnly() bool {
-	blocksEdits := func(c awa.Condition) bool {
-		isOwn := c.Agent == "" || c.Agent == r.Status.Agent
-		return isOwn && (c.Code == awa.NoMajority || c.Code == awa.NoLeader)
-	}
-	return r.Status == nil || r.Status.Leader == "" || len(r.DeadVoters) > 0 ||
-		slices.ContainsFunc(r.Status.Health, blocksEdits)
+	return r.Status == nil || len(r.DeadVoters) > 0 || diagnosis.IsReadOnly(*r.Status)
 }
 
 // maxSilenced is the most names in a command that silences nodes.
 const maxSilenced = 20
 
-// silence returns the command that puts the subjects under maintenance. There is none if the subjects may be fine, if the
+// silence returns the command that puts the subjects under maintenance. There is none if they were not checked, if the
 // alarm ends by itself, or if the problem is one of the cluster, which maintenance would only hide.
 func (f finding) silence() []awa.Step {
 	isOwnProblem := f.IsAboutNodes() || f.Cause == diagnosis.CheckFails || f.Cause == diagnosis.CheckFlapping ||
 		f.Cause == diagnosis.LosesPackets
-	mayBeFine := f.CutOff != "" || f.Verdict == awa.Unjudged
-	if !isOwnProblem || mayBeFine || f.state == OK || f.Grace.After(f.At) {
+	if !isOwnProblem || f.Verdict == awa.Unjudged || f.state == OK || f.Grace.After(f.At) {
 		return nil
 	}
 	command := f.MaintainCommand(maxSilenced)

@@ -109,8 +109,8 @@ func TestHeadline(t *testing.T) {
 		{noDNS(4).with(verdict(awa.Unreachable), 2, 3).with(refusing, 4), "",
 			"CRITICAL - web4 is offline: server up, agent not running. web1 cannot resolve web2 and web3: name " +
 				"lookup fails on web1 (1 of 4 online)"},
-		{app(40).withRange(13, 40, silent), "",
-			"CRITICAL - app013-app040 are offline: no answer, though rack=r1 itself may be cut off (12 of 40 online)"},
+		{app(40).withRange(13, 40, both(silent, registered)), "",
+			"CRITICAL - app013-app040 are offline: no answer, though rack=r1 may be cut off (12 of 40 online)"},
 		{app(24).withRange(13, 24, silent), "",
 			"CRITICAL - All 8 nodes of rack=r2 are offline: no answer. app021-app024 are offline: " +
 				"no answer (12 of 24 online)"},

@@ -100,7 +100,7 @@ func TestNagios_size(t *testing.T) {
 // An isolated agent's own network is blamed only if it may be at fault.
 func TestResult_isolated(t *testing.T) {
 	alone := cluster(3).withVoters("").isolated().with(both(silent, registered), 2, 3)
-	answered := alone
+	answered := cluster(2).withVoters("").isolated().with(both(silent, registered), 2)
 	answered.Answered = true
 	for name, c := range map[string]struct {
 		st   status
@@ -109,8 +109,7 @@ func TestResult_isolated(t *testing.T) {
 		"nothing answers": {alone,
 			"n2 and n3 are offline: no answer, though n1 itself may be cut off (1 of 3 online)\n" +
 				"Check the network of n1, then the power of n2 and n3"},
-		"its network works": {answered, "n2 and n3 are offline: no answer (1 of 3 online)\n" +
-			"Check the power and network of n2 and n3"},
+		"its network works": {answered, "n2 is offline: no answer (1 of 2 online)\nCheck the power and network of n2"},
 		"a server refuses": {alone.with(refusing, 2), "n2 is offline: …. n3 is offline: no answer (1 of 3 online)\n" +
 			"On n2, run …\nn3: Check the power and network of n3"},
 	} {

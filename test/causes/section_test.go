@@ -136,7 +136,7 @@ func (s *section) addDoctor(o *observer, role doctorRole) {
 }
 
 func (s *section) addAlarm(m notify.Message) {
-	if m.Events[0].Cause == string(diagnosis.IsCutOff) || s.finding.Cause == diagnosis.Cause(awa.NoMajority) {
+	if s.finding.Cause == diagnosis.Cause(awa.NoMajority) {
 		s.add("alarm", m.Title+"\n"+m.Body, "Node list is read-only") // another finding explains it
 		return
 	}

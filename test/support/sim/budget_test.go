@@ -20,6 +20,7 @@ type night struct {
 	t     *testing.T
 	phone *sim.Service
 	rings []sim.Arrival
+	extra int // the messages that the story has earned beyond the budget of its cause
 }
 
 // causes has what can happen, with the least and the most messages that it may bring.
@@ -58,8 +59,8 @@ func TestBudget(t *testing.T) {
 			t.Parallel()
 			withNight(t, seed, func(n *night) {
 				cause.happen(n)
-				if got := len(n.rings); got < cause.least || got > cause.most {
-					t.Errorf("%s: the phone got %d messages, want %d to %d", cause.name, got, cause.least, cause.most)
+				if got, most := len(n.rings), cause.most+n.extra; got < cause.least || got > most {
+					t.Errorf("%s: the phone got %d messages, want %d to %d", cause.name, got, cause.least, most)
 				}
 				mu.Lock()
 				defer mu.Unlock()
@@ -94,9 +95,10 @@ func (n *night) wait(least, most int) {
 // calmDown waits for the last good news.
 func (n *night) calmDown() { n.wait(150, 150) }
 
-// patch reboots all servers: a few at a time, or all at once.
+// patch reboots all servers: a few at a time, or all at once. If all are away, a server that boots much longer than the
+// first one is an alarm, because no agent may have its goodbye.
 func (n *night) patch() {
-	bootsDiffer := 300
+	const bootsDiffer = 40
 	few := 1 + len(n.agents)/7
 	for batch := range slices.Chunk(n.shuffled(n.agents), oneOf(n.fate, few, few+1, len(n.agents))) {
 		for _, name := range batch {
@@ -107,7 +109,7 @@ func (n *night) patch() {
 		n.wait(20, 100)
 		for _, name := range n.shuffled(batch) {
 			n.PowerOn(name)
-			n.wait(0, bootsDiffer/len(batch))
+			n.wait(0, choose(len(batch) == len(n.agents), bootsDiffer/len(batch), 100/few))
 		}
 		n.wait(5, 30)
 	}
@@ -117,6 +119,9 @@ func (n *night) patch() {
 func (n *night) repair() {
 	name := n.anyNode()
 	n.Maintain(name, 6*time.Minute)
+	if len(n.agents) == 2 && slices.Contains(n.agents, name) { // it can't tell its own cable from the other's death
+		n.extra = 2
+	}
 	n.wait(1, 10)
 	n.isolate(name, true)
 	n.wait(30, 280)
@@ -197,6 +202,9 @@ func (n *night) flap() {
 	for began := time.Now(); time.Since(began) < lasts; {
 		n.PowerOff(name)
 		n.wait(away, away*3/2)
+		if away >= 120 { // an outage of minutes is news
+			n.extra++
+		}
 		n.PowerOn(name)
 		n.wait(back, back*5/4)
 	}

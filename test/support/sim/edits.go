@@ -112,3 +112,9 @@ func (w *World) endMaintenances() {
 		w.maintain(w.servers[n.ID-1], 0)
 	}
 }
+
+// MakeTemporary marks a node as one that comes and goes. It never expires.
+func (w *World) MakeTemporary(name string) {
+	w.tell("MakeTemporary", name)
+	w.edit(w.named(name), func(st *state) { st.node.Ephemeral = "24h" })
+}

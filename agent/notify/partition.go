@@ -1,0 +1,126 @@
+package notify
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// An agent that may be cut off raises an alarm for each node that it misses. People still get one message, and one
+// incident: that of the first agent on this side. The other side reports that agent under the same id, and so can close
+// the incident if this side is switched off.
+
+// sharedIncidents returns the id of the shared incident for those changes that have one.
+func (s situation) sharedIncidents(changes []change) map[subject]string {
+	shared := map[subject]string{}
+	var missing []subject
+	for _, c := range changes {
+		if c.Node == 0 || !c.state.isProblem() || c.finding.CutOff == "" {
+			continue
+		}
+		shared[c.subject] = s.alarmOf(c.subject).Incident
+		if !s.ledger.sent[c.subject].isAlarm() {
+			missing = append(missing, c.subject)
+		}
+	}
+	first := slices.IndexFunc(s.view.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID != "" && n.Verdict == awa.Online })
+	if len(missing) < 2 || first < 0 {
+		return shared
+	}
+	id := incidentOf(s.view.Cluster, s.view.nodeSubject(s.view.Nodes[first].Node))
+	for _, key := range missing {
+		shared[key] = id
+	}
+	return shared
+}
+
+// incidents returns the shared incidents that the end of an alarm must close.
+func (r record) incidents() []string {
+	if r.Incident == "" {
+		return r.AlsoIn
+	}
+	return append([]string{r.Incident}, r.AlsoIn...)
+}
+
+// alsoIn returns the record with those of the incidents as AlsoIn that are not its own.
+func (r record) alsoIn(ids []string) record {
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	r.AlsoIn = slices.DeleteFunc(ids, func(id string) bool { return id == r.Incident })
+	return r
+}
+
+// incidents is what a message does to the shared incidents.
+type incidents struct {
+	shared   map[subject]string // the ids, for the alarms that remain open
+	isOpen   map[string]bool
+	hasGrown map[string]bool // it was open, and has got more nodes
+	ended    []string
+}
+
+// incidentsAfter returns the shared incidents after a message with the changed records.
+func (s situation) incidentsAfter(changed []record) incidents {
+	all := incidents{shared: map[subject]string{}, isOpen: map[string]bool{}, hasGrown: map[string]bool{}}
+	wasOpen := map[string]bool{}
+	for key, r := range s.ledger.sent {
+		wasOpen[r.Incident] = true
+		if state := s.view.of(key).state; r.Incident != "" && state != fine && state != maintained {
+			all.shared[key] = r.Incident
+		}
+	}
+	for _, r := range changed {
+		all.shared[r.subject()] = r.Incident
+		if r.Incident != s.ledger.sent[r.subject()].Incident && wasOpen[r.Incident] {
+			all.hasGrown[r.Incident] = true
+		}
+	}
+	for _, id := range all.shared {
+		all.isOpen[id] = true
+	}
+	for _, r := range changed {
+		for _, id := range s.alarmOf(r.subject()).incidents() {
+			if !all.isOpen[id] && !slices.Contains(all.ended, id) {
+				all.ended = append(all.ended, id)
+			}
+		}
+	}
+	return all
+}
+
+// withStragglers adds the nodes that stay away when a cut ends. Each is then an alarm of its own, with another remedy.
+func (s situation) withStragglers(changes []change) []change {
+	isEnding := map[string]bool{}
+	isDue := map[subject]bool{}
+	for _, c := range changes {
+		isDue[c.subject] = true
+		if id := s.ledger.sent[c.subject].Incident; id != "" && c.state == fine {
+			isEnding[id] = true
+		}
+	}
+	for key, r := range s.ledger.sent {
+		o := s.view.of(key)
+		if isEnding[r.Incident] && !isDue[key] && o.state.isProblem() && o.finding.CutOff == "" {
+			changes = append(changes, change{subject: key, observation: o, maybeSent: true})
+		}
+	}
+	return changes
+}
+
+// endsUntoldCut reports whether a change ends an alarm that didn't get through to the service, about a silence that the
+// other agents didn't confirm. That was probably this agent's own network.
+func (s situation) endsUntoldCut(c change) bool {
+	tried := s.ledger.tried[c.subject]
+	wasUnconfirmed := tried.Cause == string(diagnosis.NoAnswer) && c.worst.Witnesses == 0
+	return c.state == fine && !s.ledger.sent[c.subject].isAlarm() && (tried.CutOff != "" || wasUnconfirmed)
+}
+
+// wasReportedSince reports whether another agent has an open alarm about this one, or has ended one since a time.
+func (s situation) wasReportedSince(t time.Time) bool {
+	own := s.view.Node(s.view.Agent)
+	if own == nil {
+		return false
+	}
+	r := s.ledger.sent[s.view.nodeSubject(own.Node)]
+	return r.By != s.team.own && (r.isAlarm() || r.Stamp > t.UnixMilli())
+}

@@ -1,0 +1,243 @@
+package notify_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// cut cuts some servers off from all others, but not from the services, or mends that.
+func cut(w *sim.World, isCut bool, side ...string) {
+	for _, name := range side {
+		for _, other := range w.Names() {
+			if !slices.Contains(side, other) {
+				w.Block(name, other, isCut)
+				w.Block(other, name, isCut)
+			}
+		}
+	}
+}
+
+// openIncidents returns the titles of the incidents that messages leave open, and how many they have opened in all.
+func openIncidents(all []sim.Arrival) (open []string, opened int) {
+	titles := map[string]string{}
+	for _, a := range all {
+		for _, text := range a.Incidents() {
+			if text.Severity != awa.SeverityOK {
+				titles[text.Incident] = text.Title
+			} else if titles[text.Incident] != "" {
+				titles[text.Incident] = ""
+			}
+		}
+	}
+	for _, title := range titles {
+		if title != "" {
+			open = append(open, title)
+		}
+	}
+	slices.Sort(open)
+	return open, len(titles)
+}
+
+func wantEvents(t *testing.T, a sim.Arrival, want string, mayBeCutOff bool) {
+	t.Helper()
+	if got := sim.EventsText(a.Events...); got != want || a.MayBeCutOff != mayBeCutOff {
+		t.Errorf("the events are %q with MayBeCutOff %v, want %q with %v", got, a.MayBeCutOff, want, mayBeCutOff)
+	}
+}
+
+// It doesn't matter which of two servers dies, or whether the other one is under maintenance.
+func TestSurvivor_ofTwoNamesTheDead(t *testing.T) {
+	for dead, survivor := range map[string]string{"n1": "n2", "n2": "n1"} {
+		for devices, why := range []string{"No answer, though " + survivor + " itself may be cut off.", "No answer."} {
+			for _, maintenance := range []time.Duration{0, time.Hour} {
+				withPhone(t, sim.Options{Agents: 2, Pings: devices}, func(w *sim.World, p *sim.Service) {
+					w.Maintain(survivor, maintenance)
+					w.PowerOff(dead)
+					alarm := p.Want(soon, survivor+": "+dead+" is offline / "+why+" * / *silence it*")
+					wantEvents(t, alarm[0], dead+" offline", devices == 0)
+					w.PowerOn(dead)
+					wantEvents(t, p.Want(soon, survivor+": "+dead+" is back after *")[0], dead+" rebooted", false)
+				})
+			}
+		}
+	}
+}
+
+// The check and the message of an agent give the same advice, on each side of a cut.
+func TestPartition_checkAndMessageAgree(t *testing.T) {
+	testaid.Slow(t)
+	for _, sides := range [][2]int{{1, 6}, {2, 5}, {3, 3}, {10, 20}} {
+		for _, variant := range []string{"plain", "devices", "labels"} {
+			t.Run(fmt.Sprint(sides, variant), func(t *testing.T) { testAgreement(t, sides[0], sides[1], variant) })
+		}
+	}
+}
+
+func testAgreement(t *testing.T, small, large int, variant string) {
+	options := sim.Options{Agents: small + large}
+	if variant != "plain" {
+		options.Pings = 2
+		options.Ports = 2
+	}
+	withPhone(t, options, func(w *sim.World, p *sim.Service) {
+		side := slices.Clone(w.Names()[large:options.Agents])
+		if variant != "plain" {
+			side = append(side, "p1", "t1")
+		}
+		if variant == "labels" {
+			w.Label("site", "a", w.Names()...)
+			w.Label("site", "b", side...)
+		}
+		cut(w, true, side...)
+		for _, a := range p.Want(90*time.Second, "*", "*") {
+			advice := w.Check(a.Agent, sim.Usual).Advice()[0].Text
+			hasDoubt := slices.Contains(side, a.Agent) || small == large
+			if !strings.Contains(a.Body, advice) || a.MayBeCutOff != hasDoubt {
+				t.Errorf("check_awa advises %q, and the message is %q with MayBeCutOff %v", advice, a, a.MayBeCutOff)
+			}
+		}
+	})
+}
+
+// Ports that don't answer ping are found silent later than the agents.
+func TestPartition_isOneMessageAndOneIncident(t *testing.T) {
+	for delay := range 6 {
+		sim.Run(t, sim.Options{Agents: 3, Ports: 3, Pings: 3}, func(w *sim.World) {
+			p := w.AddChannel(sim.Channel{Name: "phone"}, "n3")
+			w.DropPing("t1", true)
+			w.Begin()
+			w.Advance(time.Duration(delay) * 5 * time.Second)
+			cut(w, true, "n3")
+			all := p.Want(3*time.Minute, "n3: n3 can't reach any of the other 8 nodes / * / No answer from n1, n2, *")
+			cut(w, false, "n3")
+			all = append(all, p.Want(2*time.Minute, "n3: n3 can reach all 8 other nodes again*")...)
+			if open, opened := openIncidents(all); opened != 1 || len(open) > 0 || len(all[1].Events) != 8 {
+				t.Errorf("%q open %d incidents and leave %q, want one that ends with 8 events", all, opened, open)
+			}
+		})
+	}
+}
+
+func TestPartition_laterDeathIsNews(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World) {
+		w.Label("team", "storage", "p2")
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		team := w.AddChannel(sim.Channel{Name: "team", Routes: notify.Routes{{Labels: map[string]string{"team": "storage"}}}})
+		w.Begin()
+		w.PowerOff("n1", "n2")
+		all := p.Want(soon, "n3: n1 and n2 are offline / *")
+		w.PowerOff("p2")
+		all = append(all, p.Want(time.Minute, "n3: p2 is offline / *")...)
+		team.Want(0, "n3: p2 is offline / *")
+		if open, _ := openIncidents(all); len(open) != 2 {
+			t.Errorf("the open incidents are %q, want one for each message", open)
+		}
+	})
+}
+
+func TestPartition_maintenanceIsNoReturn(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 1, Pings: 5}, func(w *sim.World, p *sim.Service) {
+		w.PowerOff(w.Names()[1:]...)
+		all := p.Want(time.Minute, "* / On n1, silence them with awa-agent node maintain p1 p2 p3 p4 p5 --until-online / *")
+		for _, name := range w.Names()[1:] {
+			w.MaintainUntilOnline(name)
+		}
+		all = append(all, p.Want(10*time.Minute, "n1: p1-p5 are under maintenance / *")...)
+		if open, _ := openIncidents(all); len(open) > 0 {
+			t.Errorf("the incidents %q are open, want none", open)
+		}
+	})
+}
+
+func TestPartition_ofAllIsToldOnce(t *testing.T) {
+	for _, agents := range []int{2, 5} {
+		withPhone(t, sim.Options{Agents: agents, Pings: 2}, func(w *sim.World, p *sim.Service) {
+			for _, isUp := range []bool{false, true} {
+				for _, name := range w.Names() {
+					w.SetLink(name, isUp)
+				}
+				w.Advance(2 * time.Minute)
+			}
+			p.Want(5*time.Minute, "n*: n* couldn't reach *")
+		})
+	}
+}
+
+// An agent that couldn't get its alarm out adds nothing to what the others have said about it.
+func TestPartition_thatOthersHaveToldIsNotRepeated(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World, p *sim.Service) {
+		w.SetLink("n1", false)
+		p.Want(2*time.Minute, "n3: n1 is offline / *")
+		w.SetLink("n1", true)
+		p.Want(5*time.Minute, "n3: n1 is back after *")
+	})
+}
+
+func TestOwnAbsence_isQuietOnlyBesideTwoAgents(t *testing.T) {
+	for name, leave := range map[string]func(*sim.World){
+		"maintenance": func(w *sim.World) { w.Maintain("n1", time.Hour) },
+		"temporary":   func(w *sim.World) { w.MakeTemporary("n1") },
+	} {
+		for _, test := range []struct {
+			agents int
+			side   []string
+			want   []string
+		}{
+			{3, []string{"n1"}, nil},
+			{3, []string{"n1", "p1"}, []string{"n1: n2, n3 and p2 are offline / *"}},
+			{2, []string{"n1"}, []string{"n1: n2, p1 and p2 are offline / *"}},
+			{1, []string{"n1"}, []string{"n1: p1 and p2 are offline / *"}},
+		} {
+			t.Run(fmt.Sprint(name, test.agents, test.side), func(t *testing.T) {
+				sim.Run(t, sim.Options{Agents: test.agents, Pings: 2}, func(w *sim.World) {
+					p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+					w.Begin()
+					leave(w)
+					cut(w, true, test.side...)
+					p.Want(5*time.Minute, test.want...)
+				})
+			})
+		}
+	}
+}
+
+func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
+		w.Stop("n1", awa.StopReboot)
+		w.PowerOff("n1", "n2")
+		p.Want(time.Minute)
+		w.PowerOn("n1")
+		p.Want(time.Minute, "n1: n2 is offline / *")
+	})
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.Stop("n1", awa.StopReboot)
+		w.PowerOff("n1", "n2")
+		p.Want(soon, "n3: n2 is offline / *")
+	})
+}
+
+func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		for _, online := range []time.Duration{2 * time.Minute, 4 * time.Minute} {
+			w.PowerOff("n3")
+			w.Advance(time.Minute)
+			w.PowerOn("n3")
+			w.Advance(online)
+		}
+		p.Want(0, "n1: n3 is offline / *", "n1: n3 is back *", "n1: n3 is offline / *")
+		w.PowerOff("n3")
+		alarm := p.Want(150*time.Second, "n1: n3 is offline / * Since 00:08 UTC. / *")[0]
+		if !alarm.Incidents()[0].Escalates {
+			t.Errorf("%q would only be added to the open incident, want it to alert", alarm)
+		}
+		p.Want(time.Hour)
+	})
+}
