@@ -22,8 +22,8 @@ const (
 	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond.
 	pingWindow     = 30 * time.Second
 	pingsPerSecond = 100
-	// livePings is how many nodes a check has time to ping.
-	livePings = 50
+	// livePings is how many new nodes a sweep has time to ping, even if they are silent and so get repeats.
+	livePings = 20
 	// searchPerAgent is what each agent adds to the time in which a new way to a node without an agent is found.
 	searchPerAgent = 10 * time.Second
 	// agentsAsked is how many agents are asked for a second opinion.
