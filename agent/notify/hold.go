@@ -18,6 +18,8 @@ const (
 
 	// newsAfter is how long an outage must last to be sent although an earlier alarm about its node is still open.
 	newsAfter = 2 * time.Minute
+	// bootsDiffer is how long after its own reboot an agent waits for others to boot. A death is still sent within a minute.
+	bootsDiffer = 40 * time.Second
 	// allProbedWithin is how long it takes until each node has been probed again, with the default settings.
 	allProbedWithin = 40 * time.Second
 
@@ -78,7 +80,7 @@ func (s situation) hasLasted(c change) bool {
 	v := s.view
 	switch {
 	case s.isBad(c):
-		return s.isSure(c) && !c.mayBeBack()
+		return s.isSure(c) && !c.mayBeBack() && !s.awaitsBoot(c)
 	case c.steady.sweeps < minSweeps:
 		return false
 	case c.isOnce():
@@ -128,6 +130,12 @@ func (s situation) isSure(c change) bool {
 	return (cantWait || lasting.sweeps >= minSweeps) && (hold == 0 || provenAt.Sub(began) >= hold)
 }
 
+// awaitsBoot reports whether an alarm waits because this agent has just rebooted. If all servers reboot at once, the first
+// one to stop has missed the others' goodbyes.
+func (s situation) awaitsBoot(c change) bool {
+	return c.finding.MayBeBooting() && s.view.Now.Sub(s.view.rebootedAt) < bootsDiffer
+}
+
 // isOldRefusal reports whether an alarm would rest on a refusal from before the last sweep. The port is left alone after
 // one, and may have opened since, so the alarm waits for the next.
 func (s situation) isOldRefusal(c change) bool {
@@ -146,7 +154,8 @@ func (s situation) isNewOutage(c change) bool {
 // and a dead rack is one message.
 func (s situation) goesAlong(c change, causes map[diagnosis.Cause]bool) bool {
 	isNearlyDue := s.view.Now.Sub(earlier(c.problem.since, c.finding.Since)) >= s.options.after-s.view.sureAfter()
-	return s.isBad(c) && causes[c.finding.Cause] && isNearlyDue && c.finding.Age <= freshFor && !c.wasExplained
+	isInDoubt := c.finding.Age > freshFor || c.wasExplained || s.awaitsBoot(c)
+	return s.isBad(c) && causes[c.finding.Cause] && isNearlyDue && !isInDoubt
 }
 
 // stableTime returns how long the problem of an alarm must be over before its end is sent, if it has come back: longer

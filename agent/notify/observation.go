@@ -76,9 +76,10 @@ func (o observation) occurs() bool {
 	return o.state == raised && o.finding.Occurrence != diagnosis.Occurrence{}
 }
 
-// mayBeBack reports whether a node may have returned between this agent's ping and the second opinions.
+// mayBeBack reports whether a node may have returned during a sweep: between this agent's ping and the second opinions,
+// or too late in the ping to reply.
 func (o observation) mayBeBack() bool {
-	return o.state == state(awa.Unreachable) && o.steady.sweeps < minSweeps
+	return (o.state == state(awa.Unreachable) || o.finding.Cause == diagnosis.Hung) && o.steady.sweeps < minSweeps
 }
 
 // stableFor returns how long ago a subject that is fine had its last problem, apart from flapping.

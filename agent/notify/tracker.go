@@ -33,7 +33,7 @@ type tracker struct {
 	// announced has the nodes whose agents have said goodbye and not returned. rebooted has those that have returned
 	// from a reboot since the last sweep, with whether they announced it.
 	announced, rebooted map[uint64]bool
-	rebootedAt          time.Time // see diagnosis.Watch
+	rebootedAt          time.Time // see view
 }
 
 func newTracker() *tracker {
@@ -65,10 +65,11 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 		before = &view{Survey: &diagnosis.Survey{Watch: diagnosis.Watch{Since: now}}}
 	}
 	t.noteOwnReboot(s.Status, now)
-	watch := diagnosis.Watch{Now: now, Since: before.Since, Interval: s.Interval, RebootedAt: t.rebootedAt}
+	watch := diagnosis.Watch{Now: now, Since: before.Since, Interval: s.Interval}
 	v := &view{Survey: diagnosis.NewSurvey(s.Status, s.Findings, watch), sweeps: before.sweeps + 1,
 		subjects: map[subject]observation{}}
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
+	v.rebootedAt = t.rebootedAt
 	v.rejoinedAt = before.rejoinedAt
 	if slices.ContainsFunc(before.Partition.Missing, v.isOnline) {
 		v.rejoinedAt = v.SweptAt

@@ -17,8 +17,6 @@ type Watch struct {
 	Now      time.Time
 	Since    time.Time     // when it began to watch
 	Interval time.Duration // between sweeps
-	// RebootedAt is when its first sweep after an announced reboot ended, or zero.
-	RebootedAt time.Time
 }
 
 // Survey is a background sweep as notifications need it: one finding for each cause, and what it means that a subject
@@ -50,7 +48,6 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 			s.Alarms = append(s.Alarms, s.asAlarm(f))
 		}
 	}
-	s.awaitOtherBoots()
 	s.explainByOwnAbsence()
 	s.explainByAgents()
 	return s
@@ -79,26 +76,6 @@ func (s *Survey) asAlarm(f Finding) Finding {
 		f.Occurrence = Occurrence{ID: fmt.Sprint(f.Since.Unix()), At: f.Since.Unix()}
 	}
 	return f
-}
-
-// bootsDiffer is how long after its own reboot an agent waits for others to boot. With the two sweeps that follow, a death
-// is still sent within a minute.
-const bootsDiffer = 40 * time.Second
-
-// awaitOtherBoots gives a short grace to the agents that went away during the observer's reboot. If all servers reboot
-// at once, the first one to stop has missed their goodbyes.
-func (s *Survey) awaitOtherBoots() {
-	grace := s.RebootedAt.Add(bootsDiffer)
-	if !s.Now.Before(grace) {
-		return
-	}
-	for i := range s.Alarms {
-		f := &s.Alarms[i]
-		isBooting := f.Cause == NoAnswer || f.Cause == OnlyPing || f.Cause == AgentDown
-		if isBooting && f.allRegistered() {
-			f.Grace = grace
-		}
-	}
 }
 
 // explainByOwnAbsence keeps an agent quiet that is under maintenance or temporary, and reaches no node: that is its own
