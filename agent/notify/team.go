@@ -49,7 +49,11 @@ type teammate struct {
 func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
 
 // hasCaughtUp reports whether the teammate answered, and has run long enough to have caught up with the others.
-func (m teammate) hasCaughtUp() bool { return m.answered() && m.self.Time-m.self.Started >= 60 }
+func (m teammate) hasCaughtUp() bool { return m.hasRunFor(time.Minute) }
+
+func (m teammate) hasRunFor(d time.Duration) bool {
+	return m.answered() && time.Duration(m.self.Time-m.self.Started)*time.Second >= d
+}
 
 // isReached reports whether any agent reaches the teammate.
 func (m teammate) isReached() bool {

@@ -71,7 +71,8 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
 	v.rebootedAt = t.rebootedAt
 	v.rejoinedAt = before.rejoinedAt
-	if slices.ContainsFunc(before.Partition.Missing, v.isOnline) {
+	isFirstReturn := v.SweptAt.Sub(v.rejoinedAt) > allProbedWithin
+	if isFirstReturn && slices.ContainsFunc(before.Partition.Missing, v.isOnline) {
 		v.rejoinedAt = v.SweptAt
 	}
 	for _, f := range v.Alarms {

@@ -90,6 +90,10 @@ func (s situation) seesToo(m teammate, c change) bool {
 	if n == nil || !c.state.isProblem() {
 		return true
 	}
+	hasBootedLater := s.view.Now.Sub(s.view.rebootedAt) < 2*bootsDiffer && !m.hasRunFor(bootsDiffer)
+	if hasBootedLater && c.finding.MayBeBooting() { // see awaitsBoot
+		return false
+	}
 	misses, known := m.misses(n)
 	return !known || misses == (n.Verdict != awa.Online)
 }
