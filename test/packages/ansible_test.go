@@ -13,7 +13,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fleet is three machines that Ansible manages.
+// fleet is the machines that Ansible manages.
 type fleet struct {
 	t         *testing.T
 	dir       string // contains the inventory
@@ -24,32 +24,36 @@ type fleet struct {
 // newFleet boots three Debian machines with Python, which Ansible needs.
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
-	f := &fleet{t: t, dir: t.TempDir()}
 	tree := treeWith(t, "python", "python3-apt")
-	// A stand-in for ssh, because the machines have no network.
+	var machines []*machine
+	var beside *machine
+	text := "[are_we_alive]\n"
+	for i, name := range []string{"web1", "web2", "web3"} {
+		machines = append(machines, bootTree(t, name, copyOf(t, tree, name), beside))
+		beside = machines[0]
+		text += fmt.Sprintf("%s awa_settings='{\"listen\": \"127.0.0.1%d\"}'\n", name, i+1)
+	}
+	return manage(t, text, machines)
+}
+
+// manage returns a fleet of running machines. The inventory has their short or full names.
+func manage(t *testing.T, inventory string, machines []*machine) *fleet {
+	t.Helper()
+	f := &fleet{t: t, dir: t.TempDir(), machines: machines}
+	// A stand-in for ssh, because no network leads to the machines.
 	ssh := `#!/bin/sh
 while [ $# -gt 2 ]; do shift; done
-exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME=/root LC_ALL=C.UTF-8 \
+exec nsenter --target "$(cat "` + f.dir + `/${1%%.*}")" --all --wdns=/root env -i HOME=/root LC_ALL=C.UTF-8 \
 	PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$2"
 `
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(f.dir, "ssh"), []byte(ssh), 0o755))
-	text := "[are_we_alive]\n"
-	for i, name := range []string{"web1", "web2", "web3"} {
-		dir := filepath.Join(t.TempDir(), name)
-		must(t, "cp", "-a", tree, dir)
-		var beside *machine
-		if i > 0 {
-			beside = f.machines[0]
-		}
-		m := bootTree(t, name, dir, beside)
-		f.machines = append(f.machines, m)
-		testaid.NoError(t, os.WriteFile(filepath.Join(f.dir, name), []byte(m.init), 0o600))
-		text += fmt.Sprintf("%s awa_settings='{\"listen\": \"127.0.0.1%d\"}'\n", name, i+1)
+	for _, m := range machines {
+		testaid.NoError(t, os.WriteFile(filepath.Join(f.dir, m.name), []byte(m.init), 0o600))
 	}
-	text += "[are_we_alive:vars]\nansible_become=false\nansible_ssh_executable=" + filepath.Join(f.dir, "ssh") +
+	inventory += "[are_we_alive:vars]\nansible_become=false\nansible_ssh_executable=" + filepath.Join(f.dir, "ssh") +
 		"\nansible_ssh_transfer_method=piped\nansible_ssh_args=\nansible_python_interpreter=/usr/bin/python3\n"
 	f.inventory = filepath.Join(f.dir, "inventory")
-	testaid.NoError(t, os.WriteFile(f.inventory, []byte(text), 0o600))
+	testaid.NoError(t, os.WriteFile(f.inventory, []byte(inventory), 0o600))
 	return f
 }
 

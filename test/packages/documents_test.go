@@ -27,9 +27,11 @@ func codeOf(t *testing.T, name, section string) []string {
 // no mirrors.
 func (m *machine) follow(block string, names ...string) string {
 	m.t.Helper()
-	return m.sh("set -e\napt() { apt-get -o APT::Sandbox::User=root install -y \"$2\" >&2; }\n" +
-		strings.NewReplacer(names...).Replace(block))
+	return m.sh(asReader + strings.NewReplacer(names...).Replace(block))
 }
+
+// asReader makes a shell stop at the first failure, and lets apt install a package file without asking.
+const asReader = "set -e\napt() { apt-get -o APT::Sandbox::User=root install -y \"$2\" >&2; }\n"
 
 // setUpBlocks returns the README's commands for the first server and for the others.
 func setUpBlocks(t *testing.T) (first, other string) {

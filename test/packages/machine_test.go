@@ -28,18 +28,18 @@ const hosts = "127.0.0.1 localhost\n127.0.0.11 web1\n127.0.0.12 web2\n127.0.0.13
 // starts counts machine starts, to give each machine a unique name.
 var starts atomic.Int64
 
-// machine is a Debian system booted in a container with only a loopback network.
+// machine is a Debian system booted in a container with no network to the outside.
 type machine struct {
 	t    *testing.T
 	name string
 	dir  string // its files, as seen from outside
 
-	beside *machine  // the machine whose network it shares, or nil
-	flags  []string  // extra systemd-nspawn flags for the next start
-	cmd    *exec.Cmd // systemd-nspawn
-	ended  chan struct{}
-	init   string // the process id of its systemd
-	screen bytes.Buffer
+	network string    // the id of a process whose network it shares, or ""
+	flags   []string  // extra systemd-nspawn flags for the next start
+	cmd     *exec.Cmd // systemd-nspawn
+	ended   chan struct{}
+	init    string // the process id of its systemd
+	screen  bytes.Buffer
 }
 
 // boot starts a minimal Debian, see bootTree.
@@ -53,7 +53,10 @@ func boot(t *testing.T, name string, beside *machine) *machine {
 // that is nil.
 func bootTree(t *testing.T, name, dir string, beside *machine) *machine {
 	t.Helper()
-	m := &machine{t: t, name: name, dir: dir, beside: beside}
+	m := &machine{t: t, name: name, dir: dir}
+	if beside != nil {
+		m.network = beside.init
+	}
 	m.write("/etc/hostname", name+"\n")
 	m.write("/etc/hosts", hosts)
 	m.start()
@@ -65,8 +68,8 @@ func (m *machine) start() {
 	m.t.Helper()
 	name, t := m.name, m.t
 	network := "--private-network"
-	if m.beside != nil {
-		network = "--network-namespace-path=/proc/" + m.beside.init + "/ns/net"
+	if m.network != "" {
+		network = "--network-namespace-path=/proc/" + m.network + "/ns/net"
 	}
 	m.ended = make(chan struct{})
 	ended := m.ended
@@ -99,11 +102,7 @@ func (m *machine) start() {
 func (m *machine) reboot() {
 	m.t.Helper()
 	m.run("systemctl", "reboot") // may be killed before it returns
-	select {
-	case <-m.ended:
-	case <-time.After(bootMost):
-		m.t.Fatal("the machine does not go down")
-	}
+	m.awaitDown()
 	m.start()
 }
 
@@ -113,6 +112,11 @@ func (m *machine) cutPower() {
 	init, err := strconv.Atoi(m.init)
 	testaid.NoError(m.t, err)
 	testaid.NoError(m.t, syscall.Kill(init, syscall.SIGKILL))
+	m.awaitDown()
+}
+
+func (m *machine) awaitDown() {
+	m.t.Helper()
 	select {
 	case <-m.ended:
 	case <-time.After(bootMost):

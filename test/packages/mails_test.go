@@ -107,11 +107,7 @@ func (m *monitor) mails() (all []string) {
 	text, err := os.ReadFile(m.path("/srv/mails"))
 	testaid.NoError(m.t, err)
 	for line := range strings.Lines(string(text)) {
-		mail, err := new(mime.WordDecoder).DecodeHeader(strings.TrimSpace(line))
-		testaid.NoError(m.t, err)
-		for subject, short := range subjects {
-			mail = subject.ReplaceAllString(mail, short)
-		}
+		mail := shortSubject(m.t, line)
 		if !strings.Contains(mail, " localhost") {
 			all = append(all, mail)
 		}
@@ -120,8 +116,19 @@ func (m *monitor) mails() (all []string) {
 	return all
 }
 
+// shortSubject returns the short form of the subject in a command line of mail(1).
+func shortSubject(t *testing.T, line string) string {
+	t.Helper()
+	mail, err := new(mime.WordDecoder).DecodeHeader(strings.TrimSpace(line))
+	testaid.NoError(t, err)
+	for subject, short := range subjects {
+		mail = subject.ReplaceAllString(mail, short)
+	}
+	return mail
+}
+
 // awaitOutput repeats a shell line until it prints a text.
-func (m *monitor) awaitOutput(line, want string) {
+func (m *machine) awaitOutput(line, want string) {
 	m.t.Helper()
 	testaid.Await(m.t, 2*bootMost, func() error {
 		if r := m.run("sh", "-c", line); !strings.Contains(r.out, want) {
