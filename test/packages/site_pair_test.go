@@ -1,0 +1,132 @@
+//go:build system
+
+package packages
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+)
+
+// pair is two rented servers and three devices. No name server knows them. They report to a chat channel, and through
+// the packaged script to Nagios.
+type pair struct {
+	*site
+	first, second *server
+}
+
+// TestSite_pair plays the life of a pair.
+func TestSite_pair(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	both := p.agents
+	firstOnly := both[:1]
+	secondOnly := both[1:]
+
+	p.play("set-up", p.setUp, truth{askOn: both})
+	p.play("the import", p.importDevices, truth{askOn: both})
+	p.play("the first server dies", p.first.losePower, truth{
+		askOn: secondOnly, offline: []string{"rent1"},
+		chat: []string{"rent1 alarm"}, script: []string{"rent1 DOWN"},
+	})
+	p.play("a device dies during the alarm", func() { p.unplug("nas") }, truth{
+		askOn: secondOnly, offline: []string{"rent1", "nas"},
+		chat: []string{"nas alarm"}, script: []string{"nas DOWN"},
+	})
+	p.play("both return", p.restorePower, truth{
+		askOn: both, warnings: []string{"rent1"}, // it has rebooted unexpectedly
+		chat: []string{"rent1 ok", "nas ok"}, script: []string{"rent1 UP", "nas UP"},
+	})
+	p.play("patch night", p.patchNight, truth{askOn: both})
+	p.play("a new key", p.changeKey, truth{askOn: both})
+	p.play("the second server dies", p.loseSecond, truth{
+		askOn: firstOnly, offline: []string{"rent2"},
+		chat: []string{"rent2 alarm"}, script: []string{"rent2 DOWN"},
+	})
+	p.play("the second server returns", p.second.powerOn, truth{
+		askOn: both, warnings: []string{"rent2"},
+		chat: []string{"rent2 ok"}, script: []string{"rent2 UP"},
+	})
+	p.end()
+}
+
+func newPair(t *testing.T) *pair {
+	p := &pair{site: newSite(t, "pair", "nameserver "+hubAddress+"\n")}
+	p.hub.serveNames("")
+	p.first = p.addServer("rent1", 1, p.tree)
+	p.second = p.addServer("rent2", 2, p.tree)
+	p.agents = []*server{p.first, p.second}
+	p.plugIn("nas", 11)
+	p.plugIn("router", 12)
+	p.plugIn("camera", 13)
+	for _, m := range p.agents {
+		m.powerOn()
+		// A stand-in for Nagios, which records its command file.
+		m.sh("mkdir -p /var/lib/nagios4/rw && mkfifo -m 666 /var/lib/nagios4/rw/nagios.cmd")
+		m.addService("nagios", "ExecStart=sh -c 'exec cat <>/var/lib/nagios4/rw/nagios.cmd >>/srv/nagios'")
+	}
+	return p
+}
+
+func (p *pair) setUp() {
+	p.setUpCluster()
+	p.setUpChat()
+	for _, m := range p.agents {
+		m.configure("on_event", "/usr/share/are-we-alive/handlers/nagios")
+	}
+}
+
+func (p *pair) importDevices() {
+	list := "name,address\n"
+	for _, name := range []string{"nas", "router", "camera"} {
+		list += name + "," + p.addresses[name] + "\n"
+	}
+	p.first.write("/root/devices.csv", list)
+	p.first.do("awa-agent node import --yes --ping devices.csv")
+	p.judge("next check", p.first.compareCheck("check_awa", truth{}))
+	p.judge("node list", p.first.compareNodes())
+}
+
+func (p *pair) restorePower() {
+	p.plugIn("nas", 11)
+	p.first.powerOn()
+}
+
+// loseSecond cuts the power of one server while the other is under maintenance.
+func (p *pair) loseSecond() {
+	p.first.do("awa-agent node maintain rent1 --for 2h --reason backup")
+	p.second.losePower()
+}
+
+// patchNight reboots the second server under maintenance, and then the first, which has a database. The maintenance
+// also ends the warning about the first server's crash.
+func (p *pair) patchNight() {
+	p.first.addDatabase()
+	p.first.do("awa-agent node maintain rent1 rent2 --for 2h --reason patches")
+	p.second.shutDown("reboot")
+	var wrong error
+	if _, err := p.first.try("check_awa --node rent2 --wait 5s"); err == nil {
+		wrong = errors.New("it passes while rent2 is down")
+	}
+	p.judge("wait for the node", wrong)
+	p.second.powerOn()
+	p.first.do("check_awa --node rent2 --wait 5m")
+	p.first.do("awa-agent node maintain rent1 rent2 --off")
+
+	p.first.patch()
+	p.first.do("check_awa --wait 5m")
+}
+
+// changeKey follows the three rounds of "Change the key" in the reference.
+func (p *pair) changeKey() {
+	p.first.do("awa-agent key new new.key")
+	p.second.copyIn(p.first.path("/root/new.key"))
+	for _, m := range p.agents {
+		m.do("cp " + keyFile + " old.key")
+	}
+	for _, keys := range []string{"old.key new.key", "new.key old.key", "new.key"} {
+		for _, m := range p.agents {
+			m.do(fmt.Sprintf("cat %s >%s && systemctl reload awa-agent", keys, keyFile))
+		}
+	}
+}

@@ -1,0 +1,240 @@
+//go:build system
+
+package packages
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/test/support/testaid"
+)
+
+// How long news may take. The guides promise an alarm within 35 s, or 90 s for a port.
+const (
+	chatUsual = 35 * time.Second
+	chatMost  = 90 * time.Second
+	mailMost  = 5 * time.Minute // Icinga's seven attempts for a service
+	oneCheck  = 5 * time.Second // the time between two background checks
+)
+
+// site is a group of servers and devices, with the people who hear from it. It plays its life step by step, and after
+// each step compares what these people got with what is true.
+type site struct {
+	t        *testing.T
+	name     string
+	began    time.Time
+	tree     string // the system of a new server
+	resolver string // each server's resolv.conf
+
+	hub         *server
+	agents      []*server
+	nameServers []*server
+	addresses   map[string]string // of all servers and devices, by short name
+
+	step         string
+	got          inbox
+	dueMails     []string          // the mails that may still arrive
+	allowedMails []string          // the mails that come or not, depending on when Icinga checks
+	mailTexts    map[string]string // the check's output in each mail
+	downInNagios map[string]bool
+	linesRead    map[string]int // by file
+	observed     map[observation]bool
+}
+
+// truth is what people must get from a step. Nothing else may arrive.
+type truth struct {
+	askOn    []*server // two servers that run check_awa
+	offline  []string  // the nodes that make it CRITICAL
+	warnings []string  // the nodes that make it at least WARNING
+
+	chat, mails, script []string // news, in any order
+
+	mailsLater bool          // the story goes on before all mails have arrived
+	lasts      time.Duration // the step takes at least this long, because a wrong message would
+	anyNews    []string      // nodes for which several outcomes are right
+	queries    float64       // the limit for all agents together, per second; default: 10 for each
+}
+
+func newSite(t *testing.T, name, resolver string) *site {
+	s := &site{
+		t: t, name: name, resolver: resolver, tree: treeWith(t, "site", sitePackages...), began: time.Now(),
+		addresses: map[string]string{}, mailTexts: map[string]string{}, downInNagios: map[string]bool{},
+		linesRead: map[string]int{}, observed: map[observation]bool{},
+	}
+	s.bootHub()
+	return s
+}
+
+// log adds to the transcript.
+func (s *site) log(format string, args ...any) {
+	text := strings.TrimSpace(tokens.ReplaceAllString(fmt.Sprintf(format, args...), "TOKEN"))
+	clock := time.Time{}.Add(time.Since(s.began)).Format("04:05")
+	fmt.Fprintf(s.t.Output(), "%s %s %s\n", s.name, clock, strings.ReplaceAll(text, "\n", "\n    "))
+}
+
+var tokens = regexp.MustCompile(`awa1[a-z2-7]{40,}`)
+
+// play runs one step, waits for its news, and judges everything that people get.
+func (s *site) play(step string, act func(), want truth) {
+	s.step = step
+	s.got = inbox{}
+	s.dueMails = append(s.dueMails, want.mails...)
+	s.log("======== %s", step)
+	began := time.Now()
+	act()
+	s.awaitNews(want)
+	s.pass(max(oneCheck, want.lasts-time.Since(began)))
+	s.awaitEnds(want)
+
+	s.judge("chat", compare(want.chat, s.got.chat, want.anyNews))
+	s.judge("script", compare(want.script, s.got.script, want.anyNews))
+	s.judge("mails", s.compareMails(want))
+	s.judge("check", s.compareChecks(want))
+	s.judge("queries", s.compareQueries(want, time.Since(began)))
+}
+
+// awaitNews waits until the step's news has arrived, or is too late. A known fault gets less time, and none once
+// its wrong news has come.
+func (s *site) awaitNews(want truth) {
+	began := time.Now()
+	isComplete := func(what string, want, got []string) bool {
+		if len(without(want, got...)) == 0 {
+			return true
+		}
+		return s.knownFault(what) != "" && (len(without(got, want...)) > 0 || time.Since(began) > chatUsual)
+	}
+	s.await(chatMost, func() bool {
+		return isComplete("chat", want.chat, s.got.chat) && isComplete("script", want.script, s.got.script)
+	})
+	s.await(mailMost, func() bool {
+		if s.knownFault("mails") != "" && len(without(s.got.mails, s.dueMails...)) == 0 {
+			return false // the wrong mail must not land in the next step
+		}
+		return want.mailsLater || len(without(s.dueMails, s.got.mails...)) == 0
+	})
+}
+
+// awaitEnds waits for the end of each false alarm about a running node, which would otherwise spoil the next step.
+func (s *site) awaitEnds(want truth) {
+	if len(want.offline) > 0 {
+		return
+	}
+	s.await(chatMost, func() bool {
+		return !slices.ContainsFunc(without(s.got.chat, want.chat...), func(news string) bool {
+			node, isAlarm := strings.CutSuffix(news, " alarm")
+			return isAlarm && !slices.Contains(want.anyNews, node) && !slices.Contains(s.got.chat, node+" ok")
+		})
+	})
+}
+
+// await collects news until a condition is true, or the time is up. A busy machine gets more time.
+func (s *site) await(most time.Duration, done func() bool) {
+	for began := time.Now(); ; {
+		s.pass(time.Second / 2)
+		took := time.Since(began)
+		if done() || took > most && took > testaid.Stretch(most) {
+			return
+		}
+	}
+}
+
+// pass lets time pass, and collects news. No condition can show that a site stays quiet.
+func (s *site) pass(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); s.collect() {
+		<-time.After(min(time.Until(end), time.Second))
+	}
+}
+
+// compare returns an error unless the wanted news has arrived, and no other except about the nodes in anyNews.
+func compare(want, got, anyNews []string) error {
+	missing := without(want, got...)
+	extra := slices.DeleteFunc(without(got, want...), func(news string) bool {
+		node, _, _ := strings.Cut(news, " ")
+		return slices.Contains(anyNews, node)
+	})
+	if len(missing)+len(extra) > 0 {
+		return fmt.Errorf("missing: %q, too much: %q", missing, extra)
+	}
+	return nil
+}
+
+// compareMails is like compare, but leaves missing mails to a later step if the story doesn't wait for them.
+func (s *site) compareMails(want truth) error {
+	due := s.dueMails
+	s.dueMails = nil
+	if want.mailsLater {
+		s.dueMails = without(due, s.got.mails...)
+	}
+	return compare(without(due, s.dueMails...), s.got.mails, nil)
+}
+
+// compareChecks judges check_awa on two servers. An agent may need a background check to learn what others know.
+func (s *site) compareChecks(want truth) (err error) {
+	s.await(oneCheck, func() bool {
+		err = nil
+		for _, m := range want.askOn {
+			err = errors.Join(err, m.compareCheck("check_awa", want))
+		}
+		return err == nil || s.knownFault("check") != ""
+	})
+	return err
+}
+
+// compareCheck runs a check, and judges its exit code and the nodes in its first line.
+func (m *server) compareCheck(command string, want truth) error {
+	r := m.run("sh", "-c", command)
+	line, _, _ := strings.Cut(r.all(), "\n")
+	line, _, _ = strings.Cut(line, " | ")
+	m.site.log("%s# %s\n%s [exit code %d]", m.name, command, line, r.code)
+	code := 0
+	if len(want.offline) > 0 {
+		code = 2
+	} else if len(want.warnings) > 0 {
+		code = 1
+	}
+	named := m.site.nodesIn(witnesses.ReplaceAllString(line, ""))
+	if len(want.offline) == 0 && len(without(named, want.anyNews...)) < len(named) { // any state is right
+		code = r.code
+	}
+	if r.code != code {
+		return fmt.Errorf("on %s, the exit code is %d, want %d", m.name, r.code, code)
+	}
+	return compare(want.offline, named, slices.Concat(want.warnings, want.anyNews, []string{m.name}))
+}
+
+// witnesses matches the agents that confirm an outage.
+var witnesses = regexp.MustCompile(`(reported|confirmed) by [^.(]*`)
+
+func (s *site) compareQueries(want truth, took time.Duration) error {
+	count := s.countQueries()
+	s.log("the name servers got %d queries in %.0f s", count, took.Seconds())
+	limit := want.queries
+	if limit == 0 {
+		limit = 10 * float64(len(s.agents))
+	}
+	if rate := float64(count) / took.Seconds(); rate > limit {
+		return fmt.Errorf("%.1f a second, want at most %.0f", rate, limit)
+	}
+	return nil
+}
+
+// judge compares one observation of the current step with the table of known faults. wrong is nil if the observation
+// is right. It reports whether the story needs a workaround.
+func (s *site) judge(what string, wrong error) bool {
+	s.observed[observation{s.name, s.step, what}] = true
+	known := s.knownFault(what)
+	switch {
+	case wrong != nil && known != "":
+		s.log("KNOWN FAULT in %q, %s: %s\n%v", s.step, what, known, wrong)
+	case wrong != nil:
+		s.t.Errorf("WRONG in %q, %s: %v", s.step, what, wrong)
+	case known != "":
+		s.t.Errorf("FIXED in %q, %s: delete it from knownFaults", s.step, what)
+	}
+	return wrong != nil
+}
