@@ -14,7 +14,8 @@ export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
 
 .PHONY: help demo build install uninstall test test-all lint race manual package bench system-test package-test \
-	hostile-test upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release fuzz clean
+	site-test hostile-test upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release \
+	fuzz clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -68,7 +69,7 @@ test: ## The quick tests of every package, with a real cluster: about three minu
 test-all: ## The slow tests too.
 	$(GO_TEST) -p 4 -parallel 8 -timeout 30m $(or $(DIRS),./...)
 
-ALL_TAGS = system,simulation,lint,chaos,quiet,loss,timing
+ALL_TAGS = system,simulation,lint,chaos,quiet,loss,timing,site
 
 lint: ## gofmt, go vet, staticcheck, and the rules about words and imports.
 	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt wants: $$unformatted"; exit 1; }
@@ -114,10 +115,17 @@ system-test:
 hostile-test:
 	$(SYSTEM_TEST) -tags system -timeout 20m $(SHOW_SKIPS) ./test/hostile
 
+PACKAGE_TOOLS = debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
+
 package-test:
 	test/install-debian.sh
-	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
+	test/install-debian.sh $(PACKAGE_TOOLS)
 	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 $(SHOW_SKIPS) ./test/packages
+
+# The sites share the booted systems of package-test, which plays the pair too. SITE=pair or SITE=office plays one.
+site-test:
+	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core iproute2
+	$(SYSTEM_TEST) -tags system,site -timeout 60m -parallel 2 -v -run '^TestSite_$(SITE)' ./test/packages
 
 upgrade-test:
 	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 $(SHOW_SKIPS) ./test/compat ./test/upgrade
@@ -154,8 +162,8 @@ release-test:
 	$(MAKE) race DIRS=./...
 	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
 	$(SYSTEM_TEST) -tags system,only,timing -v ./test/faults
-	$(MAKE) upgrade-test hostile-test package-test system-test simulation fault-test quiet-test loss-test \
-		chaos-test CHAOS=30m
+	$(MAKE) upgrade-test hostile-test package-test site-test system-test simulation fault-test quiet-test \
+		loss-test chaos-test CHAOS=30m
 
 # The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
 release:
