@@ -20,7 +20,7 @@ const (
 	keyFile      = "/etc/are-we-alive/cluster.key"
 )
 
-// try types commands on the server, and adds them to the transcript. It returns their output, and an error if one fails.
+// try types commands on the server, and adds them to the transcript. It returns their output.
 func (m *server) try(commands string) (string, error) {
 	r := m.run("sh", "-c", asReader+commands)
 	printed := r.out
@@ -111,18 +111,6 @@ func (m *server) addDatabase() {
 	m.sh("touch /run/warm")
 	m.addService("database", "ExecStartPre=sh -c '[ -e /run/warm ] || sleep 20'\nExecStart=sleep infinity")
 	m.configure("checks", map[string]string{"database": "systemctl is-active database"})
-}
-
-// patch installs a newer package, and reboots.
-func (m *server) patch() {
-	m.do("apt install " + m.copyIn(file(m.t, theStage.newer, debs[0])))
-	m.shutDown("reboot")
-	m.powerOn()
-}
-
-// betweenServers returns the command that the guide puts between the upgrades of two servers.
-func (s *site) betweenServers() string {
-	return codeOf(s.t, "docs/install.md", "Upgrade and remove")[0]
 }
 
 // compareNodes returns an error unless each server and device is one node.

@@ -28,7 +28,7 @@ const recordMail = `#!/bin/sh
 printf '%s\t%s\n' "$*" "$(sed -n 's/^Info: *//p')" >>/srv/mails
 `
 
-// newIcinga gives a server that is switched off a host for each server and device, in place of Debian's samples.
+// newIcinga replaces Debian's sample objects by a host for each server and device. Call it before the server boots.
 func newIcinga(m *server) icinga {
 	i := icinga{m}
 	i.write("/etc/icinga2/conf.d/services.conf", "")

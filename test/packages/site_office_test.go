@@ -14,7 +14,7 @@ import (
 )
 
 // office is twelve agents with short host names, and 60 more servers, of which two are the name servers. Its Ansible
-// inventory and its Icinga have the full names of all. The printer is switched off, and the disk of files is filling up.
+// inventory and its Icinga have the full names of all. The printer is switched off, and the disk of files warns.
 type office struct {
 	*site
 	servers   map[string]*server
@@ -183,6 +183,18 @@ func (o *office) playbook(args ...string) error {
 	out, err := manage(o.t, o.inventory, machines).tryPlay(args...)
 	o.log("ansible-playbook are-we-alive.yml %s\n%s", strings.Join(args, " "), shorten(out))
 	return err
+}
+
+// patch installs a newer package, and reboots.
+func (m *server) patch() {
+	m.do("apt install " + m.copyIn(file(m.t, theStage.newer, debs[0])))
+	m.shutDown("reboot")
+	m.powerOn()
+}
+
+// betweenServers returns the command that the guide puts between the upgrades of two servers.
+func (o *office) betweenServers() string {
+	return codeOf(o.t, "docs/install.md", "Upgrade and remove")[0]
 }
 
 // patchFirst patches one server while the printer is still off. The wait is shorter than the guide's.

@@ -105,7 +105,7 @@ func (p *pair) patchNight() {
 	p.first.do("awa-agent node maintain rent1 rent2 --for 2h --reason patches")
 	p.second.shutDown("reboot")
 	var wrong error
-	if _, err := p.first.try("check_awa --node rent2 --wait 5s"); err == nil {
+	if _, err := p.first.try("check_awa --node rent2 --wait 15s"); err == nil {
 		wrong = errors.New("it passes while rent2 is down")
 	}
 	p.judge("wait for the node", wrong)
@@ -113,7 +113,8 @@ func (p *pair) patchNight() {
 	p.first.do("check_awa --node rent2 --wait 5m")
 	p.first.do("awa-agent node maintain rent1 rent2 --off")
 
-	p.first.patch()
+	p.first.shutDown("reboot")
+	p.first.powerOn()
 	p.first.do("check_awa --wait 5m")
 }
 

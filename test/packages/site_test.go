@@ -43,7 +43,7 @@ type site struct {
 	mailTexts    map[string]string // the check's output in each mail
 	downInNagios map[string]bool
 	linesRead    map[string]int // by file
-	observed     map[observation]bool
+	judged       []fault        // all observations so far
 }
 
 // truth is what people must get from a step. Nothing else may arrive.
@@ -55,7 +55,7 @@ type truth struct {
 	chat, mails, script []string // news, in any order
 
 	mailsLater bool          // the story goes on before all mails have arrived
-	lasts      time.Duration // the step takes at least this long, because a wrong message would
+	lasts      time.Duration // the step takes at least this long, so that wrong news has time to arrive
 	anyNews    []string      // nodes for which several outcomes are right
 	queries    float64       // the limit for all agents together, per second; default: 10 for each
 }
@@ -64,7 +64,7 @@ func newSite(t *testing.T, name, resolver string) *site {
 	s := &site{
 		t: t, name: name, resolver: resolver, tree: treeWith(t, "site", sitePackages...), began: time.Now(),
 		addresses: map[string]string{}, mailTexts: map[string]string{}, downInNagios: map[string]bool{},
-		linesRead: map[string]int{}, observed: map[observation]bool{},
+		linesRead: map[string]int{},
 	}
 	s.bootHub()
 	return s
@@ -98,15 +98,15 @@ func (s *site) play(step string, act func(), want truth) {
 	s.judge("queries", s.compareQueries(want, time.Since(began)))
 }
 
-// awaitNews waits until the step's news has arrived, or is too late. A known fault gets less time, and none once
-// its wrong news has come.
+// awaitNews waits until the step's news has arrived, or is too late. For a known fault, it waits for the wrong news.
 func (s *site) awaitNews(want truth) {
 	began := time.Now()
 	isComplete := func(what string, want, got []string) bool {
 		if len(without(want, got...)) == 0 {
 			return true
 		}
-		return s.knownFault(what) != "" && (len(without(got, want...)) > 0 || time.Since(began) > chatUsual)
+		staysSilent := slices.Contains(silentSteps, s.step) && time.Since(began) > chatUsual
+		return s.knownFault(what) != "" && (len(without(got, want...)) > 0 || staysSilent)
 	}
 	s.await(chatMost, func() bool {
 		return isComplete("chat", want.chat, s.got.chat) && isComplete("script", want.script, s.got.script)
@@ -224,10 +224,10 @@ func (s *site) compareQueries(want truth, took time.Duration) error {
 }
 
 // judge compares one observation of the current step with the table of known faults. wrong is nil if the observation
-// is right. It reports whether the story needs a workaround.
+// is right. It reports whether it is wrong, so that the story can use a workaround.
 func (s *site) judge(what string, wrong error) bool {
-	s.observed[observation{s.name, s.step, what}] = true
 	known := s.knownFault(what)
+	s.judged = append(s.judged, fault{s.name, s.step, what, known})
 	switch {
 	case wrong != nil && known != "":
 		s.log("KNOWN FAULT in %q, %s: %s\n%v", s.step, what, known, wrong)
