@@ -100,7 +100,7 @@ func (s situation) withStragglers(changes []change) []change {
 	}
 	for key, r := range s.ledger.sent {
 		o := s.view.of(key)
-		if isEnding[r.Incident] && !isDue[key] && o.state.isProblem() && o.finding.CutOff == "" {
+		if isEnding[r.Incident] && !isDue[key] && o.state == silent && o.finding.CutOff == "" {
 			changes = append(changes, change{subject: key, observation: o, maybeSent: true})
 		}
 	}
