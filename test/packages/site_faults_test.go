@@ -13,18 +13,9 @@ type fault struct {
 // these is right.
 var knownFaults = []fault{
 	{"pair", "set-up", "join", "Without DNS, the command that init prints fails."},
-	{"pair", "the first server dies", "script",
-		"Nagios is told that the survivor is DOWN, and not that its partner is."},
-	{"pair", "a device dies during the alarm", "chat", "No message names the device."},
-	{"pair", "a device dies during the alarm", "script", "Nagios is not told that the device is DOWN."},
-	{"pair", "both return", "chat", "The end of the alarm is about the survivor."},
-	{"pair", "both return", "script", "Nagios is told that the survivor is UP again."},
 	{"pair", "patch night", "wait for the node",
 		"Under maintenance, --node with --wait passes while the server is down."},
 	{"pair", "patch night", "chat", "A service that needs 20 s to start raises an alarm after a clean reboot."},
-	{"pair", "the second server returns", "chat",
-		"The false alarm about it makes this a repeat, which ends 5 min late."},
-	{"pair", "the second server returns", "script", "For the same reason, Nagios keeps it DOWN."},
 
 	{"office", "the import", "next check", "The check is UNKNOWN, because most names have not been looked up."},
 	{"office", "the import", "node list", "Each agent is listed again under its full name."},
@@ -41,11 +32,7 @@ var knownFaults = []fault{
 	{"office", "the original dies", "chat", "The dead server is reported as back."},
 	{"office", "two servers are retired", "Icinga's configuration",
 		"Icinga can't start once a node's host is deleted."},
-	{"office", "two servers are retired", "node remove", "Under ssh -tt, the command waits for an answer."},
 }
-
-// silentSteps are the steps whose known faults send nothing at all, so they wait only for the usual time.
-var silentSteps = []string{"a device dies during the alarm", "the second server returns"}
 
 // knownFault returns what is wrong with an observation of the current step, or "".
 func (s *site) knownFault(what string) string {

@@ -289,9 +289,7 @@ func (o *office) retire() {
 
 	remove := "awa-agent node remove web4 srv58." + domain
 	_, err = first.try("mkfifo silence && timeout 10 script -qec '" + remove + "' /dev/null <>silence")
-	if o.judge("node remove", err) {
-		first.do(remove + " --yes")
-	}
+	o.judge("node remove", err)
 	o.servers["web4"].shutDown("poweroff")
 	o.icinga.awaitOutput(validateIcinga+" && echo valid", "valid\n")
 	o.icinga.do("systemctl reload icinga2")

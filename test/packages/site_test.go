@@ -14,12 +14,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// How long news may take. The guides promise an alarm within 35 s, or 90 s for a port.
+// How long news may take. The guides promise an alarm within 90 s.
 const (
-	chatUsual = 35 * time.Second
-	chatMost  = 90 * time.Second
-	mailMost  = 5 * time.Minute // Icinga's seven attempts for a service
-	oneCheck  = 5 * time.Second // the time between two background checks
+	chatMost = 90 * time.Second
+	mailMost = 5 * time.Minute // Icinga's seven attempts for a service
+	oneCheck = 5 * time.Second // the time between two background checks
 )
 
 // site is a group of servers and devices, with the people who hear from it. It plays its life step by step, and after
@@ -100,13 +99,11 @@ func (s *site) play(step string, act func(), want truth) {
 
 // awaitNews waits until the step's news has arrived, or is too late. For a known fault, it waits for the wrong news.
 func (s *site) awaitNews(want truth) {
-	began := time.Now()
 	isComplete := func(what string, want, got []string) bool {
 		if len(without(want, got...)) == 0 {
 			return true
 		}
-		staysSilent := slices.Contains(silentSteps, s.step) && time.Since(began) > chatUsual
-		return s.knownFault(what) != "" && (len(without(got, want...)) > 0 || staysSilent)
+		return s.knownFault(what) != "" && len(without(got, want...)) > 0
 	}
 	s.await(chatMost, func() bool {
 		return isComplete("chat", want.chat, s.got.chat) && isComplete("script", want.script, s.got.script)
