@@ -202,7 +202,7 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 // The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
 func (s situation) confirmsStart(o observation, alarm record) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worst.Since).Abs() <= learnTime
-	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm)
+	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm, s.now)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.

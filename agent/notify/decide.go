@@ -253,7 +253,8 @@ func (s situation) mayHaveAlarm(c change) bool {
 
 // mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.
 func (s situation) mayBeEnded(c change) bool {
-	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject])
+	learnedBy := c.problem.since.Add(learnTime)
+	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
 }
 
 // isUnrecorded reports whether the subject's latest problem began after its record.

@@ -69,7 +69,7 @@ type trouble struct {
 type reachCheck struct {
 	began   time.Time // the first failed attempt
 	err     error
-	reached time.Time
+	reached time.Time // sweeps that begin after this can be described
 }
 
 // newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
@@ -199,6 +199,8 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 		began := n.agent.Clock()
 		err := n.receiver().Reach(ctx)
 		switch {
+		case err == nil && (n.reach.err != nil || n.agent.Clock().Sub(began) > lateConnection):
+			n.reach = reachCheck{reached: n.agent.Clock().Add(v.sureAfter())} // the nodes may be about to return too
 		case err == nil:
 			n.reach = reachCheck{reached: n.agent.Clock()}
 		case n.reach.err == nil:

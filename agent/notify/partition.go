@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -54,29 +55,33 @@ func (r record) alsoIn(ids []string) record {
 // incidents is what a message does to the shared incidents.
 type incidents struct {
 	shared   map[subject]string // the ids, for the alarms that remain open
-	isOpen   map[string]bool
-	hasGrown map[string]bool // it was open, and has got more nodes
+	isOpen   map[string]bool    // also those of single alarms, because a shared one has the id of an agent's own
+	hasGrown map[string]bool    // it was open, and has got more nodes
 	ended    []string
 }
 
-// incidentsAfter returns the shared incidents after a message with the changed records.
+// incidentsAfter returns the incidents after a message with the changed records.
 func (s situation) incidentsAfter(changed []record) incidents {
 	all := incidents{shared: map[subject]string{}, isOpen: map[string]bool{}, hasGrown: map[string]bool{}}
 	wasOpen := map[string]bool{}
+	lasting := map[subject]record{}
 	for key, r := range s.ledger.sent {
 		wasOpen[r.Incident] = true
-		if state := s.view.of(key).state; r.Incident != "" && state != fine && state != maintained {
-			all.shared[key] = r.Incident
+		if state := s.view.of(key).state; r.isAlarm() && state != fine && state != maintained {
+			lasting[key] = r
 		}
 	}
 	for _, r := range changed {
-		all.shared[r.subject()] = r.Incident
+		lasting[r.subject()] = r
 		if r.Incident != s.ledger.sent[r.subject()].Incident && wasOpen[r.Incident] {
 			all.hasGrown[r.Incident] = true
 		}
 	}
-	for _, id := range all.shared {
-		all.isOpen[id] = true
+	for key, r := range lasting {
+		if r.isAlarm() {
+			all.shared[key] = r.Incident
+			all.isOpen[cmp.Or(r.Incident, incidentOf(s.view.Cluster, key))] = true
+		}
 	}
 	for _, r := range changed {
 		for _, id := range s.alarmOf(r.subject()).incidents() {

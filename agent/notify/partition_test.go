@@ -241,3 +241,54 @@ func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
 		p.Want(time.Hour)
 	})
 }
+
+// The sender of the smaller side dies during the cut. Its shared incident is also that of its own death.
+func TestPartition_endLeavesTheIncidentOfADeadSenderOpen(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		cut(w, true, "n4", "n5")
+		all := p.Want(time.Minute, "*", "*")
+		w.PowerOff("n4")
+		w.Advance(time.Minute)
+		cut(w, false, "n4", "n5")
+		all = append(all, p.TakeSome(5*time.Minute)...)
+		if open, _ := openIncidents(all); len(open) != 1 {
+			t.Errorf("%q leave the incidents %q open, want that of n4", all, open)
+		}
+	})
+}
+
+// After a switch has rebooted, the services and ping can work a little sooner than new connections to the nodes.
+func TestPartition_thatEndsInStepsRaisesNoAlarm(t *testing.T) {
+	for _, answersPing := range []bool{false, true} {
+		withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+			each := func(set func(name string)) {
+				for _, name := range w.Names() {
+					set(name)
+				}
+			}
+			each(func(name string) { w.SetLink(name, false) })
+			p.Want(70 * time.Second)
+			each(func(name string) { w.DropTCP(name, true) })
+			each(func(name string) { w.DropPing(name, !answersPing) })
+			each(func(name string) { w.SetLink(name, true) })
+			p.Want(12 * time.Second)
+			each(func(name string) { w.DropTCP(name, false) })
+			p.Want(2*time.Minute, "n*: n* couldn't reach *")
+		})
+	}
+}
+
+func TestPlannedReboots_repeatNoOpenAlarm(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World, p *sim.Service) {
+		w.PowerOff("n2")
+		p.Want(2*time.Minute, "n1: n2 is offline / *")
+		for _, name := range []string{"n1", "n3"} {
+			w.Stop(name, awa.StopReboot)
+			w.PowerOff(name)
+			p.Want(time.Minute)
+			w.PowerOn(name)
+			p.Want(30 * time.Second)
+		}
+		p.Want(5 * time.Minute)
+	})
+}

@@ -48,11 +48,12 @@ type teammate struct {
 // answered reports whether the teammate's answer is from the latest sweep.
 func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
 
-// hasCaughtUp reports whether the teammate answered, and has run long enough to have caught up with the others.
+// hasCaughtUp reports whether the teammate had run long enough to have caught up with the others.
 func (m teammate) hasCaughtUp() bool { return m.hasRunFor(time.Minute) }
 
+// hasRunFor reports whether the teammate had been running for a time at its last answer.
 func (m teammate) hasRunFor(d time.Duration) bool {
-	return m.answered() && time.Duration(m.self.Time-m.self.Started)*time.Second >= d
+	return m.self != nil && time.Duration(m.self.Time-m.self.Started)*time.Second >= d
 }
 
 // isReached reports whether any agent reaches the teammate.
@@ -85,7 +86,8 @@ type team struct {
 	// inReserve is set if this agent handles only the alarms that it sent. In a long list the voters do the rest,
 	// because thousands of agents would report each broken path. An agent that is not on the list leaves it to the others.
 	inReserve bool
-	// alone is set if no teammate answered that has run for a while, so that none knows what the others have sent.
+	// alone is set if no teammate has answered this process after running for a while, so that none could say what the
+	// others have sent.
 	alone bool
 	// releasedLeader is set if the leader is of a released version and notifies without sharing what it has sent.
 	releasedLeader bool
@@ -174,12 +176,12 @@ func (t team) leftWhileSending(r record) bool {
 	return ok && !m.isRunning() && m.channel.State == awa.ChannelSending
 }
 
-// mayHaveSent reports whether a teammate may have sent a message after a record, of which this agent has not learned. No
-// agent ends the alarm about itself while its sender runs.
-func (t team) mayHaveSent(r record) bool {
+// mayHaveSent reports whether a teammate may have sent a message after a record and before a time, of which this agent has
+// not learned. No agent ends the alarm about itself while another one runs.
+func (t team) mayHaveSent(r record, until time.Time) bool {
 	return slices.ContainsFunc(t.gone, func(m teammate) bool {
-		isSubject := m.status.Node.Name == r.Node && r.By == t.own
-		return !isSubject && (t.alone || m.status.Since.After(r.learnedAt))
+		left := m.status.Since
+		return m.status.Node.Name != r.Node && left.Before(until) && (t.alone || left.After(r.learnedAt))
 	})
 }
 

@@ -72,7 +72,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v.rebootedAt = t.rebootedAt
 	v.rejoinedAt = before.rejoinedAt
 	isFirstReturn := v.SweptAt.Sub(v.rejoinedAt) > allProbedWithin
-	if isFirstReturn && slices.ContainsFunc(before.Partition.Missing, v.isOnline) {
+	if isFirstReturn && slices.ContainsFunc(before.Partition.Missing, v.Responds) {
 		v.rejoinedAt = v.SweptAt
 	}
 	for _, f := range v.Alarms {

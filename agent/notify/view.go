@@ -38,11 +38,6 @@ func (v *view) nodeSubject(n awa.Node) subject {
 	return subject{Cluster: v.ClusterName, Node: n.ID, Name: n.Name}
 }
 
-func (v *view) isOnline(n awa.Node) bool {
-	st := v.Node(n.Name)
-	return st != nil && st.Verdict == awa.Online
-}
-
 // watched reports whether the view shows the state of a subject.
 func (v *view) watched(key subject) bool { return v.sweeps > 0 && v.Shows(key) }
 

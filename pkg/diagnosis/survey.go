@@ -56,6 +56,11 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 // Node returns the status of the node with a name, or nil.
 func (s *Survey) Node(name string) *awa.NodeStatus { return s.nodes[name] }
 
+// Responds reports whether anything comes from the server of a node.
+func (s *Survey) Responds(n awa.Node) bool {
+	return s.nodes[n.Name] != nil && responds(s.nodes[n.Name])
+}
+
 // asAlarm returns a finding with the subject under which it is sent, and with what only alarms have.
 func (s *Survey) asAlarm(f Finding) Finding {
 	n := s.nodes[f.Name()]
