@@ -169,7 +169,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, tried || (!isSame && isTask && s.isRouted(c))
 	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
-		return c, isWorse && c.state.isProblem() && !s.team.inReserve
+		return c, (isWorse || s.isNewOutage(c)) && c.state.isProblem() && !s.team.inReserve
 	case tried:
 		return c, true
 	case s.team.inReserve && !s.isOwn(key):

@@ -123,17 +123,18 @@ func (s situation) isSure(c change) bool {
 		hold = max(hold, allProbedWithin)
 	}
 	provenAt := v.SweptAt.Add(-f.Age)
-	if f.IsOutage() && provenAt.Sub(v.rejoinedAt) < v.sureAfter() { // the node may be about to return too
+	isBehindCut := f.IsOutage() && c.problem.since.After(v.lastCut.began.Add(-learnTime))
+	if isBehindCut && provenAt.Sub(v.lastCut.rejoinedAt) < v.sureAfter() { // the node may be about to return too
 		return false
 	}
 	cantWait := isConfirmed && f.Age > v.Interval/10 // see isOldRefusal
 	return (cantWait || lasting.sweeps >= minSweeps) && (hold == 0 || provenAt.Sub(began) >= hold)
 }
 
-// awaitsBoot reports whether an alarm waits because this agent has just rebooted. If all servers reboot at once, the first
-// one to stop has missed the others' goodbyes.
+// awaitsBoot reports whether an alarm waits because this agent has just rebooted, and so have the others. The first one to
+// stop has missed their goodbyes.
 func (s situation) awaitsBoot(c change) bool {
-	return c.finding.MayBeBooting() && s.view.Now.Sub(s.view.rebootedAt) < bootsDiffer
+	return c.finding.MayBeBooting() && s.team.alone && s.view.Now.Sub(s.view.rebootedAt) < bootsDiffer
 }
 
 // isOldRefusal reports whether an alarm would rest on a refusal from before the last sweep. The port is left alone after
@@ -143,11 +144,15 @@ func (s situation) isOldRefusal(c change) bool {
 }
 
 // isNewOutage reports whether a node with an open alarm was back, and has been away for minutes since. People may have
-// seen it online.
+// seen it online. The alarm's sender goes first, but may have missed the return.
 func (s situation) isNewOutage(c change) bool {
-	lastTold := s.ledger.sent[c.subject].Reminded
-	isNew := c.Node != 0 && c.state.isProblem() && c.away.from.UnixMilli() > lastTold
-	return isNew && s.view.Now.Sub(c.away.from) >= max(newsAfter, s.options.after)
+	alarm := s.ledger.sent[c.subject]
+	hold := max(newsAfter, s.options.after)
+	if s.team.hasRunningSender(alarm) {
+		hold += learnTime
+	}
+	isNew := c.Node != 0 && c.state.isProblem() && c.away.from.UnixMilli() > alarm.Reminded
+	return isNew && s.view.Now.Sub(c.away.from) >= hold
 }
 
 // goesAlong reports whether a new problem joins an alarm with the same cause before it is sure. The phone rings anyway,

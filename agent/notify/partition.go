@@ -13,6 +13,25 @@ import (
 // incident: that of the first agent on this side. The other side reports that agent under the same id, and so can close
 // the incident if this side is switched off.
 
+// cut is the latest time in which this agent may have been cut off.
+type cut struct {
+	began      time.Time
+	rejoinedAt time.Time // when silent nodes last began to respond again
+}
+
+// next returns the cut after the sweep of a view. Nodes that return one after the other are one return.
+func (c cut) next(before, v *view) cut {
+	hadDoubt := before.Partition.Exists()
+	isNew := v.SweptAt.Sub(c.rejoinedAt) > allProbedWithin
+	switch {
+	case isNew && !hadDoubt && v.Partition.Exists():
+		c.began = v.Now
+	case isNew && hadDoubt && v.HasReturnsSince(before.Survey):
+		c.rejoinedAt = v.SweptAt
+	}
+	return c
+}
+
 // sharedIncidents returns the id of the shared incident for those changes that have one.
 func (s situation) sharedIncidents(changes []change) map[subject]string {
 	shared := map[subject]string{}

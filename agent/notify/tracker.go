@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"slices"
 	"time"
 
 	"are-we-alive/agent/events"
@@ -70,11 +69,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 		subjects: map[subject]observation{}}
 	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
 	v.rebootedAt = t.rebootedAt
-	v.rejoinedAt = before.rejoinedAt
-	isFirstReturn := v.SweptAt.Sub(v.rejoinedAt) > allProbedWithin
-	if isFirstReturn && slices.ContainsFunc(before.Partition.Missing, v.Responds) {
-		v.rejoinedAt = v.SweptAt
-	}
+	v.lastCut = before.lastCut.next(before, v)
 	for _, f := range v.Alarms {
 		key := f.Subject(v.ClusterName)
 		if _, isDuplicate := v.subjects[key]; !isDuplicate {

@@ -14,8 +14,7 @@ type view struct {
 	longList bool // no agent pings the whole list
 	// rebootedAt is when this agent's first sweep after an announced reboot ended, or zero.
 	rebootedAt time.Time
-	// rejoinedAt is when nodes last began to return from the other side of a partition, or zero.
-	rejoinedAt time.Time
+	lastCut    cut
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 }

@@ -313,7 +313,7 @@ func (s *sweep) addHearsay(t *task) {
 		if agent == nil || t.isReached() {
 			continue
 		}
-		if _, answers := s.standing(agent); !answers && s.whoReaches(agent) != nil {
+		if _, answers := s.standing(agent); !answers && s.isRelayed(agent) {
 			t.Opinions = append(t.Opinions, e)
 		}
 	}

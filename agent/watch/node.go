@@ -17,12 +17,12 @@ type node struct {
 
 	plannedAt   time.Time // when the last sweep with this node began
 	followUntil time.Time // when its follow-ups end
+	offlineAt   time.Time // when the last sweep began that found it offline
 
 	// The rest is for a node without an agent.
 	failure    *verdict.Evidence // this agent's last probe of its ports if it failed, for the agents that ask
 	samples    probe.Samples     // those that package loss has got
 	losesPings bool              // see probe.Result.LosesPackets
-	offlineAt  time.Time         // when the last sweep began that found it offline
 	// onlyWitness names the agent that reached it last, if the other watchers had no way to it.
 	onlyWitness string
 	isWatched   bool // another watcher reached it at the last decision

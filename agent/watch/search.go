@@ -70,9 +70,6 @@ func showsServer(e *verdict.Evidence) bool {
 // noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
 // as when one has just taken its place, an earlier finding stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
-	if d.Verdict == awa.Offline {
-		t.node.offlineAt = s.began
-	}
 	if t.HasAgent || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
 		return
 	}
@@ -119,5 +116,11 @@ func (s *sweep) isGone(name string) bool {
 		return false
 	}
 	_, answers := s.standing(agent)
-	return !answers && s.whoReaches(agent) == nil
+	return !answers && !s.isRelayed(agent)
+}
+
+// isRelayed reports whether other agents reach an agent that doesn't answer this one, and have had time to ask it. Just
+// after its return, they still name it for what it had reached before.
+func (s *sweep) isRelayed(agent *awa.Node) bool {
+	return s.whoReaches(agent) != nil && s.began.Sub(s.w.nodeOf(agent).offlineAt) > s.w.cfg.Watch+verdict.PassedOnFor
 }

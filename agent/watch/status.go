@@ -69,6 +69,9 @@ func (s *sweep) decide(t *task) verdict.Decision {
 	d := verdict.Decide(record, &t.Round, s.w.timing)
 	if d.IsNew {
 		record.Conclude(&t.Round, d)
+		if d.Verdict == awa.Offline {
+			t.node.offlineAt = s.began
+		}
 		s.noteOnlyWitness(t, d)
 		t.node.isWatched = s.watcherReaches(t)
 	}

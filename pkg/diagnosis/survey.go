@@ -56,9 +56,12 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 // Node returns the status of the node with a name, or nil.
 func (s *Survey) Node(name string) *awa.NodeStatus { return s.nodes[name] }
 
-// Responds reports whether anything comes from the server of a node.
-func (s *Survey) Responds(n awa.Node) bool {
-	return s.nodes[n.Name] != nil && responds(s.nodes[n.Name])
+// HasReturnsSince reports whether anything comes from a node that was silent in an earlier survey.
+func (s *Survey) HasReturnsSince(before *Survey) bool {
+	return slices.ContainsFunc(before.Nodes, func(was awa.NodeStatus) bool {
+		n := s.nodes[was.Node.Name]
+		return n != nil && isSilent(&was) && responds(n)
+	})
 }
 
 // asAlarm returns a finding with the subject under which it is sent, and with what only alarms have.
