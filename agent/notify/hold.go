@@ -137,10 +137,12 @@ func (s situation) awaitsBoot(c change) bool {
 	return c.finding.MayBeBooting() && s.team.alone && s.view.Now.Sub(s.view.rebootedAt) < bootsDiffer
 }
 
-// isOldRefusal reports whether an alarm would rest on a refusal from before the last sweep. The port is left alone after
-// one, and may have opened since, so the alarm waits for the next.
+// isOldRefusal reports whether an alarm would rest on one refusal from before the last sweep. The port is left alone after
+// it, and may have opened since, so the alarm waits for the next.
 func (s situation) isOldRefusal(c change) bool {
-	return c.finding.Cause == diagnosis.PortClosed && s.isBad(c) && c.finding.Age > s.view.Interval+s.view.Interval/5
+	v := s.view
+	isFirst := c.finding.Cause == diagnosis.PortClosed && c.steady.lasted(v) < allProbedWithin
+	return isFirst && s.isBad(c) && c.finding.Age > v.Interval+v.Interval/5
 }
 
 // isNewOutage reports whether a node with an open alarm was back, and has been away for minutes since. People may have

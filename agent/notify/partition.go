@@ -71,6 +71,25 @@ func (r record) alsoIn(ids []string) record {
 	return r
 }
 
+// withOrphans returns the ledger after a merge, which may have replaced all alarms of an incident that only this agent knows
+// of. One of them then counts as tried, so that its end is sent again and closes the incident.
+func (l ledger) withOrphans(before ledger, own string, now time.Time) ledger {
+	isKnown := map[string]bool{"": true}
+	for _, r := range l.sent {
+		for _, id := range r.incidents() {
+			isKnown[id] = true
+		}
+	}
+	for key, r := range before.sent {
+		if r.By == own && !isKnown[r.Incident] {
+			isKnown[r.Incident] = true
+			r.Stamp = l.stamp(key, now)
+			l = l.withTried([]record{r})
+		}
+	}
+	return l
+}
+
 // incidents is what a message does to the shared incidents.
 type incidents struct {
 	shared   map[subject]string // the ids, for the alarms that remain open

@@ -104,6 +104,9 @@ func (n *notifier) fetch(ctx context.Context, from teammate) bool {
 		n.agent.Log.Debug("can't fetch what another agent has sent", "agent", from.status.Node.Name, "error", err)
 		return false
 	}
-	n.update(func(l ledger) ledger { return l.withSent(slices.Collect(maps.Values(theirs.sent)), n.agent.Clock()) })
+	n.update(func(l ledger) ledger {
+		now := n.agent.Clock()
+		return l.withSent(slices.Collect(maps.Values(theirs.sent)), now).withOrphans(l, n.agent.UID, now)
+	})
 	return true
 }
