@@ -82,9 +82,6 @@ func (s *site) unread(m *server, name string) []string {
 func (s *site) chatNews(m chatMessage) (news []string) {
 	state := map[string]string{"4": "alarm", "3": "warning", "2": "ok"}[m.Priority]
 	nodes := s.nodesIn(m.Title)
-	if state == "alarm" && len(nodes) > 1 { // as in "web1 can't reach web2"
-		nodes = without(nodes, s.nameAt(m.From))
-	}
 	if strings.Contains(m.Title, "rebooted") { // replaces the end of an alarm
 		state = "ok"
 	}

@@ -201,11 +201,11 @@ func (m *server) compareCheck(command string, want truth) error {
 	if r.code != code {
 		return fmt.Errorf("on %s, the exit code is %d, want %d", m.name, r.code, code)
 	}
-	return compare(want.offline, named, slices.Concat(want.warnings, want.anyNews, []string{m.name}))
+	return compare(want.offline, named, slices.Concat(want.warnings, want.anyNews))
 }
 
-// witnesses matches the agents that confirm an outage.
-var witnesses = regexp.MustCompile(`(reported|confirmed) by [^.(]*`)
+// witnesses matches the agents that confirm an outage, or doubt it.
+var witnesses = regexp.MustCompile(`(reported by|confirmed by|though) [^.(]*`)
 
 func (s *site) compareQueries(want truth, took time.Duration) error {
 	count := s.countQueries()
