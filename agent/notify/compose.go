@@ -239,13 +239,14 @@ func (s situation) endOf(c change, e Event) end {
 		result.finding = c.worst
 	}
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
-	if s.endsUntoldCut(c) {
+	wasCutOff := c.state == fine && s.hasUntoldCut(c)
+	if wasCutOff {
 		result.finding.CutOff = s.view.Agent
 	}
 	result.finding = s.view.Ending(c.subject, result.finding)
 	result.lasted = durationOf(s.period(c.observation, alarm))
 	hasRebooted := c.hasReturned && alarm.state() == fine && !s.mayBeOpen(c)
-	result.isRoutine = hasRebooted || (s.endsUntoldCut(c) && s.wasReportedSince(alarm.At))
+	result.isRoutine = hasRebooted || (wasCutOff && s.wasReportedSince(alarm.At))
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= stableFor)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
 	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again

@@ -150,12 +150,12 @@ func (s situation) withStragglers(changes []change) []change {
 	return changes
 }
 
-// endsUntoldCut reports whether a change ends an alarm that didn't get through to the service, about a silence that the
+// hasUntoldCut reports whether a change follows an alarm that didn't get through to the service, about a silence that the
 // other agents didn't confirm. That was probably this agent's own network.
-func (s situation) endsUntoldCut(c change) bool {
+func (s situation) hasUntoldCut(c change) bool {
 	tried := s.ledger.tried[c.subject]
 	wasUnconfirmed := tried.Cause == string(diagnosis.NoAnswer) && c.worst.Witnesses == 0
-	return c.state == fine && !s.ledger.sent[c.subject].isAlarm() && (tried.CutOff != "" || wasUnconfirmed)
+	return !s.ledger.sent[c.subject].isAlarm() && (tried.CutOff != "" || wasUnconfirmed)
 }
 
 // wasReportedSince reports whether another agent has an open alarm about this one, or has ended one since a time.

@@ -292,3 +292,19 @@ func TestPlannedReboots_repeatNoOpenAlarm(t *testing.T) {
 		p.Want(5 * time.Minute)
 	})
 }
+
+func TestPartition_ofAllLeavesOneAlarmForADeadNode(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5, Pings: 2}, func(w *sim.World, p *sim.Service) {
+		for _, name := range w.Names() {
+			w.SetLink(name, false)
+		}
+		w.Advance(2 * time.Minute)
+		for _, name := range w.Names()[:6] {
+			w.SetLink(name, true)
+		}
+		isAlarm := func(a sim.Arrival) bool { return a.Title == "p2 is offline" }
+		if all := p.Take(5 * time.Minute); len(all) > 2 || !slices.ContainsFunc(all, isAlarm) {
+			t.Errorf("the phone got %q, want the alarm about p2, and at most one more message", all)
+		}
+	})
+}

@@ -60,10 +60,11 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 	return w, s.hasWaited(w, w.place)
 }
 
-// goesFirst reports whether this agent sends a change without waiting. If all agents were cut off from each other, each
-// has an undelivered alarm, and one of them is enough to say so.
+// goesFirst reports whether this agent sends a change without waiting. After a partition of all agents from each other,
+// each has undelivered alarms, and one of them is enough to say what is left of those.
 func (s situation) goesFirst(c change) bool {
-	return s.team.onDuty() || (s.isOwn(c.subject) && !s.endsUntoldCut(c))
+	isAfterCut := s.hasUntoldCut(c) && !s.view.Partition.Exists()
+	return s.team.onDuty() || (s.isOwn(c.subject) && !isAfterCut)
 }
 
 // hasWaited reports whether a wait is over for an agent in a place.

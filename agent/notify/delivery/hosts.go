@@ -23,18 +23,24 @@ func (d Dial) orDefault() Dial {
 func (u URL) Host() string { return u.host(http.ProxyFromEnvironment) }
 
 func (u URL) host(proxyFor func(*http.Request) (*url.URL, error)) string {
-	address := u.open()
-	if u.service() != "smtp" && u.CheckHTTP() != nil {
-		requests, err := u.requests(Test("check"), new(ignoredParts))
-		if err != nil || len(requests) == 0 {
-			return ""
-		}
-		address = requests[0].url
-	}
-	service, err := url.Parse(address)
-	if err != nil {
+	service := u.endpoint()
+	if service == nil {
 		return ""
 	}
 	proxy, _ := proxyFor(&http.Request{URL: service}) // nil for mail; a message reports the error
 	return cmp.Or(proxy, service).Hostname()
+}
+
+// endpoint returns the URL that a message or a call goes to, or nil if u is invalid.
+func (u URL) endpoint() *url.URL {
+	address := u.open()
+	if u.service() != "smtp" && u.CheckHTTP() != nil {
+		requests, err := u.requests(Test("check"), new(ignoredParts))
+		if err != nil || len(requests) == 0 {
+			return nil
+		}
+		address = requests[0].url
+	}
+	endpoint, _ := url.Parse(address) // nil after an error
+	return endpoint
 }

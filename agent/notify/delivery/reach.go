@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// Reach returns an error if the network keeps texts from being delivered now. It connects to the service, if the URL shows
+// Reach returns an error if the network keeps texts from being delivered now. It connects to the service, if it knows
 // where that is. In doubt it returns nil.
 func (u URL) Reach(ctx context.Context, dial Dial) error {
 	addrs := u.addresses()
@@ -51,10 +51,13 @@ func connect(ctx context.Context, dial Dial, addr string) error {
 	return err
 }
 
-// addresses returns the places of which one is the service, or nil if the URL doesn't show them or a proxy is set.
+// addresses returns the places of which one is the service, or nil if they are unknown or a proxy is set.
 func (u URL) addresses() []string {
 	parsed, err := url.Parse(u.open())
-	if err != nil || !slices.Contains(hasHost, u.service()) || usesProxy(parsed.Host) {
+	if !slices.Contains(hasHost, u.service()) { // a hosted service
+		parsed = u.endpoint()
+	}
+	if err != nil || parsed == nil || usesProxy(parsed.Host) {
 		return nil
 	}
 	switch {

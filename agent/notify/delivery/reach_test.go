@@ -17,7 +17,7 @@ func TestURL_Reach(t *testing.T) {
 		"generic+http://" + listener.Addr().String() + "/hook": fmt.Sprint([]string{listener.Addr().String()}),
 		"ntfy://ntfy.test/topic":                               "[ntfy.test:443 ntfy.test:80]",
 		"smtp://mail.test/?from=a@b.test&to=c@b.test":          "[]",
-		"discord://token@id":                                   "[]",
+		"discord://token@id":                                   "[discord.com:443 discord.com:80]",
 	} {
 		url, err := ParseURL(text)
 		testaid.NoError(t, err)
