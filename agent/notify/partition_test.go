@@ -308,3 +308,14 @@ func TestPartition_ofAllLeavesOneAlarmForADeadNode(t *testing.T) {
 		}
 	})
 }
+
+func TestPartition_nextSurvivorStepsIn(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		w.SetService(p.Name, sim.Refuses, "n4")
+		w.PowerOff("n1", "n2", "n3")
+		first := p.TakeSome(90 * time.Second)[0]
+		if first.Agent != "n5" || !strings.Contains(first.String(), "n1-n3 are offline") {
+			t.Errorf("the first message is %q, want the alarm from n5", first)
+		}
+	})
+}

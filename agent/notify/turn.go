@@ -38,7 +38,8 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		return w, true
 	}
 	before := slices.DeleteFunc(slices.Clone(s.team.ahead), func(m teammate) bool { return !s.seesToo(m, c) })
-	stepsIn := s.options.noDeputies && len(before) == 1
+	// An agent that may be cut off asks no deputy while it can't reach the service.
+	stepsIn := (s.options.noDeputies || s.view.Partition.Exists()) && len(before) == 1
 	isBusy := func(m teammate) bool {
 		keepsTrying := m.channel.State == awa.ChannelFailing && !stepsIn
 		return m.answered() && (m.channel.State == awa.ChannelSending || keepsTrying)
