@@ -31,8 +31,15 @@ func (s *sweep) maxSearched() int {
 	return len(s.list.agents)
 }
 
-// hasWitness reports whether the agent that reached a node last can be asked.
-func (s *sweep) hasWitness(t *task) bool { return s.candidate(t, s.witnessOf(t)) != nil }
+// hasWitness reports whether the agent that reached a node last can be asked, and has not just said goodbye.
+func (s *sweep) hasWitness(t *task) bool {
+	agent := s.candidate(t, s.witnessOf(t))
+	if agent == nil {
+		return false
+	}
+	n := s.w.nodeOf(agent)
+	return n == nil || n.Goodbye == nil
+}
 
 // isLost reports whether the last decision found no agent that reaches a node.
 func (t *task) isLost() bool {
