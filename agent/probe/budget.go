@@ -33,6 +33,13 @@ func gap(hosts, senders int) time.Duration {
 	return min(max(min(shared, usualPass/n), time.Second/maxRate), longestPass/n)
 }
 
+// AnswerLasts returns how long an answer to ping makes a node online in a check, on an agent that pings so many hosts.
+// It is 30 s, unless the agent needs over 15 s to ping them all.
+func AnswerLasts(hosts int) time.Duration {
+	pass := time.Duration(hosts) * gap(hosts, 1)
+	return max(window, pass+window/2)
+}
+
 // budget limits the requests of one agent to one host. A round is a request and its repeats.
 type budget struct {
 	senders int          // how many agents share perWindow

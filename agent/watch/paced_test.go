@@ -41,21 +41,56 @@ func TestPaced_firewallsDropNothing(t *testing.T) {
 	})
 }
 
-func TestPaced_checkOfFiftyIsLive(t *testing.T) {
+func TestPaced_healthyCheckDoesNotQueue(t *testing.T) {
+	for _, o := range []sim.Options{{Agents: 5, Ports: 50}, {Agents: 5, Pings: 50}, {Agents: 1, Pings: 1000}} {
+		sim.Run(t, o, func(w *sim.World) {
+			w.Begin()
+			for i := range 10 {
+				began := time.Now()
+				r := w.Check(fmt.Sprint("n", 1+i%o.Agents), sim.Usual)
+				if took := time.Since(began); r.State != report.OK || took > 110*time.Millisecond {
+					t.Errorf("%+v: check %d says %q after %v, want OK within 0.1 s", o, i, r.Text(), took)
+				}
+				w.Advance(3 * time.Second)
+			}
+		})
+	}
+}
+
+func TestPaced_deadDeviceIsOfflineInTheChecksWithin30Seconds(t *testing.T) {
 	for _, agent := range []string{"n1", "n5"} {
 		sim.Run(t, sim.Options{Agents: 5, Pings: 50}, func(w *sim.World) {
 			w.Judge()
 			w.Begin()
-			for dead := range 8 {
-				next := time.Now().Add(10 * time.Second)
-				r := w.Check(agent, sim.Usual)
-				if got := countVerdict(r, awa.Offline); got != dead {
-					t.Fatalf("just after death %d, %s says %q, want as many offline", dead, agent, r.Text())
-				}
-				advance(time.Until(next))
+			for dead := 1; dead <= 7; dead++ {
 				w.PowerOff(fmt.Sprint("p", 50-7*dead))
+				w.Advance(20 * time.Second)
+				if r := w.Check(agent, sim.Usual); countVerdict(r, awa.Offline) != dead {
+					t.Fatalf("20 s after death %d, %s says %q, want as many offline", dead, agent, r.Text())
+				}
 			}
 		})
+	}
+}
+
+// A long watch keeps an idle agent quiet, but old answers make no node online.
+func TestPaced_oldAnswerIsNotOnline(t *testing.T) {
+	for _, agents := range []int{1, 5} {
+		for _, devices := range []int{20, 400} {
+			sim.Run(t, sim.Options{Agents: agents, Pings: devices, Watch: 10 * time.Minute}, func(w *sim.World) {
+				observer := fmt.Sprint("n", agents)
+				w.Begin()
+				w.Check(observer, sim.Usual)
+				w.Advance(15 * time.Second)
+				w.PowerOff(w.Names()[agents+devices/2:]...)
+				w.Advance(31 * time.Second)
+				for _, st := range w.Check(observer, sim.Usual).Status.Nodes[agents+devices/2:] {
+					if st.Verdict == awa.Online || (devices == 20 && st.Verdict != awa.Offline) {
+						t.Fatalf("%s of %d devices is %s 31 s after its death", st.Node.Name, devices, st.Verdict)
+					}
+				}
+			})
+		}
 	}
 }
 

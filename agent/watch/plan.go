@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
@@ -57,6 +58,9 @@ func (s *sweep) newTasks() {
 		t.HasAgent = t.kind == awa.KindAgent
 		if t.HasAgent {
 			s.agents++
+		}
+		if s.scope.isCheck && t.kind == awa.KindPing {
+			t.AnswerLasts = probe.AnswerLasts(len(s.list.nodes) - len(s.list.agents))
 		}
 		s.tasks = append(s.tasks, t)
 	}

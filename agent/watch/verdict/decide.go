@@ -70,7 +70,7 @@ var (
 // Decide returns the verdict on a node after a round, which must have been added to the record.
 func Decide(r *Record, round *Round, t Timing) Decision {
 	for _, rule := range rules {
-		if d := rule.apply(facts{r, round, t}); d.Verdict != "" {
+		if d := rule.apply(facts{r, round, t}); d.Verdict != "" && !round.isOutdated(d) {
 			d.Rule = rule.name
 			return d
 		}

@@ -30,7 +30,8 @@
 // (c) And nothing else speaks against that answer; see Round.IsUndisputed.
 //
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 3 lets an older answer stand in
-// for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost.
+// for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost. In a
+// check, no rule makes such a node online by an answer that is older than Round.AnswerLasts.
 //
 // For a node without an agent, an answer can be a result that package probe reuses. Rule 4 then applies only to its three
 // watchers, and only if they fail both before and after the other agent's success.

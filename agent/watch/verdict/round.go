@@ -30,6 +30,8 @@ type Round struct {
 	IsSpare bool
 	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
 	LacksWatcher bool
+	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
+	AnswerLasts time.Duration
 	// AbsentWitness names the only agent that had a way to a node without an agent, if that agent is away.
 	AbsentWitness string
 	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of
@@ -60,4 +62,10 @@ func (round *Round) has(matches func(*Evidence) bool) bool {
 // hasMiss reports whether the node was tried, and no agent got an answer.
 func (round *Round) hasMiss() bool {
 	return round.has((*Evidence).IsMiss) && !round.has((*Evidence).IsAnswer)
+}
+
+// isOutdated reports whether a decision makes the node online by an answer that is too old for the round.
+func (round *Round) isOutdated(d Decision) bool {
+	age := d.Basis.Age + max(0, round.Began.Sub(d.Basis.Ended))
+	return round.AnswerLasts > 0 && d.Verdict == awa.Online && age > round.AnswerLasts
 }

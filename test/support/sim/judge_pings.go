@@ -22,8 +22,8 @@ func (r *recent) add(span time.Duration) int {
 // countPing counts an echo request. It counts for a dead server too, but not if it is stopped on its way.
 func (j *Judge) countPing(from, to *server) {
 	j.Counts["pings"]++
-	if n := from.pingsSent.add(time.Second / 10); n > pingsPerSecond/10+1 {
-		j.fail("%s has sent %d pings in 0.1 s, want them spread evenly at %d a second", from.name, n, pingsPerSecond)
+	if !from.pingsSent.take(pingsPerSecond, pingBurst) {
+		j.fail("%s has sent more than %d pings a second, with bursts of %d", from.name, pingsPerSecond, pingBurst)
 	}
 	m := j.now()
 	isCut := m.sitesCut && m.of(from).site() != m.of(to).site()

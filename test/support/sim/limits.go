@@ -19,9 +19,11 @@ const (
 	// closedPortWithin.
 	silentPortWithin = 45 * time.Second
 	closedPortWithin = 80 * time.Second
-	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond.
+	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond, and
+	// at most pingBurst at once.
 	pingWindow     = 30 * time.Second
 	pingsPerSecond = 100
+	pingBurst      = 5
 	// livePings is how many new nodes a sweep has time to ping, even if they are silent and so get repeats.
 	livePings = 20
 	// searchPerAgent is what each agent adds to the time in which a new way to a node without an agent is found.

@@ -23,7 +23,9 @@ type Options struct {
 	StandIns int
 	// TCPInterval is the setting tcp_interval. The judge expects its default.
 	TCPInterval time.Duration
-	Seed        uint64
+	// Watch is the setting watch. The judge expects its default.
+	Watch time.Duration
+	Seed  uint64
 }
 
 // World is a simulated cluster. Only the test's own goroutine may call its methods.
@@ -50,16 +52,17 @@ type World struct {
 
 // server is a node. What can fail on it is in its state.
 type server struct {
-	index                    int // the node's id minus one
-	name                     string
-	ip                       string
-	kind                     awa.NodeKind
-	isStandIn                bool
-	channels                 []*Service
-	disk                     *disk
-	pings                    bucket
-	pingsSent, pingsReceived recent
-	reports                  reports // of a stand-in
+	index         int // the node's id minus one
+	name          string
+	ip            string
+	kind          awa.NodeKind
+	isStandIn     bool
+	channels      []*Service
+	disk          *disk
+	pings         bucket
+	pingsSent     bucket
+	pingsReceived recent
+	reports       reports // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }
