@@ -83,7 +83,8 @@ type Daemon struct {
 	waiting     chan struct{}          // closed after the first failed attempt to join
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
-	channelHosts atomic.Pointer[[]string] // of the notify URLs and the heartbeat
+	channelHosts    atomic.Pointer[[]string] // of the notify URLs and the heartbeat
+	channelsChanged chan struct{}            // holds a token when channelHosts is new
 
 	refusal  atomic.Pointer[string] // see SetRefusal
 	lacksWeb atomic.Bool            // the agent can't listen on the address of the web port
@@ -115,7 +116,7 @@ func Open(cfg Config) (*Daemon, error) {
 		cfg: cfg, log: cfg.Log,
 		instance: awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
 		store: st, checks: checks.New(cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
-		listed: make(chan struct{}), waiting: make(chan struct{}),
+		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
 	err = d.budgetFiles()
 	if err == nil {

@@ -70,21 +70,40 @@ func (d *Daemon) addresses() map[string]string {
 	return all
 }
 
-// hostNames returns the names in use, for api.Names.Keep. Channels, join hosts and failing nodes are urgent.
+// hostNames returns the names in use, for api.Names.Keep. Channels, join hosts and nodes that may have moved are urgent.
 func (d *Daemon) hostNames() map[string]bool {
-	isUrgent := map[string]bool{}
-	for _, n := range d.store.Nodes() {
-		if isHostName(n.Host) {
-			seen, ok := d.watch.Seen(n)
-			isUrgent[n.Host] = isUrgent[n.Host] || (ok && !seen.Online)
-		}
-	}
+	isUrgent := d.watch.HostNames()
 	for _, host := range append(d.joinHosts(), *d.channelHosts.Load()...) {
-		if isHostName(host) {
+		if _, isNode := isUrgent[host]; !isNode && isHostName(host) {
 			isUrgent[host] = true
 		}
 	}
 	return isUrgent
+}
+
+// refreshChannelsEvery is how often the names of the notification services are looked up without a message.
+const refreshChannelsEvery = 10 * time.Minute
+
+// refreshChannels keeps the addresses of the notification services at hand, so that the death of the name server can be
+// told. It tries more often while one has none.
+func (d *Daemon) refreshChannels(ctx context.Context) error {
+	for ctx.Err() == nil {
+		pause := refreshChannelsEvery
+		for _, host := range *d.channelHosts.Load() {
+			if !isHostName(host) {
+				continue
+			}
+			if _, err := d.names.Addresses(ctx, host); err != nil {
+				pause = time.Minute
+			}
+		}
+		select {
+		case <-time.After(pause):
+		case <-d.channelsChanged:
+		case <-ctx.Done():
+		}
+	}
+	return nil
 }
 
 func isHostName(host string) bool {
@@ -106,4 +125,8 @@ func (d *Daemon) setChannelHosts(cfg Config) {
 		hosts = append(hosts, t.URL.Host())
 	}
 	d.channelHosts.Store(&hosts)
+	select {
+	case d.channelsChanged <- struct{}{}:
+	default:
+	}
 }

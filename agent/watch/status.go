@@ -103,6 +103,10 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 		st.Age = 0 // this sweep agrees with the earlier result
 	}
 	s.nameProbers(t, d, &st)
+	if d.Rule == verdict.NoTime && t.awaitsLookup() {
+		st.Stage = awa.StageResolve
+		st.Error = "not looked up yet"
+	}
 	if d.Rule == verdict.IsSelf {
 		st.Self = &s.ours
 		st.Checks = s.ours.Checks

@@ -47,7 +47,7 @@ func (n *Names) Dial(ctx context.Context, network, addr string) (net.Conn, error
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts{dial: dial, port: awa.Port(port), to: toPort, done: make(chan *attempt)}
+	a := &attempts{dial: dial, port: awa.Port(port), to: toService, done: make(chan *attempt)}
 	conn, err := a.run(ctx, n, host)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s %s: %w", network, addr, err)
@@ -56,19 +56,16 @@ func (n *Names) Dial(ctx context.Context, network, addr string) (net.Conn, error
 }
 
 // requireAnswer returns an error with awa.ErrCantPing if a kept name has no address, and no name server has denied it.
-// It waits for a first lookup for half of the time, and leaves the rest to the node.
+// It queues a lookup if one is due.
 //
 // A failed lookup of an agent is left to the caller, because the diagnosis compares it with the agent's own calls.
 func (n *Names) requireAnswer(ctx context.Context, host string, to target) error {
 	if !n.isKept.Load() {
 		return nil
 	}
-	h, settled, _ := n.begin(host)
+	h := n.need(host, to)
+	n.awaitLookup(ctx, h, to)
 	addrs, err := n.result(h, to)
-	if len(addrs) == 0 && err == nil {
-		n.awaitFirst(ctx, settled)
-		addrs, err = n.result(h, to)
-	}
 	switch {
 	case len(addrs) > 0, isNotFound(err), err != nil && to == toAgent:
 		return nil
@@ -78,17 +75,21 @@ func (n *Names) requireAnswer(ctx context.Context, host string, to target) error
 	return &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{rootCause(err)}}
 }
 
-func (n *Names) awaitFirst(ctx context.Context, settled <-chan struct{}) {
-	select {
-	case n.wake <- struct{}{}:
-	default:
+// awaitLookup waits for the lookup of a kept name: briefly if the name has a result, and otherwise for half of the time,
+// which leaves the rest to the node.
+func (n *Names) awaitLookup(ctx context.Context, h *hostName, to target) {
+	done, wait := n.pending(h)
+	if done == nil {
+		return
 	}
-	wait := lookupTimeout
+	if addrs, err := n.result(h, to); len(addrs) == 0 && err == nil {
+		wait = lookupTimeout
+	}
 	if deadline, ok := ctx.Deadline(); ok {
-		wait = time.Until(deadline) / 2
+		wait = min(wait, time.Until(deadline)/2)
 	}
 	select {
-	case <-settled:
+	case <-done:
 	case <-time.After(wait):
 	case <-ctx.Done():
 	case <-n.ctx.Done():

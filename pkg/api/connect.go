@@ -25,7 +25,8 @@ type target int
 
 const (
 	toAgent target = iota
-	toPort         // of a node without an agent, or of a service
+	toPort         // of a node without an agent, which needs its address for each probe
+	toService
 )
 
 // connect opens a connection to a host: an address, or a name, whose addresses are
@@ -78,10 +79,9 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	next := time.NewTicker(attemptDelay)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
-	var isSilent <-chan time.Time
-	var recheckDone <-chan struct{}
-	if a.to == toAgent && names.isKept.Load() {
-		isSilent = time.After(lookupWait)
+	var keptLookupDone <-chan struct{}
+	if a.to != toPort && names.isKept.Load() {
+		keptLookupDone, _ = names.pending(name)
 	}
 	for lookupDone != nil || len(a.running) > 0 {
 		select {
@@ -99,12 +99,10 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 			a.add(ctx, remembered)
 		case <-next.C:
 			a.try(ctx)
-		case <-isSilent:
-			recheckDone = names.recheck(name)
-			a.tryNew(ctx, names.Remembered(host)) // another connection's lookup may have just ended
-		case <-recheckDone:
-			recheckDone = nil
-			a.tryNew(ctx, names.Remembered(host))
+		case <-keptLookupDone: // the server may have moved
+			keptLookupDone = nil
+			addrs, _ := names.result(name, a.to)
+			a.tryNew(ctx, addrs)
 		case d := <-a.done:
 			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })
 			if d.err == nil {

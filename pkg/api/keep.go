@@ -1,158 +1,181 @@
 package api
 
-import (
-	"cmp"
-	"context"
-	"slices"
-	"time"
-)
+import "time"
+
+// When a kept name is looked up. Only the use of a name causes a lookup, so idle connections cost no queries.
 
 const (
-	// refreshEvery is the time between two lookups of a name, if the budget of queries allows it.
-	refreshEvery = 30 * time.Second
-	// retryEvery replaces it for a name that has never had an address, while no other name is due.
-	retryEvery = 5 * time.Second
-	// queryGap is the least time between two queries. It leaves room for jitter below ten a second.
-	queryGap = 105 * time.Millisecond
-	// queriesPerLookup is the usual cost of a lookup: A and AAAA. Search domains and repeats add to it.
-	queriesPerLookup = 2
-	// planEvery is how often the order of lookups is decided.
-	planEvery = time.Second
+	// A name that is in constant use is looked up again after refreshPerName for each kept name, within these limits. So
+	// an agent's queries don't grow with its list.
+	refreshPerName = 4 * time.Second
+	minRefresh     = 30 * time.Second
+	maxRefresh     = time.Hour
+	// minRepeat is the least time between two lookups of a name.
+	minRepeat = 4 * time.Second
+	// relistEvery is how often Keep asks for its hosts, until no name has been used for idleAfter.
+	relistEvery = time.Second
+	idleAfter   = 10 * time.Second
 	// forgetAfter is how long an unused name is kept.
 	forgetAfter = 2 * time.Minute
 )
 
 // Keep moves all lookups to the background until Close, for a program that runs for long. Connections then use the
-// remembered addresses. Each name is looked up about once in 30 s, with at most ten queries a second in all.
+// remembered addresses. A name is looked up when it is first needed, when an agent or a service needs a new connection
+// after a pause, and rarely while it is in constant use. Repeated lookups take at most five queries a second.
 //
-// hosts returns the names to keep even if nothing connects to them, with true for those that are urgent. Urgent names
-// go first, and a name that becomes urgent is due at once. Call Keep once, before the first connection.
+// hosts returns the names to keep even if nothing connects to them, with true for those that are urgent: their
+// servers may have moved. While such a name is in use, it is looked up every few seconds at first, and later every 30 s.
+// Call Keep once, before the first connection.
 func (n *Names) Keep(hosts func() map[string]bool) {
+	n.mu.Lock()
+	n.queue = newLookupQueue()
+	n.mu.Unlock()
 	n.isKept.Store(true)
 	n.keeper.Go(func() {
+		var listedAt time.Time
 		for n.ctx.Err() == nil {
-			n.refresh(n.plan(hosts()))
+			if time.Since(listedAt) >= relistEvery {
+				listedAt = time.Now()
+				n.relist(hosts())
+			}
+			select {
+			case <-n.startDue():
+			case <-n.wake:
+			case <-n.ctx.Done():
+			}
 		}
 	})
 }
 
-// plan returns the names that are due, in the order to look them up. It forgets the unused ones.
-func (n *Names) plan(hosts map[string]bool) (due []*hostName) {
+// relist notes which names are urgent, and forgets the unused ones.
+func (n *Names) relist(hosts map[string]bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
 	for host, isUrgent := range hosts {
-		h := n.use(host)
-		if isUrgent && !h.isUrgent && h.isKnown() { // its server may have moved
-			h.began = time.Time{}
+		switch h := n.use(host); {
+		case !isUrgent:
+			h.urgentSince = time.Time{}
+		case h.urgentSince.IsZero():
+			h.urgentSince = now
+			if now.Sub(h.neededAt) < idleAfter && now.Sub(h.began) >= minRepeat { // so that its next use has the result
+				n.enqueue(h, repeatLane)
+			}
 		}
-		h.isUrgent = isUrgent
 	}
 	for host, h := range n.hosts {
-		switch {
-		case now.Sub(h.used) > forgetAfter:
+		if now.Sub(h.used) > forgetAfter && h.done == nil {
 			delete(n.hosts, host)
-		case h.turnAt(now) != notDue:
-			due = append(due, h)
 		}
 	}
-	slices.SortFunc(due, func(a, b *hostName) int {
-		return cmp.Or(cmp.Compare(a.turnAt(now), b.turnAt(now)), a.began.Compare(b.began), cmp.Compare(a.host, b.host))
-	})
-	// One ordinary name goes second, so that hundreds of dead nodes can't keep the others waiting for good.
-	if i := slices.IndexFunc(due, func(h *hostName) bool { return h.turnAt(now) == ordinaryTurn }); i > 1 {
-		h := due[i]
-		due = slices.Insert(slices.Delete(due, i, i+1), 1, h)
-	}
-	return due
 }
 
-// recheck looks a kept name up out of turn, because its address is silent and its server may have moved. It does so
-// once in planEvery at most, and not for an urgent name, which has had that turn. done is nil if no lookup is running.
-func (n *Names) recheck(h *hostName) (done <-chan struct{}) {
+// need notes the use of a kept name, and queues a lookup if one is due.
+func (n *Names) need(host string, to target) *hostName {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !h.isUrgent && time.Since(n.rechecked) >= planEvery {
-		n.rechecked = time.Now()
-		n.start(h)
-	}
-	return h.done
-}
-
-// turn is the place of a name in the order of lookups.
-type turn int
-
-const (
-	urgentTurn turn = iota
-	firstTurn
-	ordinaryTurn
-	retryTurn
-	notDue
-)
-
-func (h *hostName) turnAt(now time.Time) turn {
+	h := n.use(host)
+	now := time.Now()
 	age := now.Sub(h.began)
+	isNewConnection := to != toPort && now.Sub(h.neededAt) >= minRefresh && age >= minRepeat
 	switch {
-	case h.done != nil:
-		return notDue
-	case age >= refreshEvery && h.isUrgent && !isNotFound(h.err):
-		return urgentTurn
-	case h.isNew():
-		return firstTurn
-	case age >= refreshEvery:
-		return ordinaryTurn
-	case age >= retryEvery && len(h.addrs) == 0:
-		return retryTurn
+	case to == toAgent && (h.began.IsZero() || isNewConnection):
+		n.enqueue(h, agentLane)
+	case h.began.IsZero(), isNewConnection:
+		n.enqueue(h, firstLane)
+	case age >= n.resultLasts(h, now):
+		n.enqueue(h, repeatLane)
 	}
-	return notDue
+	if now.Sub(n.neededAt) >= idleAfter {
+		n.wakeKeeper()
+	}
+	h.neededAt = now
+	n.neededAt = now
+	return h
 }
 
-// refresh looks names up until it is time for a new plan. A name in /etc/hosts costs no query, and so no time.
-func (n *Names) refresh(due []*hostName) {
-	ctx, cancel := context.WithTimeout(n.ctx, planEvery)
-	defer cancel()
-	for _, h := range due {
-		if pauseUntil(ctx, n.reserveQueries(0)) != nil {
-			return
-		}
-		n.mu.Lock()
-		done := n.start(h)
-		n.mu.Unlock()
-		select {
-		case <-done:
-		case <-time.After(queriesPerLookup * queryGap):
-		}
+// resultLasts returns how long the last lookup serves a name that is in use. The caller holds mu.
+func (n *Names) resultLasts(h *hostName, now time.Time) time.Duration {
+	switch {
+	case len(h.addrs) == 0 && !isNotFound(h.err): // the name servers have failed
+		return minRepeat
+	case !h.urgentSince.IsZero():
+		return min(max(minRepeat, now.Sub(h.urgentSince)/3), minRefresh)
 	}
+	return min(max(minRefresh, time.Duration(len(n.hosts))*refreshPerName), maxRefresh)
+}
+
+// enqueue queues a lookup, unless one is queued or running. The caller holds mu.
+func (n *Names) enqueue(h *hostName, l lane) {
+	if h.done == nil {
+		h.done = make(chan struct{})
+		h.queuedAt = time.Now()
+		n.queue.add(h, l)
+		n.wakeKeeper()
+	}
+}
+
+func (n *Names) wakeKeeper() {
 	select {
-	case <-ctx.Done():
-	case <-n.wake:
+	case n.wake <- struct{}{}:
+	default:
 	}
 }
 
-// awaitQueries waits until the budget allows count queries. There is no budget without Keep.
-func (n *Names) awaitQueries(ctx context.Context, count int) error {
-	if !n.isKept.Load() {
-		return nil
-	}
-	return pauseUntil(ctx, n.reserveQueries(count))
-}
-
-// reserveQueries returns when the next query can be sent, and delays later ones by count queries.
-func (n *Names) reserveQueries(count int) time.Time {
+// startDue starts the lookups whose turn it is. It returns when the keeper has more to do, which is nil while it is idle.
+func (n *Names) startDue() <-chan time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	at := time.Now()
-	if n.nextQuery.After(at) {
-		at = n.nextQuery
+	now := time.Now()
+	for t, ok := n.queue.take(now); ok; t, ok = n.queue.take(now) {
+		t.name.began = now
+		go n.runQueued(t, t.name.isKnown())
 	}
-	n.nextQuery = at.Add(time.Duration(count) * queryGap)
-	return at
+	if wait := n.queue.nextAt.Sub(now); wait > 0 && !n.queue.isEmpty() {
+		return time.After(min(wait, relistEvery))
+	}
+	if now.Sub(n.neededAt) < idleAfter {
+		return time.After(relistEvery)
+	}
+	return nil
 }
 
-func pauseUntil(ctx context.Context, at time.Time) error {
-	select {
-	case <-time.After(time.Until(at)):
-	case <-ctx.Done():
+// runQueued looks a name up, and tells the queue how the name servers have coped. known is as in run.
+func (n *Names) runQueued(t lookupTurn, known bool) {
+	h := t.name
+	slow := time.AfterFunc(slowLookup, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.queue.endBurst()
+	})
+	addrs, err := n.resolve(h, t.isPaced)
+	slow.Stop()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	hasFailed := err != nil && !isNotFound(err)
+	n.queue.finish(t, hasFailed)
+	if hasFailed && n.queue.burstAt.Sub(h.began) > -slowLookup { // the burst may have caused that
+		n.queue.add(h, t.lane)
+	} else {
+		n.record(h, addrs, err, known)
 	}
-	return ctx.Err()
+	n.wakeKeeper()
+}
+
+// countQuery counts a query of a paced lookup.
+func (n *Names) countQuery() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.queue.countQuery()
+}
+
+// pending returns when the lookup of a kept name ends, or nil if none is queued or running, and how long a caller who has
+// its remembered addresses should wait for that.
+func (n *Names) pending(h *hostName) (done <-chan struct{}, patience time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h.done != nil && h.err == nil {
+		patience = lookupWait - time.Since(h.queuedAt)
+	}
+	return h.done, patience
 }

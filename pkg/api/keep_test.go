@@ -34,9 +34,6 @@ func keepNames(t *testing.T, count int, answer func(context.Context) ([]string, 
 	k.UseLookup(func(ctx context.Context, _ string) ([]string, error) {
 		k.mu.Lock()
 		k.lookups = append(k.lookups, time.Now())
-		if i := len(k.lookups) - 6; i >= 0 && time.Since(k.lookups[i]) < time.Second {
-			t.Error("12 queries in a second, want at most 10")
-		}
 		answer := k.answer
 		k.mu.Unlock()
 		return answer(ctx)
@@ -75,50 +72,157 @@ func (k *keptNames) wantAfter(d time.Duration, want string, hosts ...string) {
 	}
 }
 
-func TestKeep_followsHundredNamesWithinMinute(t *testing.T) {
-	for want, answer := range map[string]func(context.Context) ([]string, error){
-		"[10.0.0.2]": resolvesTo("10.0.0.2"), "resolve: no such host": notFound, "[10.0.0.1]": delayed(time.Hour, notFound),
-	} {
-		for before := 22 * time.Second; before < time.Minute; before += 5 * time.Second {
-			synctest.Test(t, func(t *testing.T) {
-				k := keepNames(t, 100, resolvesTo("10.0.0.1"))
-				<-time.After(before) // nobody has asked for a name yet
-				k.locked(func() { k.answer = answer })
-				k.wantAfter(55*time.Second, want)
-			})
+// use needs the address of each name every 5 s for a time, as the probes do, and returns how many lookups that costs.
+func (k *keptNames) use(d time.Duration, to target, hosts ...string) (lookups int) {
+	k.locked(func() {
+		lookups = -len(k.lookups)
+		if hosts == nil {
+			hosts = slices.Sorted(maps.Keys(k.listed))
 		}
+	})
+	for range d / (5 * time.Second) {
+		for _, host := range hosts {
+			k.need(host, to)
+		}
+		<-time.After(5 * time.Second)
 	}
+	k.locked(func() { lookups += len(k.lookups) })
+	return lookups
 }
 
-func TestKeep_callersCostNoQueries(t *testing.T) {
+// known returns how many names have an address.
+func (k *keptNames) known() (count int) {
+	for host := range k.listed {
+		if len(k.Remembered(host)) > 0 {
+			count++
+		}
+	}
+	return count
+}
+
+func TestKeep_unusedNamesCostNoQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 50, resolvesTo("10.0.0.1"))
-		for range 280 {
-			k.wantAfter(time.Second, "[10.0.0.1]")
+		k.use(5*time.Second, toAgent, "web1")
+		if got := k.use(24*time.Hour, toAgent, []string{}...); got != 0 || k.known() != 1 {
+			t.Errorf("an idle day costs %d lookups and leaves %d addresses, want 0 and 1", got, k.known())
 		}
-		k.locked(func() {
-			if got := len(k.lookups); got < 450 || got > 500 {
-				t.Errorf("50 names cost %d lookups in 5 min, want 450 to 500", got)
-			}
-		})
 	})
 }
 
-func TestKeep_urgentNamesGoFirstAndStarveNobody(t *testing.T) {
+func TestKeep_firstLookupsAreNotPaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := keepNames(t, 500, resolvesTo("10.0.0.1"))
-		k.wantAfter(2*time.Minute, "[10.0.0.1]")
-		k.locked(func() {
-			k.answer = resolvesTo("10.0.0.2")
-			k.listed["web77"] = true
+		k := keepNames(t, 1000, delayed(20*time.Millisecond, resolvesTo("10.0.0.1")))
+		for host := range k.listed {
+			k.need(host, toPort)
+		}
+		k.need("agent", toAgent)
+		<-time.After(200 * time.Millisecond)
+		if got := k.known(); got < 300 || len(k.Remembered("agent")) == 0 {
+			t.Errorf("after 0.2 s, %d names have an address and the agent %v, want 300 and one", got, k.Remembered("agent"))
+		}
+		const piHoleLimit = 1000
+		<-time.After(time.Minute)
+		if k.known()*queriesPerLookup > piHoleLimit {
+			t.Errorf("%d names were looked up in a minute, want at most %d queries", k.known(), piHoleLimit)
+		}
+		k.use(4*time.Minute, toPort)
+		if k.known() != 1000 {
+			t.Errorf("%d names have an address after 5 min, want all", k.known())
+		}
+	})
+}
+
+// The resolver drops what exceeds ten lookups a second.
+func TestKeep_backsOffFromAResolverThatDrops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		answered := map[int64]int{}
+		dropped := 0
+		k := keepNames(t, 300, func(ctx context.Context) ([]string, error) {
+			mu.Lock()
+			answer := resolvesTo("10.0.0.1")
+			answered[time.Now().Unix()]++
+			if answered[time.Now().Unix()] > 10 {
+				dropped++
+				answer = delayed(10*time.Second, serverFailure)
+			}
+			mu.Unlock()
+			return answer(ctx)
 		})
-		k.wantAfter(2*time.Second, "[10.0.0.2]", "web77")
+		for range 30 {
+			k.use(5*time.Second, toPort)
+			for host := range k.listed {
+				if _, err := k.result(k.need(host, toPort), toPort); err != nil {
+					t.Fatalf("%s has the error %v, want it to wait for another lookup", host, err)
+				}
+			}
+		}
+		if k.known() != 300 || dropped > lookupsAtOnce {
+			t.Errorf("%d names have an address after %d dropped lookups, want 300 after at most %d", k.known(), dropped,
+				lookupsAtOnce)
+		}
+	})
+}
+
+func TestKeep_constantUseCostsFewQueries(t *testing.T) {
+	for _, count := range []int{5, 50, 500} {
+		synctest.Test(t, func(t *testing.T) {
+			k := keepNames(t, count, resolvesTo("10.0.0.1"))
+			k.use(2*time.Minute, toPort)
+			k.locked(func() { k.answer = resolvesTo("10.0.0.2") })
+			if got := k.use(time.Hour, toPort); got > 1000 {
+				t.Errorf("%d names cost %d lookups in an hour, want at most 1000", count, got)
+			}
+			k.wantAfter(0, "[10.0.0.2]")
+		})
+	}
+}
+
+func TestKeep_fewNamesAreFollowedWithinAMinute(t *testing.T) {
+	for want, answer := range map[string]func(context.Context) ([]string, error){
+		"[10.0.0.2]": resolvesTo("10.0.0.2"), "resolve: no such host": notFound, "[10.0.0.1]": delayed(time.Hour, notFound),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			k := keepNames(t, 7, resolvesTo("10.0.0.1"))
+			k.use(10*time.Second, toPort)
+			k.locked(func() { k.answer = answer })
+			k.use(40*time.Second, toPort)
+			k.wantAfter(0, want)
+		})
+	}
+}
+
+func TestKeep_newConnectionLooksUpOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 200, resolvesTo("10.0.0.1"))
+		k.use(5*time.Second, toAgent, "web1")
+		<-time.After(time.Minute)
+		if got := k.use(10*time.Minute, toAgent, "web1"); got != 1 {
+			t.Errorf("an agent that stays away for 10 min costs %d lookups, want 1", got)
+		}
+	})
+}
+
+func TestKeep_urgentNamesAreFollowedAndStarveNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 300, resolvesTo("10.0.0.1"))
+		k.use(time.Minute, toPort)
+		k.locked(func() { k.listed["web77"] = true })
+		k.use(10*time.Second, toPort)
+		k.locked(func() { k.answer = resolvesTo("10.0.0.2") })
+		k.use(5*time.Second, toPort)
+		k.wantAfter(0, "[10.0.0.2]", "web77")
 		k.locked(func() {
-			for i := range 400 {
+			for i := range 250 {
 				k.listed[fmt.Sprint("web", i)] = true
 			}
 		})
-		k.wantAfter(3*time.Minute, "[10.0.0.2]")
+		const fiveQueriesASecond = 25 * 60 * 5 / queriesPerLookup
+		if got := k.use(25*time.Minute, toPort); got > fiveQueriesASecond {
+			t.Errorf("250 silent nodes cost %d lookups in 25 min, want at most %d", got, fiveQueriesASecond)
+		}
+		k.wantAfter(0, "[10.0.0.2]")
 	})
 }
 
@@ -132,7 +236,8 @@ func TestKeep_nodeWithoutAddressIsNotTried(t *testing.T) {
 				t.Errorf("Addresses without a name server: %v, want awa.ErrCantPing", err)
 			}
 			k.locked(func() { k.answer = resolvesTo("10.0.0.1") })
-			k.wantAfter(7*time.Second, "[10.0.0.1]")
+			k.use(15*time.Second, toPort)
+			k.wantAfter(0, "[10.0.0.1]")
 		})
 	}
 }

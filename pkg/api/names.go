@@ -33,26 +33,28 @@ type Names struct {
 
 	isKept atomic.Bool
 	keeper sync.WaitGroup
-	wake   chan struct{} // holds a token when a caller waits for a new name
+	wake   chan struct{} // holds a token when the keeper may have something to do
 
-	mu        sync.Mutex
-	nextQuery time.Time // the earliest time for it
-	rechecked time.Time // see recheck
-	hosts     map[string]*hostName
-	outage    bool      // lookups have failed, and it was logged
-	warned    time.Time // when it was logged
+	mu       sync.Mutex
+	queue    *lookupQueue // nil without Keep
+	neededAt time.Time    // when any name was last needed
+	hosts    map[string]*hostName
+	outage   bool      // lookups have failed, and it was logged
+	warned   time.Time // when it was logged
 }
 
 // hostName is what is known of a name.
 type hostName struct {
 	host         string
 	used         time.Time     // when it was last asked for
-	isUrgent     bool          // see Keep
+	neededAt     time.Time     // when a connection or a probe last needed it; only with Keep
+	urgentSince  time.Time     // zero unless it is urgent; see Keep
 	settled      chan struct{} // closed when it stops being new
 	addrs        []string      // from the last successful lookup
 	lastAnswered string        // the address to which a connection was opened last, "" for none
 	err          error         // of the last lookup, nil when it succeeded
-	done         chan struct{} // closed when the lookup under way ends; nil when there is none
+	done         chan struct{} // closed when the lookup that is queued or under way ends; nil when there is none
+	queuedAt     time.Time     // when Keep queued that lookup
 	began        time.Time     // when the last lookup began
 	gone         bool          // the name had addresses, was denied, and has not been found since
 }
@@ -92,27 +94,25 @@ func NewNames(log *slog.Logger) *Names {
 		dial = new(net.Dialer).DialContext
 	}
 	// Go's resolver dials once for each query, so this counts search domains and repeats too.
-	paced := func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if err := n.awaitQueries(ctx, 1); err != nil {
-			return nil, err
+	counted := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if ctx.Value(isPacedKey{}) == true {
+			n.countQuery()
 		}
 		return dial(ctx, network, addr)
 	}
-	usual := &net.Resolver{PreferGo: system.PreferGo, StrictErrors: system.StrictErrors, Dial: paced}
+	usual := &net.Resolver{PreferGo: system.PreferGo, StrictErrors: system.StrictErrors, Dial: counted}
 	n.lookup = usual.LookupHost
-	n.strictLookup = newStrictResolver(paced).LookupHost
+	n.strictLookup = newStrictResolver(counted).LookupHost
 	return n
 }
 
+// isPacedKey is the key of a lookup's context that says whether its queries count toward the pace.
+type isPacedKey struct{}
+
 // UseLookup replaces the system's resolver. Call it before any other method.
 func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
-	n.lookup = func(ctx context.Context, host string) ([]string, error) {
-		if err := n.awaitQueries(ctx, queriesPerLookup); err != nil {
-			return nil, err
-		}
-		return lookup(ctx, host)
-	}
-	n.strictLookup = n.lookup
+	n.lookup = lookup
+	n.strictLookup = lookup
 }
 
 // Close ends the lookups that are under way, and all later ones.
@@ -198,7 +198,7 @@ func (n *Names) start(h *hostName) (done <-chan struct{}) {
 	if h.done == nil {
 		h.done = make(chan struct{})
 		h.began = time.Now()
-		go n.run(h.host, h, h.isKnown())
+		go n.run(h, h.isKnown())
 	}
 	return h.done
 }
@@ -216,12 +216,20 @@ func (h *hostName) settle() {
 // isKnown reports whether the name has addresses and is not gone.
 func (h *hostName) isKnown() bool { return len(h.addrs) > 0 && !h.gone }
 
-// run looks a name up. known is the result of h.isKnown before the lookup.
-func (n *Names) run(host string, h *hostName, known bool) {
-	ctx, cancel := context.WithTimeout(n.ctx, lookupTimeout)
+// run looks a name up, and records the result. known is the result of h.isKnown before the lookup.
+func (n *Names) run(h *hostName, known bool) {
+	addrs, err := n.resolve(h, false)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.record(h, addrs, err, known)
+}
+
+// resolve asks the name servers.
+func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
+	ctx, cancel := context.WithTimeout(context.WithValue(n.ctx, isPacedKey{}, isPaced), lookupTimeout)
 	defer cancel()
-	var addrs []string
-	err := error(context.DeadlineExceeded)
+	host := h.host
+	err = context.DeadlineExceeded
 	select {
 	case n.slots <- struct{}{}:
 		addrs, err = n.lookup(ctx, host)
@@ -236,8 +244,11 @@ func (n *Names) run(host string, h *hostName, known bool) {
 	if err == nil && len(addrs) == 0 { // a name that the resolver doesn't send to name servers
 		err = &net.DNSError{Err: awa.NoSuchHost, Name: host, IsNotFound: true}
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	return addrs, err
+}
+
+// record ends a lookup. known is as in run. The caller holds mu.
+func (n *Names) record(h *hostName, addrs []string, err error, known bool) {
 	h.settle()
 	h.err = err
 	if err == nil {
@@ -245,7 +256,7 @@ func (n *Names) run(host string, h *hostName, known bool) {
 		h.gone = false
 	}
 	if n.ctx.Err() == nil && h.isKnown() {
-		n.logRemembered(host, h)
+		n.logRemembered(h.host, h)
 	}
 	if known && isNotFound(err) {
 		h.gone = true

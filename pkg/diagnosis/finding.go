@@ -53,6 +53,8 @@ type Finding struct {
 	// suit an unreachable node. Watchers are the agents that should watch the node, and are not online.
 	WatchFrom string
 	Watchers  []string
+	// Queue is what the subjects of NotAsked wait for.
+	Queue Queue
 	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.
 	CallsFrom string
 	// MaybeDistant is set if the subjects may only be too far away for the ping timeout.

@@ -70,6 +70,7 @@ type groupKey struct {
 	detail     string
 	noSubject  bool
 	lapse      Lapse
+	queue      Queue
 	prober     string
 	// maybeElsewhere keeps the nodes whose links are blamed apart from those that may only have lossy peers.
 	maybeElsewhere bool
@@ -77,7 +78,7 @@ type groupKey struct {
 
 func keyOf(f Finding) groupKey {
 	key := groupKey{cause: f.Cause, severity: f.Severity, verdict: f.Verdict, code: f.Code, checkState: f.CheckState,
-		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapse: f.Lapse, maybeElsewhere: f.Loss.MaybeElsewhere}
+		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapse: f.Lapse, queue: f.Queue, maybeElsewhere: f.Loss.MaybeElsewhere}
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()

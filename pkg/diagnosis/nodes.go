@@ -41,6 +41,8 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		if f.canLimitWatchers() {
 			f.WatchFrom = v.suggestWatchLabel(n)
 		}
+	case NotAsked:
+		f.Queue = queueOf(n)
 	case CantPing:
 		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
 	case NoWatcher:

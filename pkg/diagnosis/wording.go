@@ -166,6 +166,9 @@ func (f Finding) wording() wording {
 	switch {
 	case f.Cause == NoWatcher && f.WatchFrom == "":
 		return witnessAway
+	case f.Queue != NoQueue:
+		w.why = queueWordings[f.Queue]
+		w.do = "ask again in {queueTime}"
 	case !known:
 		return unknownCause
 	case f.Cause == Unreachable && f.AnswersPing:
@@ -246,6 +249,8 @@ func (f Finding) field(name string) string {
 		return f.WatchFrom
 	case "cutOff":
 		return f.CutOff
+	case "queueTime":
+		return awa.Ago(f.queueTime())
 	case "lossPlace":
 		return f.lossPlace()
 	case "host":

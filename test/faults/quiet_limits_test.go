@@ -49,6 +49,7 @@ func TestQuiet_rateLimits(t *testing.T) {
 	c.edit(c.n(1), "node", "add", "dns1", resolver.addr, "--ping")
 	devices := c.addDevices()
 	c.awaitOK()
+	droppedAtFirst := resolver.droppedPackets() // first lookups are not paced until some get lost
 
 	screen := c.startWatch(c.n(1))
 	checks := c.startPolling(time.Second)
@@ -59,8 +60,8 @@ func TestQuiet_rateLimits(t *testing.T) {
 		t.Errorf("%d messages arrived while all servers ran, first %v", len(messages), messages[0])
 	}
 	t.Logf("shop dropped %s pings, and the firewall %s", shop.droppedPackets(), firewall.droppedPackets())
-	if dropped := resolver.droppedPackets(); dropped != "0" {
-		t.Errorf("the resolver dropped %s queries, want 0", dropped)
+	if dropped := resolver.droppedPackets(); dropped != droppedAtFirst {
+		t.Errorf("the resolver dropped %s queries, want only the %s of the first lookups", dropped, droppedAtFirst)
 	}
 	if t.Failed() {
 		return // after false alarms, the times of the true ones mean nothing

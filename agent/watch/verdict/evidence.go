@@ -97,7 +97,7 @@ func OfError(err error) Evidence {
 	case errors.Is(err, awa.ErrShortage):
 		return Evidence{Doubt: Shortage}
 	case errors.Is(err, awa.ErrNotLookedUp):
-		return Evidence{Doubt: ShortWait}
+		return Evidence{Doubt: ShortWait, Stage: awa.StageResolve}
 	case e.Symptom == awa.CauseCantPing:
 		return Evidence{Symptom: e.Symptom, Error: e.Error}
 	case hasCode && (e.Stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden):

@@ -11,27 +11,18 @@ import (
 const (
 	queriesPerSecond = 10
 	queriesPerLookup = 2 // A and AAAA
-	// refreshesPerMinute allows a known name one lookup in 30 s, and one for each time that its node falls silent.
-	refreshesPerMinute = 6
+	// refreshesPerMinute allows a known name one lookup in each check while its server may have moved.
+	refreshesPerMinute = 15
 )
+
+// NameQueries is a key of Judge.Counts.
+const NameQueries = "name queries"
 
 // lookup is a pair of queries.
 type lookup struct {
 	host      string
 	at        time.Time
 	isRefresh bool
-}
-
-// hostNames returns the names on the list, with true for those of silent nodes.
-func (p *process) hostNames() map[string]bool {
-	all := map[string]bool{}
-	for _, n := range (list{p.w}).Nodes() {
-		if s := p.w.byHost[n.Host]; s.ip != n.Host {
-			seen, ok := p.watcher.Seen(n)
-			all[n.Host] = ok && !seen.Online
-		}
-	}
-	return all
 }
 
 // lookUp asks the name server.
@@ -49,12 +40,12 @@ func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
 
 // countLookup checks that an agent keeps to its budget.
 func (j *Judge) countLookup(p *process, l lookup) {
-	j.Counts["name queries"] += queriesPerLookup
+	j.Counts[NameQueries] += queriesPerLookup
 	p.lookups = slices.DeleteFunc(append(p.lookups, l), func(e lookup) bool { return l.at.Sub(e.at) >= time.Minute })
 	queries := 0
 	refreshes := 0
 	for _, e := range p.lookups {
-		if l.at.Sub(e.at) < time.Second {
+		if l.at.Sub(e.at) < time.Second && e.isRefresh {
 			queries += queriesPerLookup
 		}
 		if e.host == l.host && e.isRefresh {
@@ -62,7 +53,7 @@ func (j *Judge) countLookup(p *process, l lookup) {
 		}
 	}
 	if queries > queriesPerSecond {
-		j.fail("%s sent %d name queries in a second, want at most %d", p.server.name, queries, queriesPerSecond)
+		j.fail("%s repeated %d name queries in a second, want at most %d", p.server.name, queries, queriesPerSecond)
 	}
 	if refreshes > refreshesPerMinute {
 		j.fail("%s looked %s up %d times in a minute, want at most %d", p.server.name, l.host, refreshes,

@@ -89,7 +89,7 @@ func (p *process) setChannels() {
 // run starts the agent's loops.
 func (p *process) run() {
 	ctx, cancel := context.WithCancel(p.life)
-	p.names.Keep(p.hostNames)
+	p.names.Keep(p.watcher.HostNames)
 	var loops sync.WaitGroup
 	loops.Go(func() { p.watcher.Run(ctx) })
 	loops.Go(func() { p.dispatcher.Run(ctx) })

@@ -1,0 +1,42 @@
+package watch
+
+import (
+	"net/netip"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// HostNames returns the host names of the nodes, with true for those whose servers may have moved: a node without an
+// agent that is not online, or an agent that calls but doesn't answer, or in whose place something else answers.
+func (w *Watcher) HostNames() map[string]bool {
+	mayHaveMoved := map[string]bool{}
+	for _, n := range w.cfg.Nodes() {
+		if isName(n.Host) {
+			mayHaveMoved[n.Host] = false
+		}
+	}
+	last := w.Last().Nodes
+	for i := range last {
+		st := &last[i]
+		isSuspect := st.Verdict != awa.Online && (st.Calls || st.Verdict == awa.Mismatch || st.Node.Kind() != awa.KindAgent)
+		if _, isListed := mayHaveMoved[st.Node.Host]; isListed && isSuspect {
+			mayHaveMoved[st.Node.Host] = true
+		}
+	}
+	return mayHaveMoved
+}
+
+// awaitsLookup reports whether a node without a result waits for the first lookup of its name. The watchers of a port
+// don't say why they have none, but nothing else delays its first probe.
+func (t *task) awaitsLookup() bool {
+	if t.kind == awa.KindTCP {
+		return t.node.Verdict == "" && isName(t.entry.Host)
+	}
+	return t.Own != nil && t.Own.Outcome == verdict.NotTried && t.Own.Stage == awa.StageResolve
+}
+
+func isName(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err != nil
+}
