@@ -17,9 +17,7 @@ var knownFaults = []fault{
 		"Under maintenance, --node with --wait passes while the server is down."},
 	{"pair", "patch night", "chat", "A service that needs 20 s to start raises an alarm after a clean reboot."},
 
-	{"office", "the import", "next check", "The check is UNKNOWN, because most names have not been looked up."},
 	{"office", "the import", "node list", "Each agent is listed again under its full name."},
-	{"office", "two idle minutes", "queries", "Each agent keeps looking up each name."},
 	{"office", "the first server dies", "cause in the mail",
 		"An existing host keeps its ping, so its mail has no cause."},
 	{"office", "patch night", "settings", "The playbook deletes the channel that was added by hand."},
