@@ -17,7 +17,7 @@ type address struct {
 	zone uint32     // the index of a network interface, or 0
 }
 
-// lookUp returns the addresses of a host name, or of an address with a zone. The error is an *awa.PingError.
+// lookUp returns the addresses of a host, which is a name or an address. The error is an *awa.PingError.
 func (s *Sender) lookUp(ctx context.Context, host string) ([]address, error) {
 	texts := []string{host}
 	if _, err := netip.ParseAddr(host); err != nil {

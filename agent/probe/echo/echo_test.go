@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"runtime"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -78,42 +77,54 @@ func TestStart_loopback(t *testing.T) {
 }
 
 // All pings start at once, and the receive buffer has the size that Linux grants by default.
-func TestLoop_losesNoReply(t *testing.T) {
+func TestStart_losesNoReply(t *testing.T) {
 	needSocket(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux answers at all of 127.0.0.0/8")
 	}
 	const hosts = 10_000
-	in, err := newInbox()
-	testaid.NoError(t, err)
-	l := newLoop(in, func(proto protocol, kind int) (int, error) {
+	s := newSender(t)
+	s.open = func(proto protocol, kind int) (int, error) {
 		fd, err := openSocket(proto, kind)
 		if err != nil {
 			return fd, err
 		}
 		return fd, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, 208<<10)
-	})
-	var answered sync.WaitGroup
-	answered.Add(hosts)
+	}
+	var results []<-chan error
 	ip := netip.MustParseAddr("127.52.0.0")
 	for range hosts {
 		ip = ip.Next()
-		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, sent: func() {}, done: func(_ time.Duration, err error) {
-			if err != nil {
-				t.Errorf("one of many pings: %v, want an answer", err)
-			}
-			answered.Done()
-		}})
+		results = append(results, start(t, s, ip.String(), time.Minute))
 	}
-	go func() {
-		answered.Wait()
-		in.stop()
-	}()
-	l.run()
-	if l.v4.seq != hosts || len(l.requests) != 0 {
+	for _, result := range results {
+		testaid.NoError(t, <-result)
+	}
+	if s.v4.seq != hosts || len(s.requests.pending) != 0 {
 		t.Errorf("%d requests for %d hosts, and %d are still remembered; want one each, and none left",
-			l.v4.seq, hosts, len(l.requests))
+			s.v4.seq, hosts, len(s.requests.pending))
 	}
+}
+
+// The poller reports nothing here, as in a process that gets no processor time.
+func TestStart_unreadReplyCounts(t *testing.T) {
+	needSocket(t)
+	s := newSender(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s.v4.read = func(fd int, proto protocol) {
+		if ctx.Err() != nil {
+			s.requests.readReplies(fd, proto)
+		}
+	}
+	_, err := s.ping(ctx, "127.0.0.1", func() {
+		testaid.Await(t, time.Minute, func() error {
+			_, _, err := syscall.Recvfrom(s.v4.readers[0].fd, make([]byte, 1), syscall.MSG_PEEK)
+			return err
+		})
+		cancel()
+	})
+	testaid.NoError(t, err)
 }
 
 func TestStart_noSocket(t *testing.T) {

@@ -1,7 +1,6 @@
 package echo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -12,28 +11,75 @@ import (
 // retryEvery is the time between two tries to send a request while there is a shortage.
 const retryEvery = 300 * time.Millisecond
 
-// ping is one call of Start.
-type ping struct {
-	ctx   context.Context
-	sent  func()
-	done  func(rtt time.Duration, err error)
-	addrs []address
-
-	retryAt  time.Time // when the loop tries again if nothing was sent
-	failure  error     // of the last write that failed
-	tokens   []token   // of the requests that were sent
-	finished bool
+// ping does the work of Start, and returns the arguments for done.
+func (s *Sender) ping(ctx context.Context, host string, sent func()) (rtt time.Duration, err error) {
+	addrs, err := s.lookUp(ctx, host)
+	if err != nil {
+		return 0, err
+	}
+	answer := make(chan time.Duration, 1)
+	tokens, err := s.send(ctx, addrs, answer)
+	if err != nil {
+		return 0, err
+	}
+	defer s.requests.remove(tokens...)
+	sent()
+	select {
+	case rtt := <-answer:
+		return rtt, nil
+	case <-ctx.Done():
+	}
+	// A reply that has arrived counts, even if this process was too busy to read it in time.
+	s.v4.readAll()
+	s.v6.readAll()
+	switch {
+	case len(answer) > 0:
+		return <-answer, nil
+	case errors.Is(ctx.Err(), context.Canceled):
+		return 0, &awa.PingError{Stage: awa.StageConnect, Err: context.Canceled}
+	}
+	return 0, &awa.PingError{Stage: awa.StageConnect, Err: silence{}}
 }
 
-func (p *ping) isSent() bool { return len(p.tokens) > 0 }
-
-// unanswered returns the error of a ping whose context has ended.
-func (p *ping) unanswered() error {
-	switch {
-	case !p.isSent():
-		return cantPing(cmp.Or(p.failure, errTooLate))
-	case errors.Is(p.ctx.Err(), context.Canceled):
-		return &awa.PingError{Stage: awa.StageConnect, Err: context.Canceled}
+// send writes a request to each address, and returns the tokens of those that have left. If a shortage keeps all of
+// them from leaving, it tries again until ctx ends.
+func (s *Sender) send(ctx context.Context, addrs []address, answer chan<- time.Duration) (tokens []token, err error) {
+	failure := errTooLate
+	for ctx.Err() == nil {
+		worthRetrying := false
+		for _, to := range addrs {
+			t, err := s.write(to, answer)
+			if err == nil {
+				tokens = append(tokens, t)
+			} else if !errors.Is(failure, awa.ErrCantPing) { // the address that was not tried may work
+				failure = err
+			}
+			worthRetrying = worthRetrying || isShortage(err)
+		}
+		if len(tokens) > 0 {
+			return tokens, nil
+		}
+		if !worthRetrying {
+			return nil, SendError(failure)
+		}
+		select {
+		case <-time.After(retryEvery):
+		case <-ctx.Done():
+		}
 	}
-	return &awa.PingError{Stage: awa.StageConnect, Err: silence{}}
+	return nil, cantPing(failure)
+}
+
+// write sends one request.
+func (s *Sender) write(to address, answer chan<- time.Duration) (token, error) {
+	family := s.v6
+	if to.ip.Is4() {
+		family = s.v4
+	}
+	t := s.requests.add(request{to: to, sent: time.Now(), answer: answer})
+	err := family.write(to, t)
+	if err != nil {
+		s.requests.remove(t)
+	}
+	return t, err
 }

@@ -2,7 +2,7 @@
 
 package echo
 
-// Other systems keep their default options. The loop ignores packets that are not echo replies.
+// Other systems keep their default options. Packets that are not echo replies are ignored.
 
 func tuneRawReader(int, protocol) {}
 func tuneRawWriter(int, protocol) {}

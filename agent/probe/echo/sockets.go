@@ -2,7 +2,7 @@ package echo
 
 import (
 	"math/rand/v2"
-	"slices"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -12,6 +12,9 @@ const (
 	sendBuffer = 208 << 10
 	// receiveBuffer is silently capped at net.core.rmem_max.
 	receiveBuffer = 1 << 20
+	// writesPerRead is how many requests are written before the replies are read. A receive buffer of Linux's default
+	// size has room for 100 to 500 replies, depending on the network card.
+	writesPerRead = 32
 	// maxWriters limits the sending sockets of each address family.
 	maxWriters = 32
 	// renewEvery is how long an echo identifier is used. A router keeps a NAT entry, even a wrong one, for as long as
@@ -19,7 +22,8 @@ const (
 	renewEvery = 30 * time.Second
 )
 
-// sockets are the ICMP sockets of one address family. They are opened when they are needed.
+// sockets are the ICMP sockets of one address family. They are opened when they are needed, and are safe for concurrent
+// use.
 //
 // A request to a dead address on the local network stays in its socket's send buffer for 3 s, until ARP gives up. A
 // full buffer rejects requests to living hosts too, so another socket is added whenever all are full.
@@ -29,31 +33,38 @@ const (
 type sockets struct {
 	proto protocol
 	open  opener
+	read  func(fd int, proto protocol) // reads the packets that are waiting in a socket
 
+	mu      sync.Mutex
 	kind    int // syscall.SOCK_DGRAM for ping sockets, or syscall.SOCK_RAW
-	readers []int
+	readers []reader
+	retired int // how many of the first readers only wait for replies with the previous identifier
 	writers []int
 	current int // the index of the writer to try first
 	id, seq uint16
 	renewed time.Time // when id was chosen
-	retired []int     // readers that only wait for replies with the previous identifier
 }
 
-func newSockets(proto protocol, open opener) *sockets {
-	return &sockets{proto: proto, open: open, id: uint16(rand.Uint32())}
+func newSockets(proto protocol, open opener, read func(fd int, proto protocol)) *sockets {
+	return &sockets{proto: proto, open: open, read: read, id: uint16(rand.Uint32())}
 }
 
-// write sends one request. It never blocks.
+// write sends one request. It never waits for room in a buffer.
 func (s *sockets) write(to address, t token) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if time.Since(s.renewed) >= renewEvery {
 		s.renew()
 	}
-	if len(s.readers) == len(s.retired) {
+	if len(s.readers) == s.retired {
 		if err := s.openFirst(); err != nil {
 			return OpenError(err)
 		}
 	}
 	s.seq++
+	if s.seq%writesPerRead == 0 {
+		s.readAllLocked()
+	}
 	packet, err := s.proto.marshalRequest(s.id, s.seq, t)
 	if err != nil {
 		return err
@@ -69,17 +80,30 @@ func (s *sockets) write(to address, t token) error {
 	return s.writeToNew(packet, to)
 }
 
+// readAll reads the packets that have arrived, without waiting for the poller to report them.
+func (s *sockets) readAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.readAllLocked()
+}
+
+func (s *sockets) readAllLocked() {
+	for _, r := range s.readers {
+		s.read(r.fd, s.proto)
+	}
+}
+
 // renew changes the echo identifier. The kernel gives a ping socket one for life, so those sockets are replaced.
 func (s *sockets) renew() {
 	s.renewed = time.Now()
 	s.id++
-	for _, fd := range s.retired {
-		syscall.Close(fd)
+	for _, r := range s.readers[:s.retired] {
+		r.close()
 	}
-	s.readers = slices.DeleteFunc(s.readers, func(fd int) bool { return slices.Contains(s.retired, fd) })
-	s.retired = nil
+	s.readers = s.readers[s.retired:]
+	s.retired = 0
 	if s.kind == syscall.SOCK_DGRAM {
-		s.retired = s.writers
+		s.retired = len(s.readers)
 		s.writers = nil
 		s.current = 0
 	}
@@ -92,7 +116,7 @@ func (s *sockets) openFirst() error {
 		return err
 	}
 	s.kind = kind
-	s.readers = append(s.readers, fd)
+	s.addReader(fd)
 	if kind == syscall.SOCK_RAW {
 		tuneRawReader(fd, s.proto)
 	} else {
@@ -121,20 +145,28 @@ func (s *sockets) writeToNew(packet []byte, to address) error {
 	s.current = len(s.writers)
 	s.writers = append(s.writers, fd)
 	if s.kind == syscall.SOCK_DGRAM {
-		s.readers = append(s.readers, fd)
+		s.addReader(fd)
 	}
 	return nil
 }
 
+func (s *sockets) addReader(fd int) {
+	s.readers = append(s.readers, startReader(fd, func() { s.read(fd, s.proto) }))
+}
+
 func (s *sockets) close() {
-	for _, fd := range s.readers {
-		syscall.Close(fd)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.readers {
+		r.close()
 	}
-	for _, fd := range s.writers {
-		if !slices.Contains(s.readers, fd) {
+	if s.kind == syscall.SOCK_RAW {
+		for _, fd := range s.writers {
 			syscall.Close(fd)
 		}
 	}
+	s.readers = nil
+	s.writers = nil
 }
 
 // opener is the type of openSocket, which tests replace.
@@ -158,7 +190,8 @@ func openSocket(proto protocol, kind int) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	if err := prepare(fd); err != nil {
+	syscall.CloseOnExec(fd)
+	if err := syscall.SetNonblock(fd, true); err != nil {
 		syscall.Close(fd)
 		return -1, err
 	}
@@ -166,10 +199,4 @@ func openSocket(proto protocol, kind int) (int, error) {
 	syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, sendBuffer)
 	syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, receiveBuffer)
 	return fd, nil
-}
-
-// prepare makes a new descriptor nonblocking and close-on-exec. The caller holds syscall.ForkLock.
-func prepare(fd int) error {
-	syscall.CloseOnExec(fd)
-	return syscall.SetNonblock(fd, true)
 }

@@ -14,7 +14,7 @@ import (
 
 func TestSockets_renewIdentifier(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, l lan) {
-		s := newSockets(icmp4(), l.open)
+		s := newSockets(icmp4(), l.open, func(int, protocol) {})
 		defer s.close()
 		send := func() { testaid.NoError(t, s.write(address{ip: netip.MustParseAddr("198.18.0.2")}, 1)) }
 		for range 3 {
@@ -36,9 +36,9 @@ func TestSockets_renewIdentifier(t *testing.T) {
 func awaitIdentifiers(t *testing.T, s *sockets, count int) (ids []uint16) {
 	packet := make([]byte, 256)
 	testaid.Await(t, renewEvery, func() error {
-		for _, fd := range s.readers {
+		for _, r := range s.readers {
 			for {
-				n, err := syscall.Read(fd, packet)
+				n, err := syscall.Read(r.fd, packet)
 				if err != nil {
 					break
 				}
