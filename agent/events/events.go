@@ -48,6 +48,8 @@ type Log struct {
 	clock func() time.Time
 	log   *slog.Logger
 
+	added chan struct{} // wakes Run
+
 	watching atomic.Bool // Begin was called
 	reading  sync.Mutex  // held by History, so that its memory doesn't grow with the number of callers
 
@@ -58,7 +60,7 @@ type Log struct {
 
 // New returns a Log. It writes nothing until Run is called.
 func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
-	return &Log{store: store, clock: clock, log: log}
+	return &Log{store: store, clock: clock, log: log, added: make(chan struct{}, 1)}
 }
 
 // Add queues events for writing. It does not block.
@@ -68,6 +70,12 @@ func (l *Log) Add(all ...awa.Event) {
 	room := min(len(all), MaxPending-len(l.pending))
 	l.pending = append(l.pending, all[:room]...)
 	l.lost += len(all) - room
+	if len(all) > 0 {
+		select {
+		case l.added <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // Begin adds an awa.EventWatching for this agent's node, with the time for which it was not watching.
@@ -97,6 +105,9 @@ func (l *Log) Run(ctx context.Context) error {
 	pause := flushEvery
 	stopping := false
 	for !stopping {
+		if pause == flushEvery {
+			l.awaitEvent(ctx, marked.Add(markEvery-pause))
+		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -121,6 +132,15 @@ func (l *Log) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitEvent waits until an event is added, but not beyond a deadline.
+func (l *Log) awaitEvent(ctx context.Context, deadline time.Time) {
+	select {
+	case <-l.added:
+	case <-time.After(time.Until(deadline)):
+	case <-ctx.Done():
+	}
 }
 
 // flush writes the pending events, which stay pending if that fails.

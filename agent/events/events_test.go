@@ -157,6 +157,24 @@ func TestLog(t *testing.T) {
 	})
 }
 
+// An idle Log has no short timer, so the wait for more events begins with the first one.
+func TestLog_wakesForEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeStore{}
+		l, stop := startLog(t, s, &testaid.Log{})
+		defer stop()
+		l.Begin(awa.Node{ID: 1, Name: "n1"})
+		<-time.After(10500 * time.Millisecond)
+		l.Add(awa.Event{Kind: awa.EventOffline})
+		<-time.After(999 * time.Millisecond)
+		before := s.count()
+		<-time.After(2 * time.Millisecond)
+		if before != 1 || s.count() != 2 {
+			t.Errorf("%d events are stored just before a second has passed, and %d after; want 1 and 2", before, s.count())
+		}
+	})
+}
+
 // The time in which an agent waits for its list is not watched, however long it is.
 func TestLog_waitsForList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
