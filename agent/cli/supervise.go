@@ -26,10 +26,8 @@ const (
 	// soon as Waiting is closed, the agent counts as started and its status shows what it is waiting for. The other
 	// servers may be down or still booting.
 	joinPatience = 3 * time.Second
-	// checkEvery is the longest interval between self-checks.
+	// checkEvery is the longest interval between self-checks. Each also updates the line in systemctl status.
 	checkEvery = 5 * time.Second
-	// statusEvery is how often the line in systemctl status is updated.
-	statusEvery = time.Second
 )
 
 // supervisor reloads the agent on SIGHUP and, under systemd, reports its health (sd_notify(3)). It sends keep-alives
@@ -76,16 +74,13 @@ func supervise(ctx context.Context, d supervised, log *slog.Logger, hangups <-ch
 
 // run supervises until ctx ends.
 func (s *supervisor) run(ctx context.Context) {
-	var checkDue, statusDue, joinTimeout <-chan time.Time // nil without systemd
+	var checkDue, joinTimeout <-chan time.Time // nil without systemd
 	ready := s.agent.Ready()
 	waiting := s.agent.Waiting()
 	if s.send != nil {
 		checkTicker := time.NewTicker(s.every)
 		defer checkTicker.Stop()
-		statusTicker := time.NewTicker(statusEvery)
-		defer statusTicker.Stop()
 		checkDue = checkTicker.C
-		statusDue = statusTicker.C
 		joinTimeout = time.After(joinPatience)
 	}
 	mayStart := false
@@ -98,9 +93,6 @@ func (s *supervisor) run(ctx context.Context) {
 			return
 		case <-s.hangups:
 			s.hangUp()
-			continue
-		case <-statusDue:
-			s.notify()
 			continue
 		case <-ready:
 			ready = nil

@@ -87,15 +87,15 @@ func TestSupervisor_start(t *testing.T) {
 		f := &fakeAgent{summary: "no list"}
 		superviseFake(t, f, func(sent func() []string, _ chan<- os.Signal, stop func()) {
 			<-time.After(2 * time.Second) // of synctest's time
-			wantSent(t, "before", sent(), "STATUS=no list")
+			wantSent(t, "before", sent())
 			f.set(func() { f.summary = "3 of 3" })
 			close(f.ready)
 			wantSent(t, "with the list", sent(), "WATCHDOG=1", "READY=1", "STATUS=3 of 3")
 			time.Sleep(5 * time.Second)
 			wantSent(t, "later", sent(), "WATCHDOG=1")
 			f.set(func() { f.summary = "2 of 3" })
-			time.Sleep(statusEvery)
-			wantSent(t, "a second after a node's end", sent(), "STATUS=2 of 3")
+			time.Sleep(checkEvery)
+			wantSent(t, "after a node's end", sent(), "WATCHDOG=1", "STATUS=2 of 3")
 			stop()
 			wantSent(t, "at the end", sent(), "STOPPING=1")
 		})
