@@ -54,3 +54,8 @@ func (j *Judge) mayBeOnlyWitness(witness, node *server) bool {
 		return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
 	})
 }
+
+// lacksNameServerBehindCut reports whether an agent that may be cut off can't look up the name of a node.
+func (j *Judge) lacksNameServerBehindCut(agent *server, node string) bool {
+	return j.now().mayLackAddress(agent, j.named(node)) && j.mayBeCutOff(j.now(), agent)
+}

@@ -76,7 +76,7 @@ func unless(isTrue bool, wrong string) string {
 // fitsNotChecked reports whether an agent has a reason to say that a node is not checked, or that it is checked again.
 func (j *Judge) fitsNotChecked(m *moment, from, node *server, isRaised bool) bool {
 	if isRaised {
-		return !m.mayTry(from, node) || m.of(node).onlyFrom != ""
+		return !m.mayTry(from, node) || m.of(node).onlyFrom != "" || m.mayLackAddress(from, node)
 	}
 	return j.anySource(from, node, func(source *server) bool { return m.mayTry(source, node) })
 }

@@ -55,6 +55,7 @@ func (j *Judge) followProblems() {
 func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, ok bool) {
 	p = shownProblem{agent: agent, name: f.Name(), code: f.Code}
 	isExplained := f.Code == awa.NoMajority || len(f.Watchers) > 0 || (f.Cause == diagnosis.NoWatcher && f.CutOff != "")
+	isExplained = isExplained || (f.Cause == diagnosis.CantPing && j.lacksNameServerBehindCut(agent, f.Name()))
 	isHeldBack := f.Maintained || !f.Grace.IsZero() || isExplained
 	if f.Severity == awa.SeverityOK || isHeldBack || f.Code == awa.NotNotified {
 		return p, false

@@ -198,6 +198,10 @@ func (j *Judge) hasRouteChanged(p period, node *server) bool {
 // canBeJudged reports whether there was time for a node, and an agent that could be asked to probe it.
 func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 	mayTry := func(m *moment) bool { return m.mayTry(a.by.server, node) }
+	lacksAddress := func(m *moment) bool { return m.mayLackAddress(a.by.server, node) }
+	if n.Stage == awa.StageResolve && !node.hasAgent() && j.before(a, resultLasts).ever(lacksAddress) {
+		return false
+	}
 	if n.Symptom == awa.CauseCantPing && j.before(a, time.Second).always(mayTry) {
 		return true
 	}

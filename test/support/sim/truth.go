@@ -118,6 +118,11 @@ func (m *moment) mayTry(agent, node *server) bool {
 	return isAllowed && isAble
 }
 
+// mayLackAddress reports whether an agent can't look up the name of a node, which it may never have needed.
+func (m *moment) mayLackAddress(agent, node *server) bool {
+	return m.of(node).node.Host != node.ip && (m.dnsIsDown || !m.of(agent).linked)
+}
+
 // mayAnswer reports whether a node would answer an agent's probe, unless packets are lost.
 func (m *moment) mayAnswer(agent, node *server) bool {
 	if node.kind == awa.KindPing {
