@@ -319,3 +319,19 @@ func TestPartition_nextSurvivorStepsIn(t *testing.T) {
 		}
 	})
 }
+
+// An agent that has never probed the devices has no addresses for them.
+func TestPartition_withTheNameServerIsOneMessage(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 5, Ports: 2, Pings: 2}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n5")
+		for _, name := range w.Names()[5:] {
+			w.UseHostName(name)
+		}
+		w.Begin()
+		w.SetNameServer(false)
+		cut(w, true, "n5")
+		if _, opened := openIncidents(p.Want(5*time.Minute, "n5: n1-n4 are offline / *")); opened != 1 {
+			t.Errorf("the cut opens %d incidents, want one", opened)
+		}
+	})
+}

@@ -33,7 +33,7 @@ func (t *task) awaitsLookup() bool {
 	if t.kind == awa.KindTCP {
 		return t.node.Verdict == "" && isName(t.entry.Host)
 	}
-	return t.Own != nil && t.Own.Outcome == verdict.NotTried && t.Own.Stage == awa.StageResolve
+	return t.Own != nil && t.Own.Doubt == verdict.ShortWait && t.Own.Stage == awa.StageResolve
 }
 
 func isName(host string) bool {

@@ -131,6 +131,9 @@ func (s *Survey) explainByAgents() {
 		if f.Cause == Cause(awa.NoMajority) || (f.Code == awa.NoLeader && f.CutOff != "") {
 			agents = s.Voters
 		}
+		if f.Cause == CantPing && s.Partition.Exists() && s.nodes[f.Name()].Stage == awa.StageResolve {
+			agents = []string{s.Partition.Missing[0].Name} // the name servers are probably behind the cut too
+		}
 		for _, name := range agents {
 			if cause := away[name]; cause != nil {
 				cause.explain(f)

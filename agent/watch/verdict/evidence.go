@@ -99,7 +99,7 @@ func OfError(err error) Evidence {
 	case errors.Is(err, awa.ErrNotLookedUp):
 		return Evidence{Doubt: ShortWait, Stage: awa.StageResolve}
 	case e.Symptom == awa.CauseCantPing:
-		return Evidence{Symptom: e.Symptom, Error: e.Error}
+		return Evidence{Stage: e.Stage, Symptom: e.Symptom, Error: e.Error}
 	case hasCode && (e.Stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden):
 		e.Outcome = WrongAgent
 	case awa.IsTimeout(err):
