@@ -18,6 +18,7 @@
 # For `make bench`:
 #   monitoring-plugins-basic     check_http, the baseline for check_awa
 #   fping                        the baseline for long node lists
+#   dnsmasq-base                 the name server
 #
 # No service is started: the tests start their own.
 set -eu
@@ -28,6 +29,7 @@ packages="${*:-
 	chromium
 	curl
 	default-jre-headless
+	dnsmasq-base
 	fish
 	fonts-dejavu-core
 	fping

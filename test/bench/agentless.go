@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,4 +96,20 @@ func awaitOwnNode(ctx context.Context, client *api.Client, a *agentProcess) erro
 		set, _ := client.Nodes(ctx, a.addr)
 		return len(set.Nodes) > 0
 	})
+}
+
+// liveCheck measures one GET /v1/status. It fails unless the given number of nodes is online.
+func liveCheck(ctx context.Context, client *api.Client, a *agentProcess, online int) (cost, error) {
+	before, err := threadsTime(a.pid())
+	if err != nil {
+		return cost{}, err
+	}
+	began := time.Now()
+	status, err := client.ClusterStatus(ctx, a.addr, false)
+	took := time.Since(began)
+	if err := cmp.Or(err, checkOnline(status.Nodes, online)); err != nil {
+		return cost{}, err
+	}
+	after, err := threadsTime(a.pid())
+	return cost{took: took, cpu: after - before}, err
 }

@@ -67,6 +67,22 @@ func (a *agentProcess) check(ctx context.Context, args ...string) (checkResult, 
 	return result, errors.Join(err, ctx.Err())
 }
 
+// awaitOK waits until a check is OK.
+func (a *agentProcess) awaitOK(ctx context.Context) error {
+	for began := time.Now(); ; {
+		result, err := a.check(ctx, patient)
+		if err != nil || result.exit == exitOK {
+			return err
+		}
+		if time.Since(began) > 5*time.Minute {
+			return fmt.Errorf("%s is not OK after 5 min: %s", a.version.name, result.text)
+		}
+		if err := sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
 // unlessExit returns err, or nil if it only reports an exit status.
 func unlessExit(err error) error {
 	if _, exited := errors.AsType[*exec.ExitError](err); exited {

@@ -4,177 +4,144 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
+	"net"
 	"slices"
-	"time"
-
-	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/awa"
 )
 
-// idleLeader measures the leaders of idle clusters with TLS and the default settings, compared with Serf. All clusters
-// run at the same time, so that they see the same machine.
-func idleLeader(ctx context.Context, b *bench) (err error) {
+// idleLeader measures idle clusters with TLS and host names, beside Serf. Each agent has a server of its own, and
+// reports to systemd. Clusters of one size run at the same time, so that they see the same machine.
+func idleLeader(ctx context.Context, b *bench) error {
+	names, err := startNameServer(ctx, b.dir)
+	if err != nil {
+		return err
+	}
+	defer names.stop()
+	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: b.notifySocket()})
+	if err != nil {
+		return err
+	}
+	defer systemd.Close()
+	go io.Copy(io.Discard, systemd) // until it is closed
+	b.columns()
+	for _, n := range b.clusters {
+		if err := b.idleClustersOf(ctx, n, names); err != nil {
+			return fmt.Errorf("%d agents: %w", n, err)
+		}
+	}
+	b.note("(medians over %v; a wake-up is a thread's turn on a processor; traffic is both ways)", b.watchTime())
+	return nil
+}
+
+func (b *bench) idleClustersOf(ctx context.Context, n int, names *nameServer) (err error) {
 	versions, err := b.versions()
 	if err != nil {
 		return err
 	}
-	client, err := b.sharedKeys.client(api.ClientConfig{})
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	sizes := []int{3, 20}
-	var clusters []*idleCluster // by size, then by version
-	for _, n := range sizes {
-		for _, v := range versions {
-			c := &idleCluster{}
-			defer func() { err = errors.Join(err, c.stop()) }()
-			if err := c.start(ctx, b, v, n); err != nil {
-				return err
-			}
-			clusters = append(clusters, c)
+	var clusters pair[idleCluster]
+	for i, v := range versions {
+		defer func() { err = errors.Join(err, clusters[i].stop()) }()
+		if err := clusters[i].start(ctx, b, v, i, n); err != nil {
+			return err
 		}
 	}
 	serf := &serfCluster{}
 	defer serf.stop()
-	if err := serf.start(ctx, slices.Max(sizes)); err != nil {
+	if err := serf.start(ctx, n); err != nil {
 		return err
 	}
-	var pids []int
+	for i := range clusters {
+		if err := clusters[i].awaitRoles(ctx); err != nil {
+			return err
+		}
+	}
+	if err := sleep(ctx, 4*b.watch); err != nil { // until all agents know the last voter, and have their connections
+		return err
+	}
+	pids := slices.Concat(clusters[released].pids(), clusters[today].pids(), serf.pids())
+	rates, err := ratesOf(ctx, pids, b.watchTime())
+	if err != nil {
+		return err
+	}
+	b.note("%d agents", n)
 	for _, c := range clusters {
-		leader, err := c.awaitLeader(ctx, client)
-		if err != nil {
+		noted := c.roles
+		if err := c.awaitRoles(ctx); err != nil {
 			return err
 		}
-		pids = append(pids, leader.pid())
+		if !slices.Equal(c.roles, noted) {
+			b.note("  the roles of %s have changed meanwhile, so its figures are mixed", c.agents[0].version.name)
+		}
 	}
-	others := clusters[len(clusters)-1].pids()
-	client.CloseIdle()
-	if err := sleep(ctx, awa.DefaultWatch); err != nil { // until all agents know the last voter
+	b.reportRoles(clusters, pair[[]idleRate]{rates[:n], rates[n : 2*n]})
+	b.besideSerf(n, clusters[today].rateOf(nonVoter, rates[n:]), rates[2*n:])
+	if n < slices.Max(b.clusters) || b.queries == 0 {
+		return nil
+	}
+	serf.stop()
+	if err := clusters[released].stop(); err != nil { // with devices, it would overload two cores
 		return err
 	}
-	rates, err := ratesOf(ctx, slices.Concat(pids, others, serf.pids()), b.idle)
-	if err != nil {
-		return err
+	return b.idleQueries(ctx, clusters[today].agents[0], names)
+}
+
+func (b *bench) reportRoles(clusters pair[idleCluster], rates pair[[]idleRate]) {
+	for _, role := range []string{leader, voter, nonVoter} {
+		if !slices.Contains(clusters[today].roles, role) {
+			continue
+		}
+		before := clusters[released].rateOf(role, rates[released])
+		now := clusters[today].rateOf(role, rates[today])
+		b.both("  "+role+", wake-ups a second", pair[float64]{before.wakeups, now.wakeups}, "%.0f")
+		b.both("  "+role+", share of one core", pair[float64]{before.core, now.core}, "%.2f %%")
+		b.both("  "+role+", traffic a day", pair[float64]{before.traffic, now.traffic}, "%.2f GB")
 	}
-	b.columns()
-	for s, n := range sizes {
-		b.reportLeaders(n, pair[idleRate](rates[2*s:]))
-	}
-	rates = rates[len(pids):]
-	b.reportMedian("today", rates[:len(others)]) // a non-voter: what a leader would cost without Raft
-	if len(rates) == len(others) {
+}
+
+// besideSerf reports Serf's median, and compares a non-voter among ten agents with it.
+func (b *bench) besideSerf(agents int, ours idleRate, serf []idleRate) {
+	if len(serf) == 0 {
 		b.note("SKIPPED: there is no serf: run test/install-debian.sh serf")
-	} else {
-		b.reportMedian("Serf", rates[len(others):])
+		return
 	}
-	b.note("(over %v; a wake-up is a thread's turn on a processor)", b.idle)
-	return nil
+	theirs := medianRate(serf)
+	b.note("  Serf: %.0f wake-ups a second, %.2f %% of one core, %.2f GB a day",
+		theirs.wakeups, theirs.core, theirs.traffic)
+	if agents == 10 {
+		b.atMost("  a non-voter's processor time beside Serf's", ours.core/theirs.core, 1, "%.2f times")
+	}
 }
 
-func (b *bench) reportLeaders(agents int, rates pair[idleRate]) {
-	var wakeups, core pair[float64]
-	for i, r := range rates {
-		wakeups[i] = r.wakeups
-		core[i] = r.core
-	}
-	b.bothAtMost(fmt.Sprint(agents, " agents, wake-ups a second"), wakeups, wakeups[released], "%.0f")
-	b.bothAtMost(fmt.Sprint(agents, " agents, share of one core"), core, core[released], "%.2f %%")
-}
-
-func (b *bench) reportMedian(name string, rates []idleRate) {
-	var wakeups, core []float64
-	for _, r := range rates {
-		wakeups = append(wakeups, r.wakeups)
-		core = append(core, r.core)
-	}
-	b.figure(fmt.Sprintf("%s, median of %d agents, wake-ups a second", name, len(rates)), fmt.Sprintf("%.0f", median(wakeups)))
-	b.figure(fmt.Sprintf("%s, median of %d agents, share of one core", name, len(rates)), fmt.Sprintf("%.2f %%", median(core)))
-}
-
-// idleCluster is a cluster of awa-agent processes, named by nameOf.
-type idleCluster struct{ agents []*agentProcess }
-
-// start starts n agents. Call stop even if it fails.
-func (c *idleCluster) start(ctx context.Context, b *bench, v version, n int) error {
-	dir, err := os.MkdirTemp(b.dir, "cluster")
+// idleQueries adds named devices to the cluster of an agent, and counts all queries at the name server.
+func (b *bench) idleQueries(ctx context.Context, a *agentProcess, names *nameServer) error {
+	open, err := openPort()
 	if err != nil {
 		return err
 	}
-	join := "--first"
-	for i := range n {
-		a, err := v.start(ctx, dir, nameOf(i), b.sharedKeys, join)
-		if err != nil {
+	defer open.Close()
+	for _, d := range []devices{{count: 50}, {first: 50, count: 50, port: portOf(open)}} {
+		if err := d.addTo(ctx, a); err != nil {
 			return err
 		}
-		c.agents = append(c.agents, a)
-		join = "--join=" + c.agents[0].addr
 	}
+	if err := a.awaitOK(ctx); err != nil {
+		return err
+	}
+	if err := sleep(ctx, b.watchTime()); err != nil { // until the other agents have the addresses too
+		return err
+	}
+	before, err := names.queries()
+	if err != nil {
+		return err
+	}
+	if err := sleep(ctx, b.queries); err != nil {
+		return err
+	}
+	after, err := names.queries()
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("  DNS queries a second with 100 devices, over %v", b.queries)
+	b.atMost(what, float64(after-before)/b.queries.Seconds(), 5, "%.1f")
 	return nil
-}
-
-func (c *idleCluster) pids() (all []int) {
-	for _, a := range c.agents {
-		all = append(all, a.pid())
-	}
-	return all
-}
-
-// awaitLeader returns the leader once all agents are online and the cluster has all its voters.
-func (c *idleCluster) awaitLeader(ctx context.Context, client *api.Client) (leader *agentProcess, err error) {
-	const mostVoters = 5
-	err = waitUntil(ctx, 2*time.Minute, fmt.Sprintf("the voters of %d agents", len(c.agents)), func() bool {
-		s, err := client.ClusterStatus(ctx, c.agents[0].addr, true)
-		if err != nil || len(s.Voters) < min(len(c.agents), mostVoters) {
-			return false
-		}
-		for i, a := range c.agents {
-			if nameOf(i) == s.Leader {
-				leader = a
-			}
-		}
-		return leader != nil && checkOnline(s.Nodes, len(c.agents)) == nil
-	})
-	return leader, err
-}
-
-// stop kills the agents, because an orderly stop hands over votes and leadership, which takes seconds for each.
-func (c *idleCluster) stop() (err error) {
-	for _, a := range c.agents {
-		a.cmd.Process.Kill() // an error means that it has ended
-		err = errors.Join(err, unlessExit(a.stop()))
-	}
-	return err
-}
-
-// idleRate is what a process uses over time.
-type idleRate struct {
-	wakeups float64 // per second
-	core    float64 // share of one core, in percent
-}
-
-// ratesOf watches processes for d.
-func ratesOf(ctx context.Context, pids []int, d time.Duration) (rates []idleRate, err error) {
-	before := make([]scheduled, len(pids))
-	for i, pid := range pids {
-		before[i], err = scheduledOf(pid)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if err := sleep(ctx, d); err != nil {
-		return nil, err
-	}
-	for i, pid := range pids {
-		after, err := scheduledOf(pid)
-		if err != nil {
-			return nil, err
-		}
-		rates = append(rates, idleRate{
-			wakeups: float64(after.turns-before[i].turns) / d.Seconds(),
-			core:    100 * float64(after.cpu-before[i].cpu) / float64(d),
-		})
-	}
-	return rates, nil
 }

@@ -2,9 +2,11 @@
 // same run where there is one. `make bench` runs it after building the programs
 // into bin:
 //
-//	go run ./test/bench              everything, about 45 minutes
+//	go run ./test/bench              everything, about an hour
 //	go run ./test/bench -only scale  the default settings and long lists, beside the release ed740e50
 //	go run ./test/bench -only edits  one part
+//
+// It runs in namespaces of its own, so it needs root or user namespaces.
 //
 // A missed target is reported but is not a failure, because figures depend on
 // the machine. A measurement that can't be made is a failure.
@@ -23,6 +25,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/upgrade/releases"
 )
 
 // config selects what to measure, and for how long.
@@ -39,8 +42,11 @@ type config struct {
 	idle    time.Duration // how long the idle agents are watched
 	scratch string        // folder for data; "" for the system's
 
+	clusters []int         // sizes of the idle clusters
+	queries  time.Duration // how long the DNS queries of the largest are counted
+
 	processes int           // agents that detect deaths
-	watch     time.Duration // between their sweeps
+	watch     time.Duration // between their sweeps, and those of the idle clusters
 }
 
 // part is one measurement.
@@ -64,7 +70,7 @@ func parts() []part {
 		{"plugin-tls", "the same with TLS and a certificate on both sides", pluginTLS},
 		{"idle", "three idle awa-agent processes, all voters, default timing", idle},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
-		{"ping", "an awa-agent process and ping nodes on loopback, beside fping", pings},
+		{"ping", "devices with host names, watched by port or by ping, beside fping", pings},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
 	})
 }
@@ -84,7 +90,7 @@ func scaleParts() []part {
 		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
 		{"import", "node import into a new cluster, with TLS", imports},
 		{"edit-size", "one edit of a short list and of a full one", editSize},
-		{"leader", "the leader of an idle cluster with TLS, beside Serf", idleLeader},
+		{"leader", "idle clusters with TLS and host names, beside Serf", idleLeader},
 		{"silent", "a check with one node without an agent, whose port is silent", silentNode},
 		{"empties", "check_awa gets 4 MB of {} elements", empties},
 	}
@@ -109,13 +115,20 @@ func start() error {
 	if os.Getenv(envFakes) != "" {
 		return playFakes(os.Stdin, os.Stdout)
 	}
+	cfg := parseFlags()
+	if os.Getenv(envIsolated) == "" {
+		if _, err := releases.Build(baseline); err != nil { // while modules can still be downloaded
+			return err
+		}
+		return isolate()
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return run(ctx, parseFlags(), os.Stdout)
+	return run(ctx, cfg, os.Stdout)
 }
 
 func parseFlags() config {
-	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, sweeps: 15}
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 10, 30}, sweeps: 15}
 	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
 		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
 	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
@@ -133,8 +146,13 @@ func parseFlags() config {
 		cfg.agents, err = parseNumbers(s)
 		return err
 	})
+	flag.Func("clusters", "sizes of the idle clusters (3,10,30)", func(s string) (err error) {
+		cfg.clusters, err = parseNumbers(s)
+		return err
+	})
+	flag.DurationVar(&cfg.queries, "queries", 5*time.Minute, "how long the largest one's DNS queries are counted")
 	flag.IntVar(&cfg.processes, "processes", 100, "agents of which some die")
-	flag.DurationVar(&cfg.watch, "watch", awa.DefaultWatch, "time between the sweeps of those agents")
+	flag.DurationVar(&cfg.watch, "watch", awa.DefaultWatch, "time between sweeps, in the parts detection and leader")
 	flag.IntVar(&cfg.pairs, "pairs", 60, "runs of check_awa, in turns with the programs beside it")
 	flag.DurationVar(&cfg.idle, "idle", 20*time.Second, "how long the idle agents are watched")
 	flag.Parse()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -40,13 +41,20 @@ func startAgent(ctx context.Context, b *bench, name string, k *keys, args ...str
 
 // start starts an agent as a user would, and waits until it listens. Its data directory is dir/name.
 func (v version) start(ctx context.Context, dir, name string, k *keys, args ...string) (*agentProcess, error) {
+	return v.startIn(ctx, nil, dir, name, k, args...)
+}
+
+// startIn is like start, with a command that executes the agent, such as that of host.wrapper.
+func (v version) startIn(ctx context.Context, wrapper []string, dir, name string, k *keys,
+	args ...string) (*agentProcess, error) {
 	log, err := os.Create(filepath.Join(dir, name+".log"))
 	if err != nil {
 		return nil, err
 	}
 	defaults := []string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0",
 		"--data-dir", filepath.Join(dir, name), "--key-file", k.file(), "--log-format", "json"}
-	a := &agentProcess{version: v, keys: k, log: log, cmd: exec.Command(v.agent(), append(defaults, args...)...)}
+	command := slices.Concat(wrapper, []string{v.agent()}, defaults, args)
+	a := &agentProcess{version: v, keys: k, log: log, cmd: exec.Command(command[0], command[1:]...)}
 	a.cmd.Stderr = log
 	a.cmd.Dir = dir // where no configuration file is
 	a.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -104,6 +112,25 @@ func (a *agentProcess) cpuDuring(work func() error) (time.Duration, error) {
 	}
 	after, err := threadsTime(a.pid())
 	return after - before, err
+}
+
+// helper is a process of another program than ours.
+type helper struct{ cmd *exec.Cmd }
+
+func startHelper(program string, args ...string) (helper, error) {
+	cmd := exec.Command(program, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		return helper{}, fmt.Errorf("%w: run test/install-debian.sh first", err)
+	}
+	return helper{cmd}, nil
+}
+
+func (h helper) pid() int { return h.cmd.Process.Pid }
+
+func (h helper) stop() {
+	h.cmd.Process.Kill() // an error means that it has ended
+	h.cmd.Wait()         // reports the signal
 }
 
 // unusedPort returns a port on which nothing listens.

@@ -17,8 +17,6 @@ import (
 // address returns the address of node i on a long list.
 func address(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 1, byte(i >> 8), byte(i)}) }
 
-func addrOf(i int, port awa.Port) string { return awa.Addr(address(i).String(), port) }
-
 // indexOf is the inverse of address.
 func indexOf(addr netip.Addr) int {
 	bytes := addr.As4()

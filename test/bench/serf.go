@@ -4,12 +4,11 @@ import (
 	"context"
 	"os/exec"
 	"strings"
-	"syscall"
 	"time"
 )
 
-// serfCluster is a cluster of Serf agents on loopback, with encryption and the default timing.
-type serfCluster struct{ agents []*exec.Cmd }
+// serfCluster is a cluster of Serf agents on servers, with encryption and the default timing.
+type serfCluster struct{ agents []helper }
 
 // start starts n agents and waits until they have joined. It starts none if Serf is not installed. Call stop even if it
 // fails.
@@ -21,39 +20,33 @@ func (c *serfCluster) start(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	gossip, err := unusedPort()
-	if err != nil {
-		return err
-	}
-	rpc, err := unusedPort()
-	if err != nil {
-		return err
-	}
+	first := server(namedClusters, 0).ip.String()
 	for i := range n {
-		cmd := exec.Command("serf", "agent", "-node="+nameOf(i), "-encrypt="+strings.TrimSpace(string(key)),
-			"-bind="+addrOf(i, gossip), "-rpc-addr="+addrOf(i, rpc), "-retry-join="+addrOf(0, gossip), "-retry-interval=1s")
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := cmd.Start(); err != nil {
+		s := server(namedClusters, i)
+		command := append(s.wrapper(), "serf", "agent", "-node="+nameOf(i), "-encrypt="+strings.TrimSpace(string(key)),
+			"-bind="+s.ip.String(), "-rpc-addr=0.0.0.0:7373", "-retry-join="+first, "-retry-interval=1s")
+		agent, err := startHelper(command[0], command[1:]...)
+		if err != nil {
 			return err
 		}
-		c.agents = append(c.agents, cmd)
+		c.agents = append(c.agents, agent)
 	}
 	return waitUntil(ctx, time.Minute, "the agents of Serf", func() bool {
-		out, err := exec.CommandContext(ctx, "serf", "members", "-status=alive", "-rpc-addr="+addrOf(0, rpc)).Output()
+		out, err := exec.CommandContext(ctx, "serf", "members", "-status=alive", "-rpc-addr="+first+":7373").Output()
 		return err == nil && strings.Count(string(out), "\n") == n
 	})
 }
 
 func (c *serfCluster) pids() (pids []int) {
-	for _, cmd := range c.agents {
-		pids = append(pids, cmd.Process.Pid)
+	for _, agent := range c.agents {
+		pids = append(pids, agent.pid())
 	}
 	return pids
 }
 
 func (c *serfCluster) stop() {
-	for _, cmd := range c.agents {
-		cmd.Process.Kill() // an error means that it has ended
-		cmd.Wait()         // reports the signal
+	for _, agent := range c.agents {
+		agent.stop()
 	}
+	c.agents = nil
 }

@@ -63,7 +63,7 @@ func (v version) command(ctx context.Context, stdin io.Reader, args ...string) (
 	began := time.Now()
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		return cost{}, fmt.Errorf("%s: %w: %.300s", cmd, err, out)
+		return cost{}, fmt.Errorf("%s: %w: %s", cmd, err, out[max(0, len(out)-300):])
 	}
 	return costOf(cmd, began), nil
 }
