@@ -106,8 +106,8 @@ func TestManual_schema(t *testing.T) {
 		}
 	}
 	port := awa.DefaultPort
-	m := notify.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, MayBeCutOff: true, Text: "t",
-		Title: "t", Body: "b",
+	m := notify.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true,
+		MayBeCutOff: true, Text: "t", Title: "t", Body: "b",
 		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []notify.Event{{Host: "h", Port: &port,
 			Labels: map[string]string{"a": "b"}, Severity: "ok", Headline: "h", Advice: "a", On: "n1", Announced: true,
 			Peer: "n2",

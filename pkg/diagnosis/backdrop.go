@@ -39,8 +39,8 @@ func pathEnds(n *awa.NodeStatus) (keys []string) {
 	return keys
 }
 
-// typicalOf returns the indexes of a few nodes of each sort that NetworkOf and Answered tell apart: the first ones, the one with the
-// newest result, and the one that changed last.
+// typicalOf returns the indexes of a few nodes of each sort that NetworkOf and Answered tell apart: the first ones, the
+// one with the newest result, and the one that changed last.
 func typicalOf(v *view) (all []int) {
 	const firstFew = 8
 	type sort struct {

@@ -9,7 +9,7 @@ import (
 )
 
 // Partition is an agent's doubt about its own network: it can't tell whether the nodes that it misses are dead, or it is
-// cut off from them. The doubt changes the words about those nodes, never the subject. The zero Partition is no doubt.
+// cut off from them. The doubt changes the words about those nodes, never the subject. The zero value means no doubt.
 type Partition struct {
 	// Side names what may be cut off: the agent, the agents that it still reaches, or a label of their side.
 	Side string

@@ -15,7 +15,8 @@ type Policy struct {
 	IsConfirmed bool
 	// IsSilence is set if nothing comes from the server. That is worse than other causes of the same severity.
 	IsSilence bool
-	// Once marks a one-time event, such as a crash. Each Occurrence is sent once, without reminders, and only scripts hear of its end.
+	// Once marks a one-time event, such as a crash. Each Occurrence is sent once, without reminders, and only scripts
+	// hear of its end.
 	Once bool
 }
 

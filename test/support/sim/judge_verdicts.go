@@ -186,7 +186,7 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 }
 
 // hasRouteChanged reports whether the way from any running agent to a node has opened or closed in a period. An agent
-// that stops or starts is no such change.
+// that stops or starts does not count.
 func (j *Judge) hasRouteChanged(p period, node *server) bool {
 	return j.anyAgent(func(agent *server) bool {
 		answers := func(m *moment) bool { return m.answers(agent, node) }

@@ -53,7 +53,9 @@ func (w *World) install(s *server) *process {
 		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, Clock: time.Now, Log: log,
 	})
 	p.setChannels()
-	probers := probe.Config{Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch}
+	probers := probe.Config{
+		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
+	}
 	p.watcher = watch.New(watch.Config{
 		Pinger: p, Sampler: p, Prober: p, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, Always: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
