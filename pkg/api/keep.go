@@ -107,12 +107,17 @@ func (n *Names) resultLasts(h *hostName, now time.Time) time.Duration {
 
 // enqueue queues a lookup, unless one is queued or running. The caller holds mu.
 func (n *Names) enqueue(h *hostName, l lane) {
-	if h.done == nil {
-		h.done = make(chan struct{})
-		h.queuedAt = time.Now()
-		n.queue.add(h, l)
-		n.wakeKeeper()
+	if h.done != nil {
+		return
 	}
+	h.done = make(chan struct{})
+	h.queuedAt = time.Now()
+	if l == repeatLane && time.Since(h.urgentSince) < minRefresh { // likelier to have moved than a long silent one
+		n.queue.addFirst(h, l)
+	} else {
+		n.queue.add(h, l)
+	}
+	n.wakeKeeper()
 }
 
 func (n *Names) wakeKeeper() {
@@ -129,6 +134,7 @@ func (n *Names) startDue() <-chan time.Time {
 	now := time.Now()
 	for t, ok := n.queue.take(now); ok; t, ok = n.queue.take(now) {
 		t.name.began = now
+		t.isRetry = t.name.err != nil && !isNotFound(t.name.err)
 		go n.runQueued(t, t.name.isKnown())
 	}
 	if wait := n.queue.nextAt.Sub(now); wait > 0 && !n.queue.isEmpty() {
@@ -146,7 +152,9 @@ func (n *Names) runQueued(t lookupTurn, known bool) {
 	slow := time.AfterFunc(slowLookup, func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.queue.endBurst()
+		if !t.isRetry {
+			n.queue.endBurst()
+		}
 	})
 	addrs, err := n.resolve(h, t.isPaced)
 	slow.Stop()
@@ -154,7 +162,8 @@ func (n *Names) runQueued(t lookupTurn, known bool) {
 	defer n.mu.Unlock()
 	hasFailed := err != nil && !isNotFound(err)
 	n.queue.finish(t, hasFailed)
-	if hasFailed && n.queue.burstAt.Sub(h.began) > -slowLookup { // the burst may have caused that
+	isBurstsFault := !t.isRetry && n.queue.burst == 0 && n.queue.burstAt.Sub(h.began) > -slowLookup
+	if hasFailed && isBurstsFault {
 		n.queue.add(h, t.lane)
 	} else {
 		n.record(h, addrs, err, known)

@@ -165,6 +165,41 @@ func TestKeep_backsOffFromAResolverThatDrops(t *testing.T) {
 	})
 }
 
+func TestKeep_brokenNameDelaysNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 200, nil)
+		k.UseLookup(func(ctx context.Context, host string) ([]string, error) {
+			if host == "broken" {
+				return serverFailure(ctx)
+			}
+			return resolvesTo("10.0.0.1")(ctx)
+		})
+		k.use(5*time.Minute, toPort, "broken")
+		k.use(5*time.Second, toPort)
+		if got := k.known(); got != 200 {
+			t.Errorf("%d names have an address after 5 s, want all 200", got)
+		}
+	})
+}
+
+func TestKeep_deadNodesDelayNoMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 201, resolvesTo("10.0.0.1"))
+		k.locked(func() {
+			for i := range 200 {
+				k.listed[fmt.Sprint("web", i)] = true
+			}
+		})
+		k.use(3*time.Minute, toPort)
+		k.locked(func() {
+			k.listed["web200"] = true
+			k.answer = resolvesTo("10.0.0.2")
+		})
+		k.use(5*time.Second, toPort)
+		k.wantAfter(0, "[10.0.0.2]", "web200")
+	})
+}
+
 func TestKeep_constantUseCostsFewQueries(t *testing.T) {
 	for _, count := range []int{5, 50, 500} {
 		synctest.Test(t, func(t *testing.T) {

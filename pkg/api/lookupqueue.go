@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The limits on lookups suit two widespread resolvers. Pi-hole refuses a client that sends over 1,000 queries in a minute,
 // and AdGuard Home drops what a subnet asks beyond 20 a second.
@@ -9,6 +12,8 @@ const (
 	// burstEvery without such a lookup.
 	maxBurst   = 350
 	burstEvery = time.Minute
+	// failureCost is what a failed lookup takes from the burst, so that ten end it, but one broken name doesn't.
+	failureCost = maxBurst / 10
 	// slowLookup is the time after which a lookup may have been dropped, which ends a burst.
 	slowLookup = time.Second
 	// minQueryGap is the usual time between two paced queries. It doubles with each failure, up to maxQueryGap.
@@ -51,11 +56,15 @@ type lookupTurn struct {
 	name    *hostName
 	lane    lane
 	isPaced bool
+	// isRetry is set if the name's last lookup failed. Another failure says nothing about the name servers' load.
+	isRetry bool
 }
 
 func newLookupQueue() *lookupQueue { return &lookupQueue{gap: minQueryGap} }
 
 func (q *lookupQueue) add(h *hostName, l lane) { q.waiting[l] = append(q.waiting[l], h) }
+
+func (q *lookupQueue) addFirst(h *hostName, l lane) { q.waiting[l] = slices.Insert(q.waiting[l], 0, h) }
 
 func (q *lookupQueue) isEmpty() bool {
 	return len(q.waiting[agentLane])+len(q.waiting[firstLane])+len(q.waiting[repeatLane]) == 0
@@ -111,14 +120,20 @@ func (q *lookupQueue) countQuery() {
 	}
 }
 
-// finish records the end of a lookup. A failure ends the burst or halves the pace, and an answer speeds it up again.
+// finish records the end of a lookup. A failure shortens the burst and halves the pace, and an answer speeds it up.
 func (q *lookupQueue) finish(t lookupTurn, hasFailed bool) {
 	q.running--
 	if !hasFailed {
 		q.gap = max(minQueryGap, q.gap*3/4)
 		return
 	}
-	q.endBurst()
+	if t.isRetry {
+		return
+	}
+	q.burst -= failureCost
+	if q.burst <= 0 {
+		q.endBurst()
+	}
 	if t.isPaced {
 		q.gap = min(maxQueryGap, 2*q.gap)
 	}

@@ -139,6 +139,14 @@ func (n *Names) Gone(host string) bool {
 	return h != nil && h.gone
 }
 
+// IsPending reports whether the first lookup of host has been asked for, and has not ended.
+func (n *Names) IsPending(host string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[host]
+	return h != nil && h.isNew() && h.done != nil
+}
+
 // Remember adds an address that a name had before this agent was restarted. The first one counts as having answered.
 // It does nothing once the name has been looked up.
 func (n *Names) Remember(host, addr string) {
