@@ -213,8 +213,8 @@ func (d *Daemon) wire() {
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Sampler: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
-		Agentless: d.probers(),
-		Prober:    d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
+		Agentless: d.probers(), AwaitsLookup: d.names.IsPending,
+		Prober: d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.onEvents, Swept: d.onSweep,

@@ -35,6 +35,9 @@ func (p *ping) pinged(a attempt) {
 // probed records the result of a prober.
 func (p *ping) probed(r probe.Result) {
 	s, t := p.s, p.t
+	if r.Err != nil && s.w.cfg.AwaitsLookup(t.entry.Host) { // so nothing was sent
+		r = probe.Result{Err: probe.ErrNotYet}
+	}
 	if r.InDoubt && !s.doubtsRefusal(t) {
 		r = probe.Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}}
 	}

@@ -29,9 +29,10 @@ func (w *Watcher) HostNames() map[string]bool {
 
 // awaitsLookup reports whether a node without a result waits for the first lookup of its name. The watchers of a port
 // don't say why they have none, but nothing else delays its first probe.
-func (t *task) awaitsLookup() bool {
-	if t.kind == awa.KindTCP {
-		return t.node.Verdict == "" && isName(t.entry.Host)
+func (s *sweep) awaitsLookup(t *task) bool {
+	if !t.HasAgent {
+		isNewPort := t.kind == awa.KindTCP && t.node.Verdict == "" && isName(t.entry.Host)
+		return isNewPort || s.w.cfg.AwaitsLookup(t.entry.Host)
 	}
 	return t.Own != nil && t.Own.Doubt == verdict.ShortWait && t.Own.Stage == awa.StageResolve
 }

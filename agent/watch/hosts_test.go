@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
@@ -48,6 +49,23 @@ func TestNames_longListSaysWhenToAskAgain(t *testing.T) {
 		w.Advance(2 * time.Minute)
 		if r := w.Check("n1", sim.Usual); r.State != report.OK {
 			t.Errorf("2 min later the check says %q, want OK", r.Text())
+		}
+	})
+}
+
+// A spare has no addresses before it takes over.
+func TestNames_nodeWithoutAddressIsNeverOffline(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, Ports: 5, Pings: 3}, func(w *sim.World) {
+		importByName(w, 4)
+		w.Advance(20 * time.Second)
+		w.SetNameServer(false)
+		w.PowerOff("n1", "n2", "n3")
+		for range 20 {
+			r := w.Check("n4", sim.Usual)
+			if countVerdict(r, awa.Offline) > 3 || strings.Contains(r.Text(), "pings are paced") {
+				t.Fatalf("n4 says %q, want only the agents offline, and the lookups as the reason for the rest", r.Text())
+			}
+			w.Advance(2 * time.Second)
 		}
 	})
 }

@@ -103,7 +103,7 @@ func (s *sweep) statusOf(t *task, d verdict.Decision, now time.Time) awa.NodeSta
 		st.Age = 0 // this sweep agrees with the earlier result
 	}
 	s.nameProbers(t, d, &st)
-	if d.Rule == verdict.NoTime && t.awaitsLookup() {
+	if d.Rule == verdict.NoTime && s.awaitsLookup(t) {
 		st.Stage = awa.StageResolve
 		st.Error = "not looked up yet"
 	}

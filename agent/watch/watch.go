@@ -93,6 +93,8 @@ type Config struct {
 	MaxOpen int
 	// MaxSecond is how many pending pings may have a parallel second attempt. 0 means all.
 	MaxSecond int
+	// AwaitsLookup reports whether a host name has no address yet, because its first lookup has not ended. nil means never.
+	AwaitsLookup func(host string) bool
 	// Busy reports whether this process is overloaded, in which case a sweep does not increase its concurrency. nil
 	// means that the Go scheduler's metrics decide.
 	Busy func() bool
@@ -146,6 +148,9 @@ func New(cfg Config) *Watcher {
 	cfg.MaxOpen = min(cmp.Or(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
 	cfg.MaxSecond = min(cmp.Or(cfg.MaxSecond, cfg.MaxOpen), cfg.MaxOpen)
 	cfg.InFlight = min(cmp.Or(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
+	if cfg.AwaitsLookup == nil {
+		cfg.AwaitsLookup = func(string) bool { return false }
+	}
 	if cfg.Busy == nil {
 		cfg.Busy = processors.busy
 	}

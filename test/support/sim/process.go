@@ -59,7 +59,7 @@ func (w *World) install(s *server) *process {
 	p.watcher = watch.New(watch.Config{
 		Pinger: p, Sampler: p, Prober: p, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, Always: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
-		Watch:  w.options.Watch,
+		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending,
 		Await:  func(context.Context, uint64) error { return nil },
 		Heard:  func(awa.Node, awa.Self) {},
 		Busy:   func() bool { return p.state().busy },
