@@ -14,10 +14,9 @@ func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Mess
 	withVerdict := func(verdict awa.Verdict) story {
 		st := status
 		st.Cluster += " drill" // so that it doesn't close the node's real incident
-		st.Leader = ""         // so that it doesn't advise to silence a healthy node
 		st.Nodes = slices.Clone(st.Nodes)
 		st.Nodes[i].Verdict = verdict
-		return story{status: st, now: now}
+		return story{status: st, now: now, isDrill: true}
 	}
 	f := diagnosis.Finding{Cause: diagnosis.NoAnswer, Severity: awa.SeverityCritical, Verdict: awa.Offline,
 		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, At: now}

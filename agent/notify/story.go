@@ -24,7 +24,8 @@ type story struct {
 	escalated map[subject]bool
 	incidents incidents
 	// stable is how long the alarms stay open after their problems, if one of those has come back.
-	stable time.Duration
+	stable  time.Duration
+	isDrill bool // so the nodes are healthy, and nobody is to silence them
 }
 
 // Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
@@ -178,7 +179,7 @@ func (s story) describe(problems []diagnosis.Finding, room int) (lines []string)
 		if advice := f.Advice().String(); advice != "" && !slices.Contains(lines, advice) {
 			more = append(more, advice)
 		}
-		if silence := f.Silence(diagnosis.IsReadOnly(s.status)).String(); silence != "" && i == 0 {
+		if silence := f.Silence(diagnosis.IsReadOnly(s.status)).String(); silence != "" && i == 0 && !s.isDrill {
 			more = append(more, silence)
 		}
 		room -= len(strings.Join(more, "\n")) + 1
