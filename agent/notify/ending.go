@@ -66,12 +66,15 @@ func (e end) restarted() bool {
 // ended returns the finding whose words fit the end. They claim no more than this agent knows.
 func (e end) ended() diagnosis.Finding {
 	f := e.finding
+	mayHaveRun := f.CutOff != "" && f.Verdict != "" && !e.restarted()
 	switch {
 	case e.isStable && f.Verdict != "":
 		f.Cause = diagnosis.Flapping
 	case e.isStable && f.Cause == diagnosis.CheckFails:
 		f.Cause = diagnosis.CheckFlapping
-	case f.CutOff != "" && f.Verdict != "" && !e.restarted(): // the node may never have been away
+	case mayHaveRun && e.expected:
+		f.Cause = diagnosis.Blocked // its end has the alarm's subject: the node is reachable again
+	case mayHaveRun:
 		f.Cause = diagnosis.Unreachable
 	case f.Cause == diagnosis.CheckFlapping && !e.isStable:
 		f.Cause = diagnosis.CheckFails

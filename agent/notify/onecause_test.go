@@ -54,7 +54,7 @@ func TestCutOff_deathBehindItIsNews(t *testing.T) {
 		w.PowerOff(w.Names()[1:]...)
 		p.Want(time.Minute, "n1: n1 can't reach any of the other 5 nodes / *")
 		w.PowerOn("p1", "p2", "p3", "p5")
-		p.Want(70*time.Second, "n1: p4 is offline / * / n1 can reach p1-p3 and p5 again after *")
+		p.Want(70*time.Second, "n1: p4 is offline / * / p1-p3 and p5 are reachable again after *")
 	})
 }
 
