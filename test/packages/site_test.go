@@ -204,8 +204,8 @@ func (m *server) compareCheck(command string, want truth) error {
 	return compare(want.offline, named, slices.Concat(want.warnings, want.anyNews))
 }
 
-// witnesses matches the agents that confirm an outage, or doubt it.
-var witnesses = regexp.MustCompile(`(reported by|confirmed by|though) [^.(]*`)
+// witnesses matches names that are not accused: agents that confirm or doubt an outage, and the healthy node of --node.
+var witnesses = regexp.MustCompile(`(reported by|confirmed by|though) [^.(]*|^AWA OK - \w+ online`)
 
 func (s *site) compareQueries(want truth, took time.Duration) error {
 	count := s.countQueries()
