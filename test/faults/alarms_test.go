@@ -26,7 +26,7 @@ func TestAlarm_lastAlive(t *testing.T) {
 		title string
 	}{
 		"kill -9":    {(*agent).kill, "n1 "},
-		"power loss": {(*agent).powerOff, "n2 can't reach n1"},
+		"power loss": {(*agent).powerOff, "n1 is offline"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -52,7 +52,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	c.n(1).powerOff()
 	c.n(2).powerOff()
 	r.awaitAlarm(c.n(1), c.n(2))
-	r.awaitTitle("n3 can't reach n1 and n2")
+	r.awaitTitle("n1 and n2 are offline")
 	c.n(1).start()
 	c.n(2).start()
 	r.awaitAllClear()
