@@ -94,7 +94,7 @@ func TestSupervisor_start(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			wantSent(t, "later", sent(), "WATCHDOG=1")
 			f.set(func() { f.summary = "2 of 3" })
-			time.Sleep(checkEvery)
+			time.Sleep(checkEvery) // on synctest's fake clock
 			wantSent(t, "after a node's end", sent(), "WATCHDOG=1", "STATUS=2 of 3")
 			stop()
 			wantSent(t, "at the end", sent(), "STOPPING=1")

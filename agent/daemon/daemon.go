@@ -84,7 +84,7 @@ type Daemon struct {
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
 	channelHosts    atomic.Pointer[[]string] // of the notify URLs and the heartbeat
-	channelsChanged chan struct{}            // holds a token when channelHosts is new
+	channelsChanged chan struct{}            // signals a change of channelHosts
 
 	refusal  atomic.Pointer[string] // see SetRefusal
 	lacksWeb atomic.Bool            // the agent can't listen on the address of the web port

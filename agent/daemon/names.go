@@ -84,8 +84,8 @@ func (d *Daemon) hostNames() map[string]bool {
 // refreshChannelsEvery is how often the names of the notification services are looked up without a message.
 const refreshChannelsEvery = 10 * time.Minute
 
-// refreshChannels keeps the addresses of the notification services at hand, so that the death of the name server can be
-// told. It tries more often while one has none.
+// refreshChannels caches the addresses of the notification services, so that alarms can be sent while the name server
+// is down. It retries sooner while a name is unresolved.
 func (d *Daemon) refreshChannels(ctx context.Context) error {
 	for ctx.Err() == nil {
 		pause := refreshChannelsEvery

@@ -87,7 +87,7 @@ func commonStart(failures []time.Time) time.Time {
 	return slices.MinFunc(failures, time.Time.Compare)
 }
 
-// addGaps adds an awa.EventWatching for a time that a sweep shows this agent to have missed. The caller holds r.mu.
+// addGaps records an awa.EventWatching for each period in which this agent was not watching. The caller holds r.mu.
 func (r *Recorder) addGaps(st awa.ClusterStatus, interval time.Duration, now time.Time) {
 	add := func(cause, why string, lasted time.Duration) {
 		own, _ := r.list.Agent(r.list.Meta().UID)

@@ -17,7 +17,7 @@ type end struct {
 	event   Event
 	// lasted is 0 unless an agent has watched the problem from start to end.
 	lasted time.Duration
-	// expected is set if people got its alarm. isRoutine is set if none was due, or others have told them.
+	// expected is set if the alarm was sent. isRoutine is set if no alarm was due, or another agent has reported it.
 	expected, isRoutine bool
 	// isStable is set if the problem kept coming back, and this agent has seen that stop.
 	isStable bool

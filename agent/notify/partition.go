@@ -10,8 +10,8 @@ import (
 )
 
 // An agent that may be cut off raises an alarm for each node that it misses. People still get one message, and one
-// incident: that of the first agent on this side. The other side reports that agent under the same id, and so can close
-// the incident if this side is switched off.
+// incident, which has the id of the first agent on this side. The other side reports that agent under the same id, so it
+// can close the incident if this side is switched off.
 
 // cut is the latest time in which this agent may have been cut off.
 type cut struct {
@@ -64,7 +64,7 @@ func (r record) incidents() []string {
 	return append([]string{r.Incident}, r.AlsoIn...)
 }
 
-// alsoIn returns the record with those of the incidents as AlsoIn that are not its own.
+// alsoIn returns a copy of the record with AlsoIn set to ids, except for the record's own incident.
 func (r record) alsoIn(ids []string) record {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	r.AlsoIn = slices.DeleteFunc(ids, func(id string) bool { return id == r.Incident })
@@ -93,7 +93,7 @@ func (l ledger) withOrphans(before ledger, own string, now time.Time) ledger {
 // incidents is what a message does to the shared incidents.
 type incidents struct {
 	shared   map[subject]string // the ids, for the alarms that remain open
-	isOpen   map[string]bool    // also those of single alarms, because a shared one has the id of an agent's own
+	isOpen   map[string]bool    // includes single alarms, because a shared incident reuses an agent's id
 	hasGrown map[string]bool    // it was open, and has got more nodes
 	ended    []string
 }

@@ -53,7 +53,7 @@ func wantEvents(t *testing.T, a sim.Arrival, want string, mayBeCutOff bool) {
 	}
 }
 
-// It doesn't matter which of two servers dies, or whether the other one is under maintenance.
+// The alarm names the dead server of a pair, even if the survivor is under maintenance.
 func TestSurvivor_ofTwoNamesTheDead(t *testing.T) {
 	for dead, survivor := range map[string]string{"n1": "n2", "n2": "n1"} {
 		for devices, why := range []string{"No answer, though " + survivor + " itself may be cut off.", "No answer."} {
@@ -171,7 +171,7 @@ func TestPartition_ofAllIsToldOnce(t *testing.T) {
 	}
 }
 
-// An agent that couldn't get its alarm out adds nothing to what the others have said about it.
+// An agent that could not send its alarm stays quiet if the others have already reported the outage.
 func TestPartition_thatOthersHaveToldIsNotRepeated(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World, p *sim.Service) {
 		w.SetLink("n1", false)
@@ -242,7 +242,7 @@ func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
 	})
 }
 
-// The sender of the smaller side dies during the cut. Its shared incident is also that of its own death.
+// The sender on the smaller side dies during the partition. The shared incident stays open, because it covers that death.
 func TestPartition_endLeavesTheIncidentOfADeadSenderOpen(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		cut(w, true, "n4", "n5")
