@@ -70,6 +70,7 @@ type attempt struct {
 
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
 func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
+	began := time.Now()
 	if err := names.requireAnswer(ctx, host, a.to); err != nil {
 		return nil, err
 	}
@@ -80,8 +81,14 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
 	var keptLookupDone <-chan struct{}
-	if a.to != toPort && names.isKept.Load() {
+	followsMoves := a.to != toPort && names.isKept.Load()
+	if followsMoves {
 		keptLookupDone, _ = names.pending(name)
+	}
+	doubt := func() {
+		if followsMoves && keptLookupDone == nil {
+			keptLookupDone = names.doubt(name, began)
+		}
 	}
 	for lookupDone != nil || len(a.running) > 0 {
 		select {
@@ -98,6 +105,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 		case <-fallback:
 			a.add(ctx, remembered)
 		case <-next.C:
+			doubt()
 			a.try(ctx)
 		case <-keptLookupDone: // the server may have moved
 			keptLookupDone = nil
@@ -110,6 +118,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 				return d.conn, nil
 			}
 			failure = connectError(d.err, awa.Addr(d.addr, a.port))
+			doubt()
 			a.try(ctx)
 		case <-ctx.Done():
 			if len(a.running) > 0 {

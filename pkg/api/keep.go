@@ -21,7 +21,8 @@ const (
 
 // Keep moves all lookups to the background until Close, for a program that runs for long. Connections then use the
 // remembered addresses. A name is looked up when it is first needed, when an agent or a service needs a new connection
-// after a pause, and rarely while it is in constant use. Repeated lookups take at most five queries a second.
+// after a pause or stops accepting connections, and rarely while it is in constant use. Repeated lookups take at most
+// five queries a second.
 //
 // hosts returns the names to keep even if nothing connects to them, with true for those that are urgent: their
 // servers may have moved. While such a name is in use, it is looked up every few seconds at first, and later every 30 s.
@@ -92,6 +93,18 @@ func (n *Names) need(host string, to target) *hostName {
 	h.neededAt = now
 	n.neededAt = now
 	return h
+}
+
+// doubt notes that an attempt to connect to a kept name has failed or stalled. If that is news, the server may have
+// moved, so it queues a lookup. It returns when the name's lookup ends, or nil if none is queued or running.
+func (n *Names) doubt(h *hostName, attemptBegan time.Time) (done <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h.isAnswering && h.began.Before(attemptBegan) {
+		n.enqueue(h, agentLane)
+	}
+	h.isAnswering = false
+	return h.done
 }
 
 // resultLasts returns how long the last lookup serves a name that is in use. The caller holds mu.

@@ -239,6 +239,41 @@ func TestKeep_newConnectionLooksUpOnce(t *testing.T) {
 	})
 }
 
+func TestKeep_addressThatStopsAnsweringIsLookedUpOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 200, resolvesTo("10.0.0.1"))
+		connect := func(serverAt string) error {
+			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
+			defer cancel()
+			a := &attempts{port: 22, to: toAgent, done: make(chan *attempt)}
+			a.dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
+				if addr == serverAt {
+					return nil, nil
+				}
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			_, err := a.run(ctx, k.Names, "web1")
+			return err
+		}
+		testaid.NoError(t, connect("10.0.0.1:22"))
+		<-time.After(time.Second)
+		k.locked(func() { k.answer = resolvesTo("10.0.0.2") })
+		if err := connect("10.0.0.2:22"); err != nil {
+			t.Errorf("a server that has moved just after a connection is not followed: %v", err)
+		}
+		for range 100 {
+			<-time.After(time.Second)
+			connect("")
+		}
+		k.locked(func() {
+			if got := len(k.lookups); got != 3 {
+				t.Errorf("the first connection, a move and a death cost %d lookups, want 3", got)
+			}
+		})
+	})
+}
+
 func TestKeep_urgentNamesAreFollowedAndStarveNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := keepNames(t, 300, resolvesTo("10.0.0.1"))

@@ -52,6 +52,7 @@ type hostName struct {
 	settled      chan struct{} // closed when it stops being new
 	addrs        []string      // from the last successful lookup
 	lastAnswered string        // the address to which a connection was opened last, "" for none
+	isAnswering  bool          // no attempt to connect has failed or stalled since then
 	err          error         // of the last lookup, nil when it succeeded
 	done         chan struct{} // closed when the lookup that is queued or under way ends; nil when there is none
 	queuedAt     time.Time     // when Keep queued that lookup
@@ -325,6 +326,7 @@ func (n *Names) answered(h *hostName, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h.lastAnswered = addr
+	h.isAnswering = true
 }
 
 // inOrder sorts addresses as RFC 8305, section 4, says: the address families alternate.
