@@ -12,6 +12,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 )
 
@@ -31,7 +32,7 @@ type registrar struct {
 }
 
 // StayRegistered registers this agent with the host and port of Config.Node, and with its name unless
-// the list has another name for this uid. It retries while there is no majority, and waits while another
+// the list has another name for this uid or server. It retries while there is no majority, and waits while another
 // agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
 // registers again if the agent switches lists. It returns when ctx ends.
 func (r *Replica) StayRegistered(ctx context.Context) error {
@@ -126,7 +127,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 		return err
 	}
 	r.setUnregistered(renamed)
-	if n, ok := r.list.Agent(r.uid); ok && n.Key() != want.Key() {
+	if n, ok := r.list.Agent(r.uid); ok && !isNameOf(n, want) {
 		r.log.Warn("the list has a different name for this node",
 			"name", n.Name, "my_name", want.Name,
 			"remedy", "to change it, run awa-agent node set "+n.Name+" --name "+want.Name)
@@ -147,7 +148,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 		case switchedLists:
 			return nil
 		case n.Addr() == want.Addr():
-			if n.Key() == want.Key() {
+			if isNameOf(n, want) {
 				renamed = awa.Condition{}
 			}
 			r.setUnregistered(renamed)
@@ -166,11 +167,16 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 	}
 }
 
+// isNameOf reports whether an entry has the configured name, or its short or full form.
+func isNameOf(entry, want awa.Node) bool {
+	return entry.Key() == want.Key() || alias.Match(entry.Name, want.Name)
+}
+
 // serverRenamed returns a condition if the list still has this server's previous name. It ignores a
 // node that was renamed by hand.
 func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 	entry, ok := r.list.Agent(r.uid)
-	if !ok || entry.Key() == want.Key() {
+	if !ok || isNameOf(entry, want) {
 		return awa.Condition{}, nil
 	}
 	names := map[string]bool{}
@@ -239,10 +245,12 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	nodes := r.list.Nodes()
 	want := r.cfg.Node
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
-	byName := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == want.Key() })
-	if byUID >= 0 {
-		want.Name = nodes[byUID].Name
-		byName = byUID
+	byName := byUID
+	if byUID < 0 {
+		byName = indexByName(ctx, nodes, want)
+	}
+	if byName >= 0 && (byUID >= 0 || nodes[byName].Key() != want.Key()) {
+		want.Name = nodes[byName].Name
 	}
 	if byUID >= 0 && nodes[byUID].Addr() == want.Addr() {
 		old := nodes[byUID]
@@ -270,6 +278,27 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	}
 	e, err = r.registrationEdit(awa.Update, old, want)
 	return e, awa.Condition{}, err
+}
+
+// aliasTimeout limits the lookups of indexByName.
+const aliasTimeout = 3 * time.Second
+
+// indexByName returns the index of the node with want's name, or else of a node that is the same server under its short
+// or full name, or -1. If the names can't be looked up, they are two nodes, and doctor names the pair.
+func indexByName(ctx context.Context, nodes []awa.Node, want awa.Node) int {
+	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == want.Key() }); i >= 0 {
+		return i
+	}
+	ctx, cancel := context.WithTimeout(ctx, aliasTimeout)
+	defer cancel()
+	return slices.IndexFunc(nodes, func(n awa.Node) bool {
+		isOtherAgent := n.Kind() == awa.KindAgent && n.Port != want.Port
+		if !alias.Match(n.Name, want.Name) || isOtherAgent {
+			return false
+		}
+		isSame, _ := alias.System().SameMachine(ctx, n.Host, want.Host)
+		return isSame
+	})
 }
 
 // newClusterName is the name to give to the cluster, "" for none.
