@@ -192,7 +192,7 @@ const keepIdle = 12 * time.Minute
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	clientConfig := api.ClientConfig{
-		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.instance) }, Dial: d.cfg.Dial,
+		Caller: d.caller, Dial: d.cfg.Dial,
 		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, KeepIdle: keepIdle, Names: d.names,
 	}
 	if d.keys != nil {
@@ -234,6 +234,13 @@ func (d *Daemon) wire() {
 	if d.web != nil {
 		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})
 	}
+}
+
+// caller returns what this agent says about itself in its requests.
+func (d *Daemon) caller() awa.Caller {
+	c := replica.Caller(d.store, d.Node().Addr(), d.instance)
+	c.IsCopy = d.replica.IsCopy()
+	return c
 }
 
 // probers makes the probers of the nodes without an agent.

@@ -25,6 +25,9 @@ func (d *Daemon) sayGoodbye() {
 	}
 	d.log.Info("shutting down", "why", why.String())
 	d.recorder.Stopped(why)
+	if d.replica.IsCopy() { // the others would take it for the original's
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
 	defer cancel()
 	var all sync.WaitGroup

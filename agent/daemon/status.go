@@ -11,7 +11,9 @@ import (
 // onEvents passes the sweeps' events to the event log and the dispatcher.
 func (d *Daemon) onEvents(all []awa.Event) {
 	d.events.Add(all...)
-	d.dispatcher.Add(all)
+	if !d.replica.IsCopy() {
+		d.dispatcher.Add(all)
+	}
 }
 
 // onSweep passes a background sweep to the recorder and the dispatcher. It ignores interim results, so that "for two
@@ -22,7 +24,9 @@ func (d *Daemon) onSweep(result watch.Result) {
 	}
 	status, findings := d.status.Diagnose(result)
 	d.recorder.Swept(status, findings, d.watch.Interval())
-	d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
+	if !d.replica.IsCopy() { // it would send under the original's name, and keep the heartbeat of a dead server going
+		d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
+	}
 }
 
 // ownState returns what this agent knows without a sweep.

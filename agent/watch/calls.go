@@ -27,6 +27,9 @@ type calls struct {
 
 // Called records a request from another agent of this cluster.
 func (w *Watcher) Called(from awa.Caller) {
+	if from.IsCopy {
+		return
+	}
 	w.loss.Heard(from.UID, from.Loss)
 	l := &w.callLog
 	now := time.Now()

@@ -261,6 +261,17 @@ func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
 	}
 }
 
+func TestWatcher_Sweep_callOfCopyIsNoSignOfLife(t *testing.T) {
+	withCluster(t, 2, func(s *scene) {
+		n1 := s.list[0]
+		s.setReplies(n1, blackHole)
+		s.sweep()
+		s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "copy", IsCopy: true})
+		advance(time.Second)
+		s.want("it counts as running", s.sweep()[0].Calls, false)
+	})
+}
+
 // A server that returns from its reboot with a closed port is not rebooting any more.
 func TestWatcher_Sweep_callEndsGoodbye(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {

@@ -34,6 +34,8 @@ type Caller struct {
 	Addr string
 	// Loss is the caller's report, or zero if it sent none.
 	Loss LossReport
+	// IsCopy is set if the caller runs on a copy of another agent's data. Its calls say nothing about the node.
+	IsCopy bool
 	// IP is the source address of the connection. Unlike the other fields, the caller does not supply it.
 	IP string
 }

@@ -37,7 +37,7 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 		claimed := r.unregistered.Code == awa.Duplicate
 		r.mu.Unlock()
 		if r.copied.Load() || claimed || len(r.peer(r.uid).callers) > 0 {
-			r.copied.Store(r.isCopy(ctx, statusTimeout))
+			r.copied.Store(r.mustNotVote(ctx, statusTimeout))
 		}
 	}
 	return nil
@@ -153,7 +153,7 @@ func (r *Replica) pingCaller(ctx context.Context, from awa.Caller) (self awa.Sel
 // holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
 // address, because two voters with one uid could vote twice.
 func (r *Replica) holdIfCopy(ctx context.Context) error {
-	if r.isCopy(ctx, time.Second) {
+	if r.mustNotVote(ctx, time.Second) {
 		r.copied.Store(true)
 		return r.holdOrRelease()
 	}
@@ -181,14 +181,16 @@ func (r *Replica) holdOrRelease() error {
 	return nil
 }
 
-// isCopy reports whether another process with the same uid answers at this agent's listed address. If the
-// address leads to this process for some agents, the process that more agents reach is the original. In a
+// mustNotVote reports whether this agent is a copy, or another process with the same uid answers at its listed address.
+// If the address leads to this process for some agents, the process that more agents reach is the original. In a
 // tie neither is, so that the two can't both vote. timeout limits each round of requests.
-func (r *Replica) isCopy(ctx context.Context, timeout time.Duration) bool {
+func (r *Replica) mustNotVote(ctx context.Context, timeout time.Duration) bool {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok {
 		return false
 	}
-	seen := tallyOf(r.probeHolder(ctx, entry, timeout))
-	return seen.alive > 0 && seen.alive >= seen.reachedUs
+	results := r.probeHolder(ctx, entry, timeout)
+	r.updateCopyMark(results)
+	seen := tallyOf(results)
+	return r.IsCopy() || (seen.alive > 0 && seen.alive >= seen.reachedUs)
 }

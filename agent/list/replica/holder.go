@@ -31,6 +31,7 @@ const (
 type probeResult struct {
 	ownPing   bool // the result is from this agent's own ping
 	alive     bool // the holder answered, and is not this process
+	isFresh   bool // it did so for this probe, not earlier
 	reachedUs bool // this process answered at the address
 	// unidentified is set if only that agent's witnesses reached a process, which may be this one.
 	unidentified bool
@@ -74,9 +75,10 @@ func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condit
 // moveBlocked is claimBlocked for this agent's own entry at another address. One agent that reaches this
 // process at the old address is enough, because the others may never be able to reach that address.
 func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condition {
+	r.updateCopyMark(results)
 	seen := tallyOf(results)
 	switch {
-	case seen.alive > 0:
+	case seen.alive > 0, r.IsCopy():
 		return r.copyOf(entry)
 	case seen.reachedUs > 0:
 		return awa.Condition{}
@@ -153,7 +155,7 @@ func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout tim
 	if who == nobody {
 		who, _ = r.whoAnswers(ctx, entry)
 	}
-	return probeResult{ownPing: true, reachedUs: who == thisProcess, alive: who == itsAgent}
+	return probeResult{ownPing: true, reachedUs: who == thisProcess, alive: who == itsAgent, isFresh: true}
 }
 
 // probeFromOthers asks a few other agents to ping the holder, preferring those that are online. If one of
@@ -231,6 +233,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 		p.reachedUs = true
 	case n.Verdict == awa.Online:
 		p.alive = true
+		p.isFresh = n.Self != nil && n.Age == 0 && !n.Background
 	case witnessed && st.State > r.list.State(): // the witnesses may have seen this agent at a newly registered address
 		return probeResult{}, false
 	case witnessed && !mayBeThisProcess:

@@ -41,9 +41,19 @@ func TestLab_Copy(t *testing.T) {
 		}
 		second.waitForCondition(awa.Duplicate, "and 10.0.0.33:1, and one runs on a copied data directory")
 		l.waitFor("only the copy does not vote", func() bool { return second.raft.Held() && !all[2].raft.Held() })
+
 		all[2].stop()
+		for _, when := range []string{"while it runs", "after its restart"} {
+			time.Sleep(10 * time.Minute) // simulated
+			if got := all[0].node("n3").Addr(); got != all[2].addr || !second.raft.Held() {
+				t.Fatalf("%s, the copy has taken the place of its dead original: n3 is at %s", when, got)
+			}
+			second = second.restart()
+		}
+		second.stop()
+		second = l.start("n3", second.addr, dir, func(c *Config, _ *awa.Node) { c.TakeOver = true })
 		l.waitForListing(second)
-		l.waitFor("the copy votes", func() bool { return !second.raft.Held() })
+		l.waitFor("the copy votes", func() bool { return !second.raft.Held() && !second.IsCopy() })
 	})
 }
 
@@ -190,5 +200,20 @@ func TestLab_Swapped(t *testing.T) {
 		all[2] = l.start("n3", n2.addr, n3.dir, nil)
 		all[0].mustEdit(awa.Create, nodeJSON(1))
 		l.waitForListing(all...)
+	})
+}
+
+// A copy that is given the address of its original is the node again.
+func TestLab_CopyReplacesOriginal(t *testing.T) {
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		dir := all[2].stopAndCopy()
+		original := l.start("n3", all[2].addr, all[2].dir, nil)
+		second := l.start("n3", "10.0.0.33:1", dir, nil)
+		l.waitFor("it knows that it is a copy", second.IsCopy)
+		original.stop()
+		second.stop()
+		second = l.start("n3", original.addr, dir, nil)
+		l.waitFor("it votes", func() bool { return !second.IsCopy() && !second.raft.Held() && second.Leader() != "" })
 	})
 }

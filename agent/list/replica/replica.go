@@ -73,7 +73,8 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory, for set-aside changes, the record of led.go, and a release's Raft snapshots.
+	// Dir is the data directory, for set-aside changes, the files of led.go and copymark.go, and a release's Raft
+	// snapshots.
 	Dir string
 	// Node is this agent's node as configured.
 	Node awa.Node
@@ -134,7 +135,8 @@ type Replica struct {
 
 	wakeManager chan struct{} // capacity 1: check the voters now
 	wakeSync    chan struct{} // capacity 1: another agent is ahead
-	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
+	copied      atomic.Bool   // the last result of mustNotVote
+	isMarked    atomic.Bool   // see copymark.go
 	// Since when the conditions of takeLostVote and takeRolledBackVotes hold. Only manage uses them.
 	voteLostAt, rolledBackAt time.Time
 
@@ -176,6 +178,7 @@ func New(cfg Config) *Replica {
 		ledUntil:    now,
 	}
 	r.led.load(cfg.Dir)
+	r.loadCopyMark()
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})

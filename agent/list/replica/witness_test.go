@@ -103,7 +103,7 @@ func TestHolder_unevenReach(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newClaimant(t, testlist.UID(1), test.views)
-				if got := r.isCopy(t.Context(), statusTimeout); got != test.isCopy {
+				if got := r.mustNotVote(t.Context(), statusTimeout); got != test.isCopy {
 					t.Errorf("isCopy = %v, want %v", got, test.isCopy)
 				}
 				if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != test.move {

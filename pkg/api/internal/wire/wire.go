@@ -49,6 +49,8 @@ const (
 	HeaderInstance = "Awa-Instance"
 	// HeaderLoss is the awa.LossReport of a background ping: its samples, and " link" for OwnLink; may be missing.
 	HeaderLoss = "Awa-Loss"
+	// HeaderCopy is "1" for awa.Caller.IsCopy, and otherwise missing.
+	HeaderCopy = "Awa-Copy"
 	// HeaderTo is the uid of the agent that a Raft stream is meant for.
 	HeaderTo = "Awa-To"
 	// HeaderHops counts how often an edit was passed on.
@@ -92,6 +94,9 @@ func AddCaller(c awa.Caller, add func(name, value string)) {
 	add(HeaderAddr, c.Addr)
 	add(HeaderInstance, c.Instance)
 	add(HeaderLoss, lossText(c.Loss))
+	if c.IsCopy {
+		add(HeaderCopy, "1")
+	}
 }
 
 // ownLinkMark follows the samples in HeaderLoss if the caller blames its own link.
@@ -126,7 +131,8 @@ func CallerOf(get func(name string) string) (awa.Caller, error) {
 	}
 	list, err := ListOf(get)
 	c := awa.Caller{UID: get(HeaderUID), Instance: get(HeaderInstance), Addr: get(HeaderAddr), Cluster: list.Cluster,
-		History: list.History, State: list.State, Digest: list.Digest, Loss: lossOf(get(HeaderLoss))}
+		History: list.History, State: list.State, Digest: list.Digest, Loss: lossOf(get(HeaderLoss)),
+		IsCopy: get(HeaderCopy) == "1"}
 	if err == nil && max(len(c.UID), len(c.Cluster), len(c.Instance)) > awa.MaxWord {
 		err = fmt.Errorf("an id has more than %d characters", awa.MaxWord)
 	}

@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// An agent that has found another process with its uid at its listed address is a copy, and remembers that. Otherwise
+// it would take the node when the original dies, as a server with a new address does, and so hide that death.
+// The mark ends when other agents find this process at the listed address, or with Config.TakeOver.
+
+// copyMarkFile is an empty file in the data directory of a copy.
+const copyMarkFile = "is-copy"
+
+// IsCopy reports whether this agent has run beside the agent whose data it has. A copy doesn't speak for the node.
+func (r *Replica) IsCopy() bool { return r.isMarked.Load() }
+
+func (r *Replica) loadCopyMark() {
+	_, err := os.Stat(filepath.Join(r.cfg.Dir, copyMarkFile))
+	r.isMarked.Store(err == nil)
+	if r.cfg.TakeOver {
+		r.setCopyMark(false)
+	}
+}
+
+// updateCopyMark judges by what was found at this agent's listed address. Its own ping can't clear the mark, because a
+// copy's /etc/hosts may give the original's name to the copy.
+func (r *Replica) updateCopyMark(results []probeResult) {
+	seen := tallyOf(results)
+	originalAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh })
+	othersReachUs := slices.ContainsFunc(results, func(p probeResult) bool { return p.reachedUs && !p.ownPing })
+	switch {
+	case originalAnswers && seen.reachedUs == 0:
+		r.setCopyMark(true)
+	case othersReachUs && seen.alive == 0:
+		r.setCopyMark(false)
+	}
+}
+
+func (r *Replica) setCopyMark(isCopy bool) {
+	if r.isMarked.Swap(isCopy) == isCopy {
+		return
+	}
+	path := filepath.Join(r.cfg.Dir, copyMarkFile)
+	var err error
+	if isCopy {
+		err = os.WriteFile(path, nil, 0o600)
+	} else {
+		err = os.Remove(path)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.log.Warn("can't record whether this agent is a copy", "file", path, "error", err)
+	}
+}
