@@ -224,6 +224,19 @@ func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
 	})
 }
 
+func TestTemporaryNode_onlyItsShutdownIsQuiet(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		w.MakeTemporary("n4")
+		w.MakeTemporary("n5")
+		p.Want(time.Minute)
+		w.Stop("n4", awa.StopShutdown)
+		w.PowerOff("n4")
+		p.Want(time.Hour)
+		w.PowerOff("n5")
+		p.Want(soon, "n1: n5 is offline / *")
+	})
+}
+
 func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		for _, online := range []time.Duration{2 * time.Minute, 4 * time.Minute} {

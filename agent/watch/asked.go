@@ -83,7 +83,8 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {
 		o.Witness = s.witnessOf(t)
 	}
-	if goodbye := t.node.Goodbye; goodbye != nil && e.Outcome != verdict.WrongAgent {
+	goodbye := t.node.Goodbye
+	if goodbye != nil && (e.Outcome != verdict.WrongAgent || goodbye.IsLeaving(t.entry)) {
 		o.Goodbye = &awa.Goodbye{Reason: goodbye.Reason, Instance: goodbye.Instance}
 		o.GoodbyeAgo = max(0, s.w.cfg.Clock().Sub(goodbye.At))
 	}

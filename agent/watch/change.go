@@ -26,6 +26,7 @@ func (g *sighting) update(st *awa.NodeStatus, swept time.Time, goodbye *awa.Good
 	before := *g
 	g.record(st, swept)
 	g.updateGoodbye(st, goodbye)
+	g.excuseMismatch(st)
 	began := at
 	var restart awa.EventKind
 	if st.Verdict == awa.Online && st.Told == 0 {
@@ -71,8 +72,16 @@ func (g *sighting) updateGoodbye(st *awa.NodeStatus, theirs *awa.Goodbye) {
 	if isReportedOnline && isOld {
 		g.Goodbye = nil
 	}
-	if st.Verdict == awa.Offline && !st.Calls {
+	isReplaced := st.Verdict == awa.Mismatch && theirs.IsLeaving(&st.Node)
+	if (st.Verdict == awa.Offline && !st.Calls) || isReplaced {
 		g.adoptGoodbye(theirs)
+	}
+}
+
+// excuseMismatch makes a temporary node that has left offline, whoever has its address now.
+func (g *sighting) excuseMismatch(st *awa.NodeStatus) {
+	if st.Verdict == awa.Mismatch && g.Goodbye.IsLeaving(&st.Node) {
+		st.Verdict = awa.Offline
 	}
 }
 
@@ -96,6 +105,7 @@ func isLaterGoodbye(a, b *awa.Goodbye) bool { return a.Instance != b.Instance &&
 
 // complete fills in the fields of st that come from earlier sweeps.
 func (g *sighting) complete(st *awa.NodeStatus) {
+	g.excuseMismatch(st)
 	if g.flaps.flapping() {
 		st.Flapping = len(g.flaps.changes)
 		st.FlapCause = string(g.flaps.cause)

@@ -81,6 +81,28 @@ func TestWatcher_Goodbye(t *testing.T) {
 	})
 }
 
+func TestWatcher_Goodbye_addressOfTemporaryNodeIsReused(t *testing.T) {
+	for name, test := range map[string]struct {
+		ephemeral string
+		why       awa.StopReason
+		want      awa.Verdict
+	}{
+		"temporary, shut down": {"72h", awa.StopShutdown, awa.Offline},
+		"temporary, rebooting": {"72h", awa.StopReboot, awa.Mismatch},
+		"permanent, shut down": {"", awa.StopShutdown, awa.Mismatch},
+	} {
+		runCase(t, name, 2, func(s *scene) {
+			s.list[1].Ephemeral = test.ephemeral
+			s.sweepAfter(0, s.restarted("a", "boot1", 3600))
+			s.w.Goodbye(s.list[1].UID, "a", test.why)
+			s.answerAs(s.list[1], awa.Self{UID: observer.UID[1:] + "0", Name: "next"})
+			st := s.sweep()[1]
+			s.want("verdict", st.Verdict, test.want)
+			s.want("it has left", st.HasLeft(), test.want == awa.Offline)
+		})
+	}
+}
+
 // An agent that announces a restart gets a grace period before it is reported offline.
 func TestWatcher_Goodbye_restart(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {

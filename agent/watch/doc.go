@@ -81,7 +81,7 @@
 //     this agent.
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
-//   - A stopping agent's Goodbye explains its silence, but never determines a verdict. An agent that missed it
+//   - A stopping agent's Goodbye explains its silence, but never makes it online or offline. An agent that missed it
 //     learns of it with a second opinion. It ends when a new process of that agent answers or calls. Neither an
 //     announced stop nor an outage of this agent's own network counts as flapping.
 //

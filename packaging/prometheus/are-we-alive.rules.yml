@@ -4,9 +4,10 @@
 # You can adjust how long a problem must last (for), the clock skew limit (5 s),
 # and the severity label, which Alertmanager routes by.
 #
-# Nodes under maintenance raise no alert. Reports from an agent that reaches no
-# other agent count only if every agent in its cluster is cut off too. Otherwise
-# that agent is the one at fault.
+# Nodes under maintenance raise no alert. Neither does an announced reboot for
+# 15 min, or a temporary node that was shut down. Reports from an agent that
+# reaches no other agent count only if every agent in its cluster is cut off too.
+# Otherwise that agent is the one at fault.
 groups:
   - name: are-we-alive
     rules:
@@ -19,6 +20,8 @@ groups:
               (awa_isolated == 1 and on (awa_cluster) awa_isolated == 0)
             unless on (awa_cluster, instance, node)
               awa_node_maintenance == 1
+            unless on (awa_cluster, instance, node)
+              awa_node_planned_stop == 1
           )
 
       - alert: AwaNodeOffline
@@ -410,6 +413,8 @@ groups:
             awa_cluster_node_verdict:awa_node_verdict:count
           unless on (awa_cluster, node)
             awa_node_maintenance == 1
+          unless on (awa_cluster, node)
+            awa_node_planned_stop == 1
         for: 1m
         labels:
           severity: warning

@@ -47,7 +47,7 @@ func (r StopReason) String() string {
 }
 
 // Goodbye is an agent's announcement that it is stopping. It explains why the agent does not answer, but never
-// determines a verdict.
+// decides whether the node is online.
 type Goodbye struct {
 	At     time.Time  `json:"at"` // when it was received, by the receiver's clock
 	Reason StopReason `json:"reason"`
@@ -80,6 +80,15 @@ func (g Goodbye) Overdue(now time.Time) bool {
 	}
 	return false
 }
+
+// IsLeaving reports whether this is the goodbye of a temporary node whose server is shut down. Nobody waits for that
+// server to return, and its address is free for the next one.
+func (g *Goodbye) IsLeaving(n *Node) bool {
+	return g != nil && g.Reason == StopShutdown && n.Ephemeral != ""
+}
+
+// HasLeft reports whether a temporary node is offline after it announced its shutdown. That is no problem.
+func (n *NodeStatus) HasLeft() bool { return n.Verdict == Offline && n.Goodbye.IsLeaving(&n.Node) }
 
 // Text describes why the agent was stopped. at is the formatted time, or "" to omit it.
 func (g Goodbye) Text(at string) string {

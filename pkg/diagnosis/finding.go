@@ -132,6 +132,12 @@ func (f Finding) IsOutage() bool {
 	return f.IsAboutNodes() || f.IsNotChecked() || f.Code == awa.NotReached
 }
 
+// IsPlanned reports whether the subjects are away as they announced: for a restart or reboot that is not overdue, or
+// because they are temporary and were shut down.
+func (f Finding) IsPlanned() bool {
+	return !f.Grace.IsZero() || (f.Cause == ShutDown && f.Severity == awa.SeverityOK)
+}
+
 // IsNotChecked reports whether the subjects are not checked for a reason that lasts.
 func (f Finding) IsNotChecked() bool {
 	return f.Cause == CantPing || f.Cause == NoWatcher || f.Cause == NoSuchWatcher

@@ -63,6 +63,9 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.Grace = n.Goodbye.At.Add(awa.RebootGrace)
 	case RebootOverdue, ShutDown:
 		f.Announced = n.Goodbye.At
+		if n.HasLeft() {
+			f.Severity = awa.SeverityOK
+		}
 	case Stopped, StoppedSilent:
 		f.Announced = n.Goodbye.At
 		f.Detail = stopText(n.Goodbye.Reason)
@@ -88,6 +91,8 @@ func (v *view) causeOf(n *awa.NodeStatus) Cause {
 		return v.whyUnreachable(n)
 	case n.Verdict == awa.Mismatch:
 		return v.whyMismatch(n)
+	case n.HasLeft():
+		return ShutDown
 	case v.network.CantResolve && isUnresolved(n):
 		return Unresolved
 	case v.isRunning(n) && hasMoved(n):

@@ -30,6 +30,8 @@ func (s *Survey) Resolve(key Subject, last Finding) Resolution {
 		return Ended
 	case key.Code == awa.PacketLoss:
 		return s.resolveLoss(key, cmp.Or(last.At, s.Since))
+	case key.Code == "" && n.HasLeft(): // it is not back
+		return Unknown
 	case s.Shows(key):
 		return Ended
 	case key.Code == awa.UnexpectedReboot && s.Now.Sub(cmp.Or(last.Since, s.Since)) >= awa.CrashWarningPeriod:

@@ -145,6 +145,15 @@ func TestHeadline(t *testing.T) {
 		// The grace is measured by the queried agent's clock, which is 10 ms behind.
 		{web(3).with(stopped(awa.StopRestart, awa.RestartGrace), 2), "stopped-state=ok", "OK - …"},
 
+		// Only the shutdown of a temporary node is no problem.
+		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "", "OK - web2 is offline: shut down…"},
+		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "stopped-state=warning", "WARNING - …"},
+		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "stopped-state=critical", "CRITICAL - …"},
+		{web(3).with(both(temporary, stopped(awa.StopService, time.Hour)), 2), "", "CRITICAL - …"},
+		{web(3).with(both(temporary, silent), 2), "", "CRITICAL - …"},
+		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2).with(silent, 3), "",
+			"CRITICAL - web3 is offline: no answer…"},
+
 		// Ranges, and the worst finding first.
 		{web(3).withRange(1, 3, refusing), "warning=0 critical=2", "CRITICAL - …"},
 		{web(3).withRange(1, 2, refusing), "warning=0 critical=2", "WARNING - …"},

@@ -102,6 +102,8 @@ type Rules struct {
 	NoMajority State
 	// Stopped is the state for offline nodes whose agents announced their stop. If it is nil, they count as offline.
 	Stopped *State
+	// LeftIsOffline makes a temporary node that was shut down count as offline if Stopped is nil. By default it is OK.
+	LeftIsOffline bool
 	// Health maps health codes to states. If it is nil, all codes are OK.
 	Health map[awa.HealthCode]State
 	// Checks is the worst state that local checks can cause.
@@ -252,6 +254,8 @@ func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 		return statusNotAsked, Unknown
 	case r.rules.Stopped != nil && r.wasStopped(n):
 		return statusStopped, *r.rules.Stopped
+	case n.HasLeft() && !r.rules.LeftIsOffline:
+		return statusStopped, OK
 	}
 	return statusOffline, Critical
 }

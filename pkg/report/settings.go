@@ -47,12 +47,14 @@ var settings = [...]setting{
 	{name: "loss-warning", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Warning }},
 	{name: "loss-critical", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Critical }},
 	{name: "no-majority-state", def: "warning", state: func(r *Rules) *State { return &r.NoMajority }},
-	{name: "stopped-state", def: "critical", state: func(r *Rules) *State {
+	{name: settingStopped, def: "critical", state: func(r *Rules) *State {
 		r.Stopped = new(State)
 		return r.Stopped
 	}},
 	{name: "checks", state: func(r *Rules) *State { return &r.Checks }},
 }
+
+const settingStopped = "stopped-state"
 
 // The settings that take a list of values.
 const (
@@ -118,6 +120,7 @@ func (s Settings) Parse() (Rules, Selection, error) {
 	}
 	if *r.Stopped == Critical {
 		r.Stopped = nil
+		r.LeftIsOffline = len(s.lists[settingStopped]) > 0
 	}
 	if err := r.parseHealth(s, isHostCheck); err != nil {
 		return Rules{}, Selection{}, &SettingError{settingHealth, err}

@@ -158,6 +158,8 @@ func stopped(why awa.StopReason, ago time.Duration) func(*node) {
 	return both(refusing, func(n *node) { n.Goodbye = &awa.Goodbye{At: now.Add(-ago), Reason: why} })
 }
 
+func temporary(n *node) { n.Node.Ephemeral = "72h" }
+
 // maintainedFor puts a node under a maintenance that ends after d.
 func maintainedFor(d time.Duration) func(*node) {
 	return func(n *node) { n.Node.Maintenance = now.Add(d).Format(time.RFC3339) }

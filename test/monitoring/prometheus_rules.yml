@@ -75,6 +75,20 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 15m, exp_samples: []}
 
+  - name: a planned stop is no alert until it is overdue
+    interval: 15s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x80'}
+      - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x80'}
+      - {series: 'awa_node_planned_stop{instance="web1", awa_cluster="c", node="db1"}', values: '1x60 stale'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '1x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 14m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 17m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="c", node="db1", verdict="offline"}', value: 1}
+
   - name: an isolated agent sees the others offline, which they are not; in another cluster all are isolated
     interval: 5s
     input_series:

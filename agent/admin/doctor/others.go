@@ -22,7 +22,7 @@ func others(ctx context.Context, e *exam) []Finding {
 	var rest []diagnosis.Finding
 	for _, f := range diagnosis.Diagnose(st, time.Now()) {
 		isAboutAgent := f.Verdict != "" && f.Verdict != awa.Unjudged
-		if !isAboutAgent || f.Maintained {
+		if !isAboutAgent || f.Maintained || f.Severity == awa.SeverityOK {
 			continue
 		}
 		// Without a witness's opinion, the listed address may still work for all others.

@@ -56,6 +56,16 @@ func (s scrape) findings(all []diagnosis.Finding) {
 }
 
 // states has the number of each severity, as in a plugin's exit code.
+func (s scrape) plannedStops(all []diagnosis.Finding) {
+	planned := s.gauge("awa_node_planned_stop",
+		"1 during an announced restart or reboot, and after a temporary node was shut down; otherwise omitted.", "node")
+	for _, f := range all {
+		if f.IsPlanned() {
+			planned.set(1, f.Name())
+		}
+	}
+}
+
 var states = map[awa.Severity]float64{awa.SeverityOK: 0, awa.SeverityWarning: 1, awa.SeverityCritical: 2}
 
 // verdicts are the values of the verdict label.
@@ -76,7 +86,7 @@ func (s scrape) cluster() {
 	problems := 0
 	for _, n := range s.Nodes {
 		nodes[n.Verdict]++
-		if n.Verdict != awa.Online && !n.Node.InMaintenance(s.now) {
+		if n.Verdict != awa.Online && !n.Node.InMaintenance(s.now) && !n.HasLeft() {
 			problems++
 		}
 	}

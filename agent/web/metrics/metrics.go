@@ -94,6 +94,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
 	derived := derivedFindings(findings)
 	s.findings(findings)
+	s.plannedStops(findings)
 	s.health(derived)
 	s.blamed(derived)
 	s.cluster()

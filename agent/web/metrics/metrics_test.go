@@ -246,3 +246,27 @@ func TestText_deadNodeInEveryScope(t *testing.T) {
 		}
 	}
 }
+
+func TestText_plannedStop(t *testing.T) {
+	for name, test := range map[string]struct {
+		ephemeral string
+		why       awa.StopReason
+		ago       time.Duration
+		isPlanned bool
+	}{
+		"reboot":                       {"", awa.StopReboot, time.Minute, true},
+		"overdue reboot":               {"", awa.StopReboot, time.Hour, false},
+		"shutdown":                     {"", awa.StopShutdown, time.Minute, false},
+		"shutdown of a temporary node": {"72h", awa.StopShutdown, time.Hour, true},
+	} {
+		st := cluster(4)
+		setVerdict(st, 3, awa.Offline)
+		st.Nodes[3].Node.Ephemeral = test.ephemeral
+		st.Nodes[3].Goodbye = &awa.Goodbye{At: now.Add(-test.ago), Reason: test.why}
+		got, err := metrics.Text(st, now, metrics.OwnNode)
+		testaid.NoError(t, err)
+		if bytes.Contains(got, []byte(`awa_node_planned_stop{node="n4"} 1`)) != test.isPlanned {
+			t.Errorf("%s: Text = %s, want a planned stop: %v", name, got, test.isPlanned)
+		}
+	}
+}
