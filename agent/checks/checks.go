@@ -5,6 +5,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"reflect"
@@ -22,8 +23,6 @@ const (
 	// firstRetry is the pause after the first failures of a check that has never been OK. The pause then grows, so a
 	// service that starts late is soon OK, and one that stays down isn't flooded.
 	firstRetry = time.Second
-	// maxPending is how long a failing check can stay pending, however slow or many its attempts are.
-	maxPending = 5 * time.Second
 	// killTime is how long a run has to end after it was killed.
 	killTime = 2 * time.Second
 )
@@ -31,20 +30,27 @@ const (
 // Runner runs checks, each independently of the others and one run at a time. It is safe for concurrent use.
 type Runner struct {
 	log     *slog.Logger
+	dir     string
 	run     func(Check, context.Context) awa.CheckResult
 	changed chan struct{} // signals that Set replaced the checks
 
-	mu  sync.Mutex
-	all []*running // sorted by name
+	saving sync.Mutex // orders the writes of savedFile; take it before mu
+
+	mu    sync.Mutex
+	all   []*running                 // sorted by name
+	saved map[string]awa.CheckResult // from before the agent's start, until the first Set
 }
 
 // running is a check with its results.
 type running struct {
 	Check
 	result awa.CheckResult   // the confirmed result
-	recent []awa.CheckResult // the last attempts, oldest first
+	recent []awa.CheckResult // the last attempts since the check's start has ended, oldest first
 	slot   time.Time         // an OK check runs at slot plus whole intervals, to spread the checks out
 
+	// before and isStarting are explained in start.go.
+	before     awa.CheckResult
+	isStarting bool
 	// failingSince is when the first run failed. It is zero once the check has been OK.
 	failingSince time.Time
 
@@ -52,9 +58,9 @@ type running struct {
 	busy chan struct{}
 }
 
-// New returns a Runner without checks.
-func New(log *slog.Logger) *Runner {
-	return &Runner{log: log, run: Check.run, changed: make(chan struct{}, 1)}
+// New returns a Runner without checks. It keeps their states in the directory dir.
+func New(dir string, log *slog.Logger) *Runner {
+	return &Runner{log: log, dir: dir, saved: load(dir), run: Check.run, changed: make(chan struct{}, 1)}
 }
 
 // Set replaces the checks, which must be sorted by name. Unchanged ones keep their results, and others are due at once.
@@ -65,13 +71,14 @@ func (r *Runner) Set(checks []Check) {
 	before := r.all
 	r.all = nil
 	for i, c := range checks {
-		one := &running{Check: c, result: awa.CheckResult{Name: c.Name, State: awa.CheckPending}}
+		one := newRunning(c, r.saved[c.Name])
 		if at := slices.IndexFunc(before, func(old *running) bool { return reflect.DeepEqual(old.Check, c) }); at >= 0 {
 			one = before[at]
 		}
 		one.slot = now.Add(-c.Interval * time.Duration(i) / time.Duration(len(checks)))
 		r.all = append(r.all, one)
 	}
+	r.saved = nil
 	for _, old := range before {
 		if !slices.ContainsFunc(checks, func(c Check) bool { return c.Name == old.Name }) {
 			r.log.Info("local check was removed", "check", old.Name)
@@ -146,9 +153,13 @@ func (r *Runner) repeat(ctx context.Context, c *running) {
 		if ctx.Err() != nil {
 			break
 		}
+		pause, hasChanged := r.note(c, result)
+		if hasChanged {
+			r.save()
+		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(r.note(c, result)):
+		case <-time.After(pause):
 		}
 	}
 	if c.busy != nil {
@@ -186,28 +197,30 @@ func (r *Runner) attempt(ctx context.Context, c *running) awa.CheckResult {
 	return stuck
 }
 
-// note records the result of an attempt and returns the time until the next.
-func (r *Runner) note(c *running, result awa.CheckResult) time.Duration {
+// note records the result of an attempt. It returns the time until the next, and whether the state has changed.
+func (r *Runner) note(c *running, result awa.CheckResult) (pause time.Duration, hasChanged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(c.recent) == 0 {
-		c.failingSince = time.Now()
+	var shown awa.CheckResult
+	if c.isStarting {
+		c.failingSince = cmp.Or(c.failingSince, time.Now())
+		shown = c.start(result)
+		c.recent = []awa.CheckResult{result}
+	} else {
+		c.recent = append(c.recent[max(0, len(c.recent)+1-memory*c.Attempts):], result)
+		shown = confirm(c.result, c.recent, c.Attempts)
 	}
-	c.recent = append(c.recent[max(0, len(c.recent)+1-memory*c.Attempts):], result)
-	shown := confirm(c.result, c.recent, c.Attempts)
-	if shown.State == awa.CheckPending && time.Since(c.failingSince) >= maxPending {
-		shown = result
-	}
-	if shown.State != c.result.State {
+	hasChanged = shown.State != c.result.State
+	if hasChanged {
 		r.log.Info("local check changed state", "check", c.Name, "state", string(shown.State), "text", shown.Text)
 	}
 	c.result = shown
 	switch {
 	case result.State == awa.CheckOK && shown.State == awa.CheckOK:
 		c.failingSince = time.Time{}
-		return c.Interval - time.Since(c.slot)%c.Interval
+		return c.Interval - time.Since(c.slot)%c.Interval, hasChanged
 	case !c.failingSince.IsZero():
-		return min(c.Interval/hurry, max(firstRetry, time.Since(c.failingSince)/hurry))
+		return min(c.Interval/hurry, max(firstRetry, time.Since(c.failingSince)/hurry)), hasChanged
 	}
-	return c.Interval / hurry
+	return c.Interval / hurry, hasChanged
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -50,7 +51,9 @@ func TestConfig(t *testing.T) {
 }
 
 func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
-	r := New(slog.New(slog.DiscardHandler))
+	r := New(t.TempDir(), slog.New(slog.DiscardHandler))
+	r.Set(mustParse(t, `{"a": "p"}`))
+	r.note(r.all[0], awa.CheckResult{State: awa.CheckOK})
 	for range defaultAttempts {
 		r.Set(mustParse(t, `{"a": "p"}`))
 		r.note(r.all[0], awa.CheckResult{State: awa.CheckCritical})
@@ -63,7 +66,13 @@ func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
 // start runs checks in a synctest bubble, with run in place of their programs. The log has a word such as a60 for each
 // run: the check's name and the second.
 func start(t *testing.T, config string, run func(context.Context, Check, int) awa.CheckState) (*Runner, *testaid.Log) {
-	r, began := New(slog.New(slog.DiscardHandler)), time.Now()
+	return startIn(t, t.TempDir(), config, run)
+}
+
+// startIn is like start with a data directory.
+func startIn(t *testing.T, dir, config string,
+	run func(context.Context, Check, int) awa.CheckState) (*Runner, *testaid.Log) {
+	r, began := New(dir, slog.New(slog.DiscardHandler)), time.Now()
 	var runs testaid.Log
 	r.run = func(c Check, ctx context.Context) awa.CheckResult {
 		second := int(time.Since(began).Seconds())
@@ -164,7 +173,7 @@ func TestRunner_Set_killsAChangedCheckBeforeItRunsAgain(t *testing.T) {
 
 func TestRunner_Run_endsDespiteAnUnkillableCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := New(slog.New(slog.DiscardHandler))
+		r := New(t.TempDir(), slog.New(slog.DiscardHandler))
 		r.run = func(Check, context.Context) awa.CheckResult {
 			<-t.Context().Done()
 			return awa.CheckResult{}
@@ -191,8 +200,9 @@ func TestRunner_firstFailure(t *testing.T) {
 		"healthy":       {seconds: 600, want: awa.CheckOK, mostRuns: 1},
 		"during a blip": {okFrom: 2, seconds: 1, want: awa.CheckPending, mostRuns: 2},
 		"after a blip":  {okFrom: 2, seconds: 2, want: awa.CheckOK, mostRuns: 3},
-		"fails":         {okFrom: 9999, seconds: 2, want: awa.CheckCritical, mostRuns: 3},
+		"fails":         {okFrom: 9999, seconds: 40, want: awa.CheckCritical, mostRuns: 17},
 		"fails slowly":  {takes: 30 * time.Second, okFrom: 9999, seconds: 61, want: awa.CheckCritical, mostRuns: 2},
+		"is starting":   {okFrom: 9999, seconds: 29, want: awa.CheckPending, mostRuns: 15},
 		"starts late":   {okFrom: 20, seconds: 40, want: awa.CheckOK, mostRuns: 15},
 		"stays down":    {okFrom: 9999, seconds: 3600, want: awa.CheckCritical, mostRuns: 35},
 	} {
@@ -210,6 +220,56 @@ func TestRunner_firstFailure(t *testing.T) {
 				got := r.Results()[0]
 				if got.State != test.want || len(strings.Fields(runs.String())) > test.mostRuns {
 					t.Errorf("got %s after the runs %s, want %s in %d runs", got.State, runs, test.want, test.mostRuns)
+				}
+			})
+		})
+	}
+}
+
+func TestRunner_afterRestart(t *testing.T) {
+	const (
+		ok       = awa.CheckOK
+		warning  = awa.CheckWarning
+		critical = awa.CheckCritical
+		pending  = awa.CheckPending
+	)
+	for name, test := range map[string]struct {
+		before  awa.CheckState
+		upFrom  int            // the second until which the check is critical
+		then    awa.CheckState // its result from then on
+		changes []awa.CheckState
+	}{
+		"a service starts in 80 s":    {ok, 80, ok, []awa.CheckState{pending, ok}},
+		"a service doesn't start":     {ok, 0, critical, []awa.CheckState{pending, critical}},
+		"a failure stays":             {critical, 0, critical, []awa.CheckState{critical}},
+		"the reboot mends it":         {critical, 20, ok, []awa.CheckState{critical, ok}},
+		"a warning is worse at first": {warning, 20, warning, []awa.CheckState{warning}},
+		"a warning has got worse":     {warning, 0, critical, []awa.CheckState{warning, critical}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			synctest.Test(t, func(t *testing.T) {
+				startIn(t, dir, `{"a": "p"}`, func(context.Context, Check, int) awa.CheckState { return test.before })
+				pass(60)
+			})
+			synctest.Test(t, func(t *testing.T) {
+				r, _ := startIn(t, dir, `{"a": "p"}`, func(_ context.Context, _ Check, second int) awa.CheckState {
+					if second < test.upFrom {
+						return critical
+					}
+					return test.then
+				})
+				var changes []awa.CheckState
+				for second := range 600 {
+					pass(1)
+					got := r.Results()[0]
+					if got.State == pending && (got.Text != "" || second > 105) {
+						t.Fatalf("after %d s it is %+v, want no text, and a result by 105 s", second, got)
+					}
+					changes = slices.Compact(append(changes, got.State))
+				}
+				if !slices.Equal(changes, test.changes) {
+					t.Errorf("the states are %v, want %v", changes, test.changes)
 				}
 			})
 		})

@@ -1,7 +1,6 @@
 package checks
 
 import (
-	"cmp"
 	"slices"
 
 	"are-we-alive/pkg/awa"
@@ -12,7 +11,7 @@ import (
 const memory = 4
 
 // confirm returns the result to show, given the result shown so far and the recent attempts, oldest first. The result
-// is the newest attempt with the confirmed state, or a pending one with the text of the newest failure.
+// is the newest attempt with the confirmed state. shown must not be pending.
 func confirm(shown awa.CheckResult, recent []awa.CheckResult, attempts int) awa.CheckResult {
 	var states []awa.CheckState
 	for _, attempt := range recent {
@@ -24,7 +23,6 @@ func confirm(shown awa.CheckResult, recent []awa.CheckResult, attempts int) awa.
 			return attempt
 		}
 	}
-	shown.Text = cmp.Or(recent[len(recent)-1].Text, "it failed")
 	return shown
 }
 
@@ -39,12 +37,11 @@ func nextState(current awa.CheckState, recent []awa.CheckState, attempts int) aw
 	usual := usualFailure(unsettled)
 	half := memory * attempts / 2
 
-	firstSuccess := current == awa.CheckPending && newest == awa.CheckOK
 	keepsFailing := len(last) == attempts && !slices.Contains(last, awa.CheckOK)
 	mostlyFails := len(unsettled)-count(unsettled, awa.CheckOK) > half
 	mostlyWorse := count(unsettled, usual) > half && severity(usual) > severity(current)
 	switch {
-	case len(unsettled) == 0, firstSuccess:
+	case len(unsettled) == 0:
 		return newest
 	case current.Fails():
 		if mostlyWorse || !slices.Contains(recent, current) {

@@ -18,7 +18,7 @@ const letters = "owcu"
 func play(t *testing.T, results string, attempts int) string {
 	t.Helper()
 	states := []awa.CheckState{awa.CheckOK, awa.CheckWarning, awa.CheckCritical, awa.CheckUnknown}
-	shown := awa.CheckResult{State: awa.CheckPending}
+	shown := awa.CheckResult{State: states[strings.IndexByte(letters, results[0])]}
 	var all []awa.CheckResult
 	var got []byte
 	for i, letter := range results {
@@ -27,9 +27,7 @@ func play(t *testing.T, results string, attempts int) string {
 		shown = confirm(shown, all[oldest:], attempts)
 		got = append(got, shown.State[0])
 		source := strings.LastIndexByte(results[:i+1], shown.State[0])
-		stillPending := shown.State == awa.CheckPending && len(all) < attempts && shown.Text == all[i].Text
-		isRecent := source >= oldest && shown == all[source]
-		if !stillPending && !isRecent {
+		if source < oldest || shown != all[source] {
 			t.Fatalf("%d attempts: %s shows %+v", attempts, results[:i+1], shown)
 		}
 	}
@@ -39,12 +37,12 @@ func play(t *testing.T, results string, attempts int) string {
 func TestConfirm(t *testing.T) {
 	for results, want := range map[string]string{
 		"occocccoocooo":   "oooooocccccco",
-		"cccwww":          "ppcccw",
-		"co":              "po",
+		"cccwww":          "cccccw",
+		"cooo":            "ccco",
 		"owcwcw":          "ooowww",
 		"oooccoccoccocco": "oooooooooooo" + "ccc",
-		"cccoowoowoowoow": "ppcccccccccccc" + "w",
-		"wwwccwccwccwccw": "ppwwwwwwwwww" + "ccc",
+		"cccoowoowoowoow": "cccccccccccccc" + "w",
+		"wwwccwccwccwccw": "wwwwwwwwwwww" + "ccc",
 	} {
 		if got := play(t, results, 3); got != want {
 			t.Errorf("%s: got %s, want %s", results, got, want)

@@ -115,7 +115,7 @@ func Open(cfg Config) (*Daemon, error) {
 	d := &Daemon{
 		cfg: cfg, log: cfg.Log,
 		instance: awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
-		store: st, checks: checks.New(cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
+		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
 	err = d.budgetFiles()

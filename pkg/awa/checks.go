@@ -17,7 +17,7 @@ const (
 type CheckState string
 
 // The states. A check is pending after its agent's start, until it has succeeded once or its failure is confirmed.
-// A pending check has a text only if it has failed.
+// A pending check has a text only if it has failed, and was not OK before the start.
 const (
 	CheckOK       CheckState = "ok"
 	CheckWarning  CheckState = "warning"

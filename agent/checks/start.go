@@ -1,0 +1,54 @@
+package checks
+
+import (
+	"cmp"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// A service may take its time after a boot. So a check keeps its state from before the start until it passes, or until it
+// has failed for as long as a failure takes to show at any other time. A check that was OK or is new is pending meanwhile.
+
+const (
+	// maxPending is how long a new check can fail before that is confirmed, however long its interval is.
+	maxPending = 30 * time.Second
+	// maxUnnoticed limits the time that stands for the wait until the next regular run.
+	maxUnnoticed = time.Minute
+)
+
+// newRunning returns a check that has not run yet. before is its result from before the start, or zero if it is new.
+func newRunning(c Check, before awa.CheckResult) *running {
+	one := &running{Check: c, before: before, isStarting: true}
+	one.result = awa.CheckResult{Name: c.Name, State: awa.CheckPending}
+	if !one.isNew() && before.State.Fails() {
+		one.result = before
+	}
+	return one
+}
+
+func (c *running) isNew() bool { return c.before.State == "" }
+
+// startTime returns how long the check may fail after its start.
+func (c *running) startTime() time.Duration {
+	confirmation := time.Duration(c.Attempts-1) * c.Interval / hurry
+	if c.isNew() {
+		return min(confirmation, maxPending)
+	}
+	return confirmation + min(c.Interval, maxUnnoticed)
+}
+
+// start returns the result to show after an attempt of a check that is starting, and ends the start when it is over.
+func (c *running) start(attempt awa.CheckResult) awa.CheckResult {
+	shown := c.result
+	switch {
+	case attempt.State == awa.CheckOK, time.Since(c.failingSince) >= c.startTime():
+		c.isStarting = false
+		return attempt
+	case attempt.State == shown.State:
+		return attempt
+	case c.isNew(): // with a text, a pending check is not OK in check_awa
+		shown.Text = cmp.Or(attempt.Text, "it failed")
+	}
+	return shown
+}
