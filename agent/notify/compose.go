@@ -30,7 +30,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		again = again || c.maybeSent
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
-			st.escalated[c.subject] = s.escalates(c)
+			st.escalated[c.subject] = s.escalates(c, r.Incident)
 			st.stable = max(st.stable, time.Duration(r.Stable)*time.Millisecond)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
@@ -90,12 +90,14 @@ func (s situation) alarmOf(key subject) record {
 	return record{}
 }
 
-// escalates reports whether an alarm must alert people although its incident is open.
-func (s situation) escalates(c change) bool {
-	if sent := s.ledger.sent[c.subject]; sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity() || s.isNewOutage(c)) {
+// escalates reports whether an alarm must alert people although its incident is open. incident is its shared one, or "".
+func (s situation) escalates(c change, incident string) bool {
+	sent := s.ledger.sent[c.subject]
+	if sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity() || s.isNewOutage(c)) {
 		return true
 	}
-	return c.event.Severity == awa.SeverityCritical && s.wasWarning(c)
+	returnsToOwn := sent.Incident != "" && incident == "" // which may still have a warning from before the cut
+	return c.event.Severity == awa.SeverityCritical && (s.wasWarning(c) || returnsToOwn)
 }
 
 // wasWarning reports whether people have, or may have, a warning about a subject. If two agents sent at once, the
