@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -47,7 +48,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	plan, err := newImportPlan(c, list, nodes)
+	plan, err := newImportPlan(c, list, recognize(ctx, alias.System(), list, nodes), nodes)
 	if err != nil {
 		return usageError{err}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 )
 
@@ -21,6 +22,7 @@ const (
 	keepAgent     importAction = "keep: has an agent"
 	keepElsewhere importAction = "keep: not from this list"
 	keepSkipped   importAction = "keep: maybe skipped"
+	keepUnsure    importAction = "keep: can't compare"
 )
 
 // importStep is what an import does to one node.
@@ -29,12 +31,15 @@ type importStep struct {
 	server inventory.Server // zero if the list lacks the node
 	node   awa.Node         // after the step, or before a removal
 	edit   nodeEdit         // has no action if the node is kept
+
+	setsOnlyGroups bool // see stepForGroups
 }
 
 // importPlan decides what importing a list does to the node list.
 type importPlan struct {
 	flags        *nodeImportCmd
 	list         *inventory.List
+	known        recognition // has the servers of list, under the names of their nodes
 	source       importSource
 	defaultPorts []awa.Port   // for servers for which the list names none
 	steps        []importStep // removals first
@@ -42,12 +47,12 @@ type importPlan struct {
 }
 
 // newImportPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
-func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node) (*importPlan, error) {
+func newImportPlan(flags *nodeImportCmd, list *inventory.List, known recognition, nodes []awa.Node) (*importPlan, error) {
 	ports, err := awa.ParsePorts(cmp.Or(flags.Port, defaultTCPPort))
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
-	p := &importPlan{flags: flags, list: list, defaultPorts: ports}
+	p := &importPlan{flags: flags, list: list, known: known, defaultPorts: ports}
 	if err := p.findSource(nodes); err != nil {
 		return nil, err
 	}
@@ -55,7 +60,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node)
 	for _, n := range nodes {
 		unlisted[n.Key()] = n
 	}
-	for _, s := range list.Servers {
+	for _, s := range known.servers {
 		old := unlisted[awa.NameKey(s.Name)]
 		delete(unlisted, old.Key())
 		step, err := p.stepFor(s, old)
@@ -64,7 +69,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node)
 		}
 		p.steps = append(p.steps, step)
 	}
-	p.steps = append(p.steps, p.regroupAgents(unlisted)...)
+	p.steps = append(p.steps, p.regroup(unlisted)...)
 	if flags.Prune {
 		p.steps = append(p.prune(unlisted), p.steps...)
 	}
@@ -77,8 +82,8 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, nodes []awa.Node)
 }
 
 func (p *importPlan) findSource(nodes []awa.Node) (err error) {
-	finder := newSourceFinder(p.flags.File, p.flags.Prune, p.list.Servers, nodes)
-	finder.addSourcesOfAgents(slices.Concat(p.list.Servers, p.list.Unaddressed), nodes)
+	finder := newSourceFinder(p.flags.File, p.flags.Prune, p.known.servers, nodes)
+	finder.addSourcesOfGroups(slices.Concat(p.known.servers, p.known.unaddressed), nodes)
 	if p.flags.Source != "" {
 		p.source = finder.named(p.flags.Source)
 	} else {
@@ -92,9 +97,11 @@ func (p *importPlan) findSource(nodes []awa.Node) (err error) {
 // entry may stand for.
 func (p *importPlan) prune(unlisted map[string]awa.Node) (steps []importStep) {
 	skipped := map[string]bool{} // names and addresses
+	shortNames := map[string]bool{}
 	for _, s := range p.list.Skipped {
 		skipped[awa.NameKey(s.Name)] = true
 		skipped[awa.NameKey(s.Host)] = true
+		shortNames[alias.Short(s.Name)] = true
 	}
 	keepsAll := p.unknownSkipped() != nil
 	byID := func(a, b awa.Node) int { return cmp.Compare(a.ID, b.ID) }
@@ -102,7 +109,8 @@ func (p *importPlan) prune(unlisted map[string]awa.Node) (steps []importStep) {
 		if !p.source.owns(n) {
 			continue
 		}
-		if keepsAll || skipped[n.Key()] || skipped[awa.NameKey(n.Host)] {
+		hasSkippedName := skipped[n.Key()] || skipped[alias.Short(n.Name)] || shortNames[n.Key()]
+		if keepsAll || hasSkippedName || skipped[awa.NameKey(n.Host)] {
 			steps = append(steps, importStep{what: keepSkipped, node: n})
 			continue
 		}
@@ -124,10 +132,13 @@ func (p *importPlan) unknownSkipped() *inventory.Skipped {
 
 // stepFor returns the step for s. old is the node with the same name, or zero.
 func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
+	isFromElsewhere := old.ID != 0 && !p.source.mayChange(old, s.Host)
 	switch {
-	case old.UID != "":
-		return p.stepForAgent(s, old), nil
-	case old.ID != 0 && !p.source.mayChange(old, s.Host):
+	case p.known.unsure[old.Key()]:
+		return importStep{what: keepUnsure, server: s, node: old}, nil
+	case old.UID != "", isFromElsewhere && p.givesGroupsTo(old):
+		return p.stepForGroups(s, old), nil
+	case isFromElsewhere:
 		return importStep{what: keepElsewhere, server: s, node: old}, nil
 	}
 	step := importStep{what: importAdd, server: s, edit: nodeEdit{awa.Create, p.fieldsFor(s, old), old.Changed}}
@@ -151,11 +162,15 @@ func (p *importPlan) fieldsFor(s inventory.Server, old awa.Node) map[string]any 
 	labels := last.labelsByHand(old.Labels)
 	maps.Copy(labels, s.Labels)
 	fields := map[string]any{"name": s.Name, "host": s.Host, "labels": labels, awa.KeyImported: p.source.name}
-	importRecord{File: p.source.file, Ports: s.Ports, Labels: s.Labels}.setField(fields, old)
+	record := importRecord{File: p.source.file, Ports: s.Ports, Labels: s.Labels, Groups: last.Groups, Files: last.Files}
+	record.setField(fields, old)
 
 	groups, _ := awa.FitGroups(s.Groups)
-	isOnlyTheLabel := slices.Equal(groups, []string{labels[awa.LabelGroup]})
-	if len(groups) == 0 || isOnlyTheLabel {
+	if isOnlyTheLabel := slices.Equal(groups, []string{labels[awa.LabelGroup]}); isOnlyTheLabel {
+		groups = nil
+	}
+	groups = fitSorted(slices.Concat(groups, record.allGroups()))
+	if len(groups) == 0 {
 		removeKey(fields, old, awa.KeyGroups)
 	} else {
 		fields[awa.KeyGroups] = groups
@@ -206,5 +221,5 @@ func (p *importPlan) edits() []importStep {
 
 // isImported reports whether the node is as the list describes it after the step.
 func (s importStep) isImported() bool {
-	return s.what == importAdd || s.what == importChange || s.what == importKeep
+	return !s.setsOnlyGroups && (s.what == importAdd || s.what == importChange || s.what == importKeep)
 }

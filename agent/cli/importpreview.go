@@ -26,7 +26,9 @@ func (p *importPlan) show(out io.Writer) error {
 	}
 	p.showRemarks(out, "Skipped", skipped)
 	p.showRemarks(out, "Ignored", p.list.Ignored)
-	p.showRemarks(out, "Note:", slices.Concat(p.notes, p.list.Notes, p.pruneNotes(), p.addressNotes(), p.groupNotes()))
+	p.showRemarks(out, "Recognized", p.known.recognized)
+	notes := slices.Concat(p.notes, p.list.Notes, p.known.leftOutNotes(), p.pruneNotes(), p.addressNotes(), p.groupNotes())
+	p.showRemarks(out, "Note:", append(notes, p.known.apart...))
 	p.explainPing(out)
 	rows := p.sample()
 	err := table(out, "Action\tName\tHost\tPort\tLabels", rows, func(s importStep) []string {

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 
 	"are-we-alive/pkg/awa"
 )
@@ -13,9 +14,9 @@ type importRecord struct {
 	File   *importFile       `json:"file,omitempty"` // nil with --source, and from bbdfedb
 	Ports  []awa.Port        `json:"ports,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
-	// Groups maps each source to the groups that it assigned. Only nodes with an agent use it.
+	// Groups maps each source to the groups that it assigned. The source that owns the node is not among them.
 	Groups map[string][]string `json:"groups,omitempty"`
-	// Files has the File of each source in Groups, because a source of only agents has no other node to record it.
+	// Files has the File of each source in Groups, because a source may own no node that could record it.
 	Files map[string]*importFile `json:"files,omitempty"`
 }
 
@@ -51,6 +52,11 @@ func (r *importRecord) setGroups(source importSource, groups []string) {
 	}
 	r.Groups[source.name] = groups
 	r.Files[source.name] = source.file
+}
+
+// allGroups returns the groups of all sources in r.Groups.
+func (r importRecord) allGroups() []string {
+	return slices.Concat(slices.Collect(maps.Values(r.Groups))...)
 }
 
 // labelsByHand returns a copy of labels without those that came from the list.

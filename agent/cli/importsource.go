@@ -37,8 +37,8 @@ type knownSource struct {
 	same    int      // nodes that the list has at the same address
 	moved   int      // nodes that it has at another address
 	missing []string // nodes that it lacks
-	// hasOnlyAgents is set if these count the agents that have groups from the source.
-	hasOnlyAgents bool
+	// hasOnlyGroups is set if the source owns no node. These then count the nodes that have groups from it.
+	hasOnlyGroups bool
 }
 
 // lost returns how many nodes the list lacks or has at another address.
@@ -269,7 +269,7 @@ func (f *sourceFinder) notes(source importSource) (notes []string) {
 	if source.file != nil && !source.file.isPipe() && !f.file.is(*source.file) {
 		notes = append(notes, fmt.Sprintf("this list updates the source %q, which came from %s", source.name, source.file))
 	}
-	isRelated := func(k *knownSource) bool { return !k.hasOnlyAgents && (f.isNamesake(k) || f.adoptsFrom(k)) }
+	isRelated := func(k *knownSource) bool { return !k.hasOnlyGroups && (f.isNamesake(k) || f.adoptsFrom(k)) }
 	for _, k := range f.sources(isRelated) {
 		if f.prune && k.name != source.name && len(k.missing) > 0 {
 			notes = append(notes, fmt.Sprintf("--prune keeps %s of the other source %q: %s",

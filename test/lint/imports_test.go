@@ -22,10 +22,10 @@ var allowed = map[string][]string{
 	"agent/admin/doctor": {
 		"agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
 		"agent/list/store", "agent/notify", "agent/notify/delivery", "agent/watch/verdict", "pkg/api", "pkg/awa", "pkg/conf",
-		"pkg/diagnosis", "pkg/trust",
+		"pkg/alias", "pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/hosts":     {"pkg/awa"},
-	"agent/admin/inventory": {"pkg/awa"},
+	"agent/admin/inventory": {"pkg/alias", "pkg/awa"},
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
@@ -39,7 +39,7 @@ var allowed = map[string][]string{
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
 		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
 		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
-		"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
+		"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",

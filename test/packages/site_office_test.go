@@ -151,9 +151,7 @@ func (o *office) importInventory() {
 	first.do("awa-agent node import --yes inventory")
 	o.judge("next check", first.compareCheck("check_awa", truth{warnings: []string{"files"}}))
 	first.do("awa-agent node add printer " + o.addresses["printer"] + " --ping")
-	if o.judge("node list", first.compareNodes()) {
-		first.do("awa-agent node remove " + strings.Join(fullNames(officeAgents...), " "))
-	}
+	o.judge("node list", first.compareNodes())
 	for _, m := range o.agents {
 		m.awaitOutput("check_awa", "(72 of 73 online)")
 	}

@@ -197,11 +197,16 @@ func (l *List) merge(first *Server, again Server) {
 		l.reject(again, fmt.Errorf("%s has another address or port in line %d: keep one of them", again.Name, first.Line))
 		return
 	}
-	first.Groups = sortedSet(slices.Concat(first.Groups, again.Groups))
+	first.Absorb(again)
+}
+
+// Absorb adds the groups and the new labels of another entry for the same server.
+func (s *Server) Absorb(other Server) {
+	s.Groups = sortedSet(slices.Concat(s.Groups, other.Groups))
 	labels := map[string]string{}
-	maps.Copy(labels, again.Labels)
-	maps.Copy(labels, first.Labels)
-	first.Labels = labels
+	maps.Copy(labels, other.Labels)
+	maps.Copy(labels, s.Labels)
+	s.Labels = labels
 }
 
 // sortedSet sorts names in place, and returns each once.

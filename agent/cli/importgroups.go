@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+
+	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/pkg/awa"
+)
+
+// A node with an agent belongs to no source, so it is never pruned. It has the groups that any source gives it.
+// So does a node from elsewhere that a list has under its other name.
+
+// addSourcesOfGroups adds the sources that have no node of their own, and have only given groups to other nodes.
+func (f *sourceFinder) addSourcesOfGroups(listed []inventory.Server, nodes []awa.Node) {
+	isListed := map[string]bool{}
+	for _, s := range listed {
+		isListed[awa.NameKey(s.Name)] = true
+	}
+	for _, n := range nodes {
+		for name, file := range recordOf(n).Files {
+			if f.known[name] == nil {
+				f.known[name] = &knownSource{importSource: importSource{name: name, file: file}, hasOnlyGroups: true}
+			}
+			switch source := f.known[name]; {
+			case !source.hasOnlyGroups:
+			case isListed[n.Key()]:
+				source.same++
+			default:
+				source.missing = append(source.missing, n.Name)
+			}
+		}
+	}
+}
+
+// givesGroupsTo reports whether the source gives groups to n, a node from elsewhere without an agent.
+func (p *importPlan) givesGroupsTo(n awa.Node) bool {
+	return p.known.aliased[n.Key()] || recordOf(n).Groups[p.source.name] != nil
+}
+
+// stepForGroups returns the step that replaces the groups that a node has from this source, which doesn't own it.
+func (p *importPlan) stepForGroups(s inventory.Server, old awa.Node) importStep {
+	record := recordOf(old)
+	before := record.Groups[p.source.name]
+	listed, _ := awa.FitGroups(s.Groups)
+	lacks := func(group string) bool { return !old.HasLabel(awa.LabelGroup, group) }
+	if slices.Equal(listed, before) && !slices.ContainsFunc(listed, lacks) {
+		if old.UID == "" {
+			return importStep{what: keepElsewhere, server: s, node: old}
+		}
+		return importStep{what: keepAgent, server: s, node: old}
+	}
+	record.setGroups(p.source, listed)
+	assigned := record.allGroups()
+	groups := slices.DeleteFunc(slices.Clone(old.Groups()), func(group string) bool {
+		return slices.Contains(before, group) && !slices.Contains(assigned, group)
+	})
+	groups = fitSorted(append(groups, listed...))
+	fields := map[string]any{"id": old.ID, "name": old.Name, "host": old.Host, "port": old.Port, awa.KeyGroups: groups}
+	record.setField(fields, old)
+	edit := nodeEdit{awa.Update, fields, old.Changed}
+	shown := old
+	shown.Extra = maps.Clone(old.Extra)
+	delete(shown.Extra, awa.KeyGroups) // WithGroups would keep them if there are none
+	return importStep{what: importChange, server: s, node: shown.WithGroups(groups), edit: edit, setsOnlyGroups: true}
+}
+
+// fitSorted returns the groups that a node can have, sorted and each once.
+func fitSorted(groups []string) []string {
+	slices.Sort(groups)
+	fit, _ := awa.FitGroups(slices.Compact(groups))
+	return fit
+}
+
+// regroup returns the steps for the nodes that get only groups, if the list has no address for them. They get their
+// groups all the same, and with --prune they lose them if the list lacks them.
+func (p *importPlan) regroup(unlisted map[string]awa.Node) (steps []importStep) {
+	unaddressed := map[string]inventory.Server{}
+	for _, s := range p.known.unaddressed {
+		unaddressed[awa.NameKey(s.Name)] = s
+	}
+	prunes := p.flags.Prune && len(p.list.Skipped) == 0
+	for _, key := range slices.Sorted(maps.Keys(unlisted)) {
+		s, isListed := unaddressed[key]
+		n := unlisted[key]
+		getsOnlyGroups := n.UID != "" || (!p.source.owns(n) && p.givesGroupsTo(n))
+		if !getsOnlyGroups || p.known.unsure[key] || (!isListed && !prunes) {
+			continue
+		}
+		if step := p.stepForGroups(s, n); step.what == importChange {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
