@@ -12,8 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -35,7 +38,10 @@ type nodeImportCmd struct {
 }
 
 // Run shows the planned changes, asks for confirmation, and edits the list.
-func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
+func (c *nodeImportCmd) Run(ctx context.Context, std streams, line *kong.Context) error {
+	if info, err := os.Stat(c.File); err == nil && info.IsDir() && c.File != "-" {
+		return usageError{c.directoryError(line.Args)}
+	}
 	list, err := c.readFile(std)
 	if err != nil {
 		return usageError{err}
@@ -71,6 +77,20 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	return printf(std.out, "Made %s. Next: %s\n", changes, advised("check_awa"))
+}
+
+// directoryError returns the refusal of a directory, with the command that imports it. args are those of awa-agent.
+func (c *nodeImportCmd) directoryError(args []string) error {
+	piped := make([]string, len(args))
+	for i, arg := range args {
+		piped[i] = command.Quote(arg)
+		isOperand := i > slices.Index(args, "import") && args[i-1] != "--source"
+		if isOperand && arg == c.File {
+			piped[i] = "-"
+		}
+	}
+	return fmt.Errorf("%s is a directory. If it is an Ansible inventory, run: ansible-inventory -i %s --list | %s",
+		printable(c.File), printable(command.Quote(c.File)), printable(advised("awa-agent "+strings.Join(piped, " "))))
 }
 
 // readFile reads the list, and prints why it can't be read.

@@ -105,6 +105,13 @@ func TestNodeImport_largePreview(t *testing.T) {
 	}
 }
 
+func TestNodeImport_directory(t *testing.T) {
+	k := newListKeeper(t)
+	k.save("prod/hosts", "web1")
+	k.refuses("node import --prune DIR/prod --source DIR/prod",
+		"ansible-inventory -i DIR/prod --list | awa-agent node import --prune - --source DIR/prod --agent "+k.addr)
+}
+
 func TestProgressLine(t *testing.T) {
 	var out strings.Builder
 	p := progressLine{out: &out, total: 4, shownAt: time.Now().Add(-progressInterval)}
