@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // otherAddress matches the titles of columns that look like a server's address, but would stay online when it dies, or
@@ -12,21 +13,72 @@ import (
 var otherAddress = regexp.MustCompile(`gateway|^gw|router|switch|hypervisor|esx|` +
 	`mask|subnet|dns|bmc|ilo|drac|ipmi|oob|version|firmware`)
 
-// findAddresses adds the columns with unknown titles that have addresses, from left to right, after those whose titles
-// say so.
-func (h *header) findAddresses(rows []row) {
-	hasAddresses := func(column int) bool { return h.hasOwnAddresses(rows, column) }
-	meaning := columnIP
-	hasNameAndHost := len(h.columns[columnName]) > 0 && len(h.columns[columnHost]) > 0
-	if hasNameAndHost || slices.ContainsFunc(h.columns[columnHost], hasAddresses) {
-		meaning = columnHost
+// chooseColumns chooses one column for the names and one for the addresses. No other column replaces an empty cell: it
+// may have the address of a hypervisor, which stays online while the server is off.
+func (h *header) chooseColumns(rows []row) {
+	ips := h.columns[columnIP]
+	hosts := h.columns[columnHost]
+	untitled := h.untitledAddresses(rows)
+	if names := h.columns[columnName]; len(names) > 0 {
+		h.name = names[0] // the others name something else
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(column int) bool {
+			isPlainHost := titleWord(h.titles[column]) == "host"
+			return isPlainHost && (len(ips) > 0 || (len(untitled) > 0 && h.isHypervisor(rows, column)))
+		})
+		h.address = firstColumn(rows, slices.Concat(ips, hosts, untitled))
+		return
 	}
+	h.name = firstColumn(rows, hosts)
+	if h.hasOwnAddresses(rows, h.name) {
+		untitled = nil
+	}
+	h.address = firstColumn(rows, slices.Concat(ips, untitled))
+	if h.address == noColumn {
+		h.address = h.name
+		h.name = noColumn
+	}
+}
+
+// firstColumn returns the first column that has values, or otherwise the first one, or noColumn.
+func firstColumn(rows []row, columns []int) int {
+	if len(columns) == 0 {
+		return noColumn
+	}
+	hasValues := func(column int) bool { return countValues(rows, column) > 0 }
+	return columns[max(0, slices.IndexFunc(columns, hasValues))]
+}
+
+// untitledAddresses returns the columns with unknown titles that have addresses, the fullest first.
+func (h *header) untitledAddresses(rows []row) (columns []int) {
 	for i, title := range h.titles {
 		known, _ := columnOf(title)
-		if known == "" && !otherAddress.MatchString(titleWord(title)) && hasAddresses(i) {
-			h.columns[meaning] = append(h.columns[meaning], i)
+		if known == "" && !otherAddress.MatchString(titleWord(title)) && h.hasOwnAddresses(rows, i) {
+			columns = append(columns, i)
 		}
 	}
+	slices.SortStableFunc(columns, func(a, b int) int { return countValues(rows, b) - countValues(rows, a) })
+	return columns
+}
+
+// isHypervisor reports whether a column of hosts says where the servers run: they are called virtual machines, or they
+// share their hosts.
+func (h *header) isHypervisor(rows []row, column int) bool {
+	hosts := map[string]bool{}
+	for _, r := range rows {
+		hosts[r.cell(column)] = true
+	}
+	delete(hosts, "")
+	listsVMs := strings.HasPrefix(titleWord(h.titles[h.name]), "vm")
+	return listsVMs || len(hosts) < countValues(rows, column)
+}
+
+func countValues(rows []row, column int) (count int) {
+	for _, r := range rows {
+		if r.cell(column) != "" {
+			count++
+		}
+	}
+	return count
 }
 
 // hasOwnAddresses reports whether most servers with a value in a column have an address of their own there. Servers

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -54,15 +55,26 @@ func columnOf(title string) (meaning string, rank int) {
 	return "", 0
 }
 
+// identifiesServers reports whether a title is that of a column with names or addresses.
+func identifiesServers(title string) bool {
+	meaning, _ := columnOf(title)
+	return slices.Contains([]string{columnName, columnHost, columnIP}, meaning)
+}
+
 func titleWord(title string) string { return strings.ToLower(titleJoints.Replace(title)) }
 
 var titleJoints = strings.NewReplacer(" ", "", "_", "", "-", "")
+
+// noColumn is the index of a column that a table lacks.
+const noColumn = -1
 
 // header is the row of a table that has the titles.
 type header struct {
 	titles  []string
 	columns map[string][]int // by meaning, the best first
 	used    map[int]bool     // the columns that gave a server a value
+
+	name, address int // see chooseColumns
 }
 
 func newHeader(titles []string) *header {
@@ -78,20 +90,12 @@ func newHeader(titles []string) *header {
 	for _, columns := range h.columns {
 		slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(ranks[a], ranks[b]) })
 	}
-	if names := h.columns[columnName]; len(names) > 1 {
-		h.columns[columnName] = names[:1] // the others name something else, so they can't replace an empty cell
-	}
 	return h
 }
 
 // server returns the server in a row, and its ports.
 func (h *header) server(r row) (s Server, ports string) {
-	s = Server{Name: h.take(r, columnName), Host: h.take(r, columnIP), Line: r.line, Labels: map[string]string{}}
-	if s.Host == "" {
-		s.Host = h.take(r, columnHost)
-	} else if s.Name == "" {
-		s.Name = h.take(r, columnHost)
-	}
+	s = Server{Name: h.use(r, h.name), Host: h.addressOf(r), Line: r.line, Labels: map[string]string{}}
 	for meaning := range h.columns {
 		switch meaning {
 		case columnName, columnHost, columnIP, columnPort, awa.LabelGroup:
@@ -115,19 +119,47 @@ func (h *header) server(r row) (s Server, ports string) {
 // take returns the best cell of a row that has this meaning and a value, or "".
 func (h *header) take(r row, meaning string) string {
 	for _, i := range h.columns[meaning] {
-		cell := r.cell(i)
-		known, _ := columnOf(h.titles[i])
-		isRemark := known == "" && addressesIn(cell) == nil // in a column from findAddresses
-		if cell != "" && !isRemark {
-			h.used[i] = true
+		if cell := h.use(r, i); cell != "" {
 			return cell
 		}
 	}
 	return ""
 }
 
+// use returns a cell, and records that its column gave a value.
+func (h *header) use(r row, column int) string {
+	cell := r.cell(column)
+	if cell != "" {
+		h.used[column] = true
+	}
+	return cell
+}
+
+// addressOf returns the cell of the address column, or "" if it has only a remark below an unknown title.
+func (h *header) addressOf(r row) string {
+	cell := r.cell(h.address)
+	if cell == "" {
+		return ""
+	}
+	known, _ := columnOf(h.titles[h.address])
+	if known == "" && addressesIn(cell) == nil && !likeAddress.MatchString(cell) {
+		return ""
+	}
+	return h.use(r, h.address)
+}
+
+// fullNameOf returns the full form of name if a row has it, or "".
+func (h *header) fullNameOf(r row, name string) string {
+	for _, i := range h.columns[columnHost] {
+		if cell := r.cell(i); len(cell) > len(name) && alias.Match(name, cell) {
+			return h.use(r, i)
+		}
+	}
+	return ""
+}
+
 // hasAddresses reports whether the table has a column for addresses.
-func (h *header) hasAddresses() bool { return len(h.columns[columnIP])+len(h.columns[columnHost]) > 0 }
+func (h *header) hasAddresses() bool { return h.address != noColumn }
 
 // mayHaveSwitchPorts reports whether the ports came from a column that may mean the ports of a switch.
 func (h *header) mayHaveSwitchPorts() bool {

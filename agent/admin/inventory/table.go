@@ -21,7 +21,8 @@ type row struct {
 
 // cell returns the value in a column, or "" if the cell is missing or has only a placeholder.
 func (r row) cell(column int) string {
-	if column >= len(r.cells) || slices.Contains([]string{"-", "–", "—", "n/a", "N/A"}, r.cells[column]) {
+	isMissing := column == noColumn || column >= len(r.cells)
+	if isMissing || slices.Contains([]string{"-", "–", "—", "n/a", "N/A"}, r.cells[column]) {
 		return ""
 	}
 	return r.cells[column]
@@ -29,10 +30,10 @@ func (r row) cell(column int) string {
 
 // readTable reads CSV, or one server a line.
 func (l *List) readTable(text string) {
-	rows := l.rowsOf(text)
+	rows := l.rowsOf(withNumberedHeader(text))
 	at := headerOf(rows)
 	if at < 0 {
-		l.readBare(rows)
+		l.readBare(l.withoutRowNumbers(rows))
 		l.refuseIfMostlyInvalid()
 		return
 	}
@@ -43,7 +44,7 @@ func (l *List) readTable(text string) {
 	repeatsTitles := func(r row) bool { return slices.Equal(r.cells, titles) }
 	h := newHeader(titles)
 	rows = slices.DeleteFunc(rows[at+1:], repeatsTitles)
-	h.findAddresses(rows)
+	h.chooseColumns(rows)
 	l.readRows(h, rows)
 	if !h.hasAddresses() {
 		l.refuseIfMostlyInvalid()
@@ -52,7 +53,7 @@ func (l *List) readTable(text string) {
 
 // readRows reads the rows below a header.
 func (l *List) readRows(h *header, rows []row) {
-	var renamed, unaddressed, multihomed []string
+	var renamed, unaddressed, unreachable, multihomed []string
 	for _, r := range rows {
 		if len(r.cells) > len(h.titles) {
 			l.problem(r.line, "it has %d cells, and the header %d: put quotes around a cell with several values",
@@ -65,7 +66,12 @@ func (l *List) readRows(h *header, rows []row) {
 			s.Name = strings.Join(parts, "-")
 			renamed = append(renamed, awa.Clip(s.Name))
 		}
-		if s.Host == "" && len(parts) == 1 && h.hasAddresses() {
+		if s.Host == "" && h.hasAddresses() {
+			if !mayBeHost(s.Name) {
+				unreachable = append(unreachable, fmt.Sprintf("%q in line %d", awa.Clip(s.Name), r.line))
+				continue
+			}
+			s.Host = h.fullNameOf(r, s.Name)
 			unaddressed = append(unaddressed, awa.Clip(s.Name))
 		}
 		addrs := addressesIn(s.Host)
@@ -76,6 +82,10 @@ func (l *List) readRows(h *header, rows []row) {
 			multihomed = append(multihomed, fmt.Sprint("line ", r.line))
 		}
 		l.addRow(s, ports)
+	}
+	if len(unreachable) > 0 {
+		l.Ignored = append(l.Ignored,
+			words.Count(len(unreachable), "row")+" with no address, and no name to look up: "+words.Some(unreachable))
 	}
 	if columns := h.unused(rows); columns != "" {
 		l.Ignored = append(l.Ignored, columns)
@@ -92,6 +102,16 @@ func (l *List) readRows(h *header, rows []row) {
 	if h.mayHaveSwitchPorts() {
 		l.Notes = append(l.Notes, "the port column is read as TCP ports. If it lists switch ports, rename it")
 	}
+}
+
+// likeAddress matches a text with an IPv4 address, which may be mistyped.
+var likeAddress = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+// mayBeHost reports whether a name can be looked up, or has an address. The name of a patch panel does neither.
+func mayBeHost(name string) bool {
+	host, _, err := awa.ParseAddr(name, 0)
+	isHost := err == nil && awa.CheckReachable(host) == nil
+	return isHost || isAddress(name) || likeAddress.MatchString(name)
 }
 
 // addRow adds a server whose address may have a prefix length, as in NetBox.
@@ -217,8 +237,7 @@ func headerOf(rows []row) int {
 	for i, r := range rows {
 		known := 0
 		for _, cell := range r.cells {
-			meaning, _ := columnOf(cell)
-			if slices.Contains([]string{columnName, columnHost, columnIP}, meaning) {
+			if identifiesServers(cell) {
 				known++
 			}
 		}
