@@ -203,7 +203,7 @@ const maxAsked = 50
 // fetch asks one agent.
 func fetch(ctx context.Context, agents fetcher, cfg config, i int) answer {
 	names := cfg.selection.Names
-	if len(names) > maxAsked || cfg.options.Mesh { // the mesh needs all nodes
+	if len(names) > maxAsked || cfg.options.Mesh || cfg.ready { // the mesh and the voters need all nodes
 		names = nil
 	}
 	status, err := agents.ClusterStatus(ctx, cfg.agents[i], false, names...)

@@ -40,6 +40,7 @@ type flags struct {
 	Exclude []string `sep:"none"`
 	Watch   string   `type:"optional" default:""`
 	Wait    string
+	Ready   bool
 	Output  string `short:"o"`
 	Version bool   `short:"V"`
 	Help    bool   `short:"h"`
@@ -105,6 +106,8 @@ type config struct {
 	color           string        // auto, always or never
 	watch           time.Duration // refresh interval of --watch; 0 checks once
 	wait            time.Duration // how long --wait retries until OK; 0 checks once
+	ready           bool          // see report.Ready
+	started         time.Time     // when the program started
 }
 
 // parse reads the command line. With -h or -V it returns the text to print
@@ -208,8 +211,10 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	}
 	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	settings.IgnorePast = f.Wait != ""
+	settings.Ready = f.Ready
 	c.rules, c.selection, err = settings.Parse()
 	c.rules.AwaitChecks = f.Wait != ""
+	c.rules.AwaitNamed = f.Wait != ""
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
@@ -255,7 +260,7 @@ const (
 	maxWatch     = time.Hour
 )
 
-// parseRepeat parses --watch and --wait.
+// parseRepeat parses --watch, --wait and --ready.
 func (f flags) parseRepeat(c *config, bad *usageError) {
 	if f.Watch != "" {
 		c.watch = parseFlag(bad, "--watch", f.Watch, timeBetween(minWatch, maxWatch))
@@ -270,6 +275,18 @@ func (f flags) parseRepeat(c *config, bad *usageError) {
 	if f.Wait != "" {
 		c.wait = parseFlag(bad, "--wait", f.Wait, timeBetween(minTimeout, maxTimeout))
 	}
+	c.ready = f.Ready
+	switch {
+	case f.Ready && f.Wait == "":
+		bad.record("--ready", errors.New("it needs a time limit, so add --wait 5m"))
+	case f.awaitsOwnAgent() && len(f.Host) > 1:
+		bad.record("--ready", errors.New("several agents are given, so name the server to wait for with --node"))
+	}
+}
+
+// awaitsOwnAgent reports whether --ready is about the queried agent, so that no other agent may answer in its place.
+func (f flags) awaitsOwnAgent() bool {
+	return f.Ready && len(f.Node)+len(f.Label)+len(f.Exclude) == 0
 }
 
 // tableFormat returns the human-readable format.
@@ -290,6 +307,9 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 	client, err := conf.FindClient(f.Host, f.KeyFile)
 	if err != nil {
 		return err
+	}
+	if f.awaitsOwnAgent() && len(f.Host) == 0 {
+		client = client.OnThisServer()
 	}
 	if client.Local && f.Port != nil { // -p selects another agent on this server
 		if host, _, err := awa.ParseAddr(client.Agents[0], port); err == nil {

@@ -25,6 +25,7 @@ A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10
     check_awa -H n1 --node n3           a host check of n3
     check_awa -H n1 --label role=db     only these nodes
     check_awa -H n1 --wait 5m           wait until all is well
+    check_awa --wait 5m --ready         wait until the next server can reboot
     check_awa -H n1 -o influx           for Telegraf`
 
 // explain adds the program's description, and each flag's placeholder and help text.
@@ -76,7 +77,10 @@ func explain(program *kong.Application) {
 		"watch": {"", "Refresh the table every " + seconds(defaultWatch) + " s, or --watch=SECONDS, until q or " +
 			"Ctrl-C. Changes are marked."},
 		"wait": {"TIME", "Repeat the check until it is OK, for at most this time, such as 5m or 300. Prints the last " +
-			"result. Waits for pending local checks, but not for warnings about the past, such as a crash."},
+			"result. Waits for pending local checks, but not for warnings about the past, such as a crash. Waits for a " +
+			"--node even if it is under maintenance."},
+		"ready": {"", "With --wait: wait only until this server, or each selected node, is back and the voters can " +
+			"spare the next server."},
 		"mesh":    {"", "Also show which agents can't reach which nodes."},
 		"verbose": {"", "Show a row for each node. Twice: shorten nothing, and show all health codes."},
 		"version": {"", "Show the version."},

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -38,15 +37,14 @@ func parseLastState(text string) (last lastState, err error) {
 
 // evaluate judges a status. If only a maintenance makes it OK, the result keeps the last state.
 func (c config) evaluate(st awa.ClusterStatus, now time.Time) report.Result {
+	if c.ready {
+		return report.Ready(st, c.selection, c.rules, c.started, now)
+	}
 	result := report.Evaluate(st, c.selection, c.rules, now)
 	if c.last.state == report.OK || result.State != report.OK {
 		return result
 	}
-	st.Nodes = slices.Clone(st.Nodes)
-	for i := range st.Nodes {
-		st.Nodes[i].Node.Maintenance = ""
-	}
-	bare := report.Evaluate(st, c.selection, c.rules, now)
+	bare := report.Evaluate(report.WithoutMaintenance(st), c.selection, c.rules, now)
 	if bare.State == report.OK || (c.last.isHost && bare.State == report.Warning) {
 		return result
 	}

@@ -63,6 +63,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	}
 	cfg.forPerson = isTerminal && cfg.format.Name == tableFormat().Name
 	cfg.glance = cfg.forPerson && len(cfg.selection.Names) == 1 && !cfg.options.Problems
+	cfg.started = start
 	p.format = cfg.format
 	p.options = cfg.options
 	p.color = cfg.color
@@ -76,7 +77,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	if cfg.watch > 0 {
 		return watch(ctx, agents, cfg, p, stdin)
 	}
-	return untilOK(ctx, agents, cfg, p, start)
+	return untilOK(ctx, agents, cfg, p)
 }
 
 // waitEvery is how long --wait waits before it asks again.
@@ -84,12 +85,12 @@ const waitEvery = time.Second
 
 // untilOK repeats the check until it is OK or cfg.wait has passed, and prints the last result. Without --wait, that is
 // the first result.
-func untilOK(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
-	began := start
+func untilOK(ctx context.Context, agents fetcher, cfg config, p printer) int {
+	began := cfg.started
 	for {
 		o := checkOnce(ctx, agents, cfg, began)
 		r := o.result
-		left := time.Until(start.Add(cfg.wait))
+		left := time.Until(cfg.started.Add(cfg.wait))
 		p.deadline = began.Add(cfg.timeout)
 		switch {
 		case ctx.Err() != nil:

@@ -98,6 +98,7 @@ func TestRepeat_wrong(t *testing.T) {
 		"--watch --wait 5m":    "bad --watch: it shows the cluster until you quit, so leave out --wait",
 		"--watch -o json":      "bad --watch: it shows the table, so leave out -o json",
 		"--wait 0":             "bad --wait: 0 is not from 0.1 to 86400 seconds",
+		"--ready":              "bad --ready: it needs a time limit, so add --wait 5m",
 		"--wait":               "--wait: its value is missing",
 		"--sort size":          `bad --sort: "size" is not an order: use problems, name, rtt or since`,
 		"--color yes":          `bad --color: "yes" is not one of auto, always or never`,

@@ -10,6 +10,7 @@ _check_awa() {
         '*--exclude=[Exclude nodes whose name matches, such as test*]:GLOB: ' \
         '--watch[Refresh the table every 2 s, or --watch=SECONDS, until q or Ctrl-C]' \
         '--wait=[Repeat the check until it is OK, for at most this time, such as 5m or 300]:TIME: ' \
+        '--ready[With --wait]' \
         '(-o --output)'{-o+,--output=}'[nagios, table, influx, json or names]:FORMAT:(nagios table influx json names)' \
         '(-V --version)'{-V,--version}'[Show the version]' \
         '(-h --help)'{-h,--help}'[Show this help]' \

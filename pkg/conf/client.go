@@ -55,6 +55,16 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 	return c, err
 }
 
+// OnThisServer returns c with the local agent in place of the agents that check.json names.
+func (c Client) OnThisServer() Client {
+	if c.Local {
+		return c
+	}
+	local := localAgent()
+	local.KeyFile = c.KeyFile
+	return local
+}
+
 // clientFile returns the user's check.json if it exists, and otherwise the system-wide one.
 func clientFile() string {
 	if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {

@@ -14,7 +14,12 @@ type failedCheck struct {
 }
 
 // checkState converts a local check's state to a State, capped at r.Checks.
-func (r Rules) checkState(s awa.CheckState) State { return r.capCheck(State(s.Number())) }
+func (r Rules) checkState(s awa.CheckState) State {
+	if s == awa.CheckWarning && r.IgnoreCheckWarnings {
+		return OK
+	}
+	return r.capCheck(State(s.Number()))
+}
 
 // flappingCheckState returns the state of a local check that is OK, but keeps failing.
 func (r Rules) flappingCheckState() State { return r.capCheck(r.flappingState()) }

@@ -110,6 +110,11 @@ type Rules struct {
 	Checks State
 	// AwaitChecks makes a local check Unknown until its first run has ended.
 	AwaitChecks bool
+	// AwaitNamed makes nodes that are selected by name count as usual, even if they are under maintenance or announced
+	// their stop. With another selection, the result names the nodes that are away under maintenance.
+	AwaitNamed bool
+	// IgnoreCheckWarnings makes a local check OK if it only warns.
+	IgnoreCheckWarnings bool
 }
 
 // Counts has the number of selected nodes in each status.
@@ -202,6 +207,11 @@ var ErrOldList error = unusedView("has an old node list")
 // named node is not on the list. Voters are not judged if nodes are selected by name. The result shares memory with st.
 func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) Result {
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
+	if r.named && rules.AwaitNamed {
+		st = WithoutMaintenance(st)
+		r.rules.Stopped = nil
+		r.rules.LeftIsOffline = true
+	}
 	if !r.named { // otherwise the status may have only the named nodes
 		r.DeadVoters = deadVoters(st)
 	}
@@ -224,7 +234,28 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	}
 	r.judge(diagnosed)
 	r.remarks = append(r.remarks, r.splitMesh()...)
+	r.remarkOnUnawaited()
 	return r
+}
+
+// remarkOnUnawaited names the nodes that a wait ignores although they are away.
+func (r *Result) remarkOnUnawaited() {
+	if !r.rules.AwaitNamed {
+		return
+	}
+	away := filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online && !r.isProblem(n) })
+	if len(away) > 0 {
+		r.remarks = append(r.remarks, "Not waiting for "+namesText(away, maxNames)+" (under maintenance)")
+	}
+}
+
+// WithoutMaintenance returns a status in which no node is under maintenance. It doesn't modify st.
+func WithoutMaintenance(st awa.ClusterStatus) awa.ClusterStatus {
+	st.Nodes = slices.Clone(st.Nodes)
+	for i := range st.Nodes {
+		st.Nodes[i].Node.Maintenance = ""
+	}
+	return st
 }
 
 // The statuses of a node.

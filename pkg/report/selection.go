@@ -17,6 +17,9 @@ type Selection struct {
 	Exclude []Glob   // a node must match none of them
 }
 
+// IsZero reports whether s selects every node.
+func (s Selection) IsZero() bool { return len(s.Names)+len(s.Labels)+len(s.Exclude) == 0 }
+
 // Label is a label of a node with its value.
 type Label struct{ Key, Value string }
 
@@ -75,7 +78,7 @@ func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 		return nil, "the node list of " + agent + " is empty, so there is nothing to check: add nodes with " +
 			"awa-agent node add"
 	}
-	if len(s.Names)+len(s.Labels)+len(s.Exclude) == 0 {
+	if s.IsZero() {
 		return slices.Clip(st.Nodes), ""
 	}
 	wanted := map[string]bool{} // by awa.NameKey

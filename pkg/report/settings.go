@@ -14,6 +14,8 @@ import (
 type Settings struct {
 	// IgnorePast makes OK the default state of warnings about the past, such as a crash.
 	IgnorePast bool
+	// Ready changes the defaults to those for the function Ready: only what shows that a node is not back is a problem.
+	Ready bool
 
 	lists map[string][]string // by name; for a single-valued setting the last value wins
 }
@@ -39,7 +41,7 @@ var settings = [...]setting{
 		limit: func(r *Rules) *Threshold { return &r.Unreachable.Critical }},
 	{name: "behind-warning", limit: func(r *Rules) *Threshold { return &r.Behind.Warning }},
 	{name: "behind-critical", limit: func(r *Rules) *Threshold { return &r.Behind.Critical }},
-	{name: "skew-warning", def: decimal(awa.DefaultMaxSkew.Seconds()),
+	{name: settingSkew, def: decimal(awa.DefaultMaxSkew.Seconds()),
 		limit: func(r *Rules) *Threshold { return &r.Skew.Warning }},
 	{name: "skew-critical", limit: func(r *Rules) *Threshold { return &r.Skew.Critical }},
 	{name: "rtt-warning", limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
@@ -54,7 +56,11 @@ var settings = [...]setting{
 	{name: "checks", state: func(r *Rules) *State { return &r.Checks }},
 }
 
-const settingStopped = "stopped-state"
+// The single-valued settings whose defaults depend on other settings.
+const (
+	settingStopped = "stopped-state"
+	settingSkew    = "skew-warning"
+)
 
 // The settings that take a list of values.
 const (
@@ -101,8 +107,8 @@ func (e *SettingError) Unwrap() error { return e.Err }
 
 // Parse parses the settings and applies the defaults. The error is a *SettingError.
 func (s Settings) Parse() (Rules, Selection, error) {
-	r := Rules{Checks: Critical}
-	isHostCheck := len(s.lists[settingNode]) == 1
+	r := Rules{Checks: Critical, AwaitChecks: s.Ready, AwaitNamed: s.Ready, IgnoreCheckWarnings: s.Ready}
+	isHostCheck := len(s.lists[settingNode]) == 1 && !s.Ready
 	if isHostCheck { // see parseHealth
 		r.Checks = Warning
 	}
@@ -117,6 +123,9 @@ func (s Settings) Parse() (Rules, Selection, error) {
 		if err := e.parse(&r, value); err != nil {
 			return Rules{}, Selection{}, &SettingError{e.name, err}
 		}
+	}
+	if s.Ready && len(s.lists[settingSkew]) == 0 {
+		r.Skew.Warning = Threshold{}
 	}
 	if *r.Stopped == Critical {
 		r.Stopped = nil
@@ -170,6 +179,14 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 		r.Health[diagnosis.FlappingCode] = OK
 	}
 	known := append(awa.HealthCodes(), diagnosis.FlappingCode)
+	if s.Ready {
+		for _, code := range known {
+			r.Health[code] = OK
+			if keepsAgentOut(code) {
+				r.Health[code] = worse(Warning, stateOf(code.Severity()))
+			}
+		}
+	}
 	for _, text := range s.lists[settingHealth] {
 		name, value, ok := strings.Cut(text, "=")
 		code := awa.HealthCode(strings.ToUpper(name))

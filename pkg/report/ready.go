@@ -1,0 +1,116 @@
+package report
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// causeNotReady is the cause of the findings that only Ready makes.
+const causeNotReady diagnosis.Cause = "not_ready"
+
+// fewestVoters is the smallest number of voters that can spare one.
+const fewestVoters = 3
+
+// Ready judges whether it is safe to stop the next server: the selected nodes are back, even if they are under
+// maintenance, and the voters can spare one more. The zero Selection selects the queried agent.
+//
+// st must have all nodes, and rules should come from Settings with Ready set. An answer of a node from before since
+// doesn't count, because it may also be from before the node's reboot.
+func Ready(st awa.ClusterStatus, sel Selection, rules Rules, since, now time.Time) Result {
+	if sel.IsZero() {
+		sel.Names = []string{st.Agent}
+	}
+	nodes, whyNone := sel.apply(st)
+	if whyNone != "" {
+		return Evaluate(st, sel, rules, now)
+	}
+	names := each(nodes, func(n awa.NodeStatus) string { return n.Node.Name })
+	r := Evaluate(st, Selection{Names: names}, rules, now)
+	for _, n := range nodes {
+		r.waitFor(whyNotBack(st, n, now.Sub(since)))
+	}
+	r.waitFor(whyNoSpareVoter(st))
+	if r.State == OK {
+		r.remarks = append(r.remarks, "Ready for the next server")
+	}
+	return r
+}
+
+// waitFor adds a warning with a text, unless that is "".
+func (r *Result) waitFor(text string) {
+	if text == "" {
+		return
+	}
+	r.findings = append(r.findings, finding{diagnosis.Finding{Cause: causeNotReady}, Warning, text})
+	sortFindings(r.findings)
+	r.State = worse(r.State, Warning)
+}
+
+// keepsAgentOut reports whether an agent with a health code can't take its part in the cluster.
+func keepsAgentOut(code awa.HealthCode) bool {
+	notCaughtUp := []awa.HealthCode{awa.NotReached, awa.Unlisted, awa.OldList, awa.Behind, awa.NoLeader}
+	return code.Severity() == awa.SeverityCritical || slices.Contains(notCaughtUp, code)
+}
+
+// whyNotBack returns why a node doesn't count as back although it is online, or "".
+func whyNotBack(st awa.ClusterStatus, n awa.NodeStatus, maxAge time.Duration) string {
+	name := nodeName(n.Node.Name)
+	switch {
+	case n.Verdict != awa.Online:
+		return ""
+	case n.Age > maxAge:
+		return name + " has not been probed since the wait began"
+	case n.Node.UID == "" && n.Self != nil && !n.Self.IsOriginal():
+		return "The agent of " + name + " has not registered yet"
+	case n.Node.Name != st.Agent:
+		return ""
+	case diagnosis.NetworkOf(st).AtFault():
+		return name + " reaches no other agent"
+	case isMissedByMost(st, n.Node):
+		return "Other agents don't reach " + name + " yet"
+	}
+	return ""
+}
+
+// isMissedByMost reports whether most other agents didn't reach a node in their last sweeps. An agent needs a sweep
+// of its own before it reports awa.NotReached, so that code is missing right after a start.
+func isMissedByMost(st awa.ClusterStatus, node awa.Node) bool {
+	others := filter(st.Nodes, func(n awa.NodeStatus) bool {
+		return n.Node.ID != node.ID && n.Verdict == awa.Online && n.Self != nil && n.Self.NotOnline() != nil
+	})
+	missing := count(others, func(n awa.NodeStatus) bool { return slices.Contains(n.Self.NotOnline(), node.ID) })
+	return 2*missing > len(others)
+}
+
+// whyNoSpareVoter returns why the voters can't spare the next server, or "". One or two agents never have a voter to
+// spare, so there it is enough that no voter is missing.
+func whyNoSpareVoter(st awa.ClusterStatus) string {
+	voters := diagnosis.VotersOf(st)
+	away := slices.Concat(voters.Missing, voters.Unknown)
+	spare := len(voters.Alive) - diagnosis.Majority(voters.Count())
+	switch {
+	case len(away) > 0 && spare < 0:
+		return "The voters have no majority: bring " + words.Some(away) + " back before you stop the next server"
+	case len(away) > 0 && spare == 0:
+		return "Stopping the next server could cost the voters their majority: bring " + words.Some(away) + " back first"
+	case st.Leader == "":
+		return "The voters have no leader yet"
+	case voters.Count() < fewestVoters && countCandidates(st) >= fewestVoters:
+		return "The third voter has no vote yet, so stopping the next server could cost the majority"
+	}
+	return ""
+}
+
+// countCandidates counts the agents that have a vote, or get one within seconds if there are too few voters.
+func countCandidates(st awa.ClusterStatus) int {
+	return count(st.Nodes, func(n awa.NodeStatus) bool {
+		isBroken := slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
+			return c.Agent == n.Node.Name && c.Code.Severity() == awa.SeverityCritical
+		})
+		return n.Verdict == awa.Online && n.Node.UID != "" && n.Node.Ephemeral == "" && !isBroken
+	})
+}
