@@ -70,6 +70,7 @@ type flags struct {
 
 	NoMajorityState string   `group:"States:"`
 	StoppedState    string   `group:"States:"`
+	IgnorePlanned   bool     `group:"States:"`
 	Checks          string   `group:"States:"`
 	Health          []string `sep:"none" group:"States:"`
 	NoAnswerState   *string  `group:"States:"`
@@ -215,6 +216,8 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	c.rules, c.selection, err = settings.Parse()
 	c.rules.AwaitChecks = f.Wait != ""
 	c.rules.AwaitNamed = f.Wait != ""
+	// Generated hosts pass --last-state even with old copies of the check commands, which lack --ignore-planned.
+	c.rules.IgnorePlanned = f.Wait == "" && (f.IgnorePlanned || f.LastState != "")
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
@@ -277,6 +280,8 @@ func (f flags) parseRepeat(c *config, bad *usageError) {
 	}
 	c.ready = f.Ready
 	switch {
+	case f.IgnorePlanned && f.Wait != "":
+		bad.record("--ignore-planned", errors.New("a wait would end during a reboot, so leave out one of the two"))
 	case f.Ready && f.Wait == "":
 		bad.record("--ready", errors.New("it needs a time limit, so add --wait 5m"))
 	case f.awaitsOwnAgent() && len(f.Host) > 1:

@@ -56,16 +56,19 @@ func explain(program *kong.Application) {
 			"critical or unknown."},
 		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
 			"unknown."},
+		"ignore-planned": {"", "An announced restart or reboot is OK until it is overdue, unless --stopped-state is " +
+			"given. So are its effects, such as pending local checks."},
 		"checks": {"STATE", "Worst state that local checks can cause: ok, warning, unknown or critical. Default: " +
 			"critical; warning for a single --node"},
 		"health": {"CODE=STATE", "State for an active health code, such as LAST_MAJORITY=warning; can be repeated."},
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
 			"critical; unknown for a wrong or missing key"},
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
-		"last-state":    {"STATE", "The state in Icinga or Nagios, which a maintenance keeps while the problem lasts."},
-		"node":          {"NAME", "Only this node, as in a host check; can be repeated."},
-		"label":         {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
-		"exclude":       {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
+		"last-state": {"STATE", "The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem " +
+			"lasts. Implies --ignore-planned."},
+		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
+		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
+		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
 		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
 		"perfdata": {"WHICH", "cluster, or nodes to add each node's round trip on later lines. " +

@@ -35,7 +35,7 @@ func parseLastState(text string) (last lastState, err error) {
 	return last, nil
 }
 
-// evaluate judges a status. If only a maintenance makes it OK, the result keeps the last state.
+// evaluate judges a status. If only a maintenance or an announced reboot makes it OK, the result keeps the last state.
 func (c config) evaluate(st awa.ClusterStatus, now time.Time) report.Result {
 	if c.ready {
 		return report.Ready(st, c.selection, c.rules, c.started, now)
@@ -44,7 +44,10 @@ func (c config) evaluate(st awa.ClusterStatus, now time.Time) report.Result {
 	if c.last.state == report.OK || result.State != report.OK {
 		return result
 	}
-	bare := report.Evaluate(report.WithoutMaintenance(st), c.selection, c.rules, now)
+	strict := c.rules
+	strict.IgnorePlanned = false
+	strict.AwaitChecks = true // a check that failed before a reboot has not recovered until it has run again
+	bare := report.Evaluate(report.WithoutMaintenance(st), c.selection, strict, now)
 	if bare.State == report.OK || (c.last.isHost && bare.State == report.Warning) {
 		return result
 	}

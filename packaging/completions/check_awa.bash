@@ -42,7 +42,7 @@ _check_awa() {
 
     local words=''
     if [[ $cur == -* ]]; then
-        words='-H --hostname -v --verbose --node --label --exclude --watch --wait --ready -o --output -V --version -h --help -p --port -t --timeout -k --key-file --problems --sort --mesh --color --perfdata -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --checks --health --no-answer-state --timeout-state --last-state'
+        words='-H --hostname -v --verbose --node --label --exclude --watch --wait --ready -o --output -V --version -h --help -p --port -t --timeout -k --key-file --problems --sort --mesh --color --perfdata -w --warning -c --critical --unreachable-warning --unreachable-critical --behind-warning --behind-critical --skew-warning --skew-critical --rtt-warning --rtt-critical --loss-warning --loss-critical --no-majority-state --stopped-state --ignore-planned --checks --health --no-answer-state --timeout-state --last-state'
     fi
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$cur")
 }

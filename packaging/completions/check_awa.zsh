@@ -36,11 +36,12 @@ _check_awa() {
         '--loss-critical=[CRITICAL for the same loss]:RANGE: ' \
         '--no-majority-state=[State when too few voters are alive to change the node list]:STATE:(ok warning critical unknown)' \
         '--stopped-state=[State for nodes whose agent was shut down cleanly]:STATE: ' \
+        '--ignore-planned[An announced restart or reboot is OK until it is overdue, unless --stopped-state is given]' \
         '--checks=[Worst state that local checks can cause]:STATE: ' \
         '*--health=[State for an active health code, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
         '--timeout-state=[State when no agent answers and at least one timed out]:STATE:(ok warning critical unknown)' \
-        '--last-state=[The state in Icinga or Nagios, which a maintenance keeps while the problem lasts]:STATE: '
+        '--last-state=[The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem lasts]:STATE: '
 }
 
 _check_awa "$@"

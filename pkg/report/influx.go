@@ -25,7 +25,7 @@ import (
 //	  state        int     0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN
 //	  nodes, online, offline, mismatch, unreachable, maintenance   int   as in Counts
 //	  unjudged     int     likewise; left out when there are none
-//	  stopped      int     likewise, with --stopped-state
+//	  stopped      int     likewise, with --stopped-state or --ignore-planned
 //	  behind_max   int     changes; this and the next three are omitted if unknown, see Maxima
 //	  rtt_max      float   seconds
 //	  skew_max     float   seconds, absolute, less the error of the measurement
@@ -104,7 +104,7 @@ func (r Result) encodeCluster(e *encoder) {
 	if r.Counts.Unjudged > 0 {
 		e.field("unjudged", r.Counts.Unjudged)
 	}
-	if r.rules.Stopped != nil {
+	if r.rules.Stopped != nil || r.rules.IgnorePlanned {
 		e.field("stopped", r.Counts.Stopped)
 	}
 	if m := r.Maxima.Behind; m != nil {

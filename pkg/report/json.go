@@ -53,7 +53,7 @@ type objectCounts struct {
 	Mismatch    int `json:"mismatch"`
 	Unreachable int `json:"unreachable"`
 	Unjudged    int `json:"unjudged,omitempty"` // they were not checked
-	Stopped     int `json:"stopped,omitempty"`  // with --stopped-state
+	Stopped     int `json:"stopped,omitempty"`  // with --stopped-state or --ignore-planned
 	Maintenance int `json:"maintenance"`
 }
 

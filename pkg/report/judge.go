@@ -78,7 +78,9 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 				continue
 			}
 		case f.IsHealthCode():
-			f.state = r.rules.healthState(f.Finding)
+			if !r.followsFromPlan(f.Code) {
+				f.state = r.rules.healthState(f.Finding)
+			}
 			if !r.covers(f, listed, node != nil) {
 				continue
 			}
@@ -154,7 +156,8 @@ func (r Result) judgeCounts() (all []finding) {
 // judgeVoters returns a finding for a lost majority, unless a health code already reports it.
 func (r Result) judgeVoters() []finding {
 	reported := func(f finding) bool { return f.Code == awa.NoMajority && f.state == r.rules.NoMajority }
-	if len(r.DeadVoters) == 0 || r.rules.NoMajority == OK || slices.ContainsFunc(r.health, reported) {
+	isIgnored := r.rules.NoMajority == OK || r.followsFromPlan(awa.NoMajority)
+	if len(r.DeadVoters) == 0 || isIgnored || slices.ContainsFunc(r.health, reported) {
 		return nil
 	}
 	lost := diagnosis.Finding{Cause: diagnosis.Cause(awa.NoMajority), Code: awa.NoMajority}

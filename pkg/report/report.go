@@ -103,6 +103,7 @@ type Rules struct {
 	// Stopped is the state for offline nodes whose agents announced their stop. If it is nil, they count as offline.
 	Stopped *State
 	// LeftIsOffline makes a temporary node that was shut down count as offline if Stopped is nil. By default it is OK.
+	// It does the same for a node that IgnorePlanned covers.
 	LeftIsOffline bool
 	// Health maps health codes to states. If it is nil, all codes are OK.
 	Health map[awa.HealthCode]State
@@ -113,6 +114,9 @@ type Rules struct {
 	// AwaitNamed makes nodes that are selected by name count as usual, even if they are under maintenance or announced
 	// their stop. With another selection, the result names the nodes that are away under maintenance.
 	AwaitNamed bool
+	// IgnorePlanned makes an announced restart or reboot OK until it is overdue, along with its effects: nodes that only
+	// that agent watches, a lost majority, and pending local checks. Stopped and LeftIsOffline take precedence.
+	IgnorePlanned bool
 	// IgnoreCheckWarnings makes a local check OK if it only warns.
 	IgnoreCheckWarnings bool
 }
@@ -176,6 +180,9 @@ type Result struct {
 	rules Rules
 	named bool             // nodes were selected by name
 	all   []awa.NodeStatus // all nodes in the answer, selected or not
+	// planned has the nodes that Rules.IgnorePlanned applies to. isVoterAway is set if one of them is a voter.
+	planned     map[nodeKey]bool
+	isVoterAway bool
 	// findings are grouped, and sorted worst first. health has one finding for each health code of each agent.
 	findings, health []finding
 	// absences has the finding about each selected node that is not online or is flapping, even under maintenance.
@@ -223,7 +230,6 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		r.State = Unknown
 		return r
 	}
-	r.countNodes()
 	diagnose := diagnosis.Diagnose
 	if r.named {
 		diagnose = diagnosis.DiagnosePart
@@ -232,6 +238,8 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	if rules.Loss != (Limits{}) {
 		diagnosed = append(diagnosed, diagnosis.UnblamedLosses(st, now)...)
 	}
+	r.findPlanned(diagnosed)
+	r.countNodes()
 	r.judge(diagnosed)
 	r.remarks = append(r.remarks, r.splitMesh()...)
 	r.remarkOnUnawaited()
@@ -279,13 +287,15 @@ func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 		return statusUnreachable, Warning
 	case n.Verdict == awa.Mismatch:
 		return statusMismatch, Critical
+	case n.NotChecked() && r.planned[keyOf(n.Node)]:
+		return statusNotChecked, OK
 	case n.NotChecked():
 		return statusNotChecked, Unknown
 	case n.Verdict == awa.Unjudged:
 		return statusNotAsked, Unknown
 	case r.rules.Stopped != nil && r.wasStopped(n):
 		return statusStopped, *r.rules.Stopped
-	case n.HasLeft() && !r.rules.LeftIsOffline:
+	case (n.HasLeft() || r.planned[keyOf(n.Node)]) && !r.rules.LeftIsOffline:
 		return statusStopped, OK
 	}
 	return statusOffline, Critical
