@@ -190,9 +190,9 @@ func (m *server) patch() {
 	m.powerOn()
 }
 
-// betweenServers returns the command that the guide puts between the upgrades of two servers.
+// betweenServers returns the command that the guide puts between two servers on patch night.
 func (o *office) betweenServers() string {
-	return codeOf(o.t, "docs/install.md", "Upgrade and remove")[0]
+	return codeOf(o.t, "docs/daily-use.md", "Patch night")[0]
 }
 
 // patchFirst patches one server while the printer is still off. The wait is shorter than the guide's.

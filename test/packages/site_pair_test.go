@@ -110,12 +110,12 @@ func (p *pair) patchNight() {
 	}
 	p.judge("wait for the node", wrong)
 	p.second.powerOn()
-	p.first.do("check_awa --node rent2 --wait 5m")
+	p.first.do("check_awa --wait 5m --ready --node rent2")
 	p.first.do("awa-agent node maintain rent1 rent2 --off")
 
 	p.first.shutDown("reboot")
 	p.first.powerOn()
-	p.first.do("check_awa --wait 5m")
+	p.first.do("check_awa --wait 5m --ready")
 }
 
 // changeKey follows the three rounds of "Change the key" in the reference.
