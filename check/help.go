@@ -64,8 +64,8 @@ func explain(program *kong.Application) {
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
 			"critical; unknown for a wrong or missing key"},
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
-		"last-state": {"STATE", "The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem " +
-			"lasts. Implies --ignore-planned."},
+		"last-state": {"STATE", "The state in Icinga or Nagios, which a maintenance or a reboot keeps while the " +
+			"problem lasts. Implies --ignore-planned."},
 		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
 		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
 		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
@@ -80,8 +80,8 @@ func explain(program *kong.Application) {
 		"watch": {"", "Refresh the table every " + seconds(defaultWatch) + " s, or --watch=SECONDS, until q or " +
 			"Ctrl-C. Changes are marked."},
 		"wait": {"TIME", "Repeat the check until it is OK, for at most this time, such as 5m or 300. Prints the last " +
-			"result. Waits for pending local checks, but not for warnings about the past, such as a crash. Waits for a " +
-			"--node even if it is under maintenance."},
+			"result. Waits for pending local checks, but not for warnings about the past, such as a crash. " +
+			"Waits for a --node even if it is under maintenance."},
 		"ready": {"", "With --wait: wait only until this server, or each selected node, is back and the voters can " +
 			"spare the next server."},
 		"mesh":    {"", "Also show which agents can't reach which nodes."},

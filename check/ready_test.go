@@ -121,7 +121,8 @@ func TestReady_passes(t *testing.T) {
 		"a temporary third":       {"", changed(registered(3, 1), temporary(3)), 0, ready},
 		"a third that can't vote": {"", changed(registered(3, 1), withCode(awa.DiskFull, "n3")), 0, ready},
 		"a printer is off":        {"", changed(registered(3, 1, 3), withoutAgent(3, 0)), 0, ready},
-		"old warnings":            {"", changed(registered(3, 3), oldWarnings, withCode(awa.NotNotified, "n1")), 0, ready},
+		"old warnings": {"",
+			changed(registered(3, 3), oldWarnings, withCode(awa.NotNotified, "n1")), 0, ready},
 		"problems elsewhere": {"",
 			changed(registered(4, 3), withCheck(2, awa.CheckCritical), withCode(awa.DiskFull, "n4")), 0, ready},
 		"a check warns":      {"", changed(registered(3, 3), withCheck(1, awa.CheckWarning)), 0, ready},
@@ -141,25 +142,28 @@ func TestReady_waits(t *testing.T) {
 	unlisted := func(st *awa.ClusterStatus) { st.Agent = "n9" }
 	leaderless := func(st *awa.ClusterStatus) { st.Leader = "" }
 	runAnswerTests(t, "--wait 5 --ready", map[string]answerTest{
-		"a missing voter":       {"", registered(3, 3, 3), 1, "could cost the voters their majority: bring n3 back"},
-		"a maintained voter":    {"", changed(registered(3, 3, 3), withMaintenance(3)), 1, "bring n3 back"},
-		"two of five voters":    {"", registered(30, 5, 2, 3), 1, "bring n2 and n3 back"},
-		"no majority":           {"", registered(3, 3, 2, 3), 1, "no majority"},
-		"no third voter yet":    {"", registered(3, 1), 1, "third voter"},
-		"no leader":             {"", changed(registered(3, 3), leaderless), 1, "no leader"},
-		"not reached yet":       {"", changed(registered(3, 3), missed), 1, "do not reach n1"},
-		"not reached":           {"", changed(registered(3, 3), withCode(awa.NotReached, "n1")), 1, "cannot reach n1"},
-		"an old list":           {"", changed(registered(3, 3), withCode(awa.OldList, "n1")), 1, "n1"},
-		"behind":                {"--node n2", changed(registered(3, 3), withCode(awa.Behind, "n2")), 1, "n2"},
-		"a full disk":           {"", changed(registered(3, 3), withCode(awa.DiskFull, "n1")), 2, "full"},
-		"not registered":        {"--node n4", changed(registered(4, 3), unregistered), 1, "not registered"},
-		"not on the list":       {"", changed(registered(3, 3), unlisted), 3, "n9 is not on the node list"},
-		"a pending check":       {"", changed(registered(3, 3), withCheck(1, awa.CheckPending)), 3, "pending on n1"},
-		"a critical check":      {"", changed(registered(3, 3), withCheck(1, awa.CheckCritical), withMaintenance(1)), 2, "db"},
-		"dead and maintained":   {"--node n4", changed(registered(4, 3, 4), withMaintenance(4)), 2, "n4 is offline"},
-		"dead, with a label":    {"--label role=db", changed(registered(4, 3, 4), withMaintenance(4), withLabel(3, 4)), 2, "n4"},
-		"dead, with no agent":   {"--node n4", changed(registered(4, 3, 4), withoutAgent(4, 0)), 2, "n4 is offline"},
-		"an answer from before": {"--node n4", changed(registered(4, 3), withoutAgent(4, time.Minute)), 1, "not been probed"},
+		"a missing voter":    {"", registered(3, 3, 3), 1, "could cost the voters their majority: bring n3 back"},
+		"a maintained voter": {"", changed(registered(3, 3, 3), withMaintenance(3)), 1, "bring n3 back"},
+		"two of five voters": {"", registered(30, 5, 2, 3), 1, "bring n2 and n3 back"},
+		"no majority":        {"", registered(3, 3, 2, 3), 1, "no majority"},
+		"no third voter yet": {"", registered(3, 1), 1, "third voter"},
+		"no leader":          {"", changed(registered(3, 3), leaderless), 1, "no leader"},
+		"not reached yet":    {"", changed(registered(3, 3), missed), 1, "do not reach n1"},
+		"not reached":        {"", changed(registered(3, 3), withCode(awa.NotReached, "n1")), 1, "cannot reach n1"},
+		"an old list":        {"", changed(registered(3, 3), withCode(awa.OldList, "n1")), 1, "n1"},
+		"behind":             {"--node n2", changed(registered(3, 3), withCode(awa.Behind, "n2")), 1, "n2"},
+		"a full disk":        {"", changed(registered(3, 3), withCode(awa.DiskFull, "n1")), 2, "full"},
+		"not registered":     {"--node n4", changed(registered(4, 3), unregistered), 1, "not registered"},
+		"not on the list":    {"", changed(registered(3, 3), unlisted), 3, "n9 is not on the node list"},
+		"a pending check":    {"", changed(registered(3, 3), withCheck(1, awa.CheckPending)), 3, "pending on n1"},
+		"a critical check": {"",
+			changed(registered(3, 3), withCheck(1, awa.CheckCritical), withMaintenance(1)), 2, "db"},
+		"dead and maintained": {"--node n4", changed(registered(4, 3, 4), withMaintenance(4)), 2, "n4 is offline"},
+		"dead, with a label": {"--label role=db",
+			changed(registered(4, 3, 4), withMaintenance(4), withLabel(3, 4)), 2, "n4"},
+		"dead, with no agent": {"--node n4", changed(registered(4, 3, 4), withoutAgent(4, 0)), 2, "n4 is offline"},
+		"an answer from before": {"--node n4",
+			changed(registered(4, 3), withoutAgent(4, time.Minute)), 1, "not been probed"},
 		"a code that was asked for": {"--health NOT_NOTIFIED=warning",
 			changed(registered(3, 3), withCode(awa.NotNotified, "n1")), 1, "n1"},
 	})
@@ -169,7 +173,8 @@ func TestReady_noOtherAgentAnswersInItsPlace(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	testaid.NoError(t, os.Mkdir(filepath.Join(dir, "are-we-alive"), 0o700))
-	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "are-we-alive", "check.json"), []byte(`{"agents": "10.0.0.1"}`), 0o600))
+	file := filepath.Join(dir, "are-we-alive", "check.json")
+	testaid.NoError(t, os.WriteFile(file, []byte(`{"agents": "10.0.0.1"}`), 0o600))
 	synctest.Test(t, func(t *testing.T) {
 		for args, want := range map[string]int{"": 2, "--node n2": 0, "-H 10.0.0.1": 0, "-H 10.0.0.2,10.0.0.1": 3} {
 			f := &fake{agents: agents{"10.0.0.1:25483": answerAfter(0, registered(3, 3))}}

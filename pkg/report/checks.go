@@ -32,8 +32,8 @@ func (r Rules) capCheck(state State) State {
 }
 
 // judgePending adds a sentence about the nodes with pending local checks, if there are any. It is a finding if such a
-// check has failed so far or the rules wait for it, and otherwise a remark. With Rules.IgnorePlanned, a service may take
-// its time to start.
+// check has failed so far or the rules wait for it, and otherwise a remark. With Rules.IgnorePlanned, a service may
+// take its time to start.
 func (r *Result) judgePending() {
 	isPending := func(c awa.CheckResult) bool { return c.State == awa.CheckPending }
 	hasFailed := func(c awa.CheckResult) bool { return isPending(c) && c.Text != "" && !r.rules.IgnorePlanned }

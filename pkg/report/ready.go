@@ -96,7 +96,8 @@ func whyNoSpareVoter(st awa.ClusterStatus) string {
 	case len(away) > 0 && spare < 0:
 		return "The voters have no majority: bring " + words.Some(away) + " back before you stop the next server"
 	case len(away) > 0 && spare == 0:
-		return "Stopping the next server could cost the voters their majority: bring " + words.Some(away) + " back first"
+		return "Stopping the next server could cost the voters their majority: bring " + words.Some(away) +
+			" back first"
 	case st.Leader == "":
 		return "The voters have no leader yet"
 	case voters.Count() < fewestVoters && countCandidates(st) >= fewestVoters:

@@ -114,8 +114,8 @@ type Rules struct {
 	// AwaitNamed makes nodes that are selected by name count as usual, even if they are under maintenance or announced
 	// their stop. With another selection, the result names the nodes that are away under maintenance.
 	AwaitNamed bool
-	// IgnorePlanned makes an announced restart or reboot OK until it is overdue, along with its effects: nodes that only
-	// that agent watches, a lost majority, and pending local checks. Stopped and LeftIsOffline take precedence.
+	// IgnorePlanned makes an announced restart or reboot OK until it is overdue, along with its effects: nodes that
+	// only that agent watches, a lost majority, and pending local checks. Stopped and LeftIsOffline take precedence.
 	IgnorePlanned bool
 	// IgnoreCheckWarnings makes a local check OK if it only warns.
 	IgnoreCheckWarnings bool
