@@ -115,7 +115,7 @@ func (tg *telegraf) await(t *testing.T, site checkSite, code int, text string) {
 	t.Helper()
 	args := []string{"-H", site.agents, "-k", site.key}
 	testaid.Await(t, 30*time.Second, func() error {
-		influx := program.Run(t, "check_awa", append(args, "-o", "influx")...)
+		influx := program.Run(t, "check_awa", append(args, "-o", "influx", "--ignore-planned")...)
 		plugin := program.Run(t, "check_awa", args...)
 		line, _, _ := strings.Cut(plugin.Out, " | ")
 		if plugin.Code != code || !regexp.MustCompile(`\A(?:`+text+`)\z`).MatchString(line) {
