@@ -129,7 +129,9 @@ groups:
           description: 'check_awa --node {{ $labels.node }} shows what to do.'
 
       - alert: AwaNoMajority
-        expr: max by (awa_cluster) (awa_majority) == 0
+        expr: |
+          max by (awa_cluster) (awa_majority) == 0
+          unless on (awa_cluster) awa_finding{cause="rebooting"}
         for: 1m
         labels:
           severity: warning
@@ -139,7 +141,9 @@ groups:
           description: 'Nodes are still checked. check_awa -v on any server shows which voters to bring back.'
 
       - alert: AwaNoLeader
-        expr: max by (awa_cluster) (awa_has_leader) == 0
+        expr: |
+          max by (awa_cluster) (awa_has_leader) == 0
+          unless on (awa_cluster) awa_finding{cause="rebooting"}
         for: 1m
         labels:
           severity: warning
@@ -153,6 +157,7 @@ groups:
           awa_isolated == 1
           unless on (awa_cluster, instance)
             label_replace(max by (awa_cluster, node) (awa_node_maintenance) == 1, "instance", "$1", "node", "(.+)")
+          unless on (awa_cluster, instance) awa_finding{cause="rebooting"}
         for: 1m
         labels:
           severity: info

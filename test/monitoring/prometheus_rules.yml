@@ -80,6 +80,10 @@ tests:
     input_series:
       - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x80'}
       - {series: 'up{job="are-we-alive", instance="db1", awa_cluster="c"}', values: '0x80'}
+      - {series: 'awa_majority{instance="web1", awa_cluster="c"}', values: '0x60 stale'}
+      - {series: 'awa_has_leader{instance="web1", awa_cluster="c"}', values: '0x60 stale'}
+      - {series: 'awa_isolated{instance="web1", awa_cluster="c"}', values: '1x60 stale'}
+      - {series: 'awa_finding{instance="web1", awa_cluster="c", node="db1", cause="rebooting"}', values: '1x60 stale'}
       - {series: 'awa_node_planned_stop{instance="web1", awa_cluster="c", node="db1"}', values: '1x60 stale'}
       - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '1x80'}
     promql_expr_test:
