@@ -78,7 +78,7 @@ func (g *sighting) updateGoodbye(st *awa.NodeStatus, theirs *awa.Goodbye) {
 	}
 }
 
-// excuseMismatch makes a temporary node that has left offline, whoever has its address now.
+// excuseMismatch makes a temporary node that has left offline, even if another server has its address now.
 func (g *sighting) excuseMismatch(st *awa.NodeStatus) {
 	if st.Verdict == awa.Mismatch && g.Goodbye.IsLeaving(&st.Node) {
 		st.Verdict = awa.Offline

@@ -87,7 +87,7 @@ func (g *Goodbye) IsLeaving(n *Node) bool {
 	return g != nil && g.Reason == StopShutdown && n.Ephemeral != ""
 }
 
-// HasLeft reports whether a temporary node is offline after it announced its shutdown. That is no problem.
+// HasLeft reports whether a temporary node is offline after it announced its shutdown. That is not a problem.
 func (n *NodeStatus) HasLeft() bool { return n.Verdict == Offline && n.Goodbye.IsLeaving(&n.Node) }
 
 // Text describes why the agent was stopped. at is the formatted time, or "" to omit it.

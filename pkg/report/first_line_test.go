@@ -145,7 +145,7 @@ func TestHeadline(t *testing.T) {
 		// The grace is measured by the queried agent's clock, which is 10 ms behind.
 		{web(3).with(stopped(awa.StopRestart, awa.RestartGrace), 2), "stopped-state=ok", "OK - …"},
 
-		// Only the shutdown of a temporary node is no problem.
+		// Only the shutdown of a temporary node is not a problem.
 		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "", "OK - web2 is offline: shut down…"},
 		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "stopped-state=warning", "WARNING - …"},
 		{web(3).with(both(temporary, stopped(awa.StopShutdown, time.Hour)), 2), "stopped-state=critical", "CRITICAL - …"},

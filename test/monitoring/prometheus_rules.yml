@@ -75,7 +75,7 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 15m, exp_samples: []}
 
-  - name: a planned stop is no alert until it is overdue
+  - name: a planned stop raises no alert until it is overdue
     interval: 15s
     input_series:
       - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x80'}
