@@ -28,7 +28,7 @@ func TestDocument_http(t *testing.T) {
 		}
 	}
 	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
-	for _, r := range routes() {
+	for _, r := range append(routes(), locatorRoutes()...) {
 		call := r.method + " " + r.path
 		if r.role == awa.RoleMember && strings.Contains(among, "| `"+call+"` |") {
 			continue

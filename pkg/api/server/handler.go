@@ -64,10 +64,11 @@ type Agent interface {
 // handler serves the API from an Agent.
 type handler struct {
 	*Server
-	calls []route
-	agent Agent
-	role  func(tls.ConnectionState) (awa.Role, bool) // nil: everybody may do everything
-	hosts func() []string                            // see Config.Hosts; may be nil
+	calls   []route
+	agent   Agent
+	locator Locator
+	role    func(tls.ConnectionState) (awa.Role, bool) // nil: everybody may do everything
+	hosts   func() []string                            // see Config.Hosts; may be nil
 }
 
 // route is one call of the interface, and what it needs of its caller.
@@ -87,7 +88,7 @@ const (
 	anAgent      // the caller is an agent
 )
 
-// routes returns all calls of the API.
+// routes returns the calls that an Agent answers.
 func routes() []route {
 	const get, post = fasthttp.MethodGet, fasthttp.MethodPost
 	const check, member = awa.RoleCheck, awa.RoleMember

@@ -65,6 +65,8 @@ type Config struct {
 	// agent. Without Role a request for any other is refused, unless it is for
 	// an IP address or localhost. nil means that any name will do.
 	Hosts func() []string
+	// Locator answers the calls of awa-agent join. If it is nil, the server lacks them.
+	Locator Locator
 }
 
 // Server answers requests on one listener: see NewServer for the agent's calls,
@@ -80,8 +82,17 @@ type Server struct {
 
 // NewServer makes a server for an agent; it starts nothing.
 func NewServer(cfg Config) *Server {
+	calls := routes()
+	if cfg.Locator != nil {
+		calls = append(calls, locatorRoutes()...)
+	}
+	return newAgentServer(cfg, calls)
+}
+
+// newAgentServer makes a server that answers calls.
+func newAgentServer(cfg Config, calls []route) *Server {
 	s := newServer(cfg.Log, limitsFor(cmp.Or(cfg.MaxConns, maxConns)), maxBody)
-	h := &handler{Server: s, calls: routes(), agent: cfg.Agent, role: cfg.Role, hosts: cfg.Hosts}
+	h := &handler{Server: s, calls: calls, agent: cfg.Agent, locator: cfg.Locator, role: cfg.Role, hosts: cfg.Hosts}
 	s.secure = cfg.Secure
 	s.http.Handler = s.handle(h.serve)
 	s.http.ErrorHandler = h.handleUnreadable

@@ -32,6 +32,9 @@ const (
 	PathNotified     = "/v1/notified"
 	PathSent         = "/v1/sent"
 	PathNotify       = "/v1/notify"
+
+	PathHosts = "/v1/hosts"
+	PathReach = "/v1/reach"
 )
 
 // Headers that identify the calling agent and its list. Only agents send a uid.

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"are-we-alive/pkg/api/internal/wire"
+	"are-we-alive/pkg/awa"
+)
+
+// These calls let awa-agent join find hosts that work in both directions. If the agent's release lacks them, they
+// return an error that wraps errors.ErrUnsupported.
+
+// Hosts returns the hosts under which an agent can be listed, the best first. There is only one if its host is final.
+func (c *Client) Hosts(ctx context.Context, addr string) ([]string, error) {
+	req := request{path: wire.PathHosts, bound: PushBound()}
+	hosts, err := ask(ctx, c, addr, req, func(body wire.HostsAnswer, _ *response) ([]string, error) {
+		if len(body.Hosts) == 0 {
+			return nil, errNoAgent
+		}
+		for _, host := range body.Hosts {
+			if err := awa.CheckHost(host); err != nil {
+				return nil, err
+			}
+		}
+		return body.Hosts, nil
+	})
+	return hosts, markUnsupported(err)
+}
+
+// SetHost makes an agent list itself under host, now and after a restart. awa.ErrConflict means that its host is final.
+func (c *Client) SetHost(ctx context.Context, addr, host string) error {
+	req := request{method: methodPost, path: wire.PathHosts, body: wire.HostBody{Host: host}, bound: PushBound()}
+	return markUnsupported(c.call(ctx, addr, req, oneOf("{}")))
+}
+
+// Reached is the result of a ping that an agent has sent for a client.
+type Reached struct {
+	Instance string         // of the process that answered; see awa.Self
+	Failure  *awa.PingError // nil if a process answered
+}
+
+// Reach asks the agent at addr to ping target, a host:port that need not be on the node list.
+func (c *Client) Reach(ctx context.Context, addr, target string) (Reached, error) {
+	req := request{method: methodPost, path: wire.PathReach, body: wire.ReachBody{Addr: target}, bound: PushBound()}
+	reached, err := ask(ctx, c, addr, req, func(body wire.ReachAnswer, _ *response) (Reached, error) {
+		if body.Error == "" {
+			return Reached{Instance: body.Instance}, nil
+		}
+		stage := awa.Stage(awa.CleanText(string(body.Stage)))
+		return Reached{Failure: &awa.PingError{Stage: stage, Err: errors.New(awa.CleanText(body.Error))}}, nil
+	})
+	return reached, markUnsupported(err)
+}
+
+// markUnsupported adds errors.ErrUnsupported to the refusal of a call that the agent doesn't know.
+func markUnsupported(err error) error {
+	if errors.Is(err, wire.CodeNotFound) {
+		return errors.Join(errors.ErrUnsupported, err)
+	}
+	return err
+}
