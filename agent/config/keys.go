@@ -133,7 +133,7 @@ func (c *Config) Daemon() daemon.Config {
 	hostName, _ := os.Hostname() // on error, Check refuses the empty name
 	cfg := daemon.Config{
 		Name:          cmp.Or(c.MyName, hostName),
-		Host:          cmp.Or(c.MyHost, hostName),
+		Host:          c.MyHost,
 		Labels:        c.Label,
 		Listen:        c.Listen,
 		First:         c.First,
@@ -153,6 +153,10 @@ func (c *Config) Daemon() daemon.Config {
 		Notify:        c.Notify.Targets,
 		Heartbeat:     c.HeartbeatURL,
 		Checks:        c.Checks.Checks,
+	}
+	if c.MyHost == "" {
+		cfg.HostName = hostName
+		cfg.Host = daemon.DefaultHost(c.DataDir, hostName)
 	}
 	cfg.Port, _ = awa.ParsePort(c.MyPort) // 0 for the default
 	if cfg.KeyFile == "" && c.KeyFile == nil {

@@ -21,6 +21,8 @@ type Config struct {
 	// Name, Host and Port identify this node on the list. Port 0 means the listening port.
 	Name, Host string
 	Port       awa.Port
+	// HostName is the server's host name if Host comes from DefaultHost, and "" if the user has set Host.
+	HostName string
 	// Labels and Ephemeral are further fields of this node; see awa.Node.Configure.
 	Labels    map[string]string
 	Ephemeral string

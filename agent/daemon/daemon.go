@@ -57,6 +57,7 @@ type Daemon struct {
 	webPort  awa.Port
 
 	// The network.
+	host   atomic.Pointer[string] // cfg.Host, until locator.SetHost replaces it
 	ln     net.Listener
 	web    net.Listener   // nil without a web port
 	ports  []port         // ln, and web if there is one
@@ -118,6 +119,7 @@ func Open(cfg Config) (*Daemon, error) {
 		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
+	d.host.Store(&cfg.Host)
 	err = d.budgetFiles()
 	if err == nil {
 		err = d.openKeys()
@@ -286,8 +288,8 @@ func (d *Daemon) Instance() string { return d.instance }
 
 // Node returns this agent's node as configured, without an id.
 func (d *Daemon) Node() awa.Node {
-	return awa.Node{Name: d.cfg.Name, Host: d.cfg.Host, Port: d.cfg.Port, UID: d.store.Meta().UID, Labels: d.cfg.Labels,
-		Ephemeral: d.cfg.Ephemeral}
+	return awa.Node{Name: d.cfg.Name, Host: *d.host.Load(), Port: d.cfg.Port, UID: d.store.Meta().UID,
+		Labels: d.cfg.Labels, Ephemeral: d.cfg.Ephemeral}
 }
 
 // Close closes the port and the data directory. It is safe to call it twice, and

@@ -137,11 +137,15 @@ func (d *Daemon) keyIDs() string {
 
 // serverConfig returns the server configuration for the agent's port.
 func (d *Daemon) serverConfig() server.Config {
+	cfg := server.Config{Agent: d.agent, Locator: &locator{Daemon: d}, Log: d.log, MaxConns: d.files.port}
 	if d.keys == nil {
-		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.hosts,
-			MaxConns: d.files.port}
+		cfg.Secure = trust.PlainListener
+		cfg.Hosts = d.hosts
+		return cfg
 	}
-	return server.Config{Agent: d.agent, Log: d.log, Secure: d.keys.Listener, Role: d.keys.RoleOf, MaxConns: d.files.port}
+	cfg.Secure = d.keys.Listener
+	cfg.Role = d.keys.RoleOf
+	return cfg
 }
 
 // hosts returns the names that clients can use for this agent: from its configuration, from its node, and the host

@@ -1,0 +1,157 @@
+package daemon
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"are-we-alive/agent/host"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+)
+
+// The first server can't know at which host the others will reach it, so it starts under its host name. If that doesn't
+// work for the second server, awa-agent join gives it another host. The service can't write its configuration, so the
+// agent keeps that host in its data directory. The host is final once a second agent is listed.
+
+// chosenName is the file in the data directory that has a chosenHost, in JSON.
+const chosenName = "host.json"
+
+// chosenHost is a host that takes the place of a host name. It doesn't apply to a renamed server or clone.
+type chosenHost struct {
+	HostName string `json:"host_name"`
+	Host     string `json:"host"`
+}
+
+// DefaultHost returns the host of an agent without my_host: hostName, unless awa-agent join has replaced it.
+func DefaultHost(dataDir, hostName string) string {
+	path := filepath.Join(dataDir, chosenName)
+	// Root reads this file, but the agent's user can replace it, for example with a link to a device.
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+		return hostName
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return hostName
+	}
+	defer file.Close()
+	var chosen chosenHost
+	err = json.NewDecoder(io.LimitReader(file, 4*awa.MaxHost)).Decode(&chosen)
+	if err != nil || chosen.HostName != hostName || awa.CheckHost(chosen.Host) != nil {
+		return hostName
+	}
+	return chosen.Host
+}
+
+// save replaces the file atomically.
+func (c chosenHost) save(dataDir string) error {
+	path := filepath.Join(dataDir, chosenName)
+	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	if err := errors.Join(json.NewEncoder(file).Encode(c), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	dir, err := os.Open(dataDir)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return errors.Join(os.Rename(file.Name(), path), awa.SyncFolder(dir))
+}
+
+var _ server.Locator = (*locator)(nil)
+
+// locator answers the calls of awa-agent join.
+type locator struct {
+	*Daemon
+	changing sync.Mutex // several servers can join at once
+}
+
+// ownEntry returns this agent's node, and whether its host is final.
+func (l *locator) ownEntry() (own awa.Node, isFinal bool) {
+	own, listed := l.store.Agent(l.store.Meta().UID)
+	if !listed {
+		return l.Node(), true
+	}
+	isOtherAgent := func(n awa.Node) bool { return n.UID != "" && n.UID != own.UID }
+	isSetByUser := l.cfg.HostName == "" || own.Host != l.Node().Host
+	return own, isSetByUser || slices.ContainsFunc(l.store.Nodes(), isOtherAgent)
+}
+
+// Hosts implements server.Locator.
+func (l *locator) Hosts(ctx context.Context) []string {
+	own, isFinal := l.ownEntry()
+	if isFinal {
+		return []string{own.Host}
+	}
+	all := host.Candidates(ctx, l.cfg.HostName)
+	if !slices.Contains(all, own.Host) {
+		all = append(all, own.Host)
+	}
+	return all
+}
+
+// SetHost implements server.Locator.
+func (l *locator) SetHost(ctx context.Context, to string) error {
+	l.changing.Lock()
+	defer l.changing.Unlock()
+	own, isFinal := l.ownEntry()
+	switch {
+	case own.Host == to:
+		return nil
+	case isFinal:
+		return awa.Faultf(awa.ErrConflict, "%s keeps its host %s: to change it, set my_host on %[1]s", own.Name, own.Host)
+	case host.IsUnfit(to):
+		return awa.Faultf(awa.ErrBadInput, "%s works only inside %s: use another of its addresses", to, own.Name)
+	}
+	// The file comes first, because the agent registers the file's host after a crash.
+	if err := (chosenHost{l.cfg.HostName, to}).save(l.cfg.DataDir); err != nil {
+		return fmt.Errorf("save the host: %w", err)
+	}
+	if err := l.editHost(ctx, own, to); err != nil {
+		return errors.Join(err, chosenHost{l.cfg.HostName, own.Host}.save(l.cfg.DataDir))
+	}
+	l.host.Store(&to)
+	l.log.Info("a joining server has chosen this agent's host", "host", to, "before", own.Host)
+	return nil
+}
+
+// editHost changes the host of this agent's node.
+func (l *locator) editHost(ctx context.Context, own awa.Node, to string) error {
+	data, err := json.Marshal(map[string]any{
+		"id": own.ID, "name": own.Name, "host": to, "port": own.Port, "by": "agent " + own.Name,
+	})
+	if err != nil {
+		return err
+	}
+	edit, err := awa.Edit{Action: awa.Update, Data: data, Key: awa.NewUID(), IfChanged: own.Changed}.Parse()
+	if err != nil {
+		return err
+	}
+	if edit, err = edit.Stamped("", l.cfg.Clock()); err != nil {
+		return err
+	}
+	_, _, err = l.replica.Edit(ctx, edit, 0)
+	return err
+}
+
+// Reach implements server.Locator. It uses a new client, because the agent's own remembers names and connections.
+func (l *locator) Reach(ctx context.Context, addr string) (awa.Self, error) {
+	cfg := api.ClientConfig{Dial: l.cfg.Dial}
+	if l.keys != nil {
+		cfg.Secure = l.keys.Secure
+	}
+	client := api.NewClient(cfg)
+	defer client.Close()
+	return client.Ping(ctx, addr, true)
+}

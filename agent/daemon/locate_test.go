@@ -1,0 +1,70 @@
+package daemon_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"are-we-alive/agent/daemon"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
+)
+
+// The only agent takes a host from join, and keeps it while its server has the same host name.
+func TestSetHost(t *testing.T) {
+	t.Parallel()
+	var dataDir string
+	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) {
+		cfg.HostName = cfg.Host
+		dataDir = cfg.DataDir
+	}))
+	hostName := c.Nodes(0)["n0"].Host
+	if err := c.Client().SetHost(t.Context(), c.Addr(0), "127.0.0.9"); !errors.Is(err, awa.ErrBadInput) {
+		t.Errorf("for a loopback address, it returns %v", err)
+	}
+	for range 2 {
+		testaid.NoError(t, c.Client().SetHost(t.Context(), c.Addr(0), "localhost"))
+	}
+	if host := c.Nodes(0)["n0"].Host; host != "localhost" {
+		t.Errorf("it is listed at %s", host)
+	}
+	for name, want := range map[string]string{hostName: "localhost", "renamed": "renamed"} {
+		if host := daemon.DefaultHost(dataDir, name); host != want {
+			t.Errorf("with the host name %s, it starts at %s, want %s", name, host, want)
+		}
+	}
+	// The rig starts the agent at its old host, as my_host would, and checks at the end that it is listed there.
+	c.Stop(0)
+	c.Start(0)
+}
+
+func TestSetHost_final(t *testing.T) {
+	t.Parallel()
+	for name, with := range map[string]struct {
+		agents    int
+		hasMyHost bool
+	}{
+		"my_host":        {1, true},
+		"a second agent": {2, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := awatest.New(t, with.agents, awatest.Configure(func(_ int, cfg *daemon.Config) {
+				if !with.hasMyHost {
+					cfg.HostName = cfg.Host
+				}
+			}))
+			before := c.Nodes(0)["n0"].Host
+			if hosts, err := c.Client().Hosts(t.Context(), c.Addr(0)); !slices.Equal(hosts, []string{before}) {
+				t.Errorf("it offers %q (%v)", hosts, err)
+			}
+			if err := c.Client().SetHost(t.Context(), c.Addr(0), "localhost"); !errors.Is(err, awa.ErrConflict) {
+				t.Errorf("it returns %v", err)
+			}
+			if host := c.Nodes(0)["n0"].Host; host != before {
+				t.Errorf("it is listed at %s", host)
+			}
+		})
+	}
+}
