@@ -20,7 +20,8 @@ func vars() kong.Vars {
 		"help_key_for":      "Local user who gets the key, in a file that check_awa finds.",
 		"help_role":         "Permissions: check (read only) or member (everything).",
 
-		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the host name.",
+		"help_set_my_host": "DNS name or IP address at which other servers reach this server. Default: the " +
+			"host name if that works, otherwise the full name or an address.",
 		"help_set_web": "Serve the status page and metrics, without a key: on 127.0.0.1, or :" + awa.DefaultWebPort.String() +
 			" for all addresses. This sets web in the configuration.",
 		"help_here": "Without root or systemd: keep all files in this directory, and start an agent on 127.0.0.1 in the " +

@@ -60,7 +60,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		return usageError{err}
 	}
 	if c.ShowJoin {
-		line, err := s.JoinLine()
+		line, err := s.JoinLine(ctx)
 		if err != nil {
 			return usageError{err}
 		}

@@ -21,7 +21,7 @@ import (
 
 // joinCmd is awa-agent join.
 type joinCmd struct {
-	Host   string   `arg:"" placeholder:"HOST[:PORT]" help:"A server of the cluster with a running agent."`
+	Host   string   `arg:"" placeholder:"HOST[:PORT]" help:"A server of the cluster, or hosts to try, with commas."`
 	Token  []string `arg:"" optional:"" help:"The token that awa-agent init prints; - reads it from standard input."`
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
 	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
@@ -31,8 +31,9 @@ type joinCmd struct {
 // Help returns the long description for --help.
 func (c *joinCmd) Help() string {
 	return "Run this as root on every server except the first, exactly as awa-agent init printed it; awa-agent init " +
-		"--show-join prints it again. It writes the cluster key and the configuration, and starts the service. Existing " +
-		"files are kept.\n\nThe token contains the cluster key. If you pass - instead, this command asks for the token, or " +
+		"--show-join prints it again. It finds hosts at which this server and the cluster reach each other, writes " +
+		"the cluster key and the configuration, and starts the service. Existing files are kept.\n\n" +
+		"The token contains the cluster key. If you pass - instead, this command asks for the token, or " +
 		"reads it from a pipe, which keeps it out of the process list, the shell history and the sudo log."
 }
 
@@ -50,7 +51,7 @@ func (c *joinCmd) Run(ctx context.Context, std streams) error {
 }
 
 func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
-	addr, keys, err := c.parse(ctx, std, s.Root)
+	peers, keys, err := c.parse(ctx, std, s.Root)
 	if err != nil {
 		return usageError{err}
 	}
@@ -60,29 +61,22 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 	if err := cmp.Or(s.SetName(c.MyName), s.SetLabels(c.Label), s.SetWeb(c.Web)); err != nil {
 		return usageError{err}
 	}
-	return s.Join(ctx, c.Host, addr, keys)
+	return s.Join(ctx, peers, keys)
 }
 
-// parse returns the address to join and the token's keys. Its errors never quote the token.
-func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr string, keys []trust.Key, err error) {
-	if setup.IsToken(c.Host) { // never send a token to a name server
-		return "", nil, errors.New("the server is missing before the token: use awa-agent join HOST TOKEN")
-	}
-	if strings.ContainsAny(c.Host, ", \t") { // a list, as "join" in the configuration allows
-		return "", nil, errors.New("name one server of the cluster: it knows the others")
-	}
-	host, port, err := awa.ParseAddr(c.Host, awa.DefaultPort)
-	if err != nil {
-		return "", nil, err
+// parse returns the addresses to try and the token's keys. Its errors never quote the token.
+func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (peers []setup.Peer, keys []trust.Key, err error) {
+	if peers, err = parsePeers(c.Host); err != nil {
+		return nil, nil, err
 	}
 	if !root { // suggest "-", because sudo logs all arguments
-		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
+		return nil, nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
 			conf.Program("awa-agent"), c.Host, flagText("--my-host", c.MyHost)+c.text()+flagText("--web", c.Web))
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {
 		if text, err = readToken(ctx, std); err != nil {
-			return "", nil, fmt.Errorf("the token can't be read from standard input: %w", err)
+			return nil, nil, fmt.Errorf("the token can't be read from standard input: %w", err)
 		}
 	}
 	keys = setup.ParseToken(text)
@@ -91,10 +85,28 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 		if text == "" {
 			what = "is missing"
 		}
-		return "", nil, fmt.Errorf("the token %s: on %s, run awa-agent init --show-join and copy the whole line", what,
-			c.Host)
+		return nil, nil, fmt.Errorf("the token %s: on %s, run awa-agent init --show-join and copy the whole line", what,
+			peers[0].Text)
 	}
-	return awa.Addr(host, port), keys, nil
+	return peers, keys, nil
+}
+
+// parsePeers parses a comma-separated list of HOST[:PORT].
+func parsePeers(list string) (peers []setup.Peer, err error) {
+	if strings.ContainsAny(list, " \t") {
+		return nil, errors.New("name one server of the cluster: it knows the others")
+	}
+	for text := range strings.SplitSeq(list, ",") {
+		if setup.IsToken(text) { // never send a token to a name server
+			return nil, errors.New("the server is missing before the token: use awa-agent join HOST TOKEN")
+		}
+		host, port, err := awa.ParseAddr(text, awa.DefaultPort)
+		if err != nil {
+			return nil, err
+		}
+		peers = append(peers, setup.Peer{Text: text, Host: host, Port: port})
+	}
+	return peers, nil
 }
 
 // readToken prompts for the token without echo if stdin is a terminal. Otherwise it reads a limited amount.

@@ -205,8 +205,11 @@ func TestJoin_refused(t *testing.T) {
 		"a letter exchanged": {token: token[:9] + otherLetter(token[9:10]) + token[10:], want: cut},
 		"of another cluster": {token: otherToken, want: "the token doesn't match the cluster of FIRST: on FIRST, run " +
 			"awa-agent init --show-join"},
-		"no server":         {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
-		"two servers":       {host: "web1,web2", token: token, want: oneServer},
+		"no server": {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
+		"a token in a list": {host: "web1," + token, token: token, want: "the server is missing before the token: " +
+			"use awa-agent join HOST TOKEN"},
+		"the failure that got furthest": {host: unknownHost + "," + closed + "," + first.addr, token: otherToken,
+			want: "the token doesn't match the cluster of FIRST: on FIRST, run awa-agent init --show-join"},
 		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
 		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 can't resolve " + unknownHost +
 			": name lookup fails on 127.0.0.1 (resolve: no such host). On 127.0.0.1, fix DNS, or add " + unknownHost +
@@ -271,4 +274,48 @@ func otherLetter(letter string) string {
 		return "c"
 	}
 	return "b"
+}
+
+// setHost replaces my_host in the configuration.
+func (b *testServer) setHost(host string) {
+	b.t.Helper()
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	testaid.NoError(b.t, err)
+	writeFile(b.t, b.dir, "cluster_info.json",
+		strings.Replace(string(text), `"my_host": "127.0.0.1"`, `"my_host": "`+host+`"`, 1), 0o644)
+}
+
+// Of a list of hosts, join takes the first that answers.
+func TestJoin_list(t *testing.T) {
+	first, token := startCluster(t, "web1")
+	b := newTestServer(t, "web2")
+	b.mustRun("", &joinCmd{Host: unknownHost + "," + testaid.FreeAddr(t) + "," + first.addr, Token: []string{token}})
+	if text := dumpFiles(t, b.dir+"/cluster_info.json"); !strings.Contains(text, `"join": ["`+first.addr+`"]`) {
+		t.Errorf("the configuration is %s", text)
+	}
+}
+
+// If a my_host doesn't work in either direction, join doesn't replace it, and changes nothing.
+func TestJoin_oneDirection(t *testing.T) {
+	for name, want := range map[string]string{
+		"web1": "web1 is listed at " + unknownHost + ":",
+		"web2": "web1 can't reach this server at " + unknownHost + " (resolve: no such host), so nothing was changed.\n" +
+			"If that host is wrong, correct my_host in DIR/cluster_info.json.",
+	} {
+		t.Run(name, func(t *testing.T) {
+			servers := map[string]*testServer{"web1": newTestServer(t, "web1"), "web2": newTestServer(t, "web2")}
+			servers[name].setHost(unknownHost)
+			first, second := servers["web1"], servers["web2"]
+			first.mustRun("", &initCmd{})
+			token := setup.Token(readKeys(t, first.dir+"/cluster.key"))
+			before := dumpFiles(t, second.dir)
+			out, err := second.run("", &joinCmd{Host: first.addr, Token: []string{token}})
+			if err == nil || !strings.HasPrefix(err.Error(), want) || out != "" {
+				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
+			}
+			if after := dumpFiles(t, second.dir); after != before {
+				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
+			}
+		})
+	}
 }

@@ -30,8 +30,9 @@ var allowed = map[string][]string{
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/setup": {
-		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host/command",
-		"agent/list/backoff", "agent/list/store", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
+		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/list/backoff", "agent/list/store", "pkg/api", "pkg/api/server", "pkg/awa", "pkg/conf", "pkg/diagnosis",
+		"pkg/trust",
 	},
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},

@@ -57,15 +57,8 @@ func shorten(text string) string {
 func (s *site) setUpCluster() {
 	forFirst, forOthers := setUpBlocks(s.t)
 	install, _, _ := strings.Cut(forOthers, "awa-agent join")
-	joinCommand := regexp.MustCompile(`awa-agent join .*`)
-	first := s.agents[0]
-	join := joinCommand.FindString(first.do(forFirst))
-	_, err := s.agents[1].try(install + join)
-	if s.judge("join", err) {
-		join = joinCommand.FindString(first.do("awa-agent init --my-host " + first.address))
-		s.agents[1].do(join + " --my-host " + s.agents[1].address)
-	}
-	for _, m := range s.agents[2:] {
+	join := regexp.MustCompile(`awa-agent join .*`).FindString(s.agents[0].do(forFirst))
+	for _, m := range s.agents[1:] {
 		m.do(install + join)
 	}
 }

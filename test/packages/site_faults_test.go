@@ -12,7 +12,6 @@ type fault struct {
 // knownFaults has the observations that are wrong today. A site's test fails if another one is wrong, and if one of
 // these is right.
 var knownFaults = []fault{
-	{"pair", "set-up", "join", "Without DNS, the command that init prints fails."},
 	{"pair", "patch night", "wait for the node",
 		"Under maintenance, --node with --wait passes while the server is down."},
 	{"pair", "patch night", "chat", "A service that needs 20 s to start raises an alarm after a clean reboot."},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
 )
 
@@ -43,7 +44,7 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	who := names(by)
 	node := v.Node
 	own := ownAddresses()
-	currentHost := cmp.Or(addressFor(ctx, by[0]), e.Host)
+	currentHost := cmp.Or(host.AddressTo(ctx, by[0].Addr()), e.Host)
 	configuredIP, configuredIsHere := e.leadsHere(ctx, e.Host, own)
 	listedIP, listedIsHere := e.leadsHere(ctx, node.Host, own)
 	configIsRight := configuredIsHere && configuredIP != nil
@@ -79,15 +80,11 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port", remedy, commands...)
 }
 
-// addressFor returns the source address that this server uses to reach n.
-func addressFor(ctx context.Context, n awa.Node) string {
-	conn, err := new(net.Dialer).DialContext(ctx, "udp", n.Addr()) // sends no packets
-	if err != nil {
-		return ""
-	}
-	defer conn.Close()
-	host, _, _ := net.SplitHostPort(conn.LocalAddr().String())
-	return host
+// OpenPort returns the remedy and the commands that open a TCP port on this server, which is called name. by names the
+// agents that can't reach the port.
+func OpenPort(ctx context.Context, name string, port awa.Port, v6 bool, by string) (remedy string, commands []string) {
+	e := exam{Server: Server{Name: name, Firewall: runTool}}
+	return e.openPort(ctx, port, v6, by)
 }
 
 // ownAddresses returns this server's global unicast addresses.
@@ -101,8 +98,8 @@ func ownAddresses() (all []net.IP) {
 	return all
 }
 
-// lookupOutside resolves host as other servers would, by DNS only. Debian puts a server's own name in its /etc/hosts.
-func lookupOutside(ctx context.Context, host string) (found []net.IP) {
+// LookupOutside resolves host as other servers would, by DNS only. Debian puts a server's own name in its /etc/hosts.
+func LookupOutside(ctx context.Context, host string) (found []net.IP) {
 	ctx, cancel := context.WithTimeout(ctx, oneCall)
 	defer cancel()
 	out, _ := exec.CommandContext(ctx, "getent", "-s", "dns", "ahosts", "--", host).Output() // some systems lack getent
@@ -124,7 +121,7 @@ func (e *exam) leadsHere(ctx context.Context, host string, own []net.IP) (at net
 		if slices.ContainsFunc(found, net.IP.IsLoopback) {
 			// A public address may be forwarded to a server that has none.
 			isPublic := func(ip net.IP) bool { return ip.To4() != nil && !ip.IsPrivate() }
-			outside := lookupOutside(ctx, host)
+			outside := LookupOutside(ctx, host)
 			mayBeForwarded := slices.ContainsFunc(outside, isPublic) && !slices.ContainsFunc(own, isPublic)
 			if len(outside) > 0 && !mayBeForwarded {
 				found = outside

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
@@ -41,22 +43,48 @@ func (s *Server) Init(ctx context.Context) error {
 	}
 	return s.bringUp(ctx, changed, s.localAddr,
 		"To try it out in the background instead, with its files in this directory: "+here+"\n",
-		"\nOn every other server, install the package and run as root:\n"+s.joinLine()+"\n")
+		"\nOn every other server, install the package and run as root:\n"+s.joinLine(ctx)+"\n")
 }
 
 // JoinLine returns the command that other servers run to join. It fails if this server has no cluster key.
-func (s *Server) JoinLine() (string, error) {
+func (s *Server) JoinLine(ctx context.Context) (string, error) {
 	if s.keys == nil {
 		return "", fmt.Errorf("%s has no cluster key yet: set it up with awa-agent init", s.host)
 	}
-	return s.joinLine(), nil
+	return s.joinLine(ctx), nil
 }
 
 // joinLine returns the command that other servers run to join. It contains the cluster key.
-func (s *Server) joinLine() string {
-	at := s.host
+func (s *Server) joinLine(ctx context.Context) string {
+	hosts := s.joinHosts(ctx)
 	if s.port != awa.DefaultPort {
-		at = awa.Addr(s.host, s.port)
+		for i := range hosts {
+			hosts[i] = awa.ShellWord(awa.Addr(hosts[i], s.port)) // a shell may expand the brackets of an IPv6 address
+		}
 	}
-	return strings.Join([]string{"awa-agent join", at, Token(s.keys)}, " ")
+	return strings.Join([]string{"awa-agent join", strings.Join(hosts, ","), Token(s.keys)}, " ")
+}
+
+// joinHosts returns the hosts at which a new server may reach this server. Until a second server has joined, nothing
+// shows which of them works.
+func (s *Server) joinHosts(ctx context.Context) []string {
+	if s.isHostSet {
+		return []string{s.host}
+	}
+	if hosts, err := s.askHosts(ctx); err == nil {
+		return hosts
+	}
+	return host.Candidates(ctx, s.host)
+}
+
+// askHosts asks the local agent for the hosts under which it can be listed.
+func (s *Server) askHosts(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	client, err := system.NewClient(s.keys, awa.RoleMember)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.Hosts(ctx, s.localAddr)
 }

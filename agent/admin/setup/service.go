@@ -53,7 +53,25 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	if _, err := fmt.Fprintln(s.Out, next); err != nil {
 		return err
 	}
+	if addr != s.localAddr && s.missesAgent(ctx) { // the agent at addr would say OK
+		addr = s.localAddr
+	}
 	return s.Check(ctx, "-o", "table", "-H", addr, "-k", s.KeyFile)
+}
+
+// missesAgent reports whether the local agent can't reach an agent that others reach.
+func (s *Server) missesAgent(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	client, err := system.NewClient(s.keys, awa.RoleMember)
+	if err != nil {
+		return false
+	}
+	defer client.Close()
+	seen, _ := client.ClusterStatus(ctx, s.localAddr, false) // on error, it has no nodes
+	return slices.ContainsFunc(seen.Nodes, func(n awa.NodeStatus) bool {
+		return n.Node.UID != "" && n.Verdict == awa.Unreachable
+	})
 }
 
 // awaitOnline starts the service, if there is one, and waits until the agent at addr sees the local agent online.

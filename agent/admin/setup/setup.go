@@ -2,7 +2,8 @@
 // the service, and waits until the agent is online.
 //
 // It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
-// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster.
+// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster,
+// and has found hosts at which this server and the cluster reach each other.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
@@ -50,6 +51,7 @@ type Server struct {
 	file      *config.File // without variables, because the service doesn't get those of this shell
 	keys      []trust.Key  // nil if the key file doesn't exist
 	host      string       // name or address at which other servers reach this server
+	isHostSet bool         // by --my-host or my_host; otherwise host is the host name until Join chooses one
 	port      awa.Port
 	localAddr string    // HOST:PORT at which this server reaches its agent
 	wanted    []setting // what write adds, unless the configuration has the key
@@ -125,6 +127,7 @@ func (s *Server) readHost(myHost string) (err error) {
 		}
 	}
 	s.host = host
+	s.isHostSet = isConfigured || myHost != ""
 	listen := s.file.Text("listen")
 	myPort := s.file.Text("my_port")
 	localHost, port, err := awa.ParseAddr(conf.ListenAddr(listen, myPort), awa.DefaultPort)
