@@ -56,9 +56,10 @@ func (f keyFlag) someKeys() ([]trust.Key, error) {
 
 // keyCmd is awa-agent key.
 type keyCmd struct {
-	New   keyNewCmd   `cmd:"" help:"Create a cluster key."`
-	Check keyCheckCmd `cmd:"" help:"Derive the check key, which can only read, for monitoring hosts."`
-	Cert  keyCertCmd  `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
+	New     keyNewCmd     `cmd:"" help:"Create a cluster key."`
+	Check   keyCheckCmd   `cmd:"" help:"Derive the check key, which can only read, for monitoring hosts."`
+	Refresh keyRefreshCmd `cmd:"" help:"Update this server's copies of the check key after a key change."`
+	Cert    keyCertCmd    `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
 }
 
 // keyNewCmd is awa-agent key new.

@@ -50,19 +50,28 @@ func (c Config) requireOldKey() error {
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	ids, err := awa.ReadFile(filepath.Join(c.DataDir, keyIDsFile), maxKeyIDsFile, nil)
-	first, _, _ := strings.Cut(strings.TrimSpace(string(ids)), " ")
-	if err != nil || first == "" {
+	ids := LastKeyIDs(c.DataDir)
+	if len(ids) == 0 {
 		return nil
 	}
 	return awa.Faultf(awa.ErrBadInput, "%s with cluster key %s is missing: copy it from another server, then run "+
-		"systemctl restart awa-agent", file, awa.CleanText(first))
+		"systemctl restart awa-agent", file, awa.CleanText(ids[0]))
+}
+
+// LastKeyIDs returns the ids of the keys that the agent of a data directory has read last, the one in use first. It
+// returns nil if the agent had no key, or this user can't read the directory.
+func LastKeyIDs(dataDir string) []string {
+	ids, err := awa.ReadFile(filepath.Join(dataDir, keyIDsFile), maxKeyIDsFile, nil)
+	if err != nil {
+		return nil
+	}
+	return strings.Fields(string(ids))
 }
 
 // maxKeyIDsFile is the size limit of keyIDsFile, in bytes.
 const maxKeyIDsFile = 1 << 10
 
-// saveKeyIDs records this agent's key ids for requireOldKey.
+// saveKeyIDs records this agent's key ids for LastKeyIDs.
 func (d *Daemon) saveKeyIDs() {
 	path := filepath.Join(d.cfg.DataDir, keyIDsFile)
 	var err error

@@ -81,6 +81,7 @@ _awa_agent() {
                         'key') path='key' ;;
                         'key new') path='key new' ;;
                         'key check') path='key check' ;;
+                        'key refresh') path='key refresh' ;;
                         'key cert') path='key cert' ;;
                         'cluster') path='cluster' ;;
                         'cluster name') path='cluster name' ;;
@@ -116,6 +117,7 @@ _awa_agent() {
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;
             'key check') words='-h --help -V --version --key-file --for' ;;
+            'key refresh') words='-h --help -V --version --key-file --data-dir' ;;
             'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'cluster') words='-h --help -V --version' ;;
             'cluster name') words='-h --help -V --version --key-file --agent -o --output' ;;
@@ -134,7 +136,7 @@ _awa_agent() {
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'notify':0) words='test drill' ;;
-            'key':0) words='new check cert' ;;
+            'key':0) words='new check refresh cert' ;;
             'key new':0) compopt -o default; return ;;
             'key check':0) compopt -o default; return ;;
             'cluster':0) words='name' ;;

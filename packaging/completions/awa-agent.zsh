@@ -307,6 +307,7 @@ _awa-agent_key() {
     local -a commands=(
         'new:Create a cluster key'
         'check:Derive the check key, which can only read, for monitoring hosts'
+        'refresh:Update this server'\''s copies of the check key after a key change'
         'cert:Create a certificate as PEM files, for curl, Prometheus and others'
     )
     _arguments -s -S -C \
@@ -321,6 +322,7 @@ _awa-agent_key() {
             case $line[1] in
                 new) _awa-agent_key_new ;;
                 check) _awa-agent_key_check ;;
+                refresh) _awa-agent_key_refresh ;;
                 cert) _awa-agent_key_cert ;;
             esac ;;
     esac
@@ -340,6 +342,14 @@ _awa-agent_key_check() {
         '--key-file=[Key file]:FILE:_files' \
         '--for=[Local user who gets the key, in a file that check_awa finds]:USER: ' \
         '1::FILE:_files'
+}
+
+_awa-agent_key_refresh() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '--data-dir=[The agent'\''s data directory]:DIR:_files -/'
 }
 
 _awa-agent_key_cert() {

@@ -20,12 +20,13 @@ const module = "are-we-alive"
 var allowed = map[string][]string{
 	"agent": {"agent/cli"},
 	"agent/admin/doctor": {
-		"agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
-		"agent/list/store", "agent/notify", "agent/notify/delivery", "agent/watch/verdict", "pkg/api", "pkg/awa", "pkg/conf",
-		"pkg/alias", "pkg/diagnosis", "pkg/trust",
+		"agent/admin/keycopy", "agent/admin/system", "agent/checks", "agent/config", "agent/daemon", "agent/host",
+		"agent/host/command", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/watch/verdict",
+		"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/hosts":     {"pkg/awa"},
 	"agent/admin/inventory": {"pkg/alias", "pkg/awa"},
+	"agent/admin/keycopy":   {"pkg/awa", "pkg/conf", "pkg/trust"},
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
@@ -38,7 +39,7 @@ var allowed = map[string][]string{
 	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},
 	"agent/cli": {
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
-		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
+		"agent/admin/keycopy", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
 		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
 		"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
 	},
@@ -123,7 +124,7 @@ var owner = map[string][]string{
 	"golang.org/x/sync": {
 		"agent/daemon", "agent/list/consensus", "agent/list/replica", "agent/watch", "pkg/api",
 	},
-	"golang.org/x/sys":  {"agent/host", "agent/probe/echo", "pkg/api"},
+	"golang.org/x/sys":  {"agent/admin/keycopy", "agent/host", "agent/probe/echo", "pkg/api"},
 	"golang.org/x/term": {"agent/cli", "check"},
 	"golang.org/x/text": {"agent/admin/inventory", "agent/list/backup", "pkg/report"},
 }

@@ -43,7 +43,13 @@ func monitoringFindings(ctx context.Context) []Finding {
 			found = append(found, userKeyFinding(ctx, User{Name: name, UID: uid, GID: gid}, client.KeyFile, keys)...)
 		}
 	}
-	return found
+	if keyFile != awa.CheckKeyFile { // the copies are made from this file
+		return found
+	}
+	isReported := func(stale Finding) bool {
+		return slices.ContainsFunc(found, func(f Finding) bool { return slices.Equal(f.Commands, stale.Commands) })
+	}
+	return append(found, slices.DeleteFunc(staleCopies(filepath.Dir(keyFile), keys, nil), isReported)...)
 }
 
 // askNamedAgents asks all agents of check.json at once.

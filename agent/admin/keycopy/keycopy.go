@@ -1,0 +1,122 @@
+// Package keycopy finds the copies of the check key on a server, and rewrites them when the cluster key changes. This
+// package is for the commands of awa-agent only.
+//
+// A server can also monitor another cluster. So only a copy that has one of this cluster's keys is rewritten.
+package keycopy
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/trust"
+)
+
+// Copy is a file with check keys.
+type Copy struct {
+	Path string
+	Keys []trust.Key
+}
+
+// Find returns the copies that this user can read: the files *.key in dir that have check keys, and the key_file of
+// the check.json in dir.
+func Find(dir string) []Copy {
+	paths, _ := filepath.Glob(filepath.Join(dir, "*.key")) // fails only for a malformed pattern
+	if named := namedKeyFile(dir); filepath.IsAbs(named) && !slices.Contains(paths, named) {
+		paths = append(paths, named)
+	}
+	var all []Copy
+	for _, path := range paths {
+		keys, err := trust.ReadFile(path, true)
+		if err == nil && keys[0].Role() == awa.RoleCheck {
+			all = append(all, Copy{Path: path, Keys: keys})
+		}
+	}
+	return all
+}
+
+// namedKeyFile returns the key_file of the check.json in dir, or "" if there is none or the file is broken.
+func namedKeyFile(dir string) (path string) {
+	fields, err := conf.Read(filepath.Join(dir, filepath.Base(awa.CheckConfigFile)), "")
+	if err != nil || json.Unmarshal(fields["key_file"], &path) != nil {
+		return ""
+	}
+	return path
+}
+
+// IsCurrent reports whether the copy has exactly the check keys of keys, in their order.
+func (c Copy) IsCurrent(keys []trust.Key) bool {
+	return slices.EqualFunc(c.Keys, checkKeys(keys), trust.Key.Equal)
+}
+
+// BelongsTo reports whether the copy has one of keys, or one of the cluster's former keys, which are given by id.
+func (c Copy) BelongsTo(keys []trust.Key, formerIDs []string) bool {
+	return slices.ContainsFunc(c.Keys, func(own trust.Key) bool {
+		return slices.ContainsFunc(checkKeys(keys), own.Equal) || slices.Contains(formerIDs, own.ID())
+	})
+}
+
+// Rewrite replaces the file with the check keys of keys in one step, so that a running check reads either the old or
+// the new keys. It keeps the owner, the group, the mode and the ACL, and follows a symbolic link.
+func (c Copy) Rewrite(keys []trust.Key) error {
+	path, err := filepath.EvalSymlinks(c.Path)
+	if err != nil {
+		return err
+	}
+	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(temp.Name())
+	keys = checkKeys(keys)
+	_, err = temp.WriteString(keys[0].FileText(keys[1:]...))
+	if err := cmp.Or(err, copyAccess(temp, path), temp.Sync(), temp.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(temp.Name(), path); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return awa.SyncFolder(dir)
+}
+
+// aclAttribute is the extended attribute in which Linux keeps the entries of setfacl(1).
+const aclAttribute = "system.posix_acl_access"
+
+// copyAccess gives a file the owner, the group, the mode and the ACL of the file at path.
+func copyAccess(to *os.File, path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	if err := cmp.Or(to.Chown(int(owner.Uid), int(owner.Gid)), to.Chmod(info.Mode().Perm())); err != nil {
+		return err
+	}
+	acl := make([]byte, 64<<10) // the limit for any attribute
+	size, err := unix.Getxattr(path, aclAttribute, acl)
+	if err != nil { // the file has none
+		return nil
+	}
+	return unix.Fsetxattr(int(to.Fd()), aclAttribute, acl[:size], 0)
+}
+
+// checkKeys returns the check key of each key.
+func checkKeys(keys []trust.Key) []trust.Key {
+	derived := make([]trust.Key, len(keys))
+	for i, key := range keys {
+		derived[i] = key.Check()
+	}
+	return derived
+}
