@@ -156,7 +156,8 @@ simulation:
 
 release-test: export AWA_TEST_RELEASE = 1
 release-test:
-	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core iproute2 iptables serf
+	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg iproute2 iptables serf
+	test/install-ansible.sh
 	GOOS=darwin $(GO) build ./agent ./check
 	GOOS=freebsd $(GO) build ./agent ./check
 	$(MAKE) race DIRS=./...
