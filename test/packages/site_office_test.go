@@ -227,17 +227,12 @@ func (o *office) upgradeByPlaybook(m *server) {
 	if all := m.settings(); all["notify"] == nil {
 		wrong = fmt.Errorf("%s has only %q", m.name, slices.Sorted(maps.Keys(all)))
 	}
-	if o.judge("settings", wrong) {
-		m.configure("notify", []string{chatURL})
-	}
+	o.judge("settings", wrong)
 }
 
 func (o *office) changeKey() {
 	testaid.NoError(o.t, o.playbook("--tags", "rotate"))
-	if o.judge("Icinga's check", o.icinga.compareOwnCheck()) {
-		o.allowFailedChecks()
-		o.icinga.do("awa-agent key check --for nagios")
-	}
+	o.judge("Icinga's check", o.icinga.compareOwnCheck())
 }
 
 func (o *office) loseNameServer() {

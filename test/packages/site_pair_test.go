@@ -120,6 +120,7 @@ func (p *pair) patchNight() {
 
 // changeKey follows the three rounds of "Change the key" in the reference.
 func (p *pair) changeKey() {
+	p.first.do("awa-agent key check --for games")
 	p.first.do("awa-agent key new new.key")
 	p.second.copyIn(p.first.path("/root/new.key"))
 	for _, m := range p.agents {
@@ -128,6 +129,7 @@ func (p *pair) changeKey() {
 	for _, keys := range []string{"old.key new.key", "new.key old.key", "new.key"} {
 		for _, m := range p.agents {
 			m.do(fmt.Sprintf("cat %s >%s && systemctl reload awa-agent", keys, keyFile))
+			p.first.sh("setpriv --reuid games --regid games --init-groups check_awa -H " + m.address)
 		}
 	}
 }
