@@ -122,7 +122,7 @@ package-test:
 	test/install-debian.sh $(PACKAGE_TOOLS)
 	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 $(SHOW_SKIPS) ./test/packages
 
-# The sites share the booted systems of package-test, which plays the pair too. SITE=pair or SITE=office plays one.
+# The sites share the booted systems of package-test, which plays the pair too. SITE=pair, trio or office plays one.
 site-test:
 	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core iproute2
 	$(SYSTEM_TEST) -tags system,site -timeout 60m -parallel 2 -v -run '^TestSite_$(SITE)' ./test/packages

@@ -126,7 +126,7 @@ func (r *trio) rebootInTurn() {
 			r.pass(slowestHostMail)
 		}
 		m.powerOn()
-		m.do("check_awa --wait 5m --ready")
+		m.do(codeOf(r.t, "docs/daily-use.md", "Patch night")[0])
 	}
 }
 
