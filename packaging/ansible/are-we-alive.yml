@@ -224,6 +224,7 @@
     - name: Run the agent with its settings
       ansible.builtin.systemd:
         name: awa-agent
+        enabled: true
         state: "{{ 'restarted' if wanted != config or interrupted.stat.exists else 'started' }}"
 
     - &read_help
