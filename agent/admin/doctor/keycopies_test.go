@@ -33,7 +33,7 @@ func TestStaleCopies(t *testing.T) {
 			for _, f := range staleCopies(dir, []trust.Key{next, old}, []string{former.ID()}) {
 				got += strings.NewReplacer(dir, "DIR", "'", "").Replace(f.Commands[0])
 				if !f.Warning || !strings.Contains(f.Text, path) {
-					t.Errorf("%+v is no warning that names the file", f)
+					t.Errorf("%+v must be a warning that names the file", f)
 				}
 			}
 			if got != test.command {

@@ -94,7 +94,7 @@ func (c Copy) Rewrite(keys []trust.Key) error {
 // aclAttribute is the extended attribute in which Linux keeps the entries of setfacl(1).
 const aclAttribute = "system.posix_acl_access"
 
-// copyAccess gives a file the owner, the group, the mode and the ACL of the file at path.
+// copyAccess copies the owner, the group, the mode and the ACL from the file at path.
 func copyAccess(to *os.File, path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
