@@ -95,6 +95,10 @@ contents:
   - src: packaging/handlers/*
     dst: /usr/share/are-we-alive/handlers/
     file_info: { mode: 0755 }
+  # The files that a set-up copies. Minimized systems don't install /usr/share/doc.
+  - src: dist/build/share
+    dst: /usr/share/are-we-alive
+    type: tree
 
   # Documents (doc) are RPM's; in other packages nfpm leaves them out.
   - src: dist/build/man/*.5.gz

@@ -58,10 +58,10 @@ licenses() {
 		done
 }
 
-# documents lays out the man pages, the completions and
-# /usr/share/doc/are-we-alive.
+# documents lays out the man pages, the completions, /usr/share/are-we-alive
+# and /usr/share/doc/are-we-alive.
 documents() {
-	mkdir -p $build/doc/examples $build/man
+	mkdir -p $build/doc/examples $build/man $build/share
 	cp -r packaging/completions $build/
 	for page in packaging/man/*; do
 		gzip -9nc "$page" >"$build/man/${page##*/}.gz"
@@ -72,8 +72,9 @@ documents() {
 	licenses >$build/licenses.txt # not in a pipe, which would hide its failure
 	gzip -9nc $build/licenses.txt >$build/doc/third-party-licenses.gz
 	for directory in nagios icinga2 hosts nrpe telegraf prometheus grafana checkmk ansible; do
-		[ ! -d packaging/$directory ] || cp -r packaging/$directory $build/doc/examples/
+		cp -r packaging/$directory $build/share/
 	done
+	cp -r $build/share/* $build/doc/examples/ # the paths of earlier releases
 	cp packaging/cluster_info.json.example $build/doc/examples/cluster_info.json
 	chmod -R u=rwX,go=rX $build # ignore the file modes of the checkout
 	cat >$build/changelog.yaml <<-EOF

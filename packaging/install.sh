@@ -38,7 +38,10 @@ files() {
 	echo "644 packaging/cluster_info.json.example $docdir/examples/cluster_info.json"
 	find packaging/nagios packaging/icinga2 packaging/nrpe packaging/telegraf packaging/prometheus packaging/grafana \
 		packaging/checkmk packaging/ansible packaging/hosts -type f | while read -r example; do
-		echo "644 $example $docdir/examples/${example#packaging/}"
+		mode=644
+		[ ! -x "$example" ] || mode=755
+		echo "$mode $example $datadir/are-we-alive/${example#packaging/}"
+		echo "644 $example $docdir/examples/${example#packaging/}" # the path of earlier releases
 	done
 }
 
@@ -49,7 +52,7 @@ copy() {
 	bin/* | *.png) install -m "$1" "$2" "$3" ;;
 	*)
 		sed -e "s|^ExecStart=/usr/bin/|ExecStart=$bindir/|" -e "s|/usr/lib/nagios/plugins/check_awa|$bindir/check_awa|" \
-			-e "s|/usr/share/doc/are-we-alive|$docdir|g" "$2" >"$3"
+			-e "s|/usr/share/are-we-alive|$datadir/are-we-alive|g" -e "s|/usr/share/doc/are-we-alive|$docdir|g" "$2" >"$3"
 		chmod "$1" "$3"
 		;;
 	esac
