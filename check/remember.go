@@ -16,7 +16,8 @@ import (
 )
 
 // The address at which an agent answered is cached between checks and tried in parallel with the DNS lookup, so that a
-// dead name server does not block a check. The agent at a cached address must still have the key. The file is optional.
+// check works while all name servers are dead. The agent at a cached address must still have the key.
+// The file is optional: api.Names gets past a dead name server without it, if another one answers.
 
 const (
 	// cacheFile is the file in the user's cache directory.

@@ -102,7 +102,12 @@ func NewNames(log *slog.Logger) *Names {
 		return dial(ctx, network, addr)
 	}
 	usual := &net.Resolver{PreferGo: system.PreferGo, StrictErrors: system.StrictErrors, Dial: counted}
-	n.lookup = usual.LookupHost
+	n.lookup = func(ctx context.Context, host string) ([]string, error) {
+		if n.isKept.Load() { // it has addresses to use meanwhile, and its queries are paced
+			return usual.LookupHost(ctx, host)
+		}
+		return lookupPastSlowServers(ctx, dial, host)
+	}
 	n.strictLookup = newStrictResolver(counted).LookupHost
 	return n
 }
