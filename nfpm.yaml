@@ -35,6 +35,12 @@ contents:
     dst: /usr/lib64/nagios/plugins/check_awa
     file_info: { mode: 0755 }
     packager: rpm
+  # SUSE's plugin directory. A link would replace the program on servers where
+  # /usr/lib/nagios is itself a link to /usr/lib64/nagios.
+  - src: dist/build/bin/check_awa
+    dst: /usr/lib/nagios/plugins/check_awa
+    file_info: { mode: 0755 }
+    packager: rpm
   - src: ../lib64/nagios/plugins/check_awa
     dst: /usr/bin/check_awa
     type: symlink
