@@ -59,8 +59,34 @@ func (f *file) icingaHost(h host) {
 	f.printf("} }\n")
 }
 
+// icingaService writes a node's service. It is an object only if this file has its host too.
 func (f *file) icingaService(h host) {
-	f.printf("\nobject Service %s {\n", icingaString(serviceName))
+	if h.exists {
+		f.printf("\n")
+		f.icingaServiceRule(h)
+		f.printf("\n")
+		return
+	}
+	f.printf("\nif (NodeName != %s) { object Service %s {\n", icingaString(h.name), icingaString(serviceName))
+	f.icingaServiceSettings(h)
+	f.printf("\thost_name = %s\n", icingaString(h.name))
+	f.printf("} } else { ")
+	f.icingaServiceRule(h)
+	f.printf(" }\n")
+}
+
+// icingaServiceRule writes a service as an apply rule, which is valid even if the host is missing. Icinga 2.13 tries
+// each rule on each host, so objects load faster.
+func (f *file) icingaServiceRule(h host) {
+	f.printf("apply Service %s {\n", icingaString(serviceName))
+	f.printf("\tzone = \"\"\n") // not the host's zone, whose satellite lacks this file
+	f.icingaServiceSettings(h)
+	f.printf("\tassign where host.name == %s\n", icingaString(h.name))
+	f.printf("\tignore where host.check_command == \"awa-host\"\n") // are-we-alive-host.conf gives it this service
+	f.printf("}")
+}
+
+func (f *file) icingaServiceSettings(h host) {
 	f.printf("\timport \"awa-service\"\n")
 	f.printf("\tmax_check_attempts = %d\n", icingaServiceAttempts)
 	f.printf("\tvars.awa_verbose = true\n")
@@ -68,13 +94,11 @@ func (f *file) icingaService(h host) {
 	if f.ServiceTemplate != "" {
 		f.printf("\timport %s\n", icingaString(f.ServiceTemplate))
 	}
-	f.printf("\thost_name = %s\n", icingaString(h.name))
 	f.printf("\tcheck_command = \"awa\"\n")
 	f.printf("\tvars.awa_nodes = %s\n", icingaVariable(h.node.Name))
 	f.icingaLastState(h, "service", serviceName)
 	f.icingaAgents()
 	f.icingaLabels(h)
-	f.printf("}\n")
 }
 
 func (f *file) icingaAgents() {
