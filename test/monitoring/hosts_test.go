@@ -281,7 +281,7 @@ func TestNagios_hosts(t *testing.T) {
 	}
 	runs.Wait()
 	slices.Sort(outputs[:])
-	wantText(t, outputs[0], "replaced: 10", "installed", "exit 0$")
+	wantText(t, outputs[0], "replaced: 10", "template are-we-alive-host", "installed", "exit 0$")
 	wantText(t, outputs[1], "^exit 0$")
 	wantText(t, must(t, "nagios4", "-v", nagiosConf+"/nagios.cfg"), "Total Warnings: 0\n")
 	var variables []string
