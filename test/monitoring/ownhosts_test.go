@@ -50,8 +50,8 @@ func TestIcinga_missingHosts(t *testing.T) {
 	setHosts() // also deletes the host of Icinga's own server
 	wantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
 
-	setHosts("web1")
-	wantText(t, h.run("--existing=*"), "installed", "no service from this file: 1", "exit 0$")
+	setHosts("web1", "len") // also the name of a method in Icinga
+	wantText(t, h.run("--existing=*"), "installed", "no service: 1, such as web2", "exit 0$")
 	wantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
 	setHosts("web2")
 	wantText(t, services(), "!'web1!awa-node'", "'web2!awa-node'")

@@ -50,6 +50,7 @@ type Language struct {
 	writeGroup   func(*file, group)
 	writeHost    func(*file, host)
 	writeService func(*file, host)
+	writeEnd     func(*file, []host) // can be nil
 }
 
 // LanguageOf returns the language of an output format, and reports whether there is one.
@@ -99,6 +100,9 @@ func (l Language) Write(set awa.NodeSet, o Options) (text string, replaced int, 
 			l.writeHost(f, h)
 		}
 		l.writeService(f, h)
+	}
+	if l.writeEnd != nil {
+		l.writeEnd(f, hosts)
 	}
 	return f.text.String(), len(f.replaced), nil
 }

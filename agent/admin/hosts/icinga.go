@@ -22,6 +22,7 @@ func icinga() Language {
 		writeGroup:   (*file).icingaGroup,
 		writeHost:    (*file).icingaHost,
 		writeService: (*file).icingaService,
+		writeEnd:     (*file).icingaExisting,
 	}
 }
 
@@ -59,31 +60,64 @@ func (f *file) icingaHost(h host) {
 	f.printf("} }\n")
 }
 
-// icingaService writes a node's service. It is an object only if this file has its host too.
+// icingaService writes a node's service. It is an object only if this file has its host too. Otherwise it comes from
+// an apply rule, which is valid even if the host is missing.
 func (f *file) icingaService(h host) {
 	if h.exists {
-		f.printf("\n")
-		f.icingaServiceRule(h)
-		f.printf("\n")
+		f.printf("\ntemplate Service %s {\n", icingaString(icingaTemplatePrefix+h.name))
+		f.icingaServiceSettings(h)
+		f.printf("}\n")
 		return
 	}
 	f.printf("\nif (NodeName != %s) { object Service %s {\n", icingaString(h.name), icingaString(serviceName))
 	f.icingaServiceSettings(h)
 	f.printf("\thost_name = %s\n", icingaString(h.name))
-	f.printf("} } else { ")
-	f.icingaServiceRule(h)
-	f.printf(" }\n")
+	f.printf("} } else { apply Service %s {\n", icingaString(serviceName))
+	f.printf(icingaRuleStart)
+	f.icingaServiceSettings(h)
+	f.printf("\tassign where host.name == %s\n} }\n", icingaString(h.name))
 }
 
-// icingaServiceRule writes a service as an apply rule, which is valid even if the host is missing. Icinga 2.13 tries
-// each rule on each host, so objects load faster.
-func (f *file) icingaServiceRule(h host) {
-	f.printf("apply Service %s {\n", icingaString(serviceName))
-	f.printf("\tzone = \"\"\n") // not the host's zone, whose satellite lacks this file
-	f.icingaServiceSettings(h)
-	f.printf("\tassign where host.name == %s\n", icingaString(h.name))
-	f.printf("\tignore where host.check_command == \"awa-host\"\n") // are-we-alive-host.conf gives it this service
-	f.printf("}")
+// icingaTemplatePrefix starts the name of the service template for an existing host.
+const icingaTemplatePrefix = serviceName + ":"
+
+// icingaRuleStart keeps a service out of its host's zone, whose satellite lacks this file. It also skips the hosts
+// that get the service from are-we-alive-host.conf.
+const icingaRuleStart = `	zone = ""
+	ignore where host.check_command == "awa-host"
+`
+
+// icingaHasNode defines the filter of the rule for existing hosts. Icinga knows all hosts only when it applies rules,
+// so the first call warns of the missing ones. packaging/hosts/awa-hosts prints that warning.
+const icingaHasNode = `var awa_state = { has_warned = false }
+var awa_has_node = function(host) use (awa_hosts, awa_state) {
+	if (!awa_state.has_warned) {
+		awa_state.has_warned = true
+		var missing = keys(awa_hosts).filter(name => !get_host(name))
+		if (len(missing) > 0) {
+			log(LogWarning, "awa-hosts", "nodes without a host get no service: " + len(missing) + ", such as " + missing[0])
+		}
+	}
+	return awa_hosts[host.name] == true
+}
+`
+
+// icingaExisting writes one rule for all existing hosts. Icinga 2.13 tries each rule on each host, so a rule for each
+// of 3,000 hosts would take half a minute to load.
+func (f *file) icingaExisting(hosts []host) {
+	existing := slices.DeleteFunc(slices.Clone(hosts), func(h host) bool { return !h.exists })
+	if len(existing) == 0 {
+		return
+	}
+	f.printf("\nvar awa_hosts = {\n")
+	for _, h := range existing {
+		f.printf("\t%s = true\n", icingaString(h.name))
+	}
+	f.printf("}\n%s", icingaHasNode)
+	f.printf("\napply Service %s use (awa_has_node) {\n", icingaString(serviceName))
+	f.printf(icingaRuleStart)
+	f.printf("\timport %s + host.name\n", icingaString(icingaTemplatePrefix))
+	f.printf("\tassign where awa_has_node(host)\n}\n")
 }
 
 func (f *file) icingaServiceSettings(h host) {
