@@ -1,10 +1,9 @@
 package checks
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
-
-	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
