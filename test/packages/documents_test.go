@@ -139,7 +139,7 @@ func TestDebian_lost(t *testing.T) {
 		}
 		return nil
 	})
-	follow(third, "A server was cloned")
+	follow(third, "A server was cloned", "TOKEN", first.token())
 	first.awaitHealthy(3)
 }
 

@@ -26,16 +26,17 @@ func (r *Replica) loadCopyMark() {
 	}
 }
 
-// updateCopyMark judges by what was found at this agent's listed address. Its own ping can't clear the mark, because a
-// copy's /etc/hosts may give the original's name to the copy.
+// updateCopyMark judges by what was found at the address of this agent's entry. Its own ping clears the mark only if
+// there is no other agent, because a copy's /etc/hosts may give the original's name to the copy.
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
-	originalAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh })
-	othersReachUs := slices.ContainsFunc(results, func(p probeResult) bool { return p.reachedUs && !p.ownPing })
+	isAlone := len(r.list.Agents()) == 1
+	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh })
+	leadsHere := slices.ContainsFunc(results, func(p probeResult) bool { return p.reachedUs && (isAlone || !p.ownPing) })
 	switch {
-	case originalAnswers && seen.reachedUs == 0:
+	case anotherAnswers && seen.reachedUs == 0:
 		r.setCopyMark(true)
-	case othersReachUs && seen.alive == 0:
+	case leadsHere && seen.alive == 0:
 		r.setCopyMark(false)
 	}
 }

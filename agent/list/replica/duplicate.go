@@ -88,6 +88,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
 		return r.copyOf(node)
 	case r.bothRun(ctx, node, k.from):
+		r.giveBack(ctx, node, k.from.Addr)
 		return copies(node, at)
 	}
 	return awa.Condition{}
@@ -126,9 +127,9 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 // bothRun reports whether the node's agent and a caller that has just answered are two running processes. It pings
 // the caller again, because the node's agent may be the caller after a restart.
 func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool {
-	who, instance := r.whoAnswers(ctx, n)
+	who, self := r.whoAnswers(ctx, n)
 	isOwnNode := n.UID == r.uid
-	anotherProcessAnswers := who == itsAgent && instance != from.Instance
+	anotherProcessAnswers := who == itsAgent && self.Instance != from.Instance
 	if !isOwnNode && !anotherProcessAnswers {
 		return false
 	}

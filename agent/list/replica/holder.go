@@ -37,6 +37,8 @@ type probeResult struct {
 	unidentified bool
 	// silentFor is how long the holder has been silent.
 	silentFor time.Duration
+	// hasLeft is set if the holder was temporary and announced its shutdown.
+	hasLeft bool
 }
 
 // tally counts probe results by who answered at the address.
@@ -105,12 +107,13 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	return r.awaitsNode(entry)
 }
 
-// majorityConfirmsSilence reports whether most results show that the holder has been silent for at least d.
+// majorityConfirmsSilence reports whether most results show that the holder has been silent for at least d,
+// or has left.
 func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Duration) bool {
 	missing := 0
 	for _, p := range results {
 		ownPingsFail := p.ownPing && time.Since(r.silentSince) >= d
-		if p.silentFor >= d || ownPingsFail {
+		if p.silentFor >= d || ownPingsFail || p.hasLeft {
 			missing++
 		}
 	}
@@ -243,6 +246,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	case n.Verdict == awa.Unreachable:
 		// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
 	case n.Verdict == awa.Offline, otherAgentAnswers: // the holder is not there
+		p.hasLeft = n.HasLeft()
 		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
 			p.silentFor = max(0, st.SweptAt.Sub(n.Since))
 		}
@@ -260,16 +264,16 @@ const (
 	otherAgent
 )
 
-// whoAnswers pings the address of a node. It also returns the instance of the process that answers.
-func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (who occupant, instance string) {
+// whoAnswers pings the address of a node. It also returns the answer.
+func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (occupant, awa.Self) {
 	self, err := r.ping(ctx, n.Addr())
 	switch {
 	case err != nil:
-		return nobody, ""
+		return nobody, awa.Self{}
 	case self.Instance == r.cfg.Instance:
-		return thisProcess, self.Instance
+		return thisProcess, self
 	case n.IsAgent(&self):
-		return itsAgent, self.Instance
+		return itsAgent, self
 	}
-	return otherAgent, self.Instance
+	return otherAgent, self
 }

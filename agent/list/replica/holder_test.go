@@ -63,3 +63,19 @@ func TestClaimBlocked_alone(t *testing.T) {
 		}
 	})
 }
+
+func TestProbeResultOf_temporaryNodeThatHasLeft(t *testing.T) {
+	r := &registrar{Replica: new(network).newReplica(t, newList(t, 2))}
+	meta := r.list.Meta()
+	for ephemeral, isFree := range map[string]bool{"1h": true, "": false} {
+		entry := r.list.Nodes()[0]
+		entry.Ephemeral = ephemeral
+		st := awa.ClusterStatus{Cluster: meta.Cluster, History: meta.History, Nodes: []awa.NodeStatus{
+			{Node: entry, Verdict: awa.Offline, Goodbye: &awa.Goodbye{Reason: awa.StopShutdown}},
+		}}
+		p, _ := r.probeResultOf(st, entry)
+		if got := r.takeOverBlocked(entry, []probeResult{p}); (got.Code == "") != isFree {
+			t.Errorf("with ephemeral %q it says %+v, want the name to be free at once: %v", ephemeral, got, isFree)
+		}
+	}
+}

@@ -217,3 +217,20 @@ func TestLab_CopyReplacesOriginal(t *testing.T) {
 		l.waitFor("it votes", func() bool { return !second.IsCopy() && !second.raft.Held() && second.Leader() != "" })
 	})
 }
+
+// A clone with its own name boots while the original is off, and takes the node. The original gets it back.
+func TestLab_CloneBootsFirst(t *testing.T) {
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		clone := l.start("n4", "10.0.0.33:1", all[2].stopAndCopy(), nil)
+		l.waitFor("the clone has the node", func() bool { return all[0].node("n3").Addr() == clone.addr })
+		clone.waitForCondition(awa.OtherName, "n4")
+		original := l.start("n3", all[2].addr, all[2].dir, nil)
+		l.waitFor("only the original votes", func() bool { return clone.IsCopy() && clone.raft.Held() && !original.raft.Held() })
+		original.stop()
+		time.Sleep(10 * time.Minute) // simulated
+		if got := all[0].node("n3").Addr(); got != original.addr {
+			t.Errorf("n3 is at %s, want the address of the dead original", got)
+		}
+	})
+}
