@@ -24,10 +24,9 @@ import (
 // chosenName is the file in the data directory that has a chosenHost, in JSON.
 const chosenName = "host.json"
 
-// chosenHost is a host that takes the place of a host name. It doesn't apply to a renamed server or clone.
+// chosenHost is a host that takes the place of the host name, also after the server is renamed.
 type chosenHost struct {
-	HostName string `json:"host_name"`
-	Host     string `json:"host"`
+	Host string `json:"host"`
 }
 
 // DefaultHost returns the host of an agent without my_host: hostName, unless awa-agent join has replaced it.
@@ -44,7 +43,7 @@ func DefaultHost(dataDir, hostName string) string {
 	defer file.Close()
 	var chosen chosenHost
 	err = json.NewDecoder(io.LimitReader(file, 4*awa.MaxHost)).Decode(&chosen)
-	if err != nil || chosen.HostName != hostName || awa.CheckHost(chosen.Host) != nil {
+	if err != nil || awa.CheckHost(chosen.Host) != nil {
 		return hostName
 	}
 	return chosen.Host
@@ -115,11 +114,11 @@ func (l *locator) SetHost(ctx context.Context, to string) error {
 		return awa.Faultf(awa.ErrBadInput, "%s works only inside %s: use another of its addresses", to, own.Name)
 	}
 	// The file comes first, because the agent registers the file's host after a crash.
-	if err := (chosenHost{l.cfg.HostName, to}).save(l.cfg.DataDir); err != nil {
+	if err := (chosenHost{to}).save(l.cfg.DataDir); err != nil {
 		return fmt.Errorf("save the host: %w", err)
 	}
 	if err := l.editHost(ctx, own, to); err != nil {
-		return errors.Join(err, chosenHost{l.cfg.HostName, own.Host}.save(l.cfg.DataDir))
+		return errors.Join(err, chosenHost{own.Host}.save(l.cfg.DataDir))
 	}
 	l.host.Store(&to)
 	l.log.Info("a joining server has chosen this agent's host", "host", to, "before", own.Host)

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The only agent takes a host from join, and keeps it while its server has the same host name.
+// The only agent takes a host from join, and keeps it even if its server is renamed.
 func TestSetHost(t *testing.T) {
 	t.Parallel()
 	var dataDir string
@@ -29,9 +29,9 @@ func TestSetHost(t *testing.T) {
 	if host := c.Nodes(0)["n0"].Host; host != "localhost" {
 		t.Errorf("it is listed at %s", host)
 	}
-	for name, want := range map[string]string{hostName: "localhost", "renamed": "renamed"} {
-		if host := daemon.DefaultHost(dataDir, name); host != want {
-			t.Errorf("with the host name %s, it starts at %s, want %s", name, host, want)
+	for _, name := range []string{hostName, "renamed"} {
+		if host := daemon.DefaultHost(dataDir, name); host != "localhost" {
+			t.Errorf("with the host name %s, it starts at %s, want localhost", name, host)
 		}
 	}
 	// The rig starts the agent at its old host, as my_host would, and checks at the end that it is listed there.
