@@ -159,6 +159,8 @@ func (e *exam) reconsider(a answer, opinions []*verdict.Evidence, known awa.Node
 	isAlive := known.Verdict != "" && !diagnosis.IsDead(known.Verdict) // the agent remembers addresses
 	n := decide(a.node, e.evidenceOf(a), opinions, isAlive)
 	switch {
+	case known.HasLeft() && hasFailed(n): // another server may have its address
+		return known
 	case known.Verdict == "", n.Verdict == awa.Mismatch:
 	case hasFailed(known) && failsAlike(n, known):
 		n = known
