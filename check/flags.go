@@ -46,7 +46,7 @@ type flags struct {
 	Help    bool   `short:"h"`
 
 	Port    *string `short:"p" group:"Connection:"`
-	Timeout string  `short:"t" default:"${timeout}" group:"Connection:"`
+	Timeout *string `short:"t" group:"Connection:"`
 	KeyFile *string `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY" group:"Connection:"`
 
 	Problems bool   `group:"Output:"`
@@ -76,6 +76,10 @@ type flags struct {
 	NoAnswerState   *string  `group:"States:"`
 	TimeoutState    string   `default:"unknown" group:"States:"`
 	LastState       string   `group:"States:"`
+
+	As      string   `group:"Existing hosts:"`
+	For     string   `group:"Existing hosts:"`
+	Address []string `sep:"none" group:"Existing hosts:"`
 }
 
 // The values of --perfdata.
@@ -109,6 +113,9 @@ type config struct {
 	wait            time.Duration // how long --wait retries until OK; 0 checks once
 	ready           bool          // see report.Ready
 	started         time.Time     // when the program started
+	role            role          // the value of --as, or ""
+	host            host
+	cantAsk         error // with a role, why the agents are unknown, such as a bad check.json
 }
 
 // parse reads the command line. With -h or -V it returns the text to print
@@ -143,7 +150,7 @@ func parse(args []string) (cfg config, help string, err error) {
 // newParser returns the command-line parser, without help texts. explain adds them.
 func newParser(f *flags, options ...kong.Option) *kong.Kong {
 	return kong.Must(f, append(options, kong.Name("check_awa"), kong.NoDefaultHelp(), kong.Exit(func(int) {}),
-		kong.Vars{"timeout": seconds(defaultTimeout), "sort": report.DefaultOrder().Name},
+		kong.Vars{"sort": report.DefaultOrder().Name},
 		kong.KindMapper(reflect.String, kong.MapperFunc(readValue)),
 		kong.KindMapper(reflect.Slice, kong.MapperFunc(addValue)), kong.NamedMapper("optional", optionalValue{}))...)
 }
@@ -204,20 +211,31 @@ func parseFlag[T any](m *usageError, flag, text string, parse func(string) (T, e
 func (f flags) config(settings report.Settings) (c config, err error) {
 	bad := new(usageError)
 	f.parseOutput(&c, bad)
-	if err := f.parseAgents(&c, bad); err != nil {
+	f.parseHost(&c, bad)
+	if c.role != "" { // a host still gets its ping
+		badAgents := new(usageError)
+		err := f.parseAgents(&c, badAgents)
+		c.cantAsk = cmp.Or(badAgents.err, err)
+	} else if err := f.parseAgents(&c, bad); err != nil {
 		return config{}, cmp.Or(bad.err, err)
 	}
 	if c.here {
 		c.options.OwnCommand = conf.CommandHere
 	}
-	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
+	c.timeout = defaultTimeout
+	if c.role != "" {
+		c.timeout = hostTimeout
+	}
+	if f.Timeout != nil {
+		c.timeout = parseFlag(bad, "-t", *f.Timeout, timeBetween(minTimeout, maxTimeout))
+	}
 	settings.IgnorePast = f.Wait != ""
 	settings.Ready = f.Ready
 	c.rules, c.selection, err = settings.Parse()
 	c.rules.AwaitChecks = f.Wait != ""
 	c.rules.AwaitNamed = f.Wait != ""
 	// Generated hosts pass --last-state even with old copies of the check commands, which lack --ignore-planned.
-	c.rules.IgnorePlanned = f.Wait == "" && (f.IgnorePlanned || f.LastState != "")
+	c.rules.IgnorePlanned = f.Wait == "" && (f.IgnorePlanned || f.LastState != "" || c.role != "")
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}
 		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
@@ -254,6 +272,30 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	case f.Sort != report.DefaultOrder().Name && !c.format.ShowsRows():
 		bad.record("--sort", unsupported)
 	}
+}
+
+// parseHost parses --as, --for and --address.
+func (f flags) parseHost(c *config, bad *usageError) {
+	c.role = role(f.As)
+	c.host = host{name: f.For, addresses: slices.DeleteFunc(f.Address, func(a string) bool { return a == "" })}
+	if len(c.host.addresses) == 0 {
+		c.host.addresses = []string{f.For}
+	}
+	isForOneNode := len(f.Node) <= 1 && len(f.Label)+len(f.Exclude) == 0
+	isPluginRun := f.Watch == "" && f.Wait == "" && c.format.Name == report.DefaultFormat().Name
+	switch {
+	case f.As == "" && f.For == "" && len(f.Address) == 0:
+		return
+	case !slices.Contains([]role{roleHost, roleService, rolePause, roleCluster}, c.role):
+		bad.record("--as", fmt.Errorf("%q is not one of host, service, pause or cluster", awa.Clip(f.As)))
+	case f.For == "" && c.role != roleCluster:
+		bad.record("--as", errors.New("it needs the name of the host, so add --for NAME"))
+	case !isForOneNode:
+		bad.record("--as", errors.New("it checks one host, so leave out --label, --exclude and a second --node"))
+	case !isPluginRun:
+		bad.record("--as", errors.New("it prints one plugin line, so leave out --watch, --wait and -o"))
+	}
+	c.tableOnTerminal = false
 }
 
 // The default of --watch, and its bounds.

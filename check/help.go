@@ -34,8 +34,9 @@ func explain(program *kong.Application) {
 	help := map[string]struct{ placeholder, text string }{
 		"hostname": {"HOST[:PORT]", "Agent to ask; with several (repeated, or with commas), the first that answers. " +
 			"Default: check.json, or this server's agent"},
-		"port":    {"PORT", "Port of an agent given without one. Default: " + awa.DefaultPort.String()},
-		"timeout": {"SECONDS", "Maximum run time. Default: " + seconds(defaultTimeout)},
+		"port": {"PORT", "Port of an agent given without one. Default: " + awa.DefaultPort.String()},
+		"timeout": {"SECONDS", "Maximum run time. Default: " + seconds(defaultTimeout) + "; " +
+			seconds(hostTimeout) + " with --as"},
 		"key-file": {"FILE", "Check key or cluster key; use \"\" for no key. Default: " + awa.CheckKeyFile +
 			", then " + filepath.Base(awa.ClusterKeyFile) + ", if they exist"},
 		"warning": {"RANGE", "WARNING when the number of offline or mismatched nodes is outside this range, such as " +
@@ -66,6 +67,11 @@ func explain(program *kong.Application) {
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
 		"last-state": {"STATE", "The state in Icinga or Nagios, which a maintenance or a reboot keeps while the " +
 			"problem lasts. Implies --ignore-planned."},
+		"as": {"ROLE", "Check an existing host of Icinga or Nagios. host: its node's status, or else check_ping. " +
+			"service: its warnings and local checks. pause: WARNING while its other services should pause. " +
+			"cluster: whether an agent answers."},
+		"for":     {"NAME", "The host's name. Its node has the same name, or the short or full form, unless --node is given."},
+		"address": {"ADDRESS", "The host's address; can be repeated. The first is pinged. Default: its name"},
 		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
 		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},
 		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},

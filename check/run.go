@@ -69,6 +69,9 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	p.color = cfg.color
 	p.deadline = start.Add(cfg.timeout)
 
+	if cfg.role != "" {
+		return checkHost(ctx, connect, cfg, p)
+	}
 	agents, err := connect(cfg)
 	if err != nil {
 		return p.refuse(err.Error())
@@ -79,6 +82,8 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	}
 	return untilOK(ctx, agents, cfg, p)
 }
+
+const stoppedBySignal = "stopped by a signal before the check ended"
 
 // waitEvery is how long --wait waits before it asks again.
 const waitEvery = time.Second
@@ -94,7 +99,7 @@ func untilOK(ctx context.Context, agents fetcher, cfg config, p printer) int {
 		p.deadline = began.Add(cfg.timeout)
 		switch {
 		case ctx.Err() != nil:
-			return p.fail("stopped by a signal before the check ended")
+			return p.fail(stoppedBySignal)
 		case r.State == report.OK || left <= 0:
 			return p.print(withGlance(ctx, agents, cfg, o))
 		}

@@ -40,3 +40,6 @@ complete -c check_awa -l health -x -d 'State for an active health code, such as 
 complete -c check_awa -l no-answer-state -x -a 'ok warning critical unknown' -d 'State when no agent answers'
 complete -c check_awa -l timeout-state -x -a 'ok warning critical unknown' -d 'State when no agent answers and at least one timed out'
 complete -c check_awa -l last-state -x -d 'The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem lasts'
+complete -c check_awa -l as -x -d 'Check an existing host of Icinga or Nagios'
+complete -c check_awa -l for -x -d 'The host\'s name'
+complete -c check_awa -l address -x -d 'The host\'s address'

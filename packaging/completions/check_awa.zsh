@@ -41,7 +41,10 @@ _check_awa() {
         '*--health=[State for an active health code, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
         '--timeout-state=[State when no agent answers and at least one timed out]:STATE:(ok warning critical unknown)' \
-        '--last-state=[The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem lasts]:STATE: '
+        '--last-state=[The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem lasts]:STATE: ' \
+        '--as=[Check an existing host of Icinga or Nagios]:ROLE: ' \
+        '--for=[The host'\''s name]:NAME: ' \
+        '*--address=[The host'\''s address]:ADDRESS: '
 }
 
 _check_awa "$@"

@@ -1,8 +1,6 @@
 // Package alias recognizes a server by its short and its full name, such as web1 and web1.example.test. Two entries
 // are one server if their names match (Match) and their hosts lead to the same machine (Resolver.SameMachine). Neither
 // is enough alone: two sites can each have a web1, and two servers can share an address.
-//
-// This package is for the agent only.
 package alias
 
 import (

@@ -30,3 +30,9 @@ func (r *Result) findPlanned(diagnosed []diagnosis.Finding) {
 func (r Result) followsFromPlan(code awa.HealthCode) bool {
 	return r.isVoterAway && (code == awa.NoMajority || code == awa.NoLeader || code == awa.LastMajority)
 }
+
+// IsPlanned reports whether a node is under maintenance, or is away for a restart or reboot that Rules.IgnorePlanned
+// covers.
+func (r Result) IsPlanned(n awa.NodeStatus) bool {
+	return n.Node.InMaintenance(r.at) || r.planned[keyOf(n.Node)]
+}
