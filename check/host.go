@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/alias"
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 )
@@ -180,6 +182,7 @@ func (h host) isAt(ctx context.Context, nodeAddress string) (isSame bool, err er
 		return true, nil
 	}
 	resolver := alias.System()
+	resolver.Lookup = lookUp
 	for _, address := range h.addresses {
 		same, lookupErr := resolver.SameMachine(ctx, address, nodeAddress)
 		if same {
@@ -190,6 +193,19 @@ func (h host) isAt(ctx context.Context, nodeAddress string) (isSame bool, err er
 		}
 	}
 	return false, err
+}
+
+// lookUp returns the addresses of a DNS name, even if the first name server is dead.
+func lookUp(ctx context.Context, name string) (addresses []netip.Addr, err error) {
+	names := api.NewNames(nil)
+	defer names.Close()
+	found, err := names.Lookup(ctx, name)
+	for _, text := range found {
+		if address, err := netip.ParseAddr(text); err == nil {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses, err
 }
 
 // asService returns the result of the host's service. It keeps its last state while another role has the problem,

@@ -20,7 +20,7 @@ case $2 in
 esac
 `
 
-// mixedCluster has a node in each status. n2 and n3 are offline, and n7 has its full name.
+// mixedCluster has a node in each status. n2 and n3 are offline, n7 has its full name, and n8 has a name as its address.
 func mixedCluster() awa.ClusterStatus {
 	st := cluster(9, 2, 3, 4, 5)
 	st.Voters = []string{"n1"}
@@ -30,6 +30,7 @@ func mixedCluster() awa.ClusterStatus {
 	st.Nodes[5].Verdict = awa.Unjudged
 	st.Nodes[5].Symptom = awa.CauseCantPing
 	st.Nodes[6].Node.Name = "n7.a.test"
+	st.Nodes[7].Node.Host = "localhost"
 	return st
 }
 
@@ -50,6 +51,7 @@ func TestProcess_existingHost(t *testing.T) {
 		"full host":       {agent + host + "N2.a.test --address 10.0.0.2", 2, "n2 is offline"},
 		"full node":       {agent + host + "n7 --address 10.0.0.7", 0, "n7.a.test online"},
 		"second address":  {agent + host + "n7 --address 10.0.1.7 --address 10.0.0.7", 0, "n7.a.test online"},
+		"node at a name":  {agent + host + "n8.a.test --address 127.0.0.1", 0, "n8 online"},
 		"given node":      {agent + host + "www --node n2", 2, "n2 is offline"},
 		"another server":  {agent + host + "n1.b.test --address 10.0.1.2", 2, "PING CRITICAL.*the node n1 is at 10.0.0.1"},
 		"another domain":  {agent + host + "n7.b.test --address 10.0.0.7", 2, "PING CRITICAL"},

@@ -115,6 +115,11 @@ func NewNames(log *slog.Logger) *Names {
 // isPacedKey is the key of a lookup's context that says whether its queries count toward the pace.
 type isPacedKey struct{}
 
+// Lookup returns the addresses of host from the name service, without using or changing the cache.
+func (n *Names) Lookup(ctx context.Context, host string) ([]string, error) {
+	return n.lookup(ctx, host)
+}
+
 // UseLookup replaces the system's resolver. Call it before any other method.
 func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
 	n.lookup = lookup
