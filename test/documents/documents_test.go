@@ -104,6 +104,8 @@ var elsewhere = map[string]string{
 	"docs/install.md: A monitoring host":                       "TestRelease_mails",
 	"docs/telegraf.md: Set up Telegraf":                        "TestRelease_mails",
 	"docs/icinga-and-nagios.md: Hosts from the node list":      "TestDebian_examples",
+	"docs/icinga-and-nagios.md: Your hosts in Icinga":          "TestIcinga_existingHosts",
+	"docs/icinga-and-nagios.md: Your hosts in Nagios":          "TestNagios_existingHosts",
 	"docs/reference/generated-hosts.md: Hosts without systemd": "TestIcinga_hosts",
 	"README.md: Try it":                                        ".ci/run",
 	"README.md: Install":                                       "TestDebian_setUp",
