@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"are-we-alive/test/support/testaid"
@@ -56,13 +55,11 @@ func (i icinga) writeHosts(names []string) {
 	i.write("/etc/icinga2/conf.d/hosts.conf", text)
 }
 
-// setUp follows the guides: the checks ask three agents, and the hosts that exist get our service.
+// setUp follows the guides: the checks ask three agents, and the site's host template gets our line.
 func (i icinga) setUp() {
-	const options = "--existing * --domain " + domain
 	i.do(codeOf(i.t, "docs/install.md", "A monitoring host")[1])
-	i.do(`echo 'AWA_HOSTS_OPTIONS="` + options + `"' >/etc/are-we-alive/hosts.env`)
-	commands := codeOf(i.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0]
-	i.do(strings.Replace(commands, "awa-hosts icinga2", "awa-hosts icinga2 "+strings.Replace(options, "*", "'*'", 1), 1))
+	i.do(`sed -i '/check_command = "hostalive"/a import "awa-host"' /etc/icinga2/conf.d/templates.conf`)
+	i.do(codeOf(i.t, "docs/icinga-and-nagios.md", "Your hosts in Icinga")[0])
 	i.site.judge("Icinga's check", i.compareOwnCheck())
 }
 

@@ -239,14 +239,13 @@ func (o *office) loseNameServer() {
 	o.servers["ns1"].losePower()
 	if o.judge("Icinga's check", o.icinga.compareOwnCheck()) {
 		o.allowFailedChecks()
-		o.allowMails("ns1", "CRITICAL") // the failed checks count as its attempts
 	}
 }
 
 // allowFailedChecks accepts the mails that follow if Icinga's checks fail for long enough.
 func (o *office) allowFailedChecks() {
-	for name := range o.addresses {
-		o.allowMails(name, "UNKNOWN", "OK")
+	for name := range o.addresses { // one of the hosts has the service
+		o.allowedMails = append(o.allowedMails, name+"/awa-cluster UNKNOWN", name+"/awa-cluster OK")
 	}
 }
 
