@@ -82,7 +82,7 @@ var allowed = map[string][]string{
 	},
 	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
 	"agent/web/page":        {"agent/events", "pkg/awa", "pkg/diagnosis", "pkg/report"},
-	"check":                 {"pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
+	"check":                 {"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
 	"packaging/manual":      {},
 	"pkg/alias":             {},
 	"pkg/api":               {"pkg/api/internal/wire", "pkg/awa"},
