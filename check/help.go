@@ -70,7 +70,8 @@ func explain(program *kong.Application) {
 		"as": {"ROLE", "Check an existing host of Icinga or Nagios. host: its node's status, or else check_ping. " +
 			"service: its warnings and local checks. pause: WARNING while its other services should pause. " +
 			"cluster: whether an agent answers."},
-		"for":     {"NAME", "The host's name. Its node has the same name, or the short or full form, unless --node is given."},
+		"for": {"NAME", "The host's name. Its node has the same name, or the short or full form, unless --node is " +
+			"given."},
 		"address": {"ADDRESS", "The host's address; can be repeated. The first is pinged. Default: its name"},
 		"node":    {"NAME", "Only this node, as in a host check; can be repeated."},
 		"label":   {"KEY=VALUE", "Only nodes with this label; repeat to require several."},

@@ -20,7 +20,8 @@ case $2 in
 esac
 `
 
-// mixedCluster has a node in each status. n2 and n3 are offline, n7 has its full name, and n8 has a name as its address.
+// mixedCluster has a node in each status. n2 and n3 are offline, n7 has its full name, and n8 is at a
+// DNS name.
 func mixedCluster() awa.ClusterStatus {
 	st := cluster(9, 2, 3, 4, 5)
 	st.Voters = []string{"n1"}
