@@ -61,3 +61,20 @@ func TestAgain_crashAfterMaintenanceWasSent(t *testing.T) {
 		}
 	})
 }
+
+// On patch night, an agent restarts, and soon after that the next one dies.
+func TestAgain_notAfterOwnRestart(t *testing.T) {
+	for pause := 7 * time.Second; pause < 20*time.Second; pause += 4 * time.Second {
+		withPhone(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World, p *sim.Service) {
+			w.PowerOff("p1")
+			p.Want(2*time.Minute, "n1: p1 is offline / *")
+			w.Stop("n1", awa.StopRestart)
+			w.Start("n1")
+			p.Want(pause)
+			w.PowerOff("n2")
+			if got := p.Want(2*time.Minute, "n*: n2 is offline / *"); len(got[0].Events) != 1 {
+				t.Errorf("the events are %+v, want only the death of n2", got[0].Events)
+			}
+		})
+	}
+}

@@ -46,7 +46,7 @@ type record struct {
 	// Stable is how many milliseconds the problem must be over before its end is sent, if it has come back.
 	Stable int64 `json:"stable,omitempty"`
 
-	// learnedAt is when this agent sent or fetched the record.
+	// learnedAt is when this agent sent or fetched the record, or found it confirmed after a restart.
 	learnedAt time.Time
 	// hidesMessage is set if it has replaced a message that will be sent again: an end, or a failed attempt.
 	hidesMessage bool
@@ -181,6 +181,18 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 	maps.DeleteFunc(l.sent, func(_ subject, r record) bool {
 		return r.state() == fine && now.Sub(time.UnixMilli(r.Stamp)) > endsKept
 	})
+	return l
+}
+
+// confirmedAt returns the ledger after a teammate has shown that no open alarm was ended while this agent was stopped.
+func (l ledger) confirmedAt(now time.Time) ledger {
+	l.sent = cloned(l.sent)
+	for key, r := range l.sent {
+		if r.isAlarm() && r.learnedAt.Before(now) {
+			r.learnedAt = now
+			l.sent[key] = r
+		}
+	}
 	return l
 }
 

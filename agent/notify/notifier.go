@@ -41,6 +41,8 @@ type notifier struct {
 	waiting map[subject]wait
 	merged  map[string]bool // the digests of other agents' ledgers that were merged
 	reach   reachCheck
+	// isConfirmed is set once a teammate has had the same ledger as this process.
+	isConfirmed bool
 	// maybeRepeated has the open alarms that failed attempts have named. Such a message may have arrived, and raised
 	// them again.
 	maybeRepeated map[subject]record

@@ -77,6 +77,10 @@ func (n *notifier) fetchLedgers(ctx context.Context) {
 	fetches := 0
 	for _, m := range slices.Concat(s.team.ahead, slices.Collect(maps.Values(s.team.mates))) {
 		digest := m.channel.Sent
+		if !n.isConfirmed && digest == own.Sent && m.answered() && m.hasCaughtUp() {
+			n.isConfirmed = true
+			n.update(func(l ledger) ledger { return l.confirmedAt(s.view.Now) })
+		}
 		if !m.answered() || merged[digest] {
 			continue
 		}
