@@ -94,7 +94,6 @@ func TestSite_office(t *testing.T) {
 		chat: []string{"web3 alarm"}, mails: []string{"web3 DOWN"},
 	})
 	o.play("two servers are retired", o.retire, truth{askOn: two, lasts: time.Minute, anyNews: twins})
-	o.end()
 }
 
 func newOffice(t *testing.T) *office {
@@ -237,16 +236,7 @@ func (o *office) changeKey() {
 
 func (o *office) loseNameServer() {
 	o.servers["ns1"].losePower()
-	if o.judge("Icinga's check", o.icinga.compareOwnCheck()) {
-		o.allowFailedChecks()
-	}
-}
-
-// allowFailedChecks accepts the mails that follow if Icinga's checks fail for long enough.
-func (o *office) allowFailedChecks() {
-	for name := range o.addresses { // one of the hosts has the service
-		o.allowedMails = append(o.allowedMails, name+"/awa-cluster UNKNOWN", name+"/awa-cluster OK")
-	}
+	o.judge("Icinga's check", o.icinga.compareOwnCheck())
 }
 
 // allowMails accepts mails about our service on a host, for the rest of the story.

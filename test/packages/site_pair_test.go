@@ -47,7 +47,6 @@ func TestSite_pair(t *testing.T) {
 		askOn: both, warnings: []string{"rent2"},
 		chat: []string{"rent2 ok"}, script: []string{"rent2 UP"},
 	})
-	p.end()
 }
 
 func newPair(t *testing.T) *pair {

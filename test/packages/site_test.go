@@ -42,7 +42,6 @@ type site struct {
 	mailTexts    map[string]string // the check's output in each mail
 	downInNagios map[string]bool
 	linesRead    map[string]int // by file
-	judged       []fault        // all observations so far
 }
 
 // truth is what people must get from a step. Nothing else may arrive.
@@ -97,23 +96,12 @@ func (s *site) play(step string, act func(), want truth) {
 	s.judge("queries", s.compareQueries(want, time.Since(began)))
 }
 
-// awaitNews waits until the step's news has arrived, or is too late. For a known fault, it waits for the wrong news.
+// awaitNews waits until the step's news has arrived, or is too late.
 func (s *site) awaitNews(want truth) {
-	isComplete := func(what string, want, got []string) bool {
-		if len(without(want, got...)) == 0 {
-			return true
-		}
-		return s.knownFault(what) != "" && len(without(got, want...)) > 0
-	}
 	s.await(chatMost, func() bool {
-		return isComplete("chat", want.chat, s.got.chat) && isComplete("script", want.script, s.got.script)
+		return len(without(want.chat, s.got.chat...))+len(without(want.script, s.got.script...)) == 0
 	})
-	s.await(mailMost, func() bool {
-		if s.knownFault("mails") != "" && len(without(s.got.mails, s.dueMails...)) == 0 {
-			return false // the wrong mail must not land in the next step
-		}
-		return want.mailsLater || len(without(s.dueMails, s.got.mails...)) == 0
-	})
+	s.await(mailMost, func() bool { return want.mailsLater || len(without(s.dueMails, s.got.mails...)) == 0 })
 }
 
 // awaitEnds waits for the end of each false alarm about a running node, which would otherwise spoil the next step.
@@ -177,7 +165,7 @@ func (s *site) compareChecks(want truth) (err error) {
 		for _, m := range want.askOn {
 			err = errors.Join(err, m.compareCheck("check_awa", want))
 		}
-		return err == nil || s.knownFault("check") != ""
+		return err == nil
 	})
 	return err
 }
@@ -220,18 +208,9 @@ func (s *site) compareQueries(want truth, took time.Duration) error {
 	return nil
 }
 
-// judge compares one observation of the current step with the table of known faults. wrong is nil if the observation
-// is right. It reports whether it is wrong, so that the story can use a workaround.
-func (s *site) judge(what string, wrong error) bool {
-	known := s.knownFault(what)
-	s.judged = append(s.judged, fault{s.name, s.step, what, known})
-	switch {
-	case wrong != nil && known != "":
-		s.log("KNOWN FAULT in %q, %s: %s\n%v", s.step, what, known, wrong)
-	case wrong != nil:
+// judge fails the test if an observation of the current step is wrong, and lets the story continue.
+func (s *site) judge(what string, wrong error) {
+	if wrong != nil {
 		s.t.Errorf("WRONG in %q, %s: %v", s.step, what, wrong)
-	case known != "":
-		s.t.Errorf("FIXED in %q, %s: delete it from knownFaults", s.step, what)
 	}
-	return wrong != nil
 }

@@ -43,7 +43,6 @@ func TestSite_trio(t *testing.T) {
 		askOn: two, offline: []string{"printer", "web2"},
 		chat: []string{"web2 alarm"}, mails: []string{"web2 DOWN"},
 	})
-	r.end()
 }
 
 func newTrio(t *testing.T) *trio {
