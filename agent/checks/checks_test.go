@@ -243,8 +243,8 @@ func TestRunner_afterRestart(t *testing.T) {
 		"a service doesn't start":     {ok, 0, critical, []awa.CheckState{pending, critical}},
 		"a failure stays":             {critical, 0, critical, []awa.CheckState{critical}},
 		"the reboot mends it":         {critical, 20, ok, []awa.CheckState{critical, ok}},
-		"a warning is worse at first": {warning, 20, warning, []awa.CheckState{warning}},
-		"a warning has got worse":     {warning, 0, critical, []awa.CheckState{warning, critical}},
+		"a warning is worse at first": {warning, 20, warning, []awa.CheckState{pending, warning}},
+		"a warning has got worse":     {warning, 0, critical, []awa.CheckState{pending, critical}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -263,8 +263,8 @@ func TestRunner_afterRestart(t *testing.T) {
 				for second := range 600 {
 					pass(1)
 					got := r.Results()[0]
-					if got.State == pending && (got.Text != "" || second > 105) {
-						t.Fatalf("after %d s it is %+v, want no text, and a result by 105 s", second, got)
+					if got.State == pending && ((got.Text == "") != (test.before == ok) || second > 105) {
+						t.Fatalf("after %d s it is %+v, want a text only after a failure, and a result by 105 s", second, got)
 					}
 					changes = slices.Compact(append(changes, got.State))
 				}

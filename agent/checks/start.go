@@ -7,8 +7,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A service may take its time after a boot. So a check keeps its state from before the start until it passes, or until it
-// has failed for as long as a failure takes to show at any other time. A check that was OK or is new is pending meanwhile.
+// A service may take its time after a boot. So a check that is worse than before the start is pending, until it passes or
+// has failed for as long as a failure takes to show at any other time. A failure from before the start shows at once.
 
 const (
 	// maxPending is how long a new check can fail before that is confirmed, however long its interval is.
@@ -40,15 +40,15 @@ func (c *running) startTime() time.Duration {
 
 // start returns the result to show after an attempt of a check that is starting, and ends the start when it is over.
 func (c *running) start(attempt awa.CheckResult) awa.CheckResult {
-	shown := c.result
+	pending := awa.CheckResult{Name: c.Name, State: awa.CheckPending}
 	switch {
 	case attempt.State == awa.CheckOK, time.Since(c.failingSince) >= c.startTime():
 		c.isStarting = false
 		return attempt
-	case attempt.State == shown.State:
+	case severity(attempt.State) <= severity(c.before.State):
 		return attempt
-	case c.isNew(): // with a text, a pending check is not OK in check_awa
-		shown.Text = cmp.Or(attempt.Text, "it failed")
+	case c.before.State != awa.CheckOK: // with a text, a pending check is not OK in check_awa
+		pending.Text = cmp.Or(attempt.Text, "it failed")
 	}
-	return shown
+	return pending
 }
