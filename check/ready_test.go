@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +20,7 @@ func registered(n, voters int, dead ...int) awa.ClusterStatus {
 	st.Voters = nil
 	for i := range st.Nodes {
 		node := &st.Nodes[i]
-		node.Node.UID = "uid-" + node.Node.Name
+		node.Node.UID = fmt.Sprintf("%032x", i+1)
 		if node.Verdict == awa.Online {
 			node.Self = &awa.Self{Name: node.Node.Name, UID: node.Node.UID, Sees: []uint64{}}
 		}
@@ -199,5 +201,26 @@ func TestWait_namedNode(t *testing.T) {
 		"a label":            {"--wait 5 --label role=db", maintained, 0, "Not waiting for n4 (under maintenance)"},
 		"a plain check":      {"--node n4", maintained, 0, "n4 offline, maintenance"},
 		"a plain, temporary": {"--node n4", left, 0, "n4"},
+	})
+}
+
+func TestWait_namedNodeNeedsANewProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		diesUnseen := func(context.Context) (awa.ClusterStatus, error) {
+			if time.Since(began) < 20*time.Second {
+				return changed(registered(4, 3), withoutAgent(4, 10*time.Second+time.Since(began))), nil
+			}
+			return changed(registered(4, 3, 4), withoutAgent(4, 0)), nil
+		}
+		f := &fake{agents: agents{"127.0.0.1:25483": diesUnseen}}
+		for _, step := range []struct {
+			args string
+			code int
+		}{{"--wait 5 --node n4", 0}, {"--wait 60 --node n4", 2}} { // a short wait has only the old probe
+			if code, out, _ := checkWith(t, t.Context(), f, strings.Fields(step.args)...); code != step.code {
+				t.Errorf("%s: exit code %d, want %d: %s", step.args, code, step.code, out)
+			}
+		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -88,6 +89,12 @@ const stoppedBySignal = "stopped by a signal before the check ended"
 // waitEvery is how long --wait waits before it asks again.
 const waitEvery = time.Second
 
+// awaitsProbe reports whether a named node is online only by a probe from before the wait. It may have gone down since.
+func awaitsProbe(cfg config, r report.Result) bool {
+	isOld := func(n awa.NodeStatus) bool { return n.Age > time.Since(cfg.started) }
+	return len(cfg.selection.Names) > 0 && r.Status != nil && slices.ContainsFunc(r.Status.Nodes, isOld)
+}
+
 // untilOK repeats the check until it is OK or cfg.wait has passed, and prints the last result. Without --wait, that is
 // the first result.
 func untilOK(ctx context.Context, agents fetcher, cfg config, p printer) int {
@@ -100,7 +107,7 @@ func untilOK(ctx context.Context, agents fetcher, cfg config, p printer) int {
 		switch {
 		case ctx.Err() != nil:
 			return p.fail(stoppedBySignal)
-		case r.State == report.OK || left <= 0:
+		case (r.State == report.OK && !awaitsProbe(cfg, r)) || left <= 0:
 			return p.print(withGlance(ctx, agents, cfg, o))
 		}
 		p.progress(fmt.Sprintf("waiting, %s left: %s", awa.Ago(left), r.Headline()))
