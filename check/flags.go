@@ -231,6 +231,7 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 	}
 	settings.IgnorePast = f.Wait != ""
 	settings.Ready = f.Ready
+	settings.IsHostCheck = c.role != ""
 	c.rules, c.selection, err = settings.Parse()
 	c.rules.AwaitChecks = f.Wait != ""
 	c.rules.AwaitNamed = f.Wait != ""

@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 )
 
@@ -46,8 +47,10 @@ type hostCheck struct {
 type hostStatus struct {
 	node      *awa.NodeStatus // nil if the agents have no status for the host
 	result    report.Result   // of the node
-	why       string          // why node is nil
+	why       string          // why node is nil or in doubt
 	isNotNode bool
+	// isInDoubt is set if the node is offline only for an agent that may be cut off. A ping then decides.
+	isInDoubt bool
 }
 
 // checkHost runs the check that cfg.role names, prints its result and returns the exit code.
@@ -84,10 +87,13 @@ func (c hostCheck) run(ctx context.Context) (report.Result, *pluginLine) {
 		return status.asService(c.cfg.last), nil
 	case c.cfg.role == rolePause:
 		return report.Result{}, new(c.asPause(ctx, status))
-	case status.node != nil:
+	case status.node != nil && !status.isInDoubt:
 		return status.result, nil
 	}
 	line := ping(ctx, c.cfg.host.addresses[0])
+	if status.isInDoubt && line.state != report.OK {
+		return status.result, nil
+	}
 	line.text += " (ping only, because " + status.why + ")"
 	return report.Result{}, &line
 }
@@ -111,7 +117,12 @@ func (c hostCheck) list(ctx context.Context) (*answer, report.Result) {
 	if a == nil {
 		return nil, cfg.failureResult(errs)
 	}
-	return a, stated(report.OK, "the agent "+a.status.Agent+" answers")
+	text := "the agent " + a.status.Agent + " answers"
+	cut := diagnosis.PartitionOf(a.status, time.Now())
+	if cut.Exists() && len(cut.Missing) > 1 { // a single node is that host's problem
+		return a, stated(report.Warning, fmt.Sprintf("%s, but may be cut off: it misses %d nodes", text, len(cut.Missing)))
+	}
+	return a, stated(report.OK, text)
 }
 
 // status finds the host's node, and asks for a live check of it.
@@ -135,7 +146,10 @@ func (c hostCheck) status(ctx context.Context) hostStatus {
 	if node.Verdict == awa.Unjudged && !node.Node.InMaintenance(time.Now()) {
 		return hostStatus{why: result.Text()}
 	}
-	return hostStatus{node: node, result: result}
+	mayBeCutOff := func(f diagnosis.Finding) bool { return f.IsAboutNodes() && f.CutOff != "" }
+	isInDoubt := result.State == report.Critical &&
+		slices.ContainsFunc(diagnosis.DiagnosePart(*result.Status, time.Now()), mayBeCutOff)
+	return hostStatus{node: node, result: result, why: result.Text(), isInDoubt: isInDoubt}
 }
 
 func notAsked(failure report.Result) hostStatus {

@@ -32,6 +32,19 @@ func mixedCluster() awa.ClusterStatus {
 	st.Nodes[5].Symptom = awa.CauseCantPing
 	st.Nodes[6].Node.Name = "n7.a.test"
 	st.Nodes[7].Node.Host = "localhost"
+	st.Nodes[8].Checks = []awa.CheckResult{{Name: "db", State: awa.CheckCritical}}
+	return st
+}
+
+// cutOffAgent is the status of an agent that gets no answer from the two others.
+func cutOffAgent() awa.ClusterStatus {
+	st := registered(3, 3, 2, 3)
+	st.Isolated = true
+	for i := range st.Nodes[1:] {
+		st.Nodes[1+i].Symptom = awa.CauseNoAnswer
+		st.Nodes[1+i].Error = "no answer within 1s"
+		st.Nodes[1+i].Asked = 0
+	}
 	return st
 }
 
@@ -40,6 +53,7 @@ func TestProcess_existingHost(t *testing.T) {
 	plugins := t.TempDir()
 	testaid.NoError(t, os.WriteFile(filepath.Join(plugins, "check_ping"), []byte(fakePing), 0o755))
 	agent := "-H " + serve(t, statusAgent{st: mixedCluster()}) + " "
+	cutOff := "-H " + serve(t, statusAgent{st: cutOffAgent()}) + " "
 	silent, _ := listenSilently(t)
 	noKey := agent + "-k " + plugins + "/missing.key "
 	const host, service, pause = "--as host --for ", "--as service --for ", "--as pause --for "
@@ -61,6 +75,11 @@ func TestProcess_existingHost(t *testing.T) {
 		"not checked":     {agent + host + "n6 --address 10.0.1.1", 0, "PING OK .*ping only.*n6"},
 		"maintenance":     {agent + host + "n4", 0, "maintenance"},
 		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, "n4 is offline"},
+		"check fails":     {agent + host + "n9", 1, "db check"},
+		"service, check":  {agent + service + "n9 --checks critical", 2, "db check"},
+		"cut off, alive":  {cutOff + host + "n3", 0, "PING OK .*may be cut off"},
+		"cut off, dead":   {cutOff + host + "n2", 2, "^AWA CRITICAL - n2 is offline"},
+		"cluster, cut":    {cutOff + "--as cluster", 1, "may be cut off"},
 		"no key, alive":   {noKey + host + "n1", 0, "PING OK .*the agents cannot be asked: key file"},
 		"no key, dead":    {noKey + host + "n2", 2, "PING CRITICAL"},
 		"bad agent":       {"-H a:b " + host + "n1", 0, "PING OK .*cannot be asked"},

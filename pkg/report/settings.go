@@ -16,6 +16,8 @@ type Settings struct {
 	IgnorePast bool
 	// Ready changes the defaults to those for the function Ready: only what shows that a node is not back is a problem.
 	Ready bool
+	// IsHostCheck gives the defaults of a check of one named node, for a caller who finds that node later.
+	IsHostCheck bool
 
 	lists map[string][]string // by name; for a single-valued setting the last value wins
 }
@@ -108,7 +110,7 @@ func (e *SettingError) Unwrap() error { return e.Err }
 // Parse parses the settings and applies the defaults. The error is a *SettingError.
 func (s Settings) Parse() (Rules, Selection, error) {
 	r := Rules{Checks: Critical, AwaitChecks: s.Ready, AwaitNamed: s.Ready, IgnoreCheckWarnings: s.Ready}
-	isHostCheck := len(s.lists[settingNode]) == 1 && !s.Ready
+	isHostCheck := s.IsHostCheck || (len(s.lists[settingNode]) == 1 && !s.Ready)
 	if isHostCheck { // see parseHealth
 		r.Checks = Warning
 	}
