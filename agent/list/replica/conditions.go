@@ -77,8 +77,8 @@ func namesakes(n awa.Node, other string) awa.Condition {
 // copies is the condition of two agents with one uid: that of node n, and the one at another address.
 func copies(n awa.Node, other string) awa.Condition {
 	return awa.NewCondition(awa.Duplicate, n.Name, twoClaims(n, other)+", and one runs on a copied data directory",
-		"on "+other+", stop the agent, empty its data directory, delete first and my_host from its configuration, and "+
-			"run awa-agent join. If that server replaces "+n.Name+", start it with --take-over instead")
+		"stop the agent at "+other+", empty its data directory, delete first and my_host from its configuration, and "+
+			"run awa-agent join there. If that server replaces "+n.Name+", start it with --take-over instead")
 }
 
 // copyOf is the condition of this agent if it shares its uid with another agent.
