@@ -51,7 +51,8 @@ copy() {
 	case $2 in
 	bin/* | *.png) install -m "$1" "$2" "$3" ;;
 	*)
-		sed -e "s|^ExecStart=/usr/bin/|ExecStart=$bindir/|" -e "s|/usr/lib/nagios/plugins/check_awa|$bindir/check_awa|" \
+		sed -e "s|^\(Exec[A-Za-z]*=[-+]*\)/usr/bin/awa-|\1$bindir/awa-|" \
+			-e "s|/usr/lib/nagios/plugins/check_awa|$bindir/check_awa|" \
 			-e "s|/usr/share/are-we-alive|$datadir/are-we-alive|g" -e "s|/usr/share/doc/are-we-alive|$docdir|g" "$2" >"$3"
 		chmod "$1" "$3"
 		;;

@@ -25,7 +25,8 @@ func TestInstall(t *testing.T) {
 	wantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")
 	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
 	startAlone(t).WantOutput("check_awa", "^AWA OK - 1 node online", "exit 0")
-	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ")
+	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ",
+		`ExecReload=-\+`+prefix+"/bin/awa-agent key refresh")
 	wantText(t, fileText(t, prefix+"/share/are-we-alive/nagios/commands.cfg"), "check_awa")
 	wantText(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
 	document := groupOf(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/hosts/awa-hosts"), `See (\S+\.md)`)
