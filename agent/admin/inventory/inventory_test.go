@@ -60,7 +60,8 @@ var samples = map[string]struct{ text, want, err string }{
 	"known host name first": {text: "name,host,backup\nweb1,w.example,10.1.0.1", want: "web1 w.example"},
 	"text among addresses":  {text: "name,v4\nweb1,10.0.0.1\ndb1,10.0.0.2\nsw3,by DHCP", want: two + "; sw3 sw3"},
 	"None as a label":       {text: "name,role\nweb1,None", want: "web1 web1  map[role:None]"},
-	"known title first":     {text: "name,backup,host\nweb1,10.1.0.1,10.0.0.1\ndb1,10.0.0.2,", want: "web1 10.0.0.1; db1 db1"},
+	"known title first": {text: "name,backup,host\nweb1,10.1.0.1,10.0.0.1\ndb1,10.0.0.2,",
+		want: "web1 10.0.0.1; db1 db1"},
 
 	"hypervisor beside an empty address": {text: "VM,Primary IP Address,Host\nweb1,10.0.0.1,esx1.test\nweb2,,esx1.test",
 		want: "web1 10.0.0.1; web2 web2"},

@@ -226,7 +226,9 @@ func TestLab_CloneBootsFirst(t *testing.T) {
 		l.waitFor("the clone has the node", func() bool { return all[0].node("n3").Addr() == clone.addr })
 		clone.waitForCondition(awa.OtherName, "n4")
 		original := l.start("n3", all[2].addr, all[2].dir, nil)
-		l.waitFor("only the original votes", func() bool { return clone.IsCopy() && clone.raft.Held() && !original.raft.Held() })
+		l.waitFor("only the original votes", func() bool {
+			return clone.IsCopy() && clone.raft.Held() && !original.raft.Held()
+		})
 		original.stop()
 		time.Sleep(10 * time.Minute) // simulated
 		if got := all[0].node("n3").Addr(); got != original.addr {
