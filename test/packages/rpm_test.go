@@ -26,7 +26,8 @@ func TestRPM_life(t *testing.T) {
 	wantText(t, "rpm -i", rpm("-i", "--nodeps", file(t, theStage.first, rpms[0])), "awa-agent is installed and waits "+
 		"to be set up")
 	wantText(t, "the plugin", in("readlink -f /usr/bin/check_awa"), "/usr/lib64/nagios/plugins/check_awa\n")
-	wantText(t, "the plugin for SUSE", in("/usr/lib/nagios/plugins/check_awa --version"), "check_awa ")
+	wantText(t, "the plugin for SUSE", in("/usr/lib/nagios/plugins/check_awa --version; echo exit $?"),
+		"check_awa ", "exit 3")
 	wantText(t, "awa-agent", in("awa-agent --version"), "awa-agent ")
 	wantText(t, "/etc/are-we-alive", in("stat -c '%U:%G %a' /etc/are-we-alive"), "root:root 755\n")
 	wantText(t, "the license", rpm("-q", "--licensefiles", "are-we-alive"), "/usr/share/licenses/are-we-alive/LICENSE\n")
