@@ -16,7 +16,7 @@ type Settings struct {
 	IgnorePast bool
 	// Ready changes the defaults to those for the function Ready: only what shows that a node is not back is a problem.
 	Ready bool
-	// IsHostCheck gives the defaults of a check of one named node, for a caller who finds that node later.
+	// IsHostCheck selects the defaults of a check of one named node, for a caller who finds that node later.
 	IsHostCheck bool
 
 	lists map[string][]string // by name; for a single-valued setting the last value wins
