@@ -124,7 +124,9 @@ func (s situation) isSure(c change) bool {
 	}
 	provenAt := v.SweptAt.Add(-f.Age)
 	isBehindCut := f.IsOutage() && c.problem.since.After(v.lastCut.began.Add(-learnTime))
-	if isBehindCut && provenAt.Sub(v.lastCut.rejoinedAt) < v.sureAfter() { // the node may be about to return too
+	mayReturnToo := isBehindCut && provenAt.Sub(v.lastCut.rejoinedAt) < v.sureAfter()
+	_, wasTried := s.ledger.tried[c.subject]
+	if mayReturnToo && (wasTried || provenAt.Sub(began) < allProbedWithin) { // a first attempt is due within a minute
 		return false
 	}
 	cantWait := isConfirmed && f.Age > v.Interval/10 // see isOldRefusal

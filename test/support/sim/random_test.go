@@ -48,6 +48,9 @@ func TestRandom(t *testing.T) {
 // A node leaves the incident of a cut for its own, which still has a warning from before the cut.
 func TestSeed_returnToOwnIncidentEscalates(t *testing.T) { playSeed(t, 60526) }
 
+// Another node returns from a cut just before the alarm about a dead agent is due.
+func TestSeed_returnOfOthersDelaysNoAlarm(t *testing.T) { playSeed(t, 60920) }
+
 // playSeed plays the story of a seed, and returns the judge's statistics.
 func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 	random := rand.New(rand.NewPCG(seed, 50))
