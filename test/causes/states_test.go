@@ -37,7 +37,8 @@ func TestCauses_allStatesAgree(t *testing.T) {
 				concerned := findingWith(t, st, o.now(), f.cause).Concerned()
 				for name, nodes := range map[string][]awa.Node{"none": nil, "its nodes": concerned, "all": o.Nodes()} {
 					maintained := withMaintenance(st, nodes, o.now())
-					state := o.compareStates(maintained, f.cause, name)
+					o.compareStates(maintained, f.cause, name)
+					state := o.stateIgnoringPlanned(maintained)
 					tests = append(tests, ruleTest(name, string(o.get(maintained, "/metrics").Body), state))
 				}
 			})
@@ -57,8 +58,16 @@ func withMaintenance(st awa.ClusterStatus, nodes []awa.Node, now time.Time) awa.
 	return st
 }
 
-// compareStates returns the state of check_awa, and compares the other outputs with it.
-func (o *observer) compareStates(st awa.ClusterStatus, cause diagnosis.Cause, maintained string) report.State {
+// stateIgnoringPlanned returns the state of check_awa --ignore-planned, which the Prometheus rules follow.
+func (o *observer) stateIgnoringPlanned(st awa.ClusterStatus) report.State {
+	rules, selection, err := report.Settings{}.Parse()
+	testaid.NoError(o.t, err)
+	rules.IgnorePlanned = true
+	return report.Evaluate(st, selection, rules, o.now()).State
+}
+
+// compareStates compares the other outputs with the state of check_awa.
+func (o *observer) compareStates(st awa.ClusterStatus, cause diagnosis.Cause, maintained string) {
 	state := o.result(st).State
 	want := func(output, text, pattern string) {
 		if !regexp.MustCompile(pattern).MatchString(text) {
@@ -74,7 +83,6 @@ func (o *observer) compareStates(st awa.ClusterStatus, cause diagnosis.Cause, ma
 	}
 	check := o.get(st, "/check")
 	want("/check", fmt.Sprintf("%v %s", check.Unhealthy, check.Body), fmt.Sprint("^", ofCheck != report.OK, " AWA ", ofCheck))
-	return state
 }
 
 type object = map[string]any
