@@ -24,16 +24,9 @@ import (
 // recoverAt runs awa-agent recover in the data directory of agent i, once that agent has stopped.
 func recoverAt(t *testing.T, c *awatest.Cluster, i int, force bool) (recovery.Recovered, error) {
 	t.Helper()
-	c.Wait("the agent is down", func() error { return isDown(c, i) })
+	c.WaitEnded(i)
 	ask := func(ctx context.Context, addr string) (awa.Self, error) { return c.Client().Ping(ctx, addr, true) }
 	return recovery.Recover(t.Context(), c.Dir(i), ask, force)
-}
-
-func isDown(c *awatest.Cluster, i int) error {
-	if slices.Contains(c.Running(), i) {
-		return fmt.Errorf("agent %d runs", i)
-	}
-	return nil
 }
 
 // Two of three voters are lost. The third recovers the cluster and accepts edits. When the other two return, they
@@ -66,7 +59,7 @@ func TestRecover(t *testing.T) {
 		t.Errorf("with a majority that it makes it ends with %v", err)
 	}
 	c.Kill(0)
-	c.Wait("agent 0 is down", func() error { return isDown(c, 0) })
+	c.WaitEnded(0)
 	c.Forget()
 	began := time.Now()
 	done, err := recoverAt(t, c, 2, false)
@@ -240,7 +233,7 @@ func TestRecover_beyondReach(t *testing.T) {
 	set, err := c.Client().Sync(t.Context(), c.Addr(0), awa.Position{}, 0)
 	testaid.NoError(t, err)
 	c.Stop(2)
-	c.Wait("the agent is down", func() error { return isDown(c, 2) })
+	c.WaitEnded(2)
 	for name, test := range map[string]struct {
 		err  awa.PingError
 		want string

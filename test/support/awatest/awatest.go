@@ -334,6 +334,14 @@ func (c *Cluster) cancel(i int) {
 	a.cancel = nil
 }
 
+// WaitEnded waits until a killed agent has released its data directory.
+func (c *Cluster) WaitEnded(i int) {
+	c.t.Helper()
+	if err := c.waitStopped(i); err != nil {
+		c.t.Fatalf("agent %d: %v", i, err)
+	}
+}
+
 // waitStopped waits until a canceled agent has stopped, if it was running, and returns the error that it
 // ended with.
 func (c *Cluster) waitStopped(i int) error {
