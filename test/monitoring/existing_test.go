@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -165,6 +166,10 @@ func (s *existingSite) pass(minutes int) {
 	})
 }
 
+// racesPing matches the site's own services on hosts that are checked by ping. With Debian's defaults, such a service
+// can reach its hard state just before its host does.
+var racesPing = regexp.MustCompile(fmt.Sprintf(`(%s|^%s%s)/(ping4|ssh) `, pingDomain, hostName(stranger), ourDomain))
+
 // wantMails waits for the wanted mails and for some more minutes, and fails if any other mail arrives. It returns the
 // mails.
 func (s *existingSite) wantMails(minutes int, want ...string) (mails string) {
@@ -173,7 +178,9 @@ func (s *existingSite) wantMails(minutes int, want ...string) (mails string) {
 		mails = fileText(s.t, mailFile)[s.mailRead:]
 		for line := range strings.Lines(mails) {
 			subject, _, _ := strings.Cut(line, ":")
-			all = append(all, subject)
+			if !racesPing.MatchString(subject) {
+				all = append(all, subject)
+			}
 		}
 		return slices.Sorted(slices.Values(all))
 	}
