@@ -13,7 +13,7 @@ import (
 const (
 	// maxPending is how long a new check can fail before that is confirmed, however long its interval is.
 	maxPending = 30 * time.Second
-	// maxUnnoticed limits the time that stands for the wait until the next regular run.
+	// maxUnnoticed limits the allowance for the time between two regular runs.
 	maxUnnoticed = time.Minute
 )
 

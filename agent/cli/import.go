@@ -79,7 +79,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams, line *kong.Context
 	return printf(std.out, "Made %s. Next: %s\n", changes, advised("check_awa"))
 }
 
-// directoryError returns the refusal of a directory, with the command that imports it. args are those of awa-agent.
+// directoryError returns the error for a directory, with the command that imports it. args is the command line.
 func (c *nodeImportCmd) directoryError(args []string) error {
 	piped := make([]string, len(args))
 	for i, arg := range args {

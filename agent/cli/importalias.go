@@ -154,7 +154,7 @@ func (m *aliasMatcher) join(p alias.Pair) {
 		fmt.Sprintf("%s as %s: both names lead to the same server", m.entries[p.Second].Name, first.Name))
 }
 
-// leaveOut lets the second entry stand for the node, so that the import neither adds the one nor prunes the other.
+// leaveOut maps the second entry to the node, so that the import neither adds the entry nor prunes the node.
 func (m *aliasMatcher) leaveOut(p alias.Pair) {
 	second := m.entries[p.Second]
 	m.becomes[m.key(p.Second)] = alias.Server{Name: m.entries[p.First].Name, Host: second.Host}

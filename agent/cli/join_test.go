@@ -246,7 +246,7 @@ func TestJoin_refused(t *testing.T) {
 				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
 			}
 			if after := dumpFiles(t, b.dir); after != before {
-				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
+				t.Errorf("the directory has\n%s\nwant\n%s", after, before)
 			}
 		})
 	}
@@ -314,7 +314,7 @@ func TestJoin_oneDirection(t *testing.T) {
 				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
 			}
 			if after := dumpFiles(t, second.dir); after != before {
-				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
+				t.Errorf("the directory has\n%s\nwant\n%s", after, before)
 			}
 		})
 	}

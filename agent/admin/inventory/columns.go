@@ -55,7 +55,7 @@ func columnOf(title string) (meaning string, rank int) {
 	return "", 0
 }
 
-// identifiesServers reports whether a title is that of a column with names or addresses.
+// identifiesServers reports whether a title marks a name or address column.
 func identifiesServers(title string) bool {
 	meaning, _ := columnOf(title)
 	return slices.Contains([]string{columnName, columnHost, columnIP}, meaning)

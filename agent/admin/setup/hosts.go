@@ -216,7 +216,7 @@ func (c *chooser) otherAgents() (all []awa.Node) {
 	return all
 }
 
-// reach returns nil if the contact reaches the process instance at candidate, and so do those of others that answer.
+// reach returns nil if the contact and every responding agent in others reach the process instance at candidate.
 func (c *chooser) reach(ctx context.Context, others []awa.Node, candidate, instance string) error {
 	ask := func(agent string) (failure, err error) {
 		ctx, cancel := context.WithTimeout(ctx, contactTimeout)

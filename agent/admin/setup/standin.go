@@ -14,7 +14,7 @@ import (
 )
 
 // answerPings makes sure that the agent's port answers pings until stop is called, and returns the instance that
-// answers. That is a stand-in, unless the agent is already running.
+// answers. If the agent is not running, it starts a temporary server.
 func (s *Server) answerPings(ctx context.Context, keys []trust.Key) (instance string, stop func(), err error) {
 	ln, err := net.Listen("tcp", s.listenAddr())
 	if err != nil {

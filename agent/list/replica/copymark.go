@@ -26,7 +26,7 @@ func (r *Replica) loadCopyMark() {
 	}
 }
 
-// updateCopyMark judges by what was found at the address of this agent's entry. Its own ping clears the mark only if
+// updateCopyMark sets or clears the mark from the probes of this agent's listed address. Its own ping clears it only if
 // there is no other agent, because a copy's /etc/hosts may give the original's name to the copy.
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
