@@ -44,8 +44,13 @@ func StatusBound() Bound { return NodesBound() }
 // NodesBound returns the limit for GET /v1/nodes. An average node has 500 bytes for its fields, the rest for labels.
 func NodesBound() Bound { return boundOf(awa.MaxRead, 2<<10) }
 
-// ProbeBound returns the limit for POST /v1/probe with the given number of nodes.
-func ProbeBound(nodes int) Bound { return boundOf(min(nodes, awa.MaxNodes), textBytes) }
+// ProbeBound returns the limit for POST /v1/probe with the given number of nodes. An opinion on an outbound-only node has
+// a ping answer, so each node gets the room of one, within the limit for a whole list.
+func ProbeBound(nodes int) Bound {
+	nodes = min(nodes, awa.MaxNodes)
+	withAnswers := min(boundOf(nodes, PingBound().Bytes).Bytes, NodesBound().Bytes)
+	return Bound{Bytes: max(withAnswers, boundOf(nodes, textBytes).Bytes)}
+}
 
 // ChangesBound returns the limit for GET /sync and GET /v1/changes with up to limit fully escaped changes.
 func ChangesBound(limit int) Bound { return boundOf(limit, 2*awa.MaxData+1<<10) }

@@ -148,6 +148,9 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 			checkRange("age_ms", o.Age, MaxAge),
 			checkNameIn("witness", o.Witness, true),
 		)
+		if err == nil && o.Self != nil {
+			err = o.Self.Check()
+		}
 		if err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ const (
 	CauseOnlyPing                    // like CauseNoAnswer, but the server answers ICMP echo
 	CauseCantPing                    // the caller had no ICMP socket or no address, so the node is Unjudged
 	CauseNoWatcher                   // no agent with the labels of Node.From answers, so the node is Unjudged
+	CauseNoReport                    // the agent of an outbound-only node has stopped reporting
 )
 
 // causeNames has the name of each Cause in JSON.
@@ -39,7 +40,7 @@ var causeNames = [...]string{
 	CauseCallerKeyless: "caller_keyless", CauseCalledKeyless: "called_keyless", CauseClock: "clock",
 	CauseOtherCluster: "other_cluster", CauseOtherAgent: "other_agent", CauseNotAgent: "not_agent",
 	CauseNoNetwork: "no_network", CauseNameServer: "name_server", CauseNameServerDown: "name_server_down",
-	CauseOnlyPing: "only_ping", CauseCantPing: "cant_ping", CauseNoWatcher: "no_watcher",
+	CauseOnlyPing: "only_ping", CauseCantPing: "cant_ping", CauseNoWatcher: "no_watcher", CauseNoReport: "no_report",
 }
 
 // Name returns the cause as it is in JSON, or "" for CauseOther.

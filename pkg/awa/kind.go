@@ -116,7 +116,7 @@ func LaterKinds() []NodeKind {
 			later = append(later, row.kind)
 		}
 	}
-	return later
+	return append(later, KindOutboundOnly)
 }
 
 // Knows reports whether the agent's version knows a kind. If not, it takes a node of that kind for a dead agent.
@@ -148,6 +148,9 @@ func checkExtraKeys(extra map[string]json.RawMessage) error {
 	if len(marks) > 1 {
 		return Faultf(ErrBadInput, "%s and %s can't be combined: set one of them to null", marks[0], marks[1])
 	}
+	if isSet(KeyOutboundOnly) && string(extra[KeyOutboundOnly]) != "true" {
+		return Faultf(ErrBadInput, "%s must be true, or null to remove it", KeyOutboundOnly)
+	}
 	if isSet(KeyTCP) {
 		if _, err := readPorts(extra[KeyTCP]); err != nil {
 			return err
@@ -175,10 +178,10 @@ func (n Node) withExtra(key string, value any) Node {
 	return n
 }
 
-// CountAgents returns how many of the nodes are meant to have an agent.
+// CountAgents returns how many of the nodes are meant to have an agent that others ping.
 func CountAgents(nodes []NodeStatus) (agents int) {
 	for i := range nodes {
-		if nodes[i].Node.Kind() == KindAgent {
+		if nodes[i].Node.Kind() == KindAgent && !nodes[i].Node.IsOutboundOnly() {
 			agents++
 		}
 	}

@@ -214,7 +214,7 @@ type NodeStatus struct {
 
 	// Age is how old the result for a node without an agent was when the sweep got it. Ports are probed rarely, so that
 	// their servers don't block the agents. It is 0 for a new result. Any node that loses packets has an Age while its
-	// last answer stands in for a missed ping.
+	// last answer stands in for a missed ping. For an outbound-only node, it is the age of its last report.
 	Age time.Duration
 	// Background is set if a live check had no time for the node, and the status is what the background sweeps know. Age
 	// is then set for every kind of node.
@@ -270,6 +270,8 @@ type Opinion struct {
 	RTT     time.Duration // of the answer; 0 when there was none
 	Symptom Cause         // as in NodeStatus
 	Age     time.Duration // as in NodeStatus
+	// Self is the last report of an outbound-only node that is online, and otherwise nil.
+	Self *Self
 	// Witness names another agent that is known to reach the node, or is "".
 	Witness string
 	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.

@@ -67,6 +67,9 @@ type Config struct {
 	Hosts func() []string
 	// Locator answers the calls of awa-agent join. If it is nil, the server lacks them.
 	Locator Locator
+	// CheckIn takes the ping answer of an outbound-only agent, and may wait some seconds. It returns this agent's goodbye,
+	// or nil. If it is nil, the server lacks that call.
+	CheckIn func(from awa.Caller, self awa.Self) *awa.Goodbye
 }
 
 // Server answers requests on one listener: see NewServer for the agent's calls,
@@ -85,6 +88,9 @@ func NewServer(cfg Config) *Server {
 	calls := routes()
 	if cfg.Locator != nil {
 		calls = append(calls, locatorRoutes()...)
+	}
+	if cfg.CheckIn != nil {
+		calls = append(calls, checkInRoute(cfg.CheckIn))
 	}
 	return newAgentServer(cfg, calls)
 }

@@ -86,6 +86,8 @@ type NodeStatus struct {
 	Crash     *awa.Crash        `json:"crash,omitempty"`
 	Loss      *awa.Loss         `json:"loss,omitempty"`
 	Why       *Why              `json:"why,omitempty"`
+	// OutboundOnly is set if its agent reports instead of being pinged. AgeMS is then the age of the report.
+	OutboundOnly bool `json:"outbound_only,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -96,7 +98,8 @@ type NodeStatus struct {
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
 func (n NodeStatus) node() awa.Node {
-	return awa.Node(n.NodeFields).WithTCP(n.TCP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
+	node := awa.Node(n.NodeFields).WithOutboundOnly(n.OutboundOnly)
+	return node.WithTCP(n.TCP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -140,7 +143,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		TCP:    n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
-		Background: n.Background, Why: newWhy(n.Why),
+		Background: n.Background, Why: newWhy(n.Why), OutboundOnly: n.Node.IsOutboundOnly(),
 	}
 }
 
@@ -238,6 +241,7 @@ type Opinion struct {
 	AgeMS   float64         `json:"age_ms,omitempty"`
 	Witness string          `json:"witness,omitempty"`
 	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
+	Status  *awa.Self       `json:"status,omitempty"` // of an outbound-only node
 }
 
 // OpinionGoodbye is the stop announcement of a node that doesn't answer.
@@ -250,7 +254,7 @@ type OpinionGoodbye struct {
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
 	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT),
-		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness}
+		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness, Status: o.Self}
 	if g := o.Goodbye; g != nil {
 		body.Goodbye = &OpinionGoodbye{Reason: g.Reason, Instance: g.Instance, AgoMS: toMS(o.GoodbyeAgo)}
 	}
@@ -262,7 +266,7 @@ func (a ProbeAnswer) Opinions() []awa.Opinion {
 	all := make([]awa.Opinion, len(a.Nodes))
 	for i, o := range a.Nodes {
 		all[i] = awa.Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: awa.CleanText(o.Error),
-			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness}
+			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness, Self: o.Status}
 		if g := o.Goodbye; g != nil {
 			all[i].Goodbye = &awa.Goodbye{Reason: g.Reason, Instance: g.Instance}
 			all[i].GoodbyeAgo = fromMS(g.AgoMS)
@@ -374,6 +378,11 @@ type AvailabilityBody struct {
 // GoodbyeBody is the body of POST /v1/goodbye.
 type GoodbyeBody struct {
 	Reason awa.StopReason `json:"reason"`
+}
+
+// CheckInAnswer is the answer of POST /v1/checkin, whose body is a PingBody. It has a goodbye if the agent is stopping.
+type CheckInAnswer struct {
+	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
 }
 
 // Encode returns the JSON of v, without escaping what only matters inside HTML.

@@ -32,6 +32,7 @@ const (
 	PathNotified     = "/v1/notified"
 	PathSent         = "/v1/sent"
 	PathNotify       = "/v1/notify"
+	PathCheckIn      = "/v1/checkin"
 
 	PathHosts = "/v1/hosts"
 	PathReach = "/v1/reach"
