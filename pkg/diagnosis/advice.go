@@ -35,7 +35,7 @@ func (f Finding) advice() wording {
 		w.do = "check the network of {cutOff}, then the power of {nodes}"
 	case f.Cause == Flapping && flapAdvice[f.FlapCause].do != "":
 		w = flapAdvice[f.FlapCause]
-	case f.Cause == NoAnswer && f.isMany():
+	case (f.Cause == NoAnswer || f.Cause == NoReport) && f.isMany():
 		w.do = "check what they share: power, switch, uplink"
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
 		w.do += ", and whether a firewall blocks {probe}"

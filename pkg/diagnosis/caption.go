@@ -13,6 +13,7 @@ var captions = map[Cause]string{
 	Blocked:       "port blocked",
 	RestartFailed: "restart failed",
 	RebootOverdue: "reboot overdue",
+	NoReport:      "stopped reporting",
 	WrongKey:      "wrong key",
 	OtherCluster:  "other cluster",
 	LostData:      "agent lost its data",

@@ -31,6 +31,7 @@ const (
 	ShutDown      Cause = "shut_down"
 	Stopped       Cause = "stopped"
 	StoppedSilent Cause = "stopped_silent"
+	NoReport      Cause = "no_report"
 )
 
 // The causes of an unreachable node. Unresolved and Moved also apply to offline nodes.
@@ -175,6 +176,8 @@ var wordings = map[Cause]wording{
 	Stopped: {title: offline, why: "{detail}", on: "{nodes}",
 		do: "run `systemctl start awa-agent`"},
 	StoppedSilent: {title: offline, why: "{detail}, and the server doesn't answer", do: checkPower},
+	NoReport: {title: offline, why: "stopped reporting",
+		do: checkPower + ", then run `awa-agent doctor` there"},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls between {observer} and {nodes}"},
 	Unresolved: {title: title{"{observer} {still}can't resolve {anyOf}", unreachable.ended,

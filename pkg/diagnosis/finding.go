@@ -193,7 +193,7 @@ type view struct {
 	watchers map[string][]*awa.NodeStatus
 	// positions returns the result of positionsOf.
 	positions func() map[string]int
-	// otherAgents counts the registered agents apart from the observer.
+	// otherAgents counts the agents that accept calls, apart from the observer.
 	otherAgents int
 	// affected has the nodes that have a health code, by awa.NameKey.
 	affected map[string]*awa.NodeStatus
@@ -222,7 +222,7 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 		if _, wanted := v.affected[n.Node.Key()]; wanted {
 			v.affected[n.Node.Key()] = n
 		}
-		if n.Node.UID != "" && n.Node.Name != st.Agent {
+		if acceptsCalls(&n.Node) && n.Node.Name != st.Agent {
 			v.otherAgents++
 		}
 	}

@@ -63,11 +63,17 @@ func hasCurrentSign(st awa.ClusterStatus, showsSign func(*awa.NodeStatus) bool) 
 
 // signAge returns the age of the newest thing that is known about a node's server.
 func signAge(n *awa.NodeStatus) time.Duration {
-	if n.AnswersPing {
+	switch {
+	case n.AnswersPing:
 		return 0
+	case n.Node.IsOutboundOnly(): // the next report is not due before then
+		return max(0, n.Age-awa.DefaultWatch)
 	}
 	return n.Age
 }
+
+// acceptsCalls reports whether a node has an agent that is not outbound-only.
+func acceptsCalls(n *awa.Node) bool { return n.UID != "" && !n.IsOutboundOnly() }
 
 // recent is the age up to which a result shows that the network works now.
 const recent = 3 * time.Second

@@ -30,7 +30,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.ReportedBy = n.ReportedBy
 	}
 	switch f.Cause {
-	case NoAnswer, NoNetwork, NoNameServer:
+	case NoAnswer, NoNetwork, NoNameServer, NoReport:
 		f.Witnesses = max(n.Asked, n.Told)
 		f.CutOff = v.partition.Side
 	case PortClosed:
@@ -118,6 +118,8 @@ func whyOffline(n *awa.NodeStatus) Cause {
 	switch n.Cause() {
 	case awa.CauseNoAnswer:
 		return NoAnswer
+	case awa.CauseNoReport:
+		return NoReport
 	case awa.CauseOnlyPing:
 		return OnlyPing
 	case awa.CauseNoNetwork:
@@ -142,7 +144,7 @@ func whyOffline(n *awa.NodeStatus) Cause {
 // whyStopped returns the cause for a node whose agent said goodbye. failure is what the ping shows now, which decides
 // if the goodbye doesn't explain it.
 func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
-	silent := failure == NoAnswer || failure == NoNetwork
+	silent := failure == NoAnswer || failure == NoNetwork || failure == NoReport
 	serverUp := failure == AgentDown || failure == OnlyPing // a firewall can drop what a closed port would refuse
 	stillShuttingDown := serverUp && now.Sub(g.At) < maxShutdownTime
 	switch g.Reason {
@@ -166,7 +168,7 @@ func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 		}
 	default:
 		switch {
-		case serverUp:
+		case serverUp, failure == NoReport: // nobody knows whether that server is up
 			return Stopped
 		case silent:
 			return StoppedSilent

@@ -29,6 +29,7 @@ var policies = map[Cause]Policy{
 	RebootOverdue: {IsSilence: true},
 	ShutDown:      {IsSilence: true},
 	StoppedSilent: {IsSilence: true},
+	NoReport:      {IsSilence: true},
 	PortClosed:    {IsConfirmed: true},
 	Crashed:       {Once: true},
 
@@ -83,5 +84,5 @@ func (o Occurrence) Follows(told Occurrence) bool {
 
 // MayBeBooting reports whether a finding is about an agent, and looks as if its server were booting.
 func (f Finding) MayBeBooting() bool {
-	return f.allRegistered() && (f.Cause == NoAnswer || f.Cause == OnlyPing || f.Cause == AgentDown)
+	return f.allRegistered() && (f.Cause == NoAnswer || f.Cause == OnlyPing || f.Cause == AgentDown || f.Cause == NoReport)
 }

@@ -137,7 +137,7 @@ func (a Agent) votersCondition() awa.Condition {
 	case leaderless:
 		return readOnlyCondition(awa.NoLeader, "there has been no leader for "+words.Duration(a.Leaderless.Round(time.Second)),
 			"check the logs of "+cmp.Or(awa.Series(voters.Alive, "and"), "the voters"))
-	case voters.Spare() == 0 && countRegistered(st.Nodes) >= 3:
+	case voters.Spare() == 0 && countPossibleVoters(st.Nodes) >= 3:
 		return lastMajority(voters)
 	}
 	return awa.Condition{}
@@ -156,9 +156,9 @@ func sentences(detail, do string) string {
 	return detail + ". " + strings.TrimSuffix(awa.Advice{Do: do}.String(), ".")
 }
 
-func countRegistered(nodes []awa.NodeStatus) (agents int) {
+func countPossibleVoters(nodes []awa.NodeStatus) (agents int) {
 	for i := range nodes {
-		if nodes[i].Node.UID != "" {
+		if acceptsCalls(&nodes[i].Node) {
 			agents++
 		}
 	}
@@ -183,7 +183,7 @@ func lastMajority(v Voters) awa.Condition {
 func noVoter(nodes []awa.NodeStatus) (detail, do string) {
 	var missing []string
 	for _, n := range nodes {
-		if n.Node.UID != "" && n.Verdict != awa.Online {
+		if acceptsCalls(&n.Node) && n.Verdict != awa.Online {
 			missing = append(missing, n.Node.Name)
 		}
 	}

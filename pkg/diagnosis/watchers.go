@@ -66,10 +66,10 @@ func (v *view) addWatchers(f *Finding, n *awa.NodeStatus) {
 	}
 }
 
-// agentsOf returns the nodes of a status that are meant to have an agent.
+// agentsOf returns the nodes of a status that are meant to have an agent that others can ask.
 func agentsOf(st awa.ClusterStatus) (all []*awa.NodeStatus) {
 	for i := range st.Nodes {
-		if st.Nodes[i].Node.Kind() == awa.KindAgent {
+		if n := &st.Nodes[i].Node; n.Kind() == awa.KindAgent && !n.IsOutboundOnly() {
 			all = append(all, &st.Nodes[i])
 		}
 	}
