@@ -75,7 +75,7 @@ func textOf(n awa.Notice) delivery.Text {
 func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
-		isOtherAgent := st.Node.UID != "" && st.Node.UID != d.agent.UID
+		isOtherAgent := st.Node.UID != "" && st.Node.UID != d.agent.UID && !st.Node.IsOutboundOnly()
 		if st.Verdict == awa.Online && isOtherAgent && mayDeliver(known[st.Node.UID], notice) {
 			all = append(all, st.Node)
 		}

@@ -126,7 +126,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		m := teammate{status: n, self: known[n.Node.UID]}
-		if n.Node.UID == "" || n.Node.UID == own {
+		if n.Node.UID == "" || n.Node.UID == own || n.Node.IsOutboundOnly() { // its ledger can't be fetched
 			continue
 		}
 		if m.self != nil {
@@ -143,6 +143,8 @@ func newTeam(v *view, known answers, own, channel string) team {
 			case !listed, regular && !isRegular(v.Agent):
 				m.ahead = true
 				t.inReserve = t.inReserve || m.isReached()
+			case me.Node.IsOutboundOnly():
+				m.ahead = true
 			case regular == isRegular(v.Agent):
 				m.ahead = m.rank().compare(rank{leads: v.Leader == v.Agent, id: me.Node.ID}) < 0
 			}

@@ -104,6 +104,8 @@ func (t *task) needsOpinions() bool {
 		return !t.HasAgent
 	case t.IsSelf:
 		return t.Own.Outcome == verdict.WrongAgent
+	case t.IsOutboundOnly: // also if it is too early for this agent to say
+		return true
 	}
 	isFollowedUp := t.HasAgent && t.Own.Doubt == verdict.Loss
 	return !isFollowedUp && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
@@ -257,10 +259,11 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 		if o := byID[t.entry.ID]; o != nil {
 			e = verdict.OfOpinion(r.agent.Name, *o)
 			e.Began, e.Ended = missing.Began, missing.Ended
+			s.addSkew(&e)
 			s.doubtOpinion(t, &e, within)
 			t.asking.note(o, &e, now)
 			s.addHearsay(t)
-		} else if ranOutOfTime {
+		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) {
 			s.doubtOmission(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)

@@ -46,7 +46,7 @@ func (s *sweep) planOpinions() []*task {
 	return s.where(func(t *task) bool {
 		last, _ := t.node.evidence.Last()
 		switch {
-		case t.HasAgent:
+		case t.HasAgent, t.IsOutboundOnly:
 			return true
 		case !s.own.HasLabels(t.entry.From()):
 			if isRecent(last.Basis, s.w.cfg.Watch+verdict.PassedOnFor) && !last.Basis.IsHearsay {
@@ -78,6 +78,9 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o := e.Opinion(t.entry.ID)
 	o.Age += max(0, s.began.Sub(e.Ended))
 	if e.IsAnswer() {
+		if t.IsOutboundOnly {
+			o.Self = e.Self
+		}
 		return o
 	}
 	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {

@@ -109,7 +109,8 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 		}
 	}
 	fill(1, func(st *awa.NodeStatus) bool { return st.Node.UID == uid })
-	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online && st.Self != nil })
+	canBeAsked := func(st *awa.NodeStatus) bool { return st.Self != nil && !st.Node.IsOutboundOnly() }
+	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online && canBeAsked(st) })
 	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Node.UID != "" })
 	fill(agentsAsked, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online })
 	slices.Sort(chosen)

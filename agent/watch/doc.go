@@ -20,6 +20,11 @@
 // agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three. If all three
 // fail, search.go looks for another agent that reaches the node.
 //
+// # Outbound-only agents
+//
+// Such an agent checks in with the others (outbound.go), who look at its last check-in in place of a ping (checkins.go).
+// It pings the agents that accept connections, and asks them about all other nodes. Nobody asks it.
+//
 // # Packet loss
 //
 // An agent shows signs of loss if

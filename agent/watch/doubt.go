@@ -61,9 +61,10 @@ func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verd
 }
 
 // doubtOmission marks the opinion that an agent had no time for, if it may be the only one to reach a node without an
-// agent. The caller holds w.mu.
+// agent, or if it has just started and still waits for a check-in that it used to get. The caller holds w.mu.
 func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
-	if !t.HasAgent && !s.hasWitness(t) {
+	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
+	if awaitsCheckIn || (!t.HasAgent && !s.hasWitness(t)) {
 		e.Doubt = verdict.ShortWait
 	}
 }
@@ -78,7 +79,7 @@ func (t *task) doubtReport(isBelieved bool) {
 // doubtOpinion is like doubtWait for the silence of an agent that got a time for its ping. Released agents don't allow for
 // the distance themselves.
 func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {
-	if e.Outcome != verdict.Silent || e.Age > 0 || within >= s.fullTime(t) {
+	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTime(t) {
 		return
 	}
 	last := t.node.evidence.Witness()
@@ -184,7 +185,7 @@ func (s *sweep) isOutage() bool {
 func (t *task) timedOut() bool { return isTimeout(t.Own) }
 
 func isTimeout(e *verdict.Evidence) bool {
-	return e != nil && e.Outcome == verdict.Silent && e.Stage != awa.StageResolve
+	return e != nil && e.Outcome == verdict.Silent && e.Stage != awa.StageResolve && e.Symptom != awa.CauseNoReport
 }
 
 // hasStalled reports whether the task's ping timed out after the server had accepted the connection.

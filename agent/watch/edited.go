@@ -34,5 +34,6 @@ func (r Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked 
 // isSameTarget reports whether two entries are of one node, and are pinged alike.
 func isSameTarget(a, b awa.Node) bool {
 	isSamePlace := a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
-	return a.ID == b.ID && a.Kind() == b.Kind() && isSamePlace && maps.Equal(a.From(), b.From())
+	isSameKind := a.Kind() == b.Kind() && a.IsOutboundOnly() == b.IsOutboundOnly()
+	return a.ID == b.ID && isSameKind && isSamePlace && maps.Equal(a.From(), b.From())
 }

@@ -12,7 +12,7 @@ import (
 func (w *Watcher) HostNames() map[string]bool {
 	mayHaveMoved := map[string]bool{}
 	for _, n := range w.cfg.Nodes() {
-		if isName(n.Host) {
+		if isName(n.Host) && !n.IsOutboundOnly() {
 			mayHaveMoved[n.Host] = false
 		}
 	}
@@ -30,6 +30,9 @@ func (w *Watcher) HostNames() map[string]bool {
 // awaitsLookup reports whether a node without a result waits for the first lookup of its name. The watchers of a port
 // don't say why they have none, but nothing else delays its first probe.
 func (s *sweep) awaitsLookup(t *task) bool {
+	if t.IsOutboundOnly {
+		return false
+	}
 	if !t.HasAgent {
 		isNewPort := t.kind == awa.KindTCP && t.node.Verdict == "" && isName(t.entry.Host)
 		return isNewPort || s.w.cfg.AwaitsLookup(t.entry.Host)

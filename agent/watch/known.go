@@ -17,7 +17,9 @@ func (s *sweep) addKnown() {
 	if !s.scope.isCheck {
 		return
 	}
-	open := s.where(func(t *task) bool { return t.probes && !t.Own.IsCertain() && !t.node.isSuspect() })
+	open := s.where(func(t *task) bool {
+		return t.probes && !t.IsOutboundOnly && !t.Own.IsCertain() && !t.node.isSuspect()
+	})
 	if len(open) == 0 || s.isOutage() {
 		return
 	}
@@ -83,7 +85,7 @@ func (s *sweep) recentReports() *recentReports {
 func (s *sweep) freshAnswers(yield func(*awa.Self, time.Time) bool) {
 	goesOn := func(n *node) bool {
 		e := s.freshAnswer(n)
-		return e == nil || !s.isPeer(e.Self) || yield(e.Self, e.Began)
+		return e == nil || n.entry.IsOutboundOnly() || !s.isPeer(e.Self) || yield(e.Self, e.Began)
 	}
 	for t := range s.each {
 		if !goesOn(t.node) {

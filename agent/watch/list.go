@@ -13,7 +13,7 @@ type list struct {
 	nodes  []awa.Node
 	uid    string                // of this agent
 	own    *awa.Node             // nil if this agent is not listed
-	agents []*awa.Node           // those that have registered
+	agents []*awa.Node           // those that have registered, and accept connections
 	byKey  func() map[string]int // the indexes of the nodes, by awa.NameKey
 }
 
@@ -29,7 +29,9 @@ func (w *Watcher) currentList(uid string) *list {
 		if nodes[i].UID == "" {
 			continue
 		}
-		l.agents = append(l.agents, &nodes[i])
+		if !nodes[i].IsOutboundOnly() {
+			l.agents = append(l.agents, &nodes[i])
+		}
 		if nodes[i].UID == uid {
 			l.own = &nodes[i]
 		}

@@ -116,7 +116,7 @@ func (w *Watcher) checkReached(ctx context.Context, result Result) {
 func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotReached {
 	ours := w.cfg.Self()
 	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
-	if own < 0 || ours.UID == "" {
+	if own < 0 || ours.UID == "" || result.Nodes[own].Node.IsOutboundOnly() {
 		return diagnosis.NotReached{}
 	}
 	entry := result.Nodes[own].Node
@@ -124,7 +124,8 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	agents := awa.CountAgents(result.Nodes)
 	var doubters []*awa.Node
 	for _, n := range result.Nodes {
-		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.NotOnline() == nil {
+		canBeAsked := n.Verdict == awa.Online && n.Node.ID != entry.ID && !n.Node.IsOutboundOnly()
+		if !canBeAsked || n.Self == nil || n.Self.NotOnline() == nil {
 			continue
 		}
 		missesUs := slices.Contains(n.Self.NotOnline(), entry.ID)

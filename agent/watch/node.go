@@ -15,6 +15,7 @@ type node struct {
 	evidence verdict.Record
 	sighting
 
+	trackedAt   time.Time // when its record began
 	plannedAt   time.Time // when the last sweep with this node began
 	followUntil time.Time // when its follow-ups end
 	offlineAt   time.Time // when the last sweep began that found it offline
@@ -40,6 +41,9 @@ func (w *Watcher) track(entry *awa.Node) *node {
 		n = &node{sighting: sighting{Sighting: awa.Sighting{ID: entry.ID, UID: entry.UID}}}
 	} else if old.entry != nil && !isSameTarget(*old.entry, *entry) {
 		n = &node{sighting: old.sighting}
+	}
+	if n.entry == nil {
+		n.trackedAt = time.Now()
 	}
 	n.entry = new(*entry)
 	w.nodes[entry.ID] = n
@@ -85,6 +89,10 @@ func (n *node) pingedAt() time.Time {
 func (n *node) isSuspect() bool { return n.isAway() || n.Goodbye != nil }
 
 func (n *node) isAway() bool { return n.Verdict != "" && n.Verdict != awa.Online }
+
+func (n *node) wasOfflineBeforeRestart() bool {
+	return n.Verdict == awa.Offline && n.heldSince.IsZero()
+}
 
 // Seen is how long a node has been continuously online or away.
 type Seen struct {

@@ -41,6 +41,7 @@ func (s *sweep) forgetChoices() { s.choices = choices{} }
 // answer returns what the node's agent has said in this sweep, or what stands in for that, or nil.
 func (t *task) answer() *awa.Self {
 	switch {
+	case t.IsOutboundOnly: // it is no peer
 	case t.Own.IsAnswer():
 		return t.Own.Self
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:
@@ -64,7 +65,7 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	for i := range s.scope.before {
 		st := &s.scope.before[i]
 		at, isListed := indexOf(s.list.nodes, st.Node.ID)
-		isOutside := isListed && s.taskOf(st.Node.ID) == nil
+		isOutside := isListed && s.taskOf(st.Node.ID) == nil && !st.Node.IsOutboundOnly()
 		if isOutside && st.Verdict == awa.Online && s.isPeer(st.Self) && !yield(peer{&s.list.nodes[at], st.Self}) {
 			return
 		}

@@ -54,9 +54,12 @@ func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Durati
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(hold, p.onTimer)
-	if t.HasAgent {
+	switch {
+	case t.HasAgent:
 		p.startAttempt()
-	} else {
+	case t.IsOutboundOnly:
+		p.startLooking()
+	default:
 		p.startProbe()
 	}
 }

@@ -55,6 +55,10 @@ func (s *sweep) newTasks() {
 		t.node.plannedAt = s.began
 		t.Began = s.began
 		t.IsSelf = entry == s.list.own
+		t.IsOutboundOnly = entry.IsOutboundOnly()
+		if t.IsOutboundOnly {
+			t.kind = awa.KindOutboundOnly
+		}
 		t.HasAgent = t.kind == awa.KindAgent
 		if t.HasAgent {
 			s.agents++
@@ -117,8 +121,8 @@ func (s *sweep) hurries(t *task, now time.Time) bool {
 }
 
 // planRests lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
-// can't cover many of them. It skips none that another agent misses, and none that this agent pings, because package
-// probe paces those. Voters skip fewer, to notify sooner.
+// can't cover many of them. It skips none that another agent misses, and none that have a pace of their own: those that
+// it pings, and outbound-only ones. Voters skip fewer, to notify sooner.
 func (s *sweep) planRests(isVoter bool) {
 	w := s.w
 	agentless := len(s.tasks) - s.agents
@@ -133,7 +137,7 @@ func (s *sweep) planRests(isVoter bool) {
 	for t := range s.each {
 		last, decidedAt := t.node.evidence.Last()
 		isRecent := !t.HasAgent && s.began.Sub(decidedAt) < every-w.cfg.Watch
-		isPaced := t.kind == awa.KindPing && s.isProber(t)
+		isPaced := t.IsOutboundOnly || (t.kind == awa.KindPing && s.isProber(t))
 		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
 	}
 }

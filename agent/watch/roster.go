@@ -89,14 +89,14 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	return &r
 }
 
-// eachAgent yields the registered agents, and this agent even if it is not on the list.
+// eachAgent yields the agents that accept connections, and this agent even if it is not on the list.
 func (s *sweep) eachAgent(yield func(*awa.Node) bool) {
 	for _, agent := range s.list.agents {
 		if !yield(agent) {
 			return
 		}
 	}
-	if s.list.own == nil {
+	if s.list.own == nil && !s.w.cfg.OutboundOnly {
 		yield(s.own)
 	}
 }
@@ -116,10 +116,18 @@ func (s *sweep) whoReaches(agent *awa.Node) *awa.Node {
 
 // isProber reports whether this agent probes a node in every sweep. One that can't ping keeps trying, to say why not.
 func (s *sweep) isProber(t *task) bool {
-	if t.kind == awa.KindPing && s.ours.CantPing {
-		return s.own.HasLabels(t.entry.From())
+	switch {
+	case t.HasAgent, t.IsSelf:
+		return true
+	case t.IsOutboundOnly, t.kind == awa.KindPing && s.ours.CantPing:
+		return mayProbe(s.own, t)
 	}
-	return t.HasAgent || s.isWatcher(t, s.own.Name)
+	return s.isWatcher(t, s.own.Name)
+}
+
+// mayProbe reports whether an agent is allowed to probe a node without an agent.
+func mayProbe(agent *awa.Node, t *task) bool {
+	return !agent.IsOutboundOnly() && agent.HasLabels(t.entry.From())
 }
 
 // callFor returns what to ask the prober of a node.
@@ -143,7 +151,7 @@ func (s *sweep) candidate(t *task, name string) *awa.Node {
 	if name != s.own.Name {
 		agent = s.list.named(name)
 	}
-	if agent == nil || !agent.HasLabels(t.entry.From()) {
+	if agent == nil || !mayProbe(agent, t) {
 		return nil
 	}
 	if self, answers := s.standing(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {
@@ -183,7 +191,7 @@ func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 // chooseAhead returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
 func (s *sweep) chooseAhead(t *task) []*awa.Node {
 	switch {
-	case t.HasAgent, t.probes && s.isWitness(t):
+	case t.HasAgent, t.IsSelf, t.probes && s.isWitness(t):
 		return nil
 	case t.isLost() && s.scope.background:
 		return s.chooseWatchers(t, s.spareInTurn(t))

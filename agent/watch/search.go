@@ -50,8 +50,7 @@ func (t *task) isLost() bool {
 // needsSearch reports whether all spares must try a node that the watchers don't reach. A restart of this agent doesn't
 // repeat the search.
 func (s *sweep) needsSearch(t *task) bool {
-	wasOfflineBeforeRestart := t.node.Verdict == awa.Offline && t.node.heldSince.IsZero()
-	return !s.hasWitness(t) && !t.isLost() && !wasOfflineBeforeRestart
+	return !s.hasWitness(t) && !t.isLost() && !t.node.wasOfflineBeforeRestart()
 }
 
 // spareInTurn returns the spare whose turn it is at a lost node, or nil. The clock decides, so that all agents ask the
@@ -77,7 +76,7 @@ func showsServer(e *verdict.Evidence) bool {
 // noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
 // as when one has just taken its place, an earlier finding stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
-	if t.HasAgent || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
+	if t.HasAgent || t.IsOutboundOnly || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
 		return
 	}
 	witness := s.witnessOf(t)
@@ -104,7 +103,10 @@ func (s *sweep) absentWitness(t *task) string {
 	if t.HasAgent {
 		return ""
 	}
+	last := t.node.evidence.CheckIn()
 	switch witness := s.witnessOf(t); {
+	case last != nil && s.isGone(witness) && !s.hasListener(last.Self):
+		return witness
 	case witness != "" && witness == t.node.onlyWitness && s.isGone(witness):
 		return witness
 	case witness != "", t.asking == nil:

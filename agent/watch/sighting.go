@@ -55,6 +55,7 @@ func (g *sighting) persistent() awa.Sighting {
 // Goodbye records that the agent with a uid is being stopped. It ignores an agent that is
 // not on the list or has not been pinged yet.
 func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
+	w.checkIns.noteGoodbye(uid, instance)
 	at := w.cfg.Clock()
 	nodes := w.cfg.Nodes()
 	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == uid && uid != "" })

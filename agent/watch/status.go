@@ -60,9 +60,12 @@ func (s *sweep) decide(t *task) verdict.Decision {
 		s.addHearsay(t) // of a witness that this sweep has found to be unreachable
 		t.doubtLoneLoss()
 		t.Call = s.w.callOf(t)
-		t.IsSpare = !t.HasAgent && (!t.probes || t.node.losesPings)
-		t.LacksWatcher = !t.HasAgent && !t.probes && t.entry.From() != nil
+		t.IsSpare = !t.HasAgent && (!t.probes || t.node.losesPings || t.IsOutboundOnly)
+		t.LacksWatcher = !t.HasAgent && !t.probes && (t.entry.From() != nil || s.own.IsOutboundOnly())
 		t.AbsentWitness = s.absentWitness(t)
+	}
+	if t.IsOutboundOnly {
+		t.StoppedInstance = t.stoppedInstance()
 	}
 	record := &t.node.evidence
 	record.Add(&t.Round)

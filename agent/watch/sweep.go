@@ -26,7 +26,7 @@ type sweep struct {
 
 	tasks    []task           // by node id
 	statuses []awa.NodeStatus // for each task, once the sweep is concluded
-	agents   int              // how many tasks are for nodes that are meant to have an agent
+	agents   int              // how many tasks are for nodes that are meant to have an agent that others ping
 	suspects *suspects        // nil if the order of the pings doesn't matter
 	heard    reports          // only in a share sweep
 	choices  choices          // Watcher.mu guards it

@@ -70,6 +70,9 @@ type Config struct {
 	Heard func(awa.Node, awa.Self)
 	// Prober asks other agents for second opinions.
 	Prober Prober
+	// OutboundOnly makes this agent check in, even before the list says so. Listener is only needed for that.
+	OutboundOnly bool
+	Listener     Listener
 	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
 	// addition to the share.
 	Always func() []string
@@ -122,10 +125,11 @@ type Watcher struct {
 	unsaved    chan struct{} // holds a token when the sightings may have changed
 	unanswered chan struct{} // holds a token when a node needs follow-ups
 
-	shared  singleflight.Group   // sweeps under way, by state
-	list    atomic.Pointer[list] // see currentList
-	callLog callLog
-	loss    *loss.Meter
+	shared   singleflight.Group   // sweeps under way, by state
+	list     atomic.Pointer[list] // see currentList
+	callLog  callLog
+	checkIns checkInLog
+	loss     *loss.Meter
 
 	mu           sync.Mutex
 	nodes        map[uint64]*node        // by id
@@ -171,6 +175,7 @@ func New(cfg Config) *Watcher {
 		saved:      map[uint64]awa.Sighting{},
 		unsaved:    make(chan struct{}, 1),
 		callLog:    callLog{calls: map[caller]calls{}},
+		checkIns:   checkInLog{last: map[string]checkIn{}, ended: make(chan struct{})},
 		loss:       loss.NewMeter(cfg.Watch, cfg.Clock),
 	}
 	w.load()
@@ -218,6 +223,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	var keeper sync.WaitGroup
 	keeper.Go(func() { w.keepSaving(ctx) })
 	keeper.Go(func() { w.keepFollowingUp(ctx) })
+	keeper.Go(func() { w.keepCheckingIn(ctx) })
 	w.sweepUntil(ctx)
 	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
 	w.setDue(time.Time{})
@@ -242,6 +248,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 		}
 		w.keepResult(result)
 		w.callLog.prune()
+		w.checkIns.prune()
 		w.checkReached(ctx, result)
 		if result.Shortage == nil {
 			w.cfg.Swept(result)
@@ -253,10 +260,8 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 		}
 		next := began.Add(interval(every, pinged, w.cfg.Random()))
 		w.setDue(next)
-		select {
-		case <-ctx.Done():
+		if !pause(ctx, time.Until(next)) {
 			return
-		case <-time.After(time.Until(next)):
 		}
 	}
 }

@@ -11,6 +11,7 @@ type Rule string
 
 // The rules. Their values appear in JSON.
 const (
+	ChecksIn        Rule = "checks_in"
 	Answers         Rule = "answers"
 	IsSelf          Rule = "is_self"
 	LosesPackets    Rule = "loses_packets"
@@ -46,6 +47,7 @@ var rules = []struct {
 	name  Rule
 	apply func(facts) Decision
 }{
+	{ChecksIn, facts.checksIn},
 	{Answers, facts.answersNow},
 	{IsSelf, facts.isSelf},
 	{LosesPackets, facts.losesPackets},
@@ -114,7 +116,7 @@ func (f facts) othersAnswer() *Evidence {
 	if !f.round.wasTried() {
 		return nil
 	}
-	return first(f.opinions, (*Evidence).IsAnswer)
+	return first(f.opinions, func(e *Evidence) bool { return e.IsAnswer() && !(f.round.IsOutboundOnly && f.round.hasExpired(e)) })
 }
 
 // lacksAttempt reports whether an agent that may reach the node had no time or no means to try.
@@ -128,6 +130,14 @@ func (f facts) lacksAttempt() bool {
 
 // isAway reports whether the node was not online at the last decision, and has not answered since.
 func (f facts) isAway() bool { return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed) }
+
+// checksIn relies on Decide to pass over a check-in that has expired.
+func (f facts) checksIn() (d Decision) {
+	if f.checkIn != nil {
+		return online(f.checkIn)
+	}
+	return d
+}
 
 // answersNow lets a later failure of an overlapping sweep undo an answer only if that sweep came to a verdict.
 func (f facts) answersNow() (d Decision) {

@@ -142,7 +142,8 @@ func describeMismatch(node *awa.Node, self *awa.Self, cluster string) (string, a
 
 // OfOpinion returns the evidence of another agent's opinion.
 func OfOpinion(by string, o awa.Opinion) Evidence {
-	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT}
+	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT,
+		Self: o.Self}
 	cause := awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, Symptom: o.Symptom}.Cause()
 	switch {
 	case o.Verdict == awa.Online:
@@ -151,7 +152,7 @@ func OfOpinion(by string, o awa.Opinion) Evidence {
 		e.Outcome = WrongAgent
 	case o.Verdict == awa.Unjudged, o.Verdict == "":
 		e.Outcome = NotTried
-	case cause == awa.CauseNoAnswer, cause == awa.CauseTimeout:
+	case cause == awa.CauseNoAnswer, cause == awa.CauseTimeout, cause == awa.CauseNoReport:
 		e.Outcome = Silent
 	}
 	return e

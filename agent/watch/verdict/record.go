@@ -15,6 +15,7 @@ type Record struct {
 	opinions []*Evidence // of other agents since that answer, the latest round first
 	askedAt  time.Time   // when that round asked; zero if one of its answers was withdrawn
 	witness  *Evidence   // the newest answer to any agent
+	checkIn  *Evidence   // of an outbound-only node: the last that it sent, whichever agent got it
 
 	firstMiss time.Time // when this agent's failures began; zero while the node answers
 	// reachedAt is when this agent learned that another one has reached the node after firstMiss, or zero.
@@ -52,6 +53,19 @@ func (r *Record) Add(round *Round) {
 	if !r.answers(round) && (round.wasTried() || round.LacksWatcher) {
 		r.addOpinions(round)
 	}
+	if round.IsOutboundOnly {
+		r.addCheckIns(round)
+	}
+}
+
+// addCheckIns keeps the newest check-in. Agents can have different ones, and an older one would look like a restart.
+func (r *Record) addCheckIns(round *Round) {
+	arrival := func(e *Evidence) time.Time { return e.Ended.Add(-e.Age) }
+	for _, e := range append([]*Evidence{round.Own}, round.Opinions...) {
+		if e.IsAnswer() && e.Self != nil && (r.checkIn == nil || !arrival(e).Before(arrival(r.checkIn))) {
+			r.checkIn = e
+		}
+	}
 }
 
 func (r *Record) addOwn(e *Evidence) {
@@ -60,7 +74,7 @@ func (r *Record) addOwn(e *Evidence) {
 	}
 	r.own = e
 	if e.IsAnswer() {
-		*r = Record{own: e, answer: e, witness: e, delays: r.delays, last: r.last, decidedAt: r.decidedAt}
+		*r = Record{own: e, answer: e, witness: e, checkIn: r.checkIn, delays: r.delays, last: r.last, decidedAt: r.decidedAt}
 	} else if r.firstMiss.IsZero() {
 		r.firstMiss = e.Began.Add(-e.Age)
 	}
@@ -149,6 +163,9 @@ func (r *Record) Answer() *Evidence { return r.answer }
 
 // Witness returns the newest answer to any agent, or nil.
 func (r *Record) Witness() *Evidence { return r.witness }
+
+// CheckIn returns the newest check-in of an outbound-only node, or nil.
+func (r *Record) CheckIn() *Evidence { return r.checkIn }
 
 // IsDown reports whether nobody reached the node at the last decision, or since.
 func (r *Record) IsDown() bool { return r.isDown }

@@ -26,9 +26,13 @@ type Round struct {
 	IsSelf         bool
 	// HasAgent is not set for a node that only some agents probe. They cache their results, so the ages differ.
 	HasAgent bool
+	// IsOutboundOnly is set for a node whose answers are check-ins. HasAgent is not set then.
+	IsOutboundOnly bool
+	// StoppedInstance is the process of such a node that has said goodbye, or "".
+	StoppedInstance string
 	// IsSpare is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
 	IsSpare bool
-	// LacksWatcher is set if only agents with certain labels may probe the node, and this agent is not one of them.
+	// LacksWatcher is set if this agent may not probe the node: it lacks the node's labels, or is outbound-only.
 	LacksWatcher bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
@@ -64,8 +68,16 @@ func (round *Round) hasMiss() bool {
 	return round.has((*Evidence).IsMiss) && !round.has((*Evidence).IsAnswer)
 }
 
-// isOutdated reports whether a decision makes the node online by an answer that is too old for the round.
+// isOutdated reports whether a decision makes the node online by an answer that no longer counts.
 func (round *Round) isOutdated(d Decision) bool {
-	age := d.Basis.Age + max(0, round.Began.Sub(d.Basis.Ended))
-	return round.AnswerLasts > 0 && d.Verdict == awa.Online && age > round.AnswerLasts
+	return d.Verdict == awa.Online && round.hasExpired(d.Basis)
+}
+
+// hasExpired reports whether an answer is too old for the round, or is the check-in of a process that has stopped.
+func (round *Round) hasExpired(e *Evidence) bool {
+	age := e.Age + max(0, round.Began.Sub(e.Ended))
+	if round.IsOutboundOnly {
+		return age > CheckInLasts || (e.Self != nil && e.Self.Instance == round.StoppedInstance)
+	}
+	return round.AnswerLasts > 0 && age > round.AnswerLasts
 }

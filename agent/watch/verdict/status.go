@@ -27,7 +27,8 @@ func (d Decision) Status(node *awa.Node, began, now time.Time) awa.NodeStatus {
 	case e.By != "":
 		st.SeenBy = []string{e.By}
 		st.ReportedBy = st.SeenBy
-	case e.Self != nil:
+	}
+	if d.Verdict == awa.Online && e.Self != nil {
 		st.Checks = e.Self.Checks
 	}
 	return st

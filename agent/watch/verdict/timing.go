@@ -8,6 +8,9 @@ const (
 	LossGrace = 20 * time.Second
 	// CallLasts is how long after its last request an agent counts as running.
 	CallLasts = 15 * time.Second
+	// CheckInLasts is how long after its last check-in an outbound-only node is online. That is four check-ins, or two
+	// attempts after a router has forgotten the connection.
+	CheckInLasts = 20 * time.Second
 	// PassedOnFor is how long an agent gives others its last result for a node, if it must not or need not probe again.
 	PassedOnFor = 10 * time.Second
 	// opinionReused is how long background sweeps don't ask again about a node that stays away. Otherwise a dead node

@@ -209,6 +209,31 @@ func (p *process) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) (
 	return all, nil
 }
 
+// CheckIn implements watch.Listener.
+func (p *process) CheckIn(ctx context.Context, addr string, self awa.Self, fresh bool) (*awa.Goodbye, error) {
+	c, err := p.dial(ctx, addr, fresh)
+	if err != nil {
+		return nil, err
+	}
+	var theirs *awa.Goodbye
+	err = c.do(ctx, func() {
+		answered := make(chan *awa.Goodbye, 1)
+		go func() { answered <- c.peer.watcher.CheckIn(awa.Caller{UID: self.UID}, self) }()
+		select {
+		case theirs = <-answered:
+		case <-c.peer.life.Done():
+		case <-ctx.Done():
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if theirs != nil {
+		p.w.observe(func(j *Judge) { j.goodbyes[route{c.to, p.server}] = goodbye{time.Now(), graceOf(theirs.Reason)} })
+	}
+	return theirs, nil
+}
+
 // fetchLedger implements notify.Agent.Fetch.
 func (p *process) fetchLedger(ctx context.Context, addr, channel string) (ledger []byte, err error) {
 	c, err := p.dial(ctx, addr, false)

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"context"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -44,10 +46,17 @@ func (w *World) Stop(name string, why awa.StopReason) {
 	w.tell("Stop", name, why)
 	s, m := w.named(name), w.now()
 	for _, other := range w.agents() {
-		if other != s && m.mayAnswer(s, other) {
+		if other != s && !other.isOutboundOnly && m.mayAnswer(s, other) {
 			m.of(other).process.watcher.Goodbye(m.of(s).node.UID, m.of(s).process.instance, why)
 			w.observe(func(j *Judge) { j.goodbyes[route{s, other}] = goodbye{time.Now(), graceOf(why)} })
 		}
+	}
+	if w.options.OutboundOnly > 0 {
+		p := m.of(s).process
+		ended, end := context.WithCancel(p.life)
+		end()
+		p.watcher.EndCheckIns(ended, &awa.Goodbye{Reason: why, Instance: p.instance})
+		synctest.Wait() // until the answers are on their way
 	}
 	w.kill(s)
 	w.set(s, func(st *state) { st.ranUntil = time.Time{} })

@@ -83,7 +83,7 @@ func (j *Judge) fitsNotChecked(m *moment, from, node *server, isRaised bool) boo
 
 // anySource reports whether something holds for an agent whose result about a node another agent may pass on.
 func (j *Judge) anySource(from, node *server, holds func(source *server) bool) bool {
-	if node.hasAgent() && !j.hasLongList() {
+	if node.isPinged() && !j.hasLongList() {
 		return holds(from)
 	}
 	return slices.ContainsFunc(j.servers, func(s *server) bool { return s.hasAgent() && holds(s) })

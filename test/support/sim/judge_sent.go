@@ -166,14 +166,14 @@ func (j *Judge) hadTrouble(s *Service, agent *server) bool {
 // wasOutOfTouch reports whether an agent can't have learned of another agent's message, which followed an alarm.
 func (j *Judge) wasOutOfTouch(agent *server, t *received) bool {
 	const toLearn, toSend = 20 * time.Second, 45 * time.Second
-	inTouch := j.during(t.at, time.Now().Add(-toSend)).longest(func(m *moment) bool { return m.answers(agent, t.by) })
+	inTouch := j.during(t.at, time.Now().Add(-toSend)).longest(func(m *moment) bool { return m.canAsk(agent, t.by) })
 	return inTouch <= toLearn && !t.alarmAt.IsZero()
 }
 
 func (j *Judge) checkReminded(s *Service, p shownProblem, since time.Time, t *received) {
 	late := s.Repeat + sentWithin
 	isOverdue := s.Repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late
-	if isOverdue && !j.hadTrouble(s, p.agent) && j.now().answers(p.agent, t.by) && j.wasSteady(late) {
+	if isOverdue && !j.hadTrouble(s, p.agent) && (t.by == p.agent || j.now().canAsk(p.agent, t.by)) && j.wasSteady(late) {
 		j.fail("%s was not reminded of %s %s for %v", s.Name, p.name, p.code, time.Since(t.repeated))
 	}
 }

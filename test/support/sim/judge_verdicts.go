@@ -180,7 +180,7 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 		return false
 	}
 	return j.anyAgent(func(witness *server) bool {
-		vouches := func(m *moment) bool { return m.answers(a.by.server, witness) && m.answers(witness, node) }
+		vouches := func(m *moment) bool { return m.canAsk(a.by.server, witness) && m.answers(witness, node) }
 		return witness != node && lately.always(vouches)
 	})
 }
@@ -225,7 +225,7 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		}
 	}
 	return j.anyAgent(func(prober *server) bool {
-		return lately.always(func(m *moment) bool { return m.answers(a.by.server, prober) && m.mayTry(prober, node) })
+		return lately.always(func(m *moment) bool { return m.canAsk(a.by.server, prober) && m.mayTry(prober, node) })
 	})
 }
 
@@ -241,7 +241,7 @@ func (j *Judge) checkMaintenances() {
 		lately := j.lately(2*resultLasts + j.foundWithin(node))
 		isBack := j.anyAgent(func(witness *server) bool {
 			return witness != node && lately.always(func(m *moment) bool {
-				return m.leader == leader && m.answers(leader, witness) && m.answers(witness, node)
+				return m.leader == leader && m.canAsk(leader, witness) && m.answers(witness, node)
 			})
 		})
 		began := j.now().of(node).maintainedUntil.AddDate(-1, 0, 0)

@@ -19,6 +19,8 @@ const (
 	// closedPortWithin.
 	silentPortWithin = 45 * time.Second
 	closedPortWithin = 80 * time.Second
+	// reportLasts is how long after its last report an outbound-only node is online.
+	reportLasts = 20 * time.Second
 	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond, and
 	// at most pingBurst at once.
 	pingWindow     = 30 * time.Second
@@ -71,6 +73,8 @@ func (w *World) foundWithin(node *server) time.Duration {
 // lag returns how much older than a sweep the facts behind its verdict on a node can be.
 func (w *World) lag(agent, node *server) time.Duration {
 	switch {
+	case node.isOutboundOnly:
+		return reportLasts + time.Second
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
 	case w.hasLongList(), node.kind == awa.KindPing, w.wasLossy(agent, node):

@@ -64,6 +64,9 @@ func (p *process) deliver(ctx context.Context, to *server, along route) (resent 
 
 // resolve returns the server that has a name or an address.
 func (p *process) resolve(ctx context.Context, host string) (*server, error) {
+	if s := p.w.byHost[host]; s.isOutboundOnly {
+		p.w.t.Errorf("%s has tried to reach %s, which is outbound-only", p.server.name, s.name)
+	}
 	if s := p.w.byHost[host]; s.ip == host {
 		return s, nil
 	}
@@ -103,12 +106,20 @@ func (p *process) connect(ctx context.Context, host string) error {
 
 // startConnect implements probe.Connect.
 func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(error)) {
+	p.checkMayProbe(host)
 	go func() { done(p.connect(ctx, host)) }()
 }
 
 // startEcho implements probe.Echo.
 func (p *process) startEcho(ctx context.Context, host string, sent func(), done func(time.Duration, error)) {
+	p.checkMayProbe(host)
 	go func() { done(p.echo(ctx, host, sent)) }()
+}
+
+func (p *process) checkMayProbe(host string) {
+	if to := p.w.byHost[host]; p.server.isOutboundOnly && !to.hasAgent() {
+		p.w.t.Errorf("%s is outbound-only, and has probed %s", p.server.name, to.name)
+	}
 }
 
 func (p *process) echo(ctx context.Context, host string, sent func()) (rtt time.Duration, err error) {

@@ -57,6 +57,7 @@ func (w *World) install(s *server) *process {
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
 	}
 	p.watcher = watch.New(watch.Config{
+		Listener: p, OutboundOnly: s.isOutboundOnly,
 		Pinger: p, Sampler: p, Prober: p, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, Always: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
 		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending,
@@ -140,7 +141,8 @@ func (m *moment) selfOf(s *server) awa.Self {
 	st := m.of(s)
 	now := time.Now().Add(st.skew)
 	self := awa.Self{Name: st.node.Name, UID: st.node.UID, Cluster: clusterID, State: m.listState, Boot: st.bootID(),
-		Time: now.Unix(), TimeMS: now.UnixMilli(), TCP: true, Ping: true, CantPing: st.cantPing, Crash: st.lastCrash,
+		Time: now.Unix(), TimeMS: now.UnixMilli(), TCP: true, Ping: true, Kinds: awa.LaterKinds(),
+		CantPing: st.cantPing, Crash: st.lastCrash,
 		Leader: m.leaderOf(s).UID}
 	if st.check != "" {
 		self.Checks = []awa.CheckResult{{Name: "raid", State: st.check, Text: "md0 is " + string(st.check)}}

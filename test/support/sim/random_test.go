@@ -70,6 +70,9 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		options.Pings++
 		lasts = 4 * time.Minute
 	}
+	if seed%5 == 2 && options.Agents > 1 {
+		options.OutboundOnly = 1 + random.IntN(options.Agents-1)
+	}
 	sim.Run(t, options, func(w *sim.World) {
 		f := newFate(w, random, options)
 		f.spreadOverSites()

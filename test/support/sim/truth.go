@@ -87,6 +87,9 @@ func (m *moment) reaches(from, to *server) bool {
 	if from == to {
 		return true
 	}
+	if to.isOutboundOnly { // only over a connection that it has opened
+		return !from.isOutboundOnly && m.of(to).powered && m.reaches(to, from)
+	}
 	a, b := m.of(from), m.of(to)
 	areConnected := a.linked && b.powered && b.linked && !b.unrouted
 	isCut := m.sitesCut && a.site() != b.site()
@@ -115,7 +118,7 @@ func (m *moment) mayTry(agent, node *server) bool {
 	site := m.of(node).onlyFrom
 	isAllowed := site == "" || site == m.of(agent).site()
 	isAble := node.kind != awa.KindPing || !m.of(agent).cantPing
-	return isAllowed && isAble
+	return isAllowed && isAble && (!agent.isOutboundOnly || node.isPinged())
 }
 
 // mayLackAddress reports whether an agent can't look up the name of a node, which it may never have needed.
@@ -123,8 +126,11 @@ func (m *moment) mayLackAddress(agent, node *server) bool {
 	return m.of(node).node.Host != node.ip && (m.dnsIsDown || !m.of(agent).linked)
 }
 
-// mayAnswer reports whether a node would answer an agent's probe, unless packets are lost.
+// mayAnswer reports whether a node would answer an agent's probe, or report to it, unless packets are lost.
 func (m *moment) mayAnswer(agent, node *server) bool {
+	if agent.isOutboundOnly && !node.hasAgent() {
+		return false
+	}
 	if node.kind == awa.KindPing {
 		return m.reaches(agent, node) && !m.of(node).dropsPing
 	}
@@ -134,6 +140,11 @@ func (m *moment) mayAnswer(agent, node *server) bool {
 // answers reports whether an agent runs, and each of its probes of a node gets an answer.
 func (m *moment) answers(agent, node *server) bool {
 	return m.of(agent).works() && m.mayTry(agent, node) && m.mayAnswer(agent, node) && !m.isLossy(agent, node)
+}
+
+// canAsk is like answers for a question to another agent, which an outbound-only one never gets.
+func (m *moment) canAsk(agent, other *server) bool {
+	return !other.isOutboundOnly && m.answers(agent, other)
 }
 
 // period is the moments of a stretch of time, one for each second.

@@ -19,6 +19,8 @@ type Options struct {
 	Agents int // n1, n2, …
 	Ports  int // t1, t2, …, watched by port 22
 	Pings  int // p1, p2, …
+	// OutboundOnly is how many of the agents, the last ones, can only connect out.
+	OutboundOnly int
 	// StandIns are the agents s1, s2, …, which answer from the truth and run nothing. They make a long list cheap.
 	StandIns int
 	// TCPInterval is the setting tcp_interval. The judge expects its default.
@@ -52,21 +54,23 @@ type World struct {
 
 // server is a node. What can fail on it is in its state.
 type server struct {
-	index         int // the node's id minus one
-	name          string
-	ip            string
-	kind          awa.NodeKind
-	isStandIn     bool
-	channels      []*Service
-	disk          *disk
-	pings         bucket
-	pingsSent     bucket
-	pingsReceived recent
-	reports       reports // of a stand-in
+	index          int // the node's id minus one
+	name           string
+	ip             string
+	kind           awa.NodeKind
+	isStandIn      bool
+	isOutboundOnly bool
+	channels       []*Service
+	disk           *disk
+	pings          bucket
+	pingsSent      bucket
+	pingsReceived  recent
+	reports        reports // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }
 func (s *server) hasProcess() bool { return s.hasAgent() && !s.isStandIn }
+func (s *server) isPinged() bool   { return s.hasAgent() && !s.isOutboundOnly }
 func (s *server) hostName() string { return s.name + ".test" }
 
 // Run runs a test in a new world. No agent runs before World.Begin.
@@ -96,6 +100,8 @@ func (w *World) addServers(m *moment, prefix string, count int, kind awa.NodeKin
 		switch kind {
 		case awa.KindAgent:
 			node.UID = fmt.Sprint("uid", i+1)
+			s.isOutboundOnly = !s.isStandIn && number > count-w.options.OutboundOnly
+			node = node.WithOutboundOnly(s.isOutboundOnly)
 		case awa.KindTCP:
 			node.Port = 22
 			node = node.WithTCP([]awa.Port{22})
@@ -177,9 +183,9 @@ func (w *World) Names() (all []string) {
 // agents returns the servers that have a real agent.
 func (w *World) agents() []*server { return w.servers[:w.options.Agents:w.options.Agents] }
 
-// voters returns the first 1, 3 or 5 agents.
+// voters returns the first 1, 3 or 5 agents that accept connections.
 func (w *World) voters() []*server {
-	agents := w.options.Agents
+	agents := w.options.Agents - w.options.OutboundOnly
 	return w.servers[:min(5, agents-(agents+1)%2)]
 }
 

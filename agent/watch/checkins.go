@@ -1,0 +1,201 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// An outbound-only agent can't be pinged, so it sends its ping answer by itself: it checks in (outbound.go). This file is
+// the receiving side. Looking at the last check-in takes the place of a probe, and agents ask each other about it as about
+// a node without an agent.
+
+const (
+	// checkInEvery is how long a check-in waits for its answer, after which the next one comes. So one is nearly always
+	// waiting, and a stopping agent can answer it with its goodbye.
+	checkInEvery = 5 * time.Second
+	// checkInTransit is how long a check-in can be under way.
+	checkInTransit = 3 * time.Second
+	// checkInPoll is how often those who wait for a check-in look for it.
+	checkInPoll = 50 * time.Millisecond
+)
+
+// checkInLog has the recent check-ins.
+type checkInLog struct {
+	mu      sync.Mutex
+	last    map[string]checkIn // by uid
+	goodbye *awa.Goodbye       // this agent's, or nil
+	ended   chan struct{}      // closed when no check-in may wait any more
+}
+
+// checkIn is the last check-in of an agent.
+type checkIn struct {
+	self       *awa.Self
+	at         time.Time
+	hasStopped bool // its process has said goodbye since
+	gotGoodbye bool // it was answered with this agent's goodbye
+}
+
+// CheckIn records the check-in of an outbound-only agent, and returns when the next one is due. If this agent is
+// stopping, it returns its goodbye at once.
+func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
+	l := &w.checkIns
+	if !from.IsCopy {
+		l.add(&self)
+	}
+	select {
+	case <-time.After(checkInEvery):
+	case <-l.ended:
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c, ok := l.last[self.UID]; ok && l.goodbye != nil {
+		c.gotGoodbye = true
+		l.last[self.UID] = c
+	}
+	return l.goodbye
+}
+
+// add ignores a second process with the uid while the first still checks in, so that a clone can't stand in for it.
+func (l *checkInLog) add(self *awa.Self) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last, ok := l.last[self.UID]
+	isSameProcess := ok && last.self.Instance == self.Instance
+	if ok && !isSameProcess && last.isActive() {
+		return
+	}
+	l.last[self.UID] = checkIn{self: self, at: time.Now(), hasStopped: isSameProcess && last.hasStopped}
+}
+
+// isActive reports whether the next check-in of the same process can be expected.
+func (c checkIn) isActive() bool { return !c.hasStopped && time.Since(c.at) < 2*checkInEvery }
+
+// noteGoodbye records that a process of another agent is stopping.
+func (l *checkInLog) noteGoodbye(uid, instance string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c, ok := l.last[uid]; ok && c.self.Instance == instance {
+		c.hasStopped = true
+		l.last[uid] = c
+	}
+}
+
+// of returns an agent's last check-in. ok is false if there is none that still counts.
+func (l *checkInLog) of(uid string) (c checkIn, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, ok = l.last[uid]
+	return c, ok && time.Since(c.at) <= verdict.CheckInLasts
+}
+
+// prune forgets the agents that have stopped checking in.
+func (l *checkInLog) prune() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.last, func(_ string, c checkIn) bool { return time.Since(c.at) > verdict.CheckInLasts })
+}
+
+// EndCheckIns answers all check-ins from now on at once, with a goodbye unless that is nil. It returns when each
+// outbound-only agent has got the goodbye, or when ctx ends. Call it once, when this agent stops.
+func (w *Watcher) EndCheckIns(ctx context.Context, goodbye *awa.Goodbye) {
+	l := &w.checkIns
+	l.mu.Lock()
+	l.goodbye = goodbye
+	close(l.ended)
+	l.mu.Unlock()
+	lacksGoodbye := func(c checkIn) bool { return goodbye != nil && c.isActive() && !c.gotGoodbye }
+	pollUntil(ctx, func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return !slices.ContainsFunc(slices.Collect(maps.Values(l.last)), lacksGoodbye)
+	})
+}
+
+// pollUntil returns when isDone is true or ctx ends.
+func pollUntil(ctx context.Context, isDone func() bool) {
+	for !isDone() {
+		if !pause(ctx, checkInPoll) {
+			return
+		}
+	}
+}
+
+// startLooking begins the only attempt for an outbound-only node; the caller holds p.mu.
+func (p *ping) startLooking() {
+	p.begun++
+	go func() {
+		e := p.s.lookForCheckIn(p.ctx, p.t)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.ended++
+		p.record(&e, attempt{end: time.Now(), at: p.s.w.cfg.Clock()})
+		p.finish()
+	}()
+}
+
+// lookForCheckIn returns this agent's evidence about an outbound-only node. Silence proves nothing until the node has had
+// the time to find this process, so a watcher waits for the first check-in.
+func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
+	if t.IsSelf {
+		return verdict.Evidence{Outcome: verdict.Answered, Self: &s.ours}
+	}
+	w := s.w
+	w.mu.Lock()
+	hasOtherReason := t.node.Goodbye != nil || t.node.wasOfflineBeforeRestart()
+	isEarly := time.Since(t.node.trackedAt) < verdict.CheckInLasts && !hasOtherReason
+	isWatcher := s.isWatcher(t, s.own.Name)
+	w.mu.Unlock()
+	if isEarly && isWatcher {
+		pollUntil(ctx, func() bool {
+			_, ok := w.checkIns.of(t.entry.UID)
+			return ok
+		})
+	}
+	c, ok := w.checkIns.of(t.entry.UID)
+	switch {
+	case ok && !c.hasStopped:
+		e := verdict.OfAnswer(t.entry, c.self, s.ours.Cluster)
+		e.Age = max(time.Since(c.at), time.Millisecond)
+		s.addSkew(&e)
+		return e
+	case !ok && isEarly:
+		return verdict.Evidence{}
+	}
+	return verdict.Evidence{Outcome: verdict.Silent, Symptom: awa.CauseNoReport, Error: "stopped reporting"}
+}
+
+// addSkew sets the skew of evidence that has just arrived, if it is a check-in.
+func (s *sweep) addSkew(e *verdict.Evidence) {
+	if e.Self != nil {
+		e.Skew, _ = skewOf(*e.Self, s.w.cfg.Clock().Add(-e.Age), 0)
+		e.SkewError = checkInTransit
+	}
+}
+
+// stoppedInstance returns verdict.Round.StoppedInstance. The caller holds w.mu.
+func (t *task) stoppedInstance() string {
+	var theirs *awa.Goodbye
+	if t.asking != nil {
+		theirs = t.asking.goodbye
+	}
+	if goodbye := cmp.Or(t.node.Goodbye, theirs); goodbye != nil {
+		return goodbye.Instance
+	}
+	return ""
+}
+
+// hasListener reports whether an agent answers to which an outbound-only node had a way, by its last check-in. The caller
+// holds w.mu.
+func (s *sweep) hasListener(last *awa.Self) bool {
+	return slices.ContainsFunc(s.list.agents, func(agent *awa.Node) bool {
+		_, answers := s.standing(agent)
+		return answers && !slices.Contains(last.NotOnline(), agent.ID)
+	})
+}

@@ -1,0 +1,165 @@
+package watch_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// The simulation fails any test in which an outbound-only agent is called, pinged or looked up, or probes a device.
+
+// withBranches runs a story with three ordinary agents, with one, and with thirty. The last two agents are outbound-only.
+func withBranches(t *testing.T, story func(t *testing.T, b branches)) {
+	for name, o := range map[string]sim.Options{
+		"three and two":  {Agents: 5, OutboundOnly: 2, Ports: 1, Pings: 1},
+		"one and five":   {Agents: 6, OutboundOnly: 5, Ports: 1, Pings: 1},
+		"thirty and two": {Agents: 32, OutboundOnly: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if o.Agents > 10 {
+				testaid.Slow(t)
+			}
+			sim.Run(t, o, func(w *sim.World) {
+				agents := w.Names()[:o.Agents]
+				b := branches{World: w, t: t, phone: w.AddChannel(sim.Channel{Name: "phone"}),
+					ordinary: agents[:o.Agents-o.OutboundOnly], other: agents[o.Agents-2], last: agents[o.Agents-1]}
+				w.UseHostName(b.last)
+				w.Judge()
+				w.Begin()
+				story(t, b)
+			})
+		})
+	}
+}
+
+// branches is a cluster with outbound-only agents.
+type branches struct {
+	*sim.World
+	t           *testing.T
+	phone       *sim.Service
+	ordinary    []string
+	other, last string // outbound-only
+}
+
+// wantCheck compares the checks of an ordinary agent and an outbound-only one.
+func (b branches) wantCheck(state report.State, text string) {
+	b.t.Helper()
+	for _, agent := range []string{b.ordinary[len(b.ordinary)-1], b.other} {
+		if r := b.Check(agent, sim.Usual); r.State != state || !strings.Contains(r.Text(), text) {
+			b.t.Errorf("%s says %s %q, want %s and %q", agent, r.State, r.Text(), state, text)
+		}
+	}
+}
+
+func TestOutboundOnly_deathIsToldWithinAMinute(t *testing.T) {
+	withBranches(t, func(t *testing.T, b branches) {
+		b.wantCheck(report.OK, "")
+		b.PowerOff(b.last)
+		b.phone.Want(time.Minute, "n1: "+b.last+" is offline*topped reporting*")
+		b.wantCheck(report.Critical, "stopped reporting")
+		b.PowerOn(b.last)
+		b.phone.Want(time.Minute, "n1: "+b.last+" is back*")
+		b.wantCheck(report.OK, "")
+	})
+}
+
+func TestOutboundOnly_rebootIsPlanned(t *testing.T) {
+	withBranches(t, func(t *testing.T, b branches) {
+		b.Stop(b.last, awa.StopReboot)
+		b.PowerOff(b.last)
+		b.wantCheck(report.Critical, b.last+" is rebooting")
+		b.phone.Want(3 * time.Minute)
+		b.PowerOn(b.last)
+		b.phone.Want(time.Minute)
+		b.wantCheck(report.OK, "")
+	})
+}
+
+func TestOutboundOnly_localCheckAndCrash(t *testing.T) {
+	withBranches(t, func(t *testing.T, b branches) {
+		b.SetCheck(b.last, awa.CheckCritical)
+		b.phone.Want(30*time.Second, "n1: The raid check on "+b.last+"*")
+		b.wantCheck(report.Critical, "raid")
+		b.SetCheck(b.last, awa.CheckOK)
+		b.phone.Want(time.Minute, "n1: The raid check on "+b.last+" is OK*")
+		b.NoteCrashes(b.last)
+		b.PowerOff(b.last)
+		b.Advance(10 * time.Second)
+		b.PowerOn(b.last)
+		b.phone.Want(time.Minute, "n1: "+b.last+" rebooted unexpectedly*")
+	})
+}
+
+// With a single ordinary agent, only the answer to a check-in can bring its goodbye.
+func TestOutboundOnly_rebootOfTheListenerIsNoAlarm(t *testing.T) {
+	withBranches(t, func(t *testing.T, b branches) {
+		b.Stop("n1", awa.StopReboot)
+		b.PowerOff("n1")
+		b.phone.Want(3 * time.Minute)
+		b.PowerOn("n1")
+		if r := b.Check("n1", sim.Usual, b.other, b.last); r.State != report.OK {
+			t.Errorf("the first check after the reboot says %q, want OK", r.Text())
+		}
+		b.phone.Want(2 * time.Minute)
+	})
+}
+
+func TestOutboundOnly_deathOfTheListenerNamesOnlyIt(t *testing.T) {
+	withBranches(t, func(t *testing.T, b branches) {
+		b.PowerOff("n1")
+		for _, a := range b.phone.TakeSome(2 * time.Minute) {
+			for _, e := range a.Events {
+				if e.Verdict == awa.Offline && e.Node != "n1" {
+					t.Errorf("%s calls %s offline, want only n1", a, e.Node)
+				}
+			}
+		}
+	})
+}
+
+// The branch reaches only n1, and so its silence means nothing while n1 is away.
+func TestOutboundOnly_onlyListenerIsAway(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 6, OutboundOnly: 1}, func(w *sim.World) {
+		phone := w.AddChannel(sim.Channel{Name: "phone"}, "n2")
+		for _, agent := range []string{"n1", "n2", "n3", "n4"} {
+			w.Block("n6", agent, true)
+		}
+		w.Begin()
+		if r := w.Check("n2", sim.Usual); r.State != report.OK {
+			t.Errorf("n2 says %q, want OK", r.Text())
+		}
+		w.PowerOff("n5")
+		phone.Want(3*time.Minute, "n2: n5 is offline*")
+		if r := w.Check("n2", sim.Usual, "n6"); !strings.Contains(r.Text(), "n6 is not checked") {
+			t.Errorf("n2 says %q, want n6 not checked", r.Text())
+		}
+		w.PowerOff("n6")
+		w.PowerOn("n5")
+		saysOffline := func(a sim.Arrival) bool { return strings.Contains(a.String(), "n6 is offline") }
+		if all := phone.Take(time.Minute); !slices.ContainsFunc(all, saysOffline) {
+			t.Errorf("the phone got %q after the return of n5, want the death of n6", all)
+		}
+	})
+}
+
+func TestOutboundOnly_longWatchHidesNoDeath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 2, Watch: 10 * time.Minute}, func(w *sim.World) {
+		w.Begin()
+		w.Advance(3 * time.Minute)
+		w.PowerOff("n3")
+		w.Advance(verdict.CheckInLasts + time.Second)
+		for _, agent := range []string{"n1", "n2"} {
+			if r := w.Check(agent, sim.Usual); !strings.Contains(r.Text(), "n3 is offline") || countVerdict(r, awa.Online) != 2 {
+				t.Errorf("%s says %q, want only n3 offline", agent, r.Text())
+			}
+		}
+	})
+}
