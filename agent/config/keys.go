@@ -31,26 +31,27 @@ type Settings struct {
 	// KeyFile is nil if it is not set. "" means no key.
 	KeyFile *string `placeholder:"FILE" env:"AWA_KEY_FILE" vital:"" help:"${help_key_file}"`
 
-	ConfigFile  string        `name:"config" placeholder:"FILE" env:"AWA_CONFIG" help:"${help_config}"`
-	MyName      string        `placeholder:"NAME" env:"AWA_MY_NAME" vital:"" help:"Name of this node. Default: the host name."`
-	MyHost      string        `placeholder:"HOST" env:"AWA_MY_HOST" vital:"" help:"${help_my_host}"`
-	MyPort      string        `placeholder:"PORT" env:"AWA_MY_PORT" vital:"" number:"" help:"${help_my_port}"`
-	Ephemeral   time.Duration `placeholder:"TIME" type:"span" env:"AWA_EPHEMERAL" help:"${help_ephemeral}"`
-	Listen      string        `placeholder:"ADDR[:PORT]" env:"AWA_LISTEN" vital:"" help:"${help_listen}"`
-	DataDir     string        `placeholder:"DIR" default:"${data_dir}" env:"AWA_DATA_DIR" vital:"" help:"${help_data_dir}"`
-	First       bool          `env:"AWA_FIRST" help:"${help_first}"`
-	ClusterName string        `placeholder:"NAME" env:"AWA_CLUSTER_NAME" help:"${help_cluster_name}"`
-	Join        []string      `placeholder:"HOST[:PORT]" env:"AWA_JOIN" help:"${help_join}"`
-	TakeOver    bool          `help:"${help_take_over}"`
-	Insecure    bool          `env:"AWA_INSECURE" help:"${help_insecure}"`
-	Watch       time.Duration `placeholder:"TIME" type:"span" default:"${watch}" env:"AWA_WATCH" help:"${help_watch}"`
-	PingTimeout time.Duration `placeholder:"TIME" type:"span" default:"${ping_timeout}" env:"AWA_PING_TIMEOUT" help:"${help_timeout}"`
-	TCPInterval time.Duration `name:"tcp-interval" placeholder:"TIME" type:"span" default:"${tcp_interval}" env:"AWA_TCP_INTERVAL" help:"${help_tcp_interval}"`
-	Web         string        `placeholder:"ADDR[:PORT]" env:"AWA_WEB" help:"${help_web}"`
-	WebNodes    string        `enum:"all,own,none" default:"${web_nodes}" env:"AWA_WEB_NODES" help:"${help_web_nodes}"`
-	OnEvent     string        `placeholder:"PROGRAM" env:"AWA_ON_EVENT" reload:"" help:"${help_on_event}"`
-	LogFormat   string        `enum:"text,json" default:"${log_format}" env:"AWA_LOG_FORMAT" help:"${help_log_format}"`
-	LogLevel    string        `enum:"debug,info,warn,error" default:"${log_level}" env:"AWA_LOG_LEVEL" help:"${help_log_level}"`
+	ConfigFile   string        `name:"config" placeholder:"FILE" env:"AWA_CONFIG" help:"${help_config}"`
+	MyName       string        `placeholder:"NAME" env:"AWA_MY_NAME" vital:"" help:"Name of this node. Default: the host name."`
+	MyHost       string        `placeholder:"HOST" env:"AWA_MY_HOST" vital:"" help:"${help_my_host}"`
+	MyPort       string        `placeholder:"PORT" env:"AWA_MY_PORT" vital:"" number:"" help:"${help_my_port}"`
+	Ephemeral    time.Duration `placeholder:"TIME" type:"span" env:"AWA_EPHEMERAL" help:"${help_ephemeral}"`
+	Listen       string        `placeholder:"ADDR[:PORT]" env:"AWA_LISTEN" vital:"" help:"${help_listen}"`
+	DataDir      string        `placeholder:"DIR" default:"${data_dir}" env:"AWA_DATA_DIR" vital:"" help:"${help_data_dir}"`
+	First        bool          `env:"AWA_FIRST" help:"${help_first}"`
+	ClusterName  string        `placeholder:"NAME" env:"AWA_CLUSTER_NAME" help:"${help_cluster_name}"`
+	Join         []string      `placeholder:"HOST[:PORT]" env:"AWA_JOIN" help:"${help_join}"`
+	OutboundOnly bool          `env:"AWA_OUTBOUND_ONLY" vital:"" help:"${help_outbound_only}"`
+	TakeOver     bool          `help:"${help_take_over}"`
+	Insecure     bool          `env:"AWA_INSECURE" help:"${help_insecure}"`
+	Watch        time.Duration `placeholder:"TIME" type:"span" default:"${watch}" env:"AWA_WATCH" help:"${help_watch}"`
+	PingTimeout  time.Duration `placeholder:"TIME" type:"span" default:"${ping_timeout}" env:"AWA_PING_TIMEOUT" help:"${help_timeout}"`
+	TCPInterval  time.Duration `name:"tcp-interval" placeholder:"TIME" type:"span" default:"${tcp_interval}" env:"AWA_TCP_INTERVAL" help:"${help_tcp_interval}"`
+	Web          string        `placeholder:"ADDR[:PORT]" env:"AWA_WEB" help:"${help_web}"`
+	WebNodes     string        `enum:"all,own,none" default:"${web_nodes}" env:"AWA_WEB_NODES" help:"${help_web_nodes}"`
+	OnEvent      string        `placeholder:"PROGRAM" env:"AWA_ON_EVENT" reload:"" help:"${help_on_event}"`
+	LogFormat    string        `enum:"text,json" default:"${log_format}" env:"AWA_LOG_FORMAT" help:"${help_log_format}"`
+	LogLevel     string        `enum:"debug,info,warn,error" default:"${log_level}" env:"AWA_LOG_LEVEL" help:"${help_log_level}"`
 
 	// OnEventRepeat is nil if it is not set. 0 means never.
 	OnEventRepeat *time.Duration `placeholder:"TIME" type:"span" env:"AWA_ON_EVENT_REPEAT" reload:"" help:"${help_on_event_repeat}"`
@@ -98,14 +99,15 @@ func vars() kong.Vars {
 		"help_my_host":  "DNS name or IP address at which other servers reach this node. Default: the host name.",
 		"help_my_port": "Port at which other servers reach this node. Default: the --listen port, or " +
 			awa.DefaultPort.String() + ".",
-		"help_label":        "Label for this node; can be repeated. In the configuration: \"labels\": {\"role\": \"db\"}.",
-		"help_ephemeral":    "Remove this node after it has been offline for this long, such as 72h. Default: never.",
-		"help_listen":       "Address to listen on. Default: all with a key or --insecure, otherwise my_host.",
-		"help_data_dir":     "Directory of the node list (" + awa.DataDir + ").",
-		"help_first":        "Start a new cluster if the data directory has no node list.",
-		"help_cluster_name": "Name of the cluster, if it has none yet; see awa-agent cluster name.",
-		"help_join":         "Agents of the cluster to join; one that answers is enough.",
-		"help_take_over":    "Take this node over from its old agent at once. Stop the old agent yourself.",
+		"help_label":         "Label for this node; can be repeated. In the configuration: \"labels\": {\"role\": \"db\"}.",
+		"help_outbound_only": "No other server can connect to this one, as behind NAT: report to them instead.",
+		"help_ephemeral":     "Remove this node after it has been offline for this long, such as 72h. Default: never.",
+		"help_listen":        "Address to listen on. Default: all with a key or --insecure, otherwise my_host.",
+		"help_data_dir":      "Directory of the node list (" + awa.DataDir + ").",
+		"help_first":         "Start a new cluster if the data directory has no node list.",
+		"help_cluster_name":  "Name of the cluster, if it has none yet; see awa-agent cluster name.",
+		"help_join":          "Agents of the cluster to join; one that answers is enough.",
+		"help_take_over":     "Take this node over from its old agent at once. Stop the old agent yourself.",
 		"help_insecure": "Allow a key file that others can read, or listen beyond loopback without a key, so that " +
 			"anyone can change the node list.",
 		"help_watch":   "Time between background checks (" + awa.DefaultWatch.String() + ").",
@@ -148,6 +150,7 @@ func (c *Config) Daemon() daemon.Config {
 		TCPInterval:   c.TCPInterval,
 		Web:           c.Web,
 		WebNodes:      c.WebNodes,
+		OutboundOnly:  c.OutboundOnly,
 		OnEvent:       c.OnEvent,
 		OnEventRepeat: c.onEventRepeat(),
 		Notify:        c.Notify.Targets,

@@ -26,6 +26,8 @@ type Config struct {
 	// Labels and Ephemeral are further fields of this node; see awa.Node.Configure.
 	Labels    map[string]string
 	Ephemeral string
+	// OutboundOnly is set if no other agent can connect to this one.
+	OutboundOnly bool
 	// ClusterName names the cluster if it has no name yet.
 	ClusterName string
 	// Listen is the address to listen on, ADDR or ADDR:PORT. Port 0 picks a free port. The address defaults to all

@@ -36,12 +36,13 @@ import (
 )
 
 var (
-	_ watch.Starter = (*api.Client)(nil)
-	_ watch.Sampler = (*api.Client)(nil)
-	_ watch.Prober  = (*api.Client)(nil)
-	_ watch.Memory  = (*store.Store)(nil)
-	_ events.Store  = (*store.Store)(nil)
-	_ crash.Store   = (*store.Store)(nil)
+	_ watch.Starter  = (*api.Client)(nil)
+	_ watch.Sampler  = (*api.Client)(nil)
+	_ watch.Prober   = (*api.Client)(nil)
+	_ watch.Listener = (*api.Client)(nil)
+	_ watch.Memory   = (*store.Store)(nil)
+	_ events.Store   = (*store.Store)(nil)
+	_ crash.Store    = (*store.Store)(nil)
 )
 
 // Daemon is one agent.
@@ -217,6 +218,7 @@ func (d *Daemon) wire() {
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Agentless: d.probers(), AwaitsLookup: d.names.IsPending,
 		Prober: d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
+		OutboundOnly: d.cfg.OutboundOnly, Listener: d.client,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.onEvents, Swept: d.onSweep,
@@ -242,6 +244,9 @@ func (d *Daemon) wire() {
 func (d *Daemon) caller() awa.Caller {
 	c := replica.Caller(d.store, d.Node().Addr(), d.instance)
 	c.IsCopy = d.replica.IsCopy()
+	if d.cfg.OutboundOnly { // otherwise the others would try the address
+		c.Addr = ""
+	}
 	return c
 }
 
@@ -288,8 +293,9 @@ func (d *Daemon) Instance() string { return d.instance }
 
 // Node returns this agent's node as configured, without an id.
 func (d *Daemon) Node() awa.Node {
-	return awa.Node{Name: d.cfg.Name, Host: *d.host.Load(), Port: d.cfg.Port, UID: d.store.Meta().UID,
+	n := awa.Node{Name: d.cfg.Name, Host: *d.host.Load(), Port: d.cfg.Port, UID: d.store.Meta().UID,
 		Labels: d.cfg.Labels, Ephemeral: d.cfg.Ephemeral}
+	return n.WithOutboundOnly(d.cfg.OutboundOnly)
 }
 
 // Close closes the port and the data directory. It is safe to call it twice, and

@@ -25,12 +25,14 @@ func (d *Daemon) sayGoodbye() {
 	}
 	d.log.Info("shutting down", "why", why.String())
 	d.recorder.Stopped(why)
-	if d.replica.IsCopy() { // the others would take it for the original's
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
 	defer cancel()
+	if d.replica.IsCopy() { // the others would take it for the original's
+		d.watch.EndCheckIns(ctx, nil)
+		return
+	}
 	var all sync.WaitGroup
+	all.Go(func() { d.watch.EndCheckIns(ctx, &awa.Goodbye{Reason: why, Instance: d.instance}) })
 	permits := make(chan struct{}, maxGoodbyes)
 	for _, n := range d.goodbyeRecipients() {
 		all.Go(func() {
@@ -44,8 +46,8 @@ func (d *Daemon) sayGoodbye() {
 	all.Wait()
 }
 
-// goodbyeRecipients returns the other agents, except those offline for longOffline or more. Agents that were online in
-// the last sweep come first. The rest may have joined or returned since.
+// goodbyeRecipients returns the other agents that accept connections, except those offline for longOffline or more. Agents
+// that were online in the last sweep come first. The rest may have joined or returned since.
 func (d *Daemon) goodbyeRecipients() []awa.Node {
 	own := d.store.Meta().UID
 	seen := map[uint64]awa.NodeStatus{}
@@ -54,7 +56,7 @@ func (d *Daemon) goodbyeRecipients() []awa.Node {
 	}
 	var online, maybe []awa.Node
 	for _, n := range d.store.Nodes() {
-		if n.UID == "" || n.UID == own {
+		if n.UID == "" || n.UID == own || n.IsOutboundOnly() {
 			continue
 		}
 		st := seen[n.ID]

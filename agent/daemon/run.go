@@ -57,6 +57,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 	step.Go(func() { d.replica.HandOver() })
 	if ctx.Err() != nil { // a requested shutdown, not a failure
 		step.Go(d.sayGoodbye)
+	} else {
+		d.watch.EndCheckIns(ending, nil)
 	}
 	step.Wait()
 	for _, p := range d.ports {

@@ -36,7 +36,7 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 		r.mu.Lock()
 		claimed := r.unregistered.Code == awa.Duplicate
 		r.mu.Unlock()
-		if r.copied.Load() || claimed || len(r.peer(r.uid).callers) > 0 {
+		if r.copied.Load() || claimed || r.mayBeUnnoticedCopy() || len(r.peer(r.uid).callers) > 0 {
 			r.copied.Store(r.mustNotVote(ctx, statusTimeout))
 		}
 	}

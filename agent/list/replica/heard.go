@@ -77,7 +77,8 @@ func isDiskFault(code awa.HealthCode) bool {
 // Heard records a request from another agent, which may have moved, be ahead, or be a copy.
 func (r *Replica) Heard(from awa.Caller) {
 	isThisProcess := from.UID == r.uid && from.Instance == r.cfg.Instance
-	if from.Cluster == "" || isThisProcess {
+	// The list of an outbound-only agent can't be fetched, so no leader may wait for it.
+	if from.Cluster == "" || isThisProcess || r.isOutboundOnly(from.UID) {
 		return
 	}
 	isOtherUID := from.UID != r.uid

@@ -234,6 +234,10 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	switch {
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
 		p.reachedUs = true
+	case n.Verdict == awa.Online && entry.IsOutboundOnly():
+		p.alive = n.Age+statusTimeout < time.Since(r.started) // an older report may be from this server's previous process
+		p.isFresh = p.alive
+		p.unidentified = !p.alive
 	case n.Verdict == awa.Online:
 		p.alive = true
 		p.isFresh = n.Self != nil && n.Age == 0 && !n.Background
@@ -264,8 +268,11 @@ const (
 	otherAgent
 )
 
-// whoAnswers pings the address of a node. It also returns the answer.
+// whoAnswers pings the address of a node, unless it is outbound-only. It also returns the answer.
 func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (occupant, awa.Self) {
+	if n.IsOutboundOnly() {
+		return nobody, awa.Self{}
+	}
 	self, err := r.ping(ctx, n.Addr())
 	switch {
 	case err != nil:

@@ -50,7 +50,9 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	case isRemoval && r.isVoter(old.UID) && len(r.list.Agents()) > 1:
 		timeout = removalTimeout
 	case isReplacement:
-		r.updatePeer(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
+		if !to.IsOutboundOnly() {
+			r.updatePeer(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
+		}
 		timeout = replacementTimeout
 	default:
 		return nil
@@ -103,7 +105,7 @@ const maxVoterRTT = 300 * time.Millisecond
 func (r *Replica) agents() map[string]consensus.Agent {
 	var permanent []awa.Node
 	for _, uid := range r.list.Meta().Voters.UIDs {
-		if n, listed := r.list.Agent(uid); listed && n.Ephemeral == "" {
+		if n, listed := r.list.Agent(uid); listed && n.Ephemeral == "" && !n.IsOutboundOnly() {
 			permanent = append(permanent, n)
 		}
 	}
@@ -132,7 +134,7 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {
 			seen = Seen{}
 		}
-		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: true}
+		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: !n.IsOutboundOnly()}
 	}
 	r.mu.Lock()
 	for uid, p := range r.peers.planned {

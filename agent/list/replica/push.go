@@ -68,7 +68,7 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 		}
 		agents := r.list.Agents()
 		for _, n := range agents {
-			if n.UID != r.uid && !r.offline(n.UID) { // an offline agent asks when it is back
+			if n.UID != r.uid && !r.offline(n.UID) && !n.IsOutboundOnly() { // those ask after their next ping
 				r.startPush(ctx, &pushes, n.UID, n.Addr(), state)
 			}
 		}

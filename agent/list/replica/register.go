@@ -145,9 +145,9 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 		}
 		switchedLists := r.list.State() < initial.State || r.compareLists(initial) != ""
 		switch {
-		case switchedLists:
+		case switchedLists, n.IsOutboundOnly() != want.IsOutboundOnly():
 			return nil
-		case n.Addr() == want.Addr():
+		case n.Addr() == want.Addr(), n.IsOutboundOnly():
 			if isNameOf(n, want) {
 				renamed = awa.Condition{}
 			}
@@ -252,9 +252,16 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	if byName >= 0 && (byUID >= 0 || nodes[byName].Key() != want.Key()) {
 		want.Name = nodes[byName].Name
 	}
+	if want.IsOutboundOnly() && !r.isOutboundOnly(r.uid) {
+		if why := r.outboundBlocked(ctx); why.Code != "" {
+			return nil, why, nil
+		}
+	}
 	if byUID >= 0 && nodes[byUID].Addr() == want.Addr() {
 		old := nodes[byUID]
-		if r.newClusterName() != "" || !old.ConfiguredAs(old.Configure(want.Labels, want.Ephemeral)) {
+		isAsConfigured := old.ConfiguredAs(old.Configure(want.Labels, want.Ephemeral)) &&
+			old.IsOutboundOnly() == want.IsOutboundOnly()
+		if r.newClusterName() != "" || !isAsConfigured {
 			e, err = r.registrationEdit(awa.Update, old, want)
 		}
 		return e, awa.Condition{}, err
@@ -368,6 +375,11 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		fields["labels"] = n.Labels
 		fields["ephemeral"] = n.Ephemeral
 		fields["configured"] = n.Configured
+	}
+	if want.IsOutboundOnly() {
+		fields[awa.KeyOutboundOnly] = true
+	} else if old.Extra[awa.KeyOutboundOnly] != nil {
+		fields[awa.KeyOutboundOnly] = nil
 	}
 	if name := r.newClusterName(); name != "" {
 		fields["cluster_name"] = name

@@ -320,9 +320,9 @@ func (r *Replica) listedAddr(uid string) string {
 	return ""
 }
 
-// otherAgents returns the nodes of all other agents, in random order.
+// otherAgents returns the nodes of all other agents that accept connections, in random order.
 func (r *Replica) otherAgents() []awa.Node {
-	all := slices.DeleteFunc(slices.Clone(r.list.Agents()), func(n awa.Node) bool { return n.UID == r.uid })
+	all := slices.DeleteFunc(slices.Clone(r.list.Agents()), func(n awa.Node) bool { return n.UID == r.uid || n.IsOutboundOnly() })
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }

@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// An outbound-only agent is a follower that nobody calls. It gets no vote and no push, and fetches changes when the answer
+// to one of its pings shows a longer list.
+
+func (r *Replica) isOutboundOnly(uid string) bool {
+	n, _ := r.list.Agent(uid)
+	return n.IsOutboundOnly()
+}
+
+// RefuseOutboundOnly returns an error if a status has running agents that would take an outbound-only node for dead.
+func RefuseOutboundOnly(st awa.ClusterStatus) error {
+	var older []string
+	for _, n := range st.Nodes {
+		if n.Verdict == awa.Online && n.Self != nil && !n.Self.Knows(awa.KindOutboundOnly) {
+			older = append(older, n.Node.Name)
+		}
+	}
+	if len(older) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the older version on %s would report an outbound-only server as offline", words.Some(older))
+}
+
+// outboundBlocked returns why this agent must not be listed as outbound-only yet, or the zero Condition.
+func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	var addrs []string
+	for _, n := range r.otherAgents() {
+		if !r.offline(n.UID) && len(addrs) < holderSample {
+			addrs = append(addrs, n.Addr())
+		}
+	}
+	statuses := askAll(addrs, func(addr string) (awa.ClusterStatus, bool) {
+		st, err := r.cfg.Peers.ClusterStatus(ctx, addr, false)
+		return st, err == nil
+	})
+	blocked := func(why error, do string) awa.Condition {
+		name := r.ownName()
+		return awa.NewCondition(awa.NotReloaded, name, fmt.Sprintf("%s can't use outbound_only yet: %v", name, why), do)
+	}
+	if len(statuses) == 0 {
+		return blocked(errors.New("it reaches no agent to report to"), "start an agent that accepts connections")
+	}
+	for _, st := range statuses {
+		if err := RefuseOutboundOnly(st); err != nil {
+			return blocked(err, "upgrade the other agents first")
+		}
+	}
+	return awa.Condition{}
+}
+
+// copyNoticedWithin is how long after its start an outbound-only agent asks whether another process reports for its node.
+// The others can't tell it, and they ignore it while that process runs.
+const copyNoticedWithin = time.Minute
+
+func (r *Replica) mayBeUnnoticedCopy() bool {
+	return r.isOutboundOnly(r.uid) && time.Since(r.started) < copyNoticedWithin
+}
