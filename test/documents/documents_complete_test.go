@@ -31,7 +31,7 @@ func TestDocuments_noCommitHashes(t *testing.T) {
 		}
 		for _, word := range hash.FindAllString(text, -1) {
 			if strings.ContainsAny(word, "abcdef") { // not a number
-				t.Errorf("%s names the commit %s: move the fact to the upgrade table of docs/reference/upgrades.md", file, word)
+				t.Errorf("%s names the commit %s: move the fact to the upgrade steps of docs/reference/upgrades.md", file, word)
 			}
 		}
 	}
