@@ -62,7 +62,7 @@ func (a Agent) Facts() []awa.Condition {
 			if code == awa.SetAside {
 				c.Since = savedAt(n)
 			}
-			if code == awa.NotReloaded && n.Self != nil {
+			if code == awa.NotReloaded && n.Self != nil { // in a long list, only the code may be known
 				c = awa.NotReloadedCondition(n.Node.Name, n.Self.Refusal)
 			}
 			all = append(all, c)
