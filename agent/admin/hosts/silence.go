@@ -13,6 +13,7 @@ const (
 	// silenceMark starts a comment with a node's name and the Unix time at which its maintenance ended, or 0 while it lasts.
 	silenceMark = "# silence: "
 	// Nagios gets nagiosReminder as its interval, in minutes, for remindFor after a maintenance. That is one reminder.
+	// The interval counts from the last notification, so none is sent if that came less than 2 min before the end.
 	nagiosReminder = "5"
 	remindFor      = 4 * time.Minute
 )
