@@ -99,7 +99,7 @@ manual: ## The man pages, the shells' completions and the expected help texts, a
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
 
-bench: build ## Speed beside yardsticks and the release ed740e50; an hour.
+bench: build ## Measure speed, memory and traffic; takes an hour.
 	$(GO) run ./test/bench
 
 # -v shows skipped tests, but scatters the output of a failed test among that of all others.
