@@ -80,6 +80,7 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if e.IsAnswer() {
 		if t.IsOutboundOnly {
 			o.Self = e.Self
+			o.Age = e.Age + time.Since(e.Ended) // other nodes may have delayed the reply
 		}
 		return o
 	}

@@ -20,8 +20,8 @@ const (
 	// checkInEvery is how long a check-in waits for its answer, after which the next one comes. So one is nearly always
 	// waiting, and a stopping agent can answer it with its goodbye.
 	checkInEvery = 5 * time.Second
-	// checkInTransit is how long a check-in can be under way.
-	checkInTransit = 3 * time.Second
+	// checkInTimeout is how long an agent waits for that answer, and so how long a check-in can be under way.
+	checkInTimeout = checkInEvery + 3*time.Second
 	// checkInPoll is how often those who wait for a check-in look for it.
 	checkInPoll = 50 * time.Millisecond
 )
@@ -171,11 +171,15 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	return verdict.Evidence{Outcome: verdict.Silent, Symptom: awa.CauseNoReport, Error: "stopped reporting"}
 }
 
-// addSkew sets the skew of evidence that has just arrived, if it is a check-in.
+// addSkew sets the skew of evidence that has just arrived, if it is a check-in. Nobody knows how long that was under way,
+// so a small difference is no skew.
 func (s *sweep) addSkew(e *verdict.Evidence) {
-	if e.Self != nil {
-		e.Skew, _ = skewOf(*e.Self, s.w.cfg.Clock().Add(-e.Age), 0)
-		e.SkewError = checkInTransit
+	if e.Self == nil {
+		return
+	}
+	e.SkewError = checkInTimeout
+	if skew, _ := skewOf(*e.Self, s.w.cfg.Clock().Add(-e.Age), 0); skew.Abs() > checkInTimeout {
+		e.Skew = skew
 	}
 }
 

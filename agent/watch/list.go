@@ -15,6 +15,8 @@ type list struct {
 	own    *awa.Node             // nil if this agent is not listed
 	agents []*awa.Node           // those that have registered, and accept connections
 	byKey  func() map[string]int // the indexes of the nodes, by awa.NameKey
+
+	outboundOnly int // how many other agents there are
 }
 
 // currentList returns the node list for the agent with a uid.
@@ -29,7 +31,9 @@ func (w *Watcher) currentList(uid string) *list {
 		if nodes[i].UID == "" {
 			continue
 		}
-		if !nodes[i].IsOutboundOnly() {
+		if nodes[i].IsOutboundOnly() {
+			l.outboundOnly++
+		} else {
 			l.agents = append(l.agents, &nodes[i])
 		}
 		if nodes[i].UID == uid {

@@ -68,7 +68,7 @@ func (w *Watcher) checkInWith(ctx context.Context, uid string, agent awa.Node, i
 			return
 		}
 		began := time.Now()
-		attempt, cancel := context.WithTimeout(ctx, checkInEvery+checkInTransit)
+		attempt, cancel := context.WithTimeout(ctx, checkInTimeout)
 		goodbye, err := w.cfg.Listener.CheckIn(attempt, agent.Addr(), w.cfg.Self(), hasFailed)
 		cancel()
 		if goodbye != nil {

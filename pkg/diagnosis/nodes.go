@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -53,6 +54,10 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		v.addWatchers(&f, n)
 	case NoSuchWatcher:
 		f.WatchFrom = LabelsText(n.Node.From())
+		from := n.Node.From()
+		f.IsLabelOutboundOnly = slices.ContainsFunc(v.Nodes, func(other awa.NodeStatus) bool {
+			return other.Node.IsOutboundOnly() && other.Node.HasLabels(from)
+		})
 	case Restarting:
 		f.Severity = awa.SeverityWarning
 		f.Announced = n.Goodbye.At

@@ -45,18 +45,18 @@ func (w *World) start(s *server) {
 func (w *World) Stop(name string, why awa.StopReason) {
 	w.tell("Stop", name, why)
 	s, m := w.named(name), w.now()
-	for _, other := range w.agents() {
-		if other != s && !other.isOutboundOnly && m.mayAnswer(s, other) {
-			m.of(other).process.watcher.Goodbye(m.of(s).node.UID, m.of(s).process.instance, why)
-			w.observe(func(j *Judge) { j.goodbyes[route{s, other}] = goodbye{time.Now(), graceOf(why)} })
-		}
-	}
 	if w.options.OutboundOnly > 0 {
 		p := m.of(s).process
 		ended, end := context.WithCancel(p.life)
 		end()
 		p.watcher.EndCheckIns(ended, &awa.Goodbye{Reason: why, Instance: p.instance})
 		synctest.Wait() // until the answers are on their way
+	}
+	for _, other := range w.agents() {
+		if other != s && !other.isOutboundOnly && m.mayAnswer(s, other) {
+			m.of(other).process.watcher.Goodbye(m.of(s).node.UID, m.of(s).process.instance, why)
+			w.observe(func(j *Judge) { j.goodbyes[route{s, other}] = goodbye{time.Now(), graceOf(why)} })
+		}
 	}
 	w.kill(s)
 	w.set(s, func(st *state) { st.ranUntil = time.Time{} })

@@ -33,7 +33,7 @@ func (j *Judge) mayStayQuiet(agent *server, within time.Duration) bool {
 	})
 }
 
-// awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node without an agent "not
+// awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node that is not pinged "not
 // checked": it has lost the only agent with a way to it.
 func (j *Judge) awaitsOnlyWitness(agent, node *server, within time.Duration) bool {
 	return j.anyAgent(func(witness *server) bool {
@@ -50,7 +50,7 @@ func (j *Judge) mayBeOnlyWitness(witness, node *server) bool {
 		last--
 	}
 	at := j.began.Add(time.Duration(last) * time.Second)
-	return !node.hasAgent() && j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
+	return !node.isPinged() && j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
 		return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
 	})
 }

@@ -74,7 +74,7 @@ func (w *World) foundWithin(node *server) time.Duration {
 func (w *World) lag(agent, node *server) time.Duration {
 	switch {
 	case node.isOutboundOnly:
-		return reportLasts + time.Second
+		return reportLasts + time.Second + 4*w.now().siteDelay // the way over a new connection, and that of the question
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
 	case w.hasLongList(), node.kind == awa.KindPing, w.wasLossy(agent, node):

@@ -118,6 +118,14 @@ func (f *fate) anyNode() string  { return oneOf(f, f.nodes...) }
 func (f *fate) anyAgent() string { return oneOf(f, f.agents...) }
 func (f *fate) anySite() string  { return oneOf(f, "a", "b") }
 
+// siteWithProber returns a site that has an agent which is not outbound-only.
+func (f *fate) siteWithProber() string {
+	if f.options.Agents-f.options.OutboundOnly == 1 {
+		return "a"
+	}
+	return f.anySite()
+}
+
 // devices returns the nodes without an agent.
 func (f *fate) devices() []string { return f.nodes[len(f.agents):][:f.options.Ports+f.options.Pings] }
 
@@ -143,7 +151,7 @@ func (f *fate) arrangeNodes() {
 	}
 	for i, name := range f.devices() {
 		if f.oneIn(4) && len(f.agents) > 1 {
-			f.WatchFrom(name, f.anySite())
+			f.WatchFrom(name, f.siteWithProber())
 		}
 		if f.oneIn(3) && i < f.options.Ports {
 			f.DropPing(name, true)
