@@ -23,6 +23,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		e := s.eventOf(c)
 		r := s.recordOf(c, e)
 		r.Incident = incidents[c.subject]
+		if !r.isAlarm() {
+			r = r.alsoIn(s.alarmOf(c.subject).incidents())
+		}
 		events = append(events, e)
 		changed = append(changed, r)
 		inMessage[c.subject] = true

@@ -41,7 +41,8 @@ type record struct {
 	Redundant bool   `json:"redundant,omitempty"`
 	// Incident is the id of the incident that it shares with the other nodes behind a cut, or "" if it has its own.
 	Incident string `json:"incident,omitempty"`
-	// AlsoIn has the shared incidents of the records that it has replaced, which other agents have opened meanwhile.
+	// AlsoIn has the shared incidents of the records that it has replaced, which other agents have opened meanwhile. An
+	// end has those that its sender knew of.
 	AlsoIn []string `json:"also_in,omitempty"`
 	// Stable is how many milliseconds the problem must be over before its end is sent, if it has come back.
 	Stable int64 `json:"stable,omitempty"`
@@ -161,6 +162,7 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 		occurrence := laterOccurrence(known.Occurrence, r.Occurrence) // the newer record may repeat an earlier occurrence
 		incidents := slices.Concat(known.incidents(), r.incidents())
 		isOwnUpdate := r.By == known.By && r.isNewerThan(known)
+		areBothAlarms := known.isAlarm() && r.isAlarm()
 		if !ok || r.isNewerThan(known) {
 			r.hidesMessage = r.reopens(known) || (r.state() == maintained && l.tried[key].isAlarm())
 			known = r
@@ -170,7 +172,7 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 			known.learnedAt = now
 		}
 		known.Occurrence = occurrence
-		if known.isAlarm() && !isOwnUpdate {
+		if areBothAlarms && !isOwnUpdate {
 			known = known.alsoIn(incidents)
 		}
 		l.sent[key] = known

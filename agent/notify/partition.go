@@ -56,7 +56,7 @@ func (s situation) sharedIncidents(changes []change) map[subject]string {
 	return shared
 }
 
-// incidents returns the shared incidents that the end of an alarm must close.
+// incidents returns the shared incidents that the end of an alarm must close, or that an end has dealt with.
 func (r record) incidents() []string {
 	if r.Incident == "" {
 		return r.AlsoIn
@@ -71,20 +71,22 @@ func (r record) alsoIn(ids []string) record {
 	return r
 }
 
-// withOrphans returns the ledger after a merge, which may have replaced all alarms of an incident that only this agent knows
-// of. One of them then counts as tried, so that its end is sent again and closes the incident.
-func (l ledger) withOrphans(before ledger, own string, now time.Time) ledger {
-	isKnown := map[string]bool{"": true}
-	for _, r := range l.sent {
+// withOrphans returns the ledger after a merge, which may have replaced all alarms of an incident that the sender of their
+// ends didn't know of. One of them then counts as tried, so that its end is sent again and closes the incident.
+func (l ledger) withOrphans(before ledger, now time.Time) ledger {
+	isKnown := map[string]bool{}
+	for key, r := range l.sent {
 		for _, id := range r.incidents() {
-			isKnown[id] = true
+			isKnown[id] = isKnown[id] || r.isAlarm() || r.isNewerThan(before.sent[key])
 		}
 	}
-	for key, r := range before.sent {
-		if r.By == own && !isKnown[r.Incident] {
-			isKnown[r.Incident] = true
-			r.Stamp = l.stamp(key, now)
-			l = l.withTried([]record{r})
+	for _, r := range slices.Concat(sorted(before.tried), sorted(before.sent)) {
+		for _, id := range r.incidents() {
+			if r.isAlarm() && !isKnown[id] {
+				isKnown[id] = true
+				r.Stamp = l.stamp(r.subject(), now)
+				l = l.withTried([]record{r})
+			}
 		}
 	}
 	return l
@@ -104,7 +106,9 @@ func (s situation) incidentsAfter(changed []record) incidents {
 	wasOpen := map[string]bool{}
 	lasting := map[subject]record{}
 	for key, r := range s.ledger.sent {
-		wasOpen[r.Incident] = true
+		if r.isAlarm() {
+			wasOpen[cmp.Or(r.Incident, incidentOf(s.view.Cluster, key))] = true
+		}
 		if state := s.view.of(key).state; r.isAlarm() && state != fine && state != maintained {
 			lasting[key] = r
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 
 	"are-we-alive/agent/notify/delivery"
@@ -87,6 +88,9 @@ func (s story) opening(id string, alarms []diagnosis.Finding) part {
 	s.open = nil
 	text := s.text(false)
 	text.Incident = id
+	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) { // a warning about its agent doesn't lower it
+		text.Severity = awa.SeverityCritical
+	}
 	text.Escalates = s.incidents.hasGrown[id] || s.escalated[alarms[0].Subject(s.status.ClusterName)]
 	return part{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }

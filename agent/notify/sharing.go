@@ -110,7 +110,7 @@ func (n *notifier) fetch(ctx context.Context, from teammate) bool {
 	}
 	n.update(func(l ledger) ledger {
 		now := n.agent.Clock()
-		return l.withSent(slices.Collect(maps.Values(theirs.sent)), now).withOrphans(l, n.agent.UID, now)
+		return l.withSent(slices.Collect(maps.Values(theirs.sent)), now).withOrphans(l, now)
 	})
 	return true
 }

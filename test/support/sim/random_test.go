@@ -51,6 +51,13 @@ func TestSeed_returnToOwnIncidentEscalates(t *testing.T) { playSeed(t, 60526) }
 // Another node returns from a cut just before the alarm about a dead agent is due.
 func TestSeed_returnOfOthersDelaysNoAlarm(t *testing.T) { playSeed(t, 60920) }
 
+// A cut's incident has the id of an agent, about which there is a warning before the cut, or during it.
+func TestSeed_cutEscalatesWarning(t *testing.T)    { playSeed(t, 402) }
+func TestSeed_warningDoesNotLowerCut(t *testing.T) { playSeed(t, 60013) }
+
+// Two agents open an incident each, and the one that ends the alarms knows only its own.
+func TestSeed_unknownIncidentIsClosed(t *testing.T) { playSeed(t, 532) }
+
 // playSeed plays the story of a seed, and returns the judge's statistics.
 func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 	random := rand.New(rand.NewPCG(seed, 50))
