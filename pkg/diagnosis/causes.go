@@ -176,8 +176,8 @@ var wordings = map[Cause]wording{
 	Stopped: {title: offline, why: "{detail}", on: "{nodes}",
 		do: "run `systemctl start awa-agent`"},
 	StoppedSilent: {title: offline, why: "{detail}, and the server doesn't answer", do: checkPower},
-	NoReport: {title: offline, why: "stopped reporting",
-		do: checkPower + ", then run `awa-agent doctor` there"},
+	NoReport: {title: offline, why: "stopped reporting", on: "{nodes}",
+		do: "check the power and network, then run `awa-agent doctor`"},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls between {observer} and {nodes}"},
 	Unresolved: {title: title{"{observer} {still}can't resolve {anyOf}", unreachable.ended,

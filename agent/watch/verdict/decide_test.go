@@ -90,7 +90,16 @@ func stories() []story {
 	}
 	missed := func() Round { return Round{Report: silence("")} }
 	lostWitness := func() Round { return Round{Own: silence(""), AbsentWitness: "n3"} }
+	checkIn := func() Round {
+		return Round{Own: &Evidence{Outcome: Answered, Self: &awa.Self{Instance: "i1"}}, IsOutboundOnly: true}
+	}
+	noCheckIn := func() Round { return Round{Own: silence(""), IsOutboundOnly: true, IsSpare: true} }
+	stopped := noCheckIn()
+	stopped.StoppedInstance = "i1"
 	return []story{
+		{"a check-in of 20 s", awa.Online, ChecksIn, append([]Round{checkIn()}, times(4, noCheckIn)...)},
+		{"a check-in of 25 s", awa.Offline, NobodyReaches, append([]Round{checkIn()}, times(5, noCheckIn)...)},
+		{"a goodbye after a check-in", awa.Offline, NobodyReaches, []Round{checkIn(), stopped}},
 		{"an answer", awa.Online, Answers, []Round{dead(), {Own: answer(""), Report: silence("")}}},
 		{"no hairpinning", awa.Online, IsSelf, []Round{{Own: silence(""), IsSelf: true}}},
 		{"a stranger at our address", awa.Mismatch, NobodyReaches, []Round{{Own: &Evidence{Outcome: WrongAgent}, IsSelf: true}}},
