@@ -21,5 +21,5 @@
 //
 // A record reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
 // announced stops, maintenance and problems. Laying them over each other yields pieces, and a summary makes all sums,
-// spans and outages from those.
+// spans and outages from those. Period.Uptimes sums the same pieces, from the events that a command has fetched.
 package events

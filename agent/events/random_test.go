@@ -203,6 +203,11 @@ func TestHistory_random(t *testing.T) {
 				}
 				checkConsistent(t, h, n)
 			}
+			for _, u := range (events.Period{Since: h.From, Until: h.To}).Uptimes(w.store.all, w.last, h.To) {
+				if want := h.Nodes[u.ID].Uptime; u.Uptime != want {
+					t.Errorf("seed %d, node %d: the period has %+v, and the history %+v", seed, u.ID, u.Uptime, want)
+				}
+			}
 		})
 	}
 }

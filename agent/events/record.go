@@ -26,13 +26,19 @@ type gap struct {
 	isSameProcess bool
 }
 
-// read returns the record of some nodes, and passes each event that it reads to f. If onlyTheirs is set, it may skip the
-// events of other nodes.
-func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f func(*awa.Event)) (*record, error) {
+// newRecord returns an empty record with a track for each node.
+func newRecord(now time.Time, nodes []awa.NodeStatus) *record {
 	r := &record{now: now, floor: -MaxAge, tracks: make(map[uint64]*track, len(nodes)), causes: map[cause]*cause{}}
 	for i := range nodes {
 		r.tracks[nodes[i].Node.ID] = &track{record: r}
 	}
+	return r
+}
+
+// read returns the record of some nodes, and passes each event that it reads to f. If onlyTheirs is set, it may skip the
+// events of other nodes.
+func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f func(*awa.Event)) (*record, error) {
+	r := newRecord(now, nodes)
 	var wants func(nodeID uint64) bool
 	if onlyTheirs {
 		wants = func(nodeID uint64) bool { return r.tracks[nodeID] != nil }
