@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"are-we-alive/agent/config"
+	"are-we-alive/agent/events"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -19,56 +19,51 @@ import (
 
 // eventsCmd is awa-agent events.
 type eventsCmd struct {
-	target
+	askFlags
+	Output       string   `short:"o" enum:"table,json,csv" default:"table" help:"${help_events_output}"`
 	Node         []string `placeholder:"NAME" sep:"none" complete:"node" help:"${help_event_node}"`
 	Since        string   `placeholder:"TIME" help:"${help_since}"`
+	Until        string   `placeholder:"TIME" help:"${help_events_until}"`
 	Follow       bool     `short:"f" help:"Keep showing new events until interrupted."`
 	Availability bool     `help:"${help_availability}"`
 }
 
 // Run prints the events, or the availability.
 func (c *eventsCmd) Run(ctx context.Context, std streams) error {
-	since, err := parseSince(c.Since, time.Now())
-	if err != nil {
+	period, err := c.period(time.Now().Truncate(time.Second))
+	if err := cmp.Or(err, c.check()); err != nil {
 		return usageError{err}
 	}
-	for _, name := range c.Node {
-		if err := awa.CheckName(name); err != nil {
-			return usageError{fmt.Errorf("--node: %w", err)}
-		}
-	}
 	switch {
-	case c.Availability && (c.Follow || c.Since != ""):
-		return usageError{errors.New("--availability uses fixed periods: leave out --follow and --since")}
-	case c.Availability:
+	case !c.Availability:
+		return c.events(ctx, std, period)
+	case c.Since == "" && c.Until == "" && c.Output != "csv":
 		return c.availability(ctx, std)
 	}
-	return c.events(ctx, std, awa.EventQuery{Nodes: c.Node, Since: since})
+	return c.report(ctx, std, period)
 }
 
-// parseSince parses an age or a point in time. It returns the zero time for "".
-func parseSince(s string, now time.Time) (time.Time, error) {
-	if s == "" {
-		return time.Time{}, nil
+// check returns an error for an invalid name, and for flags that don't go together.
+func (c *eventsCmd) check() error {
+	for _, name := range c.Node {
+		if err := awa.CheckName(name); err != nil {
+			return fmt.Errorf("--node: %w", err)
+		}
 	}
-	if at, err := time.Parse(time.RFC3339, s); err == nil {
-		return at, nil
+	if c.Follow && (c.Availability || c.Until != "") {
+		return errors.New("--follow has no end: leave out --availability and --until")
 	}
-	if at, err := time.ParseInLocation(time.DateOnly, s, now.Location()); err == nil {
-		return at, nil
+	if c.Output == "csv" && !c.Availability {
+		return errors.New("-o csv needs --availability")
 	}
-	if n, ok := config.WholeDays(s); ok {
-		return now.AddDate(0, 0, -n), nil
-	}
-	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
-		return now.Add(-d), nil
-	}
-	return time.Time{}, fmt.Errorf("--since: %q is not a time: use 24h, 7d, 2026-11-25 or 2026-11-25T18:00:00Z", s)
+	return nil
 }
 
 // events prints events, oldest first, and with --follow waits for new ones. It sorts them because an agent stores them
 // in the order in which it learned of them.
-func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) error {
+func (c *eventsCmd) events(ctx context.Context, std streams, p events.Period) error {
+	q := awa.EventQuery{Nodes: c.Node, Since: p.Since}
+	isTooLate := func(e awa.Event) bool { return c.Until != "" && !e.At.Before(p.Until) }
 	var found []awa.Event // not printed yet
 	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.EventSet, error) {
 		return client.Events(ctx, addr, q)
@@ -76,7 +71,7 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 	isEmpty := true
 	var rows eventTable
 	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
-		found = append(found, set.Events...)
+		found = append(found, slices.DeleteFunc(set.Events, isTooLate)...)
 		if set.Through > q.After {
 			q.After = set.Through
 			return true, nil
@@ -87,7 +82,10 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 				err = cmp.Or(err, printJSONLine(std.out, e))
 			}
 		} else {
-			err = rows.print(std.out, found)
+			if c.Until != "" { // with --since alone, scripts expect the header in the first line
+				err = printf(std.out, "%s\n\n", periodText(p))
+			}
+			err = cmp.Or(err, rows.print(std.out, found))
 		}
 		isEmpty = len(found) == 0
 		found = nil
@@ -213,8 +211,7 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 // availabilitySpans are the names of awa.UptimeSpans.
 var availabilitySpans = [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
 
-// printAvailability prints a table of all nodes, and a second for the nodes that had a maintenance, a crash or a killed
-// agent. One table would not fit into 80 columns.
+// printAvailability prints the availability in awa.UptimeSpans.
 func printAvailability(w io.Writer, all []awa.NodeUptime) error {
 	const month = len(awa.UptimeSpans) - 1
 	header := "Name\t" + strings.Join(availabilitySpans[:], "\t") + "\tSeen\tPlanned\tUnplanned"
@@ -226,29 +223,38 @@ func printAvailability(w io.Writer, all []awa.NodeUptime) error {
 		u := n.Shares[month]
 		return append(cells, seenText(u.Watched), downtimeText(u.Planned), downtimeText(u.Unplanned))
 	})
-	eventful := slices.DeleteFunc(slices.Clone(all), func(n awa.NodeUptime) bool {
-		u := n.Shares[month]
-		return u.Maintenance == 0 && u.Crashes == 0 && u.Kills == 0
-	})
-	if err != nil || len(eventful) == 0 {
-		return err
+	read := func(n awa.NodeUptime) (string, awa.Uptime) { return n.Name, n.Shares[month] }
+	return cmp.Or(err, printEventful(w, all, read))
+}
+
+// printEventful prints a table of the nodes that had a maintenance, a crash or a killed agent, if there are any. These
+// columns would not fit into the first table at 80 columns.
+func printEventful[Node any](w io.Writer, all []Node, read func(Node) (name string, u awa.Uptime)) error {
+	var rows [][]string
+	for _, n := range all {
+		if name, u := read(n); u.Maintenance > 0 || u.Crashes > 0 || u.Kills > 0 {
+			rows = append(rows, []string{name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills)})
+		}
+	}
+	if len(rows) == 0 {
+		return nil
 	}
 	if err := printf(w, "\n"); err != nil {
 		return err
 	}
-	return table(w, "Name\tMaintenance\tCrashes\tAgent killed", eventful, func(n awa.NodeUptime) []string {
-		u := n.Shares[month]
-		return []string{n.Name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills)}
-	})
+	return table(w, "Name\tMaintenance\tCrashes\tAgent killed", rows, slices.Clone)
 }
+
+// percentDecimals is the precision of an availability.
+const percentDecimals = 3
 
 // percent formats s as a percentage, rounded down.
 func percent(s awa.Uptime) string {
-	p, ok := s.Percent(3)
+	p, ok := s.Percent(percentDecimals)
 	if !ok {
 		return "-"
 	}
-	return strconv.FormatFloat(p, 'f', 3, 64) + " %"
+	return strconv.FormatFloat(p, 'f', percentDecimals, 64) + " %"
 }
 
 // seenText formats the time for which a node was watched. It has one unit, to keep the table within 80 columns.

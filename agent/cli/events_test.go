@@ -14,27 +14,6 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-func TestParseSince(t *testing.T) {
-	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-	for text, want := range map[string]time.Time{
-		"":                          {},
-		"24h":                       now.Add(-24 * time.Hour),
-		"90m":                       now.Add(-90 * time.Minute),
-		"7d":                        now.AddDate(0, 0, -7),
-		"2026-11-20":                time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC),
-		"2026-11-20T10:00:00+01:00": time.Date(2026, 11, 20, 9, 0, 0, 0, time.UTC),
-	} {
-		if at, err := parseSince(text, now); err != nil || !at.Equal(want) {
-			t.Errorf("%q is %v, %v", text, at, err)
-		}
-	}
-	for _, bad := range []string{"yesterday", "-24h", "24", "d", "-7d", "7.5d", "2026-13-01", "99999999d"} {
-		if at, err := parseSince(bad, now); err == nil || !strings.Contains(err.Error(), "is not a time: use 24h") {
-			t.Errorf("%q is %v, %v", bad, at, err)
-		}
-	}
-}
-
 func TestEventTable_keepsItsColumns(t *testing.T) {
 	var out strings.Builder
 	var rows eventTable

@@ -26,9 +26,12 @@ func vars() kong.Vars {
 			" for all addresses. This sets web in the configuration.",
 		"help_here": "Without root or systemd: keep all files in this directory, and start an agent on 127.0.0.1 in the " +
 			"background. Commands that you run in this directory use that agent.",
-		"help_since": "Show only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
-		"help_availability": "Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its " +
-			"planned and unplanned downtime.",
+		"help_events_output": "Output format: table, json, or with --availability also csv (table).",
+		"help_since": "Start of the period: how long ago (24h, 7d), a local date (2026-11-01), or a date and time " +
+			"(2026-11-01T18:00).",
+		"help_events_until": "End of the period, written like --since. A date means the start of that day.",
+		"help_availability": "Show what percentage of the period each node was online, and its planned and unplanned " +
+			"downtime. Default: the last 24 hours, 7 days and 30 days.",
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
 			defaultTCPPort + ").",

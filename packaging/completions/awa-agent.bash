@@ -16,6 +16,11 @@ _awa_agent() {
         return
     fi
 
+    if [[ "${COMP_WORDS[*]:1}" == 'events'' '* && $prev =~ ^(-o|--output)$ ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'table json csv' -- "$cur")
+        return
+    fi
+
     case $prev in
         --key-file|--replaces|--file|--config)
             compopt -o default
@@ -23,7 +28,7 @@ _awa_agent() {
         --agent|--host|--my-host|--join)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
+        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
             return ;;
         -o|--output)
             mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
@@ -58,7 +63,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -105,7 +110,7 @@ _awa_agent() {
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
-            'events') words='-h --help -V --version --key-file --agent -o --output --node --since -f --follow --availability' ;;
+            'events') words='-h --help -V --version --key-file --agent -o --output --node --since --until -f --follow --availability' ;;
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'doctor') words='-h --help -V --version --config --notify' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;

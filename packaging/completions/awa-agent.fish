@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --for --reason --since --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
@@ -127,11 +127,12 @@ complete -c awa-agent -n "__awa_agent_at 'events'" -l help -s h -d 'Show context
 complete -c awa-agent -n "__awa_agent_at 'events'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l key-file -r -F -d 'Key file'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
-complete -c awa-agent -n "__awa_agent_at 'events'" -l output -s o -x -a 'table json' -d 'Output format'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l output -s o -x -a 'table json csv' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l node -x -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')' -d 'Show only this node\'s events'
-complete -c awa-agent -n "__awa_agent_at 'events'" -l since -x -d 'Show only events since this time'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l since -x -d 'Start of the period'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l until -x -d 'End of the period, written like --since'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l follow -s f -d 'Keep showing new events until interrupted'
-complete -c awa-agent -n "__awa_agent_at 'events'" -l availability -d 'Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l availability -d 'Show what percentage of the period each node was online, and its planned and unplanned downtime'
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l key-file -r -F -d 'Key file'

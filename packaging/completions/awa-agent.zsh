@@ -178,11 +178,12 @@ _awa-agent_events() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
-        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json|csv:(table json csv)' \
         '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '--since=[Show only events since this time]:TIME: ' \
+        '--since=[Start of the period]:TIME: ' \
+        '--until=[End of the period, written like --since]:TIME: ' \
         '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \
-        '--availability[Show what percentage of the last 24 hours, 7 days and 30 days each node was online, and its planned and unplanned downtime]'
+        '--availability[Show what percentage of the period each node was online, and its planned and unplanned downtime]'
 }
 
 _awa-agent_changes() {

@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"encoding/json"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
+)
+
+// recordedAgent is an agent with events and a status.
+type recordedAgent struct {
+	unorderedAgent
+	status awa.ClusterStatus
+}
+
+func (a recordedAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) { return a.status, nil }
+
+// recordedDay is an agent's record of the day that starts at since, as flags for awa-agent events.
+type recordedDay struct {
+	since, until time.Time
+	flags        []string
+}
+
+// newRecordedDay serves a day in which the node 007 is down for an hour, and db1 is removed at noon and added again.
+func newRecordedDay(t *testing.T, health ...awa.Condition) recordedDay {
+	since := time.Now().Add(-72 * time.Hour).Truncate(time.Hour)
+	agent := recordedAgent{status: awa.ClusterStatus{Agent: "web1", Cluster: "c", Health: health, Nodes: []awa.NodeStatus{
+		{Verdict: awa.Online, Node: awa.Node{ID: 1, Name: "007", Host: "a", Port: 1,
+			Labels: map[string]string{"customer": `=cmd;"x"`, "rack": "1"}}},
+		{Verdict: awa.Online, Node: awa.Node{ID: 3, Name: "db1", Host: "b", Port: 1}},
+	}}}
+	add := func(hour int, id uint64, name string, kind awa.EventKind, verdict awa.Verdict) {
+		agent.events = append(agent.events, awa.Event{ID: uint64(len(agent.events) + 1), NodeID: id, Node: name, Kind: kind,
+			Verdict: verdict, Crashed: kind == awa.EventRebooted, At: since.Add(time.Duration(hour) * time.Hour)})
+	}
+	add(-5, 2, "db1", awa.EventOnline, awa.Online)
+	add(-5, 1, "007", awa.EventOffline, awa.Offline)
+	add(1, 1, "007", awa.EventRebooted, awa.Online)
+	add(12, 2, "db1", awa.EventRemoved, "")
+	add(24, 3, "db1", awa.EventOnline, awa.Online)
+	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
+	until := since.Add(24 * time.Hour)
+	return recordedDay{since, until,
+		[]string{"events", "--agent", addr, "--since", since.Format(time.RFC3339), "--until", until.Format(time.RFC3339)}}
+}
+
+// run runs awa-agent events with more flags, and checks its exit code.
+func (d recordedDay) run(t *testing.T, want int, flags string) (out, errs string) {
+	t.Helper()
+	var stdout, stderr strings.Builder
+	if code := run(t.Context(), append(d.flags, strings.Fields(flags)...), nil, &stdout, &stderr); code != want {
+		t.Fatalf("%s: exit code %d, want %d:\n%s%s", flags, code, want, &stdout, &stderr)
+	}
+	return stdout.String(), stderr.String()
+}
+
+func TestEvents_report(t *testing.T) {
+	day := newRecordedDay(t)
+	period := day.since.Format(time.RFC3339) + "," + day.until.Format(time.RFC3339)
+	for flags, want := range map[string]string{
+		"": "From " + zonedText(day.since) + " until " + zonedText(day.until) + `
+24 h, as recorded by web1
+
+Name           Online     Planned  Unplanned  Not recorded
+007            95.833 %   -        1 h        -
+db1            -          -        -          24 h
+db1 (removed)  100.000 %  -        -          12 h
+
+Name  Maintenance  Crashes  Agent killed
+007   -            1        -
+`,
+		"-o csv --node 007": csvHeader + `
+"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
+`,
+		"-o csv --node DB1": csvHeader + `
+"db1","",false,` + period + `,,0,0,0,0,86400,0,0
+"db1","",true,` + period + `,100,43200,0,0,0,43200,0,0
+`,
+	} {
+		if out, errs := day.run(t, 0, "--availability "+flags); out != want || errs != "" {
+			t.Errorf("%s: got\n%s%swant\n%s", flags, out, errs, want)
+		}
+	}
+}
+
+func TestEvents_reportAsJSON(t *testing.T) {
+	day := newRecordedDay(t, awa.Condition{Code: awa.DiskFull, Agent: "web1", Text: "its disk is full"})
+	out, errs := day.run(t, 0, "--availability -o json")
+	var got struct {
+		Since, Until time.Time
+		Nodes        []map[string]any
+	}
+	testaid.NoError(t, json.Unmarshal([]byte(out), &got))
+	if !got.Since.Equal(day.since) || !got.Until.Equal(day.until) || got.Nodes[0]["percent"] != 95.833 ||
+		got.Nodes[1]["percent"] != nil || got.Nodes[2]["unrecorded_s"] != 43200.0 || got.Nodes[2]["removed"] != true {
+		t.Errorf("got %s", out)
+	}
+	if !strings.Contains(errs, "web1 can't write to its disk") {
+		t.Errorf("the warning is %q", errs)
+	}
+}
+
+// startingAgent has just started, and stores the event of its start a second after it was asked for its status.
+type startingAgent struct {
+	recordedAgent
+	asked func() time.Time
+}
+
+func (a startingAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
+	a.asked()
+	return a.status, nil
+}
+
+func (a startingAgent) Events(q awa.EventQuery) (awa.EventSet, error) {
+	if time.Since(a.asked()) < time.Second {
+		a.events = a.events[:1]
+	}
+	return a.recordedAgent.Events(q)
+}
+
+func TestEvents_reportAfterAStart(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	agent := startingAgent{asked: sync.OnceValue(time.Now)}
+	agent.status = awa.ClusterStatus{Agent: "web1", Cluster: "c", Nodes: []awa.NodeStatus{{Verdict: awa.Online,
+		Node: awa.Node{ID: 1, Name: "web1", Host: "a", Port: 1},
+		Self: &awa.Self{Name: "web1", UID: "u1", Cluster: "c", Version: "1", Time: now.Unix(), Started: now.Unix()}}}}
+	agent.events = []awa.Event{
+		{ID: 1, NodeID: 1, Node: "web1", Kind: awa.EventOnline, Verdict: awa.Online, At: now.Add(-9 * time.Hour)},
+		{ID: 2, NodeID: 1, Node: "web1", Kind: awa.EventWatching, Lasted: awa.Seconds(5 * time.Hour), At: now},
+	}
+	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
+	day := recordedDay{flags: []string{"events", "--agent", addr}}
+	if out, _ := day.run(t, 0, "--availability --since 3h --until 1h"); !strings.HasSuffix(out, "  2 h\n") {
+		t.Errorf("the agent's downtime counts as recorded:\n%s", out)
+	}
+}
+
+func TestEvents_until(t *testing.T) {
+	day := newRecordedDay(t)
+	out, _ := day.run(t, 0, "")
+	hasPeriod := strings.HasPrefix(out, "From "+zonedText(day.since)+" until "+zonedText(day.until)+"\n\nWhen")
+	if !hasPeriod || !strings.HasSuffix(out, "removed\n") {
+		t.Errorf("want the period, and no event at its end:\n%s", out)
+	}
+	if out, _ := day.run(t, 0, "-o json"); strings.Contains(out, `"id":5`) || !strings.HasPrefix(out, "{") {
+		t.Errorf("want only JSON, and no event at the period's end:\n%s", out)
+	}
+}
+
+func TestEvents_refusals(t *testing.T) {
+	day := newRecordedDay(t)
+	for flags, want := range map[string]string{"--follow": "--follow has no end", "-o csv": "needs --availability"} {
+		if _, errs := day.run(t, 2, flags); !strings.Contains(errs, want) {
+			t.Errorf("%s: got %s, want %s", flags, errs, want)
+		}
+	}
+	if _, errs := day.run(t, 1, "--availability --node db9"); !strings.Contains(errs, "no node db9") {
+		t.Errorf("got %s", errs)
+	}
+}
+
+func TestCSVText(t *testing.T) {
+	for _, s := range []string{"=cmd", "+1", "-1", "@sum", "007", "1e5", "1-2", "10.0.0.1", "TRUE", "mar1", "Sept-26"} {
+		if got := csvText(s); got != `"'`+s+`"` {
+			t.Errorf("%s is %s, want an apostrophe", s, got)
+		}
+	}
+	for _, s := range []string{"", "web1", "market1", "truenas", "role=1,2;=3"} {
+		if got := csvText(s); got != `"`+s+`"` {
+			t.Errorf("%s is %s, want only quotes", s, got)
+		}
+	}
+}
