@@ -35,6 +35,7 @@ var synonyms = []synonym{
 	{words: "rm del delete deregister unregister leave force-leave", command: "awa-agent node remove"},
 	{words: "maintenance silence mute downtime drain", command: "awa-agent node maintain"},
 	{words: "keygen generate create", command: "awa-agent key new"},
+	{words: "check derive", command: "awa-agent key new-check"},
 	{words: "agent serve server daemon deamon", command: "awa-agent run"},
 	{words: "setup install bootstrap", command: "awa-agent init"},
 	{words: "validate configtest config debug diagnose", command: "awa-agent doctor"},
@@ -212,10 +213,12 @@ func (s synonym) fits(group *kong.Node) bool {
 	return strings.HasPrefix(s.command, group.FullPath()+" ")
 }
 
-// commandsOf returns each command as a synonym of its own name.
+// commandsOf returns each command that the help lists as a synonym of its own name.
 func commandsOf(commands []*kong.Node) (all []synonym) {
 	for _, c := range commands {
-		all = append(all, synonym{words: c.Name, command: c.FullPath()})
+		if !c.Hidden {
+			all = append(all, synonym{words: c.Name, command: c.FullPath()})
+		}
 	}
 	return all
 }

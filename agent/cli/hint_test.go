@@ -50,6 +50,7 @@ func TestHint(t *testing.T) {
 		"status nodes":           ": check_awa",
 		"node create db1 db1":    ": awa-agent node add db1 db1",
 		"key create":             ": awa-agent key new",
+		"key chek":               ": awa-agent key new-check",
 		"cluster init":           ": awa-agent init",
 		"docter":                 ": awa-agent doctor",
 		"Doctor":                 ": awa-agent doctor",

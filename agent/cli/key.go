@@ -56,10 +56,12 @@ func (f keyFlag) someKeys() ([]trust.Key, error) {
 
 // keyCmd is awa-agent key.
 type keyCmd struct {
-	New     keyNewCmd     `cmd:"" help:"Create a cluster key."`
-	Check   keyCheckCmd   `cmd:"" help:"Derive the check key, which can only read, for monitoring hosts."`
-	Refresh keyRefreshCmd `cmd:"" help:"Update this server's copies of the check key after a key change."`
-	Cert    keyCertCmd    `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
+	New      keyNewCmd     `cmd:"" help:"Create a cluster key."`
+	NewCheck keyCheckCmd   `cmd:"" help:"Create the check key, which can only read, for monitoring hosts."`
+	Refresh  keyRefreshCmd `cmd:"" help:"Update this server's copies of the check key after a key change."`
+	Cert     keyCertCmd    `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
+
+	Check keyCheckCmd `cmd:"" hidden:"" help:"The old name of key new-check."`
 }
 
 // keyNewCmd is awa-agent key new.
@@ -89,6 +91,12 @@ type keyCheckCmd struct {
 	keyFlag
 	File string `arg:"" optional:"" help:"File to write; it must not exist. Standard output by default, and for -."`
 	For  string `placeholder:"USER" help:"${help_key_for}"`
+}
+
+// Help returns the long description for --help.
+func (c *keyCheckCmd) Help() string {
+	return "The check key is derived from the cluster key, so you get the same key each time. " +
+		"Earlier builds call this command key check, and that name still works."
 }
 
 // Run derives a check key from each key in the file, in order. During a rotation, monitoring hosts need them all.

@@ -85,7 +85,7 @@ _awa_agent() {
                         'notify drill') path='notify drill' ;;
                         'key') path='key' ;;
                         'key new') path='key new' ;;
-                        'key check') path='key check' ;;
+                        'key new-check') path='key new-check' ;;
                         'key refresh') path='key refresh' ;;
                         'key cert') path='key cert' ;;
                         'cluster') path='cluster' ;;
@@ -121,7 +121,7 @@ _awa_agent() {
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;
-            'key check') words='-h --help -V --version --key-file --for' ;;
+            'key new-check') words='-h --help -V --version --key-file --for' ;;
             'key refresh') words='-h --help -V --version --key-file --data-dir' ;;
             'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'cluster') words='-h --help -V --version' ;;
@@ -141,9 +141,9 @@ _awa_agent() {
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'notify':0) words='test drill' ;;
-            'key':0) words='new check refresh cert' ;;
+            'key':0) words='new new-check refresh cert' ;;
             'key new':0) compopt -o default; return ;;
-            'key check':0) compopt -o default; return ;;
+            'key new-check':0) compopt -o default; return ;;
             'cluster':0) words='name' ;;
             'backup':0) compopt -o default; return ;;
             'restore':0) compopt -o default; return ;;

@@ -19,7 +19,7 @@ function __awa_agent_at
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'doctor' 'init' 'join' 'run' 'notify' 'notify test' 'notify drill' 'key' 'key new' 'key check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'doctor' 'init' 'join' 'run' 'notify' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -201,7 +201,7 @@ complete -c awa-agent -n "__awa_agent_at 'notify drill'" -l key-file -r -F -d 'K
 complete -c awa-agent -n "__awa_agent_at 'notify drill'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'notify drill'" -l config -r -F -d 'Configuration file with notify'
 complete -c awa-agent -n "__awa_agent_at 'key' 0" -a new -d 'Create a cluster key'
-complete -c awa-agent -n "__awa_agent_at 'key' 0" -a check -d 'Derive the check key, which can only read, for monitoring hosts'
+complete -c awa-agent -n "__awa_agent_at 'key' 0" -a new-check -d 'Create the check key, which can only read, for monitoring hosts'
 complete -c awa-agent -n "__awa_agent_at 'key' 0" -a refresh -d 'Update this server\'s copies of the check key after a key change'
 complete -c awa-agent -n "__awa_agent_at 'key' 0" -a cert -d 'Create a certificate as PEM files, for curl, Prometheus and others'
 complete -c awa-agent -n "__awa_agent_at 'key'" -l help -s h -d 'Show context-sensitive help'
@@ -209,11 +209,11 @@ complete -c awa-agent -n "__awa_agent_at 'key'" -l version -s V -d 'Show the ver
 complete -c awa-agent -n "__awa_agent_at 'key new' 0" -F
 complete -c awa-agent -n "__awa_agent_at 'key new'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'key new'" -l version -s V -d 'Show the version'
-complete -c awa-agent -n "__awa_agent_at 'key check' 0" -F
-complete -c awa-agent -n "__awa_agent_at 'key check'" -l help -s h -d 'Show context-sensitive help'
-complete -c awa-agent -n "__awa_agent_at 'key check'" -l version -s V -d 'Show the version'
-complete -c awa-agent -n "__awa_agent_at 'key check'" -l key-file -r -F -d 'Key file'
-complete -c awa-agent -n "__awa_agent_at 'key check'" -l for -x -d 'Local user who gets the key, in a file that check_awa finds'
+complete -c awa-agent -n "__awa_agent_at 'key new-check' 0" -F
+complete -c awa-agent -n "__awa_agent_at 'key new-check'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'key new-check'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'key new-check'" -l key-file -r -F -d 'Key file'
+complete -c awa-agent -n "__awa_agent_at 'key new-check'" -l for -x -d 'Local user who gets the key, in a file that check_awa finds'
 complete -c awa-agent -n "__awa_agent_at 'key refresh'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'key refresh'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'key refresh'" -l key-file -r -F -d 'Key file'

@@ -307,7 +307,7 @@ _awa-agent_key() {
     local -A opt_args
     local -a commands=(
         'new:Create a cluster key'
-        'check:Derive the check key, which can only read, for monitoring hosts'
+        'new-check:Create the check key, which can only read, for monitoring hosts'
         'refresh:Update this server'\''s copies of the check key after a key change'
         'cert:Create a certificate as PEM files, for curl, Prometheus and others'
     )
@@ -322,7 +322,7 @@ _awa-agent_key() {
             curcontext="${curcontext%:*}-$line[1]:"
             case $line[1] in
                 new) _awa-agent_key_new ;;
-                check) _awa-agent_key_check ;;
+                new-check) _awa-agent_key_new-check ;;
                 refresh) _awa-agent_key_refresh ;;
                 cert) _awa-agent_key_cert ;;
             esac ;;
@@ -336,7 +336,7 @@ _awa-agent_key_new() {
         '1::FILE:_files'
 }
 
-_awa-agent_key_check() {
+_awa-agent_key_new-check() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \

@@ -30,7 +30,7 @@ var offers = []offer{
 		"changes", "events", "notify", "backup", "restore", "doctor", "recover"}},
 	{line: "awa-agent re", all: []string{"restore", "recover"}},
 	{line: "awa-agent node ", all: []string{"list", "add", "import", "set", "remove", "maintain"}},
-	{line: "awa-agent key ch", all: []string{"check"}},
+	{line: "awa-agent key new-", all: []string{"new-check"}},
 	{line: "awa-agent node list --a", all: []string{"--agent"}},
 	{line: "awa-agent node list --key-file a.key -o ", all: []string{"table", "json", "icinga2", "nagios"}},
 	{line: "awa-agent node maintain --o", all: []string{"--off", "--output"}},
