@@ -49,9 +49,9 @@ func readKeys(path string) (*trust.Keyring, error) {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("key file %s: %w: give the user of check_awa a check key that it owns "+
-			"(awa-agent key check)", path, fs.ErrPermission)
+			"(awa-agent key new-check)", path, fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("key file %s: %w: derive a check key on a server (awa-agent key check) and copy it here",
+		return nil, fmt.Errorf("key file %s: %w: derive a check key on a server (awa-agent key new-check) and copy it here",
 			path, fs.ErrNotExist)
 	case err != nil:
 		return nil, err

@@ -55,7 +55,7 @@ func TestProcess_key(t *testing.T) {
 		"check key":   {"-k DIR/check -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"cluster key": {"--key-file=DIR/cluster -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"no key": {args: "--key-file= -H " + addr, code: 3, out: "AWA UNKNOWN - no agent answers without a key: run " +
-			"awa-agent key check check.key on a server, and copy the file to /etc/are-we-alive/check.key "},
+			"awa-agent key new-check check.key on a server, and copy the file to /etc/are-we-alive/check.key "},
 		"no key, for two agents": {args: "--key-file= -H " + addr + " -H " + third, code: 3,
 			out: "AWA UNKNOWN - no agent answers without a key: "},
 		"no key, and a state": {args: "--no-answer-state critical --key-file= -H " + addr, code: 2,
@@ -85,7 +85,7 @@ func TestProcess_key(t *testing.T) {
 		"the second agent has it": {"-k DIR/check -H " + plain + " -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"neither has one":         {"--key-file= -H " + plain, 0, "AWA OK - 3 nodes online |"},
 		"no such file": {args: "-k DIR/none -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/none: file does not " +
-			"exist: derive a check key on a server (awa-agent key check) and copy it here\n"},
+			"exist: derive a check key on a server (awa-agent key new-check) and copy it here\n"},
 		"a directory":   {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR is a directory: name a file in it"},
 		"an empty file": {"-k DIR/empty -H " + addr, 3, "AWA UNKNOWN - key file DIR/empty: it has no key: "},
 		"a file that others read": {args: "-k DIR/open -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/open: " +

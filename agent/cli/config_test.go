@@ -18,8 +18,9 @@ func TestAgentFiles(t *testing.T) {
 	writeFile(t, dir, "own.key", key.FileText(), 0o600)
 	writeFile(t, dir, awa.ConfigName, strings.ReplaceAll(
 		`{"my_name": "n1", "role": "x", "force": true, "data_dir": "DIR/data", "key_file": "DIR/own.key"}`, "DIR", dir), 0o600)
-	if code, out, errs := runCommand(t, dir, "key", "check"); code != 0 || out != key.Check().FileText() || errs != "" {
-		t.Errorf("key check: exit code %d with %q and %q", code, out, errs)
+	code, out, errs := runCommand(t, dir, "key", "new-check")
+	if code != 0 || out != key.Check().FileText() || errs != "" {
+		t.Errorf("key new-check: exit code %d with %q and %q", code, out, errs)
 	}
 	for args, want := range map[string]string{
 		"recover":                    "awa-agent: DIR/data ",

@@ -31,14 +31,14 @@ func TestHere_besideAnotherCluster(t *testing.T) {
 	testaid.NoError(t, os.Mkdir(conf.HereDir, 0o700))
 	testaid.NoError(t, trust.WriteFile(conf.HereKeyFile, trust.NewKey()))
 	writeFile(t, dir, awa.ConfigName, `{"listen": "`+addr+`", "key_file": "`+conf.HereKeyFile+`"}`, 0o600)
-	for _, line := range []string{"node list", "node remove db1", "events", "key check", "notify test"} {
+	for _, line := range []string{"node list", "node remove db1", "events", "key new-check", "notify test"} {
 		check(line, note, true)
 	}
 	check("node list --agent "+addr, note, false)
 	check("key new -", note, false)
 
 	const refusal = "if you mean that key"
-	check("key check --for no-such-user", refusal, true)
-	check("key check --for no-such-user --key-file ./"+conf.HereKeyFile, refusal, false)
-	check("key check own.key", refusal, false)
+	check("key new-check --for no-such-user", refusal, true)
+	check("key new-check --for no-such-user --key-file ./"+conf.HereKeyFile, refusal, false)
+	check("key new-check own.key", refusal, false)
 }

@@ -81,11 +81,11 @@ func (c *keyNewCmd) Run(std streams) error {
 	}
 	return printf(std.out, `Made cluster key %s in %s, which only its owner can read.
 Next: copy the file to the same path on all other servers.
-It gives full access. Monitoring hosts need only a check key (awa-agent key check).
+It gives full access. Monitoring hosts need only a check key (awa-agent key new-check).
 `, key.ID(), c.File)
 }
 
-// keyCheckCmd is awa-agent key check.
+// keyCheckCmd is awa-agent key new-check.
 type keyCheckCmd struct {
 	agentFiles
 	keyFlag
@@ -136,7 +136,7 @@ func (c *keyCheckCmd) Run(std streams) error {
 	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
 Next: copy the file to the monitoring hosts as %s.
 There, list the agents to ask in %s, as {"agents": ["HOST", ...]}, and give each monitoring user a copy of the key:
-awa-agent key check --for nagios
+awa-agent key new-check --for nagios
 `, keys[0].ID(), c.File, awa.CheckKeyFile, awa.CheckConfigFile)
 }
 

@@ -52,7 +52,7 @@ func TestKey_new(t *testing.T) {
 	keys := readKeys(t, filepath.Join(dir, "cluster.key"))
 	want := "Made cluster key " + keys[0].ID() + " in DIR/cluster.key, which only its owner can read.\n" +
 		"Next: copy the file to the same path on all other servers.\n" +
-		"It gives full access. Monitoring hosts need only a check key (awa-agent key check).\n"
+		"It gives full access. Monitoring hosts need only a check key (awa-agent key new-check).\n"
 	if code != 0 || out != want || errs != "" || len(keys) != 1 || keys[0].Role() != awa.RoleMember {
 		t.Errorf("exit code %d with\n%s%swant\n%s", code, out, errs, want)
 	}
@@ -63,11 +63,11 @@ func TestKey_check(t *testing.T) {
 	old, next := trust.NewKey(), trust.NewKey()
 	writeFile(t, dir, "cluster.key", old.FileText(next), 0o600)
 	want := old.Check().FileText(next.Check())
-	if code, out, errs := runCommand(t, dir, "key", "check", "--key-file", "DIR/cluster.key"); code != 0 || out != want ||
-		errs != "" {
+	code, out, errs := runCommand(t, dir, "key", "new-check", "--key-file", "DIR/cluster.key")
+	if code != 0 || out != want || errs != "" {
 		t.Errorf("exit code %d with\n%s%swant\n%s", code, out, errs, want)
 	}
-	code, out, errs := runCommand(t, dir, "key", "check", "--key-file", "DIR/cluster.key", "DIR/check.key")
+	code, out, errs = runCommand(t, dir, "key", "new-check", "--key-file", "DIR/cluster.key", "DIR/check.key")
 	keys := readKeys(t, filepath.Join(dir, "check.key"))
 	if len(keys) != 2 || !keys[0].Equal(old.Check()) || !keys[1].Equal(next.Check()) {
 		t.Errorf("the file holds %v", keys)
@@ -115,19 +115,20 @@ func TestKey_wrong(t *testing.T) {
 		"key new DIR/cluster": {1, "DIR/cluster" + never + "name another path, or move it away first"},
 		"key new DIR/none/k":  {1, "open DIR/none/k: " + noFolder},
 		"key new DIR/a DIR/b": {2, "unexpected argument DIR/b (see awa-agent key new --help)"},
-		"key check --key-file= DIR/new": {2, "there is no /etc/are-we-alive/cluster.key: name the key file with " +
+		"key new-check --key-file= DIR/new": {2, "there is no /etc/are-we-alive/cluster.key: name the key file with " +
 			"--key-file, or make a cluster's key with awa-agent key new"},
-		"key check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: copy it " +
+		"key new-check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: copy it " +
 			"from another server, or make a cluster key with awa-agent key new"},
-		"key check --key-file DIR/cluster DIR/empty":  {1, "DIR/empty" + never + "name another path, or move it away first"},
-		"key check --key-file DIR/cluster DIR/none/k": {1, "open DIR/none/k: " + noFolder},
-		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is already a check key: copy it, or " +
+		"key new-check --key-file DIR/cluster DIR/empty": {1, "DIR/empty" + never +
+			"name another path, or move it away first"},
+		"key new-check --key-file DIR/cluster DIR/none/k": {1, "open DIR/none/k: " + noFolder},
+		"key new-check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is already a check key: copy it, or " +
 			"name the cluster key with --key-file"},
-		"key check --key-file DIR/empty": {2, "key file DIR/empty: it has no key: copy the file from another server, " +
+		"key new-check --key-file DIR/empty": {2, "key file DIR/empty: it has no key: copy the file from another server, " +
 			"or make one with awa-agent key new"},
-		"key check --key-file DIR/open": {2, "key file DIR/open: other users can read it (mode 0640): run " +
+		"key new-check --key-file DIR/open": {2, "key file DIR/open: other users can read it (mode 0640): run " +
 			"chmod 600 on it, and replace the key if anyone read it"},
-		"key check --key-file DIR": {2, "key file DIR is a directory: name a file in it"},
+		"key new-check --key-file DIR": {2, "key file DIR is a directory: name a file in it"},
 		"key cert --key-file DIR/cluster --out DIR/new": {2, "missing flags: --role=ROLE (see awa-agent " +
 			"key cert --help)"},
 		"key cert --key-file DIR/cluster --role check": {2, "missing flags: --out=DIR (see awa-agent " +

@@ -43,7 +43,7 @@ func TestKeyRefresh_followsEachRound(t *testing.T) {
 		cluster := writeFile(t, dir, "cluster.key", keys[0].FileText(keys[1:]...), 0o600)
 		_, err := refreshIn(t, dir)
 		testaid.NoError(t, err)
-		_, want, _ := runCommand(t, dir, "key", "check", "--key-file", cluster)
+		_, want, _ := runCommand(t, dir, "key", "new-check", "--key-file", cluster)
 		for _, path := range copies {
 			wantFileText(t, path, want)
 		}

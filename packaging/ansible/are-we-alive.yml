@@ -5,7 +5,7 @@
 #       doesn't come back.
 #   ansible-playbook -i inventory are-we-alive.yml --tags rotate
 #       changes the cluster key, and the copies of the check key on the servers. Afterwards,
-#       monitoring hosts outside the cluster need the new check key: awa-agent key check
+#       monitoring hosts outside the cluster need the new check key: awa-agent key new-check
 #
 # You can repeat both, also after an interruption, and try them with --check.
 #

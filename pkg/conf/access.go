@@ -13,8 +13,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// UserKeyFile returns the path of a user's own check key, which awa-agent key check --for writes. The file name has the
-// uid, because a static binary can't look up every user name.
+// UserKeyFile returns the path of a user's own check key, which awa-agent key new-check --for writes. The file name
+// has the uid, because a static binary can't look up every user name.
 func UserKeyFile(uid int) string {
 	return filepath.Join(filepath.Dir(awa.CheckKeyFile), fmt.Sprintf("check-%d.key", uid))
 }
@@ -38,7 +38,7 @@ func FindKey(named *string, defaults ...string) (path string, denied error) {
 				"run sudo chmod 755 %[1]s", dir, fs.ErrPermission))
 		case errors.Is(err, fs.ErrPermission):
 			denied = cmp.Or(denied, fmt.Errorf("key file %s: %w: run it with sudo, or make a check key for %[3]s: "+
-				"sudo awa-agent key check --for %[3]s", path, fs.ErrPermission, ownName()))
+				"sudo awa-agent key new-check --for %[3]s", path, fs.ErrPermission, ownName()))
 		case !errors.Is(err, fs.ErrNotExist):
 			return path, nil // the caller reads it, and reports what else is wrong
 		}

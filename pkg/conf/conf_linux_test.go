@@ -64,7 +64,7 @@ func TestFindKey(t *testing.T) {
 		}
 	}
 	want := "key file " + denied + ": permission denied: run it with sudo, or make a check key for " + ownName() +
-		": sudo awa-agent key check --for " + ownName()
+		": sudo awa-agent key new-check --for " + ownName()
 	if got, err := FindKey(nil, none, denied); got != "" || err == nil || err.Error() != want {
 		t.Errorf("%q, %v, want %s", got, err, want)
 	}

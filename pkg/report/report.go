@@ -361,7 +361,7 @@ func KeyRefused(failures []Failure, now time.Time) Result {
 
 // NoKey returns the Unknown result for a check that has no key although the agents require one.
 func NoKey(failures []Failure, now time.Time) Result {
-	r := NoResult("no agent answers without a key: run awa-agent key check check.key on a server, and copy the "+
+	r := NoResult("no agent answers without a key: run awa-agent key new-check check.key on a server, and copy the "+
 		"file to "+awa.CheckKeyFile+" where check_awa runs", now)
 	r.Failures = failures
 	return r

@@ -80,7 +80,7 @@ func (k Key) Line() string {
 func (k Key) FileText(more ...Key) string {
 	text := "# The key of an are-we-alive cluster. It gives full access: keep it secret.\n" +
 		"# Every server of the cluster needs this file; monitoring hosts need only a check key\n" +
-		"# (awa-agent key check).\n"
+		"# (awa-agent key new-check).\n"
 	if k.Role() == awa.RoleCheck {
 		text = "# The check key of an are-we-alive cluster, for monitoring hosts.\n" +
 			"# It gives read access: keep it secret.\n"

@@ -29,7 +29,7 @@ func TestFIPS(t *testing.T) {
 			a.AwaitOutput("GODEBUG=fips140="+mode+" check_awa", "^AWA OK - 3 nodes online", "exit 0$")
 		}
 	}
-	for _, command := range []string{"node set fips-on --label a=b", "key new new.key", "key check check.key"} {
+	for _, command := range []string{"node set fips-on --label a=b", "key new new.key", "key new-check check.key"} {
 		agents[0].WantOutput("GODEBUG=fips140=only awa-agent "+command, "exit 0$")
 	}
 }

@@ -74,7 +74,7 @@ func TestAdmin(t *testing.T) {
 	}}, {"a check key of a group", func(t *testing.T) {
 		// Other users can't read this test's programs and keys where they are.
 		const as = "; setpriv --reuid 1 --regid 1 --clear-groups ./check_awa -k check.key -H " + subnet + "1"
-		web1.wantOutput(t, `cp "$(command -v check_awa)" . && chmod 755 . .. && awa-agent key check check.key --key-file $KEY && `+
+		web1.wantOutput(t, `cp "$(command -v check_awa)" . && chmod 755 . .. && awa-agent key new-check check.key --key-file $KEY && `+
 			"chown 0:1 check.key && chmod 640 check.key"+as, "AWA OK - ")
 		web1.wantOutput(t, "chmod 644 check.key"+as, "AWA UNKNOWN - ", "too many users can read")
 		web1.wantOutput(t, "cp $KEY check.key; chmod 640 check.key"+as, "AWA UNKNOWN - ", "other users can read it")

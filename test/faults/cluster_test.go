@@ -64,7 +64,7 @@ func newCluster(t *testing.T) *cluster {
 	c.names = newNameServer(c.net.bridge)
 	c.monitor = c.net.addHost("monitor", 100)
 	c.newKey(filepath.Base(c.clusterKey()))
-	must(t, program.Path("awa-agent"), "key", "check", "--key-file", c.clusterKey(), c.checkKey())
+	must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", c.clusterKey(), c.checkKey())
 	for i := 1; i <= 5; i++ {
 		h := c.net.addHost(fmt.Sprintf("h%d", i), i)
 		a := c.newAgent(fmt.Sprintf("n%d", i), h, h.addr)
@@ -456,7 +456,7 @@ func newSmallCluster(t *testing.T, size int) *cluster {
 	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
 	c.monitor = c.net.addHost("monitor", 100)
 	c.newKey(filepath.Base(c.clusterKey()))
-	must(t, program.Path("awa-agent"), "key", "check", "--key-file", c.clusterKey(), c.checkKey())
+	must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", c.clusterKey(), c.checkKey())
 	for i := 1; i <= size; i++ {
 		h := c.net.addHost(fmt.Sprintf("h%d", i), i)
 		c.agents = append(c.agents, c.newAgent(fmt.Sprintf("n%d", i), h, h.addr))

@@ -50,7 +50,7 @@ func newPingCluster(t *testing.T, groups string) *cluster {
 	h.ip("addr", "add", "198.18.255.1/16", "dev", "eth0")
 	h.inside(func() error { return os.WriteFile("/proc/sys/net/ipv4/ping_group_range", []byte(groups), 0) })
 	c.newKey("cluster.key")
-	must(t, program.Path("awa-agent"), "key", "check", "--key-file", c.clusterKey(), c.checkKey())
+	must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", c.clusterKey(), c.checkKey())
 	a := c.newAgent("n1", h, h.addr)
 	c.agents = []*agent{a}
 	a.start("--first")

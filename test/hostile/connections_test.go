@@ -32,8 +32,8 @@ func checkKey(t *testing.T, keys string) string {
 		return ""
 	}
 	file := filepath.Join(t.TempDir(), "check.key")
-	if r := program.Run(t, "awa-agent", "key", "check", "--key-file", keys, file); r.Code != 0 {
-		t.Fatalf("key check: %d %s%s", r.Code, r.Out, r.Errors)
+	if r := program.Run(t, "awa-agent", "key", "new-check", "--key-file", keys, file); r.Code != 0 {
+		t.Fatalf("key new-check: %d %s%s", r.Code, r.Out, r.Errors)
 	}
 	return file
 }

@@ -91,7 +91,7 @@ func setUpJumpHost(t *testing.T) {
 		testaid.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	}
 	must(t, program.Path("awa-agent"), "key", "new")
-	must(t, program.Path("awa-agent"), "key", "check", "/etc/are-we-alive/check.key")
+	must(t, program.Path("awa-agent"), "key", "new-check", "/etc/are-we-alive/check.key")
 	startServer(t, exec.Command(program.Path("awa-agent"), "run"))
 	must(t, program.Path("check_awa"), "--wait", "30s")
 	acceptAt(t, "10.0.0.2:22")

@@ -157,6 +157,6 @@ func installPlugin(t *testing.T, s site) {
 	t.Helper()
 	ownFolder(t, nagiosPlugins)
 	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
-	s["web1"].MustRun("key check " + awa.CheckKeyFile)
+	s["web1"].MustRun("key new-check " + awa.CheckKeyFile)
 	must(t, "chown", "nagios:", awa.CheckKeyFile)
 }

@@ -44,7 +44,7 @@ func TestRelease_telegraf(t *testing.T) {
 			key := program.NewKey(t)
 			agents := program.Cluster(t, key, 3, "--label", "role=web")
 			site := checkSite{agents: agents[0].Addr() + "," + agents[1].Addr() + "," + agents[2].Addr(), key: key + ".check"}
-			must(t, program.Path("awa-agent"), "key", "check", "--key-file", key, site.key)
+			must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", key, site.key)
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)

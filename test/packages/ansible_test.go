@@ -213,8 +213,8 @@ func (f *fleet) checkSettings(withPackage string) {
 func (f *fleet) checkRotation() {
 	first := f.machines[0]
 	const checkKey = "/etc/are-we-alive/check.key"
-	first.sh("awa-agent key check " + checkKey + " && chgrp daemon " + checkKey + " && chmod 640 " + checkKey)
-	first.sh("awa-agent key check --for games")
+	first.sh("awa-agent key new-check " + checkKey + " && chgrp daemon " + checkKey + " && chmod 640 " + checkKey)
+	first.sh("awa-agent key new-check --for games")
 	oldKeys := first.clusterKeys()
 
 	before := f.state()

@@ -232,7 +232,7 @@ func (m *machine) awaitJournal(text string) {
 // checkMonitoringUser checks that the plugin's user can read a check key, but not the cluster key.
 func checkMonitoringUser(t *testing.T, m *machine) {
 	m.sh("useradd --system --create-home nagios")
-	m.sh("awa-agent key check /etc/are-we-alive/check.key && chown nagios /etc/are-we-alive/check.key")
+	m.sh("awa-agent key new-check /etc/are-we-alive/check.key && chown nagios /etc/are-we-alive/check.key")
 	if r := m.run("runuser", "-u", "nagios", "--", "/usr/lib/nagios/plugins/check_awa"); r.code != 0 ||
 		!strings.HasPrefix(r.out, "AWA OK") {
 		t.Errorf("for nagios check_awa ends with %d: %s", r.code, r.all())

@@ -67,7 +67,7 @@ var breakages = []breakage{
 	{name: "a key that nobody can read", breaks: "chmod 200 $K; restart"},
 	{name: "no key", breaks: "rm $K; restart"},
 	{name: "no key in a file", breaks: "echo hello >$K; restart"},
-	{name: "a check key", breaks: "awa-agent key check /root/check.key; cat /root/check.key >$K; restart"},
+	{name: "a check key", breaks: "awa-agent key new-check /root/check.key; cat /root/check.key >$K; restart"},
 	{name: "another key in the file", breaks: "rm $K; awa-agent key new"},
 	{name: "another key", breaks: "rm $K; awa-agent key new; restart"},
 	{name: "the agent has another key than the file", breaks: "rm $K; awa-agent key new; restart; cat /root/key >$K"},

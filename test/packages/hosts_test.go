@@ -13,7 +13,7 @@ import (
 // alone must add the host of a new node, reload the unit, and plan its next run.
 func (m *machine) checkHostsTimer(format, unit string) {
 	m.t.Helper()
-	m.sh(`awa-agent key check --for nagios &&
+	m.sh(`awa-agent key new-check --for nagios &&
 		rm -f /etc/nagios4/conf.d/example.cfg /etc/icinga2/conf.d/are-we-alive-example.conf`)
 	commands := strings.Join(codeOf(m.t, "docs/icinga-and-nagios.md", "Hosts from the node list"), "\n")
 	setUp, enable, _ := strings.Cut(strings.ReplaceAll(commands, "icinga2", format), "systemctl enable")

@@ -55,11 +55,11 @@ func TestDebian_monitoringHost(t *testing.T) {
 	m := boot(t, "monitor", first)
 	m.install(file(t, theStage.first, debs[0]))
 	m.addTelegraf()
-	m.write("/etc/are-we-alive/check.key", first.must("awa-agent", "key", "check"))
+	m.write("/etc/are-we-alive/check.key", first.must("awa-agent", "key", "new-check"))
 	m.write("/etc/are-we-alive/check.json", `{"agents": ["web1"]}`)
 	m.sh("chmod 600 /etc/are-we-alive/check.*")
 	for _, advice := range []string{
-		"chmod a+rX /etc/are-we-alive /etc/are-we-alive/check.json", "awa-agent key check --for telegraf",
+		"chmod a+rX /etc/are-we-alive /etc/are-we-alive/check.json", "awa-agent key new-check --for telegraf",
 	} {
 		wantText(t, "doctor", m.must("awa-agent", "doctor"), "monitoring host", advice)
 		m.sh(advice)

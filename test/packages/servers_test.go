@@ -227,7 +227,7 @@ func checkLateJoin(t *testing.T, first, second *machine) {
 func checkWorkstation(t *testing.T, first, second *machine) {
 	t.Helper()
 	const file = "/etc/are-we-alive/check.json"
-	first.sh("awa-agent key check /etc/are-we-alive/check.key")
+	first.sh("awa-agent key new-check /etc/are-we-alive/check.key")
 	first.write(file, `{"agents": ["`+second.name+`"], "key_file": "/etc/are-we-alive/check.key"}`)
 	wantText(t, "check_awa", first.must("check_awa", "-o", "json"), `"agent":"`+second.name+`"`)
 	first.write(file, `{"agents": ["nosuch.test"], "key_file": "/etc/are-we-alive/check.key"}`)

@@ -119,7 +119,7 @@ func (p *pair) patchNight() {
 
 // changeKey follows the three rounds of "Change the key" in the reference.
 func (p *pair) changeKey() {
-	p.first.do("awa-agent key check --for games")
+	p.first.do("awa-agent key new-check --for games")
 	p.first.do("awa-agent key new new.key")
 	p.second.copyIn(p.first.path("/root/new.key"))
 	for _, m := range p.agents {

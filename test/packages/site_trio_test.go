@@ -82,7 +82,8 @@ func (r *trio) setUp() {
 	r.agents[0].addDatabase()
 	r.agents[0].do("awa-agent node add printer " + r.addresses["printer"] + " --ping")
 	r.icinga.do(codeOf(r.t, "docs/install.md", "A monitoring host")[1])
-	r.icinga.do(codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0])
+	hosts := codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0]
+	r.icinga.do(strings.ReplaceAll(hosts, "key new-check", "key check")) // the released package has only the old name
 }
 
 // fleet returns the servers as they run now, because a reboot changes the way into a machine.

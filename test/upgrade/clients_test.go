@@ -182,8 +182,8 @@ func TestClients_checks(t *testing.T) {
 	t.Parallel()
 	keys, other := program.NewKey(t), program.NewKey(t)
 	checkKey := filepath.Join(t.TempDir(), "check.key")
-	if r := program.Run(t, "awa-agent", "key", "check", checkKey, "--key-file", keys); r.Code != 0 {
-		t.Fatalf("key check = %+v, want exit code 0", r)
+	if r := program.Run(t, "awa-agent", "key", "new-check", checkKey, "--key-file", keys); r.Code != 0 {
+		t.Fatalf("key new-check = %+v, want exit code 0", r)
 	}
 	type versions struct{ check, agent string }
 	var pairs []versions

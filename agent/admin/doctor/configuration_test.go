@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Doctor tries the key that awa-agent key check --for writes, before the shared one.
+// Doctor tries the key that awa-agent key new-check --for writes, before the shared one.
 func TestCheckKeyFiles(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	want := conf.UserKeyFile(os.Geteuid()) + " " + awa.CheckKeyFile

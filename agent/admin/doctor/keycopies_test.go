@@ -20,8 +20,8 @@ func TestStaleCopies(t *testing.T) {
 		"current":                  {"check.key", []trust.Key{next, old}, ""},
 		"a round behind":           {"check.key", []trust.Key{old, next}, "awa-agent key refresh"},
 		"the agent's previous key": {"icinga.key", []trust.Key{former}, "awa-agent key refresh"},
-		"an unknown key":           {"check.key", []trust.Key{unknown}, "awa-agent key check >DIR/check.key"},
-		"a user's unknown key":     {"check-0.key", []trust.Key{unknown}, "awa-agent key check --for root"},
+		"an unknown key":           {"check.key", []trust.Key{unknown}, "awa-agent key new-check >DIR/check.key"},
+		"a user's unknown key":     {"check-0.key", []trust.Key{unknown}, "awa-agent key new-check --for root"},
 		"a deleted user":           {"check-987654.key", []trust.Key{unknown}, "rm DIR/check-987654.key"},
 		"another cluster":          {"branch.key", []trust.Key{unknown}, ""},
 	} {

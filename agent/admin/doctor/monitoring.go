@@ -101,5 +101,5 @@ func userKeyFinding(ctx context.Context, u User, named *string, keys []trust.Key
 			return Fine("The user " + u.Name + " can use " + files[i])
 		}
 	}
-	return Warning("The user "+u.Name+" can't read the current check key", remedy, "awa-agent key check --for "+u.Name)
+	return Warning("The user "+u.Name+" can't read the current check key", remedy, "awa-agent key new-check --for "+u.Name)
 }
