@@ -13,6 +13,11 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
 
+# In a source archive, Go would record the commit of any repository that surrounds it.
+ifeq ($(wildcard .git),)
+GOFLAGS += -buildvcs=false
+endif
+
 .PHONY: help demo build install uninstall test test-all lint race manual package bench system-test package-test \
 	site-test hostile-test upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release \
 	fuzz clean

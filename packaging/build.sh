@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds a .deb and an .rpm for each architecture in dist/. The same commit
-# produces the same bytes on any machine.
+# produces the same bytes on any machine, from a clone or a source archive.
 #
 #   PACKAGE_VERSION     default: the version in the source. An untagged commit
 #                       appends ~git, its time and its hash, which sorts
@@ -16,28 +16,37 @@ umask 022
 go=${GO:-go}
 nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
 build=dist/build
-SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
-export SOURCE_DATE_EPOCH
-export LC_ALL=C TZ=UTC GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
+export LC_ALL=C TZ=UTC GOFLAGS='-trimpath -gcflags=all=-dwarf=false -buildvcs=false'
 
 source=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
 [ -n "$source" ] || { echo "pkg/awa/version.go names no version" >&2; exit 1; }
 
-# commit prints the commit's hash, or nothing for a release.
-commit() {
+# Without a .git of our own, git would answer for any repository that surrounds the source.
+if [ -e .git ]; then
+	SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
+	commit=$(git rev-parse --short=7 HEAD)
+	tag=$(git describe --tags --exact-match 2>/dev/null || true)
 	if [ -n "$(git status --porcelain --untracked-files=no)" ]; then
-		echo "$(git rev-parse --short=7 HEAD).changed"
-	elif [ "$(git describe --tags --exact-match 2>/dev/null)" != "v$source" ]; then
-		git rev-parse --short=7 HEAD
+		commit=$commit.changed
+		tag=""
 	fi
-}
+elif grep -q '^[0-9]' packaging/archived-commit; then # git archive has filled it in
+	read -r SOURCE_DATE_EPOCH commit tag <packaging/archived-commit
+	commit=$(printf %.7s "$commit")
+else # a plain copy of the files
+	SOURCE_DATE_EPOCH=$(date -r pkg/awa/version.go +%s)
+	commit=unknown
+	tag=""
+fi
+export SOURCE_DATE_EPOCH
+[ "$tag" != "v$source" ] || commit="" # a release names no commit
 
 # version prints the package version.
 version() {
-	if [ -z "$(commit)" ]; then
+	if [ -z "$commit" ]; then
 		echo "$source"
 	else
-		echo "$source~git$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(commit)"
+		echo "$source~git$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$commit"
 	fi
 }
 
@@ -90,8 +99,8 @@ documents() {
 # programs OS ARCH DIRECTORY compiles both programs.
 programs() {
 	for program in agent:awa-agent check:check_awa; do
-		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 $go build -buildvcs=false \
-			-ldflags "-s -w -buildid= -X are-we-alive/pkg/awa.packagedCommit=$(commit)" \
+		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 $go build \
+			-ldflags "-s -w -buildid= -X are-we-alive/pkg/awa.packagedCommit=$commit" \
 			-o "$3/${program#*:}" ./"${program%:*}"
 	done
 }

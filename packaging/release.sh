@@ -7,7 +7,7 @@ set -eu
 cd "$(dirname "$0")/.."
 
 go=${GO:-go}
-export GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
+export GOFLAGS='-trimpath -gcflags=all=-dwarf=false -buildvcs=false'
 cyclonedx=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 version=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
 programs=$(mktemp -d)
@@ -19,7 +19,7 @@ rm -f dist/*.cdx.json dist/SHA256SUMS
 for program in agent:awa-agent check:check_awa; do
 	name=${program#*:}
 	# The SBOM is read from the binary. Both architectures use the same libraries.
-	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 $go build -buildvcs=false -o "$programs/$name" ./"${program%:*}"
+	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 $go build -o "$programs/$name" ./"${program%:*}"
 	packaging/go-tool.sh $cyclonedx bin -json -std -noserial -notimestamp -version "v$version" \
 		-output "dist/$name-$version.cdx.json" "$programs/$name"
 done

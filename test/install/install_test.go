@@ -4,7 +4,6 @@ package install
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -17,9 +16,7 @@ import (
 func TestInstall(t *testing.T) {
 	clone, prefix := filepath.Join(t.TempDir(), "clone"), filepath.Join(t.TempDir(), "prefix")
 	runMake := func(args ...string) string {
-		cmd := exec.Command("make", append([]string{"-C", clone}, args...)...)
-		cmd.Env = program.Environment("MAKEFLAGS=", "MAKELEVEL=") // inherited from the make that runs this test
-		return outputOf(t, cmd)
+		return outputOf(t, makeCommand(clone, args...))
 	}
 	must(t, "git", "clone", "--quiet", "../..", clone)
 	wantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")

@@ -3,6 +3,8 @@ package rig
 import (
 	"go/ast"
 	"go/token"
+	"io/fs"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -15,9 +17,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Tracked returns the files of the repository.
+// Tracked returns the files of the repository, or of the source archive.
 func Tracked(t *testing.T) []string {
 	t.Helper()
+	if _, err := os.Stat("../../.git"); err != nil {
+		return archived(t)
+	}
 	cmd := exec.Command("git", "ls-files", "-z")
 	cmd.Dir = "../.."
 	out, err := cmd.Output()
@@ -25,6 +30,27 @@ func Tracked(t *testing.T) []string {
 		t.Fatalf("%v: %v, want success", cmd, err)
 	}
 	return slices.DeleteFunc(strings.Split(string(out), "\x00"), func(f string) bool { return f == "" })
+}
+
+// archived returns the files of an unpacked source archive, without those that .gitignore names. That file has only
+// plain paths from the root.
+func archived(t *testing.T) []string {
+	t.Helper()
+	ignored := strings.Fields(FileText(t, "../../.gitignore"))
+	var files []string
+	err := fs.WalkDir(os.DirFS("../.."), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case slices.Contains(ignored, "/"+name+"/"):
+			return fs.SkipDir
+		case err != nil:
+			return err
+		case !entry.IsDir() && !slices.Contains(ignored, "/"+name):
+			files = append(files, name)
+		}
+		return nil
+	})
+	testaid.NoError(t, err)
+	return files
 }
 
 // Documents returns all documents of the repository by their paths.
