@@ -18,13 +18,20 @@ ifeq ($(wildcard .git),)
 GOFLAGS += -buildvcs=false
 endif
 
-.PHONY: help demo build install uninstall test test-all lint race manual package bench system-test package-test \
-	site-test hostile-test upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release \
-	fuzz clean
+GO_TARGETS = demo test test-all lint race manual package bench system-test package-test site-test hostile-test \
+	upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release fuzz
+NEED_GO = GO='$(GO)' packaging/need-go.sh
+
+.PHONY: help need-go build install uninstall clean $(GO_TARGETS)
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@echo "docs/dev/tests.md describes the larger suites."
+
+$(GO_TARGETS): need-go
+
+need-go:
+	@$(NEED_GO)
 
 demo: build ## A cluster of three agents on this machine, one of which dies; KEEP=1 leaves it running.
 	@$(GO) build -o bin/demo ./test/demo
@@ -36,9 +43,11 @@ build: bin/awa-agent bin/check_awa ## bin/awa-agent and bin/check_awa.
 SOURCES := go.mod go.sum $(shell find agent check pkg -type f ! -name '*_test.go')
 
 bin/awa-agent: $(SOURCES)
+	@$(NEED_GO)
 	GOGC=400 $(GO) build -ldflags '-s -w' -o $@ ./agent
 
 bin/check_awa: $(SOURCES)
+	@$(NEED_GO)
 	GOGC=400 $(GO) build -ldflags '-s -w' -o $@ ./check
 
 # Installation directories, each under DESTDIR.
