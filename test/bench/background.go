@@ -24,7 +24,7 @@ func background(ctx context.Context, b *bench) error {
 			return fmt.Errorf("%d agents: %w", n, err)
 		}
 	}
-	b.note("(over %v each; bytes are what TCP carries, both ways; the agent is not a voter, see -only idle for "+
+	b.note("(over %v each; bytes are what TCP carries, both ways; the agent is not a voter, see -only leader for "+
 		"what that costs)", b.watchTime())
 	return nil
 }

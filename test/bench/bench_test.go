@@ -5,25 +5,27 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"syscall"
 	"testing"
 	"time"
 
+	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 )
 
-// TestRun runs the parts that need no built programs, at sizes too small to be meaningful.
+// TestRun runs two parts, at sizes too small to be meaningful.
 func TestRun(t *testing.T) {
 	testaid.Slow(t)
 	var out bytes.Buffer
-	cfg := config{only: []string{"edits", "sweep"}, runs: 1, each: 10 * time.Millisecond, agents: []int{3}, sweeps: 1,
-		scratch: t.TempDir()}
+	cfg := config{only: []string{"background", "plugin"}, agents: []int{3}, idle: 10 * time.Millisecond, pairs: 1,
+		bin: os.Getenv(program.EnvBin), scratch: t.TempDir()}
 	testaid.NoError(t, run(t.Context(), cfg, &out))
 	for _, want := range []string{
 		`machine: \d+ cores`, `kernel \d`,
-		`\$ go run ./test/bench -only edits\n`, `fdatasync after appending 4 KiB, median +\d+\.\d{3} ms\n`,
-		`1 writer, p50 +\d+\.\d\d ms\n`,
-		`64 writers +\d+ edits/s   at least 500 edits/s +(met|MISSED)\n`,
-		`\$ go run ./test/bench -only sweep\n`, `3 agents, warm: over kept connections, median +\d+\.\d ms\n`,
+		`\$ go run ./test/bench -only background\n`, `3 nodes, resident memory +\d+ MB\n`,
+		`3 nodes, share of one core +\d+\.\d\d %   at most 0.50 % +(met|MISSED)\n`,
+		`\$ go run ./test/bench -only plugin\n`,
+		`check_awa / check_http +\d+\.\d\d   at most 1.00 +(met|MISSED)\n|SKIPPED: there is no \S+check_http`,
 		`\n\d aims met, \d missed\n$`,
 	} {
 		if !regexp.MustCompile(want).Match(out.Bytes()) {
@@ -82,7 +84,7 @@ func TestPercentile(t *testing.T) {
 func TestProcessFigures(t *testing.T) {
 	before, err := cpuTime(os.Getpid())
 	testaid.NoError(t, err)
-	for used := cpuUsed(); cpuUsed()-used < 50*time.Millisecond; {
+	for used := cpuUsed(t); cpuUsed(t)-used < 50*time.Millisecond; {
 	}
 	after, err := cpuTime(os.Getpid())
 	testaid.NoError(t, err)
@@ -95,4 +97,12 @@ func TestProcessFigures(t *testing.T) {
 	if mb < 1 || mb > 10_000 {
 		t.Errorf("resident memory: %v MB", mb)
 	}
+}
+
+// cpuUsed returns the processor time of this process, without reading /proc.
+func cpuUsed(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	testaid.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

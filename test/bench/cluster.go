@@ -28,7 +28,6 @@ import (
 type cluster struct {
 	nodes   []awa.Node // the list
 	keys    *keys      // nil for none
-	caller  awa.Caller // the first agent
 	cancel  context.CancelFunc
 	running errgroup.Group
 
@@ -60,39 +59,6 @@ func (c *cluster) stop() error {
 	return err
 }
 
-// startVoters quickly forms a cluster of three voters by joining. The shortened timeouts don't
-// affect the cost of an edit.
-func startVoters(ctx context.Context, dir string, client *api.Client) (c *cluster, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	c = &cluster{cancel: cancel}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, c.stop())
-		}
-	}()
-	for i := range 3 {
-		cfg := daemon.Config{
-			Name:    fmt.Sprintf("n%d", i+1),
-			Host:    "127.0.0.1",
-			Listen:  "127.0.0.1:0",
-			DataDir: filepath.Join(dir, fmt.Sprint(i+1)),
-			Watch:   time.Second,
-			Timing:  replica.Timing{Timing: consensus.Timing{Settle: 500 * time.Millisecond, Tick: 100 * time.Millisecond}},
-		}
-		cfg.First = i == 0
-		if !cfg.First {
-			cfg.Join = []string{c.daemons[0].Addr()}
-		}
-		if err := c.run(ctx, cfg); err != nil {
-			return c, err
-		}
-	}
-	return c, waitUntil(ctx, 30*time.Second, "three voters", func() bool {
-		s, err := client.ClusterStatus(ctx, c.daemons[0].Addr(), true)
-		return err == nil && len(s.Voters) == 3 && s.Leader != ""
-	})
-}
-
 // waitUntil waits until ok returns true.
 func waitUntil(ctx context.Context, limit time.Duration, what string, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -107,13 +73,28 @@ func waitUntil(ctx context.Context, limit time.Duration, what string, ok func() 
 	return nil
 }
 
+// checkOnline returns an error unless a sweep saw the given number of agents online.
+func checkOnline(nodes []awa.NodeStatus, online int) error {
+	why := ""
+	for _, n := range nodes {
+		if n.Verdict == awa.Online {
+			online--
+		} else {
+			why = n.Node.Name + ": " + n.Error
+		}
+	}
+	if online != 0 {
+		return fmt.Errorf("%d agents more than that should be online (%s)", online, why)
+	}
+	return nil
+}
+
 // listed is a cluster whose agents start with the same list, written directly to their data
 // directories. They neither vote nor sweep, except for the first, which sweeps once.
 type listed struct {
-	agents    int
-	keys      *keys      // nil for none
-	strangers []net.Addr // the last nodes of the list: addresses without an agent of ours
-	apart     bool       // don't start the first agent: it will be a separate process
+	agents int
+	keys   *keys // nil for none
+	apart  bool  // don't start the first agent: it will be a separate process
 	// wrap, if not nil, wraps the other agents' listeners.
 	wrap func(net.Listener) net.Listener
 }
@@ -148,7 +129,7 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 			listeners[i] = l.wrap(listeners[i])
 		}
 	}
-	if err := c.seed(dir, l.agents, append(addrs, l.strangers...)); err != nil {
+	if err := c.seed(dir, addrs); err != nil {
 		return c, err
 	}
 	// Only the first daemon needs to reach the others. Failing the others' dials keeps their first
@@ -196,9 +177,9 @@ func (c *cluster) first() string { return c.nodes[0].Addr() }
 
 func folder(dir string, i int) string { return filepath.Join(dir, fmt.Sprintf("agent%04d", i+1)) }
 
-// seed writes a list of the nodes at addrs into the data directories of the first n.
-func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
-	stores := make([]*store.Store, n)
+// seed writes a list of the nodes at addrs into the data directory of each.
+func (c *cluster) seed(dir string, addrs []net.Addr) (err error) {
+	stores := make([]*store.Store, len(addrs))
 	defer func() {
 		for _, s := range stores {
 			if s != nil {
@@ -225,10 +206,7 @@ func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
 		node := awa.Node{
 			ID: uint64(i) + 1, Name: fmt.Sprintf("node%04d", i+1), Host: addr.(*net.TCPAddr).IP.String(),
 			Port: awa.Port(addr.(*net.TCPAddr).Port),
-			UID:  awa.NewUID(),
-		}
-		if i < n {
-			node.UID = stores[i].Meta().UID
+			UID:  stores[i].Meta().UID,
 		}
 		data, err := json.Marshal(node)
 		if err != nil {
@@ -237,12 +215,9 @@ func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
 		changes[i] = awa.Change{ID: node.ID, Action: awa.Create, Data: string(data), Index: node.ID + 1, Term: 1}
 		c.nodes = append(c.nodes, node)
 	}
-	c.caller = awa.Caller{UID: c.nodes[0].UID, Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}),
-		State: uint64(len(changes))}
+	list := awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}), Changes: changes}
 	for _, s := range stores {
-		all.Go(func() error {
-			return s.Init(awa.ChangeSet{Cluster: c.caller.Cluster, History: c.caller.History, Changes: changes})
-		})
+		all.Go(func() error { return s.Init(list) })
 	}
 	return all.Wait()
 }

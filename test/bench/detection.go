@@ -40,7 +40,7 @@ func detection(ctx context.Context, b *bench) (err error) {
 		port++
 	}
 	dir := filepath.Join(b.dir, "detection")
-	if err := c.seed(dir, b.processes, addrs); err != nil {
+	if err := c.seed(dir, addrs); err != nil {
 		return err
 	}
 	processes := make([]*agentProcess, b.processes)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/api"
+	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -19,7 +21,11 @@ func TestMain(m *testing.M) {
 		main()
 		return
 	}
-	m.Run()
+	flag.Parse()
+	if testing.Short() { // only the slow tests need the programs
+		os.Exit(m.Run())
+	}
+	os.Exit(program.Main(m))
 }
 
 // TestFakes checks that an agent opens the list of writeList and takes the fakes for a healthy cluster.

@@ -4,7 +4,7 @@
 //
 //	go run ./test/bench              everything, about an hour
 //	go run ./test/bench -only scale  the default settings and long lists, beside the release ed740e50
-//	go run ./test/bench -only edits  one part
+//	go run ./test/bench -only warm   one part
 //
 // It runs in namespaces of its own, so it needs root or user namespaces.
 //
@@ -34,10 +34,8 @@ type config struct {
 	lists   []int         // sizes of the long lists
 	pause   time.Duration // without a check, before the last check of the part cold
 	bin     string        // folder of awa-agent and check_awa
-	runs    int           // edit runs to take the median of
-	each    time.Duration // length of a run with one number of writers
-	agents  []int         // sizes of the clusters that are swept
-	sweeps  int           // sweeps to take the median of
+	agents  []int         // sizes of the clusters in the part background
+	pages   int           // page requests to take the median of
 	pairs   int           // runs of check_awa and of each baseline
 	idle    time.Duration // how long the idle agents are watched
 	scratch string        // folder for data; "" for the system's
@@ -57,18 +55,10 @@ type part struct {
 
 func parts() []part {
 	return slices.Concat(scaleParts(), []part{
-		{"edits", "edits, three voters in one process, through the HTTP API", edits},
-		{"sweep", "sweeps, all agents in one process on loopback", sweeps},
-		{"blackhole", "a sweep of ten nodes, one of which swallows every packet", blackhole},
-		{"tls", "TLS: handshakes, a sweep, and idle connections beside those without TLS", tlsCosts},
-		{"connections", "memory of kept connections: fasthttp beside net/http", connections},
-		{"growth", "GET /v1/status of 10,000 nodes and of 1,000, in turns", growth},
 		{"detection", "deaths among awa-agent processes", detection},
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
 		{"page", "the pages of an awa-agent process: 1,000 nodes, a year of flapping", page},
-		{"plugin", "whole processes of check_awa and check_http, one after the other", plugin},
-		{"plugin-tls", "the same with TLS and a certificate on both sides", pluginTLS},
-		{"idle", "three idle awa-agent processes, all voters, default timing", idle},
+		{"plugin", "whole processes of check_awa and check_http, with and without TLS", plugin},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "devices with host names, watched by port or by ping, beside fping", pings},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
@@ -86,13 +76,10 @@ func scaleParts() []part {
 		{"warm", "a check over kept connections: the whole check_awa process, beside fping", warm},
 		{"one-node", "check_awa --node with TLS: a short list and a long one", oneNode},
 		{"idle-lists", "the background sweeps of an agent that nobody asks", idleLists},
-		{"answers", "answering the pings of a long list's nodes", answers},
 		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
 		{"import", "node import into a new cluster, with TLS", imports},
 		{"edit-size", "one edit of a short list and of a full one", editSize},
 		{"leader", "idle clusters with TLS and host names, beside Serf", idleLeader},
-		{"silent", "a check with one node without an agent, whose port is silent", silentNode},
-		{"empties", "check_awa gets 4 MB of {} elements", empties},
 	}
 }
 
@@ -128,7 +115,7 @@ func start() error {
 }
 
 func parseFlags() config {
-	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 10, 30}, sweeps: 15}
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 10, 30}}
 	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
 		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
 	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
@@ -139,10 +126,8 @@ func parseFlags() config {
 	flag.StringVar(&cfg.bin, "bin", "bin", "directory of awa-agent and check_awa, as make build leaves them")
 	flag.StringVar(&cfg.scratch, "scratch", "", "directory for the data; its disk is the one that is measured "+
 		"(the system's directory for temporary files by default)")
-	flag.IntVar(&cfg.runs, "runs", 3, "runs of edits whose median counts")
-	flag.DurationVar(&cfg.each, "each", 3*time.Second, "length of a run of edits")
-	flag.IntVar(&cfg.sweeps, "sweeps", cfg.sweeps, "sweeps whose median counts")
-	flag.Func("agents", "sizes of the clusters that are swept (10,100,1000)", func(s string) (err error) {
+	flag.IntVar(&cfg.pages, "pages", 15, "page requests whose median counts")
+	flag.Func("agents", "sizes of the clusters in the part background (10,100,1000)", func(s string) (err error) {
 		cfg.agents, err = parseNumbers(s)
 		return err
 	})

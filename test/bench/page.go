@@ -97,7 +97,7 @@ func (v pageView) measure(ctx context.Context, b *bench, a *agentProcess, web st
 // medianUncached returns the median time of requests that the agent doesn't answer with a cached response.
 func medianUncached(ctx context.Context, b *bench, url string) (time.Duration, error) {
 	var took []time.Duration
-	for range b.sweeps {
+	for range b.pages {
 		if err := sleep(ctx, 2100*time.Millisecond); err != nil { // until the cached response has expired
 			return 0, err
 		}

@@ -2,17 +2,19 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -22,121 +24,68 @@ import (
 // checkHTTP is where Debian's monitoring-plugins-basic puts it.
 const checkHTTP = "/usr/lib/nagios/plugins/check_http"
 
-// plugin measures check_awa from start to exit, compared with check_http and with an empty Go
-// program.
-func plugin(ctx context.Context, b *bench) error { return b.plugins(ctx, nil, 1.5) }
-
-// pluginTLS is like plugin, over mutual TLS. Unlike check_awa, check_http can't verify the server's
-// certificate.
-func pluginTLS(ctx context.Context, b *bench) error {
-	if _, err := nginx(); err != nil {
-		b.note("SKIPPED: there is no nginx: apt-get install nginx-light")
-		return nil
-	}
-	k, err := newKeys(b.dir)
-	if err != nil {
-		return err
-	}
-	return b.plugins(ctx, k, 1.0)
-}
-
-// nginx finds the program, which is often not in the path.
-func nginx() (string, error) {
-	path, err := exec.LookPath("nginx")
-	if err != nil {
-		path, err = exec.LookPath("/usr/sbin/nginx")
-	}
-	return path, err
-}
-
-func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
+// plugin measures check_awa from start to exit, compared with check_http. With TLS, both show a certificate, but only
+// check_awa verifies the server's.
+func plugin(ctx context.Context, b *bench) error {
 	if _, err := os.Stat(checkHTTP); err != nil {
 		b.note("SKIPPED: there is no %s: apt-get install monitoring-plugins-basic", checkHTTP)
 		return nil
+	}
+	b.note("without TLS")
+	if err := b.besideCheckHTTP(ctx, nil, 1.5); err != nil {
+		return err
+	}
+	b.note("with TLS")
+	if err := b.besideCheckHTTP(ctx, b.sharedKeys, 1); err != nil {
+		return err
+	}
+	b.note("(run in turns, %d times; a ratio is the median of the ratios of all turns)", b.pairs)
+	return nil
+}
+
+// besideCheckHTTP compares a check of ten agents with a check of one URL. k is nil for no TLS.
+func (b *bench) besideCheckHTTP(ctx context.Context, k *keys, aim float64) (err error) {
+	dir, err := os.MkdirTemp(b.dir, "cluster")
+	if err != nil {
+		return err
 	}
 	v, err := b.current()
 	if err != nil {
 		return err
 	}
-	bin, err := b.install(v.check(), "check_awa")
+	bin, err := install(v.check(), dir)
 	if err != nil {
 		return err
 	}
-	const agents = 10
-	c, err := listed{agents: agents, keys: k}.start(ctx, b.dir)
+	c, err := listed{agents: 10, keys: k}.start(ctx, dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.stop()) }()
-	web, err := startWeb(ctx, b.dir, k)
+	web, flags, err := startWeb(dir, k)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, web.stop()) }()
-	host, port, err := net.SplitHostPort(web.addr)
-	if err != nil {
-		return err
-	}
+	defer web.Close()
 	// The other agents dial nobody, so they say that they can't reach the one asked, and nobody votes.
 	ours := &timed{name: "check_awa, ten agents", command: []string{bin, "-H", c.first(),
 		"--health", "NOT_REACHED=ok", "--health", "NO_MAJORITY=ok", "-k", k.checkFile()}}
-	theirs := &timed{name: "check_http, one URL",
-		command: append([]string{checkHTTP, "-H", host, "-p", port, "-u", "/"}, web.flags...)}
+	theirs := &timed{name: "check_http, one URL", command: append([]string{checkHTTP}, flags...)}
 	if err := b.inTurns(ctx, ours, theirs); err != nil {
 		return err
 	}
 	b.atMost("check_awa / check_http", ours.ratioTo(theirs), aim, "%.2f")
-	b.note("(the URL is served by %s)", web.by)
-	b.note("(%s)", strings.Join(theirs.command, " "))
-	if k != nil {
-		return nil
-	}
-	return b.compareStartup(ctx, ours, c.first())
-}
-
-// compareStartup compares check_awa with an empty Go program. A third program, which only links the same
-// libraries and queries the same agent, gives the lower bound.
-func (b *bench) compareStartup(ctx context.Context, ours *timed, agent string) error {
-	nothing, err := b.build(ctx, "nothing")
-	if err != nil {
-		return err
-	}
-	floor, err := b.build(ctx, "floor")
-	if err != nil {
-		return err
-	}
-	empty := &timed{name: "a Go program that does nothing", command: []string{nothing}}
-	linked := &timed{name: "one that links kong, go-json and crypto/tls", command: []string{floor}}
-	asking := &timed{name: "one that links them and asks the agent", command: []string{floor, agent}}
-	if err := b.inTurns(ctx, ours, empty, linked, asking); err != nil {
-		return err
-	}
-	b.atMost("check_awa / a Go program that does nothing", ours.ratioTo(empty), 6, "%.2f")
-	b.figure("one that links them / one that does nothing", fmt.Sprintf("%.2f", linked.ratioTo(empty)))
-	b.figure("one that links them and asks / one that does nothing", fmt.Sprintf("%.2f", asking.ratioTo(empty)))
 	return nil
 }
 
-// build builds a program of this directory as make build does, and returns its path.
-func (b *bench) build(ctx context.Context, name string) (string, error) {
-	path := filepath.Join(b.dir, name+".built")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", path,
-		"are-we-alive/test/bench/"+name)
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w: %s", build, err, out)
-	}
-	return b.install(path, name)
-}
-
-// install copies a program, as a package manager does, and returns its new path. A binary fresh
+// install copies a program into dir, as a package manager does, and returns its new path. A binary fresh
 // from Go's linker can run a sixth slower than its copy, until it is reread from disk.
-func (b *bench) install(path, name string) (string, error) {
+func install(path, dir string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", err
 	}
-	installed := filepath.Join(b.dir, name)
+	installed := filepath.Join(dir, filepath.Base(path))
 	return installed, os.WriteFile(installed, text, 0o700)
 }
 
@@ -151,9 +100,6 @@ type timed struct {
 // agents are still busy when check_awa exits, which slows down the next program.
 func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	const cold = 3 // warm-up turns, which may read files from disk
-	for _, p := range programs {
-		p.took = nil
-	}
 	for turn := range b.pairs + cold {
 		for _, i := range rand.Perm(len(programs)) {
 			p := programs[i]
@@ -169,7 +115,6 @@ func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	for _, p := range programs {
 		b.figure(p.name+", median", fmt.Sprintf("%.2f ms", ms(median(slices.Clone(p.took)))))
 	}
-	b.note("(run in turns, %d times; the ratios below are medians of those of each turn)", b.pairs)
 	return nil
 }
 
@@ -194,82 +139,41 @@ func timeProcess(ctx context.Context, command []string) (time.Duration, error) {
 	return took, nil
 }
 
-// web is a server of one small page.
-type web struct {
-	addr, by string
-	flags    []string // for check_http, in addition to the address
-	stop     func() error
+// startWeb serves one small page, and returns the flags with which check_http asks for it. With keys, the server shows
+// an agent's certificate and requires one from its clients.
+func startWeb(dir string, k *keys) (web *httptest.Server, flags []string, err error) {
+	web = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, "ok")
+	}))
+	addr := web.Listener.Addr().(*net.TCPAddr)
+	flags = []string{"-H", addr.IP.String(), "-p", strconv.Itoa(addr.Port), "-u", "/"}
+	if k == nil {
+		web.Start()
+		return web, flags, nil
+	}
+	web.TLS, err = exportTLS(dir, k)
+	if err != nil {
+		web.Close()
+		return nil, nil, err
+	}
+	web.StartTLS()
+	flags = append(flags, "--ssl", "-J", filepath.Join(dir, trust.CertFile), "-K", filepath.Join(dir, trust.KeyFile))
+	return web, flags, nil
 }
 
-// startWeb starts nginx if it is installed, and otherwise a server in this process. With keys,
-// nginx is required. It then presents an agent-style certificate and requires one from clients.
-func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+// exportTLS writes an agent's certificate and its key into dir, and returns the settings of a server that uses them.
+func exportTLS(dir string, k *keys) (*tls.Config, error) {
+	if err := trust.Export(dir, []trust.Key{k.key}, awa.RoleMember); err != nil {
+		return nil, err
+	}
+	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, trust.CertFile), filepath.Join(dir, trust.KeyFile))
 	if err != nil {
 		return nil, err
 	}
-	path, err := nginx()
-	if err != nil {
-		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Write([]byte("ok\n"))
-		})}
-		go server.Serve(ln) // Close ends it
-		return &web{ln.Addr().String(), "a server in this process, since there is no nginx", nil, server.Close}, nil
-	}
-	addr := ln.Addr().String()
-	ln.Close()
-	conf := filepath.Join(dir, "nginx.conf")
-	text, flags, err := nginxConf(dir, addr, k)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
-		return nil, err
-	}
-	cmd := exec.Command(path, "-p", dir, "-c", conf, "-e", "stderr")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	var said strings.Builder
-	cmd.Stderr = &said
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	stop := func() error {
-		cmd.Process.Signal(syscall.SIGTERM) // an error means that it has ended
-		return cmd.Wait()
-	}
-	err = waitUntil(ctx, 5*time.Second, "nginx", func() bool {
-		c, err := net.Dial("tcp", addr)
-		if err == nil {
-			c.Close()
-		}
-		return err == nil
-	})
-	if err != nil {
-		return nil, errors.Join(err, stop(), errors.New(said.String()))
-	}
-	return &web{addr, "nginx (" + path + ", return 200)", flags, stop}, nil
-}
-
-// nginxConf is nginx's configuration, and what check_http needs to ask it.
-func nginxConf(dir, addr string, k *keys) (text string, flags []string, err error) {
-	var secure, setup string
-	if k != nil {
-		if err := trust.Export(dir, []trust.Key{k.key}, awa.RoleMember); err != nil {
-			return "", nil, err
-		}
-		in := func(name string) string { return filepath.Join(dir, name) }
-		secure = " ssl"
-		setup = fmt.Sprintf("ssl_certificate %s; ssl_certificate_key %s; ssl_client_certificate %s; ssl_verify_client "+
-			"on; ssl_protocols TLSv1.3; ssl_ecdh_curve X25519;",
-			in(trust.CertFile), in(trust.KeyFile), in(trust.CAFile))
-		flags = []string{"--ssl", "-J", in(trust.CertFile), "-K", in(trust.KeyFile)}
-	}
-	return fmt.Sprintf(`daemon off; master_process off; pid %[1]s/nginx.pid; error_log stderr crit;
-events {}
-http {
-	access_log off; client_body_temp_path %[1]s/body; proxy_temp_path %[1]s/proxy;
-	fastcgi_temp_path %[1]s/fastcgi; uwsgi_temp_path %[1]s/uwsgi; scgi_temp_path %[1]s/scgi;
-	server { listen %[2]s%[3]s; %[4]s location / { return 200 "ok\n"; } }
-}
-`, dir, addr, secure, setup), flags, nil
+	return &tls.Config{
+		Certificates:     []tls.Certificate{cert},
+		ClientAuth:       tls.RequireAnyClientCert,
+		MinVersion:       tls.VersionTLS13,
+		CurvePreferences: []tls.CurveID{tls.X25519},
+	}, nil
 }

@@ -48,11 +48,6 @@ func (r *report) atMost(what string, value, aim float64, format string) {
 	r.judged(what, fmt.Sprintf(format, value), "at most "+fmt.Sprintf(format, aim), value <= aim)
 }
 
-// atLeast is like atMost, for a lower target.
-func (r *report) atLeast(what string, value, aim float64, format string) {
-	r.judged(what, fmt.Sprintf(format, value), "at least "+fmt.Sprintf(format, aim), value >= aim)
-}
-
 func (r *report) judged(what, value, aim string, met bool) { r.row(what, value, aim, r.count(met)) }
 
 // count counts an aim, and returns the word for it.

@@ -8,58 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/awa"
 )
-
-// idle measures the cost of three idle voters.
-func idle(ctx context.Context, b *bench) (err error) {
-	var all []*agentProcess
-	defer func() {
-		for _, a := range all {
-			err = errors.Join(err, a.stop())
-		}
-	}()
-	for i := range 3 {
-		join := "--first"
-		if i > 0 {
-			join = "--join=" + all[0].addr
-		}
-		a, err := startAgent(ctx, b, fmt.Sprintf("n%d", i+1), nil, join)
-		if err != nil {
-			return err
-		}
-		all = append(all, a)
-	}
-	client := api.NewClient(api.ClientConfig{})
-	defer client.Close()
-	var s awa.ClusterStatus
-	err = waitUntil(ctx, 90*time.Second, "three voters", func() bool {
-		s, err = client.ClusterStatus(ctx, all[0].addr, true)
-		return err == nil && len(s.Voters) == 3
-	})
-	if err != nil {
-		return err
-	}
-	client.CloseIdle()
-	cpu, err := cpuOf(ctx, all, b.idle)
-	if err != nil {
-		return err
-	}
-	for i, a := range all {
-		rss, err := rss(a.pid())
-		if err != nil {
-			return err
-		}
-		role := "voter"
-		if s.Leader == fmt.Sprintf("n%d", i+1) {
-			role = "leader"
-		}
-		b.atMost(role+", resident memory", rss, 25, "%.1f MB")
-		b.atMost(role+", share of one core", cpu[i], 1, "%.2f %%")
-	}
-	b.note("(over %v)", b.idle)
-	return nil
-}
 
 // localChecks compares an idle agent with ten checks to one without, for a minute. The plugins' own time is excluded.
 func localChecks(ctx context.Context, b *bench) (err error) {
