@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
@@ -47,7 +48,7 @@ func TestClients(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "prometheus", "cert.pem")); err != nil {
 		t.Error(err)
 	}
-	agent := program.Cluster(t, cluster, 1)[0].Addr()
+	agent := rig.NewHealthyCluster(t, cluster, 1).Agents[0].Addr()
 
 	nodes := run("db1 127.0.0.9:1 role=db\nweb1 127.0.0.9:2 role=web\n", 0, "awa")
 	want("awa", run("db1 h\nDB1 h\n", 1, "awa"), "line 2: the name DB1 is taken")

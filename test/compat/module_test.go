@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -34,7 +35,7 @@ func TestOtherModule(t *testing.T) {
 	testaid.NoError(t, os.WriteFile(filepath.Join(module, "main.go"), []byte(blocks["go"]), 0o600))
 
 	key := program.NewKey(t)
-	agent := program.Cluster(t, key, 1)[0]
+	agent := rig.NewHealthyCluster(t, key, 1).Agents[0]
 	var stderr testaid.Log
 	commands := exec.CommandContext(t.Context(), "sh", "-ec", blocks[""])
 	commands.Dir = module

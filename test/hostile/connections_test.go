@@ -19,6 +19,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -141,7 +142,7 @@ func requireFileLimit(t *testing.T, n uint64) {
 func TestConnections(t *testing.T) {
 	requireFileLimit(t, manyConns+1000)
 	keys := program.NewKey(t)
-	check, agents := checkKey(t, keys), program.Cluster(t, keys, 3)
+	check, agents := checkKey(t, keys), rig.NewHealthyCluster(t, keys, 3).Agents
 	a := agents[0]
 	quiet := time.Duration(0)
 	for range 5 {
@@ -183,7 +184,7 @@ func TestConnections(t *testing.T) {
 // with little memory.
 func TestConnections_status(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
-		a := program.Cluster(t, keys, 3)[0]
+		a := rig.NewHealthyCluster(t, keys, 3).Agents[0]
 		d := newDialer(t, "127.0.0.2", checkKey(t, keys))
 		before := a.RSS()
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -22,6 +22,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -88,7 +89,7 @@ func addNodes(t *testing.T, c *api.Client, addr string, nodes []awa.Node) {
 func TestDescriptors(t *testing.T) {
 	const limit, listed, fakes = 64, 125, 40
 	eachKey(t, func(t *testing.T, keys string) {
-		agents := program.Cluster(t, keys, 2)
+		agents := rig.NewHealthyCluster(t, keys, 2).Agents
 		c := newDialer(t, "127.0.0.1", keys).client(t)
 		addNodes(t, c, agents[0].Addr(), fakeAgents(t, keys, fakes))
 		dead := make([]awa.Node, listed-3-fakes)
@@ -96,7 +97,7 @@ func TestDescriptors(t *testing.T) {
 			dead[i] = awa.Node{Name: fmt.Sprintf("dead%d", i), Host: "127.0.0.9", Port: awa.Port(1 + i)}
 		}
 		addNodes(t, c, agents[0].Addr(), dead)
-		small := program.NewAgent(t, "small", "--key-file", keys, "--join", agents[0].Addr())
+		small := rig.NewAgent(t, "small", "--key-file", keys, "--join", agents[0].Addr())
 		small.Change = fileLimit(limit)
 		small.Start()
 		testaid.Await(t, 30*time.Second, func() error {
@@ -109,7 +110,7 @@ func TestDescriptors(t *testing.T) {
 		most := 0
 		for round := range 10 {
 			var all sync.WaitGroup
-			for _, asked := range []*program.Agent{small, small, agents[0]} {
+			for _, asked := range []*rig.Agent{small, small, agents[0]} {
 				all.Go(func() {
 					s, err := c.ClusterStatus(t.Context(), asked.Addr(), false)
 					if err != nil {
@@ -149,7 +150,7 @@ func TestDescriptors(t *testing.T) {
 // couldn't probe, and keep its previous verdicts.
 func TestDescriptors_shortage(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
-		agents := program.Cluster(t, keys, 3)
+		agents := rig.NewHealthyCluster(t, keys, 3).Agents
 		a := agents[0]
 		c := newDialer(t, "127.0.0.1", keys).client(t)
 		addNodes(t, c, a.Addr(), []awa.Node{{Name: "dead", Host: "127.0.0.9", Port: 1}})
@@ -194,7 +195,7 @@ func TestDescriptors_shortage(t *testing.T) {
 	})
 }
 
-func status(t *testing.T, c *api.Client, a *program.Agent) []awa.NodeStatus {
+func status(t *testing.T, c *api.Client, a *rig.Agent) []awa.NodeStatus {
 	t.Helper()
 	s, err := c.ClusterStatus(t.Context(), a.Addr(), false)
 	testaid.NoError(t, err)
@@ -205,7 +206,7 @@ func status(t *testing.T, c *api.Client, a *program.Agent) []awa.NodeStatus {
 // UNKNOWN, and never mistake the shortage for a dead cluster.
 func TestDescriptors_check(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
-		a := program.Cluster(t, keys, 2)[0]
+		a := rig.NewHealthyCluster(t, keys, 2).Agents[0]
 		unknown := 0
 		for limit := 4; limit <= 16; limit++ {
 			cmd := exec.Command(program.Path("check_awa"), "-H", a.Addr(), "-k", keys)
@@ -227,7 +228,7 @@ func TestDescriptors_check(t *testing.T) {
 
 // TestDescriptors_too_few starts an agent with too few descriptors to ever work.
 func TestDescriptors_too_few(t *testing.T) {
-	a := program.NewAgent(t, "a1")
+	a := rig.NewAgent(t, "a1")
 	a.Spawn([]string{"run", "--my-name", "a1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
 		a.Data(), "--first"}, fileLimit(24))
 	if code := a.Wait(20 * time.Second); code != 2 || !strings.Contains(a.Log.String(), "LimitNOFILE=") {

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -187,7 +187,7 @@ func leakStranger(conn net.Conn, _ int) error {
 
 // leakCheck compares an agent's resources after a round with those after a tenth of one, and its
 // goroutines with an idle agent's.
-func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
+func leakCheck(t *testing.T, a *rig.Agent, round func(requests int)) {
 	t.Helper()
 	round(leakRequests / 10)
 	descriptors, memory := a.Descriptors(), a.RSS()
@@ -212,7 +212,7 @@ func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
 }
 
 // leakGoroutines ends an agent with a signal that makes Go dump all goroutines, and counts them.
-func leakGoroutines(t *testing.T, a *program.Agent) int {
+func leakGoroutines(t *testing.T, a *rig.Agent) int {
 	t.Helper()
 	a.Errors = append(a.Errors, "panic") // appears in function names
 	a.Signal(syscall.SIGQUIT)

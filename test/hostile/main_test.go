@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
@@ -24,13 +25,13 @@ func eachKey(t *testing.T, test func(t *testing.T, keys string)) {
 }
 
 // startAlone starts a one-agent cluster, which has little background work.
-func startAlone(t *testing.T, keys string, args ...string) *program.Agent {
+func startAlone(t *testing.T, keys string, args ...string) *rig.Agent {
 	t.Helper()
-	return program.Cluster(t, keys, 1, args...)[0]
+	return rig.NewHealthyCluster(t, keys, 1, args...).Agents[0]
 }
 
 // command runs a command of awa-agent at an agent. It must succeed.
-func command(t *testing.T, a *program.Agent, keys string, args ...string) program.Result {
+func command(t *testing.T, a *rig.Agent, keys string, args ...string) program.Result {
 	t.Helper()
 	r := program.Run(t, "awa-agent", append(args, "--agent", a.Addr(), "--key-file", keys)...)
 	if r.Code != 0 {

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -33,7 +34,7 @@ type logPipe struct {
 	read chan struct{} // closed when the reader stops
 }
 
-func newLogPipe(t *testing.T, a *program.Agent) *logPipe {
+func newLogPipe(t *testing.T, a *rig.Agent) *logPipe {
 	t.Helper()
 	r, w, err := os.Pipe()
 	testaid.NoError(t, err)
@@ -110,7 +111,7 @@ func TestLog_readerGone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := program.NewAgent(t, "a1", "--first", "--key-file", "")
+			a := rig.NewAgent(t, "a1", "--first", "--key-file", "")
 			p := newLogPipe(t, a)
 			pipe := a.Change
 			a.Change = func(cmd *exec.Cmd) {
@@ -121,7 +122,7 @@ func TestLog_readerGone(t *testing.T) {
 			p.pause()
 			p.r.Close()
 			a.Signal(syscall.SIGHUP) // makes it log a line
-			b := program.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
+			b := rig.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
 			b.Start()
 			checkSays(t, a.Addr(), "2 nodes online")
 			b.Kill()
@@ -144,7 +145,7 @@ func TestLog_nowhere(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := program.NewAgent(t, "a1")
+			a := rig.NewAgent(t, "a1")
 			addr := testaid.FreeAddr(t)
 			a.Spawn(nil, func(cmd *exec.Cmd) {
 				underShell(cmd, shell, []string{"run", "--my-name", "a1", "--my-host", "127.0.0.1", "--listen", addr,
@@ -168,10 +169,10 @@ func underShell(cmd *exec.Cmd, script string, args []string) {
 // TestLog_full leaves the log pipe open and full. The agent must keep working, lose no line if the
 // reader resumes, and stop when asked.
 func TestLog_full(t *testing.T) {
-	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
+	a := rig.NewAgent(t, "a1", "--first", "--key-file", "")
 	p := newLogPipe(t, a)
 	a.Start()
-	b := program.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
+	b := rig.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
 	b.Start()
 	checkSays(t, a.Addr(), "2 nodes online")
 	p.pause()
@@ -210,7 +211,7 @@ func TestLog_full(t *testing.T) {
 }
 
 // lastSweepSees waits until the last background sweep contains text, or lacks it if want is false.
-func lastSweepSees(t *testing.T, a *program.Agent, text string, want bool) {
+func lastSweepSees(t *testing.T, a *rig.Agent, text string, want bool) {
 	t.Helper()
 	client := http.Client{Timeout: 2 * time.Second}
 	testaid.Await(t, 20*time.Second, func() error {
@@ -311,7 +312,7 @@ func TestSignal_early(t *testing.T) {
 				if test.leased {
 					hangs = blockOpens(t, filepath.Join(dir, "awa.db"))
 				}
-				b := program.NewAgent(t, "b")
+				b := rig.NewAgent(t, "b")
 				b.Spawn(test.args, nil)
 				testaid.Await(t, 20*time.Second, func() error {
 					if !b.Alive() || !hangs() {

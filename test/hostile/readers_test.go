@@ -18,7 +18,7 @@ import (
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -48,9 +48,9 @@ func folderWith(t *testing.T, changes []awa.Change) string {
 
 // startOn starts the only agent of a cluster on a copy of a data directory, and
 // waits until check_awa says OK.
-func startOn(t *testing.T, folder, keys string, args ...string) *program.Agent {
+func startOn(t *testing.T, folder, keys string, args ...string) *rig.Agent {
 	t.Helper()
-	a := program.NewAgent(t, "a1", append([]string{"--key-file", keys}, args...)...)
+	a := rig.NewAgent(t, "a1", append([]string{"--key-file", keys}, args...)...)
 	testaid.NoError(t, os.CopyFS(a.Data(), os.DirFS(folder)))
 	testaid.NoError(t, os.Chmod(a.Data(), 0o700))
 	a.Start()
@@ -64,7 +64,7 @@ func startOn(t *testing.T, folder, keys string, args ...string) *program.Agent {
 }
 
 // connect opens a connection to an agent as a member, until the test ends.
-func connect(t *testing.T, a *program.Agent, keys string) net.Conn {
+func connect(t *testing.T, a *rig.Agent, keys string) net.Conn {
 	t.Helper()
 	conn, err := newDialer(t, "127.0.0.1", keys).dial(a.Addr())
 	testaid.NoError(t, err)
@@ -97,7 +97,7 @@ func readBody(t *testing.T, r *bufio.Reader) []byte {
 }
 
 // checkGrowth fails the test when an agent's memory has grown by more than most.
-func checkGrowth(t *testing.T, a *program.Agent, before, most int, by string) {
+func checkGrowth(t *testing.T, a *rig.Agent, before, most int, by string) {
 	t.Helper()
 	if now := a.PeakRSS(); now-before > most {
 		t.Fatalf("%s: the agent grew from %d to %d MiB, at most %d more are allowed", by, before>>20, now>>20, most>>20)
@@ -106,7 +106,7 @@ func checkGrowth(t *testing.T, a *program.Agent, before, most int, by string) {
 
 // checkDeadline returns how long a check may take: a second, or on a busy machine a multiple of its time
 // without readers.
-func checkDeadline(a *program.Agent, keys string) time.Duration {
+func checkDeadline(a *rig.Agent, keys string) time.Duration {
 	most := time.Second
 	for range 5 {
 		most = max(most, 8*a.Check(keys).Took)
@@ -142,7 +142,7 @@ func TestLongList(t *testing.T) {
 }
 
 // commandLine reads and edits the list, using the short list as a baseline.
-func commandLine(t *testing.T, a, short *program.Agent, keys string) {
+func commandLine(t *testing.T, a, short *rig.Agent, keys string) {
 	for _, args := range [][]string{{"list"}, {"set", "a1", "--label", "x=y"}, {"maintain", "a1", "--for", "1h"},
 		{"maintain", "a1", "--off"}} {
 		args = append([]string{"node"}, args...)
@@ -158,7 +158,7 @@ func commandLine(t *testing.T, a, short *program.Agent, keys string) {
 }
 
 // stallReaders requests the whole list from clients that never read the response.
-func stallReaders(t *testing.T, a *program.Agent, keys string) {
+func stallReaders(t *testing.T, a *rig.Agent, keys string) {
 	end := a.Witness(keys, checkDeadline(a, keys))
 	before, open := a.RSS(), a.Descriptors()
 	a.ResetPeak()

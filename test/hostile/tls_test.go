@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -128,7 +129,7 @@ func clientHandshake(raw net.Conn, cert tls.Certificate, protocols ...string) er
 
 // keepChecking polls an agent with check_awa in the background. Every answer must be OK. The returned
 // function stops the polling and returns the slowest check's time.
-func keepChecking(t *testing.T, a *program.Agent, keys string) (end func() time.Duration) {
+func keepChecking(t *testing.T, a *rig.Agent, keys string) (end func() time.Duration) {
 	stop, dir := make(chan struct{}), t.TempDir()
 	var asking sync.WaitGroup
 	count, slowest := 0, time.Duration(0)
@@ -159,7 +160,7 @@ func keepChecking(t *testing.T, a *program.Agent, keys string) (end func() time.
 }
 
 // readSoFar is how many bytes an agent's process has read.
-func readSoFar(t *testing.T, a *program.Agent) int {
+func readSoFar(t *testing.T, a *rig.Agent) int {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", a.PID()))
 	testaid.NoError(t, err)
@@ -171,7 +172,7 @@ func readSoFar(t *testing.T, a *program.Agent) int {
 }
 
 // costPerHandshake returns an otherwise idle agent's average cost per handshake.
-func costPerHandshake(t *testing.T, a *program.Agent, times int, handshake func() error) (cpu time.Duration, read int) {
+func costPerHandshake(t *testing.T, a *rig.Agent, times int, handshake func() error) (cpu time.Duration, read int) {
 	t.Helper()
 	time0, read0 := a.CPU(), readSoFar(t, a)
 	for range times {
@@ -215,7 +216,7 @@ func TestTLS_strangerCosts(t *testing.T) {
 func TestTLS_manyStrangers(t *testing.T) {
 	const many, rounds, mostMemory = 300, 3, 64 << 20
 	keys := program.NewKey(t)
-	all := program.Cluster(t, keys, 2)
+	all := rig.NewHealthyCluster(t, keys, 2).Agents
 	chain := expensiveChain(t)
 	before := all[0].RSS()
 	all[0].ResetPeak()

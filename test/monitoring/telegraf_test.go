@@ -19,6 +19,7 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -42,7 +43,7 @@ func TestRelease_telegraf(t *testing.T) {
 			t.Parallel()
 			bin := buildTelegraf(t, version)
 			key := program.NewKey(t)
-			agents := program.Cluster(t, key, 3, "--label", "role=web")
+			agents := rig.NewHealthyCluster(t, key, 3, "--label", "role=web").Agents
 			site := checkSite{agents: agents[0].Addr() + "," + agents[1].Addr() + "," + agents[2].Addr(), key: key + ".check"}
 			must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", key, site.key)
 			tg := startTelegraf(t, bin, site, files)

@@ -2,7 +2,6 @@ package program
 
 import (
 	"encoding/json"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -60,31 +59,6 @@ func NewKey(t testing.TB) string {
 		t.Fatalf("key new: %d %s%s", r.Code, r.Out, r.Errors)
 	}
 	return file
-}
-
-// Cluster starts agents a1, a2, … with a key file ("" for none), and waits
-// until check_awa says OK at each of them.
-func Cluster(t testing.TB, keys string, size int, args ...string) []*Agent {
-	t.Helper()
-	all := make([]*Agent, size)
-	for i := range all {
-		more := []string{"--key-file", keys, "--first"}
-		if i > 0 {
-			more = []string{"--key-file", keys, "--join", all[0].Addr()}
-		}
-		all[i] = NewAgent(t, fmt.Sprintf("a%d", i+1), append(more, args...)...)
-		all[i].Start()
-	}
-	want := fmt.Sprintf(" - %d node", size) // "nodes online", or of one "node online"
-	for _, a := range all {
-		testaid.Await(t, 30*time.Second, func() error {
-			if r := a.Check(keys); r.Code != 0 || !strings.Contains(r.Out, want) {
-				return fmt.Errorf("check_awa at %s: %d %s%s", a.Name, r.Code, r.Out, r.Errors)
-			}
-			return nil
-		})
-	}
-	return all
 }
 
 // Check asks this agent with check_awa; keys is the key file, "" for none.

@@ -27,8 +27,32 @@ func NewCluster(t *testing.T, n int, args ...string) *Cluster {
 	return c
 }
 
+// NewHealthyCluster is like NewCluster, with a key file ("" for none). It waits until check_awa says OK at each agent.
+// Methods that use plain HTTP, such as Await, work only without a key.
+func NewHealthyCluster(t *testing.T, key string, n int, args ...string) *Cluster {
+	t.Helper()
+	c := &Cluster{T: t}
+	args = append([]string{"--key-file", key}, args...)
+	for i := range n {
+		a := c.start(fmt.Sprintf("a%d", i+1), args...)
+		a.Key = key
+	}
+	for _, a := range c.Agents {
+		a.AwaitOutput("check_awa", fmt.Sprintf("^AWA OK - %d node", n))
+	}
+	return c
+}
+
 // Add starts an agent and waits until all agents list it, so that node ids follow the order of the calls.
 func (c *Cluster) Add(name string, args ...string) *Agent {
+	c.T.Helper()
+	a := c.start(name, args...)
+	c.AwaitNodes(len(c.Agents))
+	return a
+}
+
+// start starts an agent that founds the cluster or joins it.
+func (c *Cluster) start(name string, args ...string) *Agent {
 	c.T.Helper()
 	how := "--first"
 	if len(c.Agents) > 0 {
@@ -37,7 +61,6 @@ func (c *Cluster) Add(name string, args ...string) *Agent {
 	a := NewAgent(c.T, name, append([]string{how}, args...)...)
 	a.Start()
 	c.Agents = append(c.Agents, a)
-	c.AwaitNodes(len(c.Agents))
 	return a
 }
 
