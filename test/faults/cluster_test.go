@@ -51,8 +51,9 @@ type agent struct {
 	ahead time.Duration // how far its clock is ahead
 	dir   string        // holds the data directory; the process runs in it
 	log   *logBook
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when the process has ended
+
+	// process is not embedded, because only the methods below record their effects in the host's truth.
+	process *program.Agent
 
 	syncDelay time.Duration // how much longer its disk takes for each sync
 }
@@ -60,36 +61,16 @@ type agent struct {
 // newCluster starts five agents, and waits until all see each other and all vote.
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
+	c := newSmallCluster(t, 5)
 	c.names = newNameServer(c.net.bridge)
-	c.monitor = c.net.addHost("monitor", 100)
-	c.newKey(filepath.Base(c.clusterKey()))
-	must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", c.clusterKey(), c.checkKey())
-	for i := 1; i <= 5; i++ {
-		h := c.net.addHost(fmt.Sprintf("h%d", i), i)
-		a := c.newAgent(fmt.Sprintf("n%d", i), h, h.addr)
-		if i == 4 {
-			a.at = "n4.awa.test"
-			c.names.set(a.at, h.addr)
-		}
-		c.agents = append(c.agents, a)
-	}
-	for i, a := range c.agents {
-		if i == 0 {
-			a.start("--first")
-		} else {
-			a.start("--join", c.n(1).host.addr)
-		}
-	}
+	named := c.n(4)
+	named.at = "n4.awa.test"
+	c.names.set(named.at, named.host.addr)
+	c.startAll()
 	for _, a := range c.agents {
 		c.awaitAll(a)
 	}
-	testaid.Await(t, voterMost, func() error {
-		if got := c.ask(c.n(1)); len(got.Voters) != 5 {
-			return fmt.Errorf("the voters are %v", got.Voters)
-		}
-		return nil
-	})
+	c.awaitVoters(5, voterMost)
 	return c
 }
 
@@ -132,9 +113,8 @@ func (c *cluster) hosts() []*host {
 // newAgent prepares an agent, which is killed when the test ends.
 func (c *cluster) newAgent(name string, h *host, at string) *agent {
 	c.t.Helper()
-	a := &agent{c: c, host: h, name: name, at: at, key: c.clusterKey(), dir: c.t.TempDir(), log: &logBook{}}
-	// An empty configuration keeps the agent from reading this machine's.
-	testaid.NoError(c.t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte("{}"), 0o600))
+	process := program.NewAgent(c.t, name)
+	a := &agent{c: c, host: h, name: name, at: at, key: c.clusterKey(), dir: process.Dir, log: &logBook{}, process: process}
 	c.t.Cleanup(func() {
 		a.kill()
 		a.log.check(c.t, name)
@@ -143,7 +123,7 @@ func (c *cluster) newAgent(name string, h *host, at string) *agent {
 }
 
 // data is the agent's data directory.
-func (a *agent) data() string { return filepath.Join(a.dir, "data") }
+func (a *agent) data() string { return a.process.Data() }
 
 // addr returns the address at which the agent listens.
 func (a *agent) addr() string { return a.host.addr + ":" + port }
@@ -176,29 +156,33 @@ func (a *agent) start(args ...string) {
 func (a *agent) spawn(args ...string) {
 	a.c.t.Helper()
 	from := a.log.len()
-	cmd := a.command(args...)
-	cmd.Dir, cmd.Stderr = a.dir, a.log
-	testaid.NoError(a.c.t, cmd.Start())
-	ended := make(chan struct{})
-	a.cmd, a.ended = cmd, ended
-	go func() {
-		cmd.Wait() // the exit code is in cmd.ProcessState
-		close(ended)
-	}()
+	a.startCommand(a.command(args...))
+	a.awaitLog(from, `"msg":"listening"`)
+	a.host.truth.end(agentDown, a.host)
+}
+
+// startCommand starts cmd as the agent's process, and doesn't wait.
+func (a *agent) startCommand(cmd *exec.Cmd) {
+	a.c.t.Helper()
+	cmd.Dir = a.dir
+	cmd.Stderr = a.log
+	a.process.StartCommand(cmd)
+}
+
+// awaitLog waits until the agent's log contains text after the given offset.
+func (a *agent) awaitLog(from int, text string) {
+	a.c.t.Helper()
 	testaid.Await(a.c.t, waitMost, func() error {
-		if !a.log.listens(from) {
-			return fmt.Errorf("agent %s does not listen:\n%s", a.name, a.log.tail())
+		if !strings.Contains(a.log.String()[from:], text) {
+			return fmt.Errorf("the log of %s has no %s:\n%s", a.name, text, a.log.tail())
 		}
 		return nil
 	})
-	a.host.truth.end(agentDown, a.host)
 }
 
 func (a *agent) signal(sig syscall.Signal) {
 	a.c.t.Helper()
-	if err := a.cmd.Process.Signal(sig); err != nil {
-		a.c.t.Fatalf("%v to agent %s: %v", sig, a.name, err)
-	}
+	a.process.Signal(sig)
 	switch sig {
 	case syscall.SIGSTOP, syscall.SIGTERM:
 		a.host.truth.begin(agentDown, a.host, nil)
@@ -209,10 +193,9 @@ func (a *agent) signal(sig syscall.Signal) {
 
 // kill kills the process, also a stopped one, and waits until it is gone.
 func (a *agent) kill() {
-	if a.cmd != nil {
+	if a.process.Ended != nil { // it was started
 		a.host.truth.begin(agentDown, a.host, nil)
-		a.cmd.Process.Kill() // fails when it has ended
-		<-a.ended
+		a.process.Kill()
 		a.killScripts()
 	}
 }
@@ -220,10 +203,8 @@ func (a *agent) kill() {
 // revive starts the agent unless it runs.
 func (a *agent) revive() {
 	a.c.t.Helper()
-	select {
-	case <-a.ended:
+	if !a.process.Alive() {
 		a.start()
-	default:
 	}
 }
 
@@ -232,7 +213,7 @@ func (a *agent) stop() {
 	a.c.t.Helper()
 	a.signal(syscall.SIGTERM)
 	select {
-	case <-a.ended:
+	case <-a.process.Ended:
 	case <-time.After(waitMost):
 		a.c.t.Fatalf("agent %s has not ended after %v:\n%s", a.name, waitMost, a.log.tail())
 	}
@@ -417,11 +398,6 @@ func (l *logBook) sightings(from int) []sighting {
 		}
 	}
 	return all
-}
-
-// listens reports whether the agent logged that it listens, after the given offset.
-func (l *logBook) listens(from int) bool {
-	return strings.Contains(l.String()[from:], `"msg":"listening"`)
 }
 
 // check fails the test if the log contains anything forbidden. After a failure it saves the log to

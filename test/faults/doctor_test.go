@@ -74,30 +74,11 @@ func (s server) startFromFile() {
 	s.awaitLog(from, `"msg":"listening"`)
 }
 
-// awaitLog waits until the agent's log contains text after the given offset.
-func (s server) awaitLog(from int, text string) {
-	s.c.t.Helper()
-	testaid.Await(s.c.t, waitMost, func() error {
-		if !strings.Contains(s.log.String()[from:], text) {
-			return fmt.Errorf("the log of %s has no %s:\n%s", s.name, text, s.log.tail())
-		}
-		return nil
-	})
-}
-
 // launch is like startFromFile, but doesn't wait.
 func (s server) launch() {
 	s.c.t.Helper()
 	s.kill()
-	cmd := s.host.command(program.Path("awa-agent"), "run")
-	cmd.Dir, cmd.Stderr = s.dir, s.log
-	testaid.NoError(s.c.t, cmd.Start())
-	ended := make(chan struct{})
-	s.cmd, s.ended = cmd, ended
-	go func() {
-		cmd.Wait() // the exit code is in cmd.ProcessState
-		close(ended)
-	}()
+	s.startCommand(s.host.command(program.Path("awa-agent"), "run"))
 }
 
 // doctor runs awa-agent doctor on the host, and returns its exit code and what it prints.

@@ -6,8 +6,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"are-we-alive/test/support/testaid"
 )
 
 // Five agents with default settings warn of no packet loss while all paths lose 0.5 %, and agents are starved, paused,
@@ -69,9 +67,9 @@ func (a *agent) starve() {
 func (a *agent) pauseBriefly() { a.pauseFor(30 * time.Second) }
 
 func (a *agent) pauseFor(span time.Duration) {
-	testaid.NoError(a.c.t, a.cmd.Process.Signal(syscall.SIGSTOP))
+	a.process.Signal(syscall.SIGSTOP)
 	hold(a.c.t, span)
-	testaid.NoError(a.c.t, a.cmd.Process.Signal(syscall.SIGCONT))
+	a.process.Signal(syscall.SIGCONT)
 }
 
 // restartTwice restarts the agent cleanly, and again after killing it.

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -157,11 +158,7 @@ func (h *host) iptables(args ...string) string {
 func (h *host) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", h.ns, name}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, "AWA_") {
-			cmd.Env = append(cmd.Env, v)
-		}
-	}
+	cmd.Env = program.Environment()
 	return cmd
 }
 

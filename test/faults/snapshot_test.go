@@ -38,7 +38,7 @@ func (c *chaos) takeSnapshot(a *agent) {
 	s := snapshot{agent: a, dir: c.t.TempDir(), taken: time.Now(), servers: len(c.agents)}
 	a.signal(syscall.SIGSTOP)
 	// The signal is asynchronous: wait until all threads have stopped.
-	testaid.NoError(c.t, unix.Waitid(unix.P_PID, a.cmd.Process.Pid, &unix.Siginfo{}, unix.WSTOPPED|unix.WNOWAIT, nil))
+	testaid.NoError(c.t, unix.Waitid(unix.P_PID, a.process.PID(), &unix.Siginfo{}, unix.WSTOPPED|unix.WNOWAIT, nil))
 	must(c.t, "cp", "-a", a.data()+"/.", s.dir)
 	a.signal(syscall.SIGCONT)
 	s.self = c.awaitPing(a)

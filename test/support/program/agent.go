@@ -129,6 +129,12 @@ func (a *Agent) Spawn(args []string, change func(*exec.Cmd)) {
 	if change != nil {
 		change(cmd)
 	}
+	a.StartCommand(cmd)
+}
+
+// StartCommand starts cmd as the agent's process. Unlike Spawn, it leaves the log to the caller.
+func (a *Agent) StartCommand(cmd *exec.Cmd) {
+	a.t.Helper()
 	if err := cmd.Start(); err != nil {
 		a.t.Fatal(err)
 	}
