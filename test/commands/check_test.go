@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -15,7 +16,7 @@ import (
 // and with one back.
 func TestCheck(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	a1, a2, a3 := c.Agents[0], c.Agents[1], c.Agents[2]
 	check := func(code int, out string, args ...string) string {
 		t.Helper()
@@ -29,13 +30,15 @@ func TestCheck(t *testing.T) {
 	const perfdata = ` \| online=\d;;;0;3 offline=\d;;0;0;3 unreachable=\d;0;;0;3 mismatch=\d;;0;0;3 ` +
 		`maintenance=0;;;0 health=\d;;;0 behind=0;;;0 ` +
 		`rtt_max=\d\.\d+s;;;0 skew_max=\d\.\d+s;5;;0 time=\d\.\d+s;;;0 state=\d;;;0;3(?: loss_max=\S+)?` + "\n"
-	row := func(a *agent, status, why string) string { return tableRow(a.Name, status, a.Addr(), why) + "\n" }
+	row := func(a *rig.Agent, status, why string) string {
+		return rig.TableRow(a.Name, status, a.Addr(), why) + "\n"
+	}
 
 	for _, a := range c.Agents {
 		check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a.Addr())
 	}
 	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", "127.0.0.1", "-p", a1.Port())
-	check(0, `AWA OK - 3 nodes online\n`+tableHead+row(a1, "Online", "")+row(a2, "Online", "")+row(a3, "Online", "")+tableFacts,
+	check(0, `AWA OK - 3 nodes online\n`+rig.TableHead+row(a1, "Online", "")+row(a2, "Online", "")+row(a3, "Online", "")+rig.TableFacts,
 		"-o", "table", "-H", a2.Addr())
 
 	a3.Kill()
@@ -45,8 +48,8 @@ func TestCheck(t *testing.T) {
 	check(2, one+perfdata, "-H", a3.Addr()+","+a1.Addr())
 	check(1, `AWA WARNING - a3 is offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
 	check(0, `AWA OK - .*`+"\n", "-H", a1.Addr(), "-c", "34%")
-	check(2, one+perfdata+startAdvice("a3")+tableHead+row(a3, "Offline", "server up, agent not running")+
-		row(a1, "Online", "")+row(a2, "Online", "")+tableFacts, "-v", "-H", a1.Addr())
+	check(2, one+perfdata+rig.StartAdvice("a3")+rig.TableHead+row(a3, "Offline", "server up, agent not running")+
+		row(a1, "Online", "")+row(a2, "Online", "")+rig.TableFacts, "-v", "-H", a1.Addr())
 	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.Addr())
 	var shown struct {
 		State int

@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 func TestMaintain_triesASilentAgentOnce(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.AwaitOutput("awa-agent node list", "a1")
 	for _, name := range []string{"w1", "w2", "w3"} {
 		a.MustRun("node add " + name + " " + name + ".onion --label rack=r7")

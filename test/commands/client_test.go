@@ -7,18 +7,19 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 // TestClient_agents finds an agent on a non-default address in three ways: from its own directory,
 // through the environment, and through a workstation's configuration file.
 func TestClient_agents(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	server, workstation, dead := t.TempDir(), t.TempDir(), "127.0.0.1:1"
-	write(t, filepath.Join(server, "cluster_info.json"), `{"listen": "`+a.Addr()+`"}`)
-	write(t, filepath.Join(workstation, "are-we-alive", "check.json"), `{"agents": ["`+dead+`", "`+a.Addr()+`"]}`)
+	rig.Write(t, filepath.Join(server, "cluster_info.json"), `{"listen": "`+a.Addr()+`"}`)
+	rig.Write(t, filepath.Join(workstation, "are-we-alive", "check.json"), `{"agents": ["`+dead+`", "`+a.Addr()+`"]}`)
 	cut := t.TempDir()
-	write(t, filepath.Join(cut, "are-we-alive", "check.json"), `{"agents": ["web1"`)
+	rig.Write(t, filepath.Join(cut, "are-we-alive", "check.json"), `{"agents": ["web1"`)
 	home := func(dir string) string { return "XDG_CONFIG_HOME=" + dir }
 	for name, test := range map[string]struct {
 		dir   string
@@ -43,7 +44,7 @@ func TestClient_agents(t *testing.T) {
 				if test.flag != "" {
 					prog += flag + test.flag
 				}
-				r := runLine(t, cmp.Or(test.dir, t.TempDir()), prog, test.env...)
+				r := rig.RunLine(t, cmp.Or(test.dir, t.TempDir()), prog, test.env...)
 				switch said := r.Out + r.Errors; {
 				case test.fault != "" && (r.Code == 0 || !strings.Contains(said, test.fault)):
 					t.Errorf("%s: %+v, want %s", prog, r, test.fault)

@@ -3,6 +3,7 @@ package commands
 import (
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -11,7 +12,7 @@ import (
 func TestClusterName(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	c := newCluster(t, 1, "--cluster-name", "prod-eu", "--web", "127.0.0.1:0")
+	c := rig.NewCluster(t, 1, "--cluster-name", "prod-eu", "--web", "127.0.0.1:0")
 	a, other := c.Agents[0], c.Add("a2", "--cluster-name", "test")
 	other.AwaitLog(`"msg":"the cluster has a different name","name":"prod-eu","cluster_name":"test"`)
 
@@ -29,7 +30,7 @@ func TestClusterName(t *testing.T) {
 
 	a.Kill() // it would follow the restored list
 	other.Kill()
-	restored := newAgent(t, "a3")
+	restored := rig.NewAgent(t, "a3")
 	a.MustRun("restore list.json --data-dir " + restored.Data())
 	restored.Start()
 	restored.MustRun("cluster name", "^prod-us\n")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -20,7 +21,7 @@ import (
 func TestNode(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	tr := transcript{run: a.Run}
 	tr.runLines("awa-agent ", `
 node add db1 127.0.0.3
@@ -65,7 +66,7 @@ remove a1
 func TestNode_removeAlive(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.MustRun("node remove a1")
 	removed := " was removed from the list by " + editorHere(t) + " from 127.0.0.1 at 20"
 	a.AwaitLog(removed)
@@ -84,7 +85,7 @@ func TestNode_putBack(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
 	const name = "127.0.0.77" // also the host, so no other address is contacted
-	a := startAlone(t, "--my-name", name)
+	a := rig.StartAlone(t, "--my-name", name)
 	a.MustRun("node remove " + name)
 	a.MustRun("node add "+name, "is node 2 at "+name+`:25483 \(change 3\)`)
 	a.AwaitOutput("awa-agent node list", name+" +127.0.0.1 +"+a.Port())
@@ -95,7 +96,7 @@ func TestNode_putBack(t *testing.T) {
 func TestNode_maintain(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.MustRun("node add db1 127.0.0.3 1")
 	a.MustRun("node maintain db1 --for 2h --reason kernel")
 	a.WantOutput("check_awa -v", "^AWA OK - 1 node online, 1 under maintenance",
@@ -120,17 +121,17 @@ func editorHere(t *testing.T) string {
 func TestChanges_follow(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	a, f := startAlone(t), newAgent(t, "follower")
+	a, f := rig.StartAlone(t), rig.NewAgent(t, "follower")
 	lines := &testaid.Log{}
 	f.Spawn([]string{"changes", "--follow", "-o", "json", "--agent", a.Addr()}, func(cmd *exec.Cmd) { cmd.Stdout = lines })
-	awaitText(t, lines.String, a.Addr())
+	rig.AwaitText(t, lines.String, a.Addr())
 	a.MustRun("node add n2 127.0.0.2 1")
-	awaitText(t, lines.String, `"addr":"127.0.0.2:1"`)
+	rig.AwaitText(t, lines.String, `"addr":"127.0.0.2:1"`)
 	a.Kill() // as for an upgrade
 	f.AwaitLog(". Retrying until it answers.\n")
 	a.Start()
 	a.AwaitOutput("awa-agent node add n3 127.0.0.3 1", "exit 0")
-	awaitText(t, lines.String, `"addr":"127.0.0.3:1"`)
+	rig.AwaitText(t, lines.String, `"addr":"127.0.0.3:1"`)
 	if code := f.Stop(syscall.SIGINT); code != 0 || strings.Count(f.Log.String(), "\n") != 1 {
 		t.Errorf("exit code %d\n%s", code, f.Log)
 	}
@@ -144,7 +145,7 @@ func TestCommand_interrupted(t *testing.T) {
 	defer ln.Close()
 	for args, more := range map[string]string{"node list": "", "backup x": "", "changes": "",
 		"node add n2 h": ": the change may have been made"} {
-		a := newAgent(t, "command")
+		a := rig.NewAgent(t, "command")
 		a.Spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
 		conn, err := ln.Accept()
 		testaid.NoError(t, err)
@@ -163,10 +164,10 @@ func TestCommand_wrong(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "there"), "x")
-	write(t, filepath.Join(dir, "other.json"), `{"format":2,"cluster":"c","changes":[]}`)
-	write(t, filepath.Join(dir, "lies.json"), `{"format":1,"cluster":"c","history":"1-ab","state":7,"changes":[]}`)
-	tr := transcript{run: func(line string) program.Result { return runLine(t, dir, line, "AWA_AGENT=127.0.0.1:1") }}
+	rig.Write(t, filepath.Join(dir, "there"), "x")
+	rig.Write(t, filepath.Join(dir, "other.json"), `{"format":2,"cluster":"c","changes":[]}`)
+	rig.Write(t, filepath.Join(dir, "lies.json"), `{"format":1,"cluster":"c","history":"1-ab","state":7,"changes":[]}`)
+	tr := transcript{run: func(line string) program.Result { return rig.RunLine(t, dir, line, "AWA_AGENT=127.0.0.1:1") }}
 	tr.runLines("awa-agent ", `
 nonsense
 

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -13,8 +14,8 @@ import (
 func TestConfigured_labels(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	asked := startAlone(t)
-	a := newAgent(t, "db1", "--join", asked.Addr())
+	asked := rig.StartAlone(t)
+	a := rig.NewAgent(t, "db1", "--join", asked.Addr())
 	configured := func(text, listed string) {
 		t.Helper()
 		a.Kill()
@@ -35,13 +36,13 @@ func TestConfigured_labels(t *testing.T) {
 	asked.MustRun("node set db1 --ephemeral never --label a=b")
 	before := asked.Read("awa-agent changes")
 	configured(`{}`, "a=b")
-	asked.MustRun("changes", exactly(before)) // a start with the same configuration changes nothing
+	asked.MustRun("changes", rig.Exactly(before)) // a start with the same configuration changes nothing
 }
 
 // A reload checks values as a start does.
 func TestConfigured_reload(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.SetConfig(`{"on_event_repeat": "1s"}`)
 	a.Signal(syscall.SIGHUP)
 	a.AwaitLog("on_event_repeat is wrong: use 10s to 24h")
@@ -54,7 +55,7 @@ func TestConfigured_reload(t *testing.T) {
 // name when it registers.
 func TestConfigured_name(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2)
+	c := rig.NewCluster(t, 2)
 	asked, a := c.Agents[0], c.Agents[1]
 	asked.MustRun("node set a2 --name web2")
 	a.Kill()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -13,10 +14,10 @@ import (
 func TestDoctor_settings(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	p := newServer(t, "web1", map[string]any{"first": true, "checks": map[string]string{"up": "true"}})
+	p := rig.NewServer(t, "web1", map[string]any{"first": true, "checks": map[string]string{"up": "true"}})
 	awaitDoctor := func(patterns ...string) {
 		t.Helper()
-		awaitText(t, func() string { return strings.Join(strings.Fields(p.Read("awa-agent doctor")), " ") }, patterns...)
+		rig.AwaitText(t, func() string { return strings.Join(strings.Fields(p.Read("awa-agent doctor")), " ") }, patterns...)
 	}
 	p.StartFromFile()
 	awaitDoctor("!needs a", "exit 0")

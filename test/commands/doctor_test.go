@@ -12,20 +12,21 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // newServers starts web1 to web3 with a shared key, and waits until all are healthy.
-func newServers(t *testing.T) []server {
+func newServers(t *testing.T) []rig.Server {
 	t.Helper()
 	key := program.NewKey(t)
-	all := make([]server, 3)
+	all := make([]rig.Server, 3)
 	for i := range all {
 		start := map[string]any{"first": true, "key_file": key}
 		if i > 0 {
 			start = map[string]any{"join": all[0].Addr(), "key_file": key}
 		}
-		all[i] = newServer(t, fmt.Sprintf("web%d", i+1), start)
+		all[i] = rig.NewServer(t, fmt.Sprintf("web%d", i+1), start)
 		all[i].StartFromFile()
 	}
 	for _, p := range all {
@@ -35,7 +36,7 @@ func newServers(t *testing.T) []server {
 }
 
 // maskVarying masks the parts of text that vary between runs.
-func maskVarying(text string, all ...server) string {
+func maskVarying(text string, all ...rig.Server) string {
 	for i, p := range all {
 		text = strings.ReplaceAll(text, p.Dir, "/srv/"+p.Name)
 		text = strings.ReplaceAll(text, p.Port(), fmt.Sprint(25483+i))
@@ -56,11 +57,11 @@ func TestDoctor_golden(t *testing.T) {
 	all := newServers(t)
 	p := all[1]
 	// Lines are wrapped, so paths must have the same length in every run.
-	write(t, filepath.Join(p.Dir, "cluster.key"), fileText(t, p.Settings["key_file"].(string)))
+	rig.Write(t, filepath.Join(p.Dir, "cluster.key"), rig.FileText(t, p.Settings["key_file"].(string)))
 	p.Settings["key_file"], p.Settings["data_dir"], p.Settings["on_event"] = "cluster.key", "data", "/bin/true"
 	p.Configure()
 	p.Reload()
-	healthy := awaitText(t, func() string { return p.Read("awa-agent doctor") }, "!needs a reload", "exit 0")
+	healthy := rig.AwaitText(t, func() string { return p.Read("awa-agent doctor") }, "!needs a reload", "exit 0")
 	testaid.Golden(t, "testdata/doctor-healthy.golden", maskVarying(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
 
 	p.Kill()
@@ -85,13 +86,13 @@ func TestDoctor_golden(t *testing.T) {
 func TestDoctor_notify(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	p := newServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
+	p := rig.NewServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
 	p.StartFromFile()
 	p.AwaitOutput("/metrics", `awa_node_online\{.*\} 1`) // the message has the last background check
 	closed := testaid.FreeAddr(t)
 	prog := filepath.Join(p.Dir, "notify")
 	p.Settings["on_event"] = prog
-	write(t, prog, "#!/bin/sh\n")
+	rig.Write(t, prog, "#!/bin/sh\n")
 	testaid.NoError(t, os.Chmod(prog, 0o755))
 	p.Configure()
 	p.Reload()
@@ -112,7 +113,7 @@ func TestDoctor_notify(t *testing.T) {
 			p.Settings["notify"] = "ntfy://" + closed + "/ops?disabletls=yes"
 			p.Configure()
 		}
-		write(t, prog, "#!/bin/sh\n"+test.script+"\n")
+		rig.Write(t, prog, "#!/bin/sh\n"+test.script+"\n")
 		testaid.NoError(t, os.Chmod(prog, 0o755))
 		r := p.Run("LC_ALL=C awa-agent doctor --notify")
 		flat := strings.ReplaceAll(r.Out, "\n     ", " ")
@@ -139,7 +140,7 @@ func TestDoctor_channels(t *testing.T) {
 	t.Cleanup(service.Close)
 	all := newServers(t)
 	web2, web3 := all[1], all[2]
-	addURL := func(p server) {
+	addURL := func(p rig.Server) {
 		p.Settings["notify"] = "generic+" + service.URL + "/secret"
 		p.Configure()
 		testaid.NoError(t, os.Chmod(filepath.Join(p.Dir, "cluster_info.json"), 0o600))
@@ -183,7 +184,7 @@ func TestDoctor_majority(t *testing.T) {
 // environment variable.
 func TestDoctor_wrongValues(t *testing.T) {
 	t.Parallel()
-	p := newServer(t, "web1", map[string]any{"first": true})
+	p := rig.NewServer(t, "web1", map[string]any{"first": true})
 	p.StartFromFile()
 	for value, want := range map[any]string{5: "watch in cluster_info.json must be a string", "5": `"5" is not a time`,
 		"1ms": "is wrong: use 100ms to 1h"} {
@@ -196,7 +197,7 @@ func TestDoctor_wrongValues(t *testing.T) {
 // TestDoctor_refusedReload reloads a file with a misspelled key in notify.
 func TestDoctor_refusedReload(t *testing.T) {
 	t.Parallel()
-	web1 := newServer(t, "web1", map[string]any{"first": true, "key_file": program.NewKey(t)})
+	web1 := rig.NewServer(t, "web1", map[string]any{"first": true, "key_file": program.NewKey(t)})
 	web1.StartFromFile()
 	web1.AwaitOutput("awa-agent doctor", "1 agent answers", "exit 0")
 	web1.Settings["notify"] = map[string]string{"url": "ntfy://ntfy.example/ops", "lable": "env=prod"}

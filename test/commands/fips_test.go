@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -13,10 +14,10 @@ func TestFIPS(t *testing.T) {
 	t.Parallel()
 	modes := []string{"on", "off", "only"}
 	key := program.NewKey(t)
-	var agents []*agent
+	var agents []*rig.Agent
 	how := "--first"
 	for _, mode := range modes {
-		a := newAgent(t, "fips-"+mode, how, "--key-file", key)
+		a := rig.NewAgent(t, "fips-"+mode, how, "--key-file", key)
 		a.Key = key
 		a.Env = []string{"GODEBUG=fips140=" + mode}
 		a.Start()

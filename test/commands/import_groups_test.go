@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 // Each group of an imported node selects it, also after an agent has taken the node over.
 func TestImport_groups(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t, "--web", "127.0.0.1:0")
+	a := rig.StartAlone(t, "--web", "127.0.0.1:0")
 	file := filepath.Join(t.TempDir(), "servers.csv")
-	write(t, file, "name,host,group\nw1,w1.onion,web\nw2,w2.onion,web|db\n") // .onion never resolves
+	rig.Write(t, file, "name,host,group\nw1,w1.onion,web\nw2,w2.onion,web|db\n") // .onion never resolves
 	a.AwaitOutput("awa-agent node list", "a1")
 	a.AwaitOutput("awa-agent node import --yes "+file, "exit 0")
 	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"member_of":\["db","web"\]`, "!w1", "exit 2")
@@ -24,14 +25,14 @@ func TestImport_groups(t *testing.T) {
 
 func TestImport_groupsOfAnAgent(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	file := filepath.Join(t.TempDir(), "servers.csv")
-	write(t, file, "name,host,group\na1,a1.onion,db\nw1,w1.onion,web\n")
+	rig.Write(t, file, "name,host,group\na1,a1.onion,db\nw1,w1.onion,web\n")
 	a.AwaitOutput("awa-agent node list", "a1")
 	a.MustRun("node import --yes " + file)
 	a.AwaitOutput("check_awa --label group=db", "1 node online", "exit 0")
 	a.MustRun("node import --yes "+file, "nothing was changed")
-	write(t, file, "name,host,group\nw1,w1.onion,web\n")
+	rig.Write(t, file, "name,host,group\nw1,w1.onion,web\n")
 	a.MustRun("node import --yes --prune "+file, "change 1, remove 0", "!also in db")
 	a.MustRun("node list", "a1", "!also in db")
 }

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -17,7 +18,7 @@ func TestOutage(t *testing.T) {
 		io.Copy(&messages, r.Body)
 	}))
 	t.Cleanup(service.Close)
-	c := newCluster(t, 3, "--notify-url", "generic+"+service.URL)
+	c := rig.NewCluster(t, 3, "--notify-url", "generic+"+service.URL)
 	c.AwaitVoters(3)
 	leader, others := c.AwaitLeader()
 	survivor, victim := others[0], others[1]
@@ -27,11 +28,11 @@ func TestOutage(t *testing.T) {
 
 	victim.Kill()
 	leader.AwaitOutput("check_awa", victim.Name+" is offline", "exit 2$")
-	awaitText(t, messages.String, victim.Name+" is offline")
+	rig.AwaitText(t, messages.String, victim.Name+" is offline")
 	survivor.MustRun("node set " + victim.Name + " --label role=spare")
 
 	victim.Start()
 	victim.AwaitOutput("awa-agent node list", "role=spare")
 	leader.AwaitOutput("check_awa", "^AWA OK - 3 nodes online")
-	awaitText(t, messages.String, victim.Name+" is back")
+	rig.AwaitText(t, messages.String, victim.Name+" is back")
 }

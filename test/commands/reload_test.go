@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -16,10 +17,10 @@ func TestReload_refused(t *testing.T) {
 	t.Parallel()
 	key := program.NewKey(t)
 	ownKey := filepath.Join(t.TempDir(), "own.key")
-	write(t, ownKey, fileText(t, key))
-	first := newAgent(t, "a1", "--first", "--key-file", key)
+	rig.Write(t, ownKey, rig.FileText(t, key))
+	first := rig.NewAgent(t, "a1", "--first", "--key-file", key)
 	first.Start()
-	second := newAgent(t, "a2", "--join", first.Addr(), "--key-file", ownKey)
+	second := rig.NewAgent(t, "a2", "--join", first.Addr(), "--key-file", ownKey)
 	second.Errors = []string{"as it was", "as they were"}
 	second.Start()
 	first.Key = key
@@ -41,7 +42,7 @@ func TestReload_refused(t *testing.T) {
 	second.Signal(syscall.SIGHUP)
 	awaitAll(warning, `/cluster_info.json has a mistake in heartbeat_url`, "!SECRET")
 
-	write(t, ownKey, "awa1 member SECRET\n")
+	rig.Write(t, ownKey, "awa1 member SECRET\n")
 	second.Signal(syscall.SIGHUP)
 	badKey := regexp.QuoteMeta(ownKey) + ", line 1"
 	awaitAll(warning, badKey, "heartbeat_url", "!SECRET")
@@ -50,7 +51,7 @@ func TestReload_refused(t *testing.T) {
 	second.Signal(syscall.SIGHUP)
 	awaitAll(warning, badKey, "!heartbeat_url")
 
-	write(t, ownKey, fileText(t, key))
+	rig.Write(t, ownKey, rig.FileText(t, key))
 	second.SetConfig(`{"web_nodes": "own"}`) // the agent accepts a key that needs a restart
 	second.Signal(syscall.SIGHUP)
 	awaitAll(fine)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -25,11 +26,11 @@ func TestStart_refused(t *testing.T) {
 	var dir, file, text string
 	tr := transcript{run: func(line string) program.Result {
 		dir = t.TempDir()
-		write(t, filepath.Join(dir, "cluster_info.json"), "{}")
+		rig.Write(t, filepath.Join(dir, "cluster_info.json"), "{}")
 		if file != "" {
-			write(t, filepath.Join(dir, file), text)
+			rig.Write(t, filepath.Join(dir, file), text)
 		}
-		return runLine(t, dir, line)
+		return rig.RunLine(t, dir, line)
 	}}
 	tr.runLines(usual, "") // no list, and nobody to ask
 	tr.runLines(usual+"--first ", `
@@ -74,7 +75,7 @@ now
 	for _, text = range []string{"", strings.Repeat("damaged\n", 4096)} {
 		fmt.Fprintf(&tr, "# %s has %d bytes\n", file, len(text))
 		tr.runLines(usual, "--first")
-		if fileText(t, filepath.Join(dir, file)) != text {
+		if rig.FileText(t, filepath.Join(dir, file)) != text {
 			t.Error("awa.db was changed")
 		}
 	}
@@ -84,15 +85,15 @@ now
 // TestStart_damagedPages starts an agent whose file crashes bbolt: only the two meta pages are intact.
 func TestStart_damagedPages(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.MustTerminate()
 	file := filepath.Join(a.Data(), "awa.db")
-	good, head := fileText(t, file), 2*os.Getpagesize()
+	good, head := rig.FileText(t, file), 2*os.Getpagesize()
 	for _, text := range []string{good[:head], good[:head] + strings.Repeat("\x01", len(good)-head)} {
-		write(t, file, text)
+		rig.Write(t, file, text)
 		r := a.Run("awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data")
 		if r.Code != 1 || !strings.HasPrefix(r.Errors, "awa-agent: data/awa.db is damaged") ||
-			strings.Count(r.Errors, "\n") != 1 || fileText(t, file) != text {
+			strings.Count(r.Errors, "\n") != 1 || rig.FileText(t, file) != text {
 			t.Errorf("%+v, want one sentence and an unchanged file", r)
 		}
 	}
@@ -102,12 +103,12 @@ func TestStart_damagedPages(t *testing.T) {
 // unknown keys, and empty variables.
 func TestStart_configuration(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, "n1", "--first")
+	a := rig.NewAgent(t, "n1", "--first")
 	a.Env = []string{"AWA_FIRST=", "AWA_WATCH=", "AWA_LOG_LEVEL=", "AWA_JOIN=", "AWA_MY_PORT="}
 	a.SetConfig("\ufeff" + `{"log_level": "debug", "# my_hosts": "a comment", "my_hots": "127.0.0.1", "quorum": 3}`)
 	a.Start()
 	a.AwaitLog(`ignoring an unknown configuration key","file":"cluster_info.json","key":"my_hots","nearest":"my_host"`)
-	awaitText(t, a.Log.String, `"level":"DEBUG"`, `!"nearest":""`, `!"key":"#`)
+	rig.AwaitText(t, a.Log.String, `"level":"DEBUG"`, `!"nearest":""`, `!"key":"#`)
 }
 
 // TestStart_mistakes starts an agent with wrong entries. It runs and warns, and its good channel hears of that.
@@ -118,20 +119,20 @@ func TestStart_mistakes(t *testing.T) {
 		io.Copy(&heard, r.Body)
 	}))
 	t.Cleanup(receiver.Close)
-	a := newAgent(t, "n1", "--first")
+	a := rig.NewAgent(t, "n1", "--first")
 	a.Env = []string{"AWA_TCP_INTERVAL=5"}
 	a.SetConfig(`{"notify": ["slak://SECRET", "generic+` + receiver.URL + `"], "web": "192.0.2.1:0"}`)
 	a.Start()
 	a.AwaitOutput("check_awa -v", "^AWA WARNING", `notify \(entry 1\), AWA_TCP_INTERVAL`, "address in web", "!SECRET")
-	awaitText(t, heard.String, `notify \(entry 1\)`, "!SECRET")
-	awaitText(t, a.Log.String, "unknown service", "!SECRET")
+	rig.AwaitText(t, heard.String, `notify \(entry 1\)`, "!SECRET")
+	rig.AwaitText(t, a.Log.String, "unknown service", "!SECRET")
 }
 
 // TestStart_inUse starts a second agent on a data directory, with the same name, and from another cluster.
 func TestStart_inUse(t *testing.T) {
 	t.Parallel()
 	const more = "node add more 127.0.0.1 1" // a founder that lists only itself would join another cluster
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	a.MustRun(more)
 	r := a.Run("awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data")
 	const inUse = "awa-agent: data/awa.db is in use by another process: stop the other agent, or use another data directory\n"
@@ -139,13 +140,13 @@ func TestStart_inUse(t *testing.T) {
 		t.Errorf("%+v, want %s", r, inUse)
 	}
 
-	b := newAgent(t, "A1", "--join", a.Addr())
+	b := rig.NewAgent(t, "A1", "--join", a.Addr())
 	b.Start()
 	b.AwaitLog(fmt.Sprintf(`"code":"DUPLICATE","why":"two agents claim node a1: %s (on the list) and %s: stop one, `+
 		`give the second another my_name and my_host, or start it with --take-over"`, a.Addr(), b.Addr()))
 	b.Kill()
 
-	b = (&cluster{T: t}).Add("n2")
+	b = (&rig.Cluster{T: t}).Add("n2")
 	b.MustRun(more)
 	b.Kill()
 	b.Args = []string{"--join", a.Addr()}
@@ -162,7 +163,7 @@ func TestStart_inUse(t *testing.T) {
 func TestStart_portTaken(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	hasPort, hasWeb, a := startAlone(t), startAlone(t), newAgent(t, "n8")
+	hasPort, hasWeb, a := rig.StartAlone(t), rig.StartAlone(t), rig.NewAgent(t, "n8")
 	a.Spawn([]string{"run", "--first", "--my-name", "n8", "--my-host", "127.0.0.1", "--listen", hasPort.Addr(),
 		"--web", hasWeb.Addr(), "--data-dir", a.Data(), "--log-format", "json"}, nil)
 	const taken = `%s","error":"open %s: awa-agent (process %d) uses port %s. Stop it, or choose another port with %s. ` +
@@ -177,7 +178,7 @@ func TestStart_portTaken(t *testing.T) {
 	a.AwaitLogLine("registered")
 	hasWeb.Kill()
 	a.AwaitLogLine("the --web port is open now")
-	_, err := bodyOf(client.Get("http://" + hasWeb.Addr() + "/healthz"))
+	_, err := rig.BodyOf(rig.Client.Get("http://" + hasWeb.Addr() + "/healthz"))
 	testaid.NoError(t, err)
 }
 
@@ -185,11 +186,11 @@ func TestStart_portTaken(t *testing.T) {
 func TestStart_join(t *testing.T) {
 	t.Parallel()
 	const waits = `"WARN","msg":"not joined yet, trying again: is an agent to join running, and is its address right?"`
-	b := newAgent(t, "n2", "--join", "127.0.0.1:1")
+	b := rig.NewAgent(t, "n2", "--join", "127.0.0.1:1")
 	b.Start()
 	b.AwaitLog(waits)
 	b.WantOutput("awa-agent node list",
-		exactly("awa-agent: agent n2 has no node list yet: ask another agent, or wait until it has joined\nexit 1"))
+		rig.Exactly("awa-agent: agent n2 has no node list yet: ask another agent, or wait until it has joined\nexit 1"))
 	b.WantOutput("check_awa", "n2 has no node list yet, because it cannot join: 127.0.0.1:1 "+
 		`\(connect: connection refused\)`, "exit 2")
 	b.MustTerminate()
@@ -199,7 +200,7 @@ func TestStart_join(t *testing.T) {
 	b.Start()
 	b.AwaitLog("127.0.0.1:1 (connect: connection refused)")
 	b.AwaitLog(late + " (connect: connection refused)")
-	newAgent(t, "n1", "--first").Launch(late)
+	rig.NewAgent(t, "n1", "--first").Launch(late)
 	b.AwaitLogLine("registered")
 }
 
@@ -227,14 +228,14 @@ func TestStart_order(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := newAgent(t, "", "")
+			a := rig.NewAgent(t, "", "")
 			a.SetConfig(test.file)
-			write(t, filepath.Join(a.Dir, "other.json"), `{"my_name":"other"}`)
+			rig.Write(t, filepath.Join(a.Dir, "other.json"), `{"my_name":"other"}`)
 			a.Env = test.env
 			a.Spawn(append([]string{"run", "--first", "--listen", "127.0.0.1:0", "--data-dir", "data", "--log-format", "json"},
 				test.args...), nil)
 			a.AwaitListening()
-			testaid.NoError(t, mismatch(readPage("http://"+a.Addr()+"/ping"), `"name":"`+test.want+`"`))
+			testaid.NoError(t, rig.Mismatch(rig.ReadPage("http://"+a.Addr()+"/ping"), `"name":"`+test.want+`"`))
 			a.MustTerminate()
 		})
 	}
@@ -255,15 +256,15 @@ func TestStart_originalsFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			port := freePort(t)
-			a := newAgent(t, "")
-			write(t, filepath.Join(a.Dir, "cluster_info.json"), strings.ReplaceAll(file, "PORT", port))
+			port := rig.FreePort(t)
+			a := rig.NewAgent(t, "")
+			rig.Write(t, filepath.Join(a.Dir, "cluster_info.json"), strings.ReplaceAll(file, "PORT", port))
 			a.Spawn([]string{"run"}, nil)
 			a.AwaitListening()
 			if want := "127.0.0.1:" + port; a.Addr() != want {
 				t.Errorf("it listens on %s, want %s", a.Addr(), want)
 			}
-			awaitText(t, func() string { return readPage("http://" + a.Addr() + "/sync?state=-1") },
+			rig.AwaitText(t, func() string { return rig.ReadPage("http://" + a.Addr() + "/sync?state=-1") },
 				regexp.QuoteMeta(`\"name\":\"web1\",\"host\":\"127.0.0.1\",\"port\":\"`+port+`\"`))
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -47,7 +48,7 @@ func (tr *transcript) compare(t *testing.T, name string, masks ...string) {
 }
 
 // masks returns the masks for what differs from run to run.
-func masks(a *agent) []string {
+func masks(a *rig.Agent) []string {
 	return []string{
 		`\b` + a.Port() + `\b`, "APORT",
 		regexp.QuoteMeta(editorHere(a.T)), "WHO",
@@ -65,7 +66,7 @@ func masks(a *agent) []string {
 // TestTranscript pins the output of both programs at each step of a maintenance.
 func TestTranscript(t *testing.T) {
 	t.Parallel()
-	a := startAlone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")
+	a := rig.StartAlone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")
 	tr := transcript{run: a.Run}
 	tr.runLines("", `
 awa-agent cluster name

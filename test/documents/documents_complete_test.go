@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 // TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
@@ -21,11 +22,11 @@ func TestDocuments_noCommitHashes(t *testing.T) {
 	hash := regexp.MustCompile(`\b(?:[0-9a-f]{7,12}|[0-9a-f]{40})\b`)
 	upgradeSection := regexp.MustCompile(`(?s)\n## Upgrade from a development build\n.*?\n## `)
 	codeBlock := regexp.MustCompile("(?s)```.*?```|\\.Bd -literal.*?\\.Ed")
-	for _, file := range tracked(t) {
+	for _, file := range rig.Tracked(t) {
 		if path.Ext(file) != ".md" && path.Dir(file) != "packaging/man" {
 			continue
 		}
-		text := codeBlock.ReplaceAllString(fileText(t, "../../"+file), "")
+		text := codeBlock.ReplaceAllString(rig.FileText(t, "../../"+file), "")
 		if file == "docs/reference/upgrades.md" {
 			text = upgradeSection.ReplaceAllString(text, "")
 		}
@@ -44,7 +45,7 @@ func TestDocuments_causes(t *testing.T) {
 	known := diagnosis.Causes()
 	explained := map[diagnosis.Cause]bool{}
 	row := regexp.MustCompile(`(?m)^\| .+ \| .+\. \| (.+) \|$`) // a message, a sentence, and causes
-	for _, found := range row.FindAllStringSubmatch(fileText(t, "../../docs/reference/causes.md"), -1) {
+	for _, found := range row.FindAllStringSubmatch(rig.FileText(t, "../../docs/reference/causes.md"), -1) {
 		for name := range strings.SplitSeq(found[1], ", ") {
 			cause := diagnosis.Cause(strings.Trim(name, "`"))
 			explained[cause] = true
@@ -63,13 +64,13 @@ func TestDocuments_causes(t *testing.T) {
 // TestDocuments_cron runs the cron line of docs/daily-use.md as cron would: in sh, with a short PATH and no terminal.
 func TestDocuments_cron(t *testing.T) {
 	t.Parallel()
-	line := documents(t)["docs/daily-use.md"].CodeOf("Recurring maintenance")[0]
+	line := rig.Documents(t)["docs/daily-use.md"].CodeOf("Recurring maintenance")[0]
 	// Cron would end the command at a %.
 	entry := regexp.MustCompile(`^(?:[\d*]+ ){5}root /usr/bin/awa-agent ([^%\n]+)\n$`).FindStringSubmatch(line)
 	if entry == nil {
 		t.Fatalf("%q is not a line for /etc/cron.d with a full path and without %%", line)
 	}
-	a := newCluster(t, 1).Agents[0]
+	a := rig.NewCluster(t, 1).Agents[0]
 	a.MustRun("node add db1 127.0.0.2 --label role=database")
 	a.MustRun("node add db2 127.0.0.3 --label role=database")
 	a.AwaitOutput("check_awa", "AWA CRITICAL")

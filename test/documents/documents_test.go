@@ -18,6 +18,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -28,7 +29,7 @@ const maxReadme = 4800
 // site. Every document must be linked from the README, a guide or an index.
 func TestDocuments_links(t *testing.T) {
 	t.Parallel()
-	all, linked := documents(t), map[string]bool{"README.md": true}
+	all, linked := rig.Documents(t), map[string]bool{"README.md": true}
 	for name, d := range all {
 		for _, link := range d.Links() {
 			if strings.HasPrefix(link, "https://") {
@@ -128,7 +129,7 @@ var elsewhere = map[string]string{
 func TestDocuments_commands(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	all := documents(t)
+	all := rig.Documents(t)
 	tried, unused := 0, map[string]bool{}
 	for place := range elsewhere {
 		unused[place] = true
@@ -140,7 +141,7 @@ func TestDocuments_commands(t *testing.T) {
 	slices.Sort(names)
 	for _, name := range names {
 		agent := sync.OnceValue(func() string { // each document starts with a healthy cluster
-			return newCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0].Addr()
+			return rig.NewCluster(t, 1, "--my-name", "web1", "--label", "role=database").Agents[0].Addr()
 		})
 		for _, block := range all[name].Code() {
 			place := name + ": " + block.Section
@@ -220,7 +221,7 @@ var stages = regexp.MustCompile(`^(resolve|connect|tls|reply): `)
 func messages(t *testing.T) []string {
 	t.Helper()
 	var all []string
-	for _, file := range tracked(t) {
+	for _, file := range rig.Tracked(t) {
 		if path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "test/") {
 			continue
 		}
@@ -228,7 +229,7 @@ func messages(t *testing.T) []string {
 		testaid.NoError(t, err)
 		ast.Inspect(f, func(n ast.Node) bool {
 			if e, ok := n.(ast.Expr); ok {
-				if s, ok := constant(e); ok {
+				if s, ok := rig.Constant(e); ok {
 					all = append(all, s)
 					return false
 				}

@@ -18,6 +18,7 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -66,20 +67,20 @@ func TestHTTPDocument(t *testing.T) {
 // documentCluster is the cluster that the document describes. Requests go to web1. Apart from names
 // and roles, it uses the test defaults.
 type documentCluster struct {
-	*cluster
+	*rig.Cluster
 	web       string // address of web1's second port
 	addresses *strings.Replacer
 }
 
 func newDocumentCluster(t *testing.T) *documentCluster {
-	d := &documentCluster{cluster: &cluster{T: t}}
+	d := &documentCluster{Cluster: &rig.Cluster{T: t}}
 	var inDocument []string
 	for i, name := range []string{"web1", "web2", "db1"} {
 		how := []string{"--first", "--web", "127.0.0.1:0", "--watch", "1s"} // see awaitSweep
 		if i > 0 {
 			how = []string{"--join", d.Agents[0].Addr()}
 		}
-		a := newAgent(t, name, append(how, "--label", "role="+strings.TrimRight(name, "12"))...)
+		a := rig.NewAgent(t, name, append(how, "--label", "role="+strings.TrimRight(name, "12"))...)
 		a.Start()
 		d.Agents = append(d.Agents, a)
 		d.AwaitNodes(i + 1)

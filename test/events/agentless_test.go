@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -27,13 +28,13 @@ func TestAgentless(t *testing.T) {
 	open, silent := web.Listener.Addr().(*net.TCPAddr).Port, hole.Addr.Port
 	_, closed, _ := net.SplitHostPort(testaid.FreeAddr(t))
 	told, file := newNotices(t), filepath.Join(t.TempDir(), "servers")
-	a := startAlone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
+	a := rig.StartAlone(t, "--web", "127.0.0.1:0", "--on-event", told.program)
 	well := fmt.Sprintf("[all:vars]\nansible_host=127.0.0.1\nansible_port=%d\n[web]\na1\nweb[01:26]\n", open)
 
-	write(t, file, well+"two words\n")
+	rig.Write(t, file, well+"two words\n")
 	a.AwaitOutput("awa-agent node import --yes "+file, "line 7: ", "exit 2")
 	// No resolver asks a name server about .onion (RFC 7686).
-	write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
+	rig.Write(t, file, well+fmt.Sprintf("silent:%d\nclosed:%s\nlost ansible_host=lost.onion\n", silent, closed))
 	a.AwaitOutput("awa-agent node import "+file, `change +a1 .*also in web`, "add --yes to make 30 changes", "exit 2")
 	a.AwaitOutput("awa-agent node import --yes "+file, "Made 30 changes", "exit 0")
 	imported := time.Now()
@@ -64,7 +65,7 @@ func TestAgentless(t *testing.T) {
 	a.AwaitOutput("check_awa --node lost --node web01 -o json", `"asked":1`, `"version"`)
 	a.AwaitOutput("awa-agent node list", "!maintenance", `web02 .*\(no agent, from servers\)`, "!web01 .*no agent")
 
-	write(t, file, strings.Replace(well, "01:", "02:", 1))
+	rig.Write(t, file, strings.Replace(well, "01:", "02:", 1))
 	a.AwaitOutput("awa-agent node import --prune --source other "+file, "change 1, remove 0", "change +a1 ")
 	a.AwaitOutput("awa-agent node import --prune --yes "+file, "Made 3 changes")
 	a.AwaitOutput("check_awa", "OK - 28 nodes online")
@@ -77,11 +78,11 @@ func TestAgentless_port3306(t *testing.T) {
 	t.Parallel()
 	const warning = "Warning: MariaDB .* port 3306"
 	const host = "db.onion" // never resolves, so no real database is probed
-	a := startAlone(t)
+	a := rig.StartAlone(t)
 	once := func(line string, patterns ...string) {
 		t.Helper()
 		out := a.Read(line)
-		awaitText(t, func() string { return out }, append(patterns, "exit 0", "!(?s)Warning.*Warning")...)
+		rig.AwaitText(t, func() string { return out }, append(patterns, "exit 0", "!(?s)Warning.*Warning")...)
 	}
 	a.AwaitOutput("awa-agent node list", "a1")
 	once("awa-agent node add db1 "+host+" 3306 --tcp", warning, "give db1 another")
@@ -90,8 +91,8 @@ func TestAgentless_port3306(t *testing.T) {
 	once("awa-agent node set db1 --port 22,3306", warning)
 
 	file := filepath.Join(t.TempDir(), "servers.csv")
-	write(t, file, fmt.Sprintf("db2,%[1]s,3306\ndb3,%[1]s,3306\nweb1,%[1]s,22\n", host))
+	rig.Write(t, file, fmt.Sprintf("db2,%[1]s,3306\ndb3,%[1]s,3306\nweb1,%[1]s,22\n", host))
 	once("awa-agent node import --yes "+file, warning, `2 nodes \(db2 and db3\)`, "Made 3 changes")
-	write(t, file, fmt.Sprintf("web1,%s,22\n", host))
+	rig.Write(t, file, fmt.Sprintf("web1,%s,22\n", host))
 	once("awa-agent node import --yes --prune "+file, "!Warning", "Made 2 changes")
 }

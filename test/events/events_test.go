@@ -19,11 +19,12 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // eventsOf returns an agent's events for a node, as "event: why".
-func eventsOf(a *agent, node string) (lines []string) {
+func eventsOf(a *rig.Agent, node string) (lines []string) {
 	a.T.Helper()
 	r := program.Run(a.T, "awa-agent", "events", "--agent", a.Addr(), "--key-file", "", "--node", node, "-o", "json")
 	if r.Code != 0 && !strings.Contains(r.Errors, "the list has no node "+node) { // one that was removed has no events yet
@@ -78,7 +79,7 @@ func (n *notices) all() (messages []notify.Message) {
 	slices.Sort(files)
 	for _, file := range files {
 		var m notify.Message
-		testaid.NoError(n.t, json.Unmarshal([]byte(fileText(n.t, file)), &m))
+		testaid.NoError(n.t, json.Unmarshal([]byte(rig.FileText(n.t, file)), &m))
 		messages = append(messages, m)
 	}
 	return messages
@@ -88,11 +89,11 @@ func (n *notices) all() (messages []notify.Message) {
 func (n *notices) awaitDead(names ...string) {
 	n.t.Helper()
 	slices.Sort(names)
-	awaitText(n.t, func() string {
+	rig.AwaitText(n.t, func() string {
 		dead, _ := n.deadNodes()
 		slices.Sort(dead)
 		return fmt.Sprint(dead)
-	}, exactly(fmt.Sprint(names)))
+	}, rig.Exactly(fmt.Sprint(names)))
 }
 
 // deadNodes returns the nodes that the notifications show as dead, and the number of duplicate notifications.
@@ -119,7 +120,7 @@ func (n *notices) deadNodes() (dead []string, twice int) {
 // kinds: "a1 is back [restarted]".
 func (n *notices) await(texts ...string) {
 	n.t.Helper()
-	awaitText(n.t, func() string {
+	rig.AwaitText(n.t, func() string {
 		var all []string
 		for _, m := range n.all()[n.seen:] {
 			text, _, _ := strings.Cut(m.Text, ":")
@@ -131,21 +132,21 @@ func (n *notices) await(texts ...string) {
 			all = append(all, fmt.Sprint(text, " ", slices.Compact(kinds)))
 		}
 		return fmt.Sprintf("%q", all)
-	}, exactly(fmt.Sprintf("%q", texts)))
+	}, rig.Exactly(fmt.Sprintf("%q", texts)))
 	n.seen += len(texts)
 }
 
 // witnesses are all of a cluster's agents except one, with the events that each has recorded for that one so far.
 type witnesses struct {
 	t      *testing.T
-	victim *agent
-	all    []*agent
-	before map[*agent]int
+	victim *rig.Agent
+	all    []*rig.Agent
+	before map[*rig.Agent]int
 }
 
-func newWitnesses(c *cluster, victim *agent) *witnesses {
+func newWitnesses(c *rig.Cluster, victim *rig.Agent) *witnesses {
 	c.T.Helper()
-	w := &witnesses{t: c.T, victim: victim, before: map[*agent]int{}}
+	w := &witnesses{t: c.T, victim: victim, before: map[*rig.Agent]int{}}
 	for _, a := range c.Agents {
 		if a != victim {
 			w.all = append(w.all, a)
@@ -165,7 +166,7 @@ func (w *witnesses) want(lines ...string) {
 func (w *witnesses) wantAllowing(words string, lines ...string) {
 	w.t.Helper()
 	allowed := func(line string) bool { return words != "" && strings.HasPrefix(line, words) }
-	said := map[*agent]int{}
+	said := map[*rig.Agent]int{}
 	testaid.Await(w.t, 30*time.Second, func() error {
 		for _, a := range w.all {
 			all := slices.Clone(eventsOf(a, w.victim.Name)[w.before[a]:])
@@ -191,7 +192,7 @@ func (w *witnesses) wantAllowing(words string, lines ...string) {
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	c := newCluster(t, 3, "--on-event", told.program)
+	c := rig.NewCluster(t, 3, "--on-event", told.program)
 	c.AwaitVoters(3)
 	_, others := c.AwaitLeader()
 	victim := others[1]
@@ -238,7 +239,7 @@ func TestEvents(t *testing.T) {
 	c.Agents[0].MustRun("node remove a4")
 	other.Kill()
 	// A sweep may see the node before its join event is written.
-	awaitText(t, func() string { return strings.Join(eventsOf(w.all[0], "a4"), ", ") },
+	rig.AwaitText(t, func() string { return strings.Join(eventsOf(w.all[0], "a4"), ", ") },
 		fmt.Sprintf("^(%s, online|online, %[1]s), removed$", "joined: at "+other.Addr()))
 }
 
@@ -246,13 +247,13 @@ func TestEvents(t *testing.T) {
 func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	c := newCluster(t, 1, "--on-event", told.program)
+	c := rig.NewCluster(t, 1, "--on-event", told.program)
 	a := c.Agents[0]
 	var nodes []*http.Server
 	for i := range 45 {
 		nodes = append(nodes, addFake(a, fmt.Sprint("c", i)))
 	}
-	c.Await("46 nodes online", func(st status) bool { return strings.Count(fmt.Sprint(st.Nodes), "online") == 46 })
+	c.Await("46 nodes online", func(st rig.Status) bool { return strings.Count(fmt.Sprint(st.Nodes), "online") == 46 })
 	told.await()
 	for _, node := range nodes[:40] {
 		node.Close()
@@ -265,9 +266,9 @@ func TestEvents_massDeath(t *testing.T) {
 	for i, script := range []string{floods, fails, vanishes} {
 		told.write(script)
 		nodes[40+i].Close()
-		awaitText(t, a.Log.String, fmt.Sprint(`running the on_event script.*"text":"[^"]*c`, 40+i))
+		rig.AwaitText(t, a.Log.String, fmt.Sprint(`running the on_event script.*"text":"[^"]*c`, 40+i))
 		sweeps := map[string]bool{}
-		c.Await("15 further sweeps", func(st status) bool {
+		c.Await("15 further sweeps", func(st rig.Status) bool {
 			sweeps[st.SweptAt] = true
 			return len(sweeps) == 15
 		})
@@ -276,9 +277,9 @@ func TestEvents_massDeath(t *testing.T) {
 }
 
 // addFake adds a node whose server answers pings like an agent and does nothing else.
-func addFake(a *agent, name string) *http.Server {
+func addFake(a *rig.Agent, name string) *http.Server {
 	a.T.Helper()
-	port := freePort(a.T) // no other test's agent answers here after it closes
+	port := rig.FreePort(a.T) // no other test's agent answers here after it closes
 	ln, err := net.Listen("tcp", "127.0.0.1:"+port)
 	testaid.NoError(a.T, err)
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

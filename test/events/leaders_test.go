@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -20,12 +21,12 @@ func TestEvents_leaderAndNode(t *testing.T) {
 	rounds := testaid.Seeds(t, 2)
 	for round, twice := 0, 0; round < rounds; {
 		told := newNotices(t)
-		c := newCluster(t, 5, "--on-event", told.program)
+		c := rig.NewCluster(t, 5, "--on-event", told.program)
 		c.AwaitVoters(5)
-		deaths := map[*agent]int{}
+		deaths := map[*rig.Agent]int{}
 		for ; round < rounds; round++ {
 			leader, others := c.AwaitLeader()
-			slices.SortStableFunc(others, func(a, b *agent) int { return deaths[a] - deaths[b] })
+			slices.SortStableFunc(others, func(a, b *rig.Agent) int { return deaths[a] - deaths[b] })
 			node := others[0]
 			if deaths[leader] == 2 || deaths[node] == 2 { // a third death would count as flapping
 				break
@@ -65,16 +66,16 @@ func TestEvents_leaderAndNode(t *testing.T) {
 func TestEvents_broken(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	works := fileText(t, told.program)
-	write(t, told.program, strings.TrimPrefix(works, "#!/bin/sh\n"))
-	c := newCluster(t, 3, "--on-event", told.program)
+	works := rig.FileText(t, told.program)
+	rig.Write(t, told.program, strings.TrimPrefix(works, "#!/bin/sh\n"))
+	c := rig.NewCluster(t, 3, "--on-event", told.program)
 	for _, a := range c.Agents {
-		awaitText(t, a.Log.String, "can't send notifications.*does not start with #!")
+		rig.AwaitText(t, a.Log.String, "can't send notifications.*does not start with #!")
 	}
-	write(t, told.program, strings.ReplaceAll(works, "\n", "\r\n"))
+	rig.Write(t, told.program, strings.ReplaceAll(works, "\n", "\r\n"))
 	for _, a := range c.Agents {
 		a.Signal(syscall.SIGHUP)
-		awaitText(t, a.Log.String, "can't send notifications.*has Windows line endings")
+		rig.AwaitText(t, a.Log.String, "can't send notifications.*has Windows line endings")
 	}
 	c.AwaitVoters(3)
 	_, others := c.AwaitLeader()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -33,7 +34,7 @@ func TestLocalChecks_asProcess1(t *testing.T) {
 			all = append(all, fmt.Sprintf(`"c%d": {"interval": "1s", "attempts": 1, "args": ["sh", "-c",
 				"(true &); (setsid sleep 1000 >/dev/null 2>&1 &); echo %d >>%s; exit %[2]d"]}`, i, code, runs))
 		}
-		write(t, filepath.Join(a.Dir, "cluster_info.json"), `{"checks": {`+strings.Join(all, ",")+`}}`)
+		rig.Write(t, filepath.Join(a.Dir, "cluster_info.json"), `{"checks": {`+strings.Join(all, ",")+`}}`)
 	}
 	awaitRuns := func(code int) {
 		t.Helper()
@@ -51,7 +52,7 @@ func TestLocalChecks_asProcess1(t *testing.T) {
 	configure(1)
 	a.Start()
 	awaitRuns(1)
-	awaitText(t, a.Log.String, "failed: exit status 42")
+	rig.AwaitText(t, a.Log.String, "failed: exit status 42")
 
 	configure(2)
 	a.Signal(syscall.SIGHUP)
@@ -64,7 +65,7 @@ func TestLocalChecks_asProcess1(t *testing.T) {
 	testaid.NoError(t, os.Mkdir(etc, 0o755))
 	testaid.NoError(t, os.WriteFile(filepath.Join(etc, "cluster.key"), key, 0o600))
 	a.Signal(syscall.SIGHUP)
-	awaitText(t, a.Log.String, `(?s)restarting.*"listening"`)
+	rig.AwaitText(t, a.Log.String, `(?s)restarting.*"listening"`)
 	configure(4)
 	a.Signal(syscall.SIGHUP)
 	awaitRuns(4)
@@ -72,7 +73,7 @@ func TestLocalChecks_asProcess1(t *testing.T) {
 	if code := a.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("the agent exited with %d", code)
 	}
-	if err := mismatch(a.Log.String(), "!no child processes", `!"state":"ok"`); err != nil {
+	if err := rig.Mismatch(a.Log.String(), "!no child processes", `!"state":"ok"`); err != nil {
 		t.Error("an exit code was lost:", err)
 	}
 }
@@ -103,7 +104,7 @@ func zombiesOf(pid int) int {
 func TestLocalChecks_signalsHaveTheirDefaults(t *testing.T) {
 	t.Parallel()
 	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
-	write(t, filepath.Join(a.Dir, "cluster_info.json"),
+	rig.Write(t, filepath.Join(a.Dir, "cluster_info.json"),
 		`{"checks": {"pipe": {"attempts": 1, "args": ["sh", "-c", "kill -PIPE $$"]}}}`)
 	a.Start()
 	line := a.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return l.Msg == "local check changed state" }, a.Ended)

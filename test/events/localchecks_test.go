@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -18,16 +19,16 @@ import (
 func TestLocalChecks(t *testing.T) {
 	t.Parallel()
 	notices := newNotices(t)
-	a1 := startAlone(t, "--web", "127.0.0.1:0", "--on-event", notices.program)
+	a1 := rig.StartAlone(t, "--web", "127.0.0.1:0", "--on-event", notices.program)
 	a := program.NewAgent(t, "web3", "--key-file", "", "--join", a1.Addr())
 	config := filepath.Join(a.Dir, "cluster_info.json")
 	configureExit := func(code int) {
-		write(t, config, fmt.Sprintf(`{"checks": {"fine": "true", "disk": {"interval": "4s",
+		rig.Write(t, config, fmt.Sprintf(`{"checks": {"fine": "true", "disk": {"interval": "4s",
 			"args": ["/usr/lib/nagios/plugins/check_dummy", "%d", "4 %% free|a=1"]}}}`, code))
 	}
 	awaitSeverities := func(want string) {
 		t.Helper()
-		awaitText(t, func() string {
+		rig.AwaitText(t, func() string {
 			var got []string
 			for _, m := range notices.all() {
 				for _, e := range m.Events {
@@ -37,7 +38,7 @@ func TestLocalChecks(t *testing.T) {
 				}
 			}
 			return strings.Join(got, " ")
-		}, exactly(want))
+		}, rig.Exactly(want))
 	}
 	configureExit(1)
 	a.Start()

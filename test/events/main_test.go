@@ -8,25 +8,6 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
-	"are-we-alive/test/support/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
-
-type (
-	agent   = rig.Agent
-	cluster = rig.Cluster
-	status  = rig.Status
-)
-
-// Short names for the shared helpers.
-var (
-	awaitText  = rig.AwaitText
-	exactly    = rig.Exactly
-	fileText   = rig.FileText
-	freePort   = rig.FreePort
-	mismatch   = rig.Mismatch
-	newCluster = rig.NewCluster
-	startAlone = rig.StartAlone
-	write      = rig.Write
-)

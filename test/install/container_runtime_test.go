@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -43,7 +44,7 @@ func (h *dockerHost) do(line string) string {
 	h.t.Helper()
 	words := strings.Fields(strings.ReplaceAll(line, " /srv/", " "+h.dir+"/srv/"))
 	if words[0] != "docker" {
-		return must(h.t, words[0], words[1:]...)
+		return rig.Must(h.t, words[0], words[1:]...)
 	}
 	switch words[1] {
 	case "build":
@@ -53,7 +54,7 @@ func (h *dockerHost) do(line string) string {
 		return h.run(words[2:])
 	case "exec":
 		output := h.exec(words[3:]...)
-		wantText(h.t, output, "exit 0$")
+		rig.WantText(h.t, output, "exit 0$")
 		return output
 	}
 	h.t.Fatalf("unknown command: %s", line)
@@ -63,16 +64,16 @@ func (h *dockerHost) do(line string) string {
 func (h *dockerHost) build() {
 	h.t.Helper()
 	h.image = image{root: h.t.TempDir(), env: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}
-	must(h.t, "chmod", "755", h.image.root)
+	rig.Must(h.t, "chmod", "755", h.image.root)
 	for line := range strings.Lines(h.dockerfile) {
 		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		args := strings.Fields(rest)
 		switch instruction {
 		case "FROM":
-			wantText(h.t, rest, exactly("scratch"))
+			rig.WantText(h.t, rest, rig.Exactly("scratch"))
 		case "COPY":
 			for _, name := range args[:len(args)-1] {
-				must(h.t, "install", "-D", "-t", h.image.root+args[len(args)-1], program.Path(name))
+				rig.Must(h.t, "install", "-D", "-t", h.image.root+args[len(args)-1], program.Path(name))
 			}
 		case "ENV":
 			h.image.env = append(h.image.env, args...)
@@ -128,13 +129,13 @@ func (h *dockerHost) run(args []string) string {
 	cmd.Env = h.image.env
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWUTS}
 	if !*detach {
-		output := outputOf(h.t, cmd)
-		wantText(h.t, output, "exit 0$")
+		output := rig.OutputOf(h.t, cmd)
+		rig.WantText(h.t, output, "exit 0$")
 		return output
 	}
 	h.container = cmd
-	h.log, _ = startServer(h.t, cmd)
-	return awaitText(h.t, h.log.String, "msg=listening")
+	h.log, _ = rig.StartServer(h.t, cmd)
+	return rig.AwaitText(h.t, h.log.String, "msg=listening")
 }
 
 // exec runs a program in the container, and returns its output followed by "exit N".
@@ -144,7 +145,7 @@ func (h *dockerHost) exec(args ...string) string {
 		"--root", "--wd", "--setuid", h.image.uid, "--setgid", h.image.gid)
 	cmd.Args = append(cmd.Args, args...)
 	cmd.Env = h.image.env
-	return outputOf(h.t, cmd)
+	return rig.OutputOf(h.t, cmd)
 }
 
 // processes returns the ids of the container's processes, zombies included.

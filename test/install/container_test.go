@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // TestContainer follows "In a container" of docs/reference/containers.md on two servers.
 func TestContainer(t *testing.T) {
-	if !ownHost(t, "nsenter", "unshare", "mount") {
+	if !rig.OwnHost(t, "nsenter", "unshare", "mount") {
 		return
 	}
 	document, err := manual.ReadDocument("../../docs/reference/containers.md")
@@ -37,43 +38,43 @@ func TestContainer(t *testing.T) {
 		web2.do(strings.Replace(line, "scp 10.0.0.1:", "cp "+web1.dir, 1))
 	}
 	check := func() string { return web1.exec("check_awa", "-vv") }
-	awaitText(t, check, "^AWA OK - 2 nodes online", "web1", "web2")
-	wantText(t, web2.exec("awa-agent", "doctor"), "exit 0$")
+	rig.AwaitText(t, check, "^AWA OK - 2 nodes online", "web1", "web2")
+	rig.WantText(t, web2.exec("awa-agent", "doctor"), "exit 0$")
 	listNodes := func() string { return web1.exec("awa-agent", "node", "list", "-o", "json") }
 	before := listNodes()
-	wantText(t, before, `"uid"`)
+	rig.WantText(t, before, `"uid"`)
 
 	began := time.Now()
 	testaid.NoError(t, web2.container.Process.Signal(syscall.SIGTERM))
 	if err := web2.container.Wait(); err != nil || time.Since(began) > testaid.Stretch(3*time.Second) {
 		t.Fatalf("the container ends after %s: %v", time.Since(began), err)
 	}
-	awaitText(t, check, "web2 .*stopped")
+	rig.AwaitText(t, check, "web2 .*stopped")
 
 	// The next container also has a shell, for a local check that leaves an orphan.
 	config := web2.dir + "/srv/awa/cluster_info.json"
-	write(t, config, `{"checks": {"orphan": {"args": ["/bin/sh", "-c", "sleep 600 >/dev/null 2>&1 & echo left $!"]}}}`)
-	must(t, "chmod", "644", config)
+	rig.Write(t, config, `{"checks": {"orphan": {"args": ["/bin/sh", "-c", "sleep 600 >/dev/null 2>&1 & echo left $!"]}}}`)
+	rig.Must(t, "chmod", "644", config)
 	const shell = "-v /bin/sh:/bin/sh -v /bin/sleep:/bin/sleep -v /lib:/lib -v /lib64:/lib64 "
 	start := regexp.MustCompile(`docker run -d .*`).FindString(blocks[2])
 	web2.do(strings.Replace(start, "-v ", shell+"-v ", 1))
-	awaitText(t, check, "^AWA OK - 2 nodes online")
-	awaitText(t, web2.log.String, `check=orphan state=ok text="left \d+"`)
-	awaitText(t, web2.processes, exactly("1"))
-	wantText(t, listNodes(), exactly(before))
+	rig.AwaitText(t, check, "^AWA OK - 2 nodes online")
+	rig.AwaitText(t, web2.log.String, `check=orphan state=ok text="left \d+"`)
+	rig.AwaitText(t, web2.processes, rig.Exactly("1"))
+	rig.WantText(t, listNodes(), rig.Exactly(before))
 }
 
 // newDockerHosts returns the servers web1 at 10.0.0.1 and web2 at 10.0.0.2, which share a cable.
 func newDockerHosts(t *testing.T, dockerfile string) (web1, web2 *dockerHost) {
 	t.Helper()
 	testaid.NoError(t, syscall.Mount("tmpfs", "/run", "tmpfs", 0, "")) // for the names of the namespaces
-	must(t, "ip", "link", "add", "web1", "type", "veth", "peer", "name", "web2")
+	rig.Must(t, "ip", "link", "add", "web1", "type", "veth", "peer", "name", "web2")
 	newHost := func(name, addr string) *dockerHost {
-		must(t, "ip", "netns", "add", name)
-		must(t, "ip", "link", "set", name, "netns", name)
-		must(t, "ip", "-n", name, "addr", "add", addr+"/24", "dev", name)
-		must(t, "ip", "-n", name, "link", "set", name, "up")
-		must(t, "ip", "-n", name, "link", "set", "lo", "up")
+		rig.Must(t, "ip", "netns", "add", name)
+		rig.Must(t, "ip", "link", "set", name, "netns", name)
+		rig.Must(t, "ip", "-n", name, "addr", "add", addr+"/24", "dev", name)
+		rig.Must(t, "ip", "-n", name, "link", "set", name, "up")
+		rig.Must(t, "ip", "-n", name, "link", "set", "lo", "up")
 		return &dockerHost{t: t, name: name, dir: t.TempDir(), dockerfile: dockerfile}
 	}
 	return newHost("web1", "10.0.0.1"), newHost("web2", "10.0.0.2")

@@ -8,15 +8,16 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // TestHostname boots a server that gets its name late, as cloud images do.
 func TestHostname(t *testing.T) {
-	if !ownHost(t) {
+	if !rig.OwnHost(t) {
 		return
 	}
-	a, b := newSite(t, "10.0.0", "n1")["n1"], newAgent(t, "n2")
+	a, b := rig.NewSite(t, "10.0.0", "n1")["n1"], rig.NewAgent(t, "n2")
 	testaid.NoError(t, syscall.Mkfifo(b.Dir+"/named", 0o600))
 	const name = "/proc/sys/kernel/hostname"
 	b.Spawn(nil, func(cmd *exec.Cmd) {
@@ -27,6 +28,6 @@ func TestHostname(t *testing.T) {
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUTS
 	})
 	b.AwaitLogLine("waiting for this server to get a host name before joining")
-	write(t, b.Dir+"/named", "\n")
+	rig.Write(t, b.Dir+"/named", "\n")
 	b.AwaitLogLine("registered")
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -14,35 +15,35 @@ func TestMake_withoutGo(t *testing.T) {
 	t.Parallel()
 	source, staged := unpackArchive(t, t.TempDir()), t.TempDir()
 	runMake := func(target string) string {
-		return outputOf(t, makeCommand(source, target, "GO=no-such-go", "DESTDIR="+staged))
+		return rig.OutputOf(t, makeCommand(source, target, "GO=no-such-go", "DESTDIR="+staged))
 	}
 	for _, target := range []string{"demo", "build", "install", "test", "lint", "package", "release"} {
-		wantText(t, runMake(target), `needs Go 1\.[0-9.]+ or later, but the command no-such-go is missing`,
+		rig.WantText(t, runMake(target), `needs Go 1\.[0-9.]+ or later, but the command no-such-go is missing`,
 			"https://go.dev/dl/", "exit 2$")
 	}
 
 	// After make build, root needs no Go.
-	write(t, source+"/bin/awa-agent", "built")
-	write(t, source+"/bin/check_awa", "built")
+	rig.Write(t, source+"/bin/awa-agent", "built")
+	rig.Write(t, source+"/bin/check_awa", "built")
 	for _, target := range []string{"help", "build", "install", "uninstall", "clean"} {
-		wantText(t, runMake(target), "!no-such-go", "exit 0$")
+		rig.WantText(t, runMake(target), "!no-such-go", "exit 0$")
 	}
 }
 
 func TestMake_oldGo(t *testing.T) {
 	t.Parallel()
 	source, newer := unpackArchive(t, t.TempDir()), t.TempDir()
-	write(t, source+"/go.mod", "module are-we-alive\n\ngo 1.100.2\n")
+	rig.Write(t, source+"/go.mod", "module are-we-alive\n\ngo 1.100.2\n")
 	needGo := func(args ...string) string {
-		return outputOf(t, makeCommand(source, append(args, "need-go")...))
+		return rig.OutputOf(t, makeCommand(source, append(args, "need-go")...))
 	}
 	const refusal = `needs Go 1\.100\.2 or later, but /\S+/go is Go 1\.\d\d\b`
-	wantText(t, needGo("GOTOOLCHAIN=local"), refusal, "https://go.dev/dl/", "exit 2$")
+	rig.WantText(t, needGo("GOTOOLCHAIN=local"), refusal, "https://go.dev/dl/", "exit 2$")
 
 	// With GOTOOLCHAIN=path, Go switches as it does by default, but downloads nothing.
 	switching := []string{"GOTOOLCHAIN=path", "PATH=" + newer + ":" + os.Getenv("PATH")}
-	wantText(t, needGo(switching...), refusal, "exit 2$")
+	rig.WantText(t, needGo(switching...), refusal, "exit 2$")
 	script := "#!/bin/sh\necho go version go1.100.2 linux/amd64\n"
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(newer, "go1.100.2"), []byte(script), 0o755))
-	wantText(t, needGo(switching...), "exit 0$")
+	rig.WantText(t, needGo(switching...), "exit 0$")
 }

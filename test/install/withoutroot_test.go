@@ -16,6 +16,7 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -33,7 +34,7 @@ func asGuest(t *testing.T, script string) string {
 	cmd.Dir = guestCheckout
 	cmd.Env = []string{"HOME=" + guestHome, "PATH=/usr/bin:/bin"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: guestID, Gid: guestID}}
-	out := outputOf(t, cmd)
+	out := rig.OutputOf(t, cmd)
 	t.Logf("$ %s\n%s", script, out)
 	if regexp.MustCompile(`systemctl|journalctl|/etc/are-we-alive|/var/lib`).MatchString(out) {
 		t.Errorf("%s names the service or its files", script)
@@ -76,9 +77,9 @@ func setUpJumpHost(t *testing.T) {
 	t.Helper()
 	testaid.NoError(t, syscall.Mount("tmpfs", "/mnt", "tmpfs", 0, "mode=755"))
 	for _, name := range []string{"awa-agent", "check_awa"} {
-		install(t, program.Path(name), guestCheckout+"/bin/"+name, "755")
+		rig.Install(t, program.Path(name), guestCheckout+"/bin/"+name, "755")
 	}
-	must(t, "chown", "-R", fmt.Sprint(guestID), guestHome)
+	rig.Must(t, "chown", "-R", fmt.Sprint(guestID), guestHome)
 	hostName, err := os.Hostname()
 	testaid.NoError(t, err)
 	const config = `{"first": true, "my_name": "packaged", "my_host": "10.0.0.1", "data_dir": "/mnt/data"}`
@@ -90,16 +91,16 @@ func setUpJumpHost(t *testing.T) {
 		os.Remove(file) // it may be a link to a file of the machine
 		testaid.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	}
-	must(t, program.Path("awa-agent"), "key", "new")
-	must(t, program.Path("awa-agent"), "key", "new-check", "/etc/are-we-alive/check.key")
-	startServer(t, exec.Command(program.Path("awa-agent"), "run"))
-	must(t, program.Path("check_awa"), "--wait", "30s")
+	rig.Must(t, program.Path("awa-agent"), "key", "new")
+	rig.Must(t, program.Path("awa-agent"), "key", "new-check", "/etc/are-we-alive/check.key")
+	rig.StartServer(t, exec.Command(program.Path("awa-agent"), "run"))
+	rig.Must(t, program.Path("check_awa"), "--wait", "30s")
 	acceptAt(t, "10.0.0.2:22")
 }
 
 // TestWithoutRoot runs the README's commands as a user without root, and pastes what the programs advise.
 func TestWithoutRoot(t *testing.T) {
-	if !ownHost(t) {
+	if !rig.OwnHost(t) {
 		return
 	}
 	setUpJumpHost(t)
@@ -109,50 +110,50 @@ func TestWithoutRoot(t *testing.T) {
 	if strings.Count(block, "\n") != 2 {
 		t.Errorf("the README needs other than three commands:\n%s", block)
 	}
-	wantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
-	wantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
-	wantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
+	rig.WantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
 
 	out := asGuest(t, "set -e\n"+block+" -o table") // a terminal gets the table without the flag
-	wantText(t, out, `CRITICAL - db1 is offline: server up, port closed \(2 of 3 online\)`, `\nweb1 +Online `,
+	rig.WantText(t, out, `CRITICAL - db1 is offline: server up, port closed \(2 of 3 online\)`, `\nweb1 +Online `,
 		"Next: bin/check_awa\n", "!packaged")
 	addr := groupOf(t, out, `background, at (\S+)\. `)
-	wantText(t, must(t, "ss", "-Hltn", "sport = :"+groupOf(t, addr, `:(\d+)`)), `^LISTEN .* 127\.0\.0\.1:\d+ .*\n$`)
-	wantText(t, asGuest(t, "bin/awa-agent node remove web1 --key-file ''"), "exit 1$")
-	wantText(t, asGuest(t, "bin/awa-agent doctor"), "awa-data has ", "The node list has 3 nodes", "exit 0$")
-	wantText(t, asGuest(t, "bin/awa-agent init --here"), "already running, at "+addr, "exit 0$")
-	wantText(t, asGuest(t, "bin/awa-agent changes"), fmt.Sprint(guestID, "@"))
+	rig.WantText(t, rig.Must(t, "ss", "-Hltn", "sport = :"+groupOf(t, addr, `:(\d+)`)), `^LISTEN .* 127\.0\.0\.1:\d+ .*\n$`)
+	rig.WantText(t, asGuest(t, "bin/awa-agent node remove web1 --key-file ''"), "exit 1$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent doctor"), "awa-data has ", "The node list has 3 nodes", "exit 0$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent init --here"), "already running, at "+addr, "exit 0$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent changes"), fmt.Sprint(guestID, "@"))
 	setPath := groupOf(t, out, `by name: (.*)`)
-	wantText(t, asGuest(t, setPath+"; awa-agent node maintain db1 --for 2h && check_awa"), "AWA OK", "exit 0$")
+	rig.WantText(t, asGuest(t, setPath+"; awa-agent node maintain db1 --for 2h && check_awa"), "AWA OK", "exit 0$")
 
 	// A new network namespace permits no pings.
 	out = asGuest(t, "bin/awa-agent node import --yes --ping /etc/hosts && bin/check_awa -o table")
 	out = pasteAsGuest(t, out, `run (.*doctor)\n`)
-	wantText(t, pasteAsGuest(t, out, `(for n in .*)`), "exit 0$")
-	wantText(t, asGuest(t, "bin/check_awa --node web1"), "AWA OK")
+	rig.WantText(t, pasteAsGuest(t, out, `(for n in .*)`), "exit 0$")
+	rig.WantText(t, asGuest(t, "bin/check_awa --node web1"), "AWA OK")
 
 	const page = "Status page: http://127.0.0.1:25484/\n"
 	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent init --here"), `Status page: +(.*)`)
-	wantText(t, out, "Restarting", page, "exit 0$")
-	wantText(t, must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
-	wantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
+	rig.WantText(t, out, "Restarting", page, "exit 0$")
+	rig.WantText(t, rig.Must(t, "ss", "-Hltn", "sport = :25484"), "^LISTEN ")
+	rig.WantText(t, asGuest(t, "bin/awa-agent init --here --web 127.0.0.1"), "already running", page, "exit 0$")
 	wantPastablePage(t, "http://127.0.0.1:25484/?node=web1")
 
 	out = pasteAsGuest(t, asGuest(t, "bin/awa-agent restart"), `run: (.*)`)
-	wantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
-	wantText(t, asGuest(t, "bin/awa-agent uninstall"), `kill \d+.* rm -r cluster_info.json awa-data\n`)
+	rig.WantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent uninstall"), `kill \d+.* rm -r cluster_info.json awa-data\n`)
 	pasteAsGuest(t, out, `Stop it: +(.*)`)
-	testaid.Await(t, 10*time.Second, func() error { return mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running") })
+	testaid.Await(t, 10*time.Second, func() error { return rig.Mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running") })
 	const start = " bin/awa-agent init --here\n"
-	wantText(t, asGuest(t, "bin/awa-agent node list"), start+"exit 1$")
-	wantText(t, asGuest(t, "bin/awa-agent doctor"), "is not running", start)
+	rig.WantText(t, asGuest(t, "bin/awa-agent node list"), start+"exit 1$")
+	rig.WantText(t, asGuest(t, "bin/awa-agent doctor"), "is not running", start)
 	acceptAt(t, addr)
-	wantText(t, pasteAsGuest(t, asGuest(t, "bin/check_awa -o table"), `run: (.*)`), "Another program has port", "exit 0$")
-	wantText(t, asGuest(t, "bin/check_awa"), "AWA OK - 2 ")
+	rig.WantText(t, pasteAsGuest(t, asGuest(t, "bin/check_awa -o table"), `run: (.*)`), "Another program has port", "exit 0$")
+	rig.WantText(t, asGuest(t, "bin/check_awa"), "AWA OK - 2 ")
 
-	wantText(t, asGuest(t, "echo { >cluster_info.json; bin/check_awa"), "UNKNOWN - cluster_info.json")
-	wantText(t, must(t, program.Path("check_awa")), "AWA OK - 1 node online")
-	wantText(t, asGuest(t, "ls -A . .."), `^\.:\nawa-data\nbin\ncluster_info.json\n\n\.\.:\ncheckout\nexit 0$`)
+	rig.WantText(t, asGuest(t, "echo { >cluster_info.json; bin/check_awa"), "UNKNOWN - cluster_info.json")
+	rig.WantText(t, rig.Must(t, program.Path("check_awa")), "AWA OK - 1 node online")
+	rig.WantText(t, asGuest(t, "ls -A . .."), `^\.:\nawa-data\nbin\ncluster_info.json\n\n\.\.:\ncheckout\nexit 0$`)
 	wantNoGuestFiles(t, "/tmp", "/var/tmp", "/dev/shm")
 }
 
@@ -161,12 +162,12 @@ func wantPastablePage(t *testing.T, address string) {
 	t.Helper()
 	var html []byte
 	testaid.Await(t, 10*time.Second, func() (err error) {
-		html, err = bodyOf(client.Get(address))
-		return cmp.Or(err, mismatch(string(html), "Check it now"))
+		html, err = rig.BodyOf(rig.Client.Get(address))
+		return cmp.Or(err, rig.Mismatch(string(html), "Check it now"))
 	})
-	wantText(t, string(html), "Run commands in the directory of the agent", "!as root", "!<code>(awa-agent|check_awa)")
+	rig.WantText(t, string(html), "Run commands in the directory of the agent", "!as root", "!<code>(awa-agent|check_awa)")
 	text := regexp.MustCompile(`</?span>`).ReplaceAllString(string(html), "")
-	wantText(t, pasteAsGuest(t, text, `<code>(.*check_awa --node .*?)</code>`), "AWA OK", "exit 0$")
+	rig.WantText(t, pasteAsGuest(t, text, `<code>(.*check_awa --node .*?)</code>`), "AWA OK", "exit 0$")
 }
 
 // wantNoGuestFiles fails the test if the guest owns an entry of the directories.

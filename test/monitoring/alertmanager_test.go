@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -25,8 +26,8 @@ type alert struct {
 // startAlertmanager starts Debian's Alertmanager on its usual port, without any alerts.
 func startAlertmanager(t *testing.T) (stop func()) {
 	t.Helper()
-	write(t, "/etc/alertmanager.yml", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
-	_, stop = startServer(t, exec.Command("prometheus-alertmanager", "--config.file=/etc/alertmanager.yml",
+	rig.Write(t, "/etc/alertmanager.yml", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
+	_, stop = rig.StartServer(t, exec.Command("prometheus-alertmanager", "--config.file=/etc/alertmanager.yml",
 		"--storage.path="+t.TempDir(), "--web.listen-address=127.0.0.1:9093", "--cluster.listen-address="))
 	return stop
 }
@@ -37,7 +38,7 @@ func awaitAlerts(t *testing.T, say func(alert) string, want ...string) (all []al
 	slices.Sort(want)
 	testaid.Await(t, 30*time.Second, func() error {
 		all = nil
-		err := json.Unmarshal([]byte(readPage("http://127.0.0.1:9093/api/v2/alerts?active=true")), &all)
+		err := json.Unmarshal([]byte(rig.ReadPage("http://127.0.0.1:9093/api/v2/alerts?active=true")), &all)
 		var texts []string
 		for _, found := range all {
 			if text := say(found); text != "" {
@@ -56,12 +57,12 @@ func awaitAlerts(t *testing.T, say func(alert) string, want ...string) (all []al
 // TestHandlers_alertmanager_story kills nodes, then tries everything that can happen before an alert resolves. The
 // firing alerts must always match the dead nodes that aren't excused.
 func TestHandlers_alertmanager_story(t *testing.T) {
-	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+	if !rig.OwnHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
 	}
 	stop := startAlertmanager(t)
 	installHandlers(t, "url=http://127.0.0.1:9093\n")
-	s := newSite(t, "10.0.0", "n1 n2 n3 n4 n5", "--on-event", handlerFolder+"/alertmanager", "--on-event-repeat", "10s")
+	s := rig.NewSite(t, "10.0.0", "n1 n2 n3 n4 n5", "--on-event", handlerFolder+"/alertmanager", "--on-event-repeat", "10s")
 	fires := func(names ...string) {
 		t.Helper()
 		awaitAlerts(t, func(a alert) string {
@@ -72,7 +73,7 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 		}, names...)
 	}
 	const facts = `leader (n\d) · 5 voters` // two of them are dead at a time
-	table := awaitText(t, func() string { return s["n1"].Read("check_awa -o table") }, facts)
+	table := rig.AwaitText(t, func() string { return s["n1"].Read("check_awa -o table") }, facts)
 	leader := regexp.MustCompile(facts).FindStringSubmatch(table)[1]
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(name string) bool { return name == leader })
 	first, second, lives := others[0], others[1], s[others[2]]
@@ -107,7 +108,7 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 // TestHandlers_alertmanager_edited edits a dead node. A renamed node counts as a new one, and a new label
 // applies from the next alert. Each alert resolves with the labels that it was raised with.
 func TestHandlers_alertmanager_edited(t *testing.T) {
-	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+	if !rig.OwnHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
 	}
 	startAlertmanager(t)
@@ -151,11 +152,11 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	if err != nil {
 		testaid.Skip(t, "the history has no ", released, ", run git fetch --unshallow: ", err)
 	}
-	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+	if !rig.OwnHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
 	}
 	startAlertmanager(t)
-	must(t, "mkdir", handlerFolder)
+	rig.Must(t, "mkdir", handlerFolder)
 	testaid.NoError(t, testaid.WriteProgram(handlerFolder+"/released", text, 0o755))
 	s := handlerSite(t, "released", "url=http://127.0.0.1:9093\n", "--on-event-repeat", "10s")
 	name := func(a alert) string { return a.Labels["node"] + " " + a.Labels["awa_role"] + a.Labels["code"] }
@@ -169,7 +170,7 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 // TestHandlers_alertmanager_severity takes an alert raised by the released script, gives it a severity, changes that,
 // and resolves it. It repeats this through a proxy that forbids reading alerts.
 func TestHandlers_alertmanager_severity(t *testing.T) {
-	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+	if !rig.OwnHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
 	}
 	startAlertmanager(t)
@@ -177,7 +178,7 @@ func TestHandlers_alertmanager_severity(t *testing.T) {
 	severity := func(a alert) string { return a.Labels["node"] + " " + a.Labels["severity"] }
 	awaitAlerts(t, severity)
 	raiseAsReleased := func(node string) {
-		must(t, "curl", "--fail", "--json", `[{"labels": {"alertname": "AwaNode", "node": "`+node+`", "awa_role": "db",
+		rig.Must(t, "curl", "--fail", "--json", `[{"labels": {"alertname": "AwaNode", "node": "`+node+`", "awa_role": "db",
 			"cluster": "7d0c1fe2a95b4c6d8e3f00112233aabb", "cluster_name": ""}}]`, "http://127.0.0.1:9093/api/v2/alerts")
 	}
 	tell := func(node, severity string) {
@@ -203,7 +204,7 @@ func TestHandlers_alertmanager_severity(t *testing.T) {
 
 // TestHandlers_alertmanager_expiry checks how long an alert outlasts a sender that is switched off.
 func TestHandlers_alertmanager_expiry(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "")
@@ -219,7 +220,7 @@ func TestHandlers_alertmanager_expiry(t *testing.T) {
 	} {
 		m := newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil))
 		maps.Copy(m, test.fields)
-		wantText(t, handle(t, "root", "alertmanager", m), exactly(fmt.Sprint(test.minutes, "\nexit 0")))
+		rig.WantText(t, handle(t, "root", "alertmanager", m), rig.Exactly(fmt.Sprint(test.minutes, "\nexit 0")))
 	}
 }
 
@@ -229,7 +230,7 @@ const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; "
 // TestHandlers_alertmanager_words checks that the words of an event change only the annotations of its alert. With
 // other labels, an alert that was raised before an upgrade would never end.
 func TestHandlers_alertmanager_words(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "")
@@ -239,7 +240,7 @@ func TestHandlers_alertmanager_words(t *testing.T) {
 	wantAlert := func(e object, annotations string) {
 		t.Helper()
 		out := handle(t, "root", "alertmanager", newMessage([]object{e}, e))
-		wantText(t, out, exactly(labels+"\n"+annotations+"\nexit 0"))
+		rig.WantText(t, out, rig.Exactly(labels+"\n"+annotations+"\nexit 0"))
 	}
 	e := flappingCheck()
 	wantAlert(e, `{"description":"6 changes in 10 min, OK now","summary":"The raid check on db2 keeps failing"}`)
@@ -253,11 +254,11 @@ func TestHandlers_alertmanager_words(t *testing.T) {
 
 // TestHandlers_alertmanager_many forwards as many events as fit in a message, as after a power failure.
 func TestHandlers_alertmanager_many(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "")
 	fakeProgram(t, "curl", withoutAlerts+"exec jq length")
 	all := deaths(notify.MaxEvents, "connect: no answer within 1s")
-	wantText(t, handle(t, "root", "alertmanager", newMessage(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
+	rig.WantText(t, handle(t, "root", "alertmanager", newMessage(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -18,7 +19,7 @@ import (
 // Checkmk itself.
 func TestCheckmk(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
 	asked := "-w 0 -c 50% --rtt-warning 3 --exclude test* -v --perfdata nodes -H " + c.Agents[0].Addr()
 	// The state, the service, the metrics as value;warn;crit;min;max without units or else -, and the text.
@@ -27,17 +28,17 @@ func TestCheckmk(t *testing.T) {
 		`state=%[1]d;;;0;3(?:\|loss_max=[\d.]+;;;0;100)? %[3]s\n$`
 	const unknown = `^3 "are-we-alive" - AWA UNKNOWN - `
 	const dead = `AWA WARNING - a3 is offline: server up, agent not running \(2 of 3 online\)`
-	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 0, 3, "AWA OK - 3 nodes online"))
+	rig.WantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 0, 3, "AWA OK - 3 nodes online"))
 	c.Agents[2].Kill()
-	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 1, 2, dead))
-	wantText(t, runCheckmk(t, path, "-H"), unknown+`.*\n$`)
+	rig.WantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 1, 2, dead))
+	rig.WantText(t, runCheckmk(t, path, "-H"), unknown+`.*\n$`)
 
 	// Hide check_awa, even if our package is installed.
 	path = t.TempDir()
 	for _, name := range []string{"head", "sed"} {
 		testaid.NoError(t, os.Symlink(testaid.Tool(t, name), filepath.Join(path, name)))
 	}
-	wantText(t, runCheckmk(t, path, ""), unknown+`check_awa did not run \(exit code 127\): is it in PATH\?\n$`)
+	rig.WantText(t, runCheckmk(t, path, ""), unknown+`check_awa did not run \(exit code 127\): is it in PATH\?\n$`)
 }
 
 // runCheckmk runs the local check in a directory with a file that matches a glob in the options.
@@ -47,8 +48,8 @@ func runCheckmk(t *testing.T, path, options string) string {
 	testaid.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), script)
 	cmd.Dir = t.TempDir()
-	write(t, filepath.Join(cmd.Dir, "test1"), "")
-	write(t, filepath.Join(cmd.Dir, "test2"), "")
+	rig.Write(t, filepath.Join(cmd.Dir, "test1"), "")
+	rig.Write(t, filepath.Join(cmd.Dir, "test2"), "")
 	cmd.Env = program.Environment("PATH="+path, "AWA_OPTIONS="+options)
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -57,7 +58,7 @@ func hasTwin(n int) bool {
 // existingSite is a cluster, and a monitoring system that had its hosts first.
 type existingSite struct {
 	t        *testing.T
-	agents   site
+	agents   rig.Site
 	nagios   *syscall.Credential // the monitoring system's user
 	mailRead int                 // bytes of mailFile
 }
@@ -68,24 +69,24 @@ func hostAddress(n int) string { return fmt.Sprint("10.0.0.", n) }
 func newExistingSite(t *testing.T) *existingSite {
 	t.Helper()
 	for n := 1; n <= existingHosts; n++ {
-		must(t, "ip", "addr", "replace", hostAddress(n)+"/32", "dev", "lo")
+		rig.Must(t, "ip", "addr", "replace", hostAddress(n)+"/32", "dev", "lo")
 	}
 	// Rules for single addresses must come before the rule that delivers to lo.
-	must(t, "ip", "rule", "add", "pref", "100", "lookup", "local")
-	must(t, "ip", "rule", "del", "pref", "0")
-	must(t, "ip", "route", "add", "unreachable", "default", "table", "9")
-	s := &existingSite{t: t, agents: newSite(t, "10.0.0", existingAgents)}
-	s.nagios = asUser(t, "nagios", "true").SysProcAttr.Credential
+	rig.Must(t, "ip", "rule", "add", "pref", "100", "lookup", "local")
+	rig.Must(t, "ip", "rule", "del", "pref", "0")
+	rig.Must(t, "ip", "route", "add", "unreachable", "default", "table", "9")
+	s := &existingSite{t: t, agents: rig.NewSite(t, "10.0.0", existingAgents)}
+	s.nagios = rig.AsUser(t, "nagios", "true").SysProcAttr.Credential
 	for n := len(s.agents) + 1; n <= existingNodes; n++ {
 		s.agents["web1"].MustRun("node add " + hostName(n) + " " + hostAddress(n) + " --ping")
 	}
-	ownFolder(t, nagiosPlugins)
-	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
-	install(t, s.agents["web1"].Key, awa.ClusterKeyFile, "600")
+	rig.OwnFolder(t, nagiosPlugins)
+	rig.Install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
+	rig.Install(t, s.agents["web1"].Key, awa.ClusterKeyFile, "600")
 	testaid.NoError(t, os.WriteFile(awa.ConfigFile, []byte(`{"listen": "10.0.0.1"}`), 0o644))
-	must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
-	must(t, "install", "-D", "-m", "666", "/dev/null", mailFile)
-	must(t, "install", "-m", "666", "/dev/null", clockFile)
+	rig.Must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
+	rig.Must(t, "install", "-D", "-m", "666", "/dev/null", mailFile)
+	rig.Must(t, "install", "-m", "666", "/dev/null", clockFile)
 	s.serveSSH()
 	rebooter := s.agents[hostName(rebooting)]
 	rebooter.MustTerminate()
@@ -114,11 +115,11 @@ func (s *existingSite) serveSSH() {
 }
 
 // runAsNagios restarts an agent as the monitoring system's user, so that one routing rule cuts off both.
-func (s *existingSite) runAsNagios(a *agent) {
+func (s *existingSite) runAsNagios(a *rig.Agent) {
 	a.MustTerminate()
-	must(s.t, "chown", "-R", "nagios:", a.Dir)
+	rig.Must(s.t, "chown", "-R", "nagios:", a.Dir)
 	const readableCopy = "/run/existing/awa-agent"
-	install(s.t, program.Path("awa-agent"), readableCopy, "755")
+	rig.Install(s.t, program.Path("awa-agent"), readableCopy, "755")
 	testaid.NoError(s.t, os.Chmod(filepath.Dir(a.Dir), 0o755))
 	a.Change = func(cmd *exec.Cmd) {
 		cmd.Path = readableCopy
@@ -132,19 +133,19 @@ func (s *existingSite) runAsNagios(a *agent) {
 // followGuide runs the commands of a section, with the files of the source tree. The caller starts the system.
 func (s *existingSite) followGuide(section string) {
 	s.t.Helper()
-	commands := documents(s.t)["docs/icinga-and-nagios.md"].CodeOf(section)[0]
+	commands := rig.Documents(s.t)["docs/icinga-and-nagios.md"].CodeOf(section)[0]
 	if count := len(strings.Split(strings.TrimSpace(commands), "\n")); count > 3 {
 		s.t.Errorf("the set-up takes %d commands, want at most 3", count)
 	}
 	commands = strings.ReplaceAll(commands, "/usr/share/are-we-alive", "../../packaging")
 	bin := filepath.Dir(program.Path("awa-agent"))
-	must(s.t, "sh", "-ec", "PATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
+	rig.Must(s.t, "sh", "-ec", "PATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
 }
 
 // route adds or deletes a rule that makes a host unreachable.
 func (s *existingSite) route(verb string, n int, selector ...string) {
 	rule := []string{"rule", verb, "pref", "10", "to", hostAddress(n), "lookup", "9"}
-	must(s.t, "ip", append(rule, selector...)...)
+	rig.Must(s.t, "ip", append(rule, selector...)...)
 }
 
 // routeAll adds or deletes the rules for all five events.
@@ -157,9 +158,9 @@ func (s *existingSite) routeAll(verb string) {
 
 // pass waits until the monitoring system has run for some of its minutes.
 func (s *existingSite) pass(minutes int) {
-	end := len(fileText(s.t, clockFile)) + minutes
+	end := len(rig.FileText(s.t, clockFile)) + minutes
 	testaid.Await(s.t, time.Duration(3*minutes*minute)*time.Second, func() error {
-		if now := len(fileText(s.t, clockFile)); now < end {
+		if now := len(rig.FileText(s.t, clockFile)); now < end {
 			return fmt.Errorf("the monitoring system is at minute %d of %d", now, end)
 		}
 		return nil
@@ -175,7 +176,7 @@ var racesPing = regexp.MustCompile(fmt.Sprintf(`(%s|^%s%s)/(ping4|ssh) `, pingDo
 func (s *existingSite) wantMails(minutes int, want ...string) (mails string) {
 	s.t.Helper()
 	subjects := func() (all []string) {
-		mails = fileText(s.t, mailFile)[s.mailRead:]
+		mails = rig.FileText(s.t, mailFile)[s.mailRead:]
 		for line := range strings.Lines(mails) {
 			subject, _, _ := strings.Cut(line, ":")
 			if !racesPing.MatchString(subject) {
@@ -207,7 +208,7 @@ func (s *existingSite) play(clusterService string) {
 	s.wantMails(1)
 
 	web1.MustRun("node maintain " + hostName(maintained) + " --for 1h")
-	write(t, jobsFile, "1 awa-agent.service stop running\n2 reboot.target start waiting\n")
+	rig.Write(t, jobsFile, "1 awa-agent.service stop running\n2 reboot.target start waiting\n")
 	rebooter.MustTerminate()
 	s.routeAll("add")
 	s.agents[hostName(dying)].Kill()
@@ -217,7 +218,7 @@ func (s *existingSite) play(clusterService string) {
 		"web8.ping.test DOWN",
 		"web9.ping.test DOWN",
 		"web16.ping.test DOWN", "web16.ours.test DOWN")
-	wantText(t, mails, `web6.ours.test DOWN: AWA CRITICAL - web6 is offline: \w+`,
+	rig.WantText(t, mails, `web6.ours.test DOWN: AWA CRITICAL - web6 is offline: \w+`,
 		`web16.ours.test DOWN: .*ping only, because web16.ours.test is not a node`)
 	if !testaid.Release() {
 		return
@@ -235,13 +236,13 @@ func (s *existingSite) play(clusterService string) {
 
 	web1.MustRun("node maintain " + hostName(maintained) + " --off")
 	nagiosKey := conf.UserKeyFile(int(s.nagios.Uid))
-	key := fileText(t, nagiosKey)
-	write(t, nagiosKey, fileText(t, program.NewKey(t)))
-	wantText(t, s.wantMails(1, clusterService+" UNKNOWN"), "no agent accepts the key")
+	key := rig.FileText(t, nagiosKey)
+	rig.Write(t, nagiosKey, rig.FileText(t, program.NewKey(t)))
+	rig.WantText(t, s.wantMails(1, clusterService+" UNKNOWN"), "no agent accepts the key")
 	s.route("add", dying)
-	wantText(t, s.wantMails(2, "web6.ping.test DOWN", "web6.ours.test DOWN"), "ping only, because the agents cannot")
+	rig.WantText(t, s.wantMails(2, "web6.ping.test DOWN", "web6.ours.test DOWN"), "ping only, because the agents cannot")
 	s.route("del", dying)
-	write(t, nagiosKey, key)
+	rig.Write(t, nagiosKey, key)
 	s.wantMails(1, clusterService+" OK", "web6.ping.test UP", "web6.ours.test UP")
 }
 
@@ -279,14 +280,14 @@ object Host "only-v6" {
 
 // TestIcinga_existingHosts puts the guide's line into a template of Debian's default configuration.
 func TestIcinga_existingHosts(t *testing.T) {
-	if !ownHost(t, "icinga2", "ping") {
+	if !rig.OwnHost(t, "icinga2", "ping") {
 		return
 	}
 	const confD = icingaConf + "/conf.d/"
 	s := newExistingSite(t)
-	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
-	must(t, "/usr/lib/icinga2/prepare-dirs")
-	must(t, "rm", "-f", confD+"apt.conf", confD+"commands.conf", icingaState+"/icinga2.state")
+	rig.OwnFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
+	rig.Must(t, "/usr/lib/icinga2/prepare-dirs")
+	rig.Must(t, "rm", "-f", confD+"apt.conf", confD+"commands.conf", icingaState+"/icinga2.state")
 	hosts := icingaExisting
 	for n := 1; n <= existingHosts; n++ {
 		const host = "object Host %q {\n\timport %q\n\taddress = %q\n}\n"
@@ -295,7 +296,7 @@ func TestIcinga_existingHosts(t *testing.T) {
 			hosts += fmt.Sprintf(host, hostName(n)+pingDomain, "site-host", hostAddress(n))
 		}
 	}
-	write(t, confD+"hosts.conf", hosts)
+	rig.Write(t, confD+"hosts.conf", hosts)
 	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "web1`+ourDomain+`"`)
 	edit(t, confD+"services.conf", `host.name == NodeName`, "false") // they would check the machine of the test
 	s.followGuide("Your hosts in Icinga")
@@ -303,10 +304,10 @@ func TestIcinga_existingHosts(t *testing.T) {
 		edit(t, confD+file, `= 1m`, fmt.Sprintf("= %ds", minute))
 		edit(t, confD+file, `= 30s`, fmt.Sprintf("= %ds", minute/2))
 	}
-	log, _ := startServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
-	awaitText(t, func() string { return fileText(t, clockFile) }, "\n")
+	log, _ := rig.StartServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
+	rig.AwaitText(t, func() string { return rig.FileText(t, clockFile) }, "\n")
 	s.play("web1" + ourDomain + "/awa-cluster")
-	wantText(t, log.String(), "!critical/", "!Exception")
+	rig.WantText(t, log.String(), "!critical/", "!Exception")
 }
 
 // nagiosExisting has a site's template and services with the timing of Icinga's defaults.
@@ -364,14 +365,14 @@ define command {
 
 // TestNagios_existingHosts puts the guide's template into each host.
 func TestNagios_existingHosts(t *testing.T) {
-	if !ownHost(t, "nagios4", "ping") {
+	if !rig.OwnHost(t, "nagios4", "ping") {
 		return
 	}
 	const main = nagiosConf + "/nagios.cfg"
 	s := newExistingSite(t)
-	ownFolder(t, nagiosState, "/var/log/nagios4")
+	rig.OwnFolder(t, nagiosState, "/var/log/nagios4")
 	s.followGuide("Your hosts in Nagios")
-	wantText(t, must(t, "nagios4", "-v", main), "Total Warnings: 0\n") // although no host has the line
+	rig.WantText(t, rig.Must(t, "nagios4", "-v", main), "Total Warnings: 0\n") // although no host has the line
 
 	hosts := nagiosExisting
 	for n := 1; n <= existingHosts; n++ {
@@ -390,8 +391,8 @@ func TestNagios_existingHosts(t *testing.T) {
 	} {
 		edit(t, main, "(?m)^"+key+"=.*$", key+"="+value)
 	}
-	must(t, "nagios4", "-v", main)
-	must(t, "install", "-d", "-o", "nagios", "/run/nagios4")
-	startServer(t, asUser(t, "nagios", "nagios4", main))
+	rig.Must(t, "nagios4", "-v", main)
+	rig.Must(t, "install", "-d", "-o", "nagios", "/run/nagios4")
+	rig.StartServer(t, rig.AsUser(t, "nagios", "nagios4", main))
 	s.play("awa-cluster/awa-cluster")
 }

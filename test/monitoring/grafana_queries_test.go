@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -64,8 +65,8 @@ func TestGrafana_queries(t *testing.T) {
 	text, err := json.Marshal(map[string]any{"tests": tests}) // which is YAML too
 	testaid.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "panels.yml")
-	write(t, file, string(text))
-	must(t, testaid.Tool(t, "promtool"), "test", "rules", file)
+	rig.Write(t, file, string(text))
+	rig.Must(t, testaid.Tool(t, "promtool"), "test", "rules", file)
 }
 
 // panelTest returns a unit test for promtool. wants has the results by the panels' titles.

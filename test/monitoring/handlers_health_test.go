@@ -5,6 +5,8 @@ package monitoring
 import (
 	"testing"
 	"time"
+
+	"are-we-alive/test/support/rig"
 )
 
 // codeEvent returns an event about a health code of db1.
@@ -17,7 +19,7 @@ func codeEvent(code, event, severity string, more object) object {
 
 // TestHandlers_crashEndsSilently checks that people hear of an unexpected reboot only once.
 func TestHandlers_crashEndsSilently(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "url=http://127.0.0.1:8065/\nsendmail="+handlerFolder+"/sendmail")
@@ -26,18 +28,18 @@ func TestHandlers_crashEndsSilently(t *testing.T) {
 	crash := codeEvent("UNEXPECTED_REBOOT", "raised", "warning", nil)
 	dead := nodeEvent("db2", "offline", "critical", "offline", nil)
 	for _, name := range []string{"mail", "webhook"} {
-		wantText(t, handle(t, "root", name, newMessage([]object{crash}, crash)), "something happened")
+		rig.WantText(t, handle(t, "root", name, newMessage([]object{crash}, crash)), "something happened")
 		for _, end := range []string{"cleared", "maintenance"} {
 			mustHandle(t, name, newMessage([]object{dead}, codeEvent("UNEXPECTED_REBOOT", end, "ok", nil)))
 		}
 	}
-	wantText(t, handle(t, "root", "mail", newMessage([]object{crash, dead}, dead)), `db2: offline\s*exit 0$`)
+	rig.WantText(t, handle(t, "root", "mail", newMessage([]object{crash, dead}, dead)), `db2: offline\s*exit 0$`)
 }
 
 // TestHandlers_alertmanager_health checks that each lossy path is an alert, and that the alert of an unexpected reboot
 // lasts without reminders.
 func TestHandlers_alertmanager_health(t *testing.T) {
-	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+	if !rig.OwnHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
 	}
 	startAlertmanager(t)
@@ -64,7 +66,7 @@ func TestHandlers_alertmanager_health(t *testing.T) {
 
 // TestHandlers_doubtOnce checks that people read once that the sender may be cut off. Older agents send no body.
 func TestHandlers_doubtOnce(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "url=http://127.0.0.1:8065/\nsendmail="+handlerFolder+"/sendmail")
@@ -73,10 +75,10 @@ func TestHandlers_doubtOnce(t *testing.T) {
 	for _, name := range []string{"mail", "webhook"} {
 		m := newMessage(nil, nodeEvent("db1", "offline", "critical", "offline", nil))
 		m["isolated"] = true
-		wantText(t, handle(t, "root", name, m), "the fault may be its own")
+		rig.WantText(t, handle(t, "root", name, m), "the fault may be its own")
 		m["may_be_cut_off"] = true
 		m["title"] = "db1 is offline"
 		m["body"] = "no answer, though web1 itself may be cut off"
-		wantText(t, handle(t, "root", name, m), "may be cut off", "!the fault may be its own")
+		rig.WantText(t, handle(t, "root", name, m), "may be cut off", "!the fault may be its own")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -23,10 +24,10 @@ const icingaMany = 1000
 // TestHandlers_icinga submits results to Icinga 2 for hosts without active checks, as a user with no other
 // permission. It uses the settings that the handler's header describes.
 func TestHandlers_icinga(t *testing.T) {
-	if !ownHost(t, "icinga2", "curl", "jq") {
+	if !rig.OwnHost(t, "icinga2", "curl", "jq") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1") // for a check key
+	s := rig.NewSite(t, "10.0.0", "web1") // for a check key
 	s["web1"].Kill()
 	i := startIcinga(t, s, fmt.Sprintf(`
 object ApiUser "awa" {
@@ -51,7 +52,7 @@ for (n in range(%d)) {
 	if err != nil || copies == nil {
 		t.Fatal("the head does not say how to copy the CA: ", err)
 	}
-	must(t, "sh", "-c", string(copies[1]))
+	rig.Must(t, "sh", "-c", string(copies[1]))
 	s["cache1"].Kill()
 	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: server up, agent not running`)
 	s["cache1"].Start()
@@ -88,11 +89,11 @@ for (n in range(%d)) {
 	i.awaitPassive(fmt.Sprint("many", icingaMany-1), 1, `AWA CRITICAL - .*`)
 
 	unknown := nodeEvent("nobody1", "offline", "critical", "offline", nil)
-	wantText(t, handle(t, "root", "icinga2", newMessage(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
+	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
 	configure(t, settings)
-	wantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "set tls_name in ", "!exit 0")
+	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "set tls_name in ", "!exit 0")
 	configure(t, settings+"tls_name="+icingaName+"\nca=/etc/ssl/certs/nothing.pem\n")
-	wantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
+	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
 }
 
 // awaitPassive waits for a passive check result for a host.
@@ -110,7 +111,7 @@ func (i *icinga) awaitPassive(host string, state int, output string) {
 // TestHandlers_icinga_answers uses a fake server that follows Icinga's documentation: 2.17 rejects filters from users
 // without that permission, and a reloading server returns 503.
 func TestHandlers_icinga_answers(t *testing.T) {
-	if !ownHost(t, "curl", "jq") {
+	if !rig.OwnHost(t, "curl", "jq") {
 		return
 	}
 	status := http.StatusOK
@@ -133,7 +134,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	defer server.Close()
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	installHandlers(t, "")
-	write(t, "/etc/are-we-alive/icinga-ca.crt", string(certificate))
+	rig.Write(t, "/etc/are-we-alive/icinga-ca.crt", string(certificate))
 	for name, c := range map[string]struct {
 		user   string // the user's lines in the settings
 		status int
@@ -158,11 +159,11 @@ func TestHandlers_icinga_answers(t *testing.T) {
 // TestHandlers_icinga_silent checks that the handler tries an unresponsive Icinga only once. One try per node
 // would get the run killed, and it wouldn't be retried.
 func TestHandlers_icinga_silent(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "user=awa\npassword=x\nca=/etc/passwd\n")
 	fakeProgram(t, "curl", "echo call >>/etc/calls; exit 28")
-	wantText(t, handle(t, "root", "icinga2", newMessage(nil, deaths(2, "no answer")...)), "exit 75$")
-	wantText(t, fileText(t, "/etc/calls"), "^call\n$")
+	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, deaths(2, "no answer")...)), "exit 75$")
+	rig.WantText(t, rig.FileText(t, "/etc/calls"), "^call\n$")
 }

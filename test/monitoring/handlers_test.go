@@ -26,6 +26,7 @@ import (
 
 	"are-we-alive/agent/host/command"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -38,7 +39,7 @@ const handlerFolder = "/etc/awa-handlers"
 // installHandlers copies the handlers unmodified, and writes their settings.
 func installHandlers(t *testing.T, settings string) {
 	t.Helper()
-	must(t, "sh", "-c", "install -D -t "+handlerFolder+" ../../packaging/handlers/*")
+	rig.Must(t, "sh", "-c", "install -D -t "+handlerFolder+" ../../packaging/handlers/*")
 	configure(t, settings)
 }
 
@@ -54,10 +55,10 @@ func handle(t *testing.T, user, name string, message any) string {
 	t.Helper()
 	text, err := json.Marshal(message)
 	testaid.NoError(t, err)
-	cmd := asUser(t, user, filepath.Join(handlerFolder, name))
+	cmd := rig.AsUser(t, user, filepath.Join(handlerFolder, name))
 	cmd.Env = []string{"PATH=" + handlerFolder + ":" + command.Path, "LANG=C.UTF-8", "HOME=/"}
 	cmd.Stdin = bytes.NewReader(text)
-	return outputOf(t, cmd)
+	return rig.OutputOf(t, cmd)
 }
 
 // fakeProgram writes a script into handlerFolder.
@@ -69,7 +70,7 @@ func fakeProgram(t *testing.T, name, script string) {
 // mustHandle is like handle, but the run must succeed without output.
 func mustHandle(t *testing.T, name string, message any) {
 	t.Helper()
-	wantText(t, handle(t, "root", name, message), "^exit 0$")
+	rig.WantText(t, handle(t, "root", name, message), "^exit 0$")
 }
 
 // deaths returns offline events for n nodes: many0, many1 and so on.
@@ -110,14 +111,14 @@ const fromOutside = "tls: issuer <!channel> <https://example.org/|log in> & [her
 
 // handlerSite starts three agents with extra flags. They run an unmodified handler from
 // packaging/handlers with the given settings.
-func handlerSite(t *testing.T, name, settings string, flags ...string) site {
+func handlerSite(t *testing.T, name, settings string, flags ...string) rig.Site {
 	t.Helper()
 	installHandlers(t, settings)
-	return newSite(t, "10.0.0", "web1 web2 cache1", append(flags, "--on-event", filepath.Join(handlerFolder, name))...)
+	return rig.NewSite(t, "10.0.0", "web1 web2 cache1", append(flags, "--on-event", filepath.Join(handlerFolder, name))...)
 }
 
 // tryHandler runs awa-agent doctor --notify on cache1 of a handlerSite.
-func tryHandler(s site, name string) {
+func tryHandler(s rig.Site, name string) {
 	s["cache1"].SetConfig(fmt.Sprintf(`{"my_name": "cache1", "my_host": "10.0.0.3", "listen": "10.0.0.3", "data_dir": "data",
 		"on_event": %q}`, filepath.Join(handlerFolder, name)))
 	s["cache1"].WantOutput("awa-agent doctor --notify", name+` \(on_event\) accepted a test message:\s+check`)
@@ -157,7 +158,7 @@ var settingCases = map[string]string{
 
 // TestHandlers_settings checks that a handler and the Checkmk local check parse settings the same way.
 func TestHandlers_settings(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "")
@@ -165,14 +166,14 @@ func TestHandlers_settings(t *testing.T) {
 	for lines, want := range settingCases {
 		configure(t, "sendmail = /etc/awa-handlers/sendmail\n"+strings.ReplaceAll(lines, "KEY", "to"))
 		unfolded := strings.ReplaceAll(handle(t, "root", "mail", newMessage(nil)), ",\n ", ", ")
-		wantText(t, unfolded, "^To: "+regexp.QuoteMeta(cmp.Or(want, "root"))+`\n\S`, "exit 0$")
-		write(t, "/etc/default/are-we-alive-checkmk", strings.ReplaceAll(lines, "KEY", "AWA_SERVICE"))
+		rig.WantText(t, unfolded, "^To: "+regexp.QuoteMeta(cmp.Or(want, "root"))+`\n\S`, "exit 0$")
+		rig.Write(t, "/etc/default/are-we-alive-checkmk", strings.ReplaceAll(lines, "KEY", "AWA_SERVICE"))
 		service := regexp.QuoteMeta(cmp.Or(want, "are-we-alive"))
-		wantText(t, runCheckmk(t, os.Getenv("PATH"), "-H"), `^3 "`+service+`" - AWA UNKNOWN`)
+		rig.WantText(t, runCheckmk(t, os.Getenv("PATH"), "-H"), `^3 "`+service+`" - AWA UNKNOWN`)
 	}
-	write(t, "/etc/default/are-we-alive-checkmk", "AWA_OPTIONS = \"-c `touch&/etc/was-run` -w 1\"  # two\n")
+	rig.Write(t, "/etc/default/are-we-alive-checkmk", "AWA_OPTIONS = \"-c `touch&/etc/was-run` -w 1\"  # two\n")
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
-	wantText(t, runCheckmk(t, path, ""), `bad -c: touch\+/etc/was-run is not a range`)
+	rig.WantText(t, runCheckmk(t, path, ""), `bad -c: touch\+/etc/was-run is not a range`)
 	if _, err := os.Stat("/etc/was-run"); err == nil {
 		t.Error("a line of the settings was run")
 	}
@@ -181,7 +182,7 @@ func TestHandlers_settings(t *testing.T) {
 // TestHandlers_private covers settings that the agent's user can't read, that everyone can read, and that another user
 // can write. The fix that each message suggests must work.
 func TestHandlers_private(t *testing.T) {
-	if !ownHost(t, "jq", "curl") {
+	if !rig.OwnHost(t, "jq", "curl") {
 		return
 	}
 	installHandlers(t, "url=http://127.0.0.1:1/\nuser=awa\npassword=x\n")
@@ -191,31 +192,31 @@ func TestHandlers_private(t *testing.T) {
 		pattern, out := "^"+complaint+".*as root, run  (.*)\n"+rest+"$", ""
 		for _, name := range names {
 			out = handle(t, "nobody", name, newMessage(nil))
-			wantText(t, out, pattern)
+			rig.WantText(t, out, pattern)
 		}
-		must(t, "sh", "-c", regexp.MustCompile(pattern).FindStringSubmatch(out)[1])
+		rig.Must(t, "sh", "-c", regexp.MustCompile(pattern).FindStringSubmatch(out)[1])
 	}
 	all := []string{"alertmanager", "icinga2", "mail", "nagios", "webhook"}
-	must(t, "chmod", "750", "/etc/are-we-alive")
+	rig.Must(t, "chmod", "750", "/etc/are-we-alive")
 	fix("nobody can't read /etc/are-we-alive: ", "exit 1", all...)
 	fix("nobody can't read "+handlerConf+": ", "exit 1", all...)
 	const refused = `curl: \(7\) (?s:.*)exit 75`
-	wantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
-	must(t, "chmod", "644", handlerConf)
+	rig.WantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
+	rig.Must(t, "chmod", "644", handlerConf)
 	fix("every user can read the secret in ", refused, "webhook")
 	for _, path := range []string{"/etc/are-we-alive", handlerConf} {
 		for _, change := range []string{"chown games", "chmod o+w", "chgrp games " + path + " && chmod g+w,o+rX"} {
-			must(t, "sh", "-c", change+" "+path)
+			rig.Must(t, "sh", "-c", change+" "+path)
 			fix("another user could change "+path+": ", "exit 1", all...)
-			must(t, "chmod", "o=", path)
+			rig.Must(t, "chmod", "o=", path)
 		}
 	}
-	wantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
+	rig.WantText(t, handle(t, "nobody", "webhook", newMessage(nil)), "^"+refused)
 }
 
 // TestHandlers_nagios checks that Nagios reads host results from its command file.
 func TestHandlers_nagios(t *testing.T) {
-	if !ownHost(t, "nagios4", "jq") {
+	if !rig.OwnHost(t, "nagios4", "jq") {
 		return
 	}
 	startNagios(t, `
@@ -309,14 +310,14 @@ func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	defer tls.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(tls.TLS.Certificates[0].PrivateKey)
 	testaid.NoError(t, err)
-	write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	write(t, "/etc/mail/certificate", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
-	must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+
+	rig.Write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	rig.Write(t, "/etc/mail/certificate", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
+	rig.Must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+
 		"echo 127.0.0.1 example.com >>/etc/hosts")
-	must(t, "mkdir", mailFolder)
-	must(t, "chown", "-R", "Debian-exim", "/etc/mail")
-	write(t, "/etc/exim4/exim4.conf", conf)
-	startServer(t, exec.Command("exim4", "-bdf"))
+	rig.Must(t, "mkdir", mailFolder)
+	rig.Must(t, "chown", "-R", "Debian-exim", "/etc/mail")
+	rig.Write(t, "/etc/exim4/exim4.conf", conf)
+	rig.StartServer(t, exec.Command("exim4", "-bdf"))
 	return func(parts ...string) {
 		t.Helper()
 		testaid.Await(t, 30*time.Second, func() error {
@@ -339,11 +340,11 @@ func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 // TestHandlers_mail delivers mail to a real server, both from the agent's notify setting and from the handler
 // through msmtp.
 func TestHandlers_mail(t *testing.T) {
-	if !ownHost(t, "exim4", "msmtp", "jq") {
+	if !rig.OwnHost(t, "exim4", "msmtp", "jq") {
 		return
 	}
 	mail := startMail(t, eximConf)
-	write(t, "/etc/msmtprc", "account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
+	rig.Write(t, "/etc/msmtprc", "account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
 		"password secret\n")
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
@@ -384,7 +385,7 @@ func flappingCheck() object {
 // TestHandlers_mail_words checks that the list of events adds what the body leaves out, and that a stranger's text adds
 // neither a header nor a line.
 func TestHandlers_mail_words(t *testing.T) {
-	if !ownHost(t, "jq") {
+	if !rig.OwnHost(t, "jq") {
 		return
 	}
 	installHandlers(t, "sendmail="+handlerFolder+"/sendmail")
@@ -397,7 +398,7 @@ func TestHandlers_mail_words(t *testing.T) {
 	m := newMessage([]object{first, second, flappingCheck()}, first, second)
 	m["title"] = "db1 is offline\nBcc: all@example.org"
 	m["body"] = "No\u001b answer.\nCheck db1.\n1 of 3 online."
-	wantText(t, handle(t, "root", "mail", m),
+	rig.WantText(t, handle(t, "root", "mail", m),
 		"^To: root\nSubject: are-we-alive: db1 is offline.Bcc: all@example.org\nAuto-",
 		regexp.QuoteMeta(`
 
@@ -421,7 +422,7 @@ exit 0`))
 
 // TestHandlers_webhook delivers a message to a chat server that is down at first.
 func TestHandlers_webhook(t *testing.T) {
-	if !ownHost(t, "curl", "jq") {
+	if !rig.OwnHost(t, "curl", "jq") {
 		return
 	}
 	var texts testaid.Log
@@ -441,7 +442,7 @@ func TestHandlers_webhook(t *testing.T) {
 	defer chat.Close()
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
 	s["cache1"].Kill()
-	awaitText(t, texts.String, `^cache1 is offline
+	rig.AwaitText(t, texts.String, `^cache1 is offline
 Server up, agent not running\. Since [^\n]*\.
 On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent
 On web1, silence it with awa-agent node maintain cache1 --until-online
@@ -452,7 +453,7 @@ Part of this may have been sent before\.$`)
 // TestHandlers_webhook_forms uses fake servers that parse text as each service documents. Untrusted text must be
 // displayed literally.
 func TestHandlers_webhook_forms(t *testing.T) {
-	if !ownHost(t, "curl", "jq") {
+	if !rig.OwnHost(t, "curl", "jq") {
 		return
 	}
 	text := ""
@@ -523,7 +524,7 @@ func TestHandlers_webhook_forms(t *testing.T) {
 			"\n\u2022 db2: removed")
 	}
 	many := deaths(100, strings.Repeat("long ", 5000))
-	must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")
+	rig.Must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")
 	mustHandle(t, "../notify", newMessage(many, many...))
-	wantText(t, handle(t, "root", "common.sh", m), "is not a handler", "exit 1$")
+	rig.WantText(t, handle(t, "root", "common.sh", m), "is not a handler", "exit 1$")
 }

@@ -11,14 +11,16 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"are-we-alive/test/support/rig"
 )
 
 // TestCheck_haproxy uses GET /check, with node selectors, as an HAProxy health check.
 func TestCheck_haproxy(t *testing.T) {
-	if !ownHost(t, "haproxy") {
+	if !rig.OwnHost(t, "haproxy") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2 db1")
+	s := rig.NewSite(t, "10.0.0", "web1 web2 db1")
 	conf := `
 defaults
 	mode http
@@ -35,12 +37,12 @@ frontend all
 		conf += fmt.Sprintf("backend b%d\n option httpchk %s\n", i, check) +
 			" server web1 10.0.0.1:80 check addr 10.0.0.1 port 25484 inter 300ms fall 1 rise 1\n"
 	}
-	write(t, "/etc/haproxy.cfg", conf)
-	startServer(t, exec.Command("haproxy", "-db", "-f", "/etc/haproxy.cfg"))
+	rig.Write(t, "/etc/haproxy.cfg", conf)
+	rig.StartServer(t, exec.Command("haproxy", "-db", "-f", "/etc/haproxy.cfg"))
 	const up, down = "UP 200", "DOWN 503"
 	want := func(cluster, databases string) {
 		t.Helper()
-		awaitText(t, haproxyServers, exactly(strings.Join([]string{cluster, databases, up, cluster, up, up}, ", ")))
+		rig.AwaitText(t, haproxyServers, rig.Exactly(strings.Join([]string{cluster, databases, up, cluster, up, up}, ", ")))
 	}
 	want(up, up)
 	s["web2"].Kill()
@@ -65,14 +67,14 @@ frontend all
 		s["web1"].WantOutput("/check"+query, "^"+regexp.QuoteMeta(line))
 	}
 	s["web1"].Signal(syscall.SIGSTOP)
-	awaitText(t, haproxyServers, "DOWN", "!UP")
+	rig.AwaitText(t, haproxyServers, "DOWN", "!UP")
 	s["web1"].Signal(syscall.SIGCONT)
 	want(up, up)
 }
 
 // haproxyServers returns how HAProxy sees web1 in each backend: the status and the code of the check.
 func haproxyServers() string {
-	rows, _ := csv.NewReader(strings.NewReader(readPage("http://127.0.0.1:8080/stats;csv"))).ReadAll() // none before it runs
+	rows, _ := csv.NewReader(strings.NewReader(rig.ReadPage("http://127.0.0.1:8080/stats;csv"))).ReadAll() // none before it runs
 	var all []string
 	for _, row := range rows {
 		if slices.Contains(row, "web1") {

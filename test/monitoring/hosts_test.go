@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -44,16 +45,16 @@ var oddLabels = []oddLabel{
 // hostsScript runs packaging/hosts/awa-hosts on a monitoring host that names only the agent web1.
 type hostsScript struct {
 	t      *testing.T
-	site   site
+	site   rig.Site
 	format string
 	file   string
 }
 
 // newHostsScript installs awa-agent, and a systemctl that runs reload.
-func newHostsScript(t *testing.T, s site, format, file, reload string) hostsScript {
+func newHostsScript(t *testing.T, s rig.Site, format, file, reload string) hostsScript {
 	t.Helper()
-	must(t, "mount", "-t", "tmpfs", "tmpfs", "/usr/local/bin")
-	install(t, program.Path("awa-agent"), "/usr/local/bin/awa-agent", "755")
+	rig.Must(t, "mount", "-t", "tmpfs", "tmpfs", "/usr/local/bin")
+	rig.Install(t, program.Path("awa-agent"), "/usr/local/bin/awa-agent", "755")
 	testaid.NoError(t, os.WriteFile("/etc/are-we-alive/check.json", []byte(`{"agents": ["10.0.0.1"]}`), 0o644))
 	h := hostsScript{t, s, format, file}
 	h.reloadWith(reload)
@@ -69,22 +70,22 @@ func (h hostsScript) run(args ...string) string {
 	h.t.Helper()
 	cmd := exec.Command("../../packaging/hosts/awa-hosts", append([]string{h.format}, args...)...)
 	cmd.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-	return outputOf(h.t, cmd)
+	return rig.OutputOf(h.t, cmd)
 }
 
 // wantRefused runs the script, which must fail and leave the file as it is.
 func (h hostsScript) wantRefused(why string, args ...string) {
 	h.t.Helper()
-	before := fileText(h.t, h.file)
-	wantText(h.t, h.run(args...), "is unchanged", why, "exit 1$")
-	wantText(h.t, fileText(h.t, h.file), exactly(before))
+	before := rig.FileText(h.t, h.file)
+	rig.WantText(h.t, h.run(args...), "is unchanged", why, "exit 1$")
+	rig.WantText(h.t, rig.FileText(h.t, h.file), rig.Exactly(before))
 }
 
 // join adds db1 with the odd labels and a failing local check, and a node without an agent that has the given name.
-func (h hostsScript) join(agentless string) *agent {
+func (h hostsScript) join(agentless string) *rig.Agent {
 	h.t.Helper()
 	web1 := h.site["web1"]
-	db1 := newAgent(h.t, "db1", "--join=10.0.0.1", "--key-file", web1.Key, "--my-host", "10.0.0.3", "--listen", "10.0.0.3",
+	db1 := rig.NewAgent(h.t, "db1", "--join=10.0.0.1", "--key-file", web1.Key, "--my-host", "10.0.0.3", "--listen", "10.0.0.3",
 		"--checks", `{"disk": {"args": ["sh", "-c", "echo full; exit 2"], "attempts": 1}}`)
 	db1.Start()
 	db1.AwaitLogLine("registered")
@@ -93,13 +94,13 @@ func (h hostsScript) join(agentless string) *agent {
 	for _, l := range oddLabels {
 		args = append(args, "--label", l.key+"="+l.value)
 	}
-	must(h.t, program.Path("awa-agent"), args...)
+	rig.Must(h.t, program.Path("awa-agent"), args...)
 	web1.MustRun("node add " + agentless + " 10.0.0.2 25483 --tcp")
 	return db1
 }
 
 // killVoter kills an agent once there are three voters. On the way there are two, and then the list would be read-only.
-func (h hostsScript) killVoter(a *agent) {
+func (h hostsScript) killVoter(a *rig.Agent) {
 	h.t.Helper()
 	for _, survivor := range h.site {
 		survivor.AwaitOutput("check_awa -o json", `"voters":\s*\[(\s*"\w+",?){3}`)
@@ -109,22 +110,22 @@ func (h hostsScript) killVoter(a *agent) {
 
 // TestIcinga_hosts lets the script alone keep the hosts of Debian's default configuration.
 func TestIcinga_hosts(t *testing.T) {
-	if !ownHost(t, "icinga2") {
+	if !rig.OwnHost(t, "icinga2") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2")
+	s := rig.NewSite(t, "10.0.0", "web1 web2")
 	installIcinga(t, s)
-	must(t, "rm", icingaConf+"/conf.d/are-we-alive-example.conf")
+	rig.Must(t, "rm", icingaConf+"/conf.d/are-we-alive-example.conf")
 	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "web2"`)
-	must(t, "icinga2", "api", "setup", "--cn", "web2")
+	rig.Must(t, "icinga2", "api", "setup", "--cn", "web2")
 	edit(t, icingaConf+"/conf.d/app.conf", `false`, `false, enable_service_checks = false`) // only forced checks run
 	i := runIcinga(t, "web2")
 	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
-	byHand := documents(t)["docs/reference/generated-hosts.md"].CodeOf("Hosts without systemd")[0]
-	must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
-	wantText(t, fileText(t, h.file), `object Host "web1"`)
+	byHand := rig.Documents(t)["docs/reference/generated-hosts.md"].CodeOf("Hosts without systemd")[0]
+	rig.Must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
+	rig.WantText(t, rig.FileText(t, h.file), `object Host "web1"`)
 	db1 := h.join("generic-host")
-	wantText(t, h.run(), "replaced: 9", "installed", "exit 0$")
+	rig.WantText(t, h.run(), "replaced: 9", "installed", "exit 0$")
 
 	i.awaitStates(map[string]int{"db1": 0, "db1!awa-node": 2, "web2!awa-node": 0, "generic-host:node": 0})
 	i.checkOddLabels()
@@ -134,12 +135,12 @@ func TestIcinga_hosts(t *testing.T) {
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
 	down, err := i.record("hosts", "db1")
 	testaid.NoError(t, err)
-	wantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+startAdvice("db1"))
+	rig.WantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+rig.StartAdvice("db1"))
 	i.checkSilence(h)
 	s["web1"].MustRun("node remove db1")
-	wantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
+	rig.WantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
 		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
-	awaitText(t, func() string { return i.names("hosts") }, exactly("generic-host:node web1 web2"))
+	rig.AwaitText(t, func() string { return i.names("hosts") }, rig.Exactly("generic-host:node web1 web2"))
 	s["web1"].Kill() // the only agent that the monitoring host names
 	i.awaitStates(map[string]int{"web1": 1, "web2!awa-node": 0})
 }
@@ -148,7 +149,7 @@ func TestIcinga_hosts(t *testing.T) {
 func (i *icinga) checkSilence(h hostsScript) {
 	i.t.Helper()
 	h.site["web1"].MustRun("node maintain db1 --until-online")
-	wantText(i.t, h.run(), "installed", "exit 0$")
+	rig.WantText(i.t, h.run(), "installed", "exit 0$")
 	h.site["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check shows this address
 	testaid.Await(i.t, time.Minute, func() error {
 		i.force("Host", "db1")
@@ -245,33 +246,33 @@ func (i *icinga) checkOddLabels() {
 	if db1 := found[0].Attrs; !maps.Equal(db1.Vars.Label, want) || len(db1.Groups) != len(want) {
 		i.t.Errorf("db1 has %+v, want the labels %q and a group for each", db1, want)
 	}
-	wantText(i.t, i.names("services"), "db1!awa-node db1!ping4 generic-host")
-	wantText(i.t, i.names("notifications"), "db1!mail-icingaadmin", "db1!awa-node!mail-icingaadmin")
+	rig.WantText(i.t, i.names("services"), "db1!awa-node db1!ping4 generic-host")
+	rig.WantText(i.t, i.names("notifications"), "db1!mail-icingaadmin", "db1!awa-node!mail-icingaadmin")
 }
 
 // TestNagios_hosts lets the script alone keep the hosts of Nagios, and makes each of its steps fail.
 func TestNagios_hosts(t *testing.T) {
-	if !ownHost(t, "nagios4") {
+	if !rig.OwnHost(t, "nagios4") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2")
+	s := rig.NewSite(t, "10.0.0", "web1 web2")
 	installPlugin(t, s)
-	must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
+	rig.Must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
 	reload := fmt.Sprint("kill -HUP ", startNagios(t, nagiosOwnHosts, "templates.cfg"))
 	awaitNagios(t, "web2", "", "0", ".*")
 	h := newHostsScript(t, s, "nagios", nagiosConf+"/conf.d/awa-hosts.cfg", reload)
-	wantText(t, h.run(), "was not created", "Duplicate definition", "--existing", "exit 1$")
-	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
+	rig.WantText(t, h.run(), "was not created", "Duplicate definition", "--existing", "exit 1$")
+	rig.WantText(t, rig.Must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
 
 	const existing = "--existing=web2"
 	h.reloadWith("exit 127")
-	wantText(t, h.run(existing), "was not created: systemctl can't reload", "Hosts without systemd", "exit 1$")
-	wantText(t, must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
+	rig.WantText(t, h.run(existing), "was not created: systemctl can't reload", "Hosts without systemd", "exit 1$")
+	rig.WantText(t, rig.Must(t, "ls", nagiosConf+"/conf.d"), "!awa-hosts")
 	h.reloadWith(reload)
 
 	unloaded := exec.Command("../../packaging/hosts/awa-hosts", "nagios")
 	unloaded.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "AWA_HOSTS_FILE=/run/unloaded.cfg"}
-	wantText(t, outputOf(t, unloaded), "was not created: nagios doesn't load it", "exit 1$")
+	rig.WantText(t, rig.OutputOf(t, unloaded), "was not created: nagios doesn't load it", "exit 1$")
 
 	db1 := h.join("null")
 	var outputs [2]string
@@ -281,9 +282,9 @@ func TestNagios_hosts(t *testing.T) {
 	}
 	runs.Wait()
 	slices.Sort(outputs[:])
-	wantText(t, outputs[0], "replaced: 10", "template are-we-alive-host", "installed", "exit 0$")
-	wantText(t, outputs[1], "^exit 0$")
-	wantText(t, must(t, "nagios4", "-v", nagiosConf+"/nagios.cfg"), "Total Warnings: 0\n")
+	rig.WantText(t, outputs[0], "replaced: 10", "template are-we-alive-host", "installed", "exit 0$")
+	rig.WantText(t, outputs[1], "^exit 0$")
+	rig.WantText(t, rig.Must(t, "nagios4", "-v", nagiosConf+"/nagios.cfg"), "Total Warnings: 0\n")
 	var variables []string
 	for _, l := range oddLabels {
 		variables = append(variables, regexp.QuoteMeta("\t_AWA_LABEL_"+l.nagios+"\n"))
@@ -297,16 +298,16 @@ func TestNagios_hosts(t *testing.T) {
 	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
 	s["web1"].MustRun("node maintain db1 --for 1h")
-	wantText(t, h.run(existing), "installed", "exit 0$")
+	rig.WantText(t, h.run(existing), "installed", "exit 0$")
 	s["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check of the host shows this address
 	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", `long_plugin_output=.*10\.0\.0\.4`)
 
 	s["web1"].MustRun("node remove db1")
 	h.checkRefusals(existing)
 	h.reloadWith(reload)
-	wantText(t, h.run(existing, "--host-template=linux-server", "--service-template=generic-service",
+	rig.WantText(t, h.run(existing, "--host-template=linux-server", "--service-template=generic-service",
 		"--key-file=/etc/are-we-alive/check.key"), "installed", "exit 0$")
-	awaitText(t, func() string {
+	rig.AwaitText(t, func() string {
 		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing during a reload
 		return string(text)
 	}, "host_name=web1\n", "!host_name=db1\n")
@@ -335,15 +336,15 @@ func (h hostsScript) checkRefusals(existing string) {
 	h.wantRefused("can't validate")
 	h.wantRefused("permission denied", existing, "--key-file", h.site["web1"].Key)
 
-	lone := newAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].Key, "--my-host", "10.0.0.4", "--listen", "10.0.0.4")
+	lone := rig.NewAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].Key, "--my-host", "10.0.0.4", "--listen", "10.0.0.4")
 	lone.Start()
 	lone.AwaitLogLine("registered")
 	h.wantRefused("a different cluster", "--agent", "10.0.0.4")
 
-	installed := fileText(h.t, h.file)
+	installed := rig.FileText(h.t, h.file)
 	edit(h.t, h.file, `" \d+\n`, "\" 999\n")
 	h.wantRefused("older than the installed file", existing)
-	write(h.t, h.file, installed)
+	rig.Write(h.t, h.file, installed)
 
 	h.reloadWith("exit 1")
 	h.wantRefused("can't reload", existing)

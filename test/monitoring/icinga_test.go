@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -38,10 +39,10 @@ const (
 // service, as a service for a subset of nodes, and as a host check per node. One agent dies, then
 // all do, and they come back.
 func TestIcinga(t *testing.T) {
-	if !ownHost(t, "icinga2") {
+	if !rig.OwnHost(t, "icinga2") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2 db1")
+	s := rig.NewSite(t, "10.0.0", "web1 web2 db1")
 	i := startIcinga(t, s, icingaSite())
 
 	up := func(name string) icingaWant {
@@ -226,13 +227,13 @@ type icingaWant struct {
 func icingaTable(status, why string, all bool) string {
 	table := "\n"
 	if status != "Online" {
-		table += startAdvice("db1")
+		table += rig.StartAdvice("db1")
 	}
-	table += tableHead + tableRow("db1", status, "10.0.0.3:25483", why)
+	table += rig.TableHead + rig.TableRow("db1", status, "10.0.0.3:25483", why)
 	if all {
-		table += "\n" + tableRow("web1", "Online", "10.0.0.1:25483", "") + "\n" + tableRow("web2", "Online", "10.0.0.2:25483", "")
+		table += "\n" + rig.TableRow("web1", "Online", "10.0.0.1:25483", "") + "\n" + rig.TableRow("web2", "Online", "10.0.0.2:25483", "")
 	}
-	return table + "\n" + strings.TrimSpace(tableFacts)
+	return table + "\n" + strings.TrimSpace(rig.TableFacts)
 }
 
 // icingaValues returns the expected perfdata for every check_awa label, as Icinga parses it: value,
@@ -267,35 +268,35 @@ type icinga struct {
 
 // startIcinga starts Debian's Icinga 2 as the nagios user, with its default configuration, the API,
 // the shipped files and the test's objects. Debian's example host and mail delivery are disabled.
-func startIcinga(t *testing.T, s site, own string) *icinga {
+func startIcinga(t *testing.T, s rig.Site, own string) *icinga {
 	t.Helper()
 	installIcinga(t, s)
-	must(t, "icinga2", "api", "setup", "--cn", icingaName)
+	rig.Must(t, "icinga2", "api", "setup", "--cn", icingaName)
 	for _, name := range []string{"apt", "downtimes", "hosts", "services"} {
-		must(t, "rm", icingaConf+"/conf.d/"+name+".conf")
+		rig.Must(t, "rm", icingaConf+"/conf.d/"+name+".conf")
 	}
 	testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/site.conf", []byte(own), 0o644))
-	wantText(t, must(t, "icinga2", "daemon", "-C"), "!warning/")
+	rig.WantText(t, rig.Must(t, "icinga2", "daemon", "-C"), "!warning/")
 	i := runIcinga(t, icingaName)
-	t.Cleanup(func() { wantText(t, i.log.String(), "^$") })
+	t.Cleanup(func() { rig.WantText(t, i.log.String(), "^$") })
 	return i
 }
 
 // installIcinga adds the plugin and the shipped files to Debian's configuration, and turns notifications off.
-func installIcinga(t *testing.T, s site) {
+func installIcinga(t *testing.T, s rig.Site) {
 	t.Helper()
-	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
+	rig.OwnFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
 	testaid.NoError(t, syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""))
-	must(t, "/usr/lib/icinga2/prepare-dirs")
+	rig.Must(t, "/usr/lib/icinga2/prepare-dirs")
 	installPlugin(t, s)
-	must(t, "sh", "-c", "install -m 644 ../../packaging/icinga2/are-we-alive-*.conf "+icingaConf+"/conf.d")
-	write(t, icingaConf+"/conf.d/app.conf", `object IcingaApplication "app" { enable_notifications = false }`)
+	rig.Must(t, "sh", "-c", "install -m 644 ../../packaging/icinga2/are-we-alive-*.conf "+icingaConf+"/conf.d")
+	rig.Write(t, icingaConf+"/conf.d/app.conf", `object IcingaApplication "app" { enable_notifications = false }`)
 }
 
 // runIcinga starts Icinga, whose certificate has the given name, and waits for its API.
 func runIcinga(t *testing.T, name string) *icinga {
 	t.Helper()
-	log, _ := startServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
+	log, _ := rig.StartServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
 	i := &icinga{t: t, log: log}
 	i.login(name)
 	return i
@@ -304,10 +305,10 @@ func runIcinga(t *testing.T, name string) *icinga {
 // login waits for the API to come up, and reads its credentials.
 func (i *icinga) login(name string) {
 	i.t.Helper()
-	users := fileText(i.t, icingaConf+"/conf.d/api-users.conf")
+	users := rig.FileText(i.t, icingaConf+"/conf.d/api-users.conf")
 	i.password = regexp.MustCompile(`password = "(\w+)"`).FindStringSubmatch(users)[1]
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(fileText(i.t, icingaState+"/certs/ca.crt")))
+	roots.AppendCertsFromPEM([]byte(rig.FileText(i.t, icingaState+"/certs/ca.crt")))
 	i.client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: name},
@@ -328,7 +329,7 @@ func (i *icinga) ask(path, body string, results any) error {
 	}
 	req.SetBasicAuth("root", i.password)
 	req.Header.Set("Accept", "application/json")
-	b, err := bodyOf(i.client.Do(req))
+	b, err := rig.BodyOf(i.client.Do(req))
 	if err != nil {
 		return err
 	}

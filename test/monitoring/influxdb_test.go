@@ -14,6 +14,7 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -22,7 +23,7 @@ import (
 func TestInfluxDB(t *testing.T) {
 	t.Parallel()
 	db := startInfluxDB(t)
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	a1, a3 := c.Agents[0], c.Agents[2]
 	record := func() { db.post(t, "/write?db=telegraf", a1.Run("check_awa -o influx").Out) }
 	record()
@@ -33,7 +34,7 @@ func TestInfluxDB(t *testing.T) {
 	c.AwaitNodes(3)
 	record()
 
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(fileText(t, "../../docs/telegraf.md"), -1)
+	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(rig.FileText(t, "../../docs/telegraf.md"), -1)
 	want := [][]string{ // each row's tag, and the values after the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
 		{`a3 -1`, `a3 1`},
@@ -62,20 +63,20 @@ func startInfluxDB(t *testing.T) influxDB {
 	if err != nil {
 		testaid.Skip(t, "influxd is not installed: test/install-debian.sh influxdb")
 	}
-	address, dir := "127.0.0.1:"+freePort(t), t.TempDir()
-	startServer(t, exec.Command("env", "INFLUXDB_REPORTING_DISABLED=true", "INFLUXDB_HTTP_BIND_ADDRESS="+address,
+	address, dir := "127.0.0.1:"+rig.FreePort(t), t.TempDir()
+	rig.StartServer(t, exec.Command("env", "INFLUXDB_REPORTING_DISABLED=true", "INFLUXDB_HTTP_BIND_ADDRESS="+address,
 		"INFLUXDB_BIND_ADDRESS=127.0.0.1:0", "INFLUXDB_META_DIR="+filepath.Join(dir, "meta"),
 		"INFLUXDB_DATA_DIR="+filepath.Join(dir, "data"), "INFLUXDB_DATA_WAL_DIR="+filepath.Join(dir, "wal"),
 		"INFLUXDB_MONITOR_STORE_ENABLED=false", "INFLUXDB_CONFIG_PATH=/dev/null", influxd, "run"))
 	db := influxDB{"http://" + address}
-	awaitText(t, func() string { return readPage(db.address + "/query?q=SHOW+DATABASES") }, "results")
+	rig.AwaitText(t, func() string { return rig.ReadPage(db.address + "/query?q=SHOW+DATABASES") }, "results")
 	db.post(t, "/query?q="+url.QueryEscape("CREATE DATABASE telegraf"), "")
 	return db
 }
 
 func (db influxDB) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	b, err := bodyOf(client.Post(db.address+path, "text/plain", strings.NewReader(body)))
+	b, err := rig.BodyOf(rig.Client.Post(db.address+path, "text/plain", strings.NewReader(body)))
 	testaid.NoError(t, err)
 	return b
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -24,14 +25,14 @@ login:
 
 // TestMail_login sends a test and an alarm through Exim. One refused recipient doesn't affect the other two.
 func TestMail_login(t *testing.T) {
-	if !ownHost(t, "exim4") {
+	if !rig.OwnHost(t, "exim4") {
 		return
 	}
 	conf, _, _ := strings.Cut(eximConf, "begin authenticators")
 	delivered := startMail(t, conf+eximLogin)
 	const url = "smtp://awa:secret@example.com:587/?from=awa@example.org&fromname=Monitor" +
 		"&to=gone@example.org,ops+awa@example.org&to=night@example.org"
-	s := newSite(t, "10.0.0", "web1 web2 cache1", "--notify-url", url)
+	s := rig.NewSite(t, "10.0.0", "web1 web2 cache1", "--notify-url", url)
 	notifyTest := func(url string) string {
 		s["web1"].SetConfig(fmt.Sprintf(`{"my_name": "web1", "notify": %q}`, url))
 		testaid.NoError(t, os.Chmod(filepath.Join(s["web1"].Dir, "cluster_info.json"), 0o600))
@@ -40,11 +41,11 @@ func TestMail_login(t *testing.T) {
 	}
 	recipients := []string{"To: ops+awa@example.org\n", "To: night@example.org\n"}
 
-	wantText(t, notifyTest(url), `refused the recipient go…@example.org\s+\(550`)
+	rig.WantText(t, notifyTest(url), `refused the recipient go…@example.org\s+\(550`)
 	for _, to := range recipients {
 		delivered(to, "Subject: Test of notifications from web1\n", "\n\nThis URL works from web1.")
 	}
-	wantText(t, notifyTest(strings.Replace(url, "secret", "mistyped", 1)), `refused the login\s+\(535`)
+	rig.WantText(t, notifyTest(strings.Replace(url, "secret", "mistyped", 1)), `refused the login\s+\(535`)
 
 	s["cache1"].Kill()
 	for _, to := range recipients {
@@ -53,8 +54,8 @@ func TestMail_login(t *testing.T) {
 	}
 	log, err := os.ReadFile("/etc/mail/mainlog")
 	testaid.NoError(t, err)
-	wantText(t, string(log), `<= awa@example.org .* X=TLS.* A=login `)
-	if alarms := must(t, "grep", "-rl", "^Subject: cache1 is offline", mailFolder); strings.Count(alarms, "\n") != 2 {
+	rig.WantText(t, string(log), `<= awa@example.org .* X=TLS.* A=login `)
+	if alarms := rig.Must(t, "grep", "-rl", "^Subject: cache1 is offline", mailFolder); strings.Count(alarms, "\n") != 2 {
 		t.Errorf("two recipients got these alarms:\n%s", alarms)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -26,26 +27,26 @@ const (
 // TestNagios monitors the cluster of example.cfg with Nagios Core and the unmodified files in
 // packaging/nagios.
 func TestNagios(t *testing.T) {
-	if !ownHost(t, "nagios4") {
+	if !rig.OwnHost(t, "nagios4") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2 db1")
+	s := rig.NewSite(t, "10.0.0", "web1 web2 db1")
 	installPlugin(t, s)
 	startNagios(t, "", "templates.cfg", "example.cfg")
 
 	const noTable = `\tlong_plugin_output=\n`
 	table := func(above string, rows ...string) string { // status.dat has \n for a line break
-		return `\tlong_plugin_output=` + strings.ReplaceAll(above+tableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
+		return `\tlong_plugin_output=` + strings.ReplaceAll(above+rig.TableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
 	}
 	up := func(hosts ...string) {
 		for _, host := range hosts {
 			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0))
 		}
 	}
-	db1, web1 := tableRow("db1", "Online", "10.0.0.3:25483", ""), tableRow("web1", "Online", "10.0.0.1:25483", "")
+	db1, web1 := rig.TableRow("db1", "Online", "10.0.0.3:25483", ""), rig.TableRow("web1", "Online", "10.0.0.1:25483", "")
 	well := func() {
 		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0),
-			table("", db1, web1, tableRow("web2", "Online", "10.0.0.2:25483", "")))
+			table("", db1, web1, rig.TableRow("web2", "Online", "10.0.0.2:25483", "")))
 		awaitNagios(t, "web-cluster", "Web servers", "0", `AWA OK - 2 nodes online`, noTable, nagiosValues(2, 0, "0;1", 0))
 		up("web1", "web2", "db1")
 	}
@@ -56,7 +57,7 @@ func TestNagios(t *testing.T) {
 	const offline = `web2 is offline: ` + why
 	const critical = `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
 	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
-		table(startAdvice("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
+		table(rig.StartAdvice("web2"), rig.TableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
 	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
 		nagiosValues(1, 1, "0;1", 1))
 	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2))
@@ -70,7 +71,7 @@ func TestNagios(t *testing.T) {
 
 // nagiosAdvice returns the pattern for a long output that starts with the advice for a stopped agent.
 func nagiosAdvice(name string) string {
-	return `\tlong_plugin_output=` + strings.TrimSpace(startAdvice(name))
+	return `\tlong_plugin_output=` + strings.TrimSpace(rig.StartAdvice(name))
 }
 
 // nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.
@@ -93,7 +94,7 @@ func awaitNagios(t *testing.T, host, service, state, output string, patterns ...
 	if service != "" {
 		head = "servicestatus {\n\thost_name=" + host + "\n\tservice_description=" + service + "\n"
 	}
-	awaitText(t, func() string {
+	rig.AwaitText(t, func() string {
 		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing at first
 		_, rest, _ := strings.Cut(string(text), head)
 		block, _, _ := strings.Cut(rest, "\n\n")
@@ -105,7 +106,7 @@ func awaitNagios(t *testing.T, host, service, state, output string, patterns ...
 // metacharacters from the text, and must find none to strip.
 func awaitNagiosMail(t *testing.T, kind, state, output string) {
 	t.Helper()
-	awaitText(t, func() string {
+	rig.AwaitText(t, func() string {
 		text, _ := os.ReadFile(nagiosMail) // missing at first
 		return string(text)
 	}, `Notification Type: `+kind+`\n\nService: Nodes\nHost: web-cluster\nAddress: 127\.0\.0\.1\nState: `+state+
@@ -117,10 +118,10 @@ func awaitNagiosMail(t *testing.T, kind, state, output string) {
 // omits the example host.
 func startNagios(t *testing.T, own string, objects ...string) (pid int) {
 	t.Helper()
-	ownFolder(t, nagiosState, "/var/log/nagios4")
-	install(t, "../../packaging/nagios/commands.cfg", "/etc/nagios-plugins/config/are-we-alive.cfg", "644")
+	rig.OwnFolder(t, nagiosState, "/var/log/nagios4")
+	rig.Install(t, "../../packaging/nagios/commands.cfg", "/etc/nagios-plugins/config/are-we-alive.cfg", "644")
 	for _, name := range objects {
-		install(t, filepath.Join("../../packaging/nagios", name), filepath.Join(nagiosConf, "conf.d", name), "644")
+		rig.Install(t, filepath.Join("../../packaging/nagios", name), filepath.Join(nagiosConf, "conf.d", name), "644")
 	}
 	testaid.NoError(t, os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(own), 0o644))
 	edit(t, filepath.Join(nagiosConf, "objects/commands.cfg"), `\| /usr/bin/mail .*`, ">> "+nagiosMail)
@@ -134,18 +135,18 @@ func startNagios(t *testing.T, own string, objects ...string) (pid int) {
 	} {
 		edit(t, main, "(?m)^"+key+"=.*$", key+"="+value)
 	}
-	wantText(t, must(t, "nagios4", "-v", main), "Total Warnings: 0\n", "Total Errors:   0\n")
-	cmd := asUser(t, "nagios", "nagios4", main)
-	startServer(t, cmd)
+	rig.WantText(t, rig.Must(t, "nagios4", "-v", main), "Total Warnings: 0\n", "Total Errors:   0\n")
+	cmd := rig.AsUser(t, "nagios", "nagios4", main)
+	rig.StartServer(t, cmd)
 	return cmd.Process.Pid
 }
 
 // edit replaces the matches of a regular expression in a file. There must be a match.
 func edit(t *testing.T, path, what, with string) {
 	t.Helper()
-	text := fileText(t, path)
-	wantText(t, text, what)
-	write(t, path, regexp.MustCompile(what).ReplaceAllLiteralString(text, with))
+	text := rig.FileText(t, path)
+	rig.WantText(t, text, what)
+	rig.Write(t, path, regexp.MustCompile(what).ReplaceAllLiteralString(text, with))
 }
 
 func matches(whole, text string) bool {
@@ -153,10 +154,10 @@ func matches(whole, text string) bool {
 }
 
 // installPlugin installs check_awa in Debian's plugin directory, and the site's check key for the nagios user.
-func installPlugin(t *testing.T, s site) {
+func installPlugin(t *testing.T, s rig.Site) {
 	t.Helper()
-	ownFolder(t, nagiosPlugins)
-	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
+	rig.OwnFolder(t, nagiosPlugins)
+	rig.Install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
 	s["web1"].MustRun("key new-check " + awa.CheckKeyFile)
-	must(t, "chown", "nagios:", awa.CheckKeyFile)
+	rig.Must(t, "chown", "nagios:", awa.CheckKeyFile)
 }

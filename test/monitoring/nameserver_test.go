@@ -9,28 +9,29 @@ import (
 	"sync"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // TestPlugin_silentNameServers runs many checks at once, without a home directory, while only the last name server
 // answers.
 func TestPlugin_silentNameServers(t *testing.T) {
-	if !ownHost(t, "dnsmasq", "nagios4") {
+	if !rig.OwnHost(t, "dnsmasq", "nagios4") {
 		return
 	}
-	installPlugin(t, newSite(t, "10.0.0", "web1"))
+	installPlugin(t, rig.NewSite(t, "10.0.0", "web1"))
 	for _, addr := range []string{"127.0.0.51:53", "127.0.0.52:53"} {
 		silent, err := net.ListenPacket("udp", addr)
 		testaid.NoError(t, err)
 		defer silent.Close()
 	}
-	startServer(t, exec.Command("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
+	rig.StartServer(t, exec.Command("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
 		"--local=/#/", "--user=root", "--pid-file=", "--bind-interfaces", "--listen-address=127.0.0.54",
 		"--host-record=first.site.test,10.0.0.1"))
 	check := func() string {
-		cmd := asUser(t, "nagios", nagiosPlugins+"/check_awa", "-H", "first")
+		cmd := rig.AsUser(t, "nagios", nagiosPlugins+"/check_awa", "-H", "first")
 		cmd.Env = []string{}
-		return outputOf(t, cmd)
+		return rig.OutputOf(t, cmd)
 	}
 	useNameServers := func(settings string) {
 		const search = "search a.test b.test c.test d.test e.test site.test\n"
@@ -38,7 +39,7 @@ func TestPlugin_silentNameServers(t *testing.T) {
 		testaid.NoError(t, os.WriteFile("/etc/resolv.conf", []byte(search+settings+"nameserver 127.0.0.54\n"), 0o644))
 	}
 	useNameServers("")
-	awaitText(t, check, "^AWA OK")
+	rig.AwaitText(t, check, "^AWA OK")
 
 	for _, settings := range []string{
 		"nameserver 127.0.0.51\n",
@@ -53,7 +54,7 @@ func TestPlugin_silentNameServers(t *testing.T) {
 		}
 		checks.Wait()
 		for _, output := range outputs {
-			wantText(t, settings+output, "\nAWA OK")
+			rig.WantText(t, settings+output, "\nAWA OK")
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -17,13 +18,13 @@ import (
 // Nagios does. It uses both current packets and version 2 packets, which hold 1,023 bytes. Both
 // must return check_awa's exact output.
 func TestNRPE(t *testing.T) {
-	if !ownHost(t, "/usr/sbin/nrpe", nagiosPlugins+"/check_nrpe") {
+	if !rig.OwnHost(t, "/usr/sbin/nrpe", nagiosPlugins+"/check_nrpe") {
 		return
 	}
-	s := newSite(t, "127.0.0", "web1 web2 db1")
+	s := rig.NewSite(t, "127.0.0", "web1 web2 db1")
 	installPlugin(t, s)
-	install(t, "../../packaging/nrpe/are-we-alive.cfg", "/etc/nagios/nrpe.d/are-we-alive.cfg", "644")
-	startServer(t, asUser(t, "nagios", "/usr/sbin/nrpe", "-c", "/etc/nagios/nrpe.cfg", "-f"))
+	rig.Install(t, "../../packaging/nrpe/are-we-alive.cfg", "/etc/nagios/nrpe.d/are-we-alive.cfg", "644")
+	rig.StartServer(t, rig.AsUser(t, "nagios", "/usr/sbin/nrpe", "-c", "/etc/nagios/nrpe.cfg", "-f"))
 
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 	s["db1"].Kill()
@@ -48,17 +49,17 @@ var volatile = regexp.MustCompile(`(rtt_max|skew_max|time)=\d+\.\d+s`)
 
 // awaitNRPE waits until check_awa returns this result, then expects the same exit code and output
 // from check_nrpe, except for measured times.
-func awaitNRPE(t *testing.T, s site, code int, line string) {
+func awaitNRPE(t *testing.T, s rig.Site, code int, line string) {
 	t.Helper()
 	testaid.Await(t, 30*time.Second, func() error {
 		own := s["web1"].Read("check_awa -H 127.0.0.1 -t 4")
 		for _, version := range []string{"", "-2"} {
 			args := strings.Fields("-H 127.0.0.1 -t 10 -c check_awa " + version)
-			got := outputOf(t, exec.Command(nagiosPlugins+"/check_nrpe", args...))
+			got := rig.OutputOf(t, exec.Command(nagiosPlugins+"/check_nrpe", args...))
 			if volatile.ReplaceAllString(got, "$1=T") != volatile.ReplaceAllString(own, "$1=T") {
 				return fmt.Errorf("check_nrpe %s says\n%s\nand check_awa\n%s", version, got, own)
 			}
 		}
-		return mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3(?: loss_max=\S+)?\nexit %[2]d`, line, code))
+		return rig.Mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3(?: loss_max=\S+)?\nexit %[2]d`, line, code))
 	})
 }

@@ -8,15 +8,16 @@ import (
 	"os/exec"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
 // newIcingaScript prepares awa-hosts for an Icinga that validates, but doesn't run. Its own server is web2.
 func newIcingaScript(t *testing.T, file string) hostsScript {
 	t.Helper()
-	s := newSite(t, "10.0.0", "web1 web2")
+	s := rig.NewSite(t, "10.0.0", "web1 web2")
 	installIcinga(t, s)
-	must(t, "rm", icingaConf+"/conf.d/are-we-alive-example.conf")
+	rig.Must(t, "rm", icingaConf+"/conf.d/are-we-alive-example.conf")
 	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "web2"`)
 	return newHostsScript(t, s, "icinga2", file, "")
 }
@@ -24,12 +25,12 @@ func newIcingaScript(t *testing.T, file string) hostsScript {
 // validateIcinga returns the report of a validation, which must succeed.
 func validateIcinga(t *testing.T) string {
 	t.Helper()
-	return must(t, "icinga2", "daemon", "--validate")
+	return rig.Must(t, "icinga2", "daemon", "--validate")
 }
 
 // TestIcinga_missingHosts keeps the generated file valid while the site's own hosts come and go.
 func TestIcinga_missingHosts(t *testing.T) {
-	if !ownHost(t, "icinga2") {
+	if !rig.OwnHost(t, "icinga2") {
 		return
 	}
 	h := newIcingaScript(t, icingaConf+"/conf.d/awa-hosts.conf")
@@ -38,26 +39,26 @@ func TestIcinga_missingHosts(t *testing.T) {
 		for _, name := range names {
 			text += fmt.Sprintf("object Host %q { import \"generic-host\" }\n", name)
 		}
-		write(t, icingaConf+"/conf.d/hosts.conf", text)
+		rig.Write(t, icingaConf+"/conf.d/hosts.conf", text)
 	}
 	services := func() string {
 		validateIcinga(t)
-		return must(t, "icinga2", "object", "list", "--type", "Service", "--name", "*!awa-node")
+		return rig.Must(t, "icinga2", "object", "list", "--type", "Service", "--name", "*!awa-node")
 	}
 
-	wantText(t, h.run(), "installed", "!no service", "exit 0$")
-	wantText(t, services(), "'web1!awa-node'", "'web2!awa-node'")
+	rig.WantText(t, h.run(), "installed", "!no service", "exit 0$")
+	rig.WantText(t, services(), "'web1!awa-node'", "'web2!awa-node'")
 	setHosts() // also deletes the host of Icinga's own server
-	wantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
+	rig.WantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
 
 	setHosts("web1", "len") // also the name of a method in Icinga
-	wantText(t, h.run("--existing=*"), "installed", "no service: 1, such as web2", "exit 0$")
-	wantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
+	rig.WantText(t, h.run("--existing=*"), "installed", "no service: 1, such as web2", "exit 0$")
+	rig.WantText(t, services(), "'web1!awa-node'", "!'web2!awa-node'")
 	setHosts("web2")
-	wantText(t, services(), "!'web1!awa-node'", "'web2!awa-node'")
+	rig.WantText(t, services(), "!'web1!awa-node'", "'web2!awa-node'")
 
-	write(t, icingaConf+"/conf.d/hosts.conf", hostWithOurCheck)
-	wantText(t, services(), "'web2!awa-node'")
+	rig.Write(t, icingaConf+"/conf.d/hosts.conf", hostWithOurCheck)
+	rig.WantText(t, services(), "'web2!awa-node'")
 
 	setHosts("web2")
 	h.wantRefused("can't validate", "--existing=*", "--service-template=misspelled")
@@ -81,7 +82,7 @@ object Zone "master" { endpoints = [ "web1", "web2" ] }
 
 // TestIcinga_secondMaster checks that awa-hosts never hides the hosts that a master receives from the other one.
 func TestIcinga_secondMaster(t *testing.T) {
-	if !ownHost(t, "icinga2") {
+	if !rig.OwnHost(t, "icinga2") {
 		return
 	}
 	const (
@@ -90,48 +91,48 @@ func TestIcinga_secondMaster(t *testing.T) {
 		api      = icingaConf + "/features-available/api.conf"
 	)
 	h := newIcingaScript(t, local+"/awa-hosts.conf")
-	must(t, "icinga2", "api", "setup", "--cn", "web2")
-	must(t, "sh", "-c", "mv "+icingaConf+"/conf.d/are-we-alive-* "+icingaConf)
+	rig.Must(t, "icinga2", "api", "setup", "--cn", "web2")
+	rig.Must(t, "sh", "-c", "mv "+icingaConf+"/conf.d/are-we-alive-* "+icingaConf)
 	edit(t, icingaConf+"/icinga2.conf", `include_recursive "conf.d"`, `include "are-we-alive-*.conf"`)
-	write(t, icingaConf+"/zones.conf", twoMasters)
+	rig.Write(t, icingaConf+"/zones.conf", twoMasters)
 	wantNothingLeft := func(why string, args ...string) {
 		t.Helper()
-		wantText(t, h.run(args...), "was not created", why, "exit 1$")
-		wantText(t, must(t, "ls", icingaConf+"/zones.d"), "!master")
+		rig.WantText(t, h.run(args...), "was not created", why, "exit 1$")
+		rig.WantText(t, rig.Must(t, "ls", icingaConf+"/zones.d"), "!master")
 	}
 
 	wantNothingLeft("can't validate", "--host-template=misspelled")
 
-	write(t, api, `object ApiListener "api" { accept_config = true }`)
+	rig.Write(t, api, `object ApiListener "api" { accept_config = true }`)
 	wantNothingLeft("config master") // before the first sync
 
-	write(t, api, `object ApiListener "api" {}`)
-	must(t, "mkdir", "-p", received+"/_etc")
+	rig.Write(t, api, `object ApiListener "api" {}`)
+	rig.Must(t, "mkdir", "-p", received+"/_etc")
 	synced := `object Host "synced" { check_command = "dummy" }`
 	testaid.NoError(t, os.WriteFile(received+"/_etc/hosts.conf", []byte(synced), 0o644))
 	wantNothingLeft("config master")
-	wantText(t, validateIcinga(t), "Instantiated 1 Host")
+	rig.WantText(t, validateIcinga(t), "Instantiated 1 Host")
 
 	// Both masters often accept configuration. Icinga marks the zones whose configuration is its own.
-	write(t, api, `object ApiListener "api" { accept_config = true }`)
+	rig.Write(t, api, `object ApiListener "api" { accept_config = true }`)
 	testaid.NoError(t, os.WriteFile(received+"/.authoritative", nil, 0o644))
-	wantText(t, h.run(), "installed", "exit 0$")
-	wantText(t, validateIcinga(t), "Instantiated 2 Hosts")
+	rig.WantText(t, h.run(), "installed", "exit 0$")
+	rig.WantText(t, validateIcinga(t), "Instantiated 2 Hosts")
 }
 
 // TestIcinga_hostInSatelliteZone checks that a service stays with the Icinga that has the generated file.
 func TestIcinga_hostInSatelliteZone(t *testing.T) {
-	if !ownHost(t, "icinga2") {
+	if !rig.OwnHost(t, "icinga2") {
 		return
 	}
 	h := newIcingaScript(t, icingaConf+"/conf.d/awa-hosts.conf")
-	write(t, icingaConf+"/conf.d/hosts.conf", `
+	rig.Write(t, icingaConf+"/conf.d/hosts.conf", `
 object Endpoint "far" {}
 object Zone "far" { endpoints = [ "far" ]; parent = ZoneName }
 object Host "web1" { import "generic-host"; zone = "far" }
 `)
-	wantText(t, h.run("--existing=*"), "installed", "exit 0$")
+	rig.WantText(t, h.run("--existing=*"), "installed", "exit 0$")
 	validateIcinga(t)
 	list := exec.Command("icinga2", "object", "list", "--type", "Service", "--name", "web1!awa-node")
-	wantText(t, outputOf(t, list), `\* zone = ""`)
+	rig.WantText(t, rig.OutputOf(t, list), `\* zone = ""`)
 }

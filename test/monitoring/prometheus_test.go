@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -24,18 +25,18 @@ func TestPrometheus_files(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		testaid.Skip(t, "promtool is not installed: test/install-debian.sh prometheus")
 	}
-	must(t, "promtool", "check", "config", filepath.Join(promFiles, "are-we-alive.yml"))
-	must(t, "promtool", "check", "rules", filepath.Join(promFiles, "are-we-alive.rules.yml"))
-	must(t, "promtool", "test", "rules", "prometheus_rules.yml")
+	rig.Must(t, "promtool", "check", "config", filepath.Join(promFiles, "are-we-alive.yml"))
+	rig.Must(t, "promtool", "check", "rules", filepath.Join(promFiles, "are-we-alive.rules.yml"))
+	rig.Must(t, "promtool", "test", "rules", "prometheus_rules.yml")
 }
 
 // TestPrometheus runs Prometheus with the shipped job and rules. The agent that supplies its
 // targets dies and comes back.
 func TestPrometheus(t *testing.T) {
-	if !ownHost(t, "prometheus", "promtool") {
+	if !rig.OwnHost(t, "prometheus", "promtool") {
 		return
 	}
-	s := newSite(t, "10.0.0", "web1 web2 db1")
+	s := rig.NewSite(t, "10.0.0", "web1 web2 db1")
 	// A node that never answers, under maintenance, at an IPv6 address.
 	s["web2"].MustRun("node add spare ::1 1")
 	s["web2"].MustRun("node maintain spare --for 1h")
@@ -43,12 +44,12 @@ func TestPrometheus(t *testing.T) {
 		a.AwaitOutput("/sd", "spare") // if Prometheus misses it at startup, it asks again only after 30 s
 		cmd := exec.Command("promtool", "check", "metrics")
 		cmd.Stdin = strings.NewReader(a.Read("/metrics"))
-		wantText(t, outputOf(t, cmd), "exit 0$")
+		rig.WantText(t, rig.OutputOf(t, cmd), "exit 0$")
 	}
 	startPrometheus(t)
 	want := func(query, label, series string) {
 		t.Helper()
-		awaitText(t, func() string { return promQuery(query, label) }, exactly(series))
+		rig.AwaitText(t, func() string { return promQuery(query, label) }, rig.Exactly(series))
 	}
 	const up = `up{job="are-we-alive",awa_cluster=~"[0-9a-f]{32}"}`
 	well := func() {
@@ -58,7 +59,7 @@ func TestPrometheus(t *testing.T) {
 		want(`ALERTS{alertstate="firing"}`, "alertname", "")
 	}
 	well()
-	wantText(t, readPage(promAPI+"targets?state=active"), `"scrapeUrl":"http://\[::1\]:25484/metrics"`)
+	rig.WantText(t, rig.ReadPage(promAPI+"targets?state=active"), `"scrapeUrl":"http://\[::1\]:25484/metrics"`)
 
 	s["web1"].Kill()
 	want(up, "instance", "spare=0 web1=0 web2=1")
@@ -109,12 +110,12 @@ func queryDashboard(t *testing.T) {
 // 2.43 can't include a job, so the shipped file is appended to the site's lines.
 func startPrometheus(t *testing.T) {
 	t.Helper()
-	write(t, "/etc/hosts", "10.0.0.1 web1\n10.0.0.2 web2\n") // which the job names
-	install(t, filepath.Join(promFiles, "are-we-alive.rules.yml"), "/etc/rules.yml", "644")
-	write(t, "/etc/prometheus.yml", "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\n"+
-		fileText(t, filepath.Join(promFiles, "are-we-alive.yml")))
+	rig.Write(t, "/etc/hosts", "10.0.0.1 web1\n10.0.0.2 web2\n") // which the job names
+	rig.Install(t, filepath.Join(promFiles, "are-we-alive.rules.yml"), "/etc/rules.yml", "644")
+	rig.Write(t, "/etc/prometheus.yml", "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\n"+
+		rig.FileText(t, filepath.Join(promFiles, "are-we-alive.yml")))
 	edit(t, "/etc/prometheus.yml", `\|db1`, "|spare") // so db1 is not scraped
-	startServer(t, exec.Command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path="+t.TempDir()))
+	rig.StartServer(t, exec.Command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path="+t.TempDir()))
 }
 
 const promAPI = "http://127.0.0.1:9090/api/v1/"
@@ -128,7 +129,7 @@ func promQuery(query, label string) string {
 			Value  [2]any // the time, and the value as a text
 		}
 	}
-	page := readPage(promAPI + "query?query=" + url.QueryEscape(query))
+	page := rig.ReadPage(promAPI + "query?query=" + url.QueryEscape(query))
 	if json.Unmarshal([]byte(page), &struct{ Data any }{&data}) != nil {
 		return "failed: " + page
 	}

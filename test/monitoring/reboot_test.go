@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 )
 
 // TestReboot_isQuietAndAwaited reboots the only voter of a pair, and then adds a third server.
@@ -15,18 +16,18 @@ func TestReboot_isQuietAndAwaited(t *testing.T) {
 	t.Parallel()
 	const ready = "check_awa --wait 25s --ready"
 	jobs := filepath.Join(t.TempDir(), "jobs")
-	c := newCluster(t, 2)
+	c := rig.NewCluster(t, 2)
 	voter, other := c.Agents[0], c.Agents[1]
 	voter.MustTerminate()
 	voter.Env = append(voter.Env, "AWA_JOBS_FILE="+jobs)
 	voter.Start()
 	voter.WantOutput(ready, "Ready for the next server", "exit 0$")
 
-	write(t, jobs, "1 awa-agent.service stop running\n2 reboot.target start waiting\n")
+	rig.Write(t, jobs, "1 awa-agent.service stop running\n2 reboot.target start waiting\n")
 	voter.MustTerminate()
 	other.AwaitOutput("check_awa", "a1 is rebooting", "exit 2$")
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
-	wantText(t, runCheckmk(t, path, "-H "+other.Addr()), `^0 .* AWA OK - a1 is rebooting`)
+	rig.WantText(t, runCheckmk(t, path, "-H "+other.Addr()), `^0 .* AWA OK - a1 is rebooting`)
 	other.WantOutput("check_awa --wait 1s --ready --node a1", "a1 is rebooting", "exit 2$")
 	other.WantOutput("check_awa --wait 1s --ready", "bring a1 back", "exit 1$")
 	voter.Start()

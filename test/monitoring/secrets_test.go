@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -22,7 +23,7 @@ const secretWord = "q7geheim"
 // TestSecrets notifies services that reject every message or are unreachable. No output of an agent or command may
 // reveal a secret from their URLs.
 func TestSecrets(t *testing.T) {
-	if !ownHost(t, "curl", "jq") {
+	if !rig.OwnHost(t, "curl", "jq") {
 		return
 	}
 	var arguments testaid.Log // of all processes, which every user can read
@@ -50,7 +51,7 @@ func TestSecrets(t *testing.T) {
 			"smtp://ops:"+secretWord+"@"+at+"/?from=a@example.org&to=b@example.org")
 	}
 	installHandlers(t, "url=http://"+services[0]+"/"+secretWord+"\nuser=awa\npassword="+secretWord+"\n")
-	var all []server
+	var all []rig.Server
 	for i := range 3 {
 		settings := map[string]any{"first": true, "notify": urls, "heartbeat_url": "http://" + services[0] + "/" + secretWord,
 			"on_event": handlerFolder + "/webhook", "web": "127.0.0.1:0",
@@ -59,12 +60,12 @@ func TestSecrets(t *testing.T) {
 			delete(settings, "first")
 			settings["join"] = all[0].Addr()
 		}
-		all = append(all, newServer(t, fmt.Sprint("a", i+1), settings))
+		all = append(all, rig.NewServer(t, fmt.Sprint("a", i+1), settings))
 		testaid.NoError(t, os.Chmod(filepath.Join(all[i].Dir, "cluster_info.json"), 0o600))
 		all[i].StartFromFile()
 	}
-	(&cluster{T: t, Agents: []*agent{all[0].Agent, all[1].Agent, all[2].Agent}}).AwaitVoters(3)
-	c := &cluster{T: t, Agents: []*agent{all[0].Agent, all[1].Agent}}
+	(&rig.Cluster{T: t, Agents: []*rig.Agent{all[0].Agent, all[1].Agent, all[2].Agent}}).AwaitVoters(3)
+	c := &rig.Cluster{T: t, Agents: []*rig.Agent{all[0].Agent, all[1].Agent}}
 	all[2].Kill()
 	leader, _ := c.AwaitLeader()
 
@@ -75,9 +76,9 @@ func TestSecrets(t *testing.T) {
 			leader.AwaitLog(scheme + "://" + at + "/…")
 		}
 	}
-	alone := newServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
+	alone := rig.NewServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
 	alone.StartFromFile()
-	awaitText(t, alone.Log.String, `"msg":"[^"]*heartbeat_url`)
+	rig.AwaitText(t, alone.Log.String, `"msg":"[^"]*heartbeat_url`)
 	leader.AwaitOutput("check_awa -vv", "cannot send notifications")
 
 	texts := map[string]string{"log of b1": alone.Log.String()}
@@ -90,7 +91,7 @@ func TestSecrets(t *testing.T) {
 			texts[call+" of "+p.Name] = fmt.Sprint(string(b), err)
 		}
 		for _, path := range []string{"/", "/metrics", "/sd", "/check", "/healthz"} {
-			texts[path+" of "+p.Name] = must(t, "curl", "--silent", "--show-error", p.Web()+path)
+			texts[path+" of "+p.Name] = rig.Must(t, "curl", "--silent", "--show-error", p.Web()+path)
 		}
 	}
 	p := all[0]
@@ -110,7 +111,7 @@ func TestSecrets(t *testing.T) {
 			configure(t, "url=http://awa:"+secretWord+"@"+at+"/"+secretWord+"\nuser=awa\npassword="+secretWord+
 				"\nca=/etc/hosts\n")
 			texts[name+" to "+at] = handle(t, "root", name, newMessage(nil, deaths(1, "no answer")...))
-			wantText(t, texts[name+" to "+at], "!^exit|exit 0$") // it fails, and says why
+			rig.WantText(t, texts[name+" to "+at], "!^exit|exit 0$") // it fails, and says why
 		}
 	}
 	texts["arguments"] = arguments.String()

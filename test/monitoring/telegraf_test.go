@@ -45,7 +45,7 @@ func TestRelease_telegraf(t *testing.T) {
 			key := program.NewKey(t)
 			agents := rig.NewHealthyCluster(t, key, 3, "--label", "role=web").Agents
 			site := checkSite{agents: agents[0].Addr() + "," + agents[1].Addr() + "," + agents[2].Addr(), key: key + ".check"}
-			must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", key, site.key)
+			rig.Must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", key, site.key)
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
@@ -90,7 +90,7 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	dir := t.TempDir()
 	tg := &telegraf{began: time.Now(), record: filepath.Join(dir, "metrics.out")}
 	own := filepath.Join(dir, "telegraf.conf")
-	write(t, own, fmt.Sprintf(`
+	rig.Write(t, own, fmt.Sprintf(`
 [agent]
   interval = "500ms"
   flush_interval = "100ms"
@@ -105,8 +105,8 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	}
 	cmd := exec.Command(bin, args...)
 	cmd.Env = program.Environment("PATH="+os.Getenv(program.EnvBin), "AWA_AGENTS="+site.agents, "AWA_CHECK_KEY="+site.key)
-	log, _ := startServer(t, cmd)
-	t.Cleanup(func() { wantText(t, log.String(), "! E! |DeprecationWarning") })
+	log, _ := rig.StartServer(t, cmd)
+	t.Cleanup(func() { rig.WantText(t, log.String(), "! E! |DeprecationWarning") })
 	return tg
 }
 

@@ -8,20 +8,6 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
-	"are-we-alive/test/support/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
-
-type agent = rig.Agent
-
-// Short names for the shared helpers.
-var (
-	awaitText   = rig.AwaitText
-	freePort    = rig.FreePort
-	must        = rig.Must
-	newCluster  = rig.NewCluster
-	readPage    = rig.ReadPage
-	startServer = rig.StartServer
-	wantText    = rig.WantText
-)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -19,13 +20,13 @@ func TestOriginal(t *testing.T) {
 		testaid.Skip(t, "the original program's client: ruby lacks sqlite3, test/install-debian.sh installs it: ",
 			string(out))
 	}
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	a1, a2, a3, dir := c.Agents[0], c.Agents[1], c.Agents[2], t.TempDir()
 	const row = "%-12s 127.0.0.1            %-6s %s\n"
-	shows := func(a *agent, database, rest string) {
+	shows := func(a *rig.Agent, database, rest string) {
 		t.Helper()
-		out := must(t, "timeout", "60", "ruby", "status_client.rb", "127.0.0.1", a.Port(), filepath.Join(dir, database))
-		wantText(t, out, "^Name +Host +Port +Status\n"+
+		out := rig.Must(t, "timeout", "60", "ruby", "status_client.rb", "127.0.0.1", a.Port(), filepath.Join(dir, database))
+		rig.WantText(t, out, "^Name +Host +Port +Status\n"+
 			fmt.Sprintf(row+row, "a1", a1.Port(), "Online", "a2", a2.Port(), "Online")+rest+"$")
 	}
 	for _, a := range c.Agents {
@@ -48,12 +49,12 @@ func TestOriginal(t *testing.T) {
 // key. It counts as online and receives every change.
 func TestOriginal_server(t *testing.T) {
 	testaid.Tool(t, "ruby")
-	c := newCluster(t, 2)
-	a, port := c.Agents[0], freePort(t)
-	_, stop := startServer(t, exec.Command("ruby", "server.rb", "old1", port, c.Agents[1].Addr()))
+	c := rig.NewCluster(t, 2)
+	a, port := c.Agents[0], rig.FreePort(t)
+	_, stop := rig.StartServer(t, exec.Command("ruby", "server.rb", "old1", port, c.Agents[1].Addr()))
 	for state := 3; state <= 5; state++ {
 		a.AwaitOutput("check_awa -o table", "old1.*original program", "exit 0")
-		awaitText(t, func() string { return readPage("http://127.0.0.1:" + port + "/ping") }, fmt.Sprint(`"db_state":`, state))
+		rig.AwaitText(t, func() string { return rig.ReadPage("http://127.0.0.1:" + port + "/ping") }, fmt.Sprint(`"db_state":`, state))
 		a.MustRun(fmt.Sprint("node set old1 --label seen=", state))
 	}
 	stop()

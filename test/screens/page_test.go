@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -69,7 +70,7 @@ func (b *browser) awaitText(texts ...string) {
 // awaitValue waits until the result of a script matches the patterns.
 func (b *browser) awaitValue(script string, patterns ...string) {
 	b.t.Helper()
-	awaitText(b.t, func() string {
+	rig.AwaitText(b.t, func() string {
 		value, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](script))
 		if err != nil { // the page is loading
 			return err.Error()
@@ -150,7 +151,7 @@ func (b *browser) checkAccessible(axe string) {
 func checkValidHTML(t *testing.T, files ...string) {
 	t.Helper()
 	jar := npmFile(t, "vnu-jar/build/dist/vnu.jar")
-	must(t, testaid.Tool(t, "java"), append([]string{"-jar", jar, "--Werror"}, files...)...)
+	rig.Must(t, testaid.Tool(t, "java"), append([]string{"-jar", jar, "--Werror"}, files...)...)
 }
 
 // evil is a label value that attempts script injection.
@@ -159,8 +160,8 @@ const evil = `"><script>document.title='owned'</script><img src=x onerror=alert(
 // TestPage_browser watches an agent's page in a browser while other agents die.
 func TestPage_browser(t *testing.T) {
 	t.Parallel()
-	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
-	c := newCluster(t, 3, "--web", "127.0.0.1:0")
+	axe := rig.FileText(t, npmFile(t, "axe-core/axe.min.js"))
+	c := rig.NewCluster(t, 3, "--web", "127.0.0.1:0")
 	a1, a3, address := c.Agents[0], c.Agents[2], c.Agents[0].Web()+"/"
 	for _, args := range [][]string{
 		{"node", "set", "a2", "--label", "owner=" + evil},
@@ -238,13 +239,13 @@ func (b *browser) saveScreenshot(dir, name string, take chromedp.Action[[]byte])
 // TestPage_text renders the page in a text browser and checks it with the W3C validator.
 func TestPage_text(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2, "--web", "127.0.0.1:0")
+	c := rig.NewCluster(t, 2, "--web", "127.0.0.1:0")
 	a := c.Agents[0]
 	c.Agents[1].Kill()
 	a.AwaitOutput("/", "a2 is offline")
-	write(t, a.Dir+"/page.html", a.Read("/"))
+	rig.Write(t, a.Dir+"/page.html", a.Read("/"))
 	checkValidHTML(t, a.Dir+"/page.html")
-	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), "a2 is offline", "agent not running",
+	rig.WantText(t, rig.Must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), "a2 is offline", "agent not running",
 		"journalctl -u awa-agent", "a1 +Online", "What happened")
 }
 
@@ -253,9 +254,9 @@ func TestPage_text(t *testing.T) {
 func TestPage_scenes(t *testing.T) {
 	testaid.ReleaseOnly(t)
 	t.Parallel()
-	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
+	axe := rig.FileText(t, npmFile(t, "axe-core/axe.min.js"))
 	dir := t.TempDir()
-	must(t, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../../agent/web", "-pages", dir)
+	rig.Must(t, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../../agent/web", "-pages", dir)
 	files, err := filepath.Glob(filepath.Join(dir, "*.html"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no scene (%v)", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -20,15 +21,15 @@ const maxPageSize = 300_000
 // TestPage_history runs the checkers on the views of real clusters with a past, and uses their filter and links.
 func TestPage_history(t *testing.T) {
 	t.Parallel()
-	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
+	axe := rig.FileText(t, npmFile(t, "axe-core/axe.min.js"))
 	b := openBrowser(t)
 	dir := t.TempDir()
 	var files []string
-	check := func(a *agent, query string) {
+	check := func(a *rig.Agent, query string) {
 		t.Helper()
 		t.Log("checking", query)
 		file := filepath.Join(dir, fmt.Sprintf("%d.html", len(files)))
-		write(t, file, fetchPage(t, a.Web()+"/?"+query))
+		rig.Write(t, file, fetchPage(t, a.Web()+"/?"+query))
 		files = append(files, file)
 		b.do(chromedp.Navigate(a.Web() + "/?refresh=off&" + query))
 		b.checkPolicy()
@@ -64,15 +65,15 @@ func TestPage_history(t *testing.T) {
 
 // pageClient waits long, because a page of 1,000 nodes with a year of history takes seconds on a busy machine. make bench
 // measures that time.
-var pageClient = &http.Client{Timeout: time.Minute, Transport: client.Transport}
+var pageClient = &http.Client{Timeout: time.Minute, Transport: rig.Client.Transport}
 
 // fetchPage returns a page, after checking its policy and its size.
 func fetchPage(t *testing.T, address string) string {
 	t.Helper()
 	resp, err := pageClient.Get(address)
-	page, err := bodyOf(resp, err)
+	page, err := rig.BodyOf(resp, err)
 	testaid.NoError(t, err)
-	wantText(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'", "form-action 'self'", "!unsafe|script-src")
+	rig.WantText(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'", "form-action 'self'", "!unsafe|script-src")
 	if len(page) > maxPageSize {
 		t.Errorf("%s has %d bytes, want at most %d", address, len(page), maxPageSize)
 	}
@@ -147,7 +148,7 @@ func (b *browser) follow(text string) {
 		b.t.Fatalf("the page has no link %q", text)
 	}
 	b.do(chromedp.Click(link))
-	b.awaitValue(`document.readyState + " " + location.href`, exactly("complete "+target))
+	b.awaitValue(`document.readyState + " " + location.href`, rig.Exactly("complete "+target))
 }
 
 // awaitQuery waits until the address of the loaded page matches the patterns.
@@ -160,5 +161,5 @@ func (b *browser) awaitQuery(patterns ...string) {
 func (b *browser) awaitRows(names string) {
 	b.t.Helper()
 	const script = `[...document.querySelectorAll("tbody th")].map(th => th.innerText.trim().split(/\s/)[0]).join(" ")`
-	b.awaitValue(script, exactly(names))
+	b.awaitValue(script, rig.Exactly(names))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -54,7 +55,7 @@ func TestScreenshots(t *testing.T) {
 func openCamera(t *testing.T) *browser {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "fonts.conf")
-	write(t, file, `<fontconfig><match>
+	rig.Write(t, file, `<fontconfig><match>
 		<test qual="all" name="family" compare="not_contains"><string>mono</string></test>
 		<edit name="family" mode="prepend" binding="strong"><string>Inter</string></edit>
 	</match><include>/etc/fonts/fonts.conf</include></fontconfig>`)
@@ -80,7 +81,7 @@ func (b *browser) gallery(name, address string) {
 
 // screenshotTerminal shows check_awa --watch while a database dies and a server is under maintenance.
 func screenshotTerminal(t *testing.T) {
-	c := &cluster{T: t}
+	c := &rig.Cluster{T: t}
 	for i, name := range []string{"web1", "web2", "web3", "db1", "db2", "mail1"} {
 		host := fmt.Sprintf("127.10.0.%d", i+1)
 		a := c.Add(name, "--my-host", host, "--listen", host+":0")
@@ -96,7 +97,7 @@ func screenshotTerminal(t *testing.T) {
 	w.awaitScreen(`^\d\d:\d\d:\d\d db1 is offline after`)
 	w.awaitScreen(`^[* ] db1 +Offline`)
 	file := filepath.Join(t.TempDir(), "watch.html")
-	write(t, file, terminalPage(w.tmux("capture-pane", "-e", "-p")))
+	rig.Write(t, file, terminalPage(w.tmux("capture-pane", "-e", "-p")))
 	b := openBrowser(t)
 	b.do(chromedp.EmulateViewport(900, 420), chromedp.Navigate("file://"+file))
 	b.window("watch.png")

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/test/support/past"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -61,7 +62,7 @@ var showcaseChecks = map[string]map[string]string{
 
 // startShowcase starts a cluster of twelve nodes with a made-up past of 90 days. web3 is dead, the disk of db2 is full,
 // and backup1 is under maintenance. It returns web1, which has the history.
-func startShowcase(t *testing.T) *agent {
+func startShowcase(t *testing.T) *rig.Agent {
 	t.Helper()
 	c := newShowcase(t)
 	for _, name := range strings.Fields("web1 web2 app1 app2 cache1 db1 db2 mail1") {
@@ -84,13 +85,13 @@ func startShowcase(t *testing.T) *agent {
 type showcase struct {
 	t      *testing.T
 	key    string
-	agents []*agent
+	agents []*rig.Agent
 }
 
 func newShowcase(t *testing.T) *showcase { return &showcase{t: t, key: program.NewKey(t)} }
 
 // add starts an agent with the labels role and rack, and waits until it is on the list.
-func (c *showcase) add(name string, args ...string) *agent {
+func (c *showcase) add(name string, args ...string) *rig.Agent {
 	c.t.Helper()
 	how := "--first"
 	if len(c.agents) > 0 {
@@ -102,7 +103,7 @@ func (c *showcase) add(name string, args ...string) *agent {
 	rack := fmt.Sprint("rack=r", len(c.agents)%2+1)
 	usual := []string{how, "--my-host", host, "--listen", host + ":" + port, "--web", host + ":0", "--watch", "1s",
 		"--key-file", c.key, "--label", role, "--label", rack}
-	a := newAgent(c.t, name, append(usual, args...)...)
+	a := rig.NewAgent(c.t, name, append(usual, args...)...)
 	a.Key = c.key
 	a.Start()
 	a.AwaitLogLine("registered")
@@ -133,7 +134,7 @@ func openPort(t *testing.T, host string) int {
 }
 
 // invent restarts the agent with a made-up history.
-func invent(a *agent, age time.Duration, incidents []past.Incident) {
+func invent(a *rig.Agent, age time.Duration, incidents []past.Incident) {
 	a.T.Helper()
 	a.MustTerminate()
 	testaid.NoError(a.T, past.Write(a.Data(), age, incidents))
@@ -141,7 +142,7 @@ func invent(a *agent, age time.Duration, incidents []past.Incident) {
 }
 
 // startYoung starts a healthy cluster of three servers that has no past.
-func startYoung(t *testing.T) *agent {
+func startYoung(t *testing.T) *rig.Agent {
 	t.Helper()
 	c := newShowcase(t)
 	for _, name := range []string{"web1", "web2", "db1"} {
@@ -152,7 +153,7 @@ func startYoung(t *testing.T) *agent {
 }
 
 // startRack starts an agent that watches 999 ports in 25 racks, with a year of flapping. The rack r07 is down.
-func startRack(t *testing.T) *agent {
+func startRack(t *testing.T) *rig.Agent {
 	t.Helper()
 	a := newShowcase(t).add("mon1", "--cluster-name", "dc-fra", "--watch", "5s", "--label", "rack=r25")
 	_, closed, _ := net.SplitHostPort(testaid.FreeAddr(t))
@@ -172,7 +173,7 @@ func startRack(t *testing.T) *agent {
 		}
 		list += fmt.Sprintf("%s,%s,%s,%s,compute\n", name, host, port, rack)
 	}
-	write(t, a.Dir+"/nodes.csv", list)
+	rig.Write(t, a.Dir+"/nodes.csv", list)
 	a.MustRun("node import nodes.csv --yes")
 	invent(a, 365*past.Day, append(past.Flapping(up), down...))
 	a.AwaitOutput("/metrics", `awa_nodes\{verdict="online"\} 960\n`, `awa_nodes\{verdict="offline"\} 40\n`)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -38,7 +39,7 @@ func newWindow(t *testing.T, columns, lines int) *window {
 // tmux runs a command of tmux and returns what it prints.
 func (w *window) tmux(args ...string) string {
 	w.t.Helper()
-	return must(w.t, "tmux", append([]string{"-S", w.socket, "-u"}, args...)...)
+	return rig.Must(w.t, "tmux", append([]string{"-S", w.socket, "-u"}, args...)...)
 }
 
 // sendKeys sends keys.
@@ -50,7 +51,7 @@ func (w *window) screen() string { return w.tmux("capture-pane", "-p") }
 // awaitScreen waits until the screen matches a regular expression, and returns the screen.
 func (w *window) awaitScreen(want string) (screen string) {
 	w.t.Helper()
-	return awaitText(w.t, w.screen, `(?m)`+want)
+	return rig.AwaitText(w.t, w.screen, `(?m)`+want)
 }
 
 // checkSize fails the test if the screen exceeds the given size.
@@ -70,14 +71,14 @@ func (w *window) checkSize(screen string, columns, lines int) {
 // TestWatch runs check_awa --watch while agents die, including the one that it queries.
 func TestWatch(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	a1, a2, a3 := c.Agents[0], c.Agents[1], c.Agents[2]
 	w := newWindow(t, 80, 24)
 	w.sendKeys(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?",
 		program.Path("check_awa"), a1.Addr(), a2.Addr()), "Enter")
 
 	screen := w.awaitScreen(`^AWA OK - 3 nodes online$`)
-	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1 s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
+	rig.WantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1 s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
 		`(?m)^  a3 +Online +`, `(?m)asked a1(?:, \d+ s ago)?$`)
 	w.checkSize(screen, 80, 24)
 
@@ -116,14 +117,14 @@ func TestWatch(t *testing.T) {
 	w.awaitScreen(`^AWA OK - `)
 
 	w.sendKeys("q")
-	wantText(t, w.awaitScreen(`^exit code 0$`), "!Online")      // the terminal is restored
+	rig.WantText(t, w.awaitScreen(`^exit code 0$`), "!Online")  // the terminal is restored
 	w.sendKeys("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
 	w.awaitScreen(`^\$ clear; stty|^typed$`)
 
 	w.sendKeys(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?",
 		program.Path("check_awa"), a1.Addr()), "Enter")
 	w.awaitScreen(`^AWA OK - 3 nodes online`)
-	wantText(t, w.tmux("capture-pane", "-e", "-p"), `!\x1b\[3`) // no colors
+	rig.WantText(t, w.tmux("capture-pane", "-e", "-p"), `!\x1b\[3`) // no colors
 	w.sendKeys("C-c")
 	w.awaitScreen(`^exit code 0$`)
 
@@ -142,12 +143,12 @@ func TestWatch(t *testing.T) {
 // TestWait waits for a node to recover, as a script would, with progress shown on a terminal.
 func TestWait(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	c := rig.NewCluster(t, 3)
 	a1, a3 := c.Agents[0], c.Agents[2]
 	a3.Kill()
 	w := newWindow(t, 80, 24)
 	w.sendKeys(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.checkSize(w.awaitScreen(`^waiting, [45] min left: AWA CRITICAL - a3 is offline: `), 80, 24)
 	a3.Start()
-	wantText(t, w.awaitScreen(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
+	rig.WantText(t, w.awaitScreen(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -95,7 +96,7 @@ func (o offer) check(t *testing.T, offered []string) {
 // which the shells find it.
 func completionAgent(t *testing.T) []string {
 	t.Helper()
-	a := startAlone(t, "--my-name", "n1")
+	a := rig.StartAlone(t, "--my-name", "n1")
 	a.MustRun("node add spare7 127.0.0.7")
 	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
@@ -107,8 +108,8 @@ func completionFolder(t *testing.T) (here, own string) {
 	here, own = t.TempDir(), t.TempDir()
 	testaid.NoError(t, os.WriteFile(filepath.Join(here, "a.key"), nil, 0o600))
 	testaid.NoError(t, os.Mkdir(filepath.Join(here, "keys"), 0o700))
-	write(t, filepath.Join(own, "hosts"), "10.0.0.9 db9\n")
-	write(t, filepath.Join(own, ".ssh/known_hosts"), "db9 ssh-ed25519 AAAA\n")
+	rig.Write(t, filepath.Join(own, "hosts"), "10.0.0.9 db9\n")
+	rig.Write(t, filepath.Join(own, ".ssh/known_hosts"), "db9 ssh-ed25519 AAAA\n")
 	return here, own
 }
 

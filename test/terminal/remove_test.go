@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"are-we-alive/test/support/rig"
 )
 
 // TestTerminal_remove checks that only --label asks. Scripts have a terminal too, for example under ssh -tt.
@@ -18,12 +20,12 @@ func TestTerminal_remove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := startAlone(t)
+			a := rig.StartAlone(t)
 			a.MustRun("node add app1 127.0.7.1 --label role=app")
 			a.MustRun("node add app2 127.0.7.2 --label role=app")
 			term := newTerminal(t)
 			args := append(strings.Fields("node remove "+test.args), "--agent", a.Addr(), "--key-file", a.Key)
-			newAgent(t, "command").Spawn(args, func(cmd *exec.Cmd) {
+			rig.NewAgent(t, "command").Spawn(args, func(cmd *exec.Cmd) {
 				term.attach(cmd)
 				cmd.Stderr = term.far
 			})

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -61,7 +62,7 @@ func (term *terminal) attach(cmd *exec.Cmd) {
 // awaitText waits until the terminal shows text after the previous match.
 func (term *terminal) awaitText(text string) {
 	term.t.Helper()
-	fresh := awaitText(term.t, func() string { return term.shown.String()[term.seen:] }, regexp.QuoteMeta(text))
+	fresh := rig.AwaitText(term.t, func() string { return term.shown.String()[term.seen:] }, regexp.QuoteMeta(text))
 	term.seen += strings.Index(fresh, text) + len(text)
 }
 
@@ -82,7 +83,7 @@ const (
 // TestTerminal_question answers the original program's question.
 func TestTerminal_question(t *testing.T) {
 	t.Parallel()
-	other := newAgent(t, "n1", "--first")
+	other := rig.NewAgent(t, "n1", "--first")
 	other.Start()
 	other.AwaitLogLine("registered") // before the others, so that it is the first node
 	type line struct{ sees, says string }
@@ -123,9 +124,9 @@ func TestTerminal_question(t *testing.T) {
 }
 
 // startOnTerminal starts an agent without a list on a terminal.
-func startOnTerminal(t *testing.T, more ...string) (*agent, *terminal) {
+func startOnTerminal(t *testing.T, more ...string) (*rig.Agent, *terminal) {
 	t.Helper()
-	a, term := newAgent(t, "seated"), newTerminal(t)
+	a, term := rig.NewAgent(t, "seated"), newTerminal(t)
 	name := fmt.Sprintf("seated-%d", time.Now().UnixNano()) // the others join the same cluster
 	a.Spawn(append([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
 		a.Data(), "--log-format", "json"}, more...), term.attach)
@@ -136,10 +137,10 @@ func startOnTerminal(t *testing.T, more ...string) (*agent, *terminal) {
 // TestTerminal_noAnswer leaves the question open.
 func TestTerminal_noAnswer(t *testing.T) {
 	t.Parallel()
-	for name, leave := range map[string]func(*agent, *terminal){
-		"Ctrl-C":  func(_ *agent, term *terminal) { io.WriteString(term.near, "\x03") },
-		"Ctrl-D":  func(_ *agent, term *terminal) { io.WriteString(term.near, "\x04") },
-		"SIGTERM": func(a *agent, _ *terminal) { a.Signal(syscall.SIGTERM) },
+	for name, leave := range map[string]func(*rig.Agent, *terminal){
+		"Ctrl-C":  func(_ *rig.Agent, term *terminal) { io.WriteString(term.near, "\x03") },
+		"Ctrl-D":  func(_ *rig.Agent, term *terminal) { io.WriteString(term.near, "\x04") },
+		"SIGTERM": func(a *rig.Agent, _ *terminal) { a.Signal(syscall.SIGTERM) },
 	} {
 		a, term := startOnTerminal(t)
 		term.awaitText(question)
