@@ -38,7 +38,8 @@ func TestCheck(t *testing.T) {
 		check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a.Addr())
 	}
 	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", "127.0.0.1", "-p", a1.Port())
-	check(0, `AWA OK - 3 nodes online\n`+rig.TableHead+row(a1, "Online", "")+row(a2, "Online", "")+row(a3, "Online", "")+rig.TableFacts,
+	check(0, `AWA OK - 3 nodes online\n`+rig.TableHead+row(a1, "Online", "")+row(a2, "Online", "")+row(a3, "Online", "")+
+		rig.TableFacts,
 		"-o", "table", "-H", a2.Addr())
 
 	a3.Kill()

@@ -23,7 +23,8 @@ func TestInstall(t *testing.T) {
 	rig.WantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")
 	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
 	rig.StartAlone(t).WantOutput("check_awa", "^AWA OK - 1 node online", "exit 0")
-	rig.WantText(t, rig.FileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ",
+	rig.WantText(t, rig.FileText(t, prefix+"/lib/systemd/system/awa-agent.service"),
+		"ExecStart="+prefix+"/bin/awa-agent run ",
 		`ExecReload=-\+`+prefix+"/bin/awa-agent key refresh")
 	rig.WantText(t, rig.FileText(t, prefix+"/share/are-we-alive/nagios/commands.cfg"), "check_awa")
 	rig.WantText(t, rig.FileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
@@ -37,7 +38,8 @@ func TestInstall(t *testing.T) {
 
 	staged := t.TempDir()
 	rig.WantText(t, runMake("install", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
-	rig.WantText(t, rig.FileText(t, staged+"/usr/lib/systemd/system/awa-agent.service"), "ExecStart=/usr/bin/awa-agent run ")
+	rig.WantText(t, rig.FileText(t, staged+"/usr/lib/systemd/system/awa-agent.service"),
+		"ExecStart=/usr/bin/awa-agent run ")
 	rig.WantText(t, rig.FileText(t, staged+"/usr/share/man/man8/check_awa.8"), "check_awa")
 	rig.WantText(t, runMake("uninstall", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
 	if _, err := os.Stat(staged + "/usr/bin"); err != nil {

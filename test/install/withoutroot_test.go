@@ -118,7 +118,8 @@ func TestWithoutRoot(t *testing.T) {
 	rig.WantText(t, out, `CRITICAL - db1 is offline: server up, port closed \(2 of 3 online\)`, `\nweb1 +Online `,
 		"Next: bin/check_awa\n", "!packaged")
 	addr := groupOf(t, out, `background, at (\S+)\. `)
-	rig.WantText(t, rig.Must(t, "ss", "-Hltn", "sport = :"+groupOf(t, addr, `:(\d+)`)), `^LISTEN .* 127\.0\.0\.1:\d+ .*\n$`)
+	rig.WantText(t, rig.Must(t, "ss", "-Hltn", "sport = :"+groupOf(t, addr, `:(\d+)`)),
+		`^LISTEN .* 127\.0\.0\.1:\d+ .*\n$`)
 	rig.WantText(t, asGuest(t, "bin/awa-agent node remove web1 --key-file ''"), "exit 1$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent doctor"), "awa-data has ", "The node list has 3 nodes", "exit 0$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent init --here"), "already running, at "+addr, "exit 0$")
@@ -143,12 +144,15 @@ func TestWithoutRoot(t *testing.T) {
 	rig.WantText(t, out, "Started the agent", page, "Remove it: .* rm -r cluster_info.json awa-data\n", "exit 0$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent uninstall"), `kill \d+.* rm -r cluster_info.json awa-data\n`)
 	pasteAsGuest(t, out, `Stop it: +(.*)`)
-	testaid.Await(t, 10*time.Second, func() error { return rig.Mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running") })
+	testaid.Await(t, 10*time.Second, func() error {
+		return rig.Mismatch(asGuest(t, "bin/awa-agent stop"), "isn't running")
+	})
 	const start = " bin/awa-agent init --here\n"
 	rig.WantText(t, asGuest(t, "bin/awa-agent node list"), start+"exit 1$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent doctor"), "is not running", start)
 	acceptAt(t, addr)
-	rig.WantText(t, pasteAsGuest(t, asGuest(t, "bin/check_awa -o table"), `run: (.*)`), "Another program has port", "exit 0$")
+	rig.WantText(t, pasteAsGuest(t, asGuest(t, "bin/check_awa -o table"), `run: (.*)`), "Another program has port",
+		"exit 0$")
 	rig.WantText(t, asGuest(t, "bin/check_awa"), "AWA OK - 2 ")
 
 	rig.WantText(t, asGuest(t, "echo { >cluster_info.json; bin/check_awa"), "UNKNOWN - cluster_info.json")

@@ -62,7 +62,8 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 	}
 	stop := startAlertmanager(t)
 	installHandlers(t, "url=http://127.0.0.1:9093\n")
-	s := rig.NewSite(t, "10.0.0", "n1 n2 n3 n4 n5", "--on-event", handlerFolder+"/alertmanager", "--on-event-repeat", "10s")
+	s := rig.NewSite(t, "10.0.0", "n1 n2 n3 n4 n5", "--on-event", handlerFolder+"/alertmanager",
+		"--on-event-repeat", "10s")
 	fires := func(names ...string) {
 		t.Helper()
 		awaitAlerts(t, func(a alert) string {
@@ -260,5 +261,6 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 	installHandlers(t, "")
 	fakeProgram(t, "curl", withoutAlerts+"exec jq length")
 	all := deaths(notify.MaxEvents, "connect: no answer within 1s")
-	rig.WantText(t, handle(t, "root", "alertmanager", newMessage(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
+	rig.WantText(t, handle(t, "root", "alertmanager", newMessage(all, all...)),
+		fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
 }

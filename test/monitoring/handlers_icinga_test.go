@@ -93,7 +93,8 @@ for (n in range(%d)) {
 	configure(t, settings)
 	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "set tls_name in ", "!exit 0")
 	configure(t, settings+"tls_name="+icingaName+"\nca=/etc/ssl/certs/nothing.pem\n")
-	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
+	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ",
+		"!exit 0")
 }
 
 // awaitPassive waits for a passive check result for a host.

@@ -311,7 +311,8 @@ func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	key, err := x509.MarshalPKCS8PrivateKey(tls.TLS.Certificates[0].PrivateKey)
 	testaid.NoError(t, err)
 	rig.Write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	rig.Write(t, "/etc/mail/certificate", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
+	rig.Write(t, "/etc/mail/certificate",
+		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
 	rig.Must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+
 		"echo 127.0.0.1 example.com >>/etc/hosts")
 	rig.Must(t, "mkdir", mailFolder)
@@ -344,8 +345,9 @@ func TestHandlers_mail(t *testing.T) {
 		return
 	}
 	mail := startMail(t, eximConf)
-	rig.Write(t, "/etc/msmtprc", "account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
-		"password secret\n")
+	rig.Write(t, "/etc/msmtprc",
+		"account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
+			"password secret\n")
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
 	s["cache1"].Kill()

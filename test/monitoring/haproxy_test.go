@@ -74,7 +74,8 @@ frontend all
 
 // haproxyServers returns how HAProxy sees web1 in each backend: the status and the code of the check.
 func haproxyServers() string {
-	rows, _ := csv.NewReader(strings.NewReader(rig.ReadPage("http://127.0.0.1:8080/stats;csv"))).ReadAll() // none before it runs
+	stats := rig.ReadPage("http://127.0.0.1:8080/stats;csv")
+	rows, _ := csv.NewReader(strings.NewReader(stats)).ReadAll() // none before it runs
 	var all []string
 	for _, row := range rows {
 		if slices.Contains(row, "web1") {

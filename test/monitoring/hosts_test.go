@@ -85,7 +85,8 @@ func (h hostsScript) wantRefused(why string, args ...string) {
 func (h hostsScript) join(agentless string) *rig.Agent {
 	h.t.Helper()
 	web1 := h.site["web1"]
-	db1 := rig.NewAgent(h.t, "db1", "--join=10.0.0.1", "--key-file", web1.Key, "--my-host", "10.0.0.3", "--listen", "10.0.0.3",
+	db1 := rig.NewAgent(h.t, "db1", "--join=10.0.0.1", "--key-file", web1.Key, "--my-host", "10.0.0.3",
+		"--listen", "10.0.0.3",
 		"--checks", `{"disk": {"args": ["sh", "-c", "echo full; exit 2"], "attempts": 1}}`)
 	db1.Start()
 	db1.AwaitLogLine("registered")
@@ -336,7 +337,8 @@ func (h hostsScript) checkRefusals(existing string) {
 	h.wantRefused("can't validate")
 	h.wantRefused("permission denied", existing, "--key-file", h.site["web1"].Key)
 
-	lone := rig.NewAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].Key, "--my-host", "10.0.0.4", "--listen", "10.0.0.4")
+	lone := rig.NewAgent(h.t, "web9", "--first", "--key-file", h.site["web1"].Key, "--my-host", "10.0.0.4",
+		"--listen", "10.0.0.4")
 	lone.Start()
 	lone.AwaitLogLine("registered")
 	h.wantRefused("a different cluster", "--agent", "10.0.0.4")

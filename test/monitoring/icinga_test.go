@@ -231,7 +231,8 @@ func icingaTable(status, why string, all bool) string {
 	}
 	table += rig.TableHead + rig.TableRow("db1", status, "10.0.0.3:25483", why)
 	if all {
-		table += "\n" + rig.TableRow("web1", "Online", "10.0.0.1:25483", "") + "\n" + rig.TableRow("web2", "Online", "10.0.0.2:25483", "")
+		table += "\n" + rig.TableRow("web1", "Online", "10.0.0.1:25483", "") + "\n" +
+			rig.TableRow("web2", "Online", "10.0.0.2:25483", "")
 	}
 	return table + "\n" + strings.TrimSpace(rig.TableFacts)
 }

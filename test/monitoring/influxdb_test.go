@@ -34,7 +34,8 @@ func TestInfluxDB(t *testing.T) {
 	c.AwaitNodes(3)
 	record()
 
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(rig.FileText(t, "../../docs/telegraf.md"), -1)
+	guide := rig.FileText(t, "../../docs/telegraf.md")
+	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(guide, -1)
 	want := [][]string{ // each row's tag, and the values after the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
 		{`a3 -1`, `a3 1`},

@@ -36,7 +36,8 @@ func TestNagios(t *testing.T) {
 
 	const noTable = `\tlong_plugin_output=\n`
 	table := func(above string, rows ...string) string { // status.dat has \n for a line break
-		return `\tlong_plugin_output=` + strings.ReplaceAll(above+rig.TableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
+		return `\tlong_plugin_output=` +
+			strings.ReplaceAll(above+rig.TableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
 	}
 	up := func(hosts ...string) {
 		for _, host := range hosts {

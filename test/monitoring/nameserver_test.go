@@ -25,7 +25,8 @@ func TestPlugin_silentNameServers(t *testing.T) {
 		testaid.NoError(t, err)
 		defer silent.Close()
 	}
-	rig.StartServer(t, exec.Command("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
+	rig.StartServer(t, exec.Command("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv",
+		"--no-hosts",
 		"--local=/#/", "--user=root", "--pid-file=", "--bind-interfaces", "--listen-address=127.0.0.54",
 		"--host-record=first.site.test,10.0.0.1"))
 	check := func() string {

@@ -112,8 +112,9 @@ func startPrometheus(t *testing.T) {
 	t.Helper()
 	rig.Write(t, "/etc/hosts", "10.0.0.1 web1\n10.0.0.2 web2\n") // which the job names
 	rig.Install(t, filepath.Join(promFiles, "are-we-alive.rules.yml"), "/etc/rules.yml", "644")
-	rig.Write(t, "/etc/prometheus.yml", "global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\n"+
-		rig.FileText(t, filepath.Join(promFiles, "are-we-alive.yml")))
+	rig.Write(t, "/etc/prometheus.yml",
+		"global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\n"+
+			rig.FileText(t, filepath.Join(promFiles, "are-we-alive.yml")))
 	edit(t, "/etc/prometheus.yml", `\|db1`, "|spare") // so db1 is not scraped
 	rig.StartServer(t, exec.Command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path="+t.TempDir()))
 }

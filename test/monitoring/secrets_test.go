@@ -76,7 +76,8 @@ func TestSecrets(t *testing.T) {
 			leader.AwaitLog(scheme + "://" + at + "/…")
 		}
 	}
-	alone := rig.NewServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
+	alone := rig.NewServer(t, "b1",
+		map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
 	alone.StartFromFile()
 	rig.AwaitText(t, alone.Log.String, `"msg":"[^"]*heartbeat_url`)
 	leader.AwaitOutput("check_awa -vv", "cannot send notifications")

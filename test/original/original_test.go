@@ -54,7 +54,8 @@ func TestOriginal_server(t *testing.T) {
 	_, stop := rig.StartServer(t, exec.Command("ruby", "server.rb", "old1", port, c.Agents[1].Addr()))
 	for state := 3; state <= 5; state++ {
 		a.AwaitOutput("check_awa -o table", "old1.*original program", "exit 0")
-		rig.AwaitText(t, func() string { return rig.ReadPage("http://127.0.0.1:" + port + "/ping") }, fmt.Sprint(`"db_state":`, state))
+		rig.AwaitText(t, func() string { return rig.ReadPage("http://127.0.0.1:" + port + "/ping") },
+			fmt.Sprint(`"db_state":`, state))
 		a.MustRun(fmt.Sprint("node set old1 --label seen=", state))
 	}
 	stop()

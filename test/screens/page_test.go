@@ -245,7 +245,8 @@ func TestPage_text(t *testing.T) {
 	a.AwaitOutput("/", "a2 is offline")
 	rig.Write(t, a.Dir+"/page.html", a.Read("/"))
 	checkValidHTML(t, a.Dir+"/page.html")
-	rig.WantText(t, rig.Must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), "a2 is offline", "agent not running",
+	rig.WantText(t, rig.Must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), "a2 is offline",
+		"agent not running",
 		"journalctl -u awa-agent", "a1 +Online", "What happened")
 }
 

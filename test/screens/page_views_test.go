@@ -73,7 +73,8 @@ func fetchPage(t *testing.T, address string) string {
 	resp, err := pageClient.Get(address)
 	page, err := rig.BodyOf(resp, err)
 	testaid.NoError(t, err)
-	rig.WantText(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'", "form-action 'self'", "!unsafe|script-src")
+	rig.WantText(t, resp.Header.Get("Content-Security-Policy"), "default-src 'none'", "form-action 'self'",
+		"!unsafe|script-src")
 	if len(page) > maxPageSize {
 		t.Errorf("%s has %d bytes, want at most %d", address, len(page), maxPageSize)
 	}
