@@ -201,6 +201,8 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 }
 
 // Opinions is like Probe, with all options.
+//
+// Deprecated: only awa-agent needs it. Use Probe.
 func (c *Client) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
 	req := request{
 		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(q.Nodes)),

@@ -121,6 +121,8 @@ func (n *Names) Lookup(ctx context.Context, host string) ([]string, error) {
 }
 
 // UseLookup replaces the system's resolver. Call it before any other method.
+//
+// Deprecated: only this project's tests need it.
 func (n *Names) UseLookup(lookup func(ctx context.Context, host string) ([]string, error)) {
 	n.lookup = lookup
 	n.strictLookup = lookup
@@ -172,6 +174,8 @@ func (n *Names) Remember(host, addr string) {
 }
 
 // Remembered returns the last addresses of host in the order to try them, even if it is Gone. It starts no lookup.
+//
+// Deprecated: only awa-agent needs it. Use Addresses.
 func (n *Names) Remembered(host string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -253,6 +253,8 @@ type NodeStatus struct {
 }
 
 // ProbeQuery asks an agent for its opinions.
+//
+// Deprecated: only awa-agent needs it. Use api.Client.Probe.
 type ProbeQuery struct {
 	Nodes []uint64
 	// Within limits the time. 0 means one ping timeout.
@@ -313,6 +315,8 @@ type ClusterStatus struct {
 	Health   []Condition  // most severe first
 	Nodes    []NodeStatus // sorted by node id
 	// Whole is set if Nodes has only named nodes, and some are not online. Released agents don't set it.
+	//
+	// Deprecated: see the type Whole.
 	Whole *Whole
 }
 

@@ -3,6 +3,8 @@ package awa
 import "cmp"
 
 // Whole is what the causes and the advice for some nodes depend on in the rest of the list.
+//
+// Deprecated: it and its fields are internal to this project's diagnosis. Use report.Evaluate, which reads them.
 type Whole struct {
 	// CutOff names what may be cut off from the silent nodes: the agent, the agents on its side, or their label.
 	CutOff string
