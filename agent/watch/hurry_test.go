@@ -3,87 +3,73 @@ package watch_test
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
 )
 
 // checkTime is the time limit that check_awa sends by default.
 const checkTime = 3900 * time.Millisecond
 
-// withSites runs a test for each kind of node without an agent, with one agent and with five. The last of five is no
-// watcher.
-func withSites(t *testing.T, test func(s *site)) {
+// withDevice runs a test for each kind of node without an agent, with one agent and with five. The last of five is no
+// watcher. The device has its own site, so that SetSiteDelay is its distance.
+func withDevice(t *testing.T, test func(t *testing.T, w *sim.World, agents []string, device string)) {
 	for _, agents := range []int{1, 5} {
-		for _, kind := range []awa.NodeKind{awa.KindTCP, awa.KindPing} {
-			t.Run(fmt.Sprint(kind, " ", agents), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					s := newSite(t, agents)
-					if kind == awa.KindPing {
-						s.host = s.host.WithTCP(nil).WithPing()
-						s.answersPing = true
-					}
-					test(s)
+		for device, o := range map[string]sim.Options{"t1": {Ports: 1}, "p1": {Pings: 1}} {
+			t.Run(fmt.Sprint(device, " ", agents), func(t *testing.T) {
+				o.Agents = agents
+				sim.Run(t, o, func(w *sim.World) {
+					w.Label("site", "far", device)
+					w.DropPing(device, device == "t1")
+					test(t, w, w.Names()[:agents], device)
 				})
 			})
 		}
 	}
 }
 
-// wantQuickChecks checks a node from every agent, alone and with all others, and returns the verdicts.
-func (s *site) wantQuickChecks(n awa.Node) map[awa.Verdict]bool {
-	s.Helper()
-	verdicts := map[awa.Verdict]bool{}
+// wantQuickChecks checks a node from some agents, alone and with all other nodes. want is "" for any verdict.
+func wantQuickChecks(t *testing.T, w *sim.World, agents []string, node string, want awa.Verdict) {
+	t.Helper()
 	for range 8 {
-		for _, a := range s.running() {
-			whole := a.alive().SweepShared(0, checkTime)
-			began := time.Now()
-			named := a.alive().SweepNamed(0, []string{n.Name}, checkTime)
-			if took := time.Since(began); whole.Took > time.Second || took > time.Second {
-				s.Fatalf("checks at %s took %v and %v, want a second at most", a.node.Name, whole.Took, took)
+		for _, agent := range agents {
+			for _, only := range [][]string{nil, {node}} {
+				began := time.Now()
+				got := statusIn(w.Check(agent, checkTime, only...), node).Verdict
+				if took := time.Since(began); took > time.Second || (want != "" && got != want) {
+					t.Errorf("a check of %v at %s says %s after %v, want %q within a second", only, agent, got, took, want)
+					return
+				}
 			}
-			verdicts[whole.Nodes[n.ID-1].Verdict] = true
-			verdicts[named.Nodes[0].Verdict] = true
 		}
 		advance(1700 * time.Millisecond)
-	}
-	return verdicts
-}
-
-func (s *site) wantOnly(verdicts map[awa.Verdict]bool, want awa.Verdict) {
-	s.Helper()
-	if len(verdicts) != 1 || !verdicts[want] {
-		s.Errorf("verdicts %v, want only %s", verdicts, want)
 	}
 }
 
 func TestHurry_nodeKnownToBeDown(t *testing.T) {
-	withSites(t, func(s *site) {
-		s.startAll()
-		advance(10 * time.Second)
-		s.setHostState(hostOff)
-		advance(time.Minute)
-		s.wantOnly(s.wantQuickChecks(s.host), awa.Offline)
+	withDevice(t, func(t *testing.T, w *sim.World, agents []string, device string) {
+		w.Begin()
+		w.PowerOff(device)
+		w.Advance(time.Minute)
+		wantQuickChecks(t, w, agents, device, awa.Offline)
 
-		s.setHostState(hostUp)
-		advance(6 * time.Second)
-		s.wantOnly(s.wantQuickChecks(s.host), awa.Online)
+		w.PowerOn(device)
+		w.Advance(6 * time.Second)
+		wantQuickChecks(t, w, agents, device, awa.Online)
 	})
 }
 
 func TestHurry_agentKnownToBeDown(t *testing.T) {
 	for _, agents := range []int{2, 5} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newSite(t, agents)
-			s.startAll()
-			advance(10 * time.Second)
-			s.agents[0].kill()
-			advance(10 * time.Second)
-			s.wantOnly(s.wantQuickChecks(s.agents[0].node), awa.Offline)
+		sim.Run(t, sim.Options{Agents: agents, Ports: 1}, func(w *sim.World) {
+			w.Begin()
+			w.PowerOff("n1")
+			w.Advance(10 * time.Second)
+			wantQuickChecks(t, w, w.Names()[1:agents], "n1", awa.Offline)
 
-			s.agents[0].install()
-			if st := s.agents[1].alive().SweepShared(0, checkTime).Nodes[0]; st.Verdict != awa.Online {
+			w.PowerOn("n1")
+			if st := statusIn(w.Check("n2", checkTime), "n1"); st.Verdict != awa.Online {
 				t.Errorf("the first check after its return: %s, want online", statusText(st))
 			}
 		})
@@ -92,31 +78,31 @@ func TestHurry_agentKnownToBeDown(t *testing.T) {
 
 // A node under maintenance is not waited for even at the moment of its death, and only a full ping declares it dead.
 func TestHurry_maintenance(t *testing.T) {
-	withSites(t, func(s *site) {
-		s.host.Maintenance = time.Now().Add(time.Hour).Format(time.RFC3339)
-		s.rtt = 1500 * time.Millisecond
-		s.startAll()
-		advance(10 * time.Second)
-		s.wantOnly(s.wantQuickChecks(s.host), awa.Online)
+	withDevice(t, func(t *testing.T, w *sim.World, agents []string, device string) {
+		w.Maintain(device, time.Hour)
+		w.SetSiteDelay(1500 * time.Millisecond)
+		w.Begin()
+		wantQuickChecks(t, w, agents, device, awa.Online)
 
-		s.setHostState(hostOff)
-		s.wantQuickChecks(s.host)
-		advance(time.Minute)
-		s.wantOnly(s.wantQuickChecks(s.host), awa.Offline)
+		w.PowerOff(device)
+		wantQuickChecks(t, w, agents, device, "")
+		w.Advance(time.Minute)
+		wantQuickChecks(t, w, agents, device, awa.Offline)
 	})
 }
 
 func TestHurry_slowNodeReturnsDuringConstantChecks(t *testing.T) {
-	withSites(t, func(s *site) {
-		s.rtt = 2500 * time.Millisecond
-		s.setHostState(hostOff)
-		s.startAll()
-		advance(20 * time.Second)
-		s.setHostState(hostUp)
+	withDevice(t, func(t *testing.T, w *sim.World, agents []string, device string) {
+		w.SetSiteDelay(2500 * time.Millisecond)
+		w.PowerOff(device)
+		w.Begin()
+		w.Advance(5 * time.Second)
+		w.PowerOn(device)
 		returned := time.Now()
-		for s.agents[len(s.agents)-1].check().Verdict != awa.Online {
+		for statusIn(w.Check(agents[len(agents)-1], checkTime), device).Verdict != awa.Online {
 			if time.Since(returned) > 15*time.Second {
-				s.Fatal("it is not online 15 s after its return")
+				t.Error("it is not online 15 s after its return")
+				return
 			}
 			advance(10 * time.Millisecond)
 		}
@@ -124,14 +110,13 @@ func TestHurry_slowNodeReturnsDuringConstantChecks(t *testing.T) {
 }
 
 func TestHurry_nodeThatWasOnlineKeepsItsTime(t *testing.T) {
-	withSites(t, func(s *site) {
-		s.rtt = 2500 * time.Millisecond
-		s.startAll()
-		advance(10 * time.Second)
+	withDevice(t, func(t *testing.T, w *sim.World, _ []string, device string) {
+		w.SetSiteDelay(2500 * time.Millisecond)
+		w.Begin()
 		for range 30 {
-			if st := s.agents[0].check(); st.Verdict != awa.Online || st.Background {
-				s.Fatalf("a check says %s, from the background: %v; want online by its own ping",
-					statusText(st), st.Background)
+			if st := statusIn(w.Check("n1", checkTime), device); st.Verdict != awa.Online || st.Background {
+				t.Errorf("a check says %s, from the background: %v; want online by its own ping", statusText(st), st.Background)
+				return
 			}
 			advance(2 * time.Second)
 		}
@@ -140,18 +125,21 @@ func TestHurry_nodeThatWasOnlineKeepsItsTime(t *testing.T) {
 
 // Quick checks can follow each other more closely than slow ones.
 func TestHurry_silentPortGetsNoMoreAttempts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t, 1)
-		s.setHostState(hostOff)
-		s.startAll()
-		advance(10 * time.Second)
-		a := s.agents[0]
-		a.connects.Store(0)
+	sim.Run(t, sim.Options{Agents: 1, Ports: 1}, func(w *sim.World) {
+		w.PowerOff("t1")
+		w.Begin()
+		w.TakeProbes("t1")
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-			a.check()
+			w.Check("n1", checkTime)
 		}
-		if got := a.connects.Load(); got > 44 {
-			t.Errorf("%d connections in a minute, want two in 3 s", got)
+		connections := 0
+		for _, probe := range w.TakeProbes("t1") {
+			if !probe.IsPing {
+				connections++
+			}
+		}
+		if connections == 0 || connections > 44 {
+			t.Errorf("%d connections in a minute, want two in 3 s", connections)
 		}
 	})
 }

@@ -119,7 +119,7 @@ func (c *coldNet) StartPing(ctx context.Context, addr string, fresh bool, done f
 	defer c.mu.Unlock()
 	i, exists := c.indices[addr]
 	if !exists || c.dead[c.list[i].ID] {
-		context.AfterFunc(ctx, func() { done(awa.Self{}, silence(ctx.Err())) })
+		context.AfterFunc(ctx, func() { done(awa.Self{}, &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}) })
 		return
 	}
 	takes := time.Millisecond

@@ -2,6 +2,7 @@ package watch_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +13,11 @@ import (
 )
 
 // Pings are paced. The judge of each story counts them.
+
+// statusIn returns the status of the named node, which a result must have.
+func statusIn(r report.Result, name string) awa.NodeStatus {
+	return r.Status.Nodes[slices.IndexFunc(r.Status.Nodes, func(st awa.NodeStatus) bool { return st.Node.Name == name })]
+}
 
 func countVerdict(r report.Result, v awa.Verdict) (n int) {
 	for _, st := range r.Status.Nodes {

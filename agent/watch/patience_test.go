@@ -1,70 +1,112 @@
 package watch_test
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
 
-// lossCase is a place at which half of the packets get lost. The first agent pings the victim over it.
+// lossCase is a place at which half of the packets get lost. n1 pings the victim over it.
 type lossCase struct {
-	agents, victim int
-	routes         func(n *lossyNet, victim int) []route
+	agents int
+	victim string
+	paths  [][2]string // from and to; "" stands for all nodes
 }
 
+// Only requests to a ping node get lost, because one ping a second can't tell more than 50 % loss from death.
 func lossCases() map[string]lossCase {
-	path := func(_ *lossyNet, victim int) []route { return []route{{0, victim}, {victim, 0}} }
-	ownLink := func(n *lossyNet, _ int) []route { return n.around(0) }
+	around := func(name string) [][2]string { return [][2]string{{"", name}, {name, ""}} }
 	return map[string]lossCase{
-		"inbound":              {5, 1, (*lossyNet).into},
-		"outbound":             {5, 1, (*lossyNet).outOf},
-		"both ways":            {5, 1, (*lossyNet).around},
-		"one path":             {5, 1, path},
-		"the agent's own link": {5, 1, ownLink},
-		"two agents":           {2, 1, (*lossyNet).around},
-		"a ping node":          {5, 5, (*lossyNet).around},
-		"one agent's printer":  {1, 1, (*lossyNet).around},
+		"inbound":              {5, "n2", [][2]string{{"", "n2"}}},
+		"outbound":             {5, "n2", [][2]string{{"n2", ""}}},
+		"both ways":            {5, "n2", around("n2")},
+		"one path":             {5, "n2", [][2]string{{"n1", "n2"}, {"n2", "n1"}}},
+		"the agent's own link": {5, "n2", around("n1")},
+		"two agents":           {2, "n2", around("n2")},
+		"a ping node":          {5, "p1", [][2]string{{"", "p1"}}},
+		"one agent's printer":  {1, "p1", [][2]string{{"", "p1"}}},
 	}
 }
 
-// eachLossCase runs a test for each case and some seeds, once the loss has lasted for a while.
-func eachLossCase(t *testing.T, seeds uint64, lasted time.Duration, test func(n *lossyNet, c lossCase)) {
+// run runs a test once the loss has lasted for a while. The cluster also has the ping node p1.
+func (c lossCase) run(t *testing.T, seed uint64, lasted time.Duration, test func(w *sim.World)) {
+	sim.Run(t, sim.Options{Agents: c.agents, Pings: 1, Seed: seed}, func(w *sim.World) {
+		w.Begin()
+		w.Advance(45 * time.Second)
+		for _, path := range c.paths {
+			for _, other := range w.Names() {
+				if from := cmp.Or(path[0], other); from != "p1" {
+					w.SetPathLoss(from, cmp.Or(path[1], other), 0.5)
+				}
+			}
+		}
+		w.Advance(lasted)
+		test(w)
+	})
+}
+
+// eachLossCase runs a test for each case and some seeds.
+func eachLossCase(t *testing.T, seeds uint64, lasted time.Duration, test func(*testing.T, *sim.World, lossCase)) {
 	for name, c := range lossCases() {
 		for seed := range seeds {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
-				withLossyNet(t, c.agents, seed, func(n *lossyNet) {
-					n.lose(0.5, c.routes(n, c.victim)...)
-					advance(lasted)
-					test(n, c)
-				})
+				c.run(t, seed, lasted, func(w *sim.World) { test(t, w, c) })
 			})
 		}
 	}
 }
 
+// wantWithin30s waits until the background sweeps of n1 give a node a verdict.
+func wantWithin30s(t *testing.T, w *sim.World, name string, verdict awa.Verdict) {
+	t.Helper()
+	for range 30 {
+		w.Advance(time.Second)
+		if statusIn(w.Cached("n1"), name).Verdict == verdict {
+			return
+		}
+	}
+	t.Errorf("%s is not %s after 30 s", name, verdict)
+}
+
 // The test begins once the flapping that the first missed pings can cause has settled.
 func TestRun_lossyNodeStaysOnline(t *testing.T) {
 	testaid.Slow(t)
-	eachLossCase(t, 1, 8*time.Minute, func(n *lossyNet, _ lossCase) {
-		if found := n.findingsDuring(10 * time.Minute); len(found) > 0 {
-			n.Errorf("%d findings in 10 min, the first from %s; want none", len(found), found[0])
+	isAmiss := func(st awa.NodeStatus) bool { return st.Verdict != awa.Online || st.Flapping > 0 }
+	isNotReached := func(c awa.Condition) bool { return c.Code == awa.NotReached }
+	eachLossCase(t, 1, 8*time.Minute, func(t *testing.T, w *sim.World, c lossCase) {
+		for second := range 600 {
+			for _, agent := range w.Names()[:c.agents] {
+				results := []report.Result{w.Cached(agent)}
+				if second%30 == 0 {
+					results = append(results, w.Check(agent, checkTime))
+				}
+				for _, r := range results {
+					if slices.ContainsFunc(r.Status.Nodes, isAmiss) || slices.ContainsFunc(r.Status.Health, isNotReached) {
+						t.Errorf("%s says %q, want all nodes online, stable and reached", agent, r.Text())
+						return
+					}
+				}
+			}
+			w.Advance(time.Second)
 		}
 	})
 }
 
 func TestRun_lossyNodeLosesPower(t *testing.T) {
 	testaid.Slow(t)
-	eachLossCase(t, 2, 3*time.Minute, func(n *lossyNet, c lossCase) {
-		n.end(c.victim, hostOff)
-		if took := n.timeUntil(c.victim, awa.Offline); took > 30*time.Second {
-			n.Errorf("the dead node is offline after %v, want at most 30 s", took)
-		}
+	eachLossCase(t, 2, 3*time.Minute, func(t *testing.T, w *sim.World, c lossCase) {
+		w.PowerOff(c.victim)
+		wantWithin30s(t, w, c.victim, awa.Offline)
 		for range 10 {
-			if verdict := n.check(0, c.victim); verdict != awa.Offline {
-				n.Fatalf("a check says that the dead node is %s again, want offline", verdict)
+			if st := statusIn(w.Check("n1", checkTime), c.victim); st.Verdict != awa.Offline {
+				t.Errorf("a check says that the dead node is %s again, want offline", st.Verdict)
 			}
 		}
 	})
@@ -82,23 +124,17 @@ func TestRun_lossyAgentIsKilled(t *testing.T) {
 
 func TestRun_lossyNodeIsBlockedOneWay(t *testing.T) {
 	testaid.Slow(t)
-	withLossyNet(t, 5, 0, func(n *lossyNet) {
-		n.lose(0.5, route{0, 1}, route{1, 0})
-		advance(3 * time.Minute)
-		n.lose(1, route{0, 1})
-		if took := n.timeUntil(1, awa.Unreachable); took > 30*time.Second {
-			n.Errorf("the blocked node is unreachable after %v, want at most 30 s", took)
-		}
+	lossCases()["one path"].run(t, 0, 3*time.Minute, func(w *sim.World) {
+		w.SetPathLoss("n1", "n2", 1)
+		wantWithin30s(t, w, "n2", awa.Unreachable)
 	})
 }
 
 func TestRun_deathBesideLossyNode(t *testing.T) {
-	withLossyNet(t, 5, 0, func(n *lossyNet) {
-		n.lose(0.5, n.around(1)...)
-		advance(3 * time.Minute)
-		n.end(2, hostOff)
-		if verdict := n.check(0, 2); verdict != awa.Offline {
-			n.Errorf("the first check says %s, want offline", verdict)
+	lossCases()["both ways"].run(t, 0, 3*time.Minute, func(w *sim.World) {
+		w.PowerOff("n3")
+		if st := statusIn(w.Check("n1", checkTime), "n3"); st.Verdict != awa.Offline {
+			t.Errorf("the first check says %s, want offline", st.Verdict)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"syscall"
 	"time"
 
@@ -107,7 +108,19 @@ func (p *process) connect(ctx context.Context, host string) error {
 // startConnect implements probe.Connect.
 func (p *process) startConnect(ctx context.Context, host string, _ []awa.Port, done func(error)) {
 	p.checkMayProbe(host)
-	go func() { done(p.connect(ctx, host)) }()
+	go func() {
+		if p.state().lacksDescriptors {
+			done(failed(awa.StageConnect, awa.ErrShortage))
+			return
+		}
+		err := p.connect(ctx, host)
+		probe := Probe{From: p.server.name}
+		if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+			probe.Answered = time.Now()
+		}
+		p.w.noteProbe(host, probe)
+		done(err)
+	}()
 }
 
 // startEcho implements probe.Echo.
@@ -138,6 +151,7 @@ func (p *process) echo(ctx context.Context, host string, sent func()) (rtt time.
 		}
 	}
 	sent()
+	p.w.noteProbe(host, Probe{From: p.server.name, IsPing: true})
 	p.w.observe(func(j *Judge) { j.countPing(p.server, to) })
 	isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
 	if isAnswered && pause(ctx, p.roundTrip(to)) == nil {

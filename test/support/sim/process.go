@@ -65,7 +65,7 @@ func (w *World) install(s *server) *process {
 		Heard:  func(awa.Node, awa.Self) {},
 		Busy:   func() bool { return p.state().busy },
 		Random: rand.New(rand.NewPCG(w.options.Seed, uint64(w.second(p.started)<<16+s.index))).Float64,
-		Events: p.dispatcher.Add,
+		Events: p.onEvents,
 		Swept:  p.swept,
 	})
 	p.status = status.Source{Watcher: p.watcher, List: list{w}, Own: p.ownState, Clock: time.Now,

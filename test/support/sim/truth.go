@@ -38,15 +38,16 @@ type state struct {
 	dropsTCP  bool
 	pingLimit int // how many pings a second it answers, or 0 for all
 
-	running  bool // its agent, or the service on its port
-	hung     bool
-	busy     bool     // its processors are overloaded
-	process  *process // the latest, or nil
-	cantPing bool
-	skew     time.Duration
-	check    awa.CheckState // "" for none
-	diskFull bool
-	savedAt  int64 // see awa.Self
+	running          bool // its agent, or the service on its port
+	hung             bool
+	busy             bool     // its processors are overloaded
+	process          *process // the latest, or nil
+	cantPing         bool
+	lacksDescriptors bool
+	skew             time.Duration
+	check            awa.CheckState // "" for none
+	diskFull         bool
+	savedAt          int64 // see awa.Self
 
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that

@@ -65,7 +65,9 @@ type server struct {
 	pings          bucket
 	pingsSent      bucket
 	pingsReceived  recent
-	reports        reports // of a stand-in
+	probes         []Probe
+	events         []awa.Event // of its agent
+	reports        reports     // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }
