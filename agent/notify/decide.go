@@ -52,7 +52,7 @@ const (
 	upToDate    reason = "up to date"
 	unconfirmed reason = "a change has not lasted long enough"
 	othersFirst reason = "another agent is on duty"
-	gathering   reason = "more good news may follow"
+	gathering   reason = "more recoveries may follow"
 	retryPause  reason = "pause after a failure"
 )
 

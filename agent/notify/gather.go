@@ -7,14 +7,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Good news is gathered, so that servers that return one after the other are one message.
+// Recovery messages are gathered, so that servers that return one after the other are one message.
 
-// isGathered reports whether a change goes together with other good news.
+// isGathered reports whether a change goes together with other recoveries.
 func (c change) isGathered() bool {
 	return c.isOnce() || (c.state == fine && c.event.Kind != awa.EventRemoved)
 }
 
-// expectsMore reports whether good news waits for more. changes are all that differ from the ledger.
+// expectsMore reports whether a recovery message waits for more recoveries. changes are all that differ from the ledger.
 func (s situation) expectsMore(changes []change) bool {
 	v := s.view
 	var outages []time.Time
@@ -32,7 +32,7 @@ func (s situation) expectsMore(changes []change) bool {
 			quiet = min(quiet, o.steady.lasted(v))
 		}
 	}
-	return quiet < v.sureAfter() || (quiet < v.scaled(patience) && s.hasStraggler(outages))
+	return quiet < v.sureAfter() || (quiet < v.scaled(groupWait) && s.hasStraggler(outages))
 }
 
 // hasStraggler reports whether a node is still away whose outage began together with one of those that have ended.

@@ -25,10 +25,10 @@ const (
 
 	// These are for the default interval, and shrink with a shorter one.
 
-	// patience is how long a recovery message waits for other nodes that failed at the same time, and a milder cause
+	// groupWait is how long a recovery message waits for other nodes that failed at the same time, and a milder cause
 	// for the recovery.
-	patience = 50 * time.Second
-	// stableFor is how long at least a problem that has come back must be over. No good news waits longer for others.
+	groupWait = 50 * time.Second
+	// stableFor is how long at least a problem that has come back must be over. No recovery message waits longer.
 	stableFor = 5 * time.Minute
 	// relapseWithin is how soon after its end a problem counts as one that has come back.
 	relapseWithin = 15 * time.Minute
@@ -86,7 +86,7 @@ func (s situation) hasLasted(c change) bool {
 	case c.isOnce():
 		return !s.awaitsEndOfOutage(c)
 	case c.gravity() > 0: // it is milder, and a flapping subject will soon be worse again
-		return c.finding.Changes == 0 && c.steady.lasted(v) >= v.scaled(patience)
+		return c.finding.Changes == 0 && c.steady.lasted(v) >= v.scaled(groupWait)
 	case c.isGathered():
 		stable := time.Duration(s.ledger.sent[c.subject].Stable) * time.Millisecond
 		return c.steady.lasted(v) >= v.sureAfter() && c.stableFor(v) >= stable
@@ -94,7 +94,7 @@ func (s situation) hasLasted(c change) bool {
 	return true // somebody has edited the list
 }
 
-// isSure reports whether bad news has lasted long enough. Only the time up to its newest evidence counts.
+// isSure reports whether a problem has lasted long enough. Only the time up to its newest evidence counts.
 func (s situation) isSure(c change) bool {
 	v, f := s.view, c.finding
 	if c.state == flapping {

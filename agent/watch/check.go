@@ -76,8 +76,8 @@ func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration)
 	return result
 }
 
-// witnessesOf returns the ids of the other agents on whose word the named nodes are alive. A check pings them too, because
-// their word ends with them.
+// witnessesOf returns the ids of the other agents whose opinions keep the named nodes alive. A check pings them too, because
+// an agent's opinion is dropped when it goes offline.
 func (w *Watcher) witnessesOf(names []string) (ids []uint64) {
 	l := w.list.Load()
 	w.mu.Lock()

@@ -46,7 +46,7 @@ func (q *suspects) next() (id uint64, ok bool) {
 }
 
 // inOrder yields tasks in the order in which to start their pings. If time may run out, those come first for which
-// addKnown would have no good news. That includes the suspects that the sweep's own answers name meanwhile.
+// no recent result shows them online. That includes the suspects that the sweep's own answers name meanwhile.
 func (s *sweep) inOrder(tasks []*task) iter.Seq[*task] {
 	if s.suspects == nil {
 		return slices.Values(tasks)

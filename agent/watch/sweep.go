@@ -119,7 +119,7 @@ func (w *Watcher) collect(ctx context.Context, sc scope) *sweep {
 //  3. If nobody has reached a node without an agent, it looks for an agent that does.
 //
 // It skips the later waves if the sweep will be repeated.
-func (s *sweep) run(p *pulse, isInVain func() bool) {
+func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	timeout := s.w.cfg.PingTimeout
 	pings := s.plan()
 	if s.agents < len(s.tasks) {
@@ -137,7 +137,7 @@ func (s *sweep) run(p *pulse, isInVain func() bool) {
 	case <-s.pinged:
 	case <-slow:
 	}
-	if isInVain() {
+	if willBeRepeated() {
 		return
 	}
 	s.pingSilent()

@@ -32,7 +32,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		id, node, err := r.editOnce(ctx, deadlineCtx, e, hops)
 		switch {
 		case err == nil:
-			if hops == 0 || r.Leader() != "" { // a relay without a leader would wait in vain
+			if hops == 0 || r.Leader() != "" { // a relay without a leader would only waste time
 				r.awaitState(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
 			}
 			if hops == 0 {

@@ -80,7 +80,7 @@ func (r *Record) addOwn(e *Evidence) {
 	}
 }
 
-// addOpinions replaces the opinions with those of a round. An agent that was asked in vain keeps its earlier one, and
+// addOpinions replaces the opinions with those of a round. An agent that gave no reply keeps its earlier one, and
 // a round that had no time to learn anything drops no failure.
 func (r *Record) addOpinions(round *Round) {
 	var all []*Evidence
