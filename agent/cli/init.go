@@ -19,6 +19,8 @@ type initCmd struct {
 	Web      string `placeholder:"ADDR[:PORT]" xor:"web" help:"${help_set_web}"`
 	ShowJoin bool   `xor:"web,join" help:"Only print the join command for other servers."`
 	Here     bool   `xor:"host,join" help:"${help_here}"`
+
+	OutboundOnly bool `hidden:""` // only to say why it is refused
 	identityFlags
 }
 
@@ -50,6 +52,9 @@ func (c *initCmd) Run(ctx context.Context, std streams) error {
 }
 
 func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
+	if c.OutboundOnly {
+		return usageError{setup.ErrOutboundFirst}
+	}
 	if c.Here {
 		return c.runHere(ctx, s)
 	}
@@ -70,7 +75,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 		return usageError{err}
 	}
 	err := s.Init(ctx)
-	if errors.Is(err, setup.ErrJoins) {
+	if errors.Is(err, setup.ErrJoins) || errors.Is(err, setup.ErrOutboundFirst) {
 		return usageError{err}
 	}
 	return err

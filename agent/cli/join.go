@@ -25,6 +25,8 @@ type joinCmd struct {
 	Token  []string `arg:"" optional:"" help:"The token that awa-agent init prints; - reads it from standard input."`
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
 	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
+
+	OutboundOnly bool `help:"No other server can connect to this one, as behind NAT: report to them instead."`
 	identityFlags
 }
 
@@ -61,6 +63,11 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 	if err := cmp.Or(s.SetName(c.MyName), s.SetLabels(c.Label), s.SetWeb(c.Web)); err != nil {
 		return usageError{err}
 	}
+	if c.OutboundOnly {
+		if err := s.SetOutboundOnly(); err != nil {
+			return usageError{err}
+		}
+	}
 	return s.Join(ctx, peers, keys)
 }
 
@@ -70,8 +77,12 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (peers []se
 		return nil, nil, err
 	}
 	if !root { // suggest "-", because sudo logs all arguments
+		flags := flagText("--my-host", c.MyHost) + c.text() + flagText("--web", c.Web)
+		if c.OutboundOnly {
+			flags += " --outbound-only"
+		}
 		return nil, nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
-			conf.Program("awa-agent"), c.Host, flagText("--my-host", c.MyHost)+c.text()+flagText("--web", c.Web))
+			conf.Program("awa-agent"), c.Host, flags)
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {

@@ -279,10 +279,15 @@ func otherLetter(letter string) string {
 // setHost replaces my_host in the configuration.
 func (b *testServer) setHost(host string) {
 	b.t.Helper()
+	b.editConfig(`"my_host": "127.0.0.1"`, `"my_host": "`+host+`"`)
+}
+
+// editConfig replaces the first occurrence of a text in the configuration.
+func (b *testServer) editConfig(from, to string) {
+	b.t.Helper()
 	text, err := os.ReadFile(b.dir + "/cluster_info.json")
 	testaid.NoError(b.t, err)
-	writeFile(b.t, b.dir, "cluster_info.json",
-		strings.Replace(string(text), `"my_host": "127.0.0.1"`, `"my_host": "`+host+`"`, 1), 0o644)
+	writeFile(b.t, b.dir, "cluster_info.json", strings.Replace(string(text), from, to, 1), 0o644)
 }
 
 // Of a list of hosts, join takes the first that answers.

@@ -56,6 +56,9 @@ func noteOf(n awa.Node, now time.Time) string {
 	} else if n.Kind() != awa.KindAgent {
 		parts = append(parts, "(no agent)"+fromNote(n))
 	}
+	if n.IsOutboundOnly() {
+		parts = append(parts, "(outbound-only)")
+	}
 	if n.Ephemeral != "" {
 		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
 	}

@@ -122,6 +122,9 @@ func ResolveKeys(ctx *kong.Context, keys ...string) error {
 // String returns only the path, because the contents can have secrets.
 func (f *File) String() string { return f.Path }
 
+// IsTrue reports whether the file turns a key on.
+func (f *File) IsTrue(key string) bool { return f.Text(key) == "true" }
+
 // Has reports whether the file sets key.
 func (f *File) Has(key string) bool { return f.Fields[key] != nil }
 

@@ -165,10 +165,15 @@ func Open(cfg Config) (*Daemon, error) {
 
 // requireStartMode makes sure that an agent without a list knows where to get one.
 func (d *Daemon) requireStartMode() error {
-	if d.store.Meta().Cluster != "" || d.cfg.First || len(d.cfg.Join) > 0 {
+	switch {
+	case d.store.Meta().Cluster != "":
 		return nil
-	}
-	if d.cfg.Ask == nil {
+	case d.cfg.OutboundOnly && (d.cfg.First || len(d.cfg.Join) == 0):
+		return awa.Faultf(awa.ErrBadInput, "an outbound-only agent can't start a cluster, because the others must connect "+
+			"to the first server: use --join HOST without --first (\"join\" and \"first\" in cluster_info.json)")
+	case d.cfg.First || len(d.cfg.Join) > 0:
+		return nil
+	case d.cfg.Ask == nil:
 		return awa.Faultf(awa.ErrBadInput, "%s has no node list yet: use --first on the first server, --join HOST on "+
 			"all others (\"first\" or \"join\" in cluster_info.json)", d.cfg.DataDir)
 	}

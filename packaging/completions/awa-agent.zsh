@@ -224,6 +224,7 @@ _awa-agent_join() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
+        '--outbound-only[No other server can connect to this one, as behind NAT]' \
         '--my-name=[Name of this node]:NAME: ' \
         '*--label=[Label of this node]:K=V: ' \
         '1::HOST:_hosts' \
@@ -245,6 +246,7 @@ _awa-agent_run() {
         '--first[Start a new cluster if the data directory has no node list]' \
         '--cluster-name=[Name of the cluster, if it has none yet]:NAME: ' \
         '*--join=[Agents of the cluster to join]:HOST[\:PORT]:_hosts' \
+        '--outbound-only[No other server can connect to this one, as behind NAT]' \
         '--take-over[Take this node over from its old agent at once]' \
         '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
         '--watch=[Time between background checks (5s)]:TIME: ' \

@@ -32,8 +32,8 @@ var allowed = map[string][]string{
 	},
 	"agent/admin/setup": {
 		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
-		"agent/list/backoff", "agent/list/store", "pkg/api", "pkg/api/server", "pkg/awa", "pkg/conf", "pkg/diagnosis",
-		"pkg/trust",
+		"agent/list/backoff", "agent/list/replica", "agent/list/store", "pkg/api", "pkg/api/server", "pkg/awa", "pkg/conf",
+		"pkg/diagnosis", "pkg/trust",
 	},
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},

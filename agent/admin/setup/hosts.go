@@ -39,6 +39,7 @@ const chooseTimeout = 30 * time.Second
 
 // chooseHosts proves that this server and the contact reach each other, and prints the hosts that it chose. It changes
 // the contact's host if necessary, as its last step, and makes write add my_host.
+// An outbound-only server keeps its host, and nobody tries to reach it.
 func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
@@ -53,6 +54,10 @@ func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) 
 	}
 	c := chooser{Server: s, keys: keys, client: client, contact: at, nodes: list.Nodes}
 	listed := c.contactNode()
+	if listed.IsOutboundOnly() {
+		return fmt.Errorf("%s is outbound-only, so nothing was changed: join through %s instead", listed.Name,
+			cmp.Or(contactsAmong(c.nodes), "another server"))
+	}
 	chosen := listed
 	if chosen.Host, err = c.contactHost(ctx, listed); err != nil {
 		return err
@@ -62,7 +67,7 @@ func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) 
 		return err
 	}
 	var choices []string
-	if !s.isHostSet {
+	if !s.isHostSet && !s.isOutboundOnly {
 		choices = append(choices, own+" for this server")
 	}
 	if chosen.Host != listed.Host {
@@ -144,6 +149,9 @@ func isAddress(host string) bool { return net.ParseIP(host) != nil }
 
 // ownHost returns the host at which the cluster reaches this server. peer is the contact's node.
 func (c *chooser) ownHost(ctx context.Context, peer awa.Node) (string, error) {
+	if c.isOutboundOnly {
+		return c.host, nil
+	}
 	if c.isHostSet && c.Start == nil { // the agent may run elsewhere, as in a container that is not started yet
 		return c.host, nil
 	}
@@ -209,7 +217,7 @@ const maxOthers = 4
 // otherAgents returns some agents other than the contact.
 func (c *chooser) otherAgents() (all []awa.Node) {
 	for _, n := range c.nodes {
-		if n.UID != "" && n.UID != c.contact.self.UID && len(all) < maxOthers {
+		if acceptsConnections(n) && n.UID != c.contact.self.UID && len(all) < maxOthers {
 			all = append(all, n)
 		}
 	}
@@ -259,11 +267,11 @@ func (c *chooser) notReached(ctx context.Context, candidates []string, failures 
 	if c.file.Has("my_host") {
 		text += "\nIf that host is wrong, correct my_host in " + c.ConfigFile + "."
 	} else {
-		text += "\nIf " + by + " reaches it at another host, as with NAT, give that host to --my-host."
+		text += "\nIf " + by + " reaches it at another host, as with a forwarded port, give that host to --my-host."
 	}
 	if blocked != "" {
 		remedy, commands := doctor.OpenPort(ctx, c.host, c.port, strings.Contains(blocked, ":"), by)
 		text += "\n" + strings.Join(append([]string{remedy + "."}, commands...), "\n  ")
 	}
-	return errors.New(text)
+	return errors.New(text + "\nIf this server can only connect out, as behind NAT, add --outbound-only.")
 }

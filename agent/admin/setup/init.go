@@ -28,6 +28,9 @@ func (s *Server) Init(ctx context.Context) error {
 		keys = []trust.Key{trust.NewKey()}
 	}
 	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
+		if s.isOutboundOnly {
+			return fmt.Errorf("%s has outbound_only, but %w", s.ConfigFile, ErrOutboundFirst)
+		}
 		if s.file.Has("join") && !s.file.Has("first") {
 			return fmt.Errorf("%s %w", s.ConfigFile, ErrJoins)
 		}
@@ -37,32 +40,50 @@ func (s *Server) Init(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	line, err := s.JoinLine(ctx)
+	if err != nil {
+		return err
+	}
 	here := conf.StartHere()
 	if s.web != "" {
 		here += " --web " + awa.ShellWord(s.web)
 	}
 	return s.bringUp(ctx, changed, s.localAddr,
 		"To try it out in the background instead, with its files in this directory: "+here+"\n",
-		"\nOn every other server, install the package and run as root:\n"+s.joinLine(ctx)+"\n")
+		"\nOn every other server, install the package and run as root:\n"+line+"\n")
 }
 
-// JoinLine returns the command that other servers run to join. It fails if this server has no cluster key.
+// JoinLine returns the command that other servers run to join, which contains the cluster key. It fails without a key.
 func (s *Server) JoinLine(ctx context.Context) (string, error) {
 	if s.keys == nil {
 		return "", fmt.Errorf("%s has no cluster key yet: set it up with awa-agent init", s.host)
 	}
-	return s.joinLine(ctx), nil
+	contacts := s.contacts(ctx)
+	if contacts == "" {
+		return "", fmt.Errorf("%s is outbound-only, and knows no agent to join: run this on another server", s.host)
+	}
+	return strings.Join([]string{"awa-agent join", contacts, Token(s.keys)}, " "), nil
 }
 
-// joinLine returns the command that other servers run to join. It contains the cluster key.
-func (s *Server) joinLine(ctx context.Context) string {
-	hosts := s.joinHosts(ctx)
-	if s.port != awa.DefaultPort {
-		for i := range hosts {
-			hosts[i] = awa.ShellWord(awa.Addr(hosts[i], s.port)) // a shell may expand the brackets of an IPv6 address
-		}
+// contacts returns the first argument of the join command: this server, or other servers if it is outbound-only.
+func (s *Server) contacts(ctx context.Context) string {
+	if s.isOutboundOnly {
+		nodes, _ := s.listedNodes(ctx) // on error, there are no contacts
+		return contactsAmong(nodes)
 	}
-	return strings.Join([]string{"awa-agent join", strings.Join(hosts, ","), Token(s.keys)}, " ")
+	var all []string
+	for _, host := range s.joinHosts(ctx) {
+		all = append(all, contactText(host, s.port))
+	}
+	return strings.Join(all, ",")
+}
+
+// contactText returns an address for the join command.
+func contactText(host string, port awa.Port) string {
+	if port == awa.DefaultPort {
+		return host
+	}
+	return awa.ShellWord(awa.Addr(host, port)) // a shell may expand the brackets of an IPv6 address
 }
 
 // joinHosts returns the hosts at which a new server may reach this server. Until a second server has joined, nothing

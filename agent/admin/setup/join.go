@@ -25,12 +25,17 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	at, err := s.findContact(ctx, keys, peers)
 	addr := at.addr()
 	switch {
-	case err != nil && !isMember:
+	case err != nil && (!isMember || s.becomesOutboundOnly()):
 		return err
 	case err != nil: // a member can continue while the other agent is down
 		addr = s.localAddr
 	case ownCluster != "" && ownCluster != at.self.Cluster:
 		return fmt.Errorf("%s has a node list of a different cluster from %s. %s", s.host, at.Text, s.howToLeave())
+	}
+	if s.becomesOutboundOnly() || (s.isOutboundOnly && ownCluster == "") {
+		if err := s.checkListeners(ctx, keys, at); err != nil {
+			return err
+		}
 	}
 	if ownCluster == "" { // a member keeps its host
 		if err := s.chooseHosts(ctx, keys, at); err != nil {
@@ -41,6 +46,9 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	changed, err := s.write(keys)
 	if err != nil {
 		return err
+	}
+	if s.isOutboundOnly && !s.becomesOutboundOnly() {
+		s.Printf(s.Out, "This server is outbound-only. To change that, remove outbound_only and restart its agent.\n")
 	}
 	return s.bringUp(ctx, changed, addr, "", "")
 }

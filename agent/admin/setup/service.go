@@ -33,6 +33,7 @@ const (
 // agent, it prints how to, followed by alternative.
 func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, next string) error {
 	awaitsPage := s.webNeedsRestart()
+	awaitsOutbound := s.outboundNeedsRestart()
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
@@ -40,11 +41,16 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 				"%s%s\n", command.Quote(s.ConfigFile), alternative, next)
 			return err
 		}
+		if awaitsOutbound {
+			const restart = "systemd isn't running here, so restart the agent yourself to apply outbound_only.\n"
+			_, err := fmt.Fprint(s.Out, restart, next)
+			return err
+		}
 		if awaitsPage {
 			next = "systemd isn't running here, so restart the agent yourself to open the page.\n" + next
 		}
 	}
-	err := s.awaitOnline(ctx, changed || awaitsPage, addr)
+	err := s.awaitOnline(ctx, changed || awaitsPage || awaitsOutbound, addr)
 	if err != nil {
 		fmt.Fprintln(s.Out)
 		s.Doctor(ctx) // its error only counts the faults that it printed
@@ -128,11 +134,17 @@ func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	if i < 0 {
 		return errors.New("it isn't on the node list")
 	}
+	if s.isOutboundOnly && !seen.Nodes[i].Node.IsOutboundOnly() {
+		return errors.New("it isn't listed as outbound-only")
+	}
 	if seen.Nodes[i].Verdict == awa.Online {
 		return nil
 	}
 	all := diagnosis.Diagnose(seen, time.Now())
 	own := slices.IndexFunc(all, func(f diagnosis.Finding) bool { return f.Verdict != "" && f.Nodes[0].UID == self.UID })
+	if s.isOutboundOnly {
+		return errors.New(all[own].Line())
+	}
 	return fmt.Errorf("%s (at %s)", all[own].Line(), seen.Nodes[i].Node.Addr())
 }
 

@@ -3,7 +3,8 @@
 //
 // It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
 // interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster,
-// and has found hosts at which this server and the cluster reach each other.
+// and has found hosts at which this server and the cluster reach each other. An outbound-only server need only reach
+// the cluster.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
@@ -57,6 +58,8 @@ type Server struct {
 	wanted    []setting // what write adds, unless the configuration has the key
 	web       string    // the value of --web, or ""
 	isPrivate bool      // new files are for this user alone, and not for the service
+
+	isOutboundOnly bool // by --outbound-only or outbound_only
 }
 
 // ThisServer returns the server that this process runs on. The caller sets Doctor and Printf.
@@ -102,6 +105,7 @@ func (s *Server) Read(myHost string) (err error) {
 			return fmt.Errorf("key file %s: %w", s.KeyFile, err)
 		}
 	}
+	s.isOutboundOnly = s.file.IsTrue(awa.KeyOutboundOnly)
 	return s.readHost(myHost)
 }
 

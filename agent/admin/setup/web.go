@@ -75,11 +75,13 @@ func (s *Server) webNeedsRestart() bool {
 	if s.web == "" {
 		return false
 	}
-	if s.changesWeb() {
-		return true
-	}
+	return s.changesWeb() || s.isPending("web")
+}
+
+// isPending reports whether the agent must restart to apply a key of the configuration.
+func (s *Server) isPending(key string) bool {
 	pending, err := s.file.Pending(s.DataDir)
-	return err == nil && slices.Contains(pending.Restart, "web")
+	return err == nil && slices.Contains(pending.Restart, key)
 }
 
 // describePage returns lines with the address of the status page and who can read it, or "" without --web.

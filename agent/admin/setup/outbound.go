@@ -1,0 +1,100 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/list/store"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// ErrOutboundFirst means that the first server of a cluster was to be outbound-only.
+var ErrOutboundFirst = errors.New("the first server can't be outbound-only, because the others must connect to it: " +
+	"run awa-agent init on a server that they reach, and awa-agent join --outbound-only here")
+
+// SetOutboundOnly makes Join write outbound_only.
+func (s *Server) SetOutboundOnly() error {
+	if s.file.Has(awa.KeyOutboundOnly) && !s.isOutboundOnly {
+		return fmt.Errorf("%s has a different outbound_only: change it there", s.ConfigFile)
+	}
+	s.isOutboundOnly = true
+	s.wanted = append(s.wanted, setting{awa.KeyOutboundOnly, "true"})
+	return nil
+}
+
+// becomesOutboundOnly reports whether the flag is given, and the configuration lacks the setting.
+func (s *Server) becomesOutboundOnly() bool {
+	return s.isOutboundOnly && !s.file.Has(awa.KeyOutboundOnly)
+}
+
+// outboundNeedsRestart reports whether the agent has yet to apply outbound_only. After an interrupted run, the
+// configuration has the setting already.
+func (s *Server) outboundNeedsRestart() bool {
+	return s.becomesOutboundOnly() || (s.isOutboundOnly && s.isPending(awa.KeyOutboundOnly))
+}
+
+// checkListeners returns an error unless the contact's cluster can watch this server by its reports.
+func (s *Server) checkListeners(ctx context.Context, keys []trust.Key, at contact) error {
+	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
+	defer cancel()
+	client, err := system.NewClient(keys, awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	status, err := client.ClusterStatus(ctx, at.addr(), false)
+	if err != nil {
+		return fmt.Errorf("ask %s about the other agents: %w", at.Text, err)
+	}
+	if err := replica.RefuseOutboundOnly(status); err != nil {
+		return fmt.Errorf("%w, so nothing was changed: upgrade awa-agent first", err)
+	}
+	own, _ := s.ping(ctx) // an agent that doesn't run isn't online either
+	isListener := func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && acceptsConnections(n.Node) && n.Node.UID != own.UID
+	}
+	if !slices.ContainsFunc(status.Nodes, isListener) {
+		return fmt.Errorf("%s has no agent to report to, so nothing was changed: first start another agent that "+
+			"accepts connections", s.host)
+	}
+	return nil
+}
+
+// acceptsConnections reports whether a node has an agent that others can connect to.
+func acceptsConnections(n awa.Node) bool { return n.UID != "" && !n.IsOutboundOnly() }
+
+// maxContacts is how many other agents the join command of an outbound-only server names.
+const maxContacts = 3
+
+// contactsAmong returns the first argument of a join command, with some agents of a list. It is "" if there are none.
+func contactsAmong(nodes []awa.Node) string {
+	var all []string
+	for _, n := range nodes {
+		if acceptsConnections(n) && len(all) < maxContacts {
+			all = append(all, contactText(n.Host, n.Port))
+		}
+	}
+	return strings.Join(all, ",")
+}
+
+// listedNodes returns this server's node list: from its agent, or from the disk if that doesn't answer.
+func (s *Server) listedNodes(ctx context.Context) ([]awa.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	client, err := system.NewClient(s.keys, awa.RoleMember)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	if list, err := client.Nodes(ctx, s.localAddr); err == nil {
+		return list.Nodes, nil
+	}
+	return store.ReadNodes(filepath.Join(s.DataDir, "awa.db"))
+}
