@@ -31,7 +31,7 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 	var agents []awa.Node
 	nothing := func(awa.Node, map[string]any) error { return nil }
 	err = c.editSelected(ctx, c.selection, nodes, awa.Delete, nothing, func(m editResult) error {
-		if m.node.UID != "" {
+		if m.node.UID != "" && !m.node.IsOutboundOnly() {
 			agents = append(agents, m.node)
 		}
 		return c.print(std, m, "Removed "+m.node.Name)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"are-we-alive/agent/admin/recovery"
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 )
@@ -24,6 +25,11 @@ type restoreCmd struct {
 
 // Run puts the list into an empty data directory.
 func (c *restoreCmd) Run(ctx context.Context, std streams) error {
+	file, _ := config.ReadFile(os.Getenv("AWA_CONFIG")) // on error, it has no keys
+	if file.IsTrue(awa.KeyOutboundOnly) {
+		return fmt.Errorf("%s has outbound_only, so no agent could fetch the list from this server, and nothing was "+
+			"changed: restore the backup on a server that the others reach", file.Path)
+	}
 	set, err := readBackup(c.File, std.in)
 	if err != nil {
 		return err

@@ -64,6 +64,10 @@ func Recover(ctx context.Context, dataDir string, ping Ping, force bool) (done R
 	if m.Cluster == "" {
 		return done, errNoList
 	}
+	if own, _ := st.Agent(m.UID); own.IsOutboundOnly() && !force {
+		return done, fmt.Errorf("%s is outbound-only and can't vote, so nothing was changed: recover on another server. If "+
+			"none is left, start this agent, run awa-agent backup, and restore that file on a new server", own.Name)
+	}
 	found := survey(ctx, m, st.Nodes(), ping)
 	done.Answered = found.answered
 	done.Silent = found.silent
@@ -110,11 +114,14 @@ type surveyResult struct {
 	hanging    []string // accepted the connection, then timed out
 }
 
-// survey concurrently pings all listed agents except the agent with m.UID. It sorts the results by name.
+// survey concurrently pings all listed agents that accept connections, except the agent with m.UID. It sorts the
+// results by name.
 func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ping Ping) (s surveyResult) {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.UID == "" || n.UID == m.UID })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool {
+		return n.UID == "" || n.UID == m.UID || n.IsOutboundOnly()
+	})
 	slices.SortFunc(nodes, func(a, b awa.Node) int { return strings.Compare(a.Name, b.Name) })
 	answers := make([]awa.Self, len(nodes))
 	errs := make([]error, len(nodes))
