@@ -44,6 +44,8 @@ func FindUnwatched(list, nodes []Node) []Unwatched {
 		groups[i].Nodes = append(groups[i].Nodes, n)
 	}
 	return slices.DeleteFunc(groups, func(g Unwatched) bool {
-		return slices.ContainsFunc(list, func(n Node) bool { return n.UID != "" && n.HasLabels(g.From) })
+		return slices.ContainsFunc(list, func(n Node) bool {
+			return n.UID != "" && !n.IsOutboundOnly() && n.HasLabels(g.From)
+		})
 	})
 }

@@ -30,6 +30,8 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 		}
 	}
 	switch {
+	case e.OutboundOnly || e.ownNode().IsOutboundOnly():
+		return e.reportsArrive(reach, fail)
 	case fail != nil:
 		return e.notReached(ctx, fail, seen)
 	case reach == nil:
@@ -55,8 +57,8 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
 	}
 	if v.Stage == awa.StageResolve {
-		return e.then("restart", Fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
-			"Register the address of "+node.Name+" instead", e.Set("my_host", currentHost)))
+		return withOutboundOnly(e.then("restart", Fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
+			"Register the address of "+node.Name+" instead", e.Set("my_host", currentHost))))
 	}
 	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
 	if !listedIsHere {
@@ -77,7 +79,8 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	}
 	isIPv6 := listedIP != nil && listedIP.To4() == nil
 	remedy, commands := e.openPort(ctx, node.Port, isIPv6, who)
-	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port", remedy, commands...)
+	text := cannot + node.Addr() + ", and its agent runs: a firewall blocks the port"
+	return withOutboundOnly(Fault(text, remedy, commands...))
 }
 
 // OpenPort returns the remedy and the commands that open a TCP port on this server, which is called name. by names the

@@ -17,7 +17,7 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 	var unchecked []awa.Node
 	own := e.ownNode()
 	for _, n := range e.list().nodes {
-		if n.Kind() == awa.KindPing && own.HasLabels(n.From()) {
+		if n.Kind() == awa.KindPing && own.HasLabels(n.From()) && !own.IsOutboundOnly() {
 			unchecked = append(unchecked, n)
 		}
 	}

@@ -172,7 +172,7 @@ func (e *exam) stillUnshared(ctx context.Context, unshared []Channel, others []a
 	var mu sync.Mutex // guards unshared
 	var pings sync.WaitGroup
 	slots := make(chan struct{}, channelPings)
-	for _, n := range others {
+	for _, n := range slices.DeleteFunc(slices.Clone(others), awa.Node.IsOutboundOnly) {
 		slots <- struct{}{}
 		if ctx.Err() != nil {
 			break

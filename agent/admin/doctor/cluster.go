@@ -48,7 +48,7 @@ type answer struct {
 	skewError time.Duration
 }
 
-// agents returns the agents on the list and in join, not yet pinged.
+// agents returns the agents on the list and in join, not yet pinged. It leaves out other outbound-only servers.
 func (e *exam) agents() (all []answer) {
 	known := map[string]bool{e.Addr: true, awa.Addr(e.Host, e.Port): true}
 	for _, n := range e.list().nodes {
@@ -56,7 +56,9 @@ func (e *exam) agents() (all []answer) {
 			continue
 		}
 		known[n.Addr()] = true
-		all = append(all, answer{node: n, own: e.isOwnNode(n)})
+		if own := e.isOwnNode(n); own || !n.IsOutboundOnly() {
+			all = append(all, answer{node: n, own: own})
+		}
 	}
 	for _, addr := range e.Join {
 		if host, port, err := awa.ParseAddr(addr, awa.DefaultPort); err == nil && !known[awa.Addr(host, port)] {
@@ -167,6 +169,9 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	all := diagnosis.Diagnose(st, time.Now())
 	f := all[len(all)-1] // health codes come last
 	text := fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why())
+	if c.Code == awa.NotReloaded && e.OutboundOnly && !e.ownNode().IsOutboundOnly() { // the file has no mistake
+		return Fault(text, remedyOf(awa.Advice{Do: c.Do}))
+	}
 	if c.Code == awa.NotReloaded { // its advice is to run doctor
 		return e.refusedReload(text)
 	}

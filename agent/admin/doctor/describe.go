@@ -31,7 +31,7 @@ func Describe(loaded *config.Config) Server {
 	s := Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: loaded.File.Path,
 		Settings: loaded.File.Fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
 		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
-		Callers: host.Callers, Firewall: runTool}
+		Callers: host.Callers, Firewall: runTool, OutboundOnly: c.OutboundOnly}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Pending = func() (config.Pending, error) { return loaded.File.Pending(c.DataDir) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusalFindings reports errors

@@ -96,6 +96,9 @@ type Server struct {
 	Checks   []checks.Check
 	User     User // the user that runs the agent
 
+	// OutboundOnly is the setting, which the node list may not have yet.
+	OutboundOnly bool
+
 	// LacksNetRaw is set if systemd can't give a service CAP_NET_RAW, as in many containers.
 	LacksNetRaw bool
 

@@ -18,7 +18,7 @@ import (
 // others reports that all agents answer, or prints the diagnosis of those that don't.
 func others(ctx context.Context, e *exam) []Finding {
 	st, hasOpinion := e.confirmed(ctx)
-	found := e.countAnswers()
+	found := append(e.countAnswers(), e.countReports()...)
 	var rest []diagnosis.Finding
 	for _, f := range diagnosis.Diagnose(st, time.Now()) {
 		isAboutAgent := f.Verdict != "" && f.Verdict != awa.Unjudged
@@ -105,6 +105,9 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 			commands = append(commands, "cat /etc/resolv.conf")
 		}
 		return Fault(text, remedy+". Compare these with another server", commands...)
+	}
+	if first.IsOutboundOnly() { // its port and its address don't matter
+		return Fault(text, remedy, commandsOf(f)...)
 	}
 	switch f.Cause {
 	case diagnosis.WrongKey, diagnosis.KeysDiffer, diagnosis.OwnKeyWrong, diagnosis.OwnKeyMissing:

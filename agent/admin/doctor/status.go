@@ -96,6 +96,12 @@ func (e *exam) pinged() awa.ClusterStatus {
 			st.Isolated = false
 		}
 	}
+	for _, n := range e.outboundServers() {
+		st.Nodes = append(st.Nodes, n)
+		if n.Verdict == awa.Online {
+			st.Isolated = false
+		}
+	}
 	for _, n := range e.list().nodes {
 		if n.Kind() != awa.KindAgent {
 			st.Nodes = append(st.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Unjudged})
@@ -125,7 +131,7 @@ func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, hasOpinion 
 		answers[a.node.ID] = a
 	}
 	for i, n := range st.Nodes {
-		if id := n.Node.ID; hasFailed(n) && id != 0 {
+		if id := n.Node.ID; hasFailed(n) && id != 0 && !n.Node.IsOutboundOnly() {
 			st.Nodes[i] = e.reconsider(answers[id], opinionsOf(witness.Agent, byWitness[id]), byAgent[id])
 		}
 	}

@@ -24,6 +24,7 @@ func findListedTwice(ctx context.Context, resolver alias.Resolver, nodes []awa.N
 	ctx, cancel := context.WithTimeout(ctx, twiceWithin)
 	defer cancel()
 	nodes = slices.SortedFunc(slices.Values(nodes), byRightToStay)
+	nodes = slices.DeleteFunc(nodes, awa.Node.IsOutboundOnly) // nobody looks up their names
 	servers := make([]alias.Server, len(nodes))
 	for i, n := range nodes {
 		servers[i] = alias.Server{Name: n.Name, Host: n.Host}

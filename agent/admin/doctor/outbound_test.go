@@ -1,0 +1,55 @@
+package doctor
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+)
+
+// noCallsToOutbound fails the test if doctor pings an outbound-only server other than its own.
+type noCallsToOutbound struct {
+	*world
+	t *testing.T
+}
+
+// Ping implements Asker.
+func (w noCallsToOutbound) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	if n := w.nodeAt(addr); n.IsOutboundOnly() && n.Name != "web1" {
+		w.t.Errorf("doctor has pinged %s, which is outbound-only", n.Name)
+	}
+	return w.world.Ping(ctx, addr, fresh)
+}
+
+func TestLook_outboundOnly(t *testing.T) {
+	noReport := awa.NodeStatus{Verdict: awa.Offline, Symptom: awa.CauseNoReport, Error: "stopped reporting"}
+	blocked := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
+	for name, test := range map[string]struct {
+		outbound  int // the index of the outbound-only node
+		change    func(*world)
+		want, not string
+	}{
+		"another server reports": {2, func(w *world) { w.online["web3"] = true },
+			"2 of 2 agents answer\n1 of 1 outbound-only server reports\n", "✗"},
+		"another server has stopped reporting": {2, func(w *world) { w.agent = map[string]awa.NodeStatus{"web3": noReport} },
+			"web3 is offline: stopped reporting", "firewall"},
+		"this server reports": {0, func(*world) {},
+			"web1 is outbound-only, and web2 and web3 see it online\n", "✗"},
+		"the reports of this server don't arrive": {0, func(w *world) { w.seen = noReport },
+			"web1 is outbound-only, but web2 and web3 get no reports from it ✗", "firewall"},
+		"this server is ordinary, and only calls": {2, func(w *world) { w.seen, w.online["web3"] = blocked, true },
+			`set "outbound_only": true`, "no reports"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(3)
+			w.nodes[test.outbound] = w.nodes[test.outbound].WithOutboundOnly(true)
+			test.change(w)
+			s := w.server(t)
+			s.Ask = noCallsToOutbound{w, t}
+			if got := print(Look(t.Context(), s)); !strings.Contains(got, test.want) || strings.Contains(got, test.not) {
+				t.Errorf("doctor finds\n%s\nwant %q, and not %q", got, test.want, test.not)
+			}
+		})
+	}
+}
