@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -10,8 +11,12 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// age returns how old the result for a node without an agent is. It is 0 for a new result, and for other nodes.
+// age returns how old the result for a node without an agent is, or the report of an online outbound-only server.
+// It is 0 for a new result, and for other nodes.
 func (r Result) age(n awa.NodeStatus) time.Duration {
+	if n.Node.IsOutboundOnly() && n.Verdict != awa.Online {
+		return 0
+	}
 	if r.Cached && (n.Age > 0 || n.Node.Kind().IsCounted()) && n.Verdict != awa.Unjudged {
 		return n.Age + max(0, r.at.Sub(r.sweptAt()))
 	}
@@ -30,6 +35,8 @@ func ageText(age time.Duration) string {
 func (r Result) probedText(n awa.NodeStatus) string {
 	age := ageText(r.age(n))
 	switch {
+	case hasReport(n):
+		return "outbound-only, reported " + cmp.Or(age, "just now")
 	case age == "", n.Background: // backgroundText has that age
 		return ""
 	case n.Cause() == awa.CausePortClosed:
@@ -41,17 +48,28 @@ func (r Result) probedText(n awa.NodeStatus) string {
 // probedCell returns a row's age for the table. A node without an agent always has one, so that the column stays.
 func probedCell(row Row) string {
 	n := row.NodeStatus
-	if row.Probed == "" && n.Node.Kind().IsCounted() && n.Verdict != awa.Unjudged {
-		return "just now"
+	if hasReport(n) || (n.Node.Kind().IsCounted() && n.Verdict != awa.Unjudged) {
+		return cmp.Or(row.Probed, "just now")
 	}
 	return row.Probed
+}
+
+// hasReport reports whether a node is online by its own report.
+func hasReport(n awa.NodeStatus) bool { return n.Node.IsOutboundOnly() && n.Verdict == awa.Online }
+
+// addrText returns where agents reach a node.
+func addrText(n awa.Node) string {
+	if n.IsOutboundOnly() {
+		return "outbound-only"
+	}
+	return safe(n.ShownAddr())
 }
 
 // watchedText says which agents watch a node without an agent, "seen by db3, watched from site=b". It returns "" if the
 // queried agent probed the node and any agent may.
 func watchedText(n awa.NodeStatus) string {
 	var seenBy, from string
-	if n.Verdict == awa.Online && len(n.ReportedBy) > 0 {
+	if n.Verdict == awa.Online && len(n.ReportedBy) > 0 && !n.Node.IsOutboundOnly() {
 		seenBy = "seen by " + words.Some(n.ReportedBy)
 	}
 	if labels := n.Node.From(); labels != nil && n.Cause() != awa.CauseNoWatcher { // that cause names the labels
@@ -63,7 +81,7 @@ func watchedText(n awa.NodeStatus) string {
 // hasRTT reports whether the round trip of an online node is known.
 func hasRTT(n awa.NodeStatus) bool {
 	isSecondHand := len(n.ReportedBy) > 0 || n.Background
-	return n.RTT > 0 || !isSecondHand
+	return !n.Node.IsOutboundOnly() && (n.RTT > 0 || !isSecondHand)
 }
 
 // joinNotes joins the notes that are not empty.

@@ -86,6 +86,8 @@ type objectNode struct {
 	Why      *objectWhy        `json:"why,omitempty"`       // with --node
 	// Background is set if the check had no time for the node. AgeS is then set for every kind of node.
 	Background bool `json:"background,omitempty"`
+	// OutboundOnly is set if its agent reports instead of being pinged. AgeS is then the age of the report.
+	OutboundOnly bool `json:"outbound_only,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -215,7 +217,7 @@ func (r Result) objectNodes() []objectNode {
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
-			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n),
+			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n), OutboundOnly: n.Node.IsOutboundOnly(),
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}

@@ -57,6 +57,8 @@ func (r Result) reach(agent, n *awa.NodeStatus, agents int) Reach {
 	isObserver := agent.Node.Key() == awa.NameKey(r.Status.Agent)
 	hasOwnResult := n.Told == 0 && len(n.ReportedBy) == 0
 	switch {
+	case n.Node.IsOutboundOnly(), agent.Node.IsOutboundOnly() && n.Node.Kind().IsCounted():
+		return ReachUnwatched
 	case n.Verdict == awa.Unjudged:
 		return ReachUnknown
 	case isObserver && hasOwnResult && n.Verdict == awa.Online:

@@ -62,6 +62,8 @@ func whyNotBack(st awa.ClusterStatus, n awa.NodeStatus, maxAge time.Duration) st
 	switch {
 	case n.Verdict != awa.Online:
 		return ""
+	case n.Age > maxAge && n.Node.IsOutboundOnly():
+		return name + " has not reported since the wait began"
 	case n.Age > maxAge:
 		return name + " has not been probed since the wait began"
 	case n.Node.UID == "" && n.Self != nil && !n.Self.IsOriginal():
@@ -112,6 +114,7 @@ func countCandidates(st awa.ClusterStatus) int {
 		isBroken := slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
 			return c.Agent == n.Node.Name && c.Code.Severity() == awa.SeverityCritical
 		})
-		return n.Verdict == awa.Online && n.Node.UID != "" && n.Node.Ephemeral == "" && !isBroken
+		canVote := n.Node.UID != "" && n.Node.Ephemeral == "" && !n.Node.IsOutboundOnly()
+		return n.Verdict == awa.Online && canVote && !isBroken
 	})
 }

@@ -24,14 +24,14 @@ type Row struct {
 	Since  string // for how long: "4 min"
 	RTT    string // "0.2 ms"
 	Loss   string // "16%", if it is measured
-	Addr   string // host:port, or the host of a node that is only pinged
+	Addr   string // host:port, the host of a node that is only pinged, or "outbound-only"
 	Labels string // "rack=r7,role=db"
 	Why    string // why it is not online, and other notes
 	// Maintenance says until when the node is under maintenance, and why: "until 19:00: new disk". Notes is the rest of
 	// Why.
 	Maintenance, Notes string
-	// Probed is the age of the result for a node without an agent, "12 s ago". Watched says which agents watch such a
-	// node: "seen by db3, watched from site=b".
+	// Probed is the age of an outbound-only server's report, or of the result for a node without an agent: "12 s ago".
+	// Watched says which agents watch a node without an agent: "seen by db3, watched from site=b".
 	Probed, Watched string
 
 	nodes []awa.NodeStatus // the nodes that the row represents
@@ -63,7 +63,7 @@ func (r Result) Rows(order Order, problems bool) []Row {
 // row formats a node, including its agent's health codes. usualVersion is the most common agent version.
 func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Since: r.ago(n.Since), Labels: labelsText(n.Node.Labels),
-		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), nodes: []awa.NodeStatus{n}}
+		Addr: addrText(n.Node), Probed: ageText(r.age(n)), Watched: watchedText(n), nodes: []awa.NodeStatus{n}}
 	row.Status, row.State = r.statusOf(n)
 	row.Loss = lossText(n)
 	row.group = r.groups[keyOf(n.Node)]

@@ -39,8 +39,8 @@ const (
 // are wrapped. Rows that don't fit are merged by cause or only counted, and the last line says what is left out. The
 // leader, the voters and the change appear only with -vv, or if something is wrong with them. Without a terminal,
 // nothing is truncated, all columns appear, and empty cells except the last show a dash. The column Probed appears only
-// for nodes without an agent, and Loss only with -vv and if it is measured. No cell contains a |, so the table can
-// follow a plugin's line.
+// for nodes without an agent and outbound-only servers, and Loss only with -vv and if it is measured. No cell contains
+// a |, so the table can follow a plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	if !o.followsPluginLine {

@@ -28,6 +28,14 @@ var ruleTexts = map[string]string{
 	"no_time":           "there was no time to check it",
 }
 
+// outboundRuleTexts take the place of ruleTexts for an outbound-only server.
+var outboundRuleTexts = map[string]string{
+	"checks_in":      "it is outbound-only and has reported recently",
+	"nobody_reaches": "it is outbound-only and no agent gets its reports",
+	"witness_away":   "no agent that gets its reports answers",
+	"nobody_can_try": "no agent that gets its reports answers",
+}
+
 var doubtTexts = map[string]string{
 	"short_wait": "short wait",
 	"shortage":   "out of resources",
@@ -44,7 +52,7 @@ func (t *table) why(r Result, n awa.NodeStatus) {
 	if status == statusMismatch {
 		status = "a mismatch"
 	}
-	rule := strings.ReplaceAll(cmp.Or(ruleTexts[n.Why.Rule], "of the rule "+n.Why.Rule), "{agent}", r.Status.Agent)
+	rule := strings.ReplaceAll(ruleText(n), "{agent}", r.Status.Agent)
 	sentence := safe(n.Node.Name + " is " + strings.ToLower(status) + ", because " + rule)
 	if len(n.Why.Evidence) > 0 {
 		sentence += ":"
@@ -74,6 +82,13 @@ func (t *table) why(r Result, n awa.NodeStatus) {
 	}
 }
 
+func ruleText(n awa.NodeStatus) string {
+	if text, ok := outboundRuleTexts[n.Why.Rule]; ok && n.Node.IsOutboundOnly() {
+		return text
+	}
+	return cmp.Or(ruleTexts[n.Why.Rule], "of the rule "+n.Why.Rule)
+}
+
 // evidenceText says what an agent has seen, and why that may prove nothing.
 func evidenceText(n awa.Node, e awa.Evidence) string {
 	text := outcomeText(n, e)
@@ -93,7 +108,14 @@ func outcomeText(n awa.Node, e awa.Evidence) string {
 	} else if ports := n.TCP(); len(ports) > 0 {
 		where = "on port " + Alternatives(each(ports, func(p awa.Port) string { return fmt.Sprint(p) }))
 	}
+	isReport := n.IsOutboundOnly() && e.Kind == awa.EvidenceProbe
 	switch {
+	case isReport && e.Outcome == "answered":
+		return "report from its agent"
+	case isReport && e.Outcome == "silent":
+		return "no report"
+	case e.Kind == awa.EvidenceLastAnswer && n.IsOutboundOnly():
+		return "last report"
 	case e.Kind == awa.EvidenceLastAnswer:
 		return "last answer"
 	case e.Kind == awa.EvidenceCall:
