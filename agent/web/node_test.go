@@ -224,6 +224,12 @@ func TestNodePage(t *testing.T) {
 			s.db2().Self = nil
 		}), "node=db2", []string{"✓ db2 is online", "Offline in 90 days never", "web1 has seen none in the last 90 days",
 			"Address 10.0.0.2 Checked by Ping only"}, []string{"doctor", "journalctl", "other node"}},
+		"outbound-only": {newNodeScene(9, 90*page.Day).with(func(s *nodeScene) {
+			s.db2().Node = s.db2().Node.WithOutboundOnly(true)
+			s.db2().Age = 3 * time.Second
+			s.db2().Self.WebPort = awa.DefaultWebPort
+		}), "node=db2", []string{"No agent tries", "Host 10.0.0.2 outbound-only Last report"},
+			[]string{"Round trip", "Its own view"}},
 		"two minutes old": {newNodeScene(2, 2*time.Minute), "node=db2",
 			[]string{"Watched for 2 min", "09:40 to 09:42: online"}, []string{"100%", "90 d", "Not watched"}},
 		"a day old": {newNodeScene(2, 30*time.Hour).with(func(s *nodeScene) {

@@ -59,8 +59,16 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 	node := row.NodeStatus.Node
 	isOnline := row.NodeStatus.Verdict == awa.Online
 	notes := []string{row.Watched}
-	if row.Probed != "" {
+	switch {
+	case row.Probed == "":
+	case node.IsOutboundOnly():
+		notes = append(notes, "reported "+row.Probed)
+	default:
 		notes = append(notes, "probed "+row.Probed)
+	}
+	addr := strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String())
+	if node.IsOutboundOnly() { // Probe says so
+		addr = node.Host
 	}
 	return page.Node{
 		ID:      node.ID,
@@ -72,7 +80,7 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 		Since:   s.ago(row.NodeStatus.Since),
 		Note:    strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", "),
 		RTT:     row.RTT,
-		Addr:    strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),
+		Addr:    addr,
 		Labels:  node.Labels,
 		Groups:  node.Groups(),
 		Uptime:  history.Uptime,
@@ -80,8 +88,11 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 	}
 }
 
-// probeName says how a node without an agent is checked. It is "" for other nodes.
+// probeName says how a node is checked. It is "" for an ordinary agent.
 func probeName(n awa.Node) string {
+	if n.IsOutboundOnly() {
+		return "outbound-only"
+	}
 	switch n.Kind() {
 	case awa.KindPing:
 		return "ping only"

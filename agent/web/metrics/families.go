@@ -117,7 +117,9 @@ func (s scrape) statuses(nodes []awa.NodeStatus) {
 	since := s.gauge("awa_node_since_timestamp_seconds",
 		"Unix time of the node's last status change, or its agent's start if that is later.", "node")
 	maintenance := s.gauge("awa_node_maintenance", "1 while the node is under maintenance, otherwise 0.", "node")
-	age := s.gauge("awa_node_result_age_seconds", "Time since the node was probed; nodes without an agent only.", "node")
+	age := s.gauge("awa_node_result_age_seconds",
+		"Time since a node without an agent was probed, or an online outbound-only server reported.", "node")
+	outbound := s.gauge("awa_node_outbound_only", "1 for an outbound-only server; omitted for other nodes.", "node")
 	for _, n := range nodes {
 		name := n.Node.Name
 		if n.Verdict == awa.Unjudged {
@@ -126,7 +128,11 @@ func (s scrape) statuses(nodes []awa.NodeStatus) {
 		if !n.NotChecked() { // an alert on 0 would call it offline
 			online.set(boolValue(n.Verdict == awa.Online), name)
 		}
-		if n.Node.Kind() != awa.KindAgent && n.Verdict != awa.Unjudged {
+		if n.Node.IsOutboundOnly() {
+			outbound.set(1, name)
+		}
+		hasReport := n.Node.IsOutboundOnly() && n.Verdict == awa.Online
+		if hasReport || (n.Node.Kind() != awa.KindAgent && n.Verdict != awa.Unjudged) {
 			age.set((n.Age + max(0, s.now.Sub(s.SweptAt))).Seconds(), name)
 		}
 		for _, v := range verdicts {
@@ -164,7 +170,10 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 			booted.set(float64(n.Self.Booted), name)
 		}
 		lacksRTT := len(n.ReportedBy) > 0 && n.RTT == 0
-		if n.Told == 0 && !lacksRTT {
+		switch {
+		case n.Node.IsOutboundOnly(): // nobody pings it
+			behind.set(float64(n.Behind), name)
+		case n.Told == 0 && !lacksRTT:
 			rtt.set(n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)
 		}

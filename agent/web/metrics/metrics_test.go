@@ -270,3 +270,18 @@ func TestText_plannedStop(t *testing.T) {
 		}
 	}
 }
+
+func TestText_outboundOnly(t *testing.T) {
+	st := cluster(4)
+	st.Nodes[3] = awa.NodeStatus{Node: awa.Node{Name: "nat1", UID: "u"}.WithOutboundOnly(true), Verdict: awa.Online}
+	st.Nodes[3].Age = 2 * time.Second
+	text := awaMetrics(t, st)
+	for series, want := range map[string]bool{
+		`awa_node_outbound_only{node="nat1"} 1`: true, `awa_node_outbound_only{node="n1"}`: false,
+		`awa_node_result_age_seconds{node="nat1"} 5`: true, `awa_node_rtt_seconds{node="nat1"}`: false,
+	} {
+		if strings.Contains(text, series) != want {
+			t.Errorf("%s is there: %v, want %v", series, !want, want)
+		}
+	}
+}

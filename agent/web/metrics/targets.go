@@ -24,7 +24,7 @@ type group struct {
 }
 
 // Targets returns the node list in Prometheus' http_sd format, with one group per node. It omits nodes without an
-// agent, which have nothing to scrape:
+// agent, which have nothing to scrape, and outbound-only servers, which accept no connections:
 //
 //	[{"targets":["10.0.0.1:25483"],"labels":{
 //	  "__meta_awa_node":"web1",             its name
@@ -40,7 +40,9 @@ type group struct {
 // Invalid characters in a label name become _. If names then collide, the first in alphabetical order wins. Without
 // any targets it returns awa.ErrNoNodes, because an empty array would make Prometheus drop all targets.
 func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]byte, error) {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.Kind() != awa.KindAgent })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool {
+		return n.Kind() != awa.KindAgent || n.IsOutboundOnly()
+	})
 	if len(nodes) == 0 {
 		return nil, awa.Faultf(awa.ErrNoNodes, "the node list is empty, so there is nothing to discover: add nodes with "+
 			"awa-agent node add")

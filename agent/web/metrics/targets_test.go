@@ -3,6 +3,7 @@ package metrics_test
 import (
 	"encoding/json"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,4 +75,12 @@ func TestTargets(t *testing.T) {
 			t.Errorf("Targets without nodes = %s, %v; want the error %q", got, err, want)
 		}
 	})
+}
+
+func TestTargets_omitsOutboundOnly(t *testing.T) {
+	nat := awa.Node{Name: "nat1", UID: "u"}.WithOutboundOnly(true)
+	got, err := metrics.Targets("c0ffee", "", []awa.Node{{Name: "web1"}, nat}, now)
+	if err != nil || strings.Contains(string(got), "nat1") {
+		t.Errorf("Targets = %s, %v; want only web1", got, err)
+	}
 }

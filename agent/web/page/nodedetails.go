@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -23,6 +24,9 @@ type nodeDetail struct {
 func (d NodeData) details(row report.Row) []nodeDetail {
 	n := row.NodeStatus
 	all := []nodeDetail{{Name: "Address", Value: n.Node.ShownAddr()}}
+	if n.Node.IsOutboundOnly() {
+		all = outboundDetails(row)
+	}
 	if n.Node.Kind() == awa.KindAgent {
 		all = append(all, d.agentDetails(row)...)
 	} else {
@@ -37,6 +41,14 @@ func (d NodeData) details(row report.Row) []nodeDetail {
 	}
 	if n.Node.Ephemeral != "" {
 		all = append(all, nodeDetail{Name: "Temporary", Value: "Removed after " + n.Node.Ephemeral + " offline"})
+	}
+	return all
+}
+
+func outboundDetails(row report.Row) []nodeDetail {
+	all := []nodeDetail{{Name: "Host", Value: row.NodeStatus.Node.Host, Aside: "outbound-only"}}
+	if row.NodeStatus.Verdict == awa.Online {
+		all = append(all, nodeDetail{Name: "Last report", Value: cmp.Or(row.Probed, "Just now")})
 	}
 	return all
 }
@@ -93,7 +105,7 @@ func (d NodeData) agentDetails(row report.Row) (all []nodeDetail) {
 	if len(n.Checks) == 0 {
 		all = append(all, nodeDetail{Name: "Local checks", Value: "None set up"})
 	}
-	if self.WebPort != 0 && n.Node.Name != d.Agent {
+	if self.WebPort != 0 && n.Node.Name != d.Agent && !n.Node.IsOutboundOnly() {
 		host, _, _ := strings.Cut(n.Node.Host, "%") // a zone is only meaningful on one server
 		all = append(all, nodeDetail{Name: "Its own view", Value: "Status page on " + n.Node.Name,
 			URL: "http://" + awa.Addr(host, self.WebPort) + "/"})

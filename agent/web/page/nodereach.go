@@ -20,6 +20,7 @@ const (
 type reachTable struct {
 	Summary string // "all 7 agents that report"
 	Rows    []reachRow
+	Note    string // why there are no rows
 }
 
 type reachRow struct {
@@ -43,8 +44,11 @@ var reachAnswers = []struct {
 }
 
 func (d NodeData) reachTable(node report.Row) reachTable {
+	if node.NodeStatus.Node.IsOutboundOnly() {
+		return reachTable{Note: "No agent tries: it is outbound-only, and reports to them instead."}
+	}
 	paths := d.Result.Reaches(node.NodeStatus)
-	t := reachTable{Summary: reachSummary(paths)}
+	t := reachTable{Summary: reachSummary(paths), Note: "No other agent is on the node list yet."}
 	for _, answer := range reachAnswers {
 		var names []string
 		ownRows := 0

@@ -17,7 +17,7 @@ import (
 type Node struct {
 	ID     uint64
 	Name   string
-	Probe  string // how a node without an agent is checked: "ping only"
+	Probe  string // how it is checked, unless it has an ordinary agent: "ping only"
 	State  State
 	Online bool
 	Status string // "Offline", "Critical: disk"
