@@ -151,7 +151,9 @@ func withSpares(agents []string, nodes []awa.Node) []string {
 	if len(agents) >= enoughAgents {
 		return agents
 	}
-	spares := slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.UID == "" || n.Ephemeral != "" })
+	spares := slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool {
+		return n.UID == "" || n.Ephemeral != "" || n.IsOutboundOnly()
+	})
 	slices.SortFunc(spares, func(a, b awa.Node) int { return cmp.Compare(a.ID, b.ID) })
 	all := slices.Clone(agents)
 	for _, n := range spares[:min(len(spares), enoughAgents)] {

@@ -149,3 +149,11 @@ func TestCompare(t *testing.T) {
 		t.Errorf("the best list is %+v", best)
 	}
 }
+
+func TestWrite_outboundOnlyHasNoAddressAndIsNoSpare(t *testing.T) {
+	set := testSet()
+	set.Nodes[3] = set.Nodes[3].WithOutboundOnly(true)
+	if text := mustWrite(t, icinga(), set, testOptions()); strings.Contains(text, "fd00::4") {
+		t.Errorf("the output has the address of db1:\n%s", text)
+	}
+}

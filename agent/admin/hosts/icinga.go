@@ -44,7 +44,7 @@ func (f *file) icingaHost(h host) {
 	}
 	f.printf("\tcheck_command = \"awa-node\"\n")
 	switch {
-	case len(h.node.From()) > 0: // only some agents reach it, and Icinga's default rules ping every address
+	case len(h.node.From()) > 0, h.node.IsOutboundOnly(): // Icinga's default rules would ping it in vain
 	case strings.Contains(h.node.Host, ":"):
 		f.printf("\taddress6 = %s\n", icingaString(h.node.Host))
 	default:
