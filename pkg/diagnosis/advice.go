@@ -28,15 +28,15 @@ func (f Finding) advice() wording {
 	w := f.wording()
 	switch {
 	case f.IsWholeOutage():
-		w.do = "check the network of {observer} first"
+		w = wording{do: "check the network of {observer} first"}
 	case f.CutOff != "" && f.Cause == NoWatcher:
 		w.do = "check the network of {cutOff} first"
 	case f.CutOff != "":
-		w.do = "check the network of {cutOff}, then the power of {nodes}"
+		w = wording{do: "check the network of {cutOff}, then the power of {nodes}"}
 	case f.Cause == Flapping && flapAdvice[f.FlapCause].do != "":
 		w = flapAdvice[f.FlapCause]
 	case (f.Cause == NoAnswer || f.Cause == NoReport) && f.isMany():
-		w.do = "check what they share: power, switch, uplink"
+		w = wording{do: "check what they share: power, switch, uplink"}
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
 		w.do += ", and whether a firewall blocks {probe}"
 	case f.Cause == NoWatcher && len(f.Watchers) > 0 && f.WatchFrom == "":

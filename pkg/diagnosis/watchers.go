@@ -119,3 +119,7 @@ func (f Finding) canLimitWatchers() bool {
 // witnessAway is the wording of NoWatcher for nodes that any agent may watch, but only one has reached.
 var witnessAway = wording{title: notChecked, why: "the only agent that reaches [it|them] is away",
 	do: "bring back the only agent that reaches {nodes}"}
+
+// listenersAway is the wording of NoWatcher for outbound-only servers.
+var listenersAway = wording{title: notChecked, why: "no agent that gets [its|their] reports answers",
+	do: "bring back an agent that gets the reports of {nodes}"}

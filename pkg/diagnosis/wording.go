@@ -164,6 +164,8 @@ func (f Finding) Names() string {
 func (f Finding) wording() wording {
 	w, known := wordings[f.Cause]
 	switch {
+	case f.Cause == NoWatcher && len(f.Nodes) > 0 && f.Nodes[0].IsOutboundOnly():
+		return listenersAway
 	case f.Cause == NoWatcher && f.WatchFrom == "":
 		return witnessAway
 	case f.Cause == NoSuchWatcher && f.IsLabelOutboundOnly:

@@ -52,6 +52,7 @@ type fault struct {
 	keyless  bool            // it calls without a key
 	answer   func(*awa.Self) // changes its ping answer
 	callsAs  string          // the IP address from which it keeps calling web1
+	isMute   bool            // it is outbound-only, and doesn't report
 	noLeader bool
 	// seenAs changes what a sweep of web1 found, for a fault that sockets can't show. The events and the log lack it.
 	seenAs func(*awa.NodeStatus)
@@ -281,13 +282,16 @@ func (c *cluster) Nodes() (all []awa.Node) {
 			n.UID = ""
 			n = n.WithTCP([]awa.Port{n.Port})
 		}
-		all = append(all, n)
+		all = append(all, n.WithOutboundOnly(n.Name == behindNAT))
 	}
 	return all
 }
 
 // printer is the name of the node that has no agent.
 const printer = "printer"
+
+// behindNAT is the name of the outbound-only server.
+const behindNAT = "nat1"
 
 // voters returns the first three agents, or web1 in a cluster of two.
 func (c *cluster) voters() []string {

@@ -4,6 +4,7 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"
@@ -37,6 +38,7 @@ const (
 var (
 	twoNodes    = []string{"web1", "db1"}
 	withPrinter = []string{"web1", "db1", "web2", printer}
+	withNAT     = []string{"web1", "db1", "web2", behindNAT}
 	fourNodes   = []string{"web1", "db1", "web2", "db2"}
 )
 
@@ -82,6 +84,11 @@ func offlineFailures() []failure {
 		{cause: diagnosis.Blocked, story: "db1 drops all connection requests, and its agent calls", begin: blockPort},
 		{cause: diagnosis.Moved, story: "db1 calls from a new address",
 			begin: func(o *observer) { o.db1.set(fault{socket: o.blackHole(), callsAs: "192.0.2.9"}) }},
+		{cause: diagnosis.NoReport, story: "an outbound-only server loses power", nodes: withNAT,
+			begin: func(o *observer) {
+				o.agents[3].set(fault{isMute: true})
+				<-time.After(verdict.CheckInLasts)
+			}},
 	}
 }
 

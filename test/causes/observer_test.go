@@ -43,6 +43,10 @@ func (o *observer) sweep() {
 		if ip := a.fault().callsAs; ip != "" {
 			o.web1.watcher.Called(awa.Caller{UID: a.node.UID, Instance: a.Self().Instance, Addr: a.node.Addr(), IP: ip})
 		}
+		if a.node.Name == behindNAT && !a.fault().isMute {
+			go o.web1.watcher.CheckIn(awa.Caller{UID: a.node.UID}, a.Self())
+			synctest.Wait()
+		}
 	}
 	if o.impatient {
 		o.sweepImpatiently()

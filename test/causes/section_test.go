@@ -152,7 +152,9 @@ func (s *section) addAlarm(m notify.Message) {
 func (s *section) addReleased(st awa.ClusterStatus, now time.Time, exception diagnosis.Cause) {
 	st.Nodes, st.Health = slices.Clone(st.Nodes), slices.Clone(st.Health)
 	for i := range st.Nodes {
-		st.Nodes[i].Symptom = awa.CauseOther
+		if !st.Nodes[i].Node.IsOutboundOnly() { // a released agent has no such nodes
+			st.Nodes[i].Symptom = awa.CauseOther
+		}
 	}
 	for i := range st.Health {
 		st.Health[i].Detail, st.Health[i].Do = "", ""
