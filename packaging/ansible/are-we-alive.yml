@@ -9,7 +9,8 @@
 #
 # You can repeat both, also after an interruption, and try them with --check.
 #
-# Put all servers in the inventory group are_we_alive. They must reach each other by host name.
+# Put all servers in the inventory group are_we_alive. They must reach each other by host name,
+# except those with the setting outbound_only.
 # New servers join the first server that has a key. If none has one, the first server starts the cluster.
 #
 # awa_settings sets keys of cluster_info.json, for one server or for all; null removes a key.
@@ -32,13 +33,17 @@
     key_path: "{{ config.key_file | default('/etc/are-we-alive/cluster.key', true) }}"
     # An INI inventory passes an object with true, false or null as a string.
     managed: "{{ awa_settings | from_json if awa_settings | default({}) is string else awa_settings | default({}) }}"
+    listeners: "{{ groups['are_we_alive'] | reject('in', groups['are_we_alive'] | map('extract', hostvars) |
+      selectattr('is_outbound_only', 'defined') | selectattr('is_outbound_only') | map(attribute='inventory_hostname') |
+      list) | list }}"
     # Prefer a server that already has a key, so that a new server never replaces the cluster's
     # key, whatever its place in the inventory.
     first: "{{ (groups['are_we_alive'] | map('extract', hostvars) | selectattr('key_file', 'defined') |
-      selectattr('key_file.stat.exists') | map(attribute='inventory_hostname') | list + groups['are_we_alive']) | first }}"
+      selectattr('key_file.stat.exists') | map(attribute='inventory_hostname') | list + listeners +
+      groups['are_we_alive']) | first }}"
     is_new: "{{ not key_file.stat.exists or config_file.content is not defined }}"
     # The first server has "join" too, so that it finds the cluster again if it loses its data.
-    start: "{{ {'join': groups['are_we_alive'] | reject('eq', inventory_hostname) | list} |
+    start: "{{ {'join': listeners | reject('eq', inventory_hostname) | list} |
       combine({'first': true} if inventory_hostname == first else {}) }}"
     wanted: "{{ (start if is_new else {}) | combine(config, managed) | dict2items |
       rejectattr('key', 'in', managed | dict2items | selectattr('value', 'none') | map(attribute='key') | list) |
@@ -59,6 +64,10 @@
       register: config_file
       failed_when: config_file.content is not defined and 'not found' not in config_file.msg | lower
       no_log: true # its URLs contain passwords
+
+    - name: Is it outbound-only?
+      ansible.builtin.set_fact:
+        is_outbound_only: "{{ (config | combine(managed)).outbound_only | default(false, true) | bool }}"
 
     - &find_key
       name: Does it have a key?
