@@ -81,10 +81,11 @@ func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) e
 	return c.call(ctx, addr, req, oneOf("{}"))
 }
 
-// CheckIn gives an agent the ping answer of an outbound-only agent. It returns after some seconds, or at once with a
+// CheckIn sends the ping answer of an outbound-only agent. It returns after some seconds, or at once with a
 // goodbye if that agent is stopping. If fresh is set, it opens a new connection. Only agents need it.
 func (c *Client) CheckIn(ctx context.Context, addr string, self awa.Self, fresh bool) (*awa.Goodbye, error) {
-	req := request{method: methodPost, path: wire.PathCheckIn, body: wire.PingBody{Status: self}, bound: PushBound(), fresh: fresh}
+	req := request{method: methodPost, path: wire.PathCheckIn, body: wire.PingBody{Status: self},
+		bound: PushBound(), fresh: fresh}
 	return ask(ctx, c, addr, req, func(body wire.CheckInAnswer, _ *response) (*awa.Goodbye, error) {
 		if body.Goodbye == nil {
 			return nil, nil
