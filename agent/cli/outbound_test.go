@@ -54,7 +54,7 @@ func TestJoin_outboundOnly(t *testing.T) {
 			t.Errorf("join prints\n%s", out)
 		}
 	})
-	t.Run("it is no contact", func(t *testing.T) {
+	t.Run("nobody joins through it", func(t *testing.T) {
 		newTestServer(t, "web2").wantRefusal(&joinCmd{Host: nat.addr, Token: []string{token}},
 			"nat1 is outbound-only, so nothing was changed: join through "+first.addr+" instead")
 	})
