@@ -52,7 +52,6 @@ import (
 //	  maintenance  int     1 while under maintenance, else 0
 //	  port         int     omitted for a node that is only pinged
 //	  result_age   float   seconds; for a node without an agent, if its result is not new, or an outbound-only server
-//	  outbound_only   int  1 for an outbound-only server; else left out
 //	  rtt          float   seconds; of an online node only
 //	  behind       int     changes that its list lacks; of an online node only
 //	  skew, skew_error   float   seconds its clock is ahead, and the error margin; if known
@@ -163,9 +162,6 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	if n.Node.Kind().UsesPort() {
 		e.field("port", int(n.Node.Port))
 	}
-	if n.Node.IsOutboundOnly() {
-		e.field("outbound_only", true)
-	}
 	if age := r.age(n); age > 0 {
 		e.field("result_age", age.Seconds())
 	}
@@ -220,7 +216,7 @@ func labelTag(key string) string {
 	switch key {
 	case "cluster", "cluster_name", "host", "node", // the tags of awa_node, and its fields
 		"agent", "online", "verdict", "since", "health", "maintenance", "port", "rtt", "behind", "skew",
-		"skew_error", "error", "result_age", "loss_percent", "outbound_only",
+		"skew_error", "error", "result_age", "loss_percent",
 		"time": // InfluxDB's own
 		return labelPrefix + key
 	}

@@ -26,7 +26,7 @@ func TestFormats_outboundOnlyHasAnAgeAndNoRoundTrip(t *testing.T) {
 		"nagios": {"AWA OK - n2 online, outbound-only, reported 3 s ago"},
 		"table":  {"3 s ago  outbound-only"},
 		"json":   {`"outbound_only":true`, `"age_s":3`},
-		"influx": {"outbound_only=1i", "result_age=3"},
+		"influx": {"result_age=3"},
 	} {
 		text := render(t, format, r, report.Options{Verbose: 2, Width: 80})
 		for _, part := range want {
