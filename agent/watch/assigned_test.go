@@ -131,7 +131,8 @@ func TestAssigned_shortageIsNotADeath(t *testing.T) {
 		w.LackDescriptors("n1", true)
 		w.Advance(30 * time.Second)
 		for _, agent := range w.Names()[:3] {
-			if events := w.Events(agent, "t1"); slices.ContainsFunc(events, func(e awa.Event) bool { return e.Verdict == awa.Offline }) {
+			events := w.Events(agent, "t1")
+			if slices.ContainsFunc(events, func(e awa.Event) bool { return e.Verdict == awa.Offline }) {
 				t.Errorf("the events of %s are %v, want none that says offline", agent, events)
 			}
 		}

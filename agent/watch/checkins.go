@@ -172,7 +172,7 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 }
 
 // addSkew sets the skew of evidence that has just arrived, if it is a check-in. Nobody knows how long that was under way,
-// so a small difference is no skew.
+// so it ignores a small difference.
 func (s *sweep) addSkew(e *verdict.Evidence) {
 	if e.Self == nil {
 		return

@@ -27,6 +27,10 @@ func (p *ping) pinged(a attempt) {
 		if s.suspects != nil {
 			s.suspects.add(a.self)
 		}
+	}
+	// A restored server has another uid. It calls the other agents, but can't call an outbound-only one.
+	mayBeRestored := s.own.IsOutboundOnly() && a.self.Cluster == s.ours.Cluster
+	if e.IsAnswer() || mayBeRestored {
 		s.w.cfg.Heard(*t.entry, *a.self)
 	}
 	p.record(&e, a)

@@ -41,7 +41,7 @@ func (s *sweep) forgetChoices() { s.choices = choices{} }
 // answer returns what the node's agent has said in this sweep, or what stands in for that, or nil.
 func (t *task) answer() *awa.Self {
 	switch {
-	case t.IsOutboundOnly: // it is no peer
+	case t.IsOutboundOnly: // nobody can ask it
 	case t.Own.IsAnswer():
 		return t.Own.Self
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:

@@ -65,8 +65,8 @@ type Config struct {
 	// Await blocks until the node list reaches state, or returns an error when ctx ends. A sweep calls it if
 	// another agent has a newer list.
 	Await func(ctx context.Context, state uint64) error
-	// Heard is called for each answer from a node's own agent, including this agent. It is called
-	// concurrently and must be quick, because the sweep waits for it.
+	// Heard is called for each answer from a node's own agent, including this agent. An outbound-only agent also calls it
+	// for other agents of its cluster. It is called concurrently and must be quick, because the sweep waits for it.
 	Heard func(awa.Node, awa.Self)
 	// Prober asks other agents for second opinions.
 	Prober Prober

@@ -322,7 +322,8 @@ func (r *Replica) listedAddr(uid string) string {
 
 // otherAgents returns the nodes of all other agents that accept connections, in random order.
 func (r *Replica) otherAgents() []awa.Node {
-	all := slices.DeleteFunc(slices.Clone(r.list.Agents()), func(n awa.Node) bool { return n.UID == r.uid || n.IsOutboundOnly() })
+	isLeftOut := func(n awa.Node) bool { return n.UID == r.uid || n.IsOutboundOnly() }
+	all := slices.DeleteFunc(slices.Clone(r.list.Agents()), isLeftOut)
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }

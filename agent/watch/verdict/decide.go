@@ -116,7 +116,10 @@ func (f facts) othersAnswer() *Evidence {
 	if !f.round.wasTried() {
 		return nil
 	}
-	return first(f.opinions, func(e *Evidence) bool { return e.IsAnswer() && !(f.round.IsOutboundOnly && f.round.hasExpired(e)) })
+	return first(f.opinions, func(e *Evidence) bool {
+		isExpiredCheckIn := f.round.IsOutboundOnly && f.round.hasExpired(e)
+		return e.IsAnswer() && !isExpiredCheckIn
+	})
 }
 
 // lacksAttempt reports whether an agent that may reach the node had no time or no means to try.
