@@ -56,6 +56,7 @@ type agent struct {
 	process *program.Agent
 
 	syncDelay time.Duration // how much longer its disk takes for each sync
+	env       []string      // added to its environment
 }
 
 // newCluster starts five agents, and waits until all see each other and all vote.
@@ -166,6 +167,7 @@ func (a *agent) startCommand(cmd *exec.Cmd) {
 	a.c.t.Helper()
 	cmd.Dir = a.dir
 	cmd.Stderr = a.log
+	cmd.Env = append(cmd.Env, a.env...)
 	a.process.StartCommand(cmd)
 }
 
@@ -300,6 +302,7 @@ type nodeAnswer struct {
 	Host        string  `json:"host"`
 	Verdict     string  `json:"verdict"`
 	Problem     bool    `json:"problem"`
+	Cause       string  `json:"cause"`
 	Maintenance string  `json:"maintenance"`
 	Stage       string  `json:"stage"`
 	Error       string  `json:"error"`
