@@ -37,6 +37,10 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	if next.kind == stay || next.kind == await {
 		return false, nil
 	}
+	// The only other voter would need this agent's vote to take over, and can't connect to ask for it.
+	if next.kind == resign && agents[c.uid].OutboundOnly && len(agreed.UIDs) == 2 {
+		next.kind = demote
+	}
 	name := c.cfg.Name(next.uid)
 	c.log.Info("changing the voters", "step", string(next.kind), "node", name, "uid", next.uid)
 	if next.kind == resign {
@@ -46,7 +50,10 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	// The last sweep may be stale, and Raft commits a removal without counting the removed voter. If the
 	// commit needed an offline voter, the cluster would lose its leader although most voters are online.
 	remaining := without(agreed.UIDs, next.uid)
-	reachable := len(c.cfg.Ask(ctx, true, remaining...)) + 1 // Ask skips this agent
+	reachable := len(c.cfg.Ask(ctx, true, remaining...))
+	if slices.Contains(remaining, c.uid) { // Ask skips this agent
+		reachable++
+	}
 	if reachable < diagnosis.Majority(len(remaining)) {
 		return false, fmt.Errorf("%s %s: most of the other voters do not answer", next.kind, name)
 	}

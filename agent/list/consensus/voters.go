@@ -13,6 +13,8 @@ type Agent struct {
 	Online bool          // and able to write to its disk
 	For    time.Duration // how long it has been online or offline
 	Listed bool          // it is on the node list and eligible to vote
+	// OutboundOnly is set if no other agent can connect to it.
+	OutboundOnly bool
 }
 
 // server is an agent and its part in Raft.

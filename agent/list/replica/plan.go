@@ -134,7 +134,8 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {
 			seen = Seen{}
 		}
-		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: !n.IsOutboundOnly()}
+		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For,
+			Listed: !n.IsOutboundOnly(), OutboundOnly: n.IsOutboundOnly()}
 	}
 	r.mu.Lock()
 	for uid, p := range r.peers.planned {
