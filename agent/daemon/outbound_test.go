@@ -153,7 +153,7 @@ func TestOutboundOnly_onAndOff(t *testing.T) {
 	}
 }
 
-// A clone says that it is one, and its reports don't hide the death of the original.
+// A clone is DUPLICATE on all agents, and its reports don't hide the death of the original.
 func TestOutboundOnly_clone(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
@@ -174,6 +174,7 @@ func TestOutboundOnly_clone(t *testing.T) {
 
 			c.Start(clone)
 			awaitHealth(t, c.Cluster, clone, awa.Duplicate, c.Name(original))
+			awaitHealth(t, c.Cluster, 0, awa.Duplicate, c.Name(original))
 			c.awaitNewestProcess(original)
 
 			c.Kill(original)

@@ -38,17 +38,16 @@ type checkInLog struct {
 type checkIn struct {
 	self       *awa.Self
 	at         time.Time
-	hasStopped bool // its process has said goodbye since
-	gotGoodbye bool // it was answered with this agent's goodbye
+	copyAt     time.Time // when a copy of the agent last checked in
+	hasStopped bool      // its process has said goodbye since
+	gotGoodbye bool      // it was answered with this agent's goodbye
 }
 
 // CheckIn records the check-in of an outbound-only agent, and returns when the next one is due. If this agent is
 // stopping, it returns its goodbye at once.
 func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	l := &w.checkIns
-	if !from.IsCopy {
-		l.add(&self)
-	}
+	l.add(&self, from.IsCopy)
 	select {
 	case <-time.After(checkInEvery):
 	case <-l.ended:
@@ -62,16 +61,32 @@ func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	return l.goodbye
 }
 
-// add ignores a second process with the uid while the first still checks in, so that a clone can't stand in for it.
-func (l *checkInLog) add(self *awa.Self) {
+// add ignores a second process with the uid while the first still checks in, so that a clone can't stand in for it until it
+// has noticed that it is one.
+func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	last, ok := l.last[self.UID]
-	isSameProcess := ok && last.self.Instance == self.Instance
-	if ok && !isSameProcess && last.isActive() {
+	c := l.last[self.UID]
+	isSameProcess := c.self != nil && c.self.Instance == self.Instance
+	switch {
+	case isCopy && c.self != nil:
+		c.copyAt = time.Now()
+	case isCopy, !isSameProcess && c.isActive():
 		return
+	default:
+		c = checkIn{self: self, at: time.Now(), copyAt: c.copyAt, hasStopped: isSameProcess && c.hasStopped}
 	}
-	l.last[self.UID] = checkIn{self: self, at: time.Now(), hasStopped: isSameProcess && last.hasStopped}
+	l.last[self.UID] = c
+}
+
+// answer returns the check-in's ping answer, with the health code of a copy if one runs. Nobody can ask that copy.
+func (c checkIn) answer() *awa.Self {
+	if time.Since(c.copyAt) > verdict.CheckInLasts {
+		return c.self
+	}
+	self := *c.self
+	self.Health = append(slices.Clone(self.Health), awa.Duplicate)
+	return &self
 }
 
 // isActive reports whether the next check-in of the same process can be expected.
@@ -161,7 +176,7 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	c, ok := w.checkIns.of(t.entry.UID)
 	switch {
 	case ok && !c.hasStopped:
-		e := verdict.OfAnswer(t.entry, c.self, s.ours.Cluster)
+		e := verdict.OfAnswer(t.entry, c.answer(), s.ours.Cluster)
 		e.Age = max(time.Since(c.at), time.Millisecond)
 		s.addSkew(&e)
 		return e
