@@ -77,7 +77,7 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		options.Pings++
 		lasts = 4 * time.Minute
 	}
-	if seed%5 == 2 && options.Agents > 1 {
+	if seed%5 == 2 && seed%20 != 17 && options.Agents > 1 { // half of the large clusters too
 		options.OutboundOnly = 1 + random.IntN(options.Agents-1)
 	}
 	sim.Run(t, options, func(w *sim.World) {
