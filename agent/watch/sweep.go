@@ -144,7 +144,7 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	s.ask(s.chooseSecond, s.endOfSecondWave, hurriedOpinions)
 	s.inquiries.Wait()
 	if s.agents < len(s.tasks) {
-		s.ask(s.chooseLast, func(*task) time.Time { return time.Now().Add(timeout * 3 / 2) }, 0)
+		s.ask(s.chooseLast, func(*task) time.Time { return time.Now().Add(2 * timeout) }, 0) // the last gets half
 	}
 }
 
