@@ -107,8 +107,8 @@ var owner = map[string][]string{
 	"github.com/alecthomas/kong":       {"agent/cli", "agent/config", "check", "packaging/manual"},
 	"github.com/coreos/go-systemd/v22": {"agent/cli"},
 	"github.com/goccy/go-json": {
-		"agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica", "agent/notify", "agent/web/metrics",
-		"check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
+		"agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica", "agent/list/store", "agent/notify",
+		"agent/web/metrics", "check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
 	},
 	"github.com/hashicorp/go-hclog":          {"agent/list/consensus"},
 	"github.com/hashicorp/raft":              {"agent/list/consensus"},

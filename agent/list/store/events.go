@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 
+	gojson "github.com/goccy/go-json"
 	bolt "go.etcd.io/bbolt"
 )
 
@@ -98,7 +100,6 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 // is nil, it skips the events of the nodes that wants refuses, except for awa.EventWatching.
 func (s *Store) ScanEvents(wants func(nodeID uint64) bool, f func(*awa.Event)) error {
 	var e awa.Event
-	decoder := newEventDecoder()
 	for next := uint64(1); next != 0; {
 		from := idKey(next)
 		next = 0
@@ -111,7 +112,7 @@ func (s *Store) ScanEvents(wants func(nodeID uint64) bool, f func(*awa.Event)) e
 				}
 				examined++
 				isWanted := wants == nil || isWantedEvent(value, wants)
-				if isWanted && decoder.decode(value, &e) == nil && e.Kind != "" {
+				if isWanted && decodeEvent(value, &e) == nil && e.Kind != "" {
 					e.ID = idOf(key)
 					f(&e)
 				}
@@ -125,13 +126,17 @@ func (s *Store) ScanEvents(wants func(nodeID uint64) bool, f func(*awa.Event)) e
 	return nil
 }
 
+// decodeEvent overwrites e. It uses go-json, because the status page reads all events.
+func decodeEvent(value []byte, e *awa.Event) error {
+	*e = awa.Event{}
+	return gojson.Unmarshal(value, e)
+}
+
 // isWantedEvent applies the filter of ScanEvents without parsing the whole event. The kind precedes the node's id.
 func isWantedEvent(value []byte, wants func(nodeID uint64) bool) bool {
 	head, rest, _ := bytes.Cut(value, []byte(`node_id":`))
-	id := uint64(0)
-	if len(rest) > 0 {
-		setNumber(&id, rest[:valueLength(rest)])
-	}
+	digits := rest[:max(0, bytes.IndexAny(rest, ",}"))]
+	id, _ := strconv.ParseUint(string(digits), 10, 64) // 0 for an event without a node
 	return wants(id) || bytes.Contains(head, []byte(awa.EventWatching+`"`))
 }
 

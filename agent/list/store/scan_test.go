@@ -19,8 +19,7 @@ func wholeEvent(text string) awa.Event {
 		SeenBy: []string{"a", "b"}, Code: "C", Until: at, Reason: text, By: text, Added: true}
 }
 
-// No field makes the decoder fall back to the slow way.
-func TestEventDecoder_knowsEveryField(t *testing.T) {
+func TestDecodeEvent_knowsEveryField(t *testing.T) {
 	want := wholeEvent(`a "b" <c>, \`)
 	for field, value := range reflect.ValueOf(want).Fields() {
 		if value.IsZero() {
@@ -30,13 +29,13 @@ func TestEventDecoder_knowsEveryField(t *testing.T) {
 	data, err := json.Marshal(want)
 	noError(t, err)
 	var got awa.Event
-	if !newEventDecoder().decodeCompact(data, &got) || !reflect.DeepEqual(got, want) {
+	if decodeEvent(data, &got) != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%s is decoded as %+v", data, got)
 	}
 }
 
-// The decoder agrees with encoding/json on whatever that accepts, and survives anything else.
-func FuzzEventDecoder(f *testing.F) {
+// decodeEvent agrees with encoding/json on whatever that accepts, and survives anything else.
+func FuzzDecodeEvent(f *testing.F) {
 	for _, text := range []string{"", `\`, `\"`, `","by":"x`, "}", "\xff", "é\n"} {
 		data, _ := json.Marshal(wholeEvent(text))
 		f.Add(data)
@@ -48,7 +47,7 @@ func FuzzEventDecoder(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var got, want awa.Event
-		err := newEventDecoder().decode(data, &got)
+		err := decodeEvent(data, &got)
 		if json.Unmarshal(data, &want) == nil && (err != nil || !reflect.DeepEqual(got, want)) {
 			t.Errorf("got %+v (%v), want %+v", got, err, want)
 		}
