@@ -32,7 +32,7 @@ func newSender(t *testing.T) *Sender {
 
 func needSocket(t testing.TB) {
 	t.Helper()
-	if err := Check(); err != nil {
+	if err := check(openSocket); err != nil {
 		testaid.Skip(t, "can't open an ICMP socket (", err, "): run as root, or set net.ipv4.ping_group_range")
 	}
 }

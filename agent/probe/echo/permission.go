@@ -32,10 +32,8 @@ func (s *Sender) Permitted() bool {
 	return p.granted
 }
 
-// Check returns nil if this process can open an ICMP socket for IPv4 or IPv6, and otherwise the system's error, such as
+// check returns nil if this process can open an ICMP socket for IPv4 or IPv6, and otherwise the system's error, such as
 // syscall.EPERM. It sends nothing.
-func Check() error { return check(openSocket) }
-
 func check(open opener) error {
 	var first error
 	for _, proto := range []protocol{icmp4(), icmp6()} {
