@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
 )
 
 // useShell is the remedy for a command that only a shell can run.
@@ -93,7 +93,7 @@ func cutWord(text string) (w word, rest string, err error) {
 			w.add(unescape(piece, quoted), piece)
 		case !quoted && substitution.MatchString(text):
 			piece = substitution.FindString(text)
-			w.add(piece, command.Quote(piece))
+			w.add(piece, awa.ShellWord(piece))
 		case isOneOf(c, "$`"):
 			w.add(piece, `\`+piece)
 		case quoted:

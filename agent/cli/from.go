@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 )
 
@@ -96,7 +95,7 @@ func warnOfNoWatcher(std streams, list []awa.Node, edited ...awa.Node) {
 func labelArguments(labels map[string]string) string {
 	var flags []string
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		flags = append(flags, "--label", command.Quote(key+"="+labels[key]))
+		flags = append(flags, "--label", awa.ShellWord(key+"="+labels[key]))
 	}
 	return strings.Join(flags, " ")
 }

@@ -16,7 +16,6 @@ import (
 
 	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/agent/admin/system"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -83,14 +82,14 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams, line *kong.Context
 func (c *nodeImportCmd) directoryError(args []string) error {
 	piped := make([]string, len(args))
 	for i, arg := range args {
-		piped[i] = command.Quote(arg)
+		piped[i] = awa.ShellWord(arg)
 		isOperand := i > slices.Index(args, "import") && args[i-1] != "--source"
 		if isOperand && arg == c.File {
 			piped[i] = "-"
 		}
 	}
 	return fmt.Errorf("%s is a directory. If it is an Ansible inventory, run: ansible-inventory -i %s --list | %s",
-		printable(c.File), printable(command.Quote(c.File)), printable(advised("awa-agent "+strings.Join(piped, " "))))
+		printable(c.File), printable(awa.ShellWord(c.File)), printable(advised("awa-agent "+strings.Join(piped, " "))))
 }
 
 // readFile reads the list, and prints why it can't be read.

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"are-we-alive/agent/admin/inventory"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -261,7 +260,7 @@ func (f *sourceFinder) ambiguous(k *knownSource) error {
 	}
 	return fmt.Errorf("can't tell whether this list is the source %q, which came from %s, so nothing was changed.%s "+
 		"If it is the same list, add --source %s. Otherwise give it its own name: --source %s",
-		k.name, printable(origin), lacks, printable(command.Quote(k.name)), printable(command.Quote(f.freeName())))
+		k.name, printable(origin), lacks, printable(awa.ShellWord(k.name)), printable(awa.ShellWord(f.freeName())))
 }
 
 // notes returns what the preview says about the choice of source.

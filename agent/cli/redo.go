@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 )
@@ -56,14 +55,14 @@ func (c *changesCmd) redo(ctx context.Context, std streams) error {
 		return err
 	}
 	return printf(std.out, "# Changes that only one agent had (%s). Run the commands that you still want.\n%s"+
-		"\n# Then remove the file:\n# sudo rm %s\n", saved.Why, &text, command.Quote(c.File))
+		"\n# Then remove the file:\n# sudo rm %s\n", saved.Why, &text, awa.ShellWord(c.File))
 }
 
 // commands returns the commands that repeat the change, or a comment that says why there are none.
 func (d doneChange) commands(now time.Time) (lines []string) {
 	add := func(words ...string) {
 		for i := range words {
-			words[i] = command.Quote(words[i])
+			words[i] = awa.ShellWord(words[i])
 		}
 		lines = append(lines, "awa-agent "+strings.Join(words, " "))
 	}

@@ -129,7 +129,7 @@ func (a Advice) IsOnlySteps() bool {
 
 // ShellWord returns s as one word of a shell command. It adds quotes only if they are needed.
 func ShellWord(s string) string {
-	if s != "" && madeOf(s, nameMarks+"=:/,+@%") {
+	if s != "" && s[0] != '=' && madeOf(s, nameMarks+"=:/,+@%") { // zsh expands =ls to the path of ls
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

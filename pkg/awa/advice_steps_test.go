@@ -32,4 +32,7 @@ func TestShellWord(t *testing.T) {
 			t.Errorf("the shell reads %q as %s (%v)", word, out, err)
 		}
 	}
+	if got := awa.ShellWord("=ls"); got != "'=ls'" {
+		t.Errorf("zsh would expand %s", got)
+	}
 }

@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"are-we-alive/agent/admin/system"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
@@ -195,7 +194,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			e.otherSettings()+". Restart it", e.start()...)
 	case errors.Is(listErr, awa.ErrDamaged):
-		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
+		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", awa.ShellWord(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
 		if len(e.Join) == 0 {
 			commands = append(commands, e.Open())
@@ -228,7 +227,7 @@ func (e *exam) start(commands ...string) []string {
 	case e.Here:
 		return append(commands, system.HereCommand(system.Restart))
 	case e.ConfigFile != "":
-		return append(commands, "awa-agent run --config "+command.Quote(e.ConfigFile))
+		return append(commands, "awa-agent run --config "+awa.ShellWord(e.ConfigFile))
 	}
 	return append(commands, "awa-agent run")
 }

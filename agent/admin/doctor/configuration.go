@@ -13,7 +13,6 @@ import (
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/words"
@@ -34,7 +33,7 @@ func configFindings(s Server, loaded *config.Config) (found []Finding, broken bo
 	}
 	if f := loaded.OpenScript; f != nil && f.On != "" {
 		found = append(found, Warning("The configuration has on_event, and "+f.Cause, "Correct that",
-			f.Remedy+" "+command.Quote(f.On))...)
+			f.Remedy+" "+awa.ShellWord(f.On))...)
 	}
 	cfg := loaded.Daemon()
 	if fix := OpenSecrets(s.ConfigFile, cfg); fix != "" {
@@ -61,7 +60,7 @@ func mistakeFault(s Server, m config.Mistake) []Finding {
 	case m.File == "":
 		return Fault(m.Error(), "Correct the variable")
 	case m.Unsafe.On != "":
-		return Fault(text, "Correct that", m.Unsafe.Remedy+" "+command.Quote(m.Unsafe.On))
+		return Fault(text, "Correct that", m.Unsafe.Remedy+" "+awa.ShellWord(m.Unsafe.On))
 	}
 	return Fault(text, "Correct it", s.Edit(m.Name))
 }
@@ -80,7 +79,7 @@ func refusalFindings(loaded *config.Config) []Finding {
 			return nil
 		}
 		text := "The agent refuses its configuration: " + err.Error()
-		return Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(loaded.File.Path, awa.ConfigFile)))
+		return Fault(text, "Correct it", "vi "+awa.ShellWord(cmp.Or(loaded.File.Path, awa.ConfigFile)))
 	case <-time.After(validateWithin):
 		return Fine("The configuration was not checked completely, because that took over " + words.Duration(validateWithin))
 	}
@@ -119,7 +118,7 @@ func hasNoAgent(s Server) bool {
 func unreadableConfig(path string, err error) []Finding {
 	if syntax, ok := errors.AsType[*conf.SyntaxError](err); ok {
 		return Fault(fmt.Sprintf("Line %d of %s is not JSON: %s", syntax.Line, path, syntax.Cause), "Correct it",
-			fmt.Sprintf("vi +%d %s", syntax.Line, command.Quote(path)))
+			fmt.Sprintf("vi +%d %s", syntax.Line, awa.ShellWord(path)))
 	}
 	if !errors.Is(err, fs.ErrPermission) {
 		return Fault("The configuration can't be read: "+errors.Unwrap(err).Error(), "Correct its name")
@@ -128,7 +127,7 @@ func unreadableConfig(path string, err error) []Finding {
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o040 != 0 { // restricted for its notify URLs
 		return Fault(text, "Root can", "sudo awa-agent doctor")
 	}
-	return Fault(text, "If it has no passwords, let all users read it", "chmod 644 "+command.Quote(path))
+	return Fault(text, "If it has no passwords, let all users read it", "chmod 644 "+awa.ShellWord(path))
 }
 
 // unknownKeyFault returns the fault of a key that the agent ignores.
@@ -147,5 +146,5 @@ func unknownKeyFault(s Server, k config.UnknownKey) []Finding {
 	if awa.CheckName(k.Key) == nil {
 		editor = fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/'`, k.Key, newKey)
 	}
-	return Fault(text, remedy, editor+" "+command.Quote(s.ConfigFile))
+	return Fault(text, remedy, editor+" "+awa.ShellWord(s.ConfigFile))
 }

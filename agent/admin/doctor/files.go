@@ -15,7 +15,6 @@ import (
 	"strings"
 	"syscall"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -30,7 +29,7 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if e.KeyFile == "" {
 		return e.noKey()
 	}
-	file := command.Quote(e.KeyFile)
+	file := awa.ShellWord(e.KeyFile)
 	name := e.User.Name
 	info, err := os.Stat(e.KeyFile)
 	switch {
@@ -52,7 +51,7 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if !isForGroup && !e.agentCanReadKey(ctx, mode) {
 		text := fmt.Sprintf("%s, the agent's user, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
-		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
+		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+awa.ShellWord(name)+" "+file+" && chmod 600 "+file))
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
 	switch {
@@ -93,7 +92,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 		return nil
 	}
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
-	file := command.Quote(e.ConfigFile)
+	file := awa.ShellWord(e.ConfigFile)
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
 	if hasURLs { // they have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
@@ -121,7 +120,7 @@ func (e *exam) noKey() []Finding {
 // copyKey returns a fault whose remedy is to copy the cluster key, or to create it for a new cluster. commands come
 // first in the remedy.
 func (e *exam) copyKey(text string, commands ...string) []Finding {
-	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	path := awa.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
 	all := e.agents()
 	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
 	switch {
@@ -170,7 +169,7 @@ func (e *exam) inspectDisk() []Finding {
 		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Check its disk", "dmesg | tail -n 20")
 	}
 	free := uint64(max(0, stat.Bavail)) * uint64(stat.Bsize)
-	mount := command.Quote(mountOf(dir))
+	mount := awa.ShellWord(mountOf(dir))
 	switch {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
 		return Fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
@@ -190,7 +189,7 @@ func (e *exam) inspectDisk() []Finding {
 	dirOwner := statOf(e.DataDir).Uid
 	if exists(path) && dirOwner != 0 && fileOwner != dirOwner {
 		return e.then("restart", Fault(path+" has a different owner from its directory, so the agent can't use it",
-			"Give the agent's user all of its files", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
+			"Give the agent's user all of its files", "chown -R "+awa.ShellWord(e.User.Name)+": "+awa.ShellWord(e.DataDir)))
 	}
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }

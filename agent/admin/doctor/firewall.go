@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 )
 
@@ -115,7 +114,7 @@ func (c chain) opening(port awa.Port) opening {
 		where = file
 	}
 	return opening{
-		command: fmt.Sprintf("nft insert rule %s %s %s %s", c.Family, command.Quote(c.Table), command.Quote(c.Name), rule),
+		command: fmt.Sprintf("nft insert rule %s %s %s %s", c.Family, awa.ShellWord(c.Table), awa.ShellWord(c.Name), rule),
 		keep:    fmt.Sprintf("make %q the first rule of chain %s (table %s) in %s", rule, c.Name, c.Table, where),
 	}
 }

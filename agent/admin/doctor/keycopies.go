@@ -8,7 +8,6 @@ import (
 
 	"are-we-alive/agent/admin/keycopy"
 	"are-we-alive/agent/daemon"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -51,11 +50,11 @@ func staleCopies(dir string, keys []trust.Key, formerIDs []string) (found []Find
 // rewriteCommand returns the command that puts the current keys into a copy. uid is "" unless it is a user's own copy.
 func rewriteCommand(path, uid string) string {
 	if uid == "" {
-		return "awa-agent key new-check >" + command.Quote(path) // keeps the owner and the mode
+		return "awa-agent key new-check >" + awa.ShellWord(path) // keeps the owner and the mode
 	}
 	account, err := user.LookupId(uid)
 	if err != nil { // the user was deleted
-		return "rm " + command.Quote(path)
+		return "rm " + awa.ShellWord(path)
 	}
-	return "awa-agent key new-check --for " + command.Quote(account.Username)
+	return "awa-agent key new-check --for " + awa.ShellWord(account.Username)
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"are-we-alive/agent/admin/system"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
@@ -73,7 +72,7 @@ func askNamedAgents(ctx context.Context, named conf.Client, keys []trust.Key) []
 			found[i] = Fine("The agent at " + addr + " answers")
 			if _, err := client.Nodes(ctx, addr); err != nil {
 				found[i] = Fault("The agent at "+addr+" can't be asked: "+err.Error(), "See what to do",
-					"check_awa -H "+command.Quote(addr))
+					"check_awa -H "+awa.ShellWord(addr))
 			}
 		})
 	}

@@ -43,11 +43,11 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 // scriptFault returns why the agent can't run the on_event script, or nil.
 func (e *exam) scriptFault(ctx context.Context) []Finding {
 	program := e.OnEvent
-	file := command.Quote(program)
+	file := awa.ShellWord(program)
 	if !e.User.mayReach(ctx, program) {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
-		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
+		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+awa.ShellWord(to),
 			e.Set("on_event", to)))
 	}
 	if err := command.CheckAs(program, e.User.UID); err != nil {
@@ -65,7 +65,7 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 	f := &command.Fault{Cause: err.Error()}
 	errors.As(err, &f) // replaces f if err has more details
 	if f.On != "" {
-		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
+		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+awa.ShellWord(f.On))
 	}
 	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -127,7 +126,7 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 		return Fault(text, remedy+". This shows what it waits for", on(f.Nodes, "journalctl -u awa-agent -n 20"))
 	case diagnosis.OtherCluster:
 		return Fault(text, remedy+". First compare the node lists", "awa-agent node list",
-			"awa-agent node list --agent "+command.Quote(first.Addr()))
+			"awa-agent node list --agent "+awa.ShellWord(first.Addr()))
 	}
 	return Fault(text, remedy, commandsOf(f)...)
 }
@@ -214,7 +213,7 @@ func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 	case f.Cause == diagnosis.KeysDiffer:
 		remedy += ". If the key of " + f.Name() + " is the right one, fetch it"
 	}
-	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	path := awa.ShellWord(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
 	fetch := "scp " + sshHost(f.Nodes[0].Host) + ":" + path + " " + path
 	if !e.unit().ours {
 		return Fault(text, remedy+" (without the service, send the agent SIGHUP)", fetch)
@@ -225,7 +224,7 @@ func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 // sendKey returns the commands that copy this server's key to the nodes of a finding, and have their agents read it.
 func (e *exam) sendKey(f diagnosis.Finding) (commands []string) {
 	for _, n := range f.Nodes[:min(len(f.Nodes), maxCommands)] {
-		commands = append(commands, "scp "+command.Quote(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
+		commands = append(commands, "scp "+awa.ShellWord(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
 	}
 	return append(commands, commandsOf(f)...)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"are-we-alive/agent/admin/system"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
@@ -87,7 +86,7 @@ func verb(count int, one, several string) string {
 
 // Set returns the command that sets a configuration key to a string.
 func (s Server) Set(key, value string) string {
-	file := command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile))
+	file := awa.ShellWord(cmp.Or(s.ConfigFile, awa.ConfigFile))
 	old, isSet := s.Settings[key]
 	var text string
 	switch {
@@ -103,8 +102,8 @@ func (s Server) Set(key, value string) string {
 
 // Edit returns the command that opens the configuration at a key.
 func (s Server) Edit(key string) string {
-	return "vi +/" + key + " " + command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile))
+	return "vi +/" + key + " " + awa.ShellWord(cmp.Or(s.ConfigFile, awa.ConfigFile))
 }
 
 // Open returns the command that opens the configuration.
-func (s Server) Open() string { return "vi " + command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile)) }
+func (s Server) Open() string { return "vi " + awa.ShellWord(cmp.Or(s.ConfigFile, awa.ConfigFile)) }

@@ -10,7 +10,6 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
@@ -22,7 +21,7 @@ func OpenSecrets(path string, c daemon.Config) string {
 	if !hasURLs || !allCanRead(path) {
 		return ""
 	}
-	file := command.Quote(path)
+	file := awa.ShellWord(path)
 	if conf.IsHere(path) {
 		return "chmod 600 " + file
 	}
@@ -72,13 +71,13 @@ func publishAddr(path, addr string) string {
 		addr = host // so that check_awa -p still selects the port
 	}
 	agents := fmt.Sprintf(`"agents": [%q]`, addr)
-	file := command.Quote(path)
+	file := awa.ShellWord(path)
 	fields, err := conf.Read(path, "")
 	switch {
 	case fields["agents"] != nil, err != nil && system.Exists(path):
 		return ""
 	case len(fields) > 0:
-		return "sed -i " + command.Quote("0,/{/s||{"+agents+", |") + " " + file
+		return "sed -i " + awa.ShellWord("0,/{/s||{"+agents+", |") + " " + file
 	}
-	return "echo " + command.Quote("{"+agents+"}") + " >" + file + " && chmod 644 " + file
+	return "echo " + awa.ShellWord("{"+agents+"}") + " >" + file + " && chmod 644 " + file
 }

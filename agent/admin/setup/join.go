@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
 
@@ -55,7 +55,7 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 
 // howToLeave returns instructions for taking this server out of its cluster.
 func (s *Server) howToLeave() string {
-	key := command.Quote(s.KeyFile)
-	data := command.Quote(strings.TrimRight(s.DataDir, "/"))
+	key := awa.ShellWord(s.KeyFile)
+	data := awa.ShellWord(strings.TrimRight(s.DataDir, "/"))
 	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"are-we-alive/agent/admin/system"
-	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -38,7 +37,7 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
 			_, err = fmt.Fprintf(s.Out, "systemd isn't running here, so start the agent yourself: awa-agent run --config %s\n"+
-				"%s%s\n", command.Quote(s.ConfigFile), alternative, next)
+				"%s%s\n", awa.ShellWord(s.ConfigFile), alternative, next)
 			return err
 		}
 		if awaitsOutbound {

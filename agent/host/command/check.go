@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Fault explains why a program can't or must not be run, and how to fix that.
@@ -28,7 +30,7 @@ func (f *Fault) Brief() string {
 	switch {
 	case f.On == "":
 		return f.Error()
-	case strings.Contains(f.Remedy+Quote(f.On), "'"):
+	case strings.Contains(f.Remedy+awa.ShellWord(f.On), "'"):
 		return f.Cause
 	}
 	return f.Cause + ", so run " + f.Remedy + " " + f.On + " as root"
@@ -227,10 +229,5 @@ func Installer() string {
 	return "apt install"
 }
 
-// Quote quotes s for a shell, if necessary.
-func Quote(s string) string {
-	if regexp.MustCompile(`^[\w/.:@%+-][\w/.:@%+,=-]*$`).MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+// Quote is another name for awa.ShellWord.
+func Quote(s string) string { return awa.ShellWord(s) }
