@@ -61,8 +61,7 @@ var allowed = map[string][]string{
 	"agent/list/backup":    {"pkg/awa"},
 	"agent/list/consensus": {"agent/list/backoff", "pkg/awa", "pkg/diagnosis", "pkg/ratelog"},
 	"agent/list/replica": {
-		"agent/host/command", "agent/list/backoff", "agent/list/backup", "agent/list/consensus", "pkg/alias",
-		"pkg/awa", "pkg/diagnosis",
+		"agent/list/backoff", "agent/list/backup", "agent/list/consensus", "pkg/alias", "pkg/awa", "pkg/diagnosis",
 	},
 	"agent/list/store": {"agent/list/backup", "pkg/awa"},
 	"agent/loss":       {"pkg/awa"},

@@ -9,7 +9,6 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/alias"
@@ -135,7 +134,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 	if name := r.list.ClusterName(); r.cfg.ClusterName != "" && name != r.cfg.ClusterName {
 		r.log.Warn("the cluster has a different name", "name", name,
 			"cluster_name", r.cfg.ClusterName,
-			"remedy", "to change it, run awa-agent cluster name "+command.Quote(r.cfg.ClusterName))
+			"remedy", "to change it, run awa-agent cluster name "+awa.ShellWord(r.cfg.ClusterName))
 	}
 	var lastPing time.Time
 	for {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 )
@@ -50,7 +49,7 @@ func (r *Replica) logSaved(path string) {
 		return
 	}
 	r.log.Error("saved conflicting changes to a file", "file", path, "changes", len(saved.Changes), "remedy",
-		"repeat the changes that you need, then remove the file: awa-agent changes --file "+command.Quote(path))
+		"repeat the changes that you need, then remove the file: awa-agent changes --file "+awa.ShellWord(path))
 }
 
 // SavedAt returns when this agent wrote its newest file of saved changes, in Unix seconds, or 0 if it has none.
@@ -62,7 +61,7 @@ func (r *Replica) SavedAt() int64 {
 
 // savedChanges is the condition of an agent that has saved the changes that what describes to a file.
 func savedChanges(name, what, path string) awa.Condition {
-	file := command.Quote(path)
+	file := awa.ShellWord(path)
 	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,
 		fmt.Sprintf("run `sudo awa-agent changes --file %s` to see how to repeat them. Then run `sudo rm %[1]s`", file))
 }
