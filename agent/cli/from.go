@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // fromFlag is --from K=V, which can be repeated. K= removes a label. It is not a map, which would silently keep only the
@@ -94,8 +94,8 @@ func warnOfNoWatcher(std streams, list []awa.Node, edited ...awa.Node) {
 // labelArguments returns the --label flags that set labels, quoted for a shell.
 func labelArguments(labels map[string]string) string {
 	var flags []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		flags = append(flags, "--label", awa.ShellWord(key+"="+labels[key]))
+	for _, label := range words.Labels(labels) {
+		flags = append(flags, "--label", awa.ShellWord(label))
 	}
 	return strings.Join(flags, " ")
 }

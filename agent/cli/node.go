@@ -17,6 +17,7 @@ import (
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // nodeCmd is awa-agent node.
@@ -84,13 +85,7 @@ func asterisk(configured bool) string {
 	return ""
 }
 
-func labelText(labels map[string]string) string {
-	var parts []string
-	for _, k := range slices.Sorted(maps.Keys(labels)) {
-		parts = append(parts, k+"="+labels[k])
-	}
-	return strings.Join(parts, " ")
-}
+func labelText(labels map[string]string) string { return strings.Join(words.Labels(labels), " ") }
 
 // nodeAddCmd is awa-agent node add.
 type nodeAddCmd struct {

@@ -6,16 +6,11 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // LabelsText returns labels as "rack=r7,site=b".
-func LabelsText(labels map[string]string) string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, key+"="+labels[key])
-	}
-	return strings.Join(all, ",")
-}
+func LabelsText(labels map[string]string) string { return strings.Join(words.Labels(labels), ",") }
 
 // whyUnjudged returns the cause for a node that was not checked.
 func (v *view) whyUnjudged(n *awa.NodeStatus) Cause {

@@ -282,11 +282,7 @@ func (r Result) Versions() []Version {
 
 // labelsText returns labels as "rack=r7,role=db".
 func labelsText(labels map[string]string) string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, Label{key, labels[key]}.String())
-	}
-	return clip(plain(strings.Join(all, ",")), maxText)
+	return clip(plain(diagnosis.LabelsText(labels)), maxText)
 }
 
 // shortSpan is a round trip with two or three digits: "0.2 ms", "12 ms", "1.2 s".

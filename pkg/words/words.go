@@ -4,6 +4,8 @@ package words
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -40,6 +42,14 @@ func First(parts []string, most int) string {
 
 // Some lists the first Few parts, and counts the rest.
 func Some(parts []string) string { return First(parts, Few) }
+
+// Labels returns each label as "env=prod", sorted by key.
+func Labels(labels map[string]string) (all []string) {
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, key+"="+labels[key])
+	}
+	return all
+}
 
 // Capitalize starts a text with a capital letter, unless its first word has more than letters, as "web1" and
 // "ntfy://host" have. Don't pass it a text that can start with a name.

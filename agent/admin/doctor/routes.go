@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -78,7 +77,7 @@ func routedLabels(targets []notify.Target) []string {
 	var all []string
 	for _, t := range targets {
 		for _, r := range t.Routes {
-			all = slices.Concat(all, labelTexts(r.Labels), labelTexts(r.Except))
+			all = slices.Concat(all, words.Labels(r.Labels), words.Labels(r.Except))
 		}
 	}
 	slices.Sort(all)
@@ -87,7 +86,7 @@ func routedLabels(targets []notify.Target) []string {
 
 // hasInOtherCase reports whether a node lacks a label, but has one that differs only in upper and lower case.
 func hasInOtherCase(n awa.Node, label string) bool {
-	own := labelTexts(n.Labels)
+	own := words.Labels(n.Labels)
 	isAlike := func(text string) bool { return strings.EqualFold(text, label) }
 	return !slices.Contains(own, label) && slices.ContainsFunc(own, isAlike)
 }
@@ -129,13 +128,4 @@ func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect str
 }
 
 // labelsText returns labels as "env=prod and role=db".
-func labelsText(labels map[string]string) string { return strings.Join(labelTexts(labels), " and ") }
-
-// labelTexts returns each label as "env=prod", in order.
-func labelTexts(labels map[string]string) []string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		all = append(all, key+"="+labels[key])
-	}
-	return all
-}
+func labelsText(labels map[string]string) string { return strings.Join(words.Labels(labels), " and ") }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -216,9 +215,5 @@ func (r row) MoreLabels() int { return max(0, len(r.Labels)-maxRowLabels) }
 
 // LabelText returns the labels for a brief row: "rack=r1 role=web".
 func (r row) LabelText() string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
-		all = append(all, key+"="+r.Labels[key])
-	}
-	return words.Shorten(strings.Join(all, " "), maxLabelText)
+	return words.Shorten(strings.Join(words.Labels(r.Labels), " "), maxLabelText)
 }

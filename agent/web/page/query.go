@@ -1,7 +1,6 @@
 package page
 
 import (
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -176,8 +175,7 @@ type labelLink struct{ Text, URL string }
 
 // labelLinks returns a link for each label, which filters the overview by it.
 func (q Query) labelLinks(labels map[string]string) (all []labelLink) {
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		label := key + "=" + labels[key]
+	for _, label := range words.Labels(labels) {
 		all = append(all, labelLink{Text: label, URL: q.WithFilter(label).URL()})
 	}
 	return all
