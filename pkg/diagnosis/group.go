@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -106,7 +105,7 @@ func (f *Finding) add(other Finding) {
 		f.Severity = other.Severity
 		f.Verdict = other.Verdict
 	}
-	f.Since = earliest(f.Since, other.Since)
+	f.Since = Earlier(f.Since, other.Since)
 	f.Down = f.Down.merge(other.Down)
 	f.Loss.add(other.Loss)
 	if other.Announced.Before(f.Announced) {
@@ -134,14 +133,6 @@ func (f *Finding) add(other Finding) {
 	if f.Do != other.Do {
 		f.Do = f.Code.Condition("").Do
 	}
-}
-
-// earliest returns the earlier of two times, of which zero means unknown.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 // WorstFirst compares findings for sorting.

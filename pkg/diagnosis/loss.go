@@ -164,7 +164,7 @@ func positionsOf(st awa.ClusterStatus) map[string]int {
 
 // addDirection merges the finding about the other direction of a path.
 func (f *Finding) addDirection(other Finding) {
-	f.Since = earliest(f.Since, other.Since)
+	f.Since = Earlier(f.Since, other.Since)
 	f.Loss.Most = max(f.Loss.Most, other.Loss.Most)
 	f.Loss.Least = f.Loss.Most
 	f.Loss.HasMorePaths = f.Loss.HasMorePaths || other.Loss.HasMorePaths

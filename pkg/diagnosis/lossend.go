@@ -77,7 +77,7 @@ func (s *Survey) measuredSince(n *awa.NodeStatus) time.Time {
 	if n.Node.Kind() == awa.KindAgent {
 		return n.Since
 	}
-	return latest(n.Since, s.Since)
+	return Later(n.Since, s.Since)
 }
 
 // resolveLoss is Resolve for a link or a path that has had no finding since a time.
@@ -95,7 +95,7 @@ func (s *Survey) resolveLoss(key Subject, since time.Time) Resolution {
 		if n.Verdict != awa.Online {
 			return Unknown
 		}
-		since = latest(since, n.Since)
+		since = Later(since, n.Since)
 	}
 	if !s.hasPassed(lossPatience, since) {
 		return Unknown

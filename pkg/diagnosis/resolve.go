@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -108,11 +107,4 @@ func (s *Survey) Ending(key Subject, f Finding) Finding {
 		f.Lapse = StillInFile
 	}
 	return f
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
