@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 const (
@@ -85,7 +86,7 @@ func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, 
 			hurried.questions = append(hurried.questions, q)
 		default:
 			patient.questions = append(patient.questions, q)
-			patient.ends = later(patient.ends, ends(t))
+			patient.ends = diagnosis.Later(patient.ends, ends(t))
 		}
 	}
 	for _, q := range []*inquiry{patient, hurried} {
@@ -332,11 +333,4 @@ func (a *asking) note(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
 	if o.Goodbye != nil && (a.goodbye == nil || at.After(a.goodbye.At)) {
 		a.goodbye = &awa.Goodbye{At: at, Reason: o.Goodbye.Reason, Instance: o.Goodbye.Instance}
 	}
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

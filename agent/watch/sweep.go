@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // sweep collects evidence about each node of a scope once, and then has it judged.
@@ -175,7 +176,7 @@ func (s *sweep) endOfFirstWave(*task) time.Time {
 // least half a timeout, which is enough for a second attempt.
 func (s *sweep) endOfSecondWave(t *task) time.Time {
 	timeout := s.w.cfg.PingTimeout
-	return later(s.began.Add(max(timeout*22/10, s.fullTime(t))), time.Now().Add(timeout/2))
+	return diagnosis.Later(s.began.Add(max(timeout*22/10, s.fullTime(t))), time.Now().Add(timeout/2))
 }
 
 // each yields the sweep's tasks.
