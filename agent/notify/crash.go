@@ -50,7 +50,7 @@ func (s situation) newsBehind(c change) *diagnosis.Finding {
 		return nil
 	}
 	alarm := s.alarmOf(c.subject)
-	began := earlier(c.steady.since, c.problem.since)
+	began := diagnosis.Earlier(c.steady.since, c.problem.since)
 	switch {
 	case alarm.state() == flapping:
 		return nil

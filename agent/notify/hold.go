@@ -113,7 +113,7 @@ func (s situation) isSure(c change) bool {
 		}
 		began = lasting.began
 		if !c.wasExplained {
-			began = earlier(began, f.Since)
+			began = diagnosis.Earlier(began, f.Since)
 		}
 		if s.options.after > 0 {
 			hold = max(s.options.after, f.Cause.Policy().Hold)
@@ -162,7 +162,8 @@ func (s situation) isNewOutage(c change) bool {
 // goesAlong reports whether a new problem joins an alarm with the same cause before it is sure. The phone rings anyway,
 // and a dead rack is one message.
 func (s situation) goesAlong(c change, causes map[diagnosis.Cause]bool) bool {
-	isNearlyDue := s.view.Now.Sub(earlier(c.problem.since, c.finding.Since)) >= s.options.after-s.view.sureAfter()
+	since := diagnosis.Earlier(c.problem.since, c.finding.Since)
+	isNearlyDue := s.view.Now.Sub(since) >= s.options.after-s.view.sureAfter()
 	isInDoubt := c.finding.Age > freshFor || c.wasExplained || s.awaitsBoot(c)
 	return s.isBad(c) && causes[c.finding.Cause] && isNearlyDue && !isInDoubt
 }
@@ -179,12 +180,4 @@ func (s situation) stableTime(c change) time.Duration {
 		return 0
 	}
 	return max(s.view.scaled(stableFor), 2*over)
-}
-
-// earlier returns the earlier time. b may be zero for unknown.
-func earlier(a, b time.Time) time.Time {
-	if !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
 }

@@ -84,7 +84,7 @@ func (o observation) mayBeBack() bool {
 
 // stableFor returns how long ago a subject that is fine had its last problem, apart from flapping.
 func (o observation) stableFor(v *view) time.Duration {
-	return v.Now.Sub(earlier(o.steady.since, o.away.to))
+	return v.Now.Sub(diagnosis.Earlier(o.steady.since, o.away.to))
 }
 
 // streak is a number of sweeps in a row.
