@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 )
 
 // The address at which an agent answered is cached between checks and tried in parallel with the DNS lookup, so that a
@@ -90,21 +90,9 @@ func (c *addressCache) save() {
 	}
 	b, err := json.Marshal(c.known)
 	if err == nil && len(b) <= maxCacheSize {
-		within(context.Background(), cacheTimeout, nil, func() error { return replaceFile(c.path, b) })
+		within(context.Background(), cacheTimeout, nil, func() error {
+			os.MkdirAll(filepath.Dir(c.path), 0o700) // if it fails, so does Replace
+			return conf.Replace(c.path, b)
+		})
 	}
-}
-
-// replaceFile replaces a file in one step, because other checks may be reading it.
-func replaceFile(path string, b []byte) error {
-	os.MkdirAll(filepath.Dir(path), 0o700) // if it fails, so does CreateTemp
-	f, err := os.CreateTemp(filepath.Dir(path), "addresses-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(b)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }

@@ -55,16 +55,11 @@ func (c *Config) Applied(instance string, latest *File) Applied {
 // doesn't sync, because the record means nothing once its agent has ended.
 func (a Applied) Save(dataDir string) error {
 	path := filepath.Join(dataDir, appliedName)
-	temp := path + ".new"
 	text, err := json.Marshal(a)
 	if err == nil {
-		err = os.WriteFile(temp, text, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(temp, path)
+		err = conf.Replace(path, text)
 	}
 	if err != nil {
-		os.Remove(temp)
 		os.Remove(path)
 	}
 	return err

@@ -1,5 +1,5 @@
 // Package conf reads the configuration files: the agent's own, and check.json, which lists the agents that a client
-// asks. This package is for the agent and check_awa only.
+// asks. It also replaces files in one step. This package is for the agent and check_awa only.
 package conf
 
 import (

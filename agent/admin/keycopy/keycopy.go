@@ -70,25 +70,9 @@ func (c Copy) Rewrite(keys []trust.Key) error {
 	if err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name())
 	keys = checkKeys(keys)
-	_, err = temp.WriteString(keys[0].FileText(keys[1:]...))
-	if err := cmp.Or(err, copyAccess(temp, path), temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temp.Name(), path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return awa.SyncFolder(dir)
+	text := keys[0].FileText(keys[1:]...)
+	return conf.ReplaceDurably(path, []byte(text), func(f *os.File) error { return copyAccess(f, path) })
 }
 
 // aclAttribute is the extended attribute in which Linux keeps the entries of setfacl(1).

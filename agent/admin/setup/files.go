@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -16,7 +15,7 @@ import (
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
-	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/pkg/words"
 )
@@ -134,7 +133,7 @@ func InstallKey(path string, keys []trust.Key, owner *user.User, place func(from
 			return err
 		}
 	}
-	return errors.Join(place(temp, path), syncDirOf(path))
+	return errors.Join(place(temp, path), conf.SyncDir(filepath.Dir(path)))
 }
 
 // replaceConfig atomically replaces the configuration file, keeping its owner and mode.
@@ -143,35 +142,14 @@ func (s *Server) replaceConfig(text []byte) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	temp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name())
-	mode := fs.FileMode(0o644)
-	if s.isPrivate {
-		mode = 0o600
-	}
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-		owner := info.Sys().(*syscall.Stat_t)
-		if err := temp.Chown(int(owner.Uid), int(owner.Gid)); err != nil {
-			return errors.Join(err, temp.Close())
+	return conf.ReplaceDurably(path, text, func(f *os.File) error {
+		if info, err := os.Stat(path); err == nil {
+			owner := info.Sys().(*syscall.Stat_t)
+			return errors.Join(f.Chown(int(owner.Uid), int(owner.Gid)), f.Chmod(info.Mode().Perm()))
 		}
-	}
-	_, err = temp.Write(text)
-	if err = errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(temp.Name(), path), syncDirOf(path))
-}
-
-// syncDirOf syncs the directory of path, so that the file's name survives a power failure.
-func syncDirOf(path string) error {
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return awa.SyncFolder(dir)
+		if s.isPrivate {
+			return f.Chmod(0o600)
+		}
+		return f.Chmod(0o644)
+	})
 }
