@@ -43,7 +43,6 @@ func (e *exam) evidenceOf(a answer) verdict.Evidence {
 	wrongAgent := func(cause awa.Cause) verdict.Evidence {
 		return verdict.Evidence{Outcome: verdict.WrongAgent, Stage: awa.StageReply, Symptom: cause, Self: &a.self}
 	}
-	cluster := e.local().self.Cluster
 	switch {
 	case errors.Is(a.err, errKeyless):
 		return wrongAgent(awa.CauseCalledKeyless)
@@ -51,12 +50,17 @@ func (e *exam) evidenceOf(a answer) verdict.Evidence {
 		return wrongAgent(awa.CauseCallerKeyless)
 	case a.err != nil:
 		return verdict.OfError(a.err)
-	case cluster != "" && a.self.Cluster != "" && a.self.Cluster != cluster:
-		return wrongAgent(awa.CauseOtherCluster)
-	case a.node.UID != "" && a.self.UID != "" && a.self.UID != a.node.UID:
-		return wrongAgent(awa.CauseOtherAgent)
 	}
-	return verdict.Evidence{Outcome: verdict.Answered, Self: &a.self, Skew: a.skew, SkewError: a.skewError}
+	expected := a.node
+	if a.joining { // only the address is known, so any agent of the cluster is the right one
+		expected.Name = a.self.Name
+	}
+	evidence := verdict.OfAnswer(&expected, &a.self, e.local().self.Cluster)
+	if evidence.IsAnswer() {
+		evidence.Skew = a.skew
+		evidence.SkewError = a.skewError
+	}
+	return evidence
 }
 
 // isWell reports whether an agent answers as it should.
