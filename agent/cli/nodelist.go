@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -46,6 +45,8 @@ func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
 	if err := c.check(); err != nil {
 		return usageError{err}
 	}
+	warnOfPatterns(std, "--exclude", c.Exclude)
+	warnOfPatterns(std, "--existing", c.Existing)
 	if language, ok := hosts.LanguageOf(c.Output); ok {
 		return c.printHosts(ctx, std, language)
 	}
@@ -70,10 +71,8 @@ func (c *nodeListCmd) check() error {
 			return fmt.Errorf("--label: %w", err)
 		}
 	}
-	for _, pattern := range slices.Concat(c.Exclude, c.Existing) {
-		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("%q is not a pattern for names: write one such as web*, db? or n[1-3]", awa.Clip(pattern))
-		}
+	if err := checkPatterns(slices.Concat(c.Exclude, c.Existing)); err != nil {
+		return err
 	}
 	_, writesHosts := hosts.LanguageOf(c.Output)
 	hasHostFlags := len(c.Existing) > 0 || cmp.Or(c.Domain, c.Prefix, c.HostTemplate, c.ServiceTemplate, c.Replaces) != ""
@@ -85,14 +84,6 @@ func (c *nodeListCmd) check() error {
 
 func (c *nodeListCmd) selects(n awa.Node) bool {
 	return selection{Label: c.Label}.has(n) && !matchesName(c.Exclude, n)
-}
-
-// matchesName reports whether the name of n matches one of the valid patterns, ignoring case.
-func matchesName(patterns []string, n awa.Node) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		ok, _ := path.Match(awa.NameKey(pattern), n.Key())
-		return ok
-	})
 }
 
 // printHosts prints the list as the objects of a monitoring system. It prints nothing if it fails.

@@ -41,7 +41,7 @@ var allowed = map[string][]string{
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
 		"agent/admin/keycopy", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
 		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
-		"agent/events", "pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/trust",
+		"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/report", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
