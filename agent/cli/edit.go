@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/goccy/go-json"
-
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -38,12 +37,7 @@ type editResult struct {
 
 // parse validates the edit and returns it ready to send.
 func (e nodeEdit) parse() (awa.ParsedEdit, error) {
-	e.fields["by"] = editor()
-	b, err := json.Marshal(e.fields)
-	if err != nil {
-		return awa.ParsedEdit{}, err
-	}
-	p, err := awa.Edit{Action: e.action, Data: b, Key: awa.NewUID(), IfChanged: e.ifChanged}.Parse()
+	p, err := nodeedit.Parse(e.action, e.fields, e.ifChanged)
 	if err != nil {
 		return awa.ParsedEdit{}, usageError{err}
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 )
 
@@ -34,9 +35,9 @@ func vars() kong.Vars {
 			"downtime. Default: the last 24 hours, 7 days and 30 days.",
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
-			defaultTCPPort + ").",
+			nodeedit.DefaultTCPPort + ").",
 		"help_tcp":         "The node has no agent: it is online while one of its ports is open.",
-		"help_import_port": "Ports for servers that have none in the file, such as 22,443 (" + defaultTCPPort + ").",
+		"help_import_port": "Ports for servers that have none in the file, such as 22,443 (" + nodeedit.DefaultTCPPort + ").",
 		"help_set_tcp":     "Watch the node by its port, without an agent.",
 		"help_from":        "With --tcp or --ping: only agents with this label watch the node; repeat to require several.",
 		"help_set_from":    "Label that agents need to watch this node without an agent; K= removes it; can be repeated.",

@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
@@ -24,12 +25,12 @@ import (
 // nodeImportCmd is awa-agent node import.
 type nodeImportCmd struct {
 	askFlags
-	File   string   `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name per line; - is standard input."`
-	Port   string   `placeholder:"PORT" help:"${help_import_port}"`
-	Ping   bool     `help:"${help_import_ping}"`
-	From   fromFlag `placeholder:"K=V" sep:"none" help:"${help_import_from}"`
-	Prune  bool     `help:"Remove imported nodes that are no longer in this source."`
-	Source string   `placeholder:"NAME" help:"Name of this list, if its path and servers don't identify it."`
+	File   string        `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name per line; - is standard input."`
+	Port   string        `placeholder:"PORT" help:"${help_import_port}"`
+	Ping   bool          `help:"${help_import_ping}"`
+	From   nodeedit.From `placeholder:"K=V" sep:"none" help:"${help_import_from}"`
+	Prune  bool          `help:"Remove imported nodes that are no longer in this source."`
+	Source string        `placeholder:"NAME" help:"Name of this list, if its path and servers don't identify it."`
 
 	SkipInvalid bool `help:"Import the valid servers, and list the skipped lines."`
 	ShowAll     bool `help:"Show every node of a large import, not a sample."`

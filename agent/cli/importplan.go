@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/awa"
 )
@@ -48,7 +49,7 @@ type importPlan struct {
 
 // newImportPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
 func newImportPlan(flags *nodeImportCmd, list *inventory.List, known recognition, nodes []awa.Node) (*importPlan, error) {
-	ports, err := awa.ParsePorts(cmp.Or(flags.Port, defaultTCPPort))
+	ports, err := awa.ParsePorts(cmp.Or(flags.Port, nodeedit.DefaultTCPPort))
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
@@ -171,16 +172,16 @@ func (p *importPlan) fieldsFor(s inventory.Server, old awa.Node) map[string]any 
 	}
 	groups = fitSorted(slices.Concat(groups, record.allGroups()))
 	if len(groups) == 0 {
-		removeKey(fields, old, awa.KeyGroups)
+		nodeedit.RemoveKey(fields, old, awa.KeyGroups)
 	} else {
 		fields[awa.KeyGroups] = groups
 	}
 	if ports := p.portsFor(s, old, last); ports != nil {
-		setTCP(fields, old, ports)
+		nodeedit.SetTCP(fields, old, ports)
 	} else {
-		setPing(fields, old)
+		nodeedit.SetPing(fields, old)
 	}
-	p.flags.From.setFields(fields, old)
+	p.flags.From.SetFields(fields, old)
 	return fields
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -33,7 +34,7 @@ func (p *importPlan) show(out io.Writer) error {
 	rows := p.sample()
 	err := table(out, "Action\tName\tHost\tPort\tLabels", rows, func(s importStep) []string {
 		note := strings.TrimSpace(labelText(s.node.Labels)+" "+groupsNote(s.node)) + fromNote(s.node)
-		return []string{string(s.what), s.node.Name, s.node.Host, portsOf(s.node), strings.TrimSpace(note)}
+		return []string{string(s.what), s.node.Name, s.node.Host, nodeedit.PortsOf(s.node), strings.TrimSpace(note)}
 	})
 	if err != nil || len(rows) == len(p.steps) {
 		return err
@@ -94,7 +95,7 @@ func (p *importPlan) addressNotes() (notes []string) {
 		return s.what == keepElsewhere && !strings.EqualFold(s.node.Host, s.server.Host)
 	})
 	if len(elsewhere) > 0 {
-		notes = append(notes, "left out "+someNodes(elsewhere)+": the node list has the same name at another address")
+		notes = append(notes, "left out "+words.SomeNodes(elsewhere)+": the node list has the same name at another address")
 	}
 	keptPorts := p.names(func(s importStep) bool {
 		hasOwnPorts := s.node.Kind() == awa.KindTCP && !slices.Equal(s.node.TCP(), p.defaultPorts)
@@ -102,7 +103,7 @@ func (p *importPlan) addressNotes() (notes []string) {
 	})
 	if len(keptPorts) > 0 {
 		notes = append(notes, fmt.Sprintf("keeping the ports of %s, for which this list names none. To reset them, "+
-			"add --port %s", someNodes(keptPorts), defaultTCPPort))
+			"add --port %s", words.SomeNodes(keptPorts), nodeedit.DefaultTCPPort))
 	}
 	return append(notes, p.sharedAddresses()...)
 }
@@ -115,7 +116,7 @@ func (p *importPlan) sharedAddresses() (notes []string) {
 		if !s.isImported() {
 			continue
 		}
-		addr := fmt.Sprintf("%s (%s)", strings.ToLower(s.node.Host), portsOf(s.node))
+		addr := fmt.Sprintf("%s (%s)", strings.ToLower(s.node.Host), nodeedit.PortsOf(s.node))
 		sharing[addr] = append(sharing[addr], s.node.Name)
 		if len(sharing[addr]) == 2 {
 			addrs = append(addrs, addr)
@@ -147,10 +148,10 @@ func (p *importPlan) groupNotes() (notes []string) {
 	}
 	if len(overfull) > 0 {
 		notes = append(notes, fmt.Sprintf("left out %s of %s: they are too many, too long or invalid",
-			words.Count(leftOut, "group"), someNodes(overfull)))
+			words.Count(leftOut, "group"), words.SomeNodes(overfull)))
 	}
 	if len(unchanged) > 0 {
-		notes = append(notes, "left out groups of "+someNodes(unchanged)+
+		notes = append(notes, "left out groups of "+words.SomeNodes(unchanged)+
 			": an import doesn't change nodes that are not from this list")
 	}
 	return notes
@@ -164,6 +165,7 @@ func (p *importPlan) explainPing(out io.Writer) {
 	case p.flags.Ping && withPorts > 0:
 		printf(out, "Ignored the ports of %s: ping uses none.\n", words.Count(withPorts, "server"))
 	case !p.flags.Ping && kept > 0:
-		printf(out, "Keeping %s. To watch ports instead, add --port %s.\n", words.Count(kept, "ping node"), defaultTCPPort)
+		printf(out, "Keeping %s. To watch ports instead, add --port %s.\n", words.Count(kept, "ping node"),
+			nodeedit.DefaultTCPPort)
 	}
 }

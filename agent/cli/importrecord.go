@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 )
 
@@ -31,7 +32,7 @@ func recordOf(n awa.Node) (r importRecord) {
 // setField sets the edit field that stores r in the node old.
 func (r importRecord) setField(fields map[string]any, old awa.Node) {
 	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 && len(r.Groups) == 0 {
-		removeKey(fields, old, awa.KeyImportRecord)
+		nodeedit.RemoveKey(fields, old, awa.KeyImportRecord)
 		return
 	}
 	fields[awa.KeyImportRecord] = r

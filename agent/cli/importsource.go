@@ -256,7 +256,7 @@ func (f *sourceFinder) ambiguous(k *knownSource) error {
 	}
 	lacks := ""
 	if len(k.missing) > 0 {
-		lacks = " It lacks " + someNodes(k.missing) + " of that source."
+		lacks = " It lacks " + words.SomeNodes(k.missing) + " of that source."
 	}
 	return fmt.Errorf("can't tell whether this list is the source %q, which came from %s, so nothing was changed.%s "+
 		"If it is the same list, add --source %s. Otherwise give it its own name: --source %s",

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -24,7 +25,7 @@ func (k *listKeeper) importedByName(source string, names ...string) {
 	k.t.Helper()
 	for _, name := range names {
 		fields := map[string]any{"name": name, "host": name, awa.KeyImported: source}
-		setTCP(fields, awa.Node{}, []awa.Port{22})
+		nodeedit.SetTCP(fields, awa.Node{}, []awa.Port{22})
 		edit, err := nodeEdit{action: awa.Create, fields: fields}.parse()
 		testaid.NoError(k.t, err)
 		_, _, err = k.Edit(k.t.Context(), edit, 0)

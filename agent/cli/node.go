@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"os/user"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -35,7 +33,7 @@ type nodeCmd struct {
 func printNodes(w io.Writer, all []awa.Node) error {
 	now := time.Now()
 	err := table(w, "Id\tName\tHost\tPort\tLabels", all, func(n awa.Node) []string {
-		return []string{fmt.Sprint(n.ID), n.Name, n.Host, portsOf(n), noteOf(n, now)}
+		return []string{fmt.Sprint(n.ID), n.Name, n.Host, nodeedit.PortsOf(n), noteOf(n, now)}
 	})
 	if err != nil || !slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
 		return err
@@ -95,7 +93,7 @@ type nodeAddCmd struct {
 	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
 	TCP   tcpFlag           `help:"${help_tcp}"`
 	Ping  bool              `help:"The node has no agent: it is online while it answers ping."`
-	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_from}"`
+	From  nodeedit.From     `placeholder:"K=V" sep:"none" help:"${help_from}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; can be repeated."`
 }
 
@@ -113,7 +111,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	if len(c.From) > 0 && !hasNoAgent {
 		return errFromNeedsKind
 	}
-	if label := c.From.firstRemoval(); label != "" {
+	if label := c.From.FirstRemoval(); label != "" {
 		return usageError{fmt.Errorf("--from %s has no value: give a label of the agents, such as site=b", awa.Clip(label))}
 	}
 	fields, err := c.fields()
@@ -129,7 +127,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	warnOfMySQLPort(std, m.node)
-	c.From.warn(ctx, c.askFlags, std, m.node)
+	warnOfFrom(ctx, c.From, c.askFlags, std, m.node)
 	if err := c.print(std, m, locationText(m.node)); err != nil {
 		return err
 	}
@@ -145,7 +143,7 @@ func explainAgentNode(std streams, n awa.Node) {
 	set := advised("awa-agent node set " + n.Name)
 	printf(std.err, "%s is expected to run an agent, and is offline without one. If it has none, watch it\n"+
 		"  by a port:  %s --tcp --port %s\n"+
-		"  or by ping: %[2]s --ping\n", n.Name, set, defaultTCPPort)
+		"  or by ping: %[2]s --ping\n", n.Name, set, nodeedit.DefaultTCPPort)
 }
 
 // fields returns the fields of the edit that adds the node.
@@ -154,12 +152,13 @@ func (c *nodeAddCmd) fields() (map[string]any, error) {
 	if len(c.Label) > 0 {
 		fields["labels"] = c.Label
 	}
-	c.From.setFields(fields, awa.Node{})
+	c.From.SetFields(fields, awa.Node{})
 	switch {
 	case c.Ping:
-		setPing(fields, awa.Node{})
+		nodeedit.SetPing(fields, awa.Node{})
 	case c.TCP.set:
-		return fields, setPorts(fields, awa.Node{}, cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), defaultTCPPort))
+		ports := cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), nodeedit.DefaultTCPPort)
+		return fields, setPorts(fields, awa.Node{}, ports)
 	}
 	return fields, nil
 }
@@ -177,7 +176,8 @@ func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (editResult, err
 	want := parsed.Node()
 	all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
 	for _, n := range all {
-		isWatchedTheSame := n.Kind() == want.Kind() && portsOf(n) == portsOf(want) && maps.Equal(n.From(), want.From())
+		hasSamePorts := nodeedit.PortsOf(n) == nodeedit.PortsOf(want)
+		isWatchedTheSame := n.Kind() == want.Kind() && hasSamePorts && maps.Equal(n.From(), want.From())
 		if n.Key() == want.Key() && n.Host == want.Host && n.HasLabels(want.Labels) && isWatchedTheSame {
 			return editResult{node: n}, nil
 		}
@@ -194,7 +194,7 @@ type nodeSetCmd struct {
 	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
 	TCP   tcpFlag           `help:"${help_set_tcp}"`
 	Ping  bool              `help:"Watch the node by ping, without an agent."`
-	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_set_from}"`
+	From  nodeedit.From     `placeholder:"K=V" sep:"none" help:"${help_set_from}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; can be repeated."`
 
 	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
@@ -229,7 +229,7 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 		if c.TCP.set || c.Port != "" {
 			warnOfMySQLPort(std, m.node)
 		}
-		c.From.warn(ctx, c.askFlags, std, m.node)
+		warnOfFrom(ctx, c.From, c.askFlags, std, m.node)
 		if err := c.print(std, m, locationText(m.node)); err != nil {
 			return err
 		}
@@ -270,7 +270,7 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 		}
 		fields["labels"] = labels
 		if k == awa.LabelGroup {
-			removeKey(fields, n, awa.KeyGroups)
+			nodeedit.RemoveKey(fields, n, awa.KeyGroups)
 		}
 	}
 	return nil
@@ -279,7 +279,7 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 // watchingFields is the part of fields that sets how n is watched, and from where.
 func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 	const hasAgent = "%s has an agent: remove the node and stop its agent, then add it with %s"
-	c.From.setFields(fields, n)
+	c.From.SetFields(fields, n)
 	switch kind := n.Kind(); {
 	case n.UID != "" && c.TCP.set:
 		return fmt.Errorf(hasAgent, n.Name, "--tcp")
@@ -288,11 +288,11 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 	case n.UID != "" && len(c.From) > 0:
 		return fmt.Errorf("%s has an agent, so all agents watch it: leave out --from", n.Name)
 	case c.Ping:
-		setPing(fields, n)
+		nodeedit.SetPing(fields, n)
 	case c.TCP.set && !kind.UsesPort():
-		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, defaultTCPPort))
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, nodeedit.DefaultTCPPort))
 	case c.TCP.set, kind == awa.KindTCP:
-		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, nodeedit.PortsOf(n)))
 	case !kind.UsesPort() && c.Port != "":
 		return fmt.Errorf("%s is watched by %s and has no port: add --tcp to watch the port instead", n.Name, kind)
 	case kind == awa.KindAgent && len(c.From) > 0:
@@ -303,15 +303,3 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 
 // aliveWait is the timeout for a command's extra calls to agents other than --agent.
 const aliveWait = time.Second
-
-// editor returns the author of an edit, as user@host. A user without a name appears as the uid.
-func editor() string {
-	name := strconv.Itoa(os.Getuid())
-	if u, err := user.Current(); err == nil {
-		name = u.Username
-	}
-	if host, err := os.Hostname(); err == nil {
-		name += "@" + host
-	}
-	return name
-}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 )
@@ -82,7 +83,7 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 		n := *d.After
 		words := []string{"node", "add", n.Name, n.Host}
 		if n.Kind().UsesPort() {
-			words = append(words, portsOf(n))
+			words = append(words, nodeedit.PortsOf(n))
 		}
 		add(append(words, sharedFlags(awa.Node{}, n)...)...)
 		// node add can't set these.
@@ -110,7 +111,7 @@ func setFlags(before, after awa.Node) (flags []string) {
 	add("--name", before.Name, after.Name)
 	add("--host", before.Host, after.Host)
 	if after.Kind().UsesPort() {
-		add("--port", portsOf(before), portsOf(after))
+		add("--port", nodeedit.PortsOf(before), nodeedit.PortsOf(after))
 	}
 	if !after.EphemeralConfigured() {
 		add("--ephemeral", before.Ephemeral, after.Ephemeral)

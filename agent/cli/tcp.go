@@ -6,12 +6,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
-
-// defaultTCPPort is the default port of a node without an agent: most servers and switches run SSH.
-const defaultTCPPort = "22"
 
 // tcpFlag is --tcp, or --tcp=PORTS.
 type tcpFlag struct {
@@ -47,13 +45,5 @@ func warnOfMySQLPort(std streams, nodes ...awa.Node) {
 		return
 	}
 	fmt.Fprintf(std.err, "Warning: MariaDB and MySQL can block servers that keep probing port %d, "+
-		"so give %s another port instead, such as %s.\n", mysqlPort, someNodes(names), defaultTCPPort)
-}
-
-// someNodes names one node, or counts several and names the first of them.
-func someNodes(names []string) string {
-	if len(names) == 1 {
-		return names[0]
-	}
-	return fmt.Sprintf("%d nodes (%s)", len(names), words.Some(names))
+		"so give %s another port instead, such as %s.\n", mysqlPort, words.SomeNodes(names), nodeedit.DefaultTCPPort)
 }

@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -15,7 +15,7 @@ import (
 type watching struct {
 	tcp, ping bool
 	hasPort   bool
-	from      fromFlag
+	from      nodeedit.From
 }
 
 // errFromNeedsKind is the refusal of --from for a node that is meant to have an agent.
@@ -29,10 +29,10 @@ func (w watching) check(ctx context.Context, agent askFlags) error {
 	case w.ping && w.hasPort:
 		return usageError{errors.New("--ping uses no port: leave out the port or --ping")}
 	}
-	if err := w.from.check(); err != nil {
+	if err := w.from.Check(); err != nil {
 		return usageError{err}
 	}
-	if !w.tcp && !w.ping && !w.from.setsLabel() {
+	if !w.tcp && !w.ping && !w.from.SetsLabel() {
 		return nil
 	}
 	return agent.read(ctx, w.requireSupport)
@@ -76,7 +76,7 @@ func (w watching) olderAgents(ctx context.Context, client *api.Client, addr stri
 
 // isSupportedBy reports whether an agent's version supports the flags.
 func (w watching) isSupportedBy(agent *awa.Self) bool {
-	if w.ping || w.from.setsLabel() {
+	if w.ping || w.from.SetsLabel() {
 		return agent.Knows(awa.KindPing) // --from came with the same version
 	}
 	return agent.Knows(awa.KindTCP)
@@ -87,53 +87,18 @@ func (w watching) mistake() string {
 	switch {
 	case w.ping:
 		return "report a ping node as dead"
-	case w.from.setsLabel():
+	case w.from.SetsLabel():
 		return "ignore --from"
 	}
 	return "report a node without an agent as dead"
 }
 
-// setPorts is like setTCP, for ports as they are typed.
+// setPorts is like nodeedit.SetTCP, for ports as they are typed.
 func setPorts(fields map[string]any, old awa.Node, text string) error {
 	ports, err := awa.ParsePorts(text)
 	if err != nil {
 		return usageError{err}
 	}
-	setTCP(fields, old, ports)
+	nodeedit.SetTCP(fields, old, ports)
 	return nil
-}
-
-// setTCP sets the edit fields that make old a node that is watched by ports. old is zero for a new node.
-func setTCP(fields map[string]any, old awa.Node, ports []awa.Port) {
-	fields["port"] = ports[0]
-	setKind(fields, old, awa.KindTCP, ports)
-}
-
-// setPing sets the edit fields that make old a ping node. Its port is unused, but every node must have one.
-func setPing(fields map[string]any, old awa.Node) {
-	fields["port"] = awa.DefaultPort
-	setKind(fields, old, awa.KindPing, true)
-}
-
-// setKind sets the edit field that marks a kind to value, and removes the marks of other kinds from old.
-func setKind(fields map[string]any, old awa.Node, kind awa.NodeKind, value any) {
-	for _, key := range awa.KindKeys() {
-		removeKey(fields, old, key)
-	}
-	fields[kind.Key()] = value
-}
-
-// removeKey sets the edit field that removes a key, if the node old has it.
-func removeKey(fields map[string]any, old awa.Node, key string) {
-	if _, has := old.Extra[key]; has {
-		fields[key] = nil
-	}
-}
-
-// portsOf returns the Port column of n: its agent's port, the ports by which it is watched, or else its kind.
-func portsOf(n awa.Node) string {
-	if !n.Kind().UsesPort() {
-		return string(n.Kind())
-	}
-	return cmp.Or(awa.PortsText(n.TCP()), n.Port.String())
 }

@@ -43,6 +43,14 @@ func First(parts []string, most int) string {
 // Some lists the first Few parts, and counts the rest.
 func Some(parts []string) string { return First(parts, Few) }
 
+// SomeNodes names one node, or counts several and names the first of them.
+func SomeNodes(names []string) string {
+	if len(names) == 1 {
+		return names[0]
+	}
+	return fmt.Sprintf("%d nodes (%s)", len(names), Some(names))
+}
+
 // Labels returns each label as "env=prod", sorted by key.
 func Labels(labels map[string]string) (all []string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {

@@ -27,6 +27,7 @@ var allowed = map[string][]string{
 	"agent/admin/hosts":     {"pkg/awa"},
 	"agent/admin/inventory": {"pkg/alias", "pkg/awa"},
 	"agent/admin/keycopy":   {"pkg/awa", "pkg/conf", "pkg/trust"},
+	"agent/admin/nodeedit":  {"pkg/awa"},
 	"agent/admin/recovery": {
 		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
 	},
@@ -38,10 +39,11 @@ var allowed = map[string][]string{
 	"agent/admin/system": {"pkg/api", "pkg/awa", "pkg/conf", "pkg/trust"},
 	"agent/checks":       {"agent/host/command", "pkg/awa", "pkg/conf"},
 	"agent/cli": {
-		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/recovery", "agent/admin/setup",
-		"agent/admin/keycopy", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command",
-		"agent/list/backoff", "agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery",
-		"pkg/alias", "pkg/api", "pkg/awa", "pkg/conf", "pkg/report", "pkg/trust",
+		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/inventory", "agent/admin/keycopy",
+		"agent/admin/nodeedit", "agent/admin/recovery", "agent/admin/setup", "agent/admin/system", "agent/config",
+		"agent/daemon", "agent/host", "agent/host/command", "agent/list/backoff", "agent/list/backup",
+		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/alias", "pkg/api", "pkg/awa", "pkg/conf",
+		"pkg/report", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
@@ -106,8 +108,9 @@ var owner = map[string][]string{
 	"github.com/alecthomas/kong":       {"agent/cli", "agent/config", "check", "packaging/manual"},
 	"github.com/coreos/go-systemd/v22": {"agent/cli"},
 	"github.com/goccy/go-json": {
-		"agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica", "agent/list/store", "agent/notify",
-		"agent/web/metrics", "check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
+		"agent/admin/nodeedit", "agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica",
+		"agent/list/store", "agent/notify", "agent/web/metrics", "check", "pkg/api", "pkg/api/internal/wire",
+		"pkg/api/server", "pkg/report",
 	},
 	"github.com/hashicorp/go-hclog":          {"agent/list/consensus"},
 	"github.com/hashicorp/raft":              {"agent/list/consensus"},
