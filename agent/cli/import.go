@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/admin/importer"
 	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/agent/admin/system"
@@ -54,14 +55,14 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams, line *kong.Context
 	if err != nil {
 		return err
 	}
-	plan, err := newImportPlan(c, list, recognize(ctx, alias.System(), list, nodes), nodes)
+	plan, err := c.plan(ctx, alias.System(), list, nodes)
 	if err != nil {
-		return usageError{err}
+		return usageError{errors.New(printable(err.Error()))} // it can contain paths from the node list
 	}
 	if err := plan.show(std.out); err != nil {
 		return err
 	}
-	steps := plan.edits()
+	steps := plan.Edits()
 	if len(steps) == 0 {
 		return printf(std.out, "The node list is already up to date: nothing was changed.\n")
 	}
@@ -77,6 +78,14 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams, line *kong.Context
 		return err
 	}
 	return printf(std.out, "Made %s. Next: %s\n", changes, advised("check_awa"))
+}
+
+// plan returns the plan that imports list into nodes, ready to show.
+func (c *nodeImportCmd) plan(ctx context.Context, resolver alias.Resolver, list *inventory.List,
+	nodes []awa.Node) (importPreview, error) {
+	options := importer.Options{File: c.File, Source: c.Source, Port: c.Port, Ping: c.Ping, From: c.From, Prune: c.Prune}
+	plan, err := importer.NewPlan(ctx, resolver, options, list, nodes)
+	return importPreview{Plan: plan, flags: c, list: list}, err
 }
 
 // directoryError returns the error for a directory, with the command that imports it. args is the command line.
@@ -96,7 +105,7 @@ func (c *nodeImportCmd) directoryError(args []string) error {
 // readFile reads the list, and prints why it can't be read.
 func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
 	from := std.in
-	name := standardInput
+	name := importer.StandardInput
 	if c.File != "-" {
 		file, err := os.Open(c.File)
 		if err != nil {
@@ -126,10 +135,10 @@ func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
 }
 
 // addedOrChanged returns the nodes that the steps add or change.
-func addedOrChanged(steps []importStep) (nodes []awa.Node) {
+func addedOrChanged(steps []importer.Step) (nodes []awa.Node) {
 	for _, s := range steps {
-		if s.edit.action == awa.Create || s.edit.action == awa.Update {
-			nodes = append(nodes, s.node)
+		if s.Edit.Action == awa.Create || s.Edit.Action == awa.Update {
+			nodes = append(nodes, s.Node)
 		}
 	}
 	return nodes
@@ -172,7 +181,7 @@ func askForYes(std streams, question string) error {
 
 // apply sends the edits of the steps over one connection, and shows its progress on terminal. It sends one edit at a
 // time, so that the nodes get their ids in the order of the file.
-func (c *nodeImportCmd) apply(ctx context.Context, steps []importStep, terminal io.Writer) error {
+func (c *nodeImportCmd) apply(ctx context.Context, steps []importer.Step, terminal io.Writer) error {
 	client, found, err := c.open(awa.RoleMember)
 	if err != nil {
 		return err
@@ -181,8 +190,9 @@ func (c *nodeImportCmd) apply(ctx context.Context, steps []importStep, terminal 
 	progress := progressLine{out: terminal, total: len(steps), shownAt: time.Now()}
 	defer progress.clear()
 	for i, s := range steps {
-		if _, err := askChosen(ctx, c.choice, client, found, awa.RoleMember, s.edit.send); err != nil {
-			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i,
+		edit := nodeEdit{s.Edit.Action, s.Edit.Fields, s.Edit.IfChanged}
+		if _, err := askChosen(ctx, c.choice, client, found, awa.RoleMember, edit.send); err != nil {
+			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.Node.Name, err, i,
 				words.Count(len(steps), "change"))
 		}
 		progress.update(i + 1)

@@ -89,7 +89,7 @@ func (k *listKeeper) previewWith(text string, addrs map[string]string, err error
 	set, readErr := k.Nodes()
 	testaid.NoError(k.t, readErr)
 	flags := &nodeImportCmd{File: "-", Source: "list", Prune: true}
-	plan, planErr := newImportPlan(flags, list, recognize(k.t.Context(), resolver, list, set.Nodes), set.Nodes)
+	plan, planErr := flags.plan(k.t.Context(), resolver, list, set.Nodes)
 	testaid.NoError(k.t, planErr)
 	var out strings.Builder
 	testaid.NoError(k.t, plan.show(&out))

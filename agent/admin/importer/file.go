@@ -1,4 +1,4 @@
-package cli
+package importer
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// standardInput is the name of a list that is not a file.
-const standardInput = "standard input"
+// StandardInput is the name of a list that is not a file.
+const StandardInput = "standard input"
 
 // maxPath is how many bytes of a path each node stores.
 const maxPath = 200

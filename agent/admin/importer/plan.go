@@ -1,7 +1,11 @@
-package cli
+// Package importer decides what awa-agent node import does to the node list: which source a list of servers is, which
+// servers are nodes already, and which edits follow. Package inventory reads the list. The caller shows the plan and
+// sends its edits.
+package importer
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,48 +16,68 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// importAction is what an import does to a node, as the Action column shows it.
-type importAction string
+// Options are the flags of an import.
+type Options struct {
+	File   string // name of the list as typed; "-" for standard input
+	Source string // "" to choose the source by the file and its servers
+	Port   string // ports for servers that have none, as typed; "" for the default
+	Ping   bool   // watch the servers by ping
+	From   nodeedit.From
+	Prune  bool // remove the source's nodes that the list lacks
+}
 
+// Edit is an edit of one node. See nodeedit.Parse.
+type Edit struct {
+	Action    awa.Action
+	Fields    map[string]any
+	IfChanged uint64
+}
+
+// Action is what an import does to a node, as the Action column shows it.
+type Action string
+
+// The actions.
 const (
-	importRemove  importAction = "remove"
-	importAdd     importAction = "add"
-	importChange  importAction = "change"
-	importKeep    importAction = "keep"
-	keepAgent     importAction = "keep: has an agent"
-	keepElsewhere importAction = "keep: not from this list"
-	keepSkipped   importAction = "keep: maybe skipped"
-	keepUnsure    importAction = "keep: can't compare"
+	Remove        Action = "remove"
+	Add           Action = "add"
+	Change        Action = "change"
+	keep          Action = "keep"
+	keepAgent     Action = "keep: has an agent"
+	keepElsewhere Action = "keep: not from this list"
+	keepSkipped   Action = "keep: maybe skipped"
+	keepUnsure    Action = "keep: can't compare"
 )
 
-// importStep is what an import does to one node.
-type importStep struct {
-	what   importAction
-	server inventory.Server // zero if the list lacks the node
-	node   awa.Node         // after the step, or before a removal
-	edit   nodeEdit         // has no action if the node is kept
+// Step is what an import does to one node.
+type Step struct {
+	What   Action
+	Server inventory.Server // zero if the list lacks the node
+	Node   awa.Node         // after the step, or before a removal
+	Edit   Edit             // has no action if the node is kept
 
 	setsOnlyGroups bool // see stepForGroups
 }
 
-// importPlan decides what importing a list does to the node list.
-type importPlan struct {
-	flags        *nodeImportCmd
+// Plan decides what importing a list does to the node list.
+type Plan struct {
+	flags        Options
 	list         *inventory.List
 	known        recognition // has the servers of list, under the names of their nodes
 	source       importSource
-	defaultPorts []awa.Port   // for servers for which the list names none
-	steps        []importStep // removals first
-	notes        []string     // about the source
+	defaultPorts []awa.Port // for servers for which the list names none
+	steps        []Step     // removals first
+	notes        []string   // about the source
 }
 
-// newImportPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
-func newImportPlan(flags *nodeImportCmd, list *inventory.List, known recognition, nodes []awa.Node) (*importPlan, error) {
+// NewPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
+func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *inventory.List,
+	nodes []awa.Node) (*Plan, error) {
 	ports, err := awa.ParsePorts(cmp.Or(flags.Port, nodeedit.DefaultTCPPort))
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
-	p := &importPlan{flags: flags, list: list, known: known, defaultPorts: ports}
+	known := recognize(ctx, resolver, list, nodes)
+	p := &Plan{flags: flags, list: list, known: known, defaultPorts: ports}
 	if err := p.findSource(nodes); err != nil {
 		return nil, err
 	}
@@ -74,7 +98,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, known recognition
 	if flags.Prune {
 		p.steps = append(p.prune(unlisted), p.steps...)
 	}
-	total := len(nodes) + p.count(importAdd) - p.count(importRemove)
+	total := len(nodes) + p.Count(Add) - p.Count(Remove)
 	if total > awa.MaxNodes {
 		return nil, fmt.Errorf("the list would have %d nodes, and at most %d are allowed: nothing was changed", total,
 			awa.MaxNodes)
@@ -82,7 +106,7 @@ func newImportPlan(flags *nodeImportCmd, list *inventory.List, known recognition
 	return p, nil
 }
 
-func (p *importPlan) findSource(nodes []awa.Node) (err error) {
+func (p *Plan) findSource(nodes []awa.Node) (err error) {
 	finder := newSourceFinder(p.flags.File, p.flags.Prune, p.known.servers, nodes)
 	finder.addSourcesOfGroups(slices.Concat(p.known.servers, p.known.unaddressed), nodes)
 	if p.flags.Source != "" {
@@ -96,7 +120,7 @@ func (p *importPlan) findSource(nodes []awa.Node) (err error) {
 
 // prune returns the steps for the source's nodes among those that the list lacks. It keeps each node that a skipped
 // entry may stand for.
-func (p *importPlan) prune(unlisted map[string]awa.Node) (steps []importStep) {
+func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 	skipped := map[string]bool{} // names and addresses
 	shortNames := map[string]bool{}
 	for _, s := range p.list.Skipped {
@@ -112,17 +136,17 @@ func (p *importPlan) prune(unlisted map[string]awa.Node) (steps []importStep) {
 		}
 		hasSkippedName := skipped[n.Key()] || skipped[alias.Short(n.Name)] || shortNames[n.Key()]
 		if keepsAll || hasSkippedName || skipped[awa.NameKey(n.Host)] {
-			steps = append(steps, importStep{what: keepSkipped, node: n})
+			steps = append(steps, Step{What: keepSkipped, Node: n})
 			continue
 		}
-		edit := nodeEdit{awa.Delete, map[string]any{"id": n.ID}, n.Changed}
-		steps = append(steps, importStep{what: importRemove, node: n, edit: edit})
+		edit := Edit{awa.Delete, map[string]any{"id": n.ID}, n.Changed}
+		steps = append(steps, Step{What: Remove, Node: n, Edit: edit})
 	}
 	return steps
 }
 
 // unknownSkipped returns the first skipped entry that could be any server, or nil.
-func (p *importPlan) unknownSkipped() *inventory.Skipped {
+func (p *Plan) unknownSkipped() *inventory.Skipped {
 	for _, s := range p.list.Skipped {
 		if s.Name == "" && s.Host == "" {
 			return &s
@@ -132,33 +156,33 @@ func (p *importPlan) unknownSkipped() *inventory.Skipped {
 }
 
 // stepFor returns the step for s. old is the node with the same name, or zero.
-func (p *importPlan) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
+func (p *Plan) stepFor(s inventory.Server, old awa.Node) (Step, error) {
 	isFromElsewhere := old.ID != 0 && !p.source.mayChange(old, s.Host)
 	switch {
 	case p.known.unsure[old.Key()]:
-		return importStep{what: keepUnsure, server: s, node: old}, nil
+		return Step{What: keepUnsure, Server: s, Node: old}, nil
 	case old.UID != "", isFromElsewhere && p.givesGroupsTo(old):
 		return p.stepForGroups(s, old), nil
 	case isFromElsewhere:
-		return importStep{what: keepElsewhere, server: s, node: old}, nil
+		return Step{What: keepElsewhere, Server: s, Node: old}, nil
 	}
-	step := importStep{what: importAdd, server: s, edit: nodeEdit{awa.Create, p.fieldsFor(s, old), old.Changed}}
+	step := Step{What: Add, Server: s, Edit: Edit{awa.Create, p.fieldsFor(s, old), old.Changed}}
 	if old.ID != 0 {
-		step.what = importChange
-		step.edit.action = awa.Update
-		step.edit.fields["id"] = old.ID
+		step.What = Change
+		step.Edit.Action = awa.Update
+		step.Edit.Fields["id"] = old.ID
 	}
-	parsed, err := step.edit.parse()
+	parsed, err := nodeedit.Parse(step.Edit.Action, step.Edit.Fields, step.Edit.IfChanged)
 	if err == nil && !parsed.Changes(old) {
-		step.what = importKeep
-		step.edit = nodeEdit{}
+		step.What = keep
+		step.Edit = Edit{}
 	}
-	step.node = parsed.Node()
+	step.Node = parsed.Node()
 	return step, err
 }
 
 // fieldsFor returns the fields of the edit that turns old into s.
-func (p *importPlan) fieldsFor(s inventory.Server, old awa.Node) map[string]any {
+func (p *Plan) fieldsFor(s inventory.Server, old awa.Node) map[string]any {
 	last := recordOf(old)
 	labels := last.labelsByHand(old.Labels)
 	maps.Copy(labels, s.Labels)
@@ -187,7 +211,7 @@ func (p *importPlan) fieldsFor(s inventory.Server, old awa.Node) map[string]any 
 
 // portsFor returns the ports by which s is to be watched, or nil for ping. last is the record of old.
 // Without --ping and --port, an import keeps ping nodes, and ports that didn't come from the list.
-func (p *importPlan) portsFor(s inventory.Server, old awa.Node, last importRecord) []awa.Port {
+func (p *Plan) portsFor(s inventory.Server, old awa.Node, last importRecord) []awa.Port {
 	keeps := p.flags.Port == ""
 	switch {
 	case p.flags.Ping, keeps && old.Kind() == awa.KindPing:
@@ -200,27 +224,33 @@ func (p *importPlan) portsFor(s inventory.Server, old awa.Node, last importRecor
 	return p.defaultPorts
 }
 
-// count returns how many steps have this action.
-func (p *importPlan) count(what importAction) int {
-	return len(p.names(func(s importStep) bool { return s.what == what }))
+// Source returns the name of the source that the list is.
+func (p *Plan) Source() string { return p.source.name }
+
+// Steps returns a step for each node that the import concerns, removals first.
+func (p *Plan) Steps() []Step { return p.steps }
+
+// Count returns how many steps have this action.
+func (p *Plan) Count(what Action) int {
+	return len(p.Names(func(s Step) bool { return s.What == what }))
 }
 
-// names returns the names of the nodes whose steps match.
-func (p *importPlan) names(matches func(importStep) bool) (names []string) {
+// Names returns the names of the nodes whose steps match.
+func (p *Plan) Names(matches func(Step) bool) (names []string) {
 	for _, s := range p.steps {
 		if matches(s) {
-			names = append(names, s.node.Name)
+			names = append(names, s.Node.Name)
 		}
 	}
 	return names
 }
 
-// edits returns the steps that change the node list.
-func (p *importPlan) edits() []importStep {
-	return slices.DeleteFunc(slices.Clone(p.steps), func(s importStep) bool { return s.edit.action == "" })
+// Edits returns the steps that change the node list.
+func (p *Plan) Edits() []Step {
+	return slices.DeleteFunc(slices.Clone(p.steps), func(s Step) bool { return s.Edit.Action == "" })
 }
 
-// isImported reports whether the node is as the list describes it after the step.
-func (s importStep) isImported() bool {
-	return !s.setsOnlyGroups && (s.what == importAdd || s.what == importChange || s.what == importKeep)
+// IsImported reports whether the node is as the list describes it after the step.
+func (s Step) IsImported() bool {
+	return !s.setsOnlyGroups && (s.What == Add || s.What == Change || s.What == keep)
 }

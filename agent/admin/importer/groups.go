@@ -1,4 +1,4 @@
-package cli
+package importer
 
 import (
 	"maps"
@@ -34,21 +34,21 @@ func (f *sourceFinder) addSourcesOfGroups(listed []inventory.Server, nodes []awa
 }
 
 // givesGroupsTo reports whether the source gives groups to n, a node from elsewhere without an agent.
-func (p *importPlan) givesGroupsTo(n awa.Node) bool {
+func (p *Plan) givesGroupsTo(n awa.Node) bool {
 	return p.known.aliased[n.Key()] || recordOf(n).Groups[p.source.name] != nil
 }
 
 // stepForGroups returns the step that replaces the groups that a node has from this source, which doesn't own it.
-func (p *importPlan) stepForGroups(s inventory.Server, old awa.Node) importStep {
+func (p *Plan) stepForGroups(s inventory.Server, old awa.Node) Step {
 	record := recordOf(old)
 	before := record.Groups[p.source.name]
 	listed, _ := awa.FitGroups(s.Groups)
 	lacks := func(group string) bool { return !old.HasLabel(awa.LabelGroup, group) }
 	if slices.Equal(listed, before) && !slices.ContainsFunc(listed, lacks) {
 		if old.UID == "" {
-			return importStep{what: keepElsewhere, server: s, node: old}
+			return Step{What: keepElsewhere, Server: s, Node: old}
 		}
-		return importStep{what: keepAgent, server: s, node: old}
+		return Step{What: keepAgent, Server: s, Node: old}
 	}
 	record.setGroups(p.source, listed)
 	assigned := record.allGroups()
@@ -58,11 +58,11 @@ func (p *importPlan) stepForGroups(s inventory.Server, old awa.Node) importStep 
 	groups = fitSorted(append(groups, listed...))
 	fields := map[string]any{"id": old.ID, "name": old.Name, "host": old.Host, "port": old.Port, awa.KeyGroups: groups}
 	record.setField(fields, old)
-	edit := nodeEdit{awa.Update, fields, old.Changed}
+	edit := Edit{awa.Update, fields, old.Changed}
 	shown := old
 	shown.Extra = maps.Clone(old.Extra)
 	delete(shown.Extra, awa.KeyGroups) // WithGroups would keep them if there are none
-	return importStep{what: importChange, server: s, node: shown.WithGroups(groups), edit: edit, setsOnlyGroups: true}
+	return Step{What: Change, Server: s, Node: shown.WithGroups(groups), Edit: edit, setsOnlyGroups: true}
 }
 
 // fitSorted returns the groups that a node can have, sorted and each once.
@@ -74,7 +74,7 @@ func fitSorted(groups []string) []string {
 
 // regroup returns the steps for the nodes that get only groups, if the list has no address for them. They get their
 // groups all the same, and with --prune they lose them if the list lacks them.
-func (p *importPlan) regroup(unlisted map[string]awa.Node) (steps []importStep) {
+func (p *Plan) regroup(unlisted map[string]awa.Node) (steps []Step) {
 	unaddressed := map[string]inventory.Server{}
 	for _, s := range p.known.unaddressed {
 		unaddressed[awa.NameKey(s.Name)] = s
@@ -87,7 +87,7 @@ func (p *importPlan) regroup(unlisted map[string]awa.Node) (steps []importStep) 
 		if !getsOnlyGroups || p.known.unsure[key] || (!isListed && !prunes) {
 			continue
 		}
-		if step := p.stepForGroups(s, n); step.what == importChange {
+		if step := p.stepForGroups(s, n); step.What == Change {
 			steps = append(steps, step)
 		}
 	}

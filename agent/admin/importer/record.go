@@ -1,4 +1,4 @@
-package cli
+package importer
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package cli
+package importer
 
 import (
 	"cmp"
@@ -63,7 +63,7 @@ type sourceFinder struct {
 
 // newSourceFinder compares the servers of the file that was typed as name with the node list.
 func newSourceFinder(name string, prune bool, servers []inventory.Server, nodes []awa.Node) *sourceFinder {
-	f := &sourceFinder{file: locateFile(name), baseName: standardInput, prune: prune, known: map[string]*knownSource{}}
+	f := &sourceFinder{file: locateFile(name), baseName: StandardInput, prune: prune, known: map[string]*knownSource{}}
 	if name != "-" {
 		f.baseName = sourceName(filepath.Base(name))
 	}
@@ -260,7 +260,7 @@ func (f *sourceFinder) ambiguous(k *knownSource) error {
 	}
 	return fmt.Errorf("can't tell whether this list is the source %q, which came from %s, so nothing was changed.%s "+
 		"If it is the same list, add --source %s. Otherwise give it its own name: --source %s",
-		k.name, printable(origin), lacks, printable(awa.ShellWord(k.name)), printable(awa.ShellWord(f.freeName())))
+		k.name, origin, lacks, awa.ShellWord(k.name), awa.ShellWord(f.freeName()))
 }
 
 // notes returns what the preview says about the choice of source.
