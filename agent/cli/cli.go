@@ -18,6 +18,7 @@ import (
 
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/list/store"
+	"are-we-alive/agent/service"
 	"are-we-alive/pkg/conf"
 )
 
@@ -52,7 +53,7 @@ func Main() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// After that, a second signal kills the process immediately.
 	context.AfterFunc(ctx, func() { time.AfterFunc(oneSignal, stop) })
-	return reapDuring(func() int { return run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr) })
+	return service.ReapDuring(func() int { return run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr) })
 }
 
 // cli is the command line.
@@ -172,15 +173,9 @@ func noteHere(std streams, line *kong.Context) {
 	}
 }
 
-// fail prints err and returns the exit code for it. It blocks on stderr for at most logFlush.
+// fail prints err and returns the exit code for it.
 func fail(stderr io.Writer, err error) int {
-	priority := ""
-	if isJournal(stderr) {
-		priority = priorityErr
-	}
-	lines := newLogLines(stderr, nil)
-	fmt.Fprintf(lines, "%sawa-agent: %s\n", priority, escape(err.Error(), "\n\t"))
-	lines.close()
+	service.PrintFatal(stderr, "awa-agent: "+escape(err.Error(), "\n\t"))
 	var usage usageError
 	if !errors.As(err, &usage) {
 		return exitFailure

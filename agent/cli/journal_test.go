@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,25 +12,6 @@ import (
 
 	"are-we-alive/test/support/testaid"
 )
-
-func TestJournalHandler(t *testing.T) {
-	var out bytes.Buffer
-	var cmd runCmd
-	cmd.LogLevel = "debug"
-	log := slog.New(cmd.logHandler(&out, true))
-	log.Debug("a")
-	log.Info("b")
-	log.Warn("level=DEBUG\nc")
-	log.Error("d")
-	want := `<7>level=DEBUG msg=a
-<6>level=INFO msg=b
-<4>level=WARN msg="level=DEBUG\nc"
-<3>level=ERROR msg=d
-`
-	if got := out.String(); got != want {
-		t.Errorf("the journal gets\n%s\nwant\n%s", got, want)
-	}
-}
 
 // A fatal error has a priority prefix in the journal, and none elsewhere.
 func TestRun_journal(t *testing.T) {

@@ -42,9 +42,9 @@ var allowed = map[string][]string{
 	"agent/cli": {
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/importer", "agent/admin/inventory",
 		"agent/admin/keycopy", "agent/admin/nodeedit", "agent/admin/recovery", "agent/admin/setup",
-		"agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/host/command", "agent/list/backoff",
-		"agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/alias", "pkg/api",
-		"pkg/awa", "pkg/conf", "pkg/report", "pkg/trust",
+		"agent/admin/system", "agent/config", "agent/daemon", "agent/host/command", "agent/list/backoff",
+		"agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/service", "pkg/alias",
+		"pkg/api", "pkg/awa", "pkg/conf", "pkg/report", "pkg/trust",
 	},
 	"agent/config": {
 		"agent/checks", "agent/daemon", "agent/host/command", "agent/notify", "agent/notify/delivery", "pkg/awa",
@@ -75,9 +75,13 @@ var allowed = map[string][]string{
 	"agent/notify/delivery": {"pkg/awa"},
 	"agent/probe":           {"agent/watch/verdict", "pkg/awa"},
 	"agent/probe/echo":      {"pkg/awa"},
-	"agent/status":          {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
-	"agent/watch":           {"agent/loss", "agent/probe", "agent/watch/verdict", "pkg/awa", "pkg/diagnosis"},
-	"agent/watch/verdict":   {"pkg/awa"},
+	"agent/service": {
+		"agent/admin/doctor", "agent/admin/system", "agent/config", "agent/daemon", "agent/host", "agent/list/backoff",
+		"pkg/awa", "pkg/conf", "pkg/trust",
+	},
+	"agent/status":        {"agent/list/replica", "agent/watch", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch":         {"agent/loss", "agent/probe", "agent/watch/verdict", "pkg/awa", "pkg/diagnosis"},
+	"agent/watch/verdict": {"pkg/awa"},
 	"agent/web": {
 		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/diagnosis",
 		"pkg/report",
@@ -107,7 +111,7 @@ const forAll = "pkg/words"
 // library is a language of its own: command lines and JSON.
 var owner = map[string][]string{
 	"github.com/alecthomas/kong":       {"agent/cli", "agent/config", "check", "packaging/manual"},
-	"github.com/coreos/go-systemd/v22": {"agent/cli"},
+	"github.com/coreos/go-systemd/v22": {"agent/service"},
 	"github.com/goccy/go-json": {
 		"agent/admin/nodeedit", "agent/cli", "agent/config", "agent/list/consensus", "agent/list/replica",
 		"agent/list/store", "agent/notify", "agent/web/metrics", "check", "pkg/api", "pkg/api/internal/wire",

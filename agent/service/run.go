@@ -1,8 +1,8 @@
-package cli
+// Package service runs the agent as a process: it opens the log and the daemon, reports to systemd, reloads on SIGHUP,
+// restarts in place, and finds out why it is stopped. Package daemon is the agent itself.
+package service
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,12 +10,10 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
-	"golang.org/x/term"
 
 	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/admin/system"
@@ -27,16 +25,30 @@ import (
 	"are-we-alive/pkg/conf"
 )
 
-// runCmd is awa-agent run.
-type runCmd struct {
-	config.Config
+// Service is the agent as a process.
+type Service struct {
+	*config.Config
+	// Stderr gets the log.
+	Stderr io.Writer
+	// AskFirst asks whether this is the first node, and otherwise where to join. It is nil without a terminal.
+	AskFirst func(context.Context) (first bool, join string, err error)
+	// OnServing is called once the agent is open. From then on, Run needs a few seconds at most to return after its
+	// context ends.
+	OnServing func()
+
 	noKey bool // no key file was found at the default path
 }
 
+// ConfigError marks a mistake in the configuration, which a restart can't fix.
+type ConfigError struct{ error }
+
+// Unwrap returns the cause.
+func (e ConfigError) Unwrap() error { return e.error }
+
 // Run runs the agent until ctx ends. It restarts with exec, to keep the process id that systemd tracks.
-func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
+func (c *Service) Run(ctx context.Context) error {
 	if err := c.Fatal(); err != nil {
-		return usageError{err}
+		return ConfigError{err}
 	}
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
@@ -50,10 +62,10 @@ func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	// Scripts must not inherit CAP_NET_RAW. Local checks get it explicitly, and so does the agent when it restarts.
 	ambient, err := host.ClearAmbient()
 	if err != nil {
-		log := slog.New(c.logHandler(std.err, isJournal(std.err)))
+		log := slog.New(c.logHandler(c.Stderr, isJournal(c.Stderr)))
 		log.Warn("local checks and scripts inherit the agent's capabilities", "error", err)
 	}
-	err = c.serve(ctx, restart, end, std)
+	err = c.serve(ctx, restart)
 	if err == nil && errors.Is(context.Cause(ctx), errRestart) {
 		return fmt.Errorf("start again: %w", ambient.Exec("/proc/self/exe", os.Args, os.Environ()))
 	}
@@ -61,27 +73,27 @@ func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 }
 
 // serve runs the agent once.
-func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end *ending, std streams) error {
+func (c *Service) serve(ctx context.Context, restart context.CancelCauseFunc) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // early, or SIGHUP would kill an agent that is still opening
 	defer signal.Stop(hangups)
-	lines := newLogLines(std.err, func(out io.Writer, lost int) error {
+	lines := newLogLines(c.Stderr, func(out io.Writer, lost int) error {
 		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lost log lines: the log's reader was slow or gone", 0)
 		r.AddAttrs(slog.Int("lines", lost))
-		return c.logHandler(out, isJournal(std.err)).Handle(context.Background(), r)
+		return c.logHandler(out, isJournal(c.Stderr)).Handle(context.Background(), r)
 	})
 	defer lines.close()
-	log := slog.New(c.logHandler(lines, isJournal(std.err)))
+	log := slog.New(c.logHandler(lines, isJournal(c.Stderr)))
 	c.LogMistakes(log)
 	if fix := doctor.OpenSecrets(c.File.Path, c.Daemon()); fix != "" {
 		log.Warn("all users can read the URLs of notify in the configuration", "file", c.File.Path, "remedy", fix)
 	}
-	d, err := c.awaitOpen(ctx, std, log)
+	d, err := c.awaitOpen(ctx, log)
 	if d == nil || err != nil {
 		return err
 	}
-	end.serving.Store(true)
-	agent := &reloading{Daemon: d, cmd: c, latest: &c.Config, log: log, restart: restart}
+	c.OnServing()
+	agent := &reloading{Daemon: d, cmd: c, latest: c.Config, log: log, restart: restart}
 	agent.SetRefusal(c.Warning())
 	agent.noteApplied(c.File)
 	stopSupervisor := supervise(ctx, agent, log, hangups)
@@ -92,11 +104,11 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 // awaitOpen opens the agent. It waits while the server has no host name, or the port is in use, perhaps by a
 // short-lived connection or an agent started by hand. Meanwhile it reports the agent as started, so that systemd does
 // not kill it. It returns nil, nil if ctx ends first.
-func (c *runCmd) awaitOpen(ctx context.Context, std streams, log *slog.Logger) (*daemon.Daemon, error) {
+func (c *Service) awaitOpen(ctx context.Context, log *slog.Logger) (*daemon.Daemon, error) {
 	pauses := backoff.New(time.Second, 10*time.Second)
 	logged := "" // the last error, which is not logged again
 	for {
-		d, err := c.open(ctx, std, log)
+		d, err := c.open(ctx, log)
 		hasNoName := errors.Is(err, config.ErrNoName)
 		if !hasNoName && !errors.Is(err, syscall.EADDRINUSE) {
 			return d, err
@@ -117,7 +129,7 @@ func (c *runCmd) awaitOpen(ctx context.Context, std streams, log *slog.Logger) (
 }
 
 // open makes one attempt to open the agent.
-func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daemon.Daemon, error) {
+func (c *Service) open(ctx context.Context, log *slog.Logger) (*daemon.Daemon, error) {
 	began := time.Now()
 	cfg := c.Daemon()
 	cfg.Log = log
@@ -128,35 +140,29 @@ func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daem
 	cfg.EndedFile = os.Getenv(envEnded)
 	cfg.StopReason = func() awa.StopReason { return stopReason(began) }
 	if err := c.Check(cfg); err != nil {
-		return nil, usageError{err}
+		return nil, ConfigError{err}
 	}
-	if isTerminal(std.in) {
-		cfg.Ask = func() (bool, string, error) { return askFirst(ctx, std) }
+	if c.AskFirst != nil {
+		cfg.Ask = func() (bool, string, error) { return c.AskFirst(ctx) }
 	}
 	c.noKey = cfg.KeySought != ""
 	d, err := daemon.Open(cfg)
 	if errors.Is(err, awa.ErrBadInput) {
-		err = usageError{err}
+		err = ConfigError{err}
 	}
 	return d, err
 }
 
 // restartCommand returns the command that restarts this agent.
-func (c *runCmd) restartCommand() string {
+func (c *Service) restartCommand() string {
 	if conf.IsHere(c.File.Path) {
 		return system.RestartHere(os.Getpid())
 	}
 	return "systemctl restart awa-agent"
 }
 
-// isTerminal reports whether in is a terminal.
-func isTerminal(in io.Reader) bool {
-	file, ok := in.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
-
 // logHandler returns the handler that writes the log to w. journal means that w leads to systemd's journal.
-func (c *runCmd) logHandler(w io.Writer, journal bool) slog.Handler {
+func (c *Service) logHandler(w io.Writer, journal bool) slog.Handler {
 	var level slog.Level
 	level.UnmarshalText([]byte(c.LogLevel)) // package config has validated the level
 	switch {
@@ -166,51 +172,4 @@ func (c *runCmd) logHandler(w io.Writer, journal bool) slog.Handler {
 		w = journalLines{w}
 	}
 	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: level})
-}
-
-// errNoAnswer means that the question of askFirst got no answer.
-var errNoAnswer = usageError{errors.New("no answer: use --first, or --join HOST[:PORT]")}
-
-// askFirst asks the original program's question: whether this is the first node, and otherwise where to find another
-// one. It gives up when ctx ends. A terminal read can't be interrupted, so its goroutine then remains.
-func askFirst(ctx context.Context, std streams) (first bool, join string, err error) {
-	lines := bufio.NewScanner(std.in)
-	ask := func(question string) string { // sets err, after which it asks nothing
-		if err != nil {
-			return ""
-		}
-		fmt.Fprint(std.out, question+" ")
-		read := make(chan bool, 1)
-		go func() { read <- lines.Scan() }()
-		select {
-		case ok := <-read:
-			if ok {
-				return strings.TrimSpace(lines.Text())
-			}
-		case <-ctx.Done():
-		}
-		err = errNoAnswer
-		return ""
-	}
-	for {
-		answer := strings.ToLower(ask("Is this the first node in the cluster? (yes/no)"))
-		first = answer == "y" || answer == "yes"
-		if first || err != nil {
-			return first, "", err
-		}
-		if answer == "n" || answer == "no" {
-			break
-		}
-		fmt.Fprintln(std.out, "Please answer yes or no.")
-	}
-	for {
-		host := ask("Host name or address of a running node:")
-		answer := ask(fmt.Sprintf("Its port (%s):", awa.DefaultPort))
-		port, wrong := awa.ParsePort(cmp.Or(answer, awa.DefaultPort.String()))
-		wrong = cmp.Or(wrong, awa.CheckHost(host))
-		if wrong == nil || err != nil {
-			return false, awa.Addr(host, port), err
-		}
-		fmt.Fprintf(std.out, "%v.\n", wrong)
-	}
 }

@@ -1,4 +1,4 @@
-package cli
+package service
 
 import (
 	"bytes"
@@ -76,4 +76,15 @@ func (l *logLines) close() {
 	case <-l.ended:
 	case <-ctx.Done():
 	}
+}
+
+// PrintFatal prints the line with which the process ends, as an error if stderr leads to the journal. It blocks for a
+// second at most.
+func PrintFatal(stderr io.Writer, line string) {
+	if isJournal(stderr) {
+		line = priorityErr + line
+	}
+	lines := newLogLines(stderr, nil)
+	io.WriteString(lines, line+"\n")
+	lines.close()
 }

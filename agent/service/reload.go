@@ -1,4 +1,4 @@
-package cli
+package service
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // configuration changes, which need a restart.
 type reloading struct {
 	*daemon.Daemon
-	cmd    *runCmd
+	cmd    *Service
 	latest *config.Config // of the start or the last reload
 	log    *slog.Logger
 	// restart stops the agent so that it starts again in the same process.

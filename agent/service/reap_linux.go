@@ -1,4 +1,4 @@
-package cli
+package service
 
 import (
 	"os"
@@ -7,19 +7,19 @@ import (
 	"syscall"
 )
 
-// init keeps main on the process's first thread, which reapDuring needs. Only an init function can do that.
+// init keeps main on the process's first thread, which ReapDuring needs. Only an init function can do that.
 func init() {
 	if os.Getpid() == 1 {
 		runtime.LockOSThread()
 	}
 }
 
-// reapDuring returns the result of work. In process 1, as in a container, it meanwhile collects the orphans that the
+// ReapDuring returns the result of work. In process 1, as in a container, it meanwhile collects the orphans that the
 // kernel hands to that process, which would otherwise stay zombies. Only main can call it.
 //
 // Linux gives orphans to the first thread, while a child that we start belongs to the thread that started it. The first
 // thread runs only this loop and waits only for its own children, so it never takes an exit status from os/exec.
-func reapDuring(work func() int) int {
+func ReapDuring(work func() int) int {
 	if os.Getpid() != 1 {
 		return work()
 	}
