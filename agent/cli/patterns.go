@@ -23,7 +23,7 @@ func checkPatterns(patterns []string) error {
 	return nil
 }
 
-// warnOfPatterns prints a warning for each pattern that is ignored, or that selects other nodes than in a4934b3e.
+// warnOfPatterns prints a warning for each pattern that is ignored, or that older versions read differently.
 func warnOfPatterns(std streams, flag string, patterns []string) {
 	for _, pattern := range patterns {
 		glob, err := report.ParseGlob(pattern)

@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"agent/cli": {
 		"agent/admin/doctor", "agent/admin/hosts", "agent/admin/importer", "agent/admin/inventory",
 		"agent/admin/keycopy", "agent/admin/nodeedit", "agent/admin/recovery", "agent/admin/setup",
-		"agent/admin/system", "agent/config", "agent/daemon", "agent/host/command", "agent/list/backoff",
+		"agent/admin/system", "agent/config", "agent/daemon", "agent/events", "agent/list/backoff",
 		"agent/list/backup", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/service", "pkg/alias",
 		"pkg/api", "pkg/awa", "pkg/conf", "pkg/report", "pkg/trust",
 	},

@@ -228,6 +228,3 @@ func Installer() string {
 	}
 	return "apt install"
 }
-
-// Quote is another name for awa.ShellWord.
-func Quote(s string) string { return awa.ShellWord(s) }
