@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // An outbound-only agent can't be pinged, so it sends its ping answer by itself: it checks in (outbound.go). This file is
@@ -156,15 +157,16 @@ func (p *ping) startLooking() {
 }
 
 // lookForCheckIn returns this agent's evidence about an outbound-only node. Silence proves nothing until the node has had
-// the time to find this process, so a watcher waits for the first check-in.
+// the time to find this process after its start or a pause, so a watcher waits for the first check-in.
 func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	if t.IsSelf {
 		return verdict.Evidence{Outcome: verdict.Answered, Self: &s.ours}
 	}
 	w := s.w
 	w.mu.Lock()
-	hasOtherReason := t.node.Goodbye != nil || t.node.wasOfflineBeforeRestart()
-	isEarly := time.Since(t.node.trackedAt) < verdict.CheckInLasts && !hasOtherReason
+	w.noteResume()
+	hasOtherReason := t.node.Goodbye != nil || t.node.evidence.IsDown() || t.node.wasOfflineBeforeRestart()
+	isEarly := time.Since(diagnosis.Later(t.node.trackedAt, w.resumedAt)) < verdict.CheckInLasts && !hasOtherReason
 	isWatcher := s.isWatcher(t, s.own.Name)
 	w.mu.Unlock()
 	if isEarly && isWatcher {
@@ -184,6 +186,13 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 		return verdict.Evidence{}
 	}
 	return verdict.Evidence{Outcome: verdict.Silent, Symptom: awa.CauseNoReport, Error: "stopped reporting"}
+}
+
+// noteResume records the end of a pause of this process, which has made the background sweep late. The caller holds w.mu.
+func (w *Watcher) noteResume() {
+	if !w.due.IsZero() && time.Since(w.due) > checkInEvery && w.resumedAt.Before(w.due) {
+		w.resumedAt = time.Now()
+	}
 }
 
 // addSkew sets the skew of evidence that has just arrived, if it is a check-in. Nobody knows how long that was under way,

@@ -3,9 +3,11 @@ package watch_test
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"are-we-alive/agent/watch"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
@@ -174,5 +176,24 @@ func TestOutboundOnly_labelDoesNotMakeAWatcher(t *testing.T) {
 				t.Errorf("%s says %q, want why p1 is not checked", agent, r.Text())
 			}
 		}
+	})
+}
+
+// While this process is paused, it takes no check-ins. That silence is its own.
+func TestOutboundOnly_pauseIsNoOutage(t *testing.T) {
+	withCluster(t, 1, func(s *scene) {
+		s.list[0] = s.list[0].WithOutboundOnly(true)
+		s.self.Kinds = awa.LaterKinds()
+		pause := sync.OnceFunc(func() { advance(40 * time.Second) })
+		s.cfg.Swept = func(r watch.Result) {
+			s.want("verdict", r.Nodes[0].Verdict, awa.Online)
+			pause()
+		}
+		w := s.watcher()
+		s.runInBackground()
+		w.CheckIn(awa.Caller{}, selfOf(s.list[0])) // which returns after 5 s
+		advance(35*time.Second + 100*ms)
+		w.CheckIn(awa.Caller{}, selfOf(s.list[0]))
+		s.want("the last sweep is after the pause", time.Since(w.Last().At) < 10*time.Second, true)
 	})
 }

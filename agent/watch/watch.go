@@ -141,6 +141,7 @@ type Watcher struct {
 	// not have pinged nodes added after that.
 	sharedFrom uint64
 	crowdedAt  time.Time // when a check was last crowded, see sweep.isCrowded
+	resumedAt  time.Time // see noteResume
 	listAge    listAge
 	due        time.Time // when the background sweep should end; zero if Run is not running
 }
@@ -293,6 +294,7 @@ func (w *Watcher) keepResult(result Result) {
 func (w *Watcher) setDue(began time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.noteResume()
 	w.due = began
 	if !began.IsZero() {
 		w.due = began.Add(5 * w.cfg.PingTimeout) // see Sweep

@@ -77,7 +77,8 @@ func (round *Round) isOutdated(d Decision) bool {
 func (round *Round) hasExpired(e *Evidence) bool {
 	age := e.Age + max(0, round.Began.Sub(e.Ended))
 	if round.IsOutboundOnly {
-		return age > CheckInLasts || (e.Self != nil && e.Self.Instance == round.StoppedInstance)
+		hasStopped := round.StoppedInstance != "" && e.Self != nil && e.Self.Instance == round.StoppedInstance
+		return age > CheckInLasts || hasStopped
 	}
 	return round.AnswerLasts > 0 && age > round.AnswerLasts
 }
