@@ -227,3 +227,27 @@ func TestOutboundOnly_killedAgentIsNoClone(t *testing.T) {
 		}
 	}
 }
+
+// Nobody can bring an outbound-only agent the correction of an address that it needs to fetch that correction.
+func TestOutboundOnly_wrongAddressOfTheOnlyListenerIsCorrected(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	c := newFirewalled(t, 2)
+	c.setOutboundOnly(1, true)
+	c.WaitVoters(1)
+	hub := c.Nodes(0)[c.Name(0)]
+	setPort := func(port awa.Port) {
+		data := fmt.Sprintf(`{"id":%d,"name":%q,"host":%q,"port":%d}`, hub.ID, hub.Name, hub.Host, port)
+		c.MustEdit(0, awa.Edit{Action: awa.Update, Data: []byte(data)})
+	}
+	_, wrongPort, err := awa.ParseAddr(testaid.FreeAddr(t), 0)
+	testaid.NoError(t, err)
+	c.blocked.Store(new(c.Addr(1)))
+	setPort(wrongPort)
+	c.awaitNode(1, 0, "offline at the wrong port", func(n awa.NodeStatus) bool {
+		return n.Node.Port == wrongPort && n.Verdict == awa.Offline
+	})
+	setPort(hub.Port)
+	c.awaitNode(1, 0, "online", func(n awa.NodeStatus) bool { return n.Verdict == awa.Online })
+	c.awaitHealthy()
+}

@@ -33,6 +33,9 @@ func (r *Replica) callers() []caller {
 func (r *Replica) watchCallers(ctx context.Context) error {
 	for backoff.Wait(ctx, r.raft.Metronome.Next(5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
+		if r.isOutboundOnly(r.uid) { // it has no callers
+			r.seekAgents(ctx)
+		}
 		r.mu.Lock()
 		claimed := r.unregistered.Code == awa.Duplicate
 		r.mu.Unlock()

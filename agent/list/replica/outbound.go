@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -59,6 +60,22 @@ func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
 		}
 	}
 	return awa.Condition{}
+}
+
+// seekAgents pings the contacts, and the addresses at which agents last answered, while this outbound-only agent reaches no
+// agent. Its list may have a wrong address, and nobody can bring it the correction.
+func (r *Replica) seekAgents(ctx context.Context) {
+	agents := r.otherAgents()
+	if slices.ContainsFunc(agents, func(n awa.Node) bool { return !r.offline(n.UID) }) {
+		return
+	}
+	addrs := slices.Clone(r.cfg.Contacts)
+	for _, n := range agents[:min(len(agents), holderSample)] {
+		if last := r.peer(n.UID).answer.addr; last != "" && last != n.Addr() && !slices.Contains(addrs, last) {
+			addrs = append(addrs, last)
+		}
+	}
+	r.pingAll(ctx, addrs)
 }
 
 // copyNoticedWithin is how long after its start an outbound-only agent asks whether another process reports for its node.
