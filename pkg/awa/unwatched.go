@@ -11,6 +11,8 @@ import (
 type Unwatched struct {
 	From  map[string]string
 	Nodes []Node
+
+	isOutboundLabel bool // an outbound-only agent has the labels, but probes nothing
 }
 
 // LabelsText names the missing labels: "the label site=b", or "the labels net=bmc site=b".
@@ -21,6 +23,9 @@ func (u Unwatched) LabelsText() string {
 	}
 	for _, key := range slices.Sorted(maps.Keys(u.From)) {
 		words = append(words, key+"="+u.From[key])
+	}
+	if u.isOutboundLabel {
+		words = append(words, "(except outbound-only ones, which probe nothing)")
 	}
 	return strings.Join(words, " ")
 }
@@ -39,7 +44,8 @@ func FindUnwatched(list, nodes []Node) []Unwatched {
 		if !known {
 			i = len(groups)
 			index[key] = i
-			groups = append(groups, Unwatched{From: from})
+			isOutbound := func(agent Node) bool { return agent.IsOutboundOnly() && agent.HasLabels(from) }
+			groups = append(groups, Unwatched{From: from, isOutboundLabel: slices.ContainsFunc(list, isOutbound)})
 		}
 		groups[i].Nodes = append(groups[i].Nodes, n)
 	}
