@@ -274,7 +274,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
-		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
+		Node: d.Node(), AdoptHost: d.adoptHost, Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"are-we-alive/agent/host"
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
@@ -66,6 +67,23 @@ func (c chosenHost) save(dataDir string) error {
 	}
 	defer dir.Close()
 	return errors.Join(os.Rename(file.Name(), path), awa.SyncFolder(dir))
+}
+
+// adoptHost implements replica.Config.AdoptHost. A reset or a restore loses the file with the chosen host, but the list
+// still has that host. Without my_host, the agent keeps it if it is an address or the full name of this server.
+func (d *Daemon) adoptHost(listed string) bool {
+	if *d.host.Load() != d.cfg.HostName || listed == d.cfg.HostName {
+		return false
+	}
+	isOwnAddress := !isHostName(listed) && !host.IsForeign(awa.Addr(listed, d.cfg.Port))
+	if !isOwnAddress && !alias.Match(listed, d.cfg.HostName) {
+		return false
+	}
+	if err := (chosenHost{listed}).save(d.cfg.DataDir); err != nil {
+		d.log.Warn("can't save this agent's host", "host", listed, "error", err)
+	}
+	d.host.Store(&listed)
+	return true
 }
 
 var _ server.Locator = (*locator)(nil)

@@ -2,6 +2,7 @@ package daemon_test
 
 import (
 	"errors"
+	"os"
 	"slices"
 	"testing"
 
@@ -66,5 +67,34 @@ func TestSetHost_final(t *testing.T) {
 				t.Errorf("it is listed at %s", host)
 			}
 		})
+	}
+}
+
+// A reset loses the host that join chose. The others may have no DNS for the host name.
+func TestReset_keepsTheListedAddress(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	const reset = 2
+	hostName := ""
+	c := awatest.New(t, 3, awatest.Configure(func(i int, cfg *daemon.Config) {
+		if i == reset && hostName != "" {
+			cfg.Host = hostName
+			cfg.HostName = hostName
+		}
+	}))
+	before := c.Nodes(0)[c.Name(reset)]
+	c.Stop(reset)
+	testaid.NoError(t, os.RemoveAll(c.Dir(reset)))
+	hostName = "localhost"
+	c.Start(reset)
+	c.Wait("it has taken over its node", func() error {
+		if c.Nodes(0)[c.Name(reset)].UID == before.UID {
+			return errors.New("the node has the old uid")
+		}
+		return nil
+	})
+	listed := c.Nodes(0)[c.Name(reset)].Host
+	if saved := daemon.DefaultHost(c.Dir(reset), hostName); listed != before.Host || saved != before.Host {
+		t.Errorf("it is listed at %s and would restart at %s, want %s", listed, saved, before.Host)
 	}
 }

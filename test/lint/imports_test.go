@@ -54,8 +54,8 @@ var allowed = map[string][]string{
 	"agent/daemon": {
 		"agent/checks", "agent/crash", "agent/events", "agent/host", "agent/list/consensus",
 		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
-		"agent/probe/echo", "agent/status", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
-		"pkg/diagnosis", "pkg/ratelog", "pkg/trust",
+		"agent/probe/echo", "agent/status", "agent/watch", "agent/web", "pkg/alias", "pkg/api", "pkg/api/server",
+		"pkg/awa", "pkg/diagnosis", "pkg/ratelog", "pkg/trust",
 	},
 	"agent/events":         {"pkg/awa", "pkg/diagnosis"},
 	"agent/host":           {"pkg/awa"},

@@ -25,6 +25,7 @@ const (
 // registrar keeps this agent on the list.
 type registrar struct {
 	*Replica
+	want             awa.Node  // Config.Node, or that node with an adopted host
 	rejoin, takeOver bool      // see Config; cleared once this agent is registered
 	silentAddr       string    // the address of the entry that this agent waits for
 	silentSince      time.Time // since when no agent has reached its holder
@@ -35,7 +36,7 @@ type registrar struct {
 // agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
 // registers again if the agent switches lists. It returns when ctx ends.
 func (r *Replica) StayRegistered(ctx context.Context) error {
-	reg := &registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}
+	reg := &registrar{Replica: r, want: r.cfg.Node, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}
 	return reg.run(ctx)
 }
 
@@ -119,7 +120,7 @@ const (
 // watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
 // does not undo a manual address change, because the new address may be an alias of this server.
 func (r *registrar) watchEntry(ctx context.Context) error {
-	want := r.cfg.Node
+	want := r.want
 	initial := ownList(r.list)
 	renamed, err := r.serverRenamed(want)
 	if err != nil {
@@ -242,7 +243,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 // it is registered.
 func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
 	nodes := r.list.Nodes()
-	want := r.cfg.Node
+	want := r.want
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
 	byName := byUID
 	if byUID < 0 {
@@ -281,6 +282,11 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 		if why := r.claimBlocked(ctx, old); why.Code != "" {
 			return nil, why, nil
 		}
+	}
+	replacesAgent := byUID < 0 && old.UID != ""
+	if replacesAgent && r.cfg.AdoptHost != nil && r.cfg.AdoptHost(old.Host) {
+		r.want.Host = old.Host
+		want.Host = old.Host
 	}
 	e, err = r.registrationEdit(awa.Update, old, want)
 	return e, awa.Condition{}, err

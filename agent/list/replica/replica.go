@@ -78,6 +78,9 @@ type Config struct {
 	Dir string
 	// Node is this agent's node as configured.
 	Node awa.Node
+	// AdoptHost reports whether this agent keeps the host of a node that it takes over from an earlier agent, in place of
+	// Node.Host. It may be nil.
+	AdoptHost func(listed string) bool
 	// Instance identifies this process in its ping answers.
 	Instance string
 	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.
