@@ -34,8 +34,8 @@ const (
 	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
 	// packets sooner and costs a second connection to every node that is slower than this.
 	retryAfter = 300 * time.Millisecond
-	// maxProbes limits the concurrent sweeps of Probe. Each has its own goroutines.
-	maxProbes = 32
+	// maxProbes limits the concurrent sweeps of Probe. In a search, all agents of a short list can ask at once.
+	maxProbes = 256
 )
 
 // Starter starts ping attempts. It must be safe for concurrent use.
