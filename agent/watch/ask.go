@@ -247,7 +247,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 	}
 	missing.Doubt = q.doubtOfNoReply(r, wait, err)
 	missing.Ended = time.Now()
-	ranOutOfTime := err == nil && missing.Ended.Sub(missing.Began) >= within.Truncate(time.Millisecond)
+	itsTime := min(within.Truncate(time.Millisecond), s.w.timing.ProbeTime)
+	ranOutOfTime := err == nil && missing.Ended.Sub(missing.Began) >= itsTime
 	byID := make(map[uint64]*awa.Opinion, len(opinions))
 	for i := range opinions {
 		byID[opinions[i].ID] = &opinions[i]
