@@ -175,7 +175,8 @@ func (f *fate) hideDevices(seconds int) {
 	if len(f.agents) < 8 && !f.oneIn(5) {
 		return
 	}
-	admitted := f.shuffled(f.agents)[:min(len(f.agents), 1+f.IntN(3))]
+	probers := f.agents[:len(f.agents)-f.options.OutboundOnly]
+	admitted := f.shuffled(probers)[:min(len(probers), 1+f.IntN(3))]
 	for _, name := range f.devices()[f.IntN(1+len(f.devices())/2):] {
 		for _, agent := range f.agents {
 			if !slices.Contains(admitted, agent) && f.claim(agent+" to "+name, seconds) {
