@@ -73,6 +73,8 @@ func (w *World) foundWithin(node *server) time.Duration {
 // lag returns how much older than a sweep the facts behind its verdict on a node can be.
 func (w *World) lag(agent, node *server) time.Duration {
 	switch {
+	case node.isOutboundOnly && w.anyAgent(func(other *server) bool { return w.wasLossy(agent, other) }):
+		return resultLasts // a report that is passed on can be late
 	case node.isOutboundOnly:
 		return reportLasts + time.Second + 4*w.now().siteDelay // the way over a new connection, and that of the question
 	case node.kind == awa.KindTCP:
