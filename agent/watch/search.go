@@ -97,8 +97,8 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	}
 }
 
-// absentWitness returns verdict.Round.AbsentWitness. An agent that has not seen the node reached since its own start takes
-// the word of the others.
+// absentWitness returns verdict.Round.AbsentWitness. An agent that has not seen the node reached since its own start, except
+// by hearsay, takes the word of the others.
 func (s *sweep) absentWitness(t *task) string {
 	if t.HasAgent {
 		return ""
@@ -109,7 +109,7 @@ func (s *sweep) absentWitness(t *task) string {
 		return witness
 	case witness != "" && witness == t.node.onlyWitness && s.isGone(witness):
 		return witness
-	case witness != "", t.asking == nil:
+	case witness != "", t.asking == nil, t.node.evidence.Answer() != nil:
 		return ""
 	}
 	if i := slices.IndexFunc(t.asking.hearsay, func(e *verdict.Evidence) bool { return s.isGone(e.By) }); i >= 0 {

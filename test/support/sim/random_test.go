@@ -58,6 +58,9 @@ func TestSeed_warningDoesNotLowerCut(t *testing.T) { playSeed(t, 60013) }
 // Two agents open an incident each, and the one that ends the alarms knows only its own.
 func TestSeed_unknownIncidentIsClosed(t *testing.T) { playSeed(t, 532) }
 
+// A device dies together with the agent that reached it last, although this agent has a way to it too.
+func TestSeed_lastWitnessHidesNoDeath(t *testing.T) { playSeed(t, 400983) }
+
 // playSeed plays the story of a seed, and returns the judge's statistics.
 func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 	random := rand.New(rand.NewPCG(seed, 50))
