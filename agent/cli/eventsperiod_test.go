@@ -134,8 +134,8 @@ func figuresOf(all []events.PeriodUptime, id uint64, p events.Period) map[string
 		"crashes": awa.Seconds(u.Crashes) * each, "kills": awa.Seconds(u.Kills) * each}
 }
 
-// The times of two adjacent periods add up to those of the whole, and those to its length. The whole is five calendar
-// days, in which the clocks change.
+// Splitting a period in two preserves its totals, and the totals add up to its length. The period is five calendar
+// days with a daylight saving time change.
 func TestPeriod_adjacentPeriodsAddUp(t *testing.T) {
 	changes := []struct {
 		day   time.Time

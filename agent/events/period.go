@@ -57,7 +57,7 @@ func (p Period) Uptimes(all []awa.Event, current []awa.NodeStatus, now time.Time
 	return uptimes
 }
 
-// addWithRemoved adds events, and keeps a track for each node that is no longer on the list. It returns the event that
+// addWithRemoved adds events, and also keeps a track for each removed node. It returns the event that
 // ends each of those tracks, by node id: the node's removal, or its last event if the removal was not stored.
 func (r *record) addWithRemoved(all []awa.Event) map[uint64]*awa.Event {
 	ends := map[uint64]*awa.Event{}

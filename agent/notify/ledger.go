@@ -41,8 +41,8 @@ type record struct {
 	Redundant bool   `json:"redundant,omitempty"`
 	// Incident is the id of the incident that it shares with the other nodes behind a cut, or "" if it has its own.
 	Incident string `json:"incident,omitempty"`
-	// AlsoIn has the shared incidents of the records that it has replaced, which other agents have opened meanwhile. An
-	// end has those that its sender knew of.
+	// AlsoIn has the shared incidents of the records that it has replaced, which other agents have opened meanwhile. A
+	// recovery record lists the incidents known to its sender.
 	AlsoIn []string `json:"also_in,omitempty"`
 	// Stable is how many milliseconds the problem must be over before its end is sent, if it has come back.
 	Stable int64 `json:"stable,omitempty"`

@@ -23,7 +23,7 @@ const (
 	checkInEvery = 5 * time.Second
 	// checkInTimeout is how long an agent waits for that answer, and so how long a check-in can be under way.
 	checkInTimeout = checkInEvery + 3*time.Second
-	// checkInPoll is how often those who wait for a check-in look for it.
+	// checkInPoll is the polling interval while waiting for a check-in.
 	checkInPoll = 50 * time.Millisecond
 )
 
@@ -62,8 +62,8 @@ func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	return l.goodbye
 }
 
-// add ignores a second process with the uid while the first still checks in, so that a clone can't stand in for it until it
-// has noticed that it is one.
+// add records a check-in. It ignores a second process with the same uid while the first still checks in, so that an
+// undetected clone can't pass for its original.
 func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -143,7 +143,7 @@ func pollUntil(ctx context.Context, isDone func() bool) {
 	}
 }
 
-// startLooking begins the only attempt for an outbound-only node; the caller holds p.mu.
+// startLooking starts the single probe attempt of an outbound-only node. The caller holds p.mu.
 func (p *ping) startLooking() {
 	p.begun++
 	go func() {
@@ -188,7 +188,8 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	return verdict.Evidence{Outcome: verdict.Silent, Symptom: awa.CauseNoReport, Error: "stopped reporting"}
 }
 
-// noteResume records the end of a pause of this process, which has made the background sweep late. The caller holds w.mu.
+// noteResume records that this process has resumed after a pause, detected by an overdue background sweep.
+// The caller holds w.mu.
 func (w *Watcher) noteResume() {
 	if !w.due.IsZero() && time.Since(w.due) > checkInEvery && w.resumedAt.Before(w.due) {
 		w.resumedAt = time.Now()

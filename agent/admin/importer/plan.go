@@ -118,8 +118,8 @@ func (p *Plan) findSource(nodes []awa.Node) (err error) {
 	return err
 }
 
-// prune returns the steps for the source's nodes among those that the list lacks. It keeps each node that a skipped
-// entry may stand for.
+// prune returns the steps for nodes that were imported from this source and are missing from it now. A node that may
+// match a skipped entry is kept.
 func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 	skipped := map[string]bool{} // names and addresses
 	shortNames := map[string]bool{}
