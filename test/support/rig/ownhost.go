@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/list/consensus"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 )
@@ -164,6 +165,8 @@ func NewSite(t *testing.T, network, names string, flags ...string) Site {
 		for name := range s {
 			AwaitText(t, func() string { return ReadPage(a.Web() + "/metrics") }, `awa_node_online\{node="`+name+`"\} 1`)
 		}
+		// Voters are added one at a time. A death between the second and the third would make the list read-only.
+		a.AwaitOutput("check_awa -v", fmt.Sprintf(`leader \S+ · %d voter`, consensus.TargetVoters(len(s))))
 	}
 	return s
 }
