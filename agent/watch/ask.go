@@ -28,10 +28,16 @@ type Prober interface {
 // asking is what a task keeps of its questions, apart from the opinions.
 type asking struct {
 	chosen []*awa.Node // the agents that have been put into a queue
-	// hearsay has an answer for each agent that others have named as reaching the node.
-	hearsay []*verdict.Evidence
+	// hearsay has the agents that others have named as reaching the node.
+	hearsay []hearsay
 	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
 	goodbye *awa.Goodbye
+}
+
+// hearsay is one agent's word that another one reaches a node. The flags are as in awa.Opinion.
+type hearsay struct {
+	*verdict.Evidence
+	isOnly, isAway bool
 }
 
 // question has the agents to ask about a node. For a node without an agent they take turns until one reaches it,
@@ -313,13 +319,13 @@ func (s *sweep) addHearsay(t *task) {
 	if t.asking == nil {
 		return
 	}
-	for _, e := range t.asking.hearsay {
-		agent := s.list.named(e.By)
-		if agent == nil || t.isReached() {
+	for _, h := range t.asking.hearsay {
+		agent := s.list.named(h.By)
+		if agent == nil || h.isAway || t.isReached() {
 			continue
 		}
 		if _, answers := s.standing(agent); !answers && s.isRelayed(agent) {
-			t.Opinions = append(t.Opinions, e)
+			t.Opinions = append(t.Opinions, h.Evidence)
 		}
 	}
 }
@@ -327,8 +333,8 @@ func (s *sweep) addHearsay(t *task) {
 // note keeps what an opinion says besides its result e. It arrived at the time now.
 func (a *asking) note(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
 	if o.Witness != "" && o.Witness != e.By {
-		a.hearsay = append(a.hearsay, &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsHearsay: true,
-			Began: e.Began, Ended: e.Ended})
+		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsHearsay: true, Began: e.Began, Ended: e.Ended}
+		a.hearsay = append(a.hearsay, hearsay{Evidence: answer, isOnly: o.WitnessIsOnly, isAway: o.WitnessIsAway})
 	}
 	at := now.Add(-o.GoodbyeAgo)
 	if o.Goodbye != nil && (a.goodbye == nil || at.After(a.goodbye.At)) {

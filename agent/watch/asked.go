@@ -85,7 +85,10 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 		return o
 	}
 	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {
+		last, decidedAt := t.node.evidence.Last()
 		o.Witness = s.witnessOf(t)
+		o.WitnessIsOnly = o.Witness != "" && o.Witness == t.node.onlyWitness
+		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.w.timing.IsFresh(s.began.Sub(decidedAt))
 	}
 	goodbye := t.node.Goodbye
 	if goodbye != nil && (e.Outcome != verdict.WrongAgent || goodbye.IsLeaving(t.entry)) {

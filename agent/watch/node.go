@@ -26,7 +26,8 @@ type node struct {
 	losesPings bool              // see probe.Result.LosesPackets
 	// onlyWitness names the agent that reached it last, if the other watchers had no way to it.
 	onlyWitness string
-	isWatched   bool // another watcher reached it at the last decision
+	sharedAt    time.Time // when the last sweep began in which not all of the other watchers missed it
+	isWatched   bool      // another watcher reached it at the last decision
 }
 
 // track returns the node of an entry. A node that has moved starts without evidence, and another agent also without a

@@ -154,8 +154,8 @@ func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.misses(t))
 }
 
-// standing reports whether an agent answers this one, by this sweep or else the last. One that has never been pinged does.
-// self is its last answer, or nil.
+// standing reports whether an agent answers this one, by the latest sweep that has pinged it. One that has never been pinged
+// does. self is its last answer, or nil.
 func (s *sweep) standing(agent *awa.Node) (self *awa.Self, answers bool) {
 	n := s.w.nodeOf(agent)
 	switch {
@@ -167,7 +167,8 @@ func (s *sweep) standing(agent *awa.Node) (self *awa.Self, answers bool) {
 	if answer := n.evidence.Answer(); answer != nil {
 		self = answer.Self
 	}
-	if t := s.taskOf(agent.ID); t != nil && t.Own.IsCertain() {
+	_, decidedAt := n.evidence.Last()
+	if t := s.taskOf(agent.ID); t != nil && t.Own.IsCertain() && !decidedAt.After(t.Own.Ended) {
 		return self, t.Own.IsAnswer()
 	}
 	return self, !n.isAway()

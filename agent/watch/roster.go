@@ -205,8 +205,8 @@ func (s *sweep) chooseLast(t *task) []*awa.Node {
 		return nil
 	}
 	var more []*awa.Node
-	for _, e := range t.asked().hearsay {
-		more = append(more, s.candidate(t, e.By))
+	for _, h := range t.asked().hearsay {
+		more = append(more, s.candidate(t, h.By))
 	}
 	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.w.cfg.PingTimeout/4) {
 		more = append(more, s.candidate(t, s.own.Name))

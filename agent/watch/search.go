@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"slices"
 	"time"
 
 	"are-we-alive/agent/watch/verdict"
@@ -89,12 +88,23 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 			}
 		}
 	}
+	if missing < others || t.node.sharedAt.IsZero() {
+		t.node.sharedAt = s.began
+	}
 	switch {
 	case missing == 0 && d.Verdict == awa.Online, s.began.Sub(t.node.offlineAt) < returnNoticedWithin:
 		t.node.onlyWitness = ""
-	case missing == others:
+	case missing == others && (d.Verdict == awa.Unreachable || !s.mayHaveJustDied(t)):
 		t.node.onlyWitness = witness
 	}
+}
+
+// mayHaveJustDied reports whether the witness's answer is from before the other watchers began to miss a node. That means
+// nothing for a node that is new to this agent, because they may never have reached it.
+func (s *sweep) mayHaveJustDied(t *task) bool {
+	answer := t.node.evidence.Witness()
+	isNew := t.node.evidence.Answer() == nil && s.began.Sub(t.node.trackedAt) < returnNoticedWithin
+	return !isNew && (answer == nil || !answer.Ended.Add(-answer.Age).After(t.node.sharedAt))
 }
 
 // absentWitness returns verdict.Round.AbsentWitness. An agent that has not seen the node reached since its own start, except
@@ -112,8 +122,10 @@ func (s *sweep) absentWitness(t *task) string {
 	case witness != "", t.asking == nil, t.node.evidence.Answer() != nil:
 		return ""
 	}
-	if i := slices.IndexFunc(t.asking.hearsay, func(e *verdict.Evidence) bool { return s.isGone(e.By) }); i >= 0 {
-		return t.asking.hearsay[i].By
+	for _, h := range t.asking.hearsay {
+		if h.isOnly && (s.isGone(h.By) || (h.isAway && s.candidate(t, h.By) == nil)) {
+			return h.By
+		}
 	}
 	return ""
 }

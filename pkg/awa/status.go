@@ -276,6 +276,9 @@ type Opinion struct {
 	Self *Self
 	// Witness names another agent that is known to reach the node, or is "".
 	Witness string
+	// WitnessIsOnly is set if the other watchers have no way to the node. WitnessIsAway is set if the agent has not lately
+	// heard from the witness that it still reaches the node.
+	WitnessIsOnly, WitnessIsAway bool
 	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.
 	Goodbye    *Goodbye
 	GoodbyeAgo time.Duration

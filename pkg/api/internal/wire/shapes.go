@@ -242,6 +242,9 @@ type Opinion struct {
 	Witness string          `json:"witness,omitempty"`
 	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
 	Status  *awa.Self       `json:"status,omitempty"` // of an outbound-only node
+
+	WitnessIsOnly bool `json:"witness_is_only,omitempty"`
+	WitnessIsAway bool `json:"witness_is_away,omitempty"`
 }
 
 // OpinionGoodbye is the stop announcement of a node that doesn't answer.
@@ -254,7 +257,8 @@ type OpinionGoodbye struct {
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
 	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT),
-		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness, Status: o.Self}
+		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness, Status: o.Self,
+		WitnessIsOnly: o.WitnessIsOnly, WitnessIsAway: o.WitnessIsAway}
 	if g := o.Goodbye; g != nil {
 		body.Goodbye = &OpinionGoodbye{Reason: g.Reason, Instance: g.Instance, AgoMS: toMS(o.GoodbyeAgo)}
 	}
@@ -266,7 +270,8 @@ func (a ProbeAnswer) Opinions() []awa.Opinion {
 	all := make([]awa.Opinion, len(a.Nodes))
 	for i, o := range a.Nodes {
 		all[i] = awa.Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: awa.CleanText(o.Error),
-			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness, Self: o.Status}
+			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness, Self: o.Status,
+			WitnessIsOnly: o.WitnessIsOnly, WitnessIsAway: o.WitnessIsAway}
 		if g := o.Goodbye; g != nil {
 			all[i].Goodbye = &awa.Goodbye{Reason: g.Reason, Instance: g.Instance}
 			all[i].GoodbyeAgo = fromMS(g.AgoMS)

@@ -21,3 +21,18 @@ func TestNewStatusBody_zone(t *testing.T) {
 		t.Errorf("not all three times are in UTC: %s", b)
 	}
 }
+
+func TestOpinion_carriesWitness(t *testing.T) {
+	for _, want := range []awa.Opinion{
+		{ID: 1, Verdict: awa.Offline, Witness: "web1", WitnessIsOnly: true},
+		{ID: 1, Verdict: awa.Offline, Witness: "web1", WitnessIsAway: true},
+	} {
+		raw, err := json.Marshal(ProbeAnswer{Nodes: []Opinion{NewOpinion(want)}})
+		testaid.NoError(t, err)
+		var answer ProbeAnswer
+		testaid.NoError(t, json.Unmarshal(raw, &answer))
+		if got := answer.Opinions()[0]; got != want {
+			t.Errorf("%s is read as %+v, want %+v", raw, got, want)
+		}
+	}
+}
