@@ -14,7 +14,7 @@ import (
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
 	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
-		escalated: map[subject]bool{}}
+		escalated: map[subject]bool{}, warned: s.warned}
 	events := []Event{}
 	inMessage := map[subject]bool{}
 	again := false
@@ -24,7 +24,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		r := s.recordOf(c, e)
 		r.Incident = incidents[c.subject]
 		if !r.isAlarm() {
-			r = r.alsoIn(s.alarmOf(c.subject).incidents())
+			r = r.alsoIn(s.incidentsOf(c.subject))
 		}
 		events = append(events, e)
 		changed = append(changed, r)
@@ -103,12 +103,11 @@ func (s situation) escalates(c change, incident string) bool {
 	return c.event.Severity == awa.SeverityCritical && (s.wasWarning(c) || returnsToOwn)
 }
 
-// wasWarning reports whether people have, or may have, a warning about a subject. If two agents sent at once, the
-// ledger can have the other one's critical alarm, although this agent's warning arrived last. And the ledger lacks what an
-// agent has sent just before it went away.
+// wasWarning reports whether people have, or may have, a warning about a subject. The ledger lacks what an agent has sent
+// just before it went away.
 func (s situation) wasWarning(c change) bool {
 	sent, tried := s.ledger.sent[c.subject], s.ledger.tried[c.subject]
-	mayBeReplaced := sent.isAlarm() && (c.critical.since.After(c.problem.since) || s.mayBeEnded(c))
+	mayBeReplaced := sent.isAlarm() && s.mayBeEnded(c)
 	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || mayBeReplaced
 }
 

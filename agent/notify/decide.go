@@ -22,6 +22,9 @@ type situation struct {
 	now     time.Time
 	// waiting is from the previous decision.
 	waiting map[subject]wait
+	// warned has the ids of the incidents for which this process may last have delivered a warning. The ledger doesn't show
+	// that if another agent sent at the same time.
+	warned map[string]bool
 	// failed has the states that the last attempt failed to send, and retryAt is when the next attempt may begin.
 	failed  map[subject]state
 	retryAt time.Time
@@ -169,7 +172,8 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, tried || (!isSame && isTask && s.isRouted(c))
 	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
-		return c, (isWorse || s.isNewOutage(c)) && c.state.isProblem() && !s.team.inReserve
+		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.missedReminder(sent))
+		return c, stepsIn && c.state.isProblem() && !s.team.inReserve
 	case tried:
 		return c, true
 	case s.team.inReserve && !s.isOwn(key):
@@ -316,6 +320,11 @@ func (s situation) reminderIsDue() bool {
 		}
 	}
 	return false
+}
+
+// missedReminder reports whether the sender of an alarm has not repeated it in time, because it no longer sees the problem.
+func (s situation) missedReminder(r record) bool {
+	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+learnTime
 }
 
 // firstBatch returns the changes for one message, and counts the rest. A message has one cluster name, and the

@@ -71,7 +71,7 @@ func (s situation) mildestSent(key subject) record {
 // isBad reports whether a change is worse than what people know, or is an alarm that they must get again.
 func (s situation) isBad(c change) bool {
 	sent := s.mildestSent(c.subject)
-	isAgain := c.gravity() > 0 && c.state == sent.state()
+	isAgain := c.gravity() > 0 && (c.state == sent.state() || s.isNewOutage(c))
 	return !c.isOnce() && (c.gravity() > sent.gravity() || isAgain)
 }
 

@@ -104,6 +104,11 @@ func (r record) reopens(previous record) bool {
 	return r.isAlarm() && r.At.Before(previous.At)
 }
 
+// overtakes reports whether r leaves a problem open, and says something else than an alarm that this agent has tried to send.
+func (r record) overtakes(tried record) bool {
+	return tried.isAlarm() && r.state() != fine && !r.At.Equal(tried.At)
+}
+
 // ledger is what a channel was told. Its maps are not modified; its methods return a new ledger.
 type ledger struct {
 	// sent has what was delivered, by any agent.
@@ -161,10 +166,10 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 		known, ok := l.sent[key]
 		occurrence := laterOccurrence(known.Occurrence, r.Occurrence) // the newer record may repeat an earlier occurrence
 		incidents := slices.Concat(known.incidents(), r.incidents())
-		isOwnUpdate := r.By == known.By && r.isNewerThan(known)
+		isOwnUpdate := r.By == known.By && r.isNewerThan(known) && !r.At.Equal(known.At) // not a mere repeat
 		areBothAlarms := known.isAlarm() && r.isAlarm()
 		if !ok || r.isNewerThan(known) {
-			r.hidesMessage = r.reopens(known) || (r.state() == maintained && l.tried[key].isAlarm())
+			r.hidesMessage = r.reopens(known) || r.overtakes(l.tried[key])
 			known = r
 			known.learnedAt = now
 		}

@@ -39,6 +39,7 @@ type notifier struct {
 
 	running chan struct{} // holds a token during send, and guards the next fields
 	waiting map[subject]wait
+	warned  map[string]bool // see situation
 	merged  map[string]bool // the digests of other agents' ledgers that were merged
 	reach   reachCheck
 	// isConfirmed is set once a teammate has had the same ledger as this process.
@@ -227,12 +228,14 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
 	n.begin(changed)
+	defer n.setSending(time.Time{}) // last, so that other agents see either the attempt or the new ledger
 	began := n.reach.began
 	err := n.reach.err
 	if !unreached {
 		began = s.now
 		err = n.receiver().Tell(ctx, m)
 	}
+	n.warned = m.story.warnedAfter(err == nil)
 	if ctx.Err() != nil {
 		return false // the attempt is stored, so it is made again after the restart
 	}
@@ -247,7 +250,6 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		}
 		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
 	})
-	n.setSending(time.Time{}) // only now, so that other agents see either this or the new ledger
 	return err == nil
 }
 
@@ -298,6 +300,7 @@ func (n *notifier) situation() situation {
 		options:  n.options,
 		now:      n.agent.Clock(),
 		waiting:  n.waiting,
+		warned:   n.warned,
 		failed:   n.failed,
 		retryAt:  n.retryAt,
 		troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt),

@@ -64,6 +64,16 @@ func (r record) incidents() []string {
 	return append([]string{r.Incident}, r.AlsoIn...)
 }
 
+// incidentsOf returns the shared incidents that the alarms about a subject have opened, or may have.
+func (s situation) incidentsOf(key subject) (ids []string) {
+	for _, r := range []record{s.ledger.sent[key], s.ledger.tried[key]} {
+		if r.state() != fine {
+			ids = append(ids, r.incidents()...)
+		}
+	}
+	return ids
+}
+
 // alsoIn returns a copy of the record with AlsoIn set to ids, except for the record's own incident.
 func (r record) alsoIn(ids []string) record {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
@@ -126,7 +136,7 @@ func (s situation) incidentsAfter(changed []record) incidents {
 		}
 	}
 	for _, r := range changed {
-		for _, id := range s.alarmOf(r.subject()).incidents() {
+		for _, id := range s.incidentsOf(r.subject()) {
 			if !all.isOpen[id] && !slices.Contains(all.ended, id) {
 				all.ended = append(all.ended, id)
 			}

@@ -43,13 +43,17 @@ func (s story) parts(t Target) []part {
 		}
 		return nil
 	}
-	var parts []part
+	return s.incidentParts(t.Resolved)
+}
+
+// incidentParts returns the texts for a service with incidents. It includes ends only if resolved is set.
+func (s story) incidentParts(resolved bool) (parts []part) {
 	ids, alarms := s.alarmsByIncident()
 	for _, id := range ids {
 		parts = append(parts, s.opening(id, alarms[id]))
 	}
 	slices.SortStableFunc(parts, func(a, b part) int { return diagnosis.CompareSeverity(b.text.Severity, a.text.Severity) })
-	if !t.Resolved {
+	if !resolved {
 		return parts
 	}
 	for _, id := range s.incidents.ended {
@@ -62,6 +66,20 @@ func (s story) parts(t Target) []part {
 		}
 	}
 	return parts
+}
+
+// warnedAfter returns situation.warned after an attempt to send the story.
+func (s story) warnedAfter(wasDelivered bool) map[string]bool {
+	warned := map[string]bool{}
+	maps.Copy(warned, s.warned)
+	for _, p := range s.incidentParts(true) {
+		if p.text.Severity == awa.SeverityWarning {
+			warned[p.text.Incident] = true
+		} else if wasDelivered {
+			delete(warned, p.text.Incident)
+		}
+	}
+	return warned
 }
 
 // alarmsByIncident returns the ids of the incidents in the order of the alarms, and the alarms of each.
@@ -91,7 +109,8 @@ func (s story) opening(id string, alarms []diagnosis.Finding) part {
 	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) { // a warning about its agent doesn't lower it
 		text.Severity = awa.SeverityCritical
 	}
-	text.Escalates = s.incidents.hasGrown[id] || s.escalated[alarms[0].Subject(s.status.ClusterName)]
+	turnsCritical := s.warned[id] && text.Severity == awa.SeverityCritical
+	text.Escalates = turnsCritical || s.incidents.hasGrown[id] || s.escalated[alarms[0].Subject(s.status.ClusterName)]
 	return part{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }
 

@@ -22,6 +22,7 @@ type story struct {
 	open     []diagnosis.Finding // the other problems that remain
 	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
 	escalated map[subject]bool
+	warned    map[string]bool // see situation
 	incidents incidents
 	// stable is how long the alarms stay open after their problems, if one of those has come back.
 	stable  time.Duration
