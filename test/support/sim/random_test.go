@@ -61,6 +61,41 @@ func TestSeed_unknownIncidentIsClosed(t *testing.T) { playSeed(t, 532) }
 // A device dies together with the agent that reached it last, although this agent has a way to it too.
 func TestSeed_lastWitnessHidesNoDeath(t *testing.T) { playSeed(t, 400983) }
 
+// A device dies, and soon afterward the agent whose old answer still stood for it.
+func TestSeed_oldAnswerMakesNoOnlyWitness(t *testing.T) { playSeed(t, 500279) }
+
+// Other agents name the witness of a dead device: one that has just booted, and one that is not the only one.
+func TestSeed_returnedWitnessProvesNothing(t *testing.T) { playSeed(t, 500650) }
+func TestSeed_hearsayHidesNoClosedPort(t *testing.T)     { playSeed(t, 500385) }
+
+// An agent wakes up, and remembers the witness of a device that has died meanwhile.
+func TestSeed_oldWitnessProvesNothing(t *testing.T) { playSeed(t, 400518) }
+
+// A check sees a witness stop while a background sweep still has its answer.
+func TestSeed_overtakenSweepCallsNobodyOffline(t *testing.T) { playSeed(t, 500798) }
+
+// An agent pings a distant device again, minutes after an outage in which it last did.
+func TestSeed_oldOutageShortensNoPing(t *testing.T) { playSeed(t, 400561) }
+
+// A flapping agent hangs for good while an alarm of the same severity is still open.
+func TestSeed_flappingHidesNoDeath(t *testing.T) { playSeed(t, 500975) }
+
+// The ledger doesn't show a warning that an incident has got: another agent sent at the same time, or a reminder follows.
+func TestSeed_replacedWarningEscalates(t *testing.T) { playSeed(t, 500085) }
+func TestSeed_reminderEscalates(t *testing.T)        { playSeed(t, 500823) }
+
+// Another agent repeats an alarm for which an outbound-only agent has opened an incident too.
+func TestSeed_repeatKeepsIncident(t *testing.T) { playSeed(t, 500842) }
+
+// The sender of an alarm waits for a stable recovery, while another agent still has a problem with the node.
+func TestSeed_reminderOfOtherAgent(t *testing.T) { playSeed(t, 60109) }
+
+// Another agent repeats an earlier crash while this one can't tell whether its message about the next has arrived.
+func TestSeed_overtakenAttemptIsSentAgain(t *testing.T) { playSeed(t, 600897) }
+
+// An attempt to send is canceled.
+func TestSeed_canceledAttemptEnds(t *testing.T) { playSeed(t, 400567) }
+
 // playSeed plays the story of a seed, and returns the judge's statistics.
 func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 	random := rand.New(rand.NewPCG(seed, 50))
