@@ -173,8 +173,9 @@ func (p *ping) shouldRetry(first attempt) bool {
 
 // attemptResult returns the result of an attempt that has just ended.
 func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt {
+	at := p.s.w.cfg.Clock() // first, so that a pause between the two readings widens the error of the skew
 	end := time.Now()
-	a := attempt{err: err, end: end, at: p.s.w.cfg.Clock(), rtt: end.Sub(start)}
+	a := attempt{err: err, end: end, at: at, rtt: end.Sub(start)}
 	if err == nil {
 		a.self = &self
 		return a
