@@ -213,7 +213,7 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 			}
 			r := all[agent]
 			r.tasks = append(r.tasks, one.task)
-			toNode := min(max(r.toAgent, one.node.roundTrip()), w.cfg.PingTimeout)
+			toNode := min(max(r.toAgent, one.node.roundTrip(), one.node.roundTripFrom(agent)), w.cfg.PingTimeout)
 			r.toNodes = max(r.toNodes, one.trips()*toNode)
 		}
 	}

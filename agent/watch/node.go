@@ -78,6 +78,14 @@ func (n *node) roundTrip() time.Duration {
 	return rtt
 }
 
+// roundTripFrom returns the distance between the node and another agent if that one has reached it last, or else 0.
+func (n *node) roundTripFrom(agent *awa.Node) time.Duration {
+	if last := n.evidence.Witness(); last != nil && last.By == agent.Name {
+		return last.RTT
+	}
+	return 0
+}
+
 // pingedAt returns when this agent's last ping with a result began, or the zero time.
 func (n *node) pingedAt() time.Time {
 	if own := n.evidence.Own(); own != nil {

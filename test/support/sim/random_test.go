@@ -74,6 +74,9 @@ func TestSeed_oldWitnessProvesNothing(t *testing.T) { playSeed(t, 400518) }
 // A check sees a witness stop while a background sweep still has its answer.
 func TestSeed_overtakenSweepCallsNobodyOffline(t *testing.T) { playSeed(t, 500798) }
 
+// The only agent that reaches another one is far from it, and is asked late in each sweep.
+func TestSeed_distantWitnessGetsItsTime(t *testing.T) { playSeed(t, 700697) }
+
 // An agent pings a distant device again, minutes after an outage in which it last did.
 func TestSeed_oldOutageShortensNoPing(t *testing.T) { playSeed(t, 400561) }
 
