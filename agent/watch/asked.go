@@ -87,7 +87,7 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {
 		last, decidedAt := t.node.evidence.Last()
 		o.Witness = s.witnessOf(t)
-		o.WitnessIsOnly = o.Witness != "" && o.Witness == t.node.onlyWitness
+		o.WitnessIsOnly = o.Witness != "" && o.Witness == t.node.OnlyWitness
 		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.w.timing.IsFresh(s.began.Sub(decidedAt))
 	}
 	goodbye := t.node.Goodbye

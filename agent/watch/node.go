@@ -24,10 +24,8 @@ type node struct {
 	failure    *verdict.Evidence // this agent's last probe of its ports if it failed, for the agents that ask
 	samples    probe.Samples     // those that package loss has got
 	losesPings bool              // see probe.Result.LosesPackets
-	// onlyWitness names the agent that reached it last, if the other watchers had no way to it.
-	onlyWitness string
-	sharedAt    time.Time // when the last sweep began in which not all of the other watchers missed it
-	isWatched   bool      // another watcher reached it at the last decision
+	sharedAt   time.Time         // when the last sweep began in which not all of the other watchers missed it
+	isWatched  bool              // another watcher reached it at the last decision
 }
 
 // track returns the node of an entry. A node that has moved starts without evidence, and another agent also without a
@@ -42,6 +40,7 @@ func (w *Watcher) track(entry *awa.Node) *node {
 		n = &node{sighting: sighting{Sighting: awa.Sighting{ID: entry.ID, UID: entry.UID}}}
 	} else if old.entry != nil && !isSameTarget(*old.entry, *entry) {
 		n = &node{sighting: old.sighting}
+		n.OnlyWitness = ""
 	}
 	if n.entry == nil {
 		n.trackedAt = time.Now()

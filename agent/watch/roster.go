@@ -164,7 +164,9 @@ func (s *sweep) candidate(t *task, name string) *awa.Node {
 func (s *sweep) witnessOf(t *task) string {
 	last := t.node.evidence.Witness()
 	switch {
-	case last == nil, last.IsHearsay:
+	case last == nil: // since this agent's start
+		return t.node.OnlyWitness
+	case last.IsHearsay:
 		return ""
 	case last.By == "":
 		return s.own.Name

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"slices"
 	"time"
 
 	"are-we-alive/agent/watch/verdict"
@@ -83,7 +84,8 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	for _, agent := range s.rosterOf(t).watchers {
 		if self, _ := s.standing(agent); agent.Name != witness && agent != s.own && self != nil {
 			others++
-			if (peer{agent, self}).misses(t) {
+			failsToo := func(e *verdict.Evidence) bool { return e.By == agent.Name && e.IsFailure() }
+			if (peer{agent, self}).misses(t) || (d.Verdict == awa.Unreachable && slices.ContainsFunc(t.Opinions, failsToo)) {
 				missing++
 			}
 		}
@@ -93,9 +95,9 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	}
 	switch {
 	case missing == 0 && d.Verdict == awa.Online, s.began.Sub(t.node.offlineAt) < returnNoticedWithin:
-		t.node.onlyWitness = ""
+		t.node.OnlyWitness = ""
 	case missing == others && (d.Verdict == awa.Unreachable || !s.mayHaveJustDied(t)):
-		t.node.onlyWitness = witness
+		t.node.OnlyWitness = witness
 	}
 }
 
@@ -107,23 +109,25 @@ func (s *sweep) mayHaveJustDied(t *task) bool {
 	return !isNew && (answer == nil || !answer.Ended.Add(-answer.Age).After(t.node.sharedAt))
 }
 
-// absentWitness returns verdict.Round.AbsentWitness. An agent that has not seen the node reached since its own start, except
-// by hearsay, takes the word of the others.
+// absentWitness returns verdict.Round.AbsentWitness. An agent that has not reached the node itself takes the word of the
+// others.
 func (s *sweep) absentWitness(t *task) string {
 	if t.HasAgent {
 		return ""
 	}
 	last := t.node.evidence.CheckIn()
-	switch witness := s.witnessOf(t); {
+	witness := s.witnessOf(t)
+	switch {
 	case last != nil && s.isGone(witness) && !s.hasListener(last.Self):
 		return witness
-	case witness != "" && witness == t.node.onlyWitness && s.isGone(witness):
+	case witness != "" && witness == t.node.OnlyWitness && s.isGone(witness):
 		return witness
-	case witness != "", t.asking == nil, t.node.evidence.Answer() != nil:
+	case t.asking == nil, t.node.evidence.Answer() != nil:
 		return ""
 	}
 	for _, h := range t.asking.hearsay {
-		if h.isOnly && (s.isGone(h.By) || (h.isAway && s.candidate(t, h.By) == nil)) {
+		isAbsent := s.isGone(h.By) || (h.isAway && s.candidate(t, h.By) == nil)
+		if h.isOnly && isAbsent && (witness == "" || witness == h.By) {
 			return h.By
 		}
 	}

@@ -81,6 +81,45 @@ func TestOnlyWitness_isRememberedByTheOthers(t *testing.T) {
 	})
 }
 
+func TestOnlyWitness_outlastsTheRestartOfAllOthers(t *testing.T) {
+	withHiddenDevices(t, 5, 1, func(w *sim.World, phone *sim.Service) {
+		others := w.Names()[:4]
+		reboot(w, "n5")
+		for _, agent := range others {
+			phone.Want(20 * time.Second)
+			reboot(w, agent)
+			w.PowerOn(agent)
+		}
+		phone.Want(time.Minute)
+		for _, agent := range others {
+			wantVerdictIn(t, w.Cached(agent), "t1", awa.Unjudged)
+			wantVerdictIn(t, w.Cached(agent), "p1", awa.Unjudged)
+		}
+		w.PowerOn("n5")
+		phone.Want(time.Minute)
+		w.PowerOff("p1")
+		phone.Want(time.Minute, "n*: p1 is offline / *")
+	})
+}
+
+// A watcher is sure that it has no way to a port only after the witness's next connection. n3 fails too late for the first.
+func TestOnlyWitness_isKnownOnceOneWatcherIsSure(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 5, Ports: 1}, func(w *sim.World) {
+		blockFor(w, "t1", w.Names()[:4]...)
+		w.LackDescriptors("n3", true)
+		w.Begin()
+		w.LackDescriptors("n3", false)
+		w.Advance(12 * time.Second)
+		wantVerdictIn(t, w.Cached("n1"), "t1", awa.Unreachable)
+		wantVerdictIn(t, w.Cached("n3"), "t1", awa.Online)
+		reboot(w, "n5")
+		w.Advance(time.Minute)
+		for _, agent := range w.Names()[:4] {
+			wantVerdictIn(t, w.Cached(agent), "t1", awa.Unjudged)
+		}
+	})
+}
+
 // The agent that happened to reach a node last is not the only one that could.
 func TestSearch_nodeThatDiesWithItsWitnessIsOffline(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 12, Ports: 1, Pings: 1}, func(w *sim.World) {

@@ -74,6 +74,7 @@ func (s *sweep) decide(t *task) verdict.Decision {
 		record.Conclude(&t.Round, d)
 		if d.Verdict == awa.Offline {
 			t.node.offlineAt = s.began
+			t.node.OnlyWitness = ""
 		}
 		s.noteOnlyWitness(t, d)
 		t.node.isWatched = s.watcherReaches(t)

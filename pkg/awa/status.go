@@ -293,6 +293,8 @@ type Sighting struct {
 	// Instance and Boot come from the node's last answer. "" means unknown.
 	Instance, Boot string
 	Goodbye        *Goodbye // as in NodeStatus
+	// OnlyWitness names the agent that last reached a node without an agent, if the other watchers had no way to it.
+	OnlyWitness string
 }
 
 // ClusterStatus is one agent's view of the whole cluster.
