@@ -104,7 +104,7 @@ func (r record) reopens(previous record) bool {
 	return r.isAlarm() && r.At.Before(previous.At)
 }
 
-// overtakes reports whether r leaves a problem open, and says something else than an alarm that this agent has tried to send.
+// overtakes reports whether r leaves a problem open, and differs from an alarm that this agent has tried to send.
 func (r record) overtakes(tried record) bool {
 	return tried.isAlarm() && r.state() != fine && !r.At.Equal(tried.At)
 }
