@@ -113,7 +113,9 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 		return
 	}
 	startAlertmanager(t)
-	s := handlerSite(t, "alertmanager", "url=http://127.0.0.1:9093\n", "--on-event-repeat", "10s")
+	installHandlers(t, "url=http://127.0.0.1:9093\n")
+	const names = "web1 web2 cache1 db1 db2" // the list must stay writable while two are dead
+	s := rig.NewSite(t, "10.0.0", names, "--on-event", handlerFolder+"/alertmanager", "--on-event-repeat", "10s")
 	labels := func(a alert) string {
 		if a.Labels["code"] != "" {
 			return ""

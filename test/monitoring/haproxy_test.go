@@ -47,6 +47,8 @@ frontend all
 	want(up, up)
 	s["web2"].Kill()
 	want(down, up)
+	s["web1"].AwaitOutput("/check?exclude=web2&health=LAST_MAJORITY=critical",
+		"^503 AWA CRITICAL - One more lost voter makes the node list read-only")
 	s["db1"].Kill()
 	want(down, down)
 	s["db1"].Start()
@@ -55,14 +57,13 @@ frontend all
 	want(up, up)
 
 	for query, line := range map[string]string{
-		"?node=web1":                     "AWA OK - web1 online, ",
-		"?node=WEB1&node=db1":            "AWA OK - 2 nodes online",
-		"?exclude=db*":                   "AWA OK - 2 nodes online",
-		"?w=2:&c=5:":                     "503 AWA CRITICAL - 0 offline, outside the range 5: (3 nodes online)",
-		"?node=nobody":                   "503 AWA UNKNOWN - nobody is not on the node list of web1: ",
-		"?health=LAST_MAJORITY=critical": "503 AWA CRITICAL - One more lost voter makes the node list read-only",
-		"?critical=ten":                  `400 {"error":"critical: \"ten\" is not a range`,
-		"?nodes=web1":                    `400 {"error":"\"nodes\" is not a parameter: use one of these check_awa flags`,
+		"?node=web1":          "AWA OK - web1 online, ",
+		"?node=WEB1&node=db1": "AWA OK - 2 nodes online",
+		"?exclude=db*":        "AWA OK - 2 nodes online",
+		"?w=2:&c=5:":          "503 AWA CRITICAL - 0 offline, outside the range 5: (3 nodes online)",
+		"?node=nobody":        "503 AWA UNKNOWN - nobody is not on the node list of web1: ",
+		"?critical=ten":       `400 {"error":"critical: \"ten\" is not a range`,
+		"?nodes=web1":         `400 {"error":"\"nodes\" is not a parameter: use one of these check_awa flags`,
 	} {
 		s["web1"].WantOutput("/check"+query, "^"+regexp.QuoteMeta(line))
 	}
