@@ -170,7 +170,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case c.occurs():
 		isTask := !s.team.inReserve || s.isOwn(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
-	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
+	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent must step in
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.missedReminder(sent))
 		return c, stepsIn && c.state.isProblem() && !s.team.inReserve
@@ -322,7 +322,7 @@ func (s situation) reminderIsDue() bool {
 	return false
 }
 
-// missedReminder reports whether the sender of an alarm has not repeated it in time, because it no longer sees the problem.
+// missedReminder reports whether an alarm's reminder is overdue. That happens when its sender no longer sees the problem.
 func (s situation) missedReminder(r record) bool {
 	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+learnTime
 }

@@ -34,7 +34,7 @@ type asking struct {
 	goodbye *awa.Goodbye
 }
 
-// hearsay is one agent's word that another one reaches a node. The flags are as in awa.Opinion.
+// hearsay is a second-hand report that an agent reaches a node. See awa.Opinion for the flags.
 type hearsay struct {
 	*verdict.Evidence
 	isOnly, isAway bool

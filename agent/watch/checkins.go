@@ -143,7 +143,7 @@ func pollUntil(ctx context.Context, isDone func() bool) {
 	}
 }
 
-// startLooking starts the single probe attempt of an outbound-only node. The caller holds p.mu.
+// startLooking looks up an outbound-only node's last check-in instead of pinging it. The caller holds p.mu.
 func (p *ping) startLooking() {
 	p.begun++
 	go func() {

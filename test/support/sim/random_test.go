@@ -61,7 +61,7 @@ func TestSeed_unknownIncidentIsClosed(t *testing.T) { playSeed(t, 532) }
 // A device dies together with the agent that reached it last, although this agent has a way to it too.
 func TestSeed_lastWitnessHidesNoDeath(t *testing.T) { playSeed(t, 400983) }
 
-// A device dies, and soon afterward the agent whose old answer still stood for it.
+// A device dies. The agent that still has a cached answer from it dies soon afterward.
 func TestSeed_oldAnswerMakesNoOnlyWitness(t *testing.T) { playSeed(t, 500279) }
 
 // Other agents name the witness of a dead device: one that has just booted, and one that is not the only one.
@@ -74,7 +74,7 @@ func TestSeed_oldWitnessProvesNothing(t *testing.T) { playSeed(t, 400518) }
 // A check sees a witness stop while a background sweep still has its answer.
 func TestSeed_overtakenSweepCallsNobodyOffline(t *testing.T) { playSeed(t, 500798) }
 
-// The only agent that reaches another one is far from it, and is asked late in each sweep.
+// Only one agent reaches a node, over a slow link, and each sweep leaves it little time to reply.
 func TestSeed_distantWitnessGetsItsTime(t *testing.T) { playSeed(t, 700697) }
 
 // An agent pings a distant device again, minutes after an outage in which it last did.
