@@ -18,8 +18,8 @@ ifeq ($(wildcard .git),)
 GOFLAGS += -buildvcs=false
 endif
 
-GO_TARGETS = demo test test-all lint race manual package bench system-test package-test site-test hostile-test \
-	upgrade-test fault-test chaos-test quiet-test loss-test simulation release-test release fuzz
+GO_TARGETS = demo test test-all lint race slow-race manual package bench system-test package-test site-test hostile-test \
+	upgrade-test fault-test chaos-test quiet-test loss-test timing-test simulation release-test release fuzz
 NEED_GO = GO='$(GO)' packaging/need-go.sh
 
 .PHONY: help need-go build install uninstall clean $(GO_TARGETS)
@@ -107,6 +107,9 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 	$(SERIAL_RACE_TEST) -timeout 30m -short \
 		$(or $(DIRS),$(addprefix ./agent/,watch notify list/replica probe events checks) ./pkg/api)
 
+slow-race:
+	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
+
 manual: ## The man pages, the shells' completions and the expected help texts, again from the flags of the programs.
 	$(GO_TEST) -short ./agent/cli ./check -update
 
@@ -160,6 +163,10 @@ loss-test:
 	test/install-debian.sh iproute2 iptables nftables
 	$(SYSTEM_TEST) -tags system,only,loss -timeout 0 -parallel 13 -v ./test/faults -duration 30m -real-interval
 
+timing-test:
+	test/install-debian.sh iproute2 iptables serf
+	$(SYSTEM_TEST) -tags system,only,timing -v ./test/faults
+
 simulation: SEED := $(shell od -An -N3 -tu4 /dev/urandom | tr -d ' ')
 simulation:
 	@echo "== The first seed is $(SEED). To repeat this run: make simulation SEED=$(SEED)"
@@ -168,17 +175,15 @@ simulation:
 	AWA_TEST_SEEDS=$(SEEDS) AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) \
 		$(GO_TEST) -tags simulation -timeout 0 -v ./agent/watch
 
+# A failed suite doesn't stop the later ones, because a second run takes hours.
 release-test: export AWA_TEST_RELEASE = 1
 release-test:
-	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg iproute2 iptables serf
+	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg
 	test/install-ansible.sh
 	GOOS=darwin $(GO) build ./agent ./check
 	GOOS=freebsd $(GO) build ./agent ./check
-	$(MAKE) race DIRS=./...
-	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
-	$(SYSTEM_TEST) -tags system,only,timing -v ./test/faults
-	$(MAKE) upgrade-test hostile-test package-test site-test system-test simulation fault-test quiet-test \
-		loss-test chaos-test CHAOS=30m
+	$(MAKE) -k race slow-race timing-test upgrade-test hostile-test package-test site-test system-test simulation \
+		fault-test quiet-test loss-test chaos-test DIRS=./... CHAOS=30m
 
 # The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
 release:
