@@ -82,7 +82,7 @@ func hasOnlyAgent(nodes []awa.Node, uid string) bool {
 }
 
 // rebase switches to another agent's list. It saves the changes after the common prefix to a file and
-// drops them. If either list changes concurrently or the file can't be written, it drops nothing and
+// drops them. If either list is replaced meanwhile or the file can't be written, it drops nothing and
 // pauses; the next reconcile retries. Until then, why is a condition of this agent.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
 	r.swapCondition(&r.conflict, why)
@@ -93,7 +93,13 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 		err := r.raft.Restart(func() error {
 			// Meanwhile, an edit may have added a node, or a leader's snapshot may have replaced the list.
 			mayLeave := to.Cluster == r.list.Meta().Cluster || r.isAlone()
-			if mayLeave && r.hasPrefix(compared) {
+			if !mayLeave || !r.hasPrefix(compared) {
+				return nil
+			}
+			if at >= compared.State && r.list.State() > at { // the other list may have the new changes too
+				at, failed = r.commonPrefix(ctx, addr, to)
+			}
+			if failed == nil {
 				failed = r.switchTo(at, to, why.Detail)
 			}
 			return nil

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -92,6 +93,37 @@ func TestRebase_SnapshotMeanwhile(t *testing.T) {
 		testaid.NoError(t, r.raft.Stop(time.Second))
 		if st.State() != 3 || r.hasCondition(awa.Diverged, "") {
 			t.Errorf("at change %d it says %v", st.State(), r.Conditions())
+		}
+	})
+}
+
+// changesMeanwhile has a list that continues ours. Changes arrive here while the two are compared.
+type changesMeanwhile struct {
+	Peers
+	history awa.History
+	arrive  func()
+}
+
+// Fetch implements Peers.
+func (p changesMeanwhile) Fetch(context.Context, string, awa.Position, int) (awa.ChangeSet, error) {
+	p.arrive()
+	return awa.ChangeSet{Cluster: testlist.Cluster, History: p.history}, nil
+}
+
+// Raft applies the rest of its log just before the switch to a recovered list. That list has those changes too, so none
+// may be set aside.
+func TestRebase_ChangesMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := testlist.Changes(t, 3)
+		st := testlist.New(t, all[:1])
+		r := new(network).newReplica(t, st)
+		recovered := awa.Self{Cluster: testlist.Cluster, History: awa.NewHistory(testlist.History), State: 3}
+		arrive := sync.OnceFunc(func() { testaid.NoError(t, st.Apply(all[1:])) })
+		r.cfg.Peers = changesMeanwhile{r.cfg.Peers, recovered.History, arrive}
+		testaid.NoError(t, r.rebase(t.Context(), "a:1", recovered, awa.OtherHistory.Condition("n1")))
+		testaid.NoError(t, r.raft.Stop(time.Second))
+		if history := st.Meta().History; st.State() != 3 || history != recovered.History {
+			t.Errorf("it has list %s at change %d, want %s at change 3", history, st.State(), recovered.History)
 		}
 	})
 }
