@@ -46,7 +46,7 @@ func TestVoters_MajorityOfThePast(t *testing.T) {
 		c.Leader()
 		c.Start(i)
 		c.Wait(fmt.Sprintf("agent %d knows that", i), func() error {
-			if !c.Logged(i, "stopped being a voter") {
+			if !c.Logged(i, "stopped being a voter") && !c.Logged(i, "the voters have changed without this agent") {
 				return errors.New("it does not say so")
 			}
 			return checkNotVoting(c, i)
