@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -70,6 +71,7 @@ func TestFailover(t *testing.T) {
 	leader := c.awaitLeader()
 	line := slices.Insert(c.except(leader), 1, leader) // the last place from which it reaches a majority
 	cutToLine(line)
+	c.awaitLine(line)
 	more := make([][]time.Duration, len(line)-2)
 	for i := range failures {
 		atLeader := c.awaitEdit(leader, fmt.Sprint("leader", i))
@@ -112,5 +114,21 @@ func cutToLine(line []*agent) {
 				a.host.dropFrom(b.host)
 			}
 		}
+	}
+}
+
+// awaitLine waits until each agent takes only its neighbors for online. Until then, it may forward an edit into a cut.
+func (c *cluster) awaitLine(line []*agent) {
+	c.t.Helper()
+	for i, a := range line {
+		testaid.Await(c.t, noticeWithin, func() error {
+			got := c.ask(a)
+			for j, b := range line {
+				if isCut := j > i+1 || j < i-1; isCut && got.verdictOf(b.name) == string(awa.Online) {
+					return fmt.Errorf("%s takes %s for online", a.name, b.name)
+				}
+			}
+			return nil
+		})
 	}
 }
