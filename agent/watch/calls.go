@@ -85,7 +85,8 @@ func (w *Watcher) callOf(t *task) *verdict.Call {
 	}
 	if n.firstMiss.IsZero() {
 		missed := t.Own.Began
-		if !t.timedOut() { // its death may be what ended the ping, so it may have called while the ping waited
+		// Its death may be what ended this ping or another one, so it may have called while this one waited.
+		if !t.timedOut() || n.evidence.HasFailed() {
 			missed = time.Now()
 		}
 		w.callLog.forgetUntil(*t.entry, missed)

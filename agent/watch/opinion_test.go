@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -259,6 +260,25 @@ func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
 			s.want("it counts as running", s.sweep()[0].Calls, c.wantCalls)
 		})
 	}
+}
+
+// One ping is lost, the agent calls and dies, and a second ping is refused while the first one still waits.
+func TestWatcher_Sweep_callBeforeRefusal(t *testing.T) {
+	withCluster(t, 2, func(s *scene) {
+		n1, n2 := s.list[0], s.list[1]
+		s.sweep()
+		s.setReplies(n1, blackHole)
+		var sweeps sync.WaitGroup
+		sweeps.Go(func() { s.sweep() })
+		advance(100 * time.Millisecond)
+		s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
+		advance(500 * time.Millisecond)
+		s.setReplies(n1, refuses)
+		s.setReplies(n2, blackHole) // so that the first sweep ends first
+		s.sweep()
+		sweeps.Wait()
+		s.want("it counts as running", s.sweep()[0].Calls, false)
+	})
 }
 
 func TestWatcher_Sweep_callOfCopyIsNoSignOfLife(t *testing.T) {
