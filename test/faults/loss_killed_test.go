@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -16,7 +17,8 @@ func TestLoss_killed(t *testing.T) {
 	s := newLossScene(t, lossCase{size: 2, way: bothWays}, time.Second)
 	s.lose(50)
 	testaid.Await(t, 5*time.Minute, func() error {
-		if got := s.ask(s.n(1)); got.node(s.name).Age == 0 {
+		got := s.ask(s.n(1))
+		if n := got.node(s.name); n.Verdict != string(awa.Online) || n.Age == 0 {
 			return fmt.Errorf("no missed ping is excused: %s", got.Text)
 		}
 		return nil
