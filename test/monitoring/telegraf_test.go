@@ -251,7 +251,7 @@ func equalIgnoringFloats(a, b any) bool {
 }
 
 // pluginValue is a value of perfdata whose thresholds are plain numbers.
-var pluginValue = regexp.MustCompile(`^([a-z_]+)=([0-9.]+)(s?);([0-9.]*);([0-9.]*);(0)(?:;([0-9.]*))?$`)
+var pluginValue = regexp.MustCompile(`^([a-z_]+)=([0-9.]+)([s%]?);([0-9.]*);([0-9.]*);(0)(?:;([0-9.]*))?$`)
 
 // compareNagios compares the latest recorded nagios_state and nagios points with check_awa's plugin
 // output.
