@@ -85,7 +85,7 @@ func (w *Watcher) callOf(t *task) *verdict.Call {
 	}
 	if n.firstMiss.IsZero() {
 		missed := t.Own.Began
-		// Its death may be what ended this ping or another one, so it may have called while this one waited.
+		// A refusal or a reset can mean that the agent has just died, so only later calls count.
 		if !t.timedOut() || n.evidence.HasFailed() {
 			missed = time.Now()
 		}
