@@ -304,6 +304,7 @@ func TestIcinga_existingHosts(t *testing.T) {
 		edit(t, confD+file, `= 1m`, fmt.Sprintf("= %ds", minute))
 		edit(t, confD+file, `= 30s`, fmt.Sprintf("= %ds", minute/2))
 	}
+	edit(t, confD+"awa-existing-hosts.conf", `= 15s`, fmt.Sprintf("= %gs", minute/4.0))
 	log, _ := rig.StartServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
 	rig.AwaitText(t, func() string { return rig.FileText(t, clockFile) }, "\n")
 	s.play("web1" + ourDomain + "/awa-cluster")

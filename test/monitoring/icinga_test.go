@@ -343,7 +343,8 @@ type icingaRecord struct {
 	StateType int `json:"state_type"` // 1: hard
 	Last      *struct {
 		Output  string
-		Command any // a list of words, if it is a plugin's
+		Command any     // a list of words, if it is a plugin's
+		Start   float64 `json:"execution_start"` // Unix time
 	} `json:"last_check_result"`
 }
 
