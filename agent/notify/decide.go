@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -277,8 +276,12 @@ func (s situation) isNews(c change) bool {
 
 // mayBeOpen is like mayHaveAlarm for a problem that is over, which must have lasted long enough for an alarm.
 func (s situation) mayBeOpen(c change) bool {
-	wasNearlyDue := c.steady.since.Sub(c.problem.since) >= cmp.Or(s.options.after, s.view.sureAfter())-s.view.Interval
-	return s.mayHaveAlarm(c) && (wasNearlyDue || !c.worst.IsOutage() && s.options.after == 0)
+	hold := max(s.options.after, c.worst.Cause.Policy().Hold)
+	if hold == 0 && c.worst.IsOutage() {
+		hold = s.view.sureAfter()
+	}
+	wasNearlyDue := c.steady.since.Sub(c.problem.since) >= hold-s.view.Interval
+	return wasNearlyDue && s.mayHaveAlarm(c)
 }
 
 // isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.

@@ -28,14 +28,19 @@ func decideAfter(sweeps int, st awa.ClusterStatus) (situation, decision) {
 	return decideAfterAll(slices.Repeat([]awa.ClusterStatus{st}, sweeps))
 }
 
+// start is one interval before the first sweep of decideAfterAll.
+var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
 // decideAfterAll is like decideAfter, with a status for each sweep.
 func decideAfterAll(sweeps []awa.ClusterStatus) (s situation, d decision) {
-	tracker, now := newTracker(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	tracker, now := newTracker(), start
+	var known answers
 	for _, st := range sweeps {
 		now = now.Add(awa.DefaultWatch)
 		st.SweptAt = now
 		v := tracker.update(Sweep{Status: st, Findings: diagnosis.Diagnose(st, now), Interval: awa.DefaultWatch}, now)
-		team := newTeam(v, answers{}.after(v.Nodes, st.Agent), st.Agent, "c")
+		known = known.after(v.Nodes, st.Agent)
+		team := newTeam(v, known, st.Agent, "c")
 		s = situation{view: v, team: team, now: now, waiting: d.waiting}
 		d = decide(s)
 	}
@@ -207,5 +212,40 @@ func TestDecide_readOnlyList(t *testing.T) {
 	}
 	if _, d := decideAfterAll(sweeps); len(d.changes) != 1 {
 		t.Errorf("decide sends %d changes after 185 s, want one", len(d.changes))
+	}
+}
+
+// The leader goes away just after a health code of n2 has ended. It may have sent an alarm that n2 doesn't know of, but
+// only if the code has lasted long enough for one.
+func TestDecide_endOfAnUnknownAlarm(t *testing.T) {
+	for _, test := range []struct {
+		code   awa.HealthCode
+		sweeps int
+		want   bool
+	}{
+		{awa.DiskFull, 1, true},
+		{awa.OldList, 2, false},
+		{awa.OldList, 4, true},
+		{awa.NotNotified, 1, false},
+		{awa.NotNotified, 3, true},
+		{awa.Unlisted, 30, false},
+		{awa.Unlisted, 36, true},
+	} {
+		healthy := bigCluster(3, "n2")
+		healthy.Nodes[2].Verdict = awa.Online
+		ailing := healthy
+		ailing.Health = []awa.Condition{test.code.Condition("n2")}
+		leaderGone := healthy
+		leaderGone.Nodes = slices.Clone(healthy.Nodes)
+		leaderGone.Nodes[0].Verdict = awa.Offline
+		leaderGone.Nodes[0].Since = start.Add(time.Duration(test.sweeps+3) * awa.DefaultWatch)
+
+		_, d := decideAfterAll(slices.Concat([]awa.ClusterStatus{healthy},
+			slices.Repeat([]awa.ClusterStatus{ailing}, test.sweeps), []awa.ClusterStatus{healthy},
+			slices.Repeat([]awa.ClusterStatus{leaderGone}, 6)))
+		got := slices.ContainsFunc(d.changes, func(c change) bool { return c.Code == test.code })
+		if got != test.want {
+			t.Errorf("%s for %d sweeps: its end is sent: %v, want %v", test.code, test.sweeps, got, test.want)
+		}
 	}
 }

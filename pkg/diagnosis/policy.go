@@ -39,6 +39,8 @@ var policies = map[Cause]Policy{
 	Cause(awa.Unlisted): {Hold: 3 * time.Minute},
 	// An agent still has this code for a few sweeps after an outage of its network.
 	Cause(awa.NotNotified): {Hold: 15 * time.Second},
+	// A fetch of changes that fails, as when the other agent restarts, is repeated only in the next sweep.
+	Cause(awa.OldList): {Hold: 20 * time.Second},
 }
 
 // Policy returns the policy of the cause.
