@@ -16,7 +16,10 @@ import (
 func Match(a, b string) bool {
 	a = normalized(a)
 	b = normalized(b)
-	return a != b && (Short(a) == b || Short(b) == a)
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	return a != b && strings.HasPrefix(b, a) && Short(b) == a // the prefix spares most calls of Short, which is slow
 }
 
 // Short returns the first label of a name in lower case. It returns an IP address whole.

@@ -164,21 +164,22 @@ const replyMargin = 100 * time.Millisecond
 // could not be pinged before ctx ends are awa.Unjudged.
 func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	nodes ...string) (awa.ClusterStatus, error) {
-	query := url.Values{}
+	return ask(ctx, c, addr, c.statusRequest(ctx, url.Values{"node": nodes}, cached), readStatus)
+}
+
+// statusRequest completes a query for a status.
+func (c *Client) statusRequest(ctx context.Context, query url.Values, cached bool) request {
 	if cached {
 		query.Set("cached", "1")
 	}
 	if c.cfg.BriefStatus {
 		query.Set("brief", "1") // released agents ignore it
 	}
-	if len(nodes) > 0 {
-		query["node"] = nodes
-	}
 	req := request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}
 	if end, ok := ctx.Deadline(); ok && !cached {
 		req.due = end.Add(-replyMargin) // a partial answer in time is better than none
 	}
-	return ask(ctx, c, addr, req, readStatus)
+	return req
 }
 
 // View returns an agent's last view of the cluster, with only the nodes that are not online.

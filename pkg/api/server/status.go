@@ -4,8 +4,10 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
+	"are-we-alive/pkg/alias"
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
@@ -28,6 +30,10 @@ func (h *handler) status(r *request) error {
 	if err != nil {
 		return err
 	}
+	aliases, err := r.flag("aliases")
+	if err != nil {
+		return err
+	}
 	q := awa.StatusQuery{Cached: cached, Nodes: r.nodes()}
 	if r.arg("within_ms") != "" {
 		q.Within = time.Duration(r.number("within_ms", "a time in milliseconds", 1, math.MaxInt32)) * time.Millisecond
@@ -35,7 +41,33 @@ func (h *handler) status(r *request) error {
 	if r.err != nil {
 		return r.err
 	}
-	return h.answerStatus(r, q, statusForm{brief: brief})
+	if aliases {
+		if q.Nodes, err = h.withAliases(q.Nodes); err != nil {
+			return err
+		}
+	}
+	return h.answerStatus(r, q, statusForm{brief: brief, aliases: aliases})
+}
+
+// withAliases adds the listed short or full forms to a single name, unless that name is listed itself.
+func (h *handler) withAliases(names []string) ([]string, error) {
+	if len(names) != 1 {
+		return nil, badInput("aliases=1 needs exactly one name: add node=NAME once")
+	}
+	list, err := h.agent.Nodes()
+	if err != nil {
+		return nil, err
+	}
+	all := names
+	for i := range list.Nodes {
+		switch listed := list.Nodes[i].Name; {
+		case strings.EqualFold(listed, names[0]):
+			return names, nil
+		case alias.Match(listed, names[0]):
+			all = append(all, listed)
+		}
+	}
+	return all, nil
 }
 
 // flag returns a parameter that is 1 or 0. A missing one is 0.
@@ -52,10 +84,11 @@ func (h *handler) view(r *request) error {
 	return h.answerStatus(r, awa.StatusQuery{Cached: true}, statusForm{omitsOnline: true})
 }
 
-// statusForm says what an answer leaves out of a status.
+// statusForm says how a status is sent.
 type statusForm struct {
 	omitsOnline bool
 	brief       bool // see wire.BriefSelf
+	aliases     bool // see wire.StatusBody.Aliases
 }
 
 // answerStatus answers with a status.
@@ -66,9 +99,11 @@ func (h *handler) answerStatus(r *request, q awa.StatusQuery, form statusForm) e
 	}
 	nodes := s.Nodes
 	s.Nodes = nil
+	body := wire.NewStatusBody(s)
+	body.Aliases = form.aliases
 	long := len(nodes) > longStatus
 	var element wire.BriefNodeStatus // one for all nodes, because each is encoded before the next
-	return h.answerArray(r.RequestCtx, arrayOf(wire.NewStatusBody(s), nodes, func(n *awa.NodeStatus) any {
+	return h.answerArray(r.RequestCtx, arrayOf(body, nodes, func(n *awa.NodeStatus) any {
 		switch {
 		case form.omitsOnline && n.Verdict == awa.Online:
 			return nil

@@ -51,6 +51,7 @@ type StatusBody struct {
 	TookMS   float64         `json:"took_ms"`
 	Health   []awa.Condition `json:"health"`
 	Whole    *Whole          `json:"whole,omitempty"`
+	Aliases  bool            `json:"aliases,omitempty"` // the agent has obeyed aliases=1
 	Nodes    []NodeStatus    `json:"nodes"`
 }
 
