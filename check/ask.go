@@ -132,7 +132,11 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 // has its own cluster until other agents contact it.
 func whyPoor(s awa.ClusterStatus, cfg config) error {
 	lacksNodes := len(s.Nodes) <= 1
-	if len(cfg.selection.Names) > 0 { // s has only those nodes
+	switch {
+	case len(cfg.selection.Names) == 0:
+	case cfg.role != "": // many hosts are not nodes, so doubt only an agent that may be alone
+		lacksNodes = len(s.Nodes) == 0 && len(s.Voters) <= 1
+	default: // s has only the named nodes
 		lacksNodes = slices.ContainsFunc(cfg.selection.Names, func(name string) bool {
 			return !slices.ContainsFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })
 		})
@@ -203,7 +207,8 @@ const maxAsked = 50
 // fetch asks one agent.
 func fetch(ctx context.Context, agents fetcher, cfg config, i int) answer {
 	names := cfg.selection.Names
-	if len(names) > maxAsked || cfg.options.Mesh || cfg.ready { // the mesh and the voters need all nodes
+	needsAll := cfg.role == "" && (cfg.options.Mesh || cfg.ready) // for the mesh and the voters
+	if needsAll || len(names) > maxAsked {
 		names = nil
 	}
 	status, err := agents.ClusterStatus(ctx, cfg.agents[i], false, names...)

@@ -39,6 +39,10 @@ func (f *fake) ClusterStatus(ctx context.Context, addr string, cached bool,
 	return awa.ClusterStatus{}, refused()
 }
 
+func (f *fake) HostStatus(ctx context.Context, addr, name string) (awa.ClusterStatus, error) {
+	return f.ClusterStatus(ctx, addr, false, name)
+}
+
 func refused() error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 }

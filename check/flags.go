@@ -77,9 +77,16 @@ type flags struct {
 	TimeoutState    string   `default:"unknown" group:"States:"`
 	LastState       string   `group:"States:"`
 
-	As      string   `group:"Existing hosts:"`
-	For     string   `group:"Existing hosts:"`
-	Address []string `sep:"none" group:"Existing hosts:"`
+	As           string   `group:"Existing hosts:"`
+	For          string   `group:"Existing hosts:"`
+	Address      []string `sep:"none" group:"Existing hosts:"`
+	PingWarning  string   `group:"Existing hosts:"`
+	PingCritical string   `group:"Existing hosts:"`
+	PingPackets  string   `group:"Existing hosts:"`
+	LastPerfdata string   `group:"Existing hosts:"`
+	Muted        bool     `group:"Existing hosts:"`
+	CommandFile  string   `group:"Existing hosts:"`
+	Downtime     string   `group:"Existing hosts:"`
 }
 
 // The values of --perfdata.
@@ -275,17 +282,32 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	}
 }
 
-// parseHost parses --as, --for and --address.
+// parseHost parses the flags for existing hosts.
 func (f flags) parseHost(c *config, bad *usageError) {
 	c.role = role(f.As)
-	c.host = host{name: f.For, addresses: slices.DeleteFunc(f.Address, func(a string) bool { return a == "" })}
+	c.host = host{
+		name:      f.For,
+		addresses: slices.DeleteFunc(f.Address, func(a string) bool { return a == "" }),
+		ping: pinger{
+			warning:  parseFlag(bad, "--ping-warning", cmp.Or(f.PingWarning, defaultPingWarning), parsePingLimit),
+			critical: parseFlag(bad, "--ping-critical", cmp.Or(f.PingCritical, defaultPingCritical), parsePingLimit),
+			packets:  parseFlag(bad, "--ping-packets", cmp.Or(f.PingPackets, "1"), parsePingPackets),
+		},
+		wasOutbound: slices.Contains(strings.Fields(f.LastPerfdata), outboundMark),
+		isMuted:     f.Muted,
+		downtime:    downtime{commandFile: f.CommandFile, length: defaultDowntime},
+	}
+	if f.Downtime != "" {
+		c.host.downtime.length = parseFlag(bad, "--downtime", f.Downtime, timeBetween(time.Second, time.Hour))
+	}
 	if len(c.host.addresses) == 0 {
 		c.host.addresses = []string{f.For}
 	}
 	isForOneNode := len(f.Node) <= 1 && len(f.Label)+len(f.Exclude) == 0
 	isPluginRun := f.Watch == "" && f.Wait == "" && c.format.Name == report.DefaultFormat().Name
+	given := cmp.Or(f.As, f.For, f.PingWarning, f.PingCritical, f.PingPackets, f.LastPerfdata, f.CommandFile, f.Downtime)
 	switch {
-	case f.As == "" && f.For == "" && len(f.Address) == 0:
+	case given == "" && !f.Muted && len(f.Address) == 0:
 		return
 	case !slices.Contains([]role{roleHost, roleService, rolePause, roleCluster}, c.role):
 		bad.record("--as", fmt.Errorf("%q is not one of host, service, pause or cluster", awa.Clip(f.As)))

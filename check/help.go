@@ -67,9 +67,17 @@ func explain(program *kong.Application) {
 		"timeout-state": {"STATE", "State when no agent answers and at least one timed out. Default: unknown"},
 		"last-state": {"STATE", "The state in Icinga or Nagios, which a maintenance or a reboot keeps while the " +
 			"problem lasts. Implies --ignore-planned."},
-		"as": {"ROLE", "Check an existing host of Icinga or Nagios. host: its node's status, or else check_ping. " +
-			"service: its warnings and local checks. pause: WARNING while its other services should pause. " +
-			"cluster: whether an agent answers."},
+		"as": {"ROLE", "Check an existing host of Icinga or Nagios. host: check_ping, with what the agents know. " +
+			"service: its node's problems while the host is UP. cluster: whether an agent answers. " +
+			"pause: WARNING during planned work."},
+		"ping-warning":  {"MS,LOSS%", "The -w of check_ping. Default: " + defaultPingWarning},
+		"ping-critical": {"MS,LOSS%", "The -c of check_ping. Default: " + defaultPingCritical},
+		"ping-packets":  {"NUMBER", "The -p of check_ping. Default: 1"},
+		"last-perfdata": {"TEXT", "The host's last performance data, which show whether its node is outbound-only."},
+		"muted": {"", "Icinga holds back notifications during planned work, so the host can be DOWN. Without this " +
+			"or --command-file, it keeps its state."},
+		"command-file": {"FILE", "Nagios's command file. Each check during planned work schedules a downtime there."},
+		"downtime":     {"TIME", "The length of that downtime. Default: " + seconds(defaultDowntime)},
 		"for": {"NAME", "The host's name. Its node has the same name, or the short or full form, unless --node is " +
 			"given."},
 		"address": {"ADDRESS", "The host's address; can be repeated. The first is pinged. Default: its name"},

@@ -3,13 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
-	"strings"
+	"sync"
 	"time"
 
-	"are-we-alive/pkg/alias"
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
@@ -22,35 +18,33 @@ import (
 type role string
 
 const (
-	roleHost    role = "host"    // the node's status, or else a ping
-	roleService role = "service" // the warnings and local checks of a node that is alive
-	rolePause   role = "pause"   // WARNING while the host's other services should not be checked
+	roleHost    role = "host"    // whether its address answers, with what the agents know
+	roleService role = "service" // the problems of its node, while the host is UP
 	roleCluster role = "cluster" // whether the agents can be asked
+	rolePause   role = "pause"   // WARNING during planned work, for released copies of the files for existing hosts
 )
 
-// hostTimeout is the default of -t with --as. Each of the two requests gets a quarter, and the ping gets the rest.
+// hostTimeout is the default of -t with --as. A request to the agents gets a quarter, and the ping can take all of it.
 const hostTimeout = 20 * time.Second
+
+// outboundMark is in the performance data of a host whose node is outbound-only. The monitoring system passes them to
+// the next check, which may be unable to ask the agents.
+const outboundMark = "outbound=1"
 
 // host is a host of the monitoring system.
 type host struct {
-	name      string
-	addresses []string // at least one; the first is pinged
+	name        string
+	addresses   []string // at least one; the first is pinged
+	ping        pinger
+	wasOutbound bool // see outboundMark
+	isMuted     bool // the monitoring system holds back its notifications during planned work
+	downtime    downtime
 }
 
 // hostCheck is one run of check_awa --as.
 type hostCheck struct {
 	cfg    config
 	agents fetcher
-}
-
-// hostStatus is what the agents know about a host.
-type hostStatus struct {
-	node      *awa.NodeStatus // nil if the agents have no status for the host
-	result    report.Result   // of the node
-	why       string          // why node is nil or in doubt
-	isNotNode bool
-	// isInDoubt is set if the node is offline only for an agent that may be cut off. A ping then decides.
-	isInDoubt bool
 }
 
 // checkHost runs the check that cfg.role names, prints its result and returns the exit code.
@@ -65,37 +59,132 @@ func checkHost(ctx context.Context, connect func(config) (fetcher, error), cfg c
 	}
 	limited, cancel := context.WithDeadline(ctx, cfg.started.Add(cfg.timeout))
 	defer cancel()
-	result, line := c.run(limited)
-	switch {
-	case ctx.Err() != nil:
+	result := c.run(limited)
+	if ctx.Err() != nil {
 		return p.fail(stoppedBySignal)
-	case line != nil:
-		return p.printLine(*line)
 	}
 	return p.print(result)
 }
 
-// run returns the result of the check, or a line with performance data of its own.
-func (c hostCheck) run(ctx context.Context) (report.Result, *pluginLine) {
-	if c.cfg.role == roleCluster {
-		_, result := c.list(ctx)
-		return result, nil
+func (c hostCheck) run(ctx context.Context) report.Result {
+	switch c.cfg.role {
+	case roleHost:
+		return c.asHost(ctx)
+	case roleService:
+		return c.asService(ctx)
+	case rolePause:
+		return c.asPause(ctx)
 	}
-	status := c.status(ctx)
+	return c.asCluster(ctx)
+}
+
+// asHost returns the state of the host. It pings while it asks the agents, so that it takes no longer than a ping alone.
+func (c hostCheck) asHost(ctx context.Context) report.Result {
+	pingCtx, endPing := context.WithCancel(ctx)
+	defer endPing()
+	pinged := make(chan func() pingResult, 1)
+	background(pinged, func() pingResult { return c.cfg.host.ping.run(pingCtx, c.cfg.host.addresses[0]) })
+	s := c.status(ctx)
+	var notMuted error
+	if s.isPlanned {
+		notMuted = c.cfg.host.mute(ctx)
+	}
+
+	// Once a ping has taken this long, it is only needed if the agents can't speak for the host.
+	isSpokenFor := sync.OnceValue(func() bool { return s.isOutbound || c.isReached(ctx, s.node) })
+	slow := time.AfterFunc(time.Until(c.cfg.started.Add(c.cfg.host.ping.patience())), func() {
+		if isSpokenFor() {
+			endPing()
+		}
+	})
+	defer slow.Stop()
+	ping := (<-pinged)()
+
+	state := ping.state
+	text := ping.text + ". The agents report: " + s.result.Text()
 	switch {
-	case c.cfg.role == roleService:
-		return status.asService(c.cfg.last), nil
-	case c.cfg.role == rolePause:
-		return report.Result{}, new(c.asPause(ctx, status))
-	case status.node != nil && !status.isInDoubt:
-		return status.result, nil
+	case s.isOutbound:
+		state, text = s.withoutPing(c.cfg.last)
+	case s.node == nil:
+		text = ping.text + " (ping only, because " + s.result.Text() + ")"
+	case ping.isAnswered():
+	case isSpokenFor():
+		state = report.OK
+		text = s.result.Text() + " (the agent reaches it, but a ping doesn't: " + ping.text + ")"
+	case s.isDead():
+		text = s.result.Text() + " (" + ping.text + ")"
 	}
-	line := ping(ctx, c.cfg.host.addresses[0])
-	if status.isInDoubt && line.state != report.OK {
-		return status.result, nil
+	if notMuted != nil && !isUp(state) {
+		state = c.cfg.last.state
+		text = fmt.Sprintf("%s (state unchanged, because %v)", s.result.Text(), notMuted)
 	}
-	line.text += " (ping only, because " + status.why + ")"
-	return report.Result{}, &line
+	perfdata := ping.perfdata + " " + s.planMark()
+	if s.isOutbound {
+		perfdata += " " + outboundMark
+	}
+	return s.result.Restated(state, text, perfdata)
+}
+
+// isUp reports whether Icinga and Nagios take a state of a host check for UP.
+func isUp(state report.State) bool { return state == report.OK || state == report.Warning }
+
+// withoutPing returns the state and the text of a host that only the agents can judge.
+func (s hostStatus) withoutPing(last lastState) (report.State, string) {
+	switch {
+	case s.node == nil || s.node.Verdict == awa.Unjudged:
+		return last.state, "state unchanged, because " + s.result.Text()
+	case s.isDead():
+		return report.Critical, s.result.Text()
+	}
+	return report.OK, s.result.Text()
+}
+
+// planMark returns the performance value from which Icinga learns of planned work.
+func (s hostStatus) planMark() string {
+	if s.isPlanned {
+		return "planned=1"
+	}
+	return "planned=0"
+}
+
+// asService returns the result of the host's service. It keeps its last state while another role has the problem,
+// because any change would be notified.
+func (c hostCheck) asService(ctx context.Context) report.Result {
+	s := c.status(ctx)
+	unchanged := func(because string) report.Result {
+		return lineOf(c.cfg.last.state, "state unchanged, because "+because+s.result.Text(), s.planMark())
+	}
+	switch {
+	case s.isNotNode:
+		return s.result
+	case s.node == nil:
+		return unchanged("")
+	case s.isPlanned:
+		c.cfg.host.mute(ctx) // the host check reports a failure
+	case s.node.Verdict == awa.Online:
+	case c.isDown(ctx, s):
+		return unchanged("the host check reports the problem: ")
+	case s.isInDoubt() && c.asCluster(ctx).State != report.OK:
+		return unchanged("awa-cluster reports the problem: ")
+	}
+	return s.result.Restated(s.result.State, s.result.Text(), s.planMark())
+}
+
+// isDown reports whether the host check finds a host DOWN whose node is not online.
+func (c hostCheck) isDown(ctx context.Context, s hostStatus) bool {
+	if s.isOutbound {
+		return s.isDead()
+	}
+	return !c.cfg.host.ping.run(ctx, c.cfg.host.addresses[0]).isAnswered()
+}
+
+// asPause returns WARNING during planned work.
+func (c hostCheck) asPause(ctx context.Context) report.Result {
+	s := c.status(ctx)
+	if s.isPlanned {
+		return lineOf(report.Warning, "the other services pause: "+s.result.Text(), s.planMark())
+	}
+	return lineOf(report.OK, "no pause", s.planMark())
 }
 
 // lister asks for the last background check, which has all nodes and costs no pings.
@@ -106,174 +195,29 @@ func (l lister) ClusterStatus(ctx context.Context, addr string, _ bool, _ ...str
 	return l.fetcher.ClusterStatus(ctx, addr, true)
 }
 
-// list returns an answer with all nodes, or nil, and the result of the cluster's service.
-func (c hostCheck) list(ctx context.Context) (*answer, report.Result) {
+// asCluster returns whether an agent answers, and is not cut off.
+func (c hostCheck) asCluster(ctx context.Context) report.Result {
 	if c.cfg.cantAsk != nil {
-		return nil, stated(report.Unknown, c.cfg.cantAsk.Error())
+		return stated(report.Unknown, c.cfg.cantAsk.Error())
 	}
 	cfg := c.cfg
 	cfg.selection = report.Selection{}
 	a, errs := ask(ctx, lister{c.agents}, cfg, time.Now())
 	if a == nil {
-		return nil, cfg.failureResult(errs)
+		return cfg.failureResult(errs)
 	}
 	text := "the agent " + a.status.Agent + " answers"
 	cut := diagnosis.PartitionOf(a.status, time.Now())
 	if cut.Exists() && len(cut.Missing) > 1 { // a single node is that host's problem
-		return a, stated(report.Warning, fmt.Sprintf("%s, but may be cut off: it misses %d nodes", text, len(cut.Missing)))
+		return stated(report.Warning, fmt.Sprintf("%s, but may be cut off: it misses %d nodes", text, len(cut.Missing)))
 	}
-	return a, stated(report.OK, text)
-}
-
-// status finds the host's node, and asks for a live check of it.
-func (c hostCheck) status(ctx context.Context) hostStatus {
-	listed, result := c.list(ctx)
-	if listed == nil {
-		return notAsked(result)
-	}
-	name, missing := c.findNode(ctx, listed.status.Nodes)
-	if name == "" {
-		return missing
-	}
-	cfg := c.cfg
-	cfg.selection = report.Selection{Names: []string{name}}
-	cfg.agents = slices.Concat(cfg.agents[listed.agent:], cfg.agents[:listed.agent]) // don't wait for a dead one again
-	result = checkOnce(ctx, c.agents, cfg, time.Now()).result
-	if result.Status == nil || len(result.Status.Nodes) == 0 {
-		return notAsked(result)
-	}
-	node := &result.Status.Nodes[0]
-	if node.Verdict == awa.Unjudged && !node.Node.InMaintenance(time.Now()) {
-		return hostStatus{why: result.Text()}
-	}
-	mayBeCutOff := func(f diagnosis.Finding) bool { return f.IsAboutNodes() && f.CutOff != "" }
-	isInDoubt := result.State == report.Critical &&
-		slices.ContainsFunc(diagnosis.DiagnosePart(*result.Status, time.Now()), mayBeCutOff)
-	return hostStatus{node: node, result: result, why: result.Text(), isInDoubt: isInDoubt}
-}
-
-func notAsked(failure report.Result) hostStatus {
-	return hostStatus{why: "the agents can't be asked: " + failure.Text()}
-}
-
-// findNode returns the name of the host's node, or else the status of a host without one. An equal name is enough. A
-// short and a full name must also lead to the same server, because two sites can each have a web1.
-func (c hostCheck) findNode(ctx context.Context, nodes []awa.NodeStatus) (string, hostStatus) {
-	name := c.cfg.host.name
-	isGiven := len(c.cfg.selection.Names) > 0
-	if isGiven {
-		name = c.cfg.selection.Names[0]
-	}
-	var similar []awa.Node
-	for _, n := range nodes {
-		switch {
-		case n.Node.Key() == awa.NameKey(name):
-			return n.Node.Name, hostStatus{}
-		case !isGiven && alias.Match(n.Node.Name, name):
-			similar = append(similar, n.Node)
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.timeout/2)
-	defer cancel()
-	missing := hostStatus{why: name + " is not a node", isNotNode: true}
-	for _, node := range similar {
-		isSame, err := c.cfg.host.isAt(ctx, node.Host)
-		switch {
-		case isSame:
-			return node.Name, hostStatus{}
-		case err != nil:
-			missing = hostStatus{why: fmt.Sprintf("%s can't be compared with the node %s: %v", name, node.Name, err)}
-		case missing.isNotNode:
-			missing.why = fmt.Sprintf("%s is not a node: the node %s is at %s", name, node.Name, node.Host)
-		}
-	}
-	return "", missing
-}
-
-// isAt reports whether a node's address leads to the host. An error means that the answer is unknown.
-func (h host) isAt(ctx context.Context, nodeAddress string) (isSame bool, err error) {
-	if strings.Contains(h.name, ".") && strings.EqualFold(h.name, nodeAddress) {
-		return true, nil
-	}
-	resolver := alias.System()
-	resolver.Lookup = lookUp
-	for _, address := range h.addresses {
-		same, lookupErr := resolver.SameMachine(ctx, address, nodeAddress)
-		if same {
-			return true, nil
-		}
-		if lookupErr != nil {
-			err = lookupErr
-		}
-	}
-	return false, err
-}
-
-// lookUp returns the addresses of a DNS name, even if the first name server is dead.
-func lookUp(ctx context.Context, name string) (addresses []netip.Addr, err error) {
-	names := api.NewNames(nil)
-	defer names.Close()
-	found, err := names.Lookup(ctx, name)
-	for _, text := range found {
-		if address, err := netip.ParseAddr(text); err == nil {
-			addresses = append(addresses, address)
-		}
-	}
-	return addresses, err
-}
-
-// asService returns the result of the host's service. It keeps its last state while another role has the problem,
-// because any change would be notified.
-func (s hostStatus) asService(last lastState) report.Result {
-	switch {
-	case s.isNotNode:
-		return stated(report.OK, s.why)
-	case s.node == nil:
-		return stated(last.state, "state unchanged, because "+s.why)
-	case s.result.Counts.Dead() > 0:
-		return stated(last.state, "state unchanged, because the host check reports the problem: "+s.result.Text())
-	}
-	return s.result
-}
-
-// asPause returns WARNING if the host's other services should pause: during planned work, and while neither the agent
-// nor a ping reaches the node. A host that is UP doesn't suppress their notifications. With planned=1, Icinga also
-// pauses its reminders.
-func (c hostCheck) asPause(ctx context.Context, s hostStatus) pluginLine {
-	const pausing = "the other services pause: "
-	switch {
-	case s.node == nil:
-		return pluginLine{report.OK, "no pause, because " + s.why, "planned=0"}
-	case s.result.IsPlanned(*s.node):
-		return pluginLine{report.Warning, pausing + s.result.Text(), "planned=1"}
-	case s.node.Verdict != awa.Online && ping(ctx, c.cfg.host.addresses[0]).state == report.Critical:
-		return pluginLine{report.Warning, pausing + s.result.Text(), "planned=0"}
-	}
-	return pluginLine{report.OK, "no pause", "planned=0"}
+	return stated(report.OK, text)
 }
 
 // stated returns a result that is only a state and a sentence.
-func stated(state report.State, sentence string) report.Result {
-	r := report.NoResult(sentence, time.Now())
-	r.State = state
-	return r
-}
+func stated(state report.State, sentence string) report.Result { return lineOf(state, sentence, "") }
 
-// pluginLine is a result whose performance data are not about nodes.
-type pluginLine struct {
-	state    report.State
-	text     string
-	perfdata string
-}
-
-// printLine writes a line and returns its exit code.
-func (p printer) printLine(l pluginLine) int {
-	line := stated(l.state, l.text).Headline()
-	if l.perfdata != "" {
-		line += " | " + l.perfdata
-	}
-	if err := p.write([]byte(line + "\n")); err != nil {
-		return report.Unknown.ExitCode()
-	}
-	return l.state.ExitCode()
+// lineOf is like stated, with performance data.
+func lineOf(state report.State, sentence, perfdata string) report.Result {
+	return report.Result{}.Restated(state, sentence, perfdata)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,16 +15,16 @@ import (
 // fakePing replaces check_ping. Addresses that end in 1 or 3 answer, and the ping of 10.0.0.8 hangs.
 const fakePing = `#!/bin/sh
 case $2 in
-*[13]) echo "PING OK - $2|rta=1ms" ;;
+*[13]) echo "PING OK - $2 $4 $6 $8|rta=1ms" ;;
 10.0.0.8) sleep 600 ;;
 *) echo "PING CRITICAL - $2"; exit 2 ;;
 esac
 `
 
 // mixedCluster has a node in each status. n2 and n3 are offline, n7 has its full name, and n8 is at a
-// DNS name.
+// DNS name. n10 to n13 are outbound-only: one is online, one offline, and two have the same short name.
 func mixedCluster() awa.ClusterStatus {
-	st := cluster(9, 2, 3, 4, 5)
+	st := cluster(13, 2, 3, 4, 5, 11)
 	st.Voters = []string{"n1"}
 	st.Nodes[3].Node.Maintenance = "2099-01-01T00:00:00Z"
 	st.Nodes[4].Verdict = awa.Unreachable
@@ -33,6 +34,12 @@ func mixedCluster() awa.ClusterStatus {
 	st.Nodes[6].Node.Name = "n7.a.test"
 	st.Nodes[7].Node.Host = "localhost"
 	st.Nodes[8].Checks = []awa.CheckResult{{Name: "db", State: awa.CheckCritical}}
+	for i := 9; i < 13; i++ {
+		st.Nodes[i].Node.UID = fmt.Sprintf("%032x", i)
+		st.Nodes[i].Node = st.Nodes[i].Node.WithOutboundOnly(true)
+	}
+	st.Nodes[11].Node.Name = "till.a.test"
+	st.Nodes[12].Node.Name = "till.b.test"
 	return st
 }
 
@@ -65,17 +72,17 @@ func TestProcess_existingHost(t *testing.T) {
 		"same name":       {agent + host + "N2", 2, "n2 is offline: server up, agent not running"},
 		"full host":       {agent + host + "N2.a.test --address 10.0.0.2", 2, "n2 is offline"},
 		"full node":       {agent + host + "n7 --address 10.0.0.7", 0, "n7.a.test online"},
-		"second address":  {agent + host + "n7 --address 10.0.1.7 --address 10.0.0.7", 0, "n7.a.test online"},
+		"second address":  {agent + host + "n7 --address 10.0.1.7 --address 10.0.0.7", 2, "n7.a.test online"},
 		"node at a name":  {agent + host + "n8.a.test --address 127.0.0.1", 0, "n8 online"},
 		"given node":      {agent + host + "www --node n2", 2, "n2 is offline"},
 		"another server":  {agent + host + "n1.b.test --address 10.0.1.2", 2, "PING CRITICAL.*the node n1 is at 10.0.0.1"},
 		"another domain":  {agent + host + "n7.b.test --address 10.0.0.7", 2, "PING CRITICAL"},
-		"no node":         {agent + host + "x --address fd00::1", 0, `PING OK - fd00::1 .*x is not a node\) \| rta=1ms\n$`},
+		"no node":         {agent + host + "x --address fd00::1", 0, `PING OK - fd00::1 .*x is not a node\) \| rta=1ms `},
 		"no address":      {agent + host + "x1", 0, "PING OK - x1 "},
 		"not checked":     {agent + host + "n6 --address 10.0.1.1", 0, "PING OK .*ping only.*n6"},
 		"maintenance":     {agent + host + "n4", 0, "maintenance"},
 		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, "n4 is offline"},
-		"check fails":     {agent + host + "n9", 1, "db check"},
+		"check fails":     {agent + host + "n9 --address 10.0.0.1", 0, "db check"},
 		"service, check":  {agent + service + "n9 --checks critical", 2, "db check"},
 		"cut off, alive":  {cutOff + host + "n3", 0, "PING OK .*may be cut off"},
 		"cut off, dead":   {cutOff + host + "n2", 2, "^AWA CRITICAL - n2 is offline"},
@@ -85,13 +92,13 @@ func TestProcess_existingHost(t *testing.T) {
 		"bad agent":       {"-H a:b " + host + "n1", 0, "PING OK .*cannot be asked"},
 		"silent agent":    {"-t 4 -H " + silent + " " + host + "n1", 0, "PING OK .*no answer"},
 		"ping hangs":      {agent + "-t 1 " + host + "x --address 10.0.0.8", 2, "ping in time"},
-		"service warns":   {agent + service + "n5", 1, "n5"},
+		"service warns":   {agent + service + "n5 --address 10.0.0.1", 1, "n5"},
 		"service, dead":   {agent + service + "n2", 0, "unchanged.*n2 is offline"},
 		"service stays":   {noKey + service + "n1 --last-state WARNING,HARD", 1, "unchanged"},
 		"service, no key": {noKey + service + "n1", 0, "unchanged"},
 		"service, none":   {agent + service + "x --last-state WARNING,HARD", 0, "x is not a node"},
 		"pause, planned":  {agent + pause + "n4", 1, "planned=1"},
-		"pause, cut off":  {agent + pause + "n5", 1, "planned=0"},
+		"pause, cut off":  {agent + pause + "n5", 0, "planned=0"},
 		"pause, pingable": {agent + pause + "n3", 0, "no pause"},
 		"pause, online":   {agent + pause + "n9", 0, "no pause"},
 		"pause, no key":   {noKey + pause + "n4", 0, "no pause"},
@@ -100,6 +107,27 @@ func TestProcess_existingHost(t *testing.T) {
 		"no role":         {agent + "--for n1", 3, "bad --as"},
 		"no name":         {agent + "--as host", 3, "add --for NAME"},
 		"another format":  {agent + host + "n1 -o influx", 3, "leave out"},
+
+		"agent stopped":       {agent + host + "n3", 0, `agent not running.* \| rta=1ms .* offline=1`},
+		"service, stopped":    {agent + service + "n3", 2, "agent not running"},
+		"service, cut off":    {cutOff + service + "n3", 0, "awa-cluster reports"},
+		"others reach it":     {agent + host + "n5 --address 10.0.0.5", 2, "n7 reaches it.*rta=U.* pl=100%;80;100"},
+		"service, host DOWN":  {agent + service + "n5", 0, "unchanged"},
+		"public address dead": {agent + host + "n1 --address 10.0.1.2", 2, "PING CRITICAL.*n1 online"},
+		"drops ping":          {agent + host + "n9 --address 10.0.0.9", 0, "the agent reaches it.*pl=100%"},
+		"muted":               {agent + host + "n4 --muted", 2, "maintenance.*planned=1"},
+		"muted, DOWN before":  {agent + host + "n4 --muted --last-state DOWN,HARD", 2, "planned=1"},
+		"no command file":     {agent + host + "n4 --command-file " + plugins + "/none", 0, "check_external_commands=1"},
+		"not a pipe":          {agent + host + "n4 --command-file /dev/null", 0, "not a named pipe"},
+		"own limits":          {agent + host + "n1 --ping-warning 1.5,20% --ping-packets 5", 0, `1\.50*,20% 5000\.0*,100% 5`},
+		"bad limit":           {agent + host + "n1 --ping-warning 20", 3, "bad --ping-warning"},
+		"odd name":            {agent + host + "a/1", 0, "a/1 is not a node"},
+		"outbound, alive":     {agent + host + "n10.a.test --address 10.0.1.2", 0, "n10 online.*outbound=1"},
+		"outbound, dead":      {agent + host + "n11.a.test --address 10.0.1.1", 2, "n11 is offline.*rta=1ms"},
+		"outbound, service":   {agent + service + "n11", 0, "unchanged"},
+		"outbound, ambiguous": {agent + host + "till --address 10.0.1.2", 2, "not a node"},
+		"outbound stays UP":   {noKey + host + "n10 --last-perfdata outbound=1", 0, "unchanged.*outbound=1"},
+		"outbound stays DOWN": {noKey + host + "n11 --last-perfdata outbound=1 --last-state DOWN", 2, "unchanged"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := command(t, strings.Fields(c.args)...)

@@ -87,6 +87,13 @@ func (s statusAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	return s.st, s.err
 }
 
+func (s statusAgent) Nodes() (list awa.NodeSet, err error) {
+	for _, n := range s.st.Nodes {
+		list.Nodes = append(list.Nodes, n.Node)
+	}
+	return list, s.err
+}
+
 // serve starts a real API server for agent, and returns its address.
 func serve(t *testing.T, agent statusAgent) string {
 	t.Helper()

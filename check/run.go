@@ -21,6 +21,7 @@ import (
 // fetcher asks an agent for its view of the cluster, for its events and for the history of a node.
 type fetcher interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
+	HostStatus(ctx context.Context, addr, name string) (awa.ClusterStatus, error)
 	Events(ctx context.Context, addr string, q awa.EventQuery) (awa.EventSet, error)
 	NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error)
 	Close()
@@ -129,19 +130,24 @@ type outcome struct {
 
 // checkOnce asks the agents once, and judges the answer. If ctx has ended, the outcome means nothing.
 func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) outcome {
-	o := outcome{asked: start}
 	a, errs := ask(ctx, agents, cfg, start)
+	return cfg.judge(a, errs, start)
+}
+
+// judge turns the results of ask into an outcome.
+func (c config) judge(a *answer, errs []error, start time.Time) outcome {
+	o := outcome{asked: start}
 	if a == nil {
-		o.result = cfg.failureResult(errs)
+		o.result = c.failureResult(errs)
 	} else {
-		a.status.Answered = a.status.Answered || confirmsSilence(cfg.agents[a.agent], errs)
-		o.result = cfg.evaluate(a.status, time.Now())
-		o.result.Failures = failures(cfg, errs)
-		o.result.ShowMesh = cfg.options.Mesh
-		o.agent = cfg.agents[a.agent]
+		a.status.Answered = a.status.Answered || confirmsSilence(c.agents[a.agent], errs)
+		o.result = c.evaluate(a.status, time.Now())
+		o.result.Failures = failures(c, errs)
+		o.result.ShowMesh = c.options.Mesh
+		o.agent = c.agents[a.agent]
 	}
 	o.result.Took = time.Since(start)
-	o.result.Asked = cfg.agents
+	o.result.Asked = c.agents
 	return o
 }
 

@@ -44,7 +44,14 @@ _check_awa() {
         '--last-state=[The state in Icinga or Nagios, which a maintenance or a reboot keeps while the problem lasts]:STATE: ' \
         '--as=[Check an existing host of Icinga or Nagios]:ROLE: ' \
         '--for=[The host'\''s name]:NAME: ' \
-        '*--address=[The host'\''s address]:ADDRESS: '
+        '*--address=[The host'\''s address]:ADDRESS: ' \
+        '--ping-warning=[The -w of check_ping]:MS,LOSS%: ' \
+        '--ping-critical=[The -c of check_ping]:MS,LOSS%: ' \
+        '--ping-packets=[The -p of check_ping]:NUMBER: ' \
+        '--last-perfdata=[The host'\''s last performance data, which show whether its node is outbound-only]:TEXT: ' \
+        '--muted[Icinga holds back notifications during planned work, so the host can be DOWN]' \
+        '--command-file=[Nagios'\''s command file]:FILE:_files' \
+        '--downtime=[The length of that downtime]:TIME: '
 }
 
 _check_awa "$@"

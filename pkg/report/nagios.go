@@ -23,7 +23,7 @@ const maxLine = 1023
 // It is shorter than 1,024 bytes with its line break, however many nodes there
 // are.
 func Nagios(w io.Writer, r Result) error {
-	perf := r.perfdata()
+	perf := strings.TrimSpace(r.morePerfdata + " " + r.perfdata())
 	if perf != "" {
 		perf = " | " + perf
 	}
@@ -31,6 +31,15 @@ func Nagios(w io.Writer, r Result) error {
 	text := r.text(min(maxText, maxLine-len(lead)-len(perf)-len("\n")))
 	_, err := io.WriteString(w, lead+text+perf+"\n")
 	return err
+}
+
+// Restated returns the result with another state and Text, for a plugin that has evidence of its own. Nagios writes
+// perfdata as it is, before the usual values. The advice and the table don't change.
+func (r Result) Restated(state State, text, perfdata string) Result {
+	r.State = state
+	r.restated = text
+	r.morePerfdata = perfdata
+	return r
 }
 
 // Headline returns the result as the plugin's line has it, without performance data.

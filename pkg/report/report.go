@@ -192,6 +192,8 @@ type Result struct {
 	failing  map[failedCheck]int    // the number of nodes
 	remarks  []string               // sentences that follow the findings, and have no state
 	sentence string                 // if not "", replaces the usual Text
+	// restated and morePerfdata are set by Restated.
+	restated, morePerfdata string
 }
 
 // unusedView is the error of an agent that answered, but whose view is not used. It follows the agent's name.

@@ -46,6 +46,8 @@ func (r Result) Text() string { return r.text(maxText) }
 // text is Text in at most room bytes.
 func (r Result) text(room int) string {
 	switch {
+	case r.restated != "":
+		return words.Shorten(plain(r.restated), room)
 	case r.sentence != "":
 		return words.Shorten(r.clusterPrefix()+plain(r.sentence), room)
 	case r.Status == nil && len(r.Failures) == 0:
