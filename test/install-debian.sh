@@ -47,6 +47,7 @@ packages="${*:-
 	nagios-nrpe-plugin
 	nagios-nrpe-server
 	nagios4-core
+	nftables
 	procps
 	prometheus
 	prometheus-alertmanager

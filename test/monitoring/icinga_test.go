@@ -173,7 +173,8 @@ func (i *icinga) checkEveryOption() {
 	}
 	flags := regexp.MustCompile(`(?m)^  (?:-\w|(?:    )?--[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
 	omitted := []string{"-o", "-V", "-h", "--color", "--watch", "--wait", "--ready", "--last-state",
-		"--as", "--for", "--address"}
+		"--as", "--for", "--address", "--ping-warning", "--ping-critical", "--ping-packets", "--last-perfdata",
+		"--muted", "--command-file", "--downtime"}
 	for _, f := range flags {
 		f = strings.TrimSpace(f)
 		if !slices.Contains(omitted, f) && !strings.Contains(line, " "+f+" ") {
@@ -343,8 +344,7 @@ type icingaRecord struct {
 	StateType int `json:"state_type"` // 1: hard
 	Last      *struct {
 		Output  string
-		Command any     // a list of words, if it is a plugin's
-		Start   float64 `json:"execution_start"` // Unix time
+		Command any // a list of words, if it is a plugin's
 	} `json:"last_check_result"`
 }
 

@@ -1,0 +1,138 @@
+//go:build system
+
+package monitoring
+
+import (
+	"fmt"
+	"os"
+	"syscall"
+	"testing"
+
+	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/testaid"
+)
+
+// nagiosExisting has a site's template and services, which take longer to notify than their hosts.
+const nagiosExisting = `
+define host {
+    name                 site-host
+    use                  linux-server
+    notification_options d,r
+    check_interval       1
+    max_check_attempts   2
+    notification_period  24x7
+    register             0
+}
+define hostgroup {
+    hostgroup_name  site
+}
+define service {
+    name                site-service
+    use                 generic-service
+    hostgroup_name      site
+    check_interval      1
+    retry_interval      1
+    max_check_attempts  6
+    register            0
+}
+define service {
+    use                  site-service
+    service_description  http
+    check_command        check_tcp!80
+}
+define service {
+    use                  site-service
+    service_description  ssh
+    check_command        check_tcp!22
+}
+define host {
+    use                  linux-server
+    host_name            clock
+    check_command        clock
+    check_interval       1
+}
+define command {
+    command_name  clock
+    command_line  echo | tee -a ` + clockFile + `
+}
+define command {
+    command_name  notify-host-by-email
+    command_line  echo "$HOSTNAME$ $HOSTSTATE$: $HOSTOUTPUT$" >>` + mailFile + `
+}
+define command {
+    command_name  notify-service-by-email
+    command_line  echo "$HOSTNAME$ $SERVICEDESC$ $SERVICESTATE$: $SERVICEOUTPUT$" >>` + mailFile + `
+}
+`
+
+const nagiosMain = nagiosConf + "/nagios.cfg"
+
+func TestNagios_existingHosts(t *testing.T) {
+	if !rig.OwnHost(t, "nagios4", "ping", "nft") {
+		return
+	}
+	s := newNagiosSite(t)
+	edit(t, s.file, "--downtime 3m", fmt.Sprintf("--downtime %ds", 3*minute))
+	s.startNagios()
+	s.play()
+}
+
+func TestNagios_existingHostsWithReleasedFile(t *testing.T) {
+	testaid.ReleaseOnly(t)
+	if !rig.OwnHost(t, "nagios4", "ping", "nft") {
+		return
+	}
+	s := newNagiosSite(t)
+	s.useReleasedFile("nagios")
+	s.startNagios()
+	s.playReleasedFile()
+}
+
+// newNagiosSite puts the guide's template into each host.
+func newNagiosSite(t *testing.T) *existingSite {
+	const line = "are-we-alive-host,"
+	const hostsFile = nagiosConf + "/conf.d/hosts.cfg"
+	s := newExistingSite(t)
+	rig.OwnFolder(t, nagiosState, "/var/log/nagios4")
+	s.followGuide("Your hosts in Nagios")
+	rig.WantText(t, rig.Must(t, "nagios4", "-v", nagiosMain), "Total Warnings: 0\n") // although no host has the line
+
+	hosts := nagiosExisting
+	for _, h := range existingHosts() {
+		use := "site-host"
+		if h.isOurs {
+			use = line + use
+		}
+		hosts += fmt.Sprintf("define host {\nuse %s\nhost_name %s\naddress %s\n", use, h.name, h.address)
+		if h.hasServices {
+			hosts += "hostgroups +site\n"
+		}
+		if h.parent != "" {
+			hosts += "max_check_attempts 4\nparents " + h.parent + "\n"
+		}
+		hosts += "}\n"
+	}
+	testaid.NoError(t, os.WriteFile(hostsFile, []byte(hosts), 0o644))
+	s.file = nagiosConf + "/conf.d/awa-existing-hosts.cfg"
+	s.removeLine = func() { edit(t, hostsFile, line, "") }
+	return s
+}
+
+// startNagios starts Nagios with a shorter minute.
+func (s *existingSite) startNagios() {
+	t := s.t
+	edit(t, nagiosMain, `(?m)^cfg_file=.*/(localhost|commands)\.cfg$`, "")
+	for key, value := range map[string]string{
+		"interval_length": fmt.Sprint(minute), "cached_host_check_horizon": "1", "cached_service_check_horizon": "1",
+		"service_inter_check_delay_method": "0.05", "host_inter_check_delay_method": "0.2",
+		"check_for_updates": "0", "use_syslog": "0", "temp_path": nagiosState, "process_performance_data": "1",
+		"host_perfdata_file": graphFile, "host_perfdata_file_template": "$HOSTNAME$ $HOSTPERFDATA$",
+	} {
+		edit(t, nagiosMain, "(?m)^#?"+key+"=.*$", key+"="+value)
+	}
+	rig.Must(t, "nagios4", "-v", nagiosMain)
+	rig.Must(t, "install", "-d", "-o", "nagios", "/run/nagios4")
+	cmd := rig.AsUser(t, "nagios", "nagios4", nagiosMain)
+	rig.StartServer(t, cmd)
+	s.reload = func() { testaid.NoError(t, cmd.Process.Signal(syscall.SIGHUP)) }
+}
