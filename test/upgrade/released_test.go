@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/upgrade/releases"
 )
@@ -47,5 +48,12 @@ func TestReleased(t *testing.T) {
 	_, err := releases.Build("0123456")
 	if err == nil || !strings.Contains(err.Error(), "lacks the released commit 0123456") {
 		t.Errorf("a commit that isn't there: %v", err)
+	}
+}
+
+func TestReleased_asInTheManual(t *testing.T) {
+	manual := readFile(t, "../../docs/reference/upgrades.md")
+	if want := "the commits " + awa.Series(releases.All(), "and") + ", oldest first"; !strings.Contains(manual, want) {
+		t.Errorf("upgrades.md lacks %q", want)
 	}
 }

@@ -23,7 +23,7 @@ type settingsCase struct {
 	releases []string
 	// toURL and toScript are set if the alarm about a dead node arrives there.
 	toURL, toScript bool
-	// warning is in the output of today's check_awa. "" means OK.
+	// warning is in the output of check_awa, for a4934b3e and later agents. "" means OK.
 	warning string
 }
 
@@ -64,6 +64,8 @@ func (s settingsCase) run(t *testing.T, commit string) {
 	want := "AWA OK"
 	if commit == "today" {
 		a.Change = nil
+	}
+	if !slices.Contains(releases.Before("a4934b3e"), commit) {
 		want = cmp.Or(s.warning, want)
 	}
 	a.Start()

@@ -10,6 +10,8 @@ func All() []string {
 		"ce9a265",  // awa.db in format 2, Raft's data in raft/
 		"bbdfedb",  // awa.db in format 2, Raft's data in awa.db
 		"ed740e50", // awa.db in format 3
+		"a4934b3e", // awa.db in format 3
+		"c1abc7e2", // awa.db in format 3
 	}
 }
 
