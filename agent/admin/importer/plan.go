@@ -76,6 +76,7 @@ func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
+	list = asListed(list, nodes)
 	known := recognize(ctx, resolver, list, nodes)
 	p := &Plan{flags: flags, list: list, known: known, defaultPorts: ports}
 	if err := p.findSource(nodes); err != nil {
@@ -127,6 +128,9 @@ func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 		skipped[awa.NameKey(s.Name)] = true
 		skipped[awa.NameKey(s.Host)] = true
 		shortNames[alias.Short(s.Name)] = true
+	}
+	for _, name := range p.list.LeftOut {
+		skipped[awa.NameKey(name)] = true
 	}
 	keepsAll := p.unknownSkipped() != nil
 	byID := func(a, b awa.Node) int { return cmp.Compare(a.ID, b.ID) }

@@ -13,29 +13,54 @@ import (
 var otherAddress = regexp.MustCompile(`gateway|^gw|router|switch|hypervisor|esx|` +
 	`mask|subnet|dns|bmc|ilo|drac|ipmi|oob|version|firmware`)
 
-// chooseColumns chooses one column for the names and one for the addresses. No other column replaces an empty cell: it
-// may have the address of a hypervisor, which stays online while the server is off.
+// placeTitle matches the titles of columns that have either a server's own address, or its hypervisor's.
+var placeTitle = regexp.MustCompile(`^(vm|kvm|xen|pve|physical)?(host|node)(ip|ipv4|ipv6)?(addr|address)?$|` +
+	`parent|runson|hostedon|cluster|proxmox|hyperv`)
+
+// hypervisorName matches the usual names of hypervisors.
+var hypervisorName = regexp.MustCompile(`(?i)^(esxi?|pve|proxmox|kvm|xen|hv|hyperv|vmhost)([^a-z]|$)`)
+
+// chooseColumns chooses the column of the names, and the columns of the addresses in the order in which a row uses them.
 func (h *header) chooseColumns(rows []row) {
 	ips := h.columns[columnIP]
 	hosts := h.columns[columnHost]
 	untitled := h.untitledAddresses(rows)
+	all := slices.Concat(ips, hosts, untitled)
 	if names := h.columns[columnName]; len(names) > 0 {
 		h.name = names[0] // the others name something else
-		hosts = slices.DeleteFunc(slices.Clone(hosts), func(column int) bool {
-			isPlainHost := titleWord(h.titles[column]) == "host"
-			return isPlainHost && (len(ips) > 0 || (len(untitled) > 0 && h.isHypervisor(rows, column)))
-		})
-		h.address = firstColumn(rows, slices.Concat(ips, hosts, untitled))
+		h.chooseAddresses(rows, all)
 		return
 	}
 	h.name = firstColumn(rows, hosts)
-	if h.hasOwnAddresses(rows, h.name) {
-		untitled = nil
-	}
-	h.address = firstColumn(rows, slices.Concat(ips, untitled))
-	if h.address == noColumn {
-		h.address = h.name
+	areHostsAddresses := len(ips) == 0 && (len(untitled) == 0 || h.hasOwnAddresses(rows, h.name))
+	if h.name == noColumn || areHostsAddresses {
 		h.name = noColumn
+		h.chooseAddresses(rows, all)
+		return
+	}
+	isName := func(column int) bool { return column == h.name }
+	h.chooseAddresses(rows, slices.DeleteFunc(slices.Concat(ips, untitled, hosts), isName))
+	h.possible = append(h.possible, h.name)
+}
+
+// chooseAddresses sorts columns into addresses and possible addresses. A column that may have a hypervisor never replaces an
+// empty cell, because the hypervisor stays online while the server is off.
+func (h *header) chooseAddresses(rows []row, columns []int) {
+	mayBePlace := func(column int) bool { return placeTitle.MatchString(titleWord(h.titles[column])) }
+	hasChoice := len(h.columns[columnIP]) > 0 || slices.ContainsFunc(columns, func(column int) bool {
+		return !mayBePlace(column) && countValues(rows, column) > 0
+	})
+	for _, column := range columns {
+		isFirst := len(h.columns[columnIP]) == 0 && column == firstColumn(rows, columns)
+		switch {
+		case !mayBePlace(column):
+			h.addresses = append(h.addresses, column)
+		case hasChoice && h.name != noColumn && h.isHypervisor(rows, column):
+		case isFirst:
+			h.addresses = append(h.addresses, column)
+		default:
+			h.possible = append(h.possible, column)
+		}
 	}
 }
 
@@ -48,7 +73,7 @@ func firstColumn(rows []row, columns []int) int {
 	return columns[max(0, slices.IndexFunc(columns, hasValues))]
 }
 
-// untitledAddresses returns the columns with unknown titles that have addresses, the fullest first.
+// untitledAddresses returns the columns with unknown titles that have addresses, from left to right.
 func (h *header) untitledAddresses(rows []row) (columns []int) {
 	for i, title := range h.titles {
 		known, _ := columnOf(title)
@@ -56,15 +81,17 @@ func (h *header) untitledAddresses(rows []row) (columns []int) {
 			columns = append(columns, i)
 		}
 	}
-	slices.SortStableFunc(columns, func(a, b int) int { return countValues(rows, b) - countValues(rows, a) })
 	return columns
 }
 
-// isHypervisor reports whether a column of hosts says where the servers run: they are called virtual machines, or they
-// share their hosts.
+// isHypervisor reports whether a column of hosts says where the servers run: they are called virtual machines, they share
+// their hosts, or a host is named like a hypervisor and unlike its server.
 func (h *header) isHypervisor(rows []row, column int) bool {
 	hosts := map[string]bool{}
 	for _, r := range rows {
+		if hypervisorName.MatchString(r.cell(column)) && !hypervisorName.MatchString(r.cell(h.name)) {
+			return true
+		}
 		hosts[r.cell(column)] = true
 	}
 	delete(hosts, "")

@@ -74,7 +74,9 @@ type header struct {
 	columns map[string][]int // by meaning, the best first
 	used    map[int]bool     // the columns that gave a server a value
 
-	name, address int // see chooseColumns
+	name      int
+	addresses []int // a row has the first of these that isn't empty
+	possible  []int // a node stays at such an address, but no new node gets it
 }
 
 func newHeader(titles []string) *header {
@@ -96,6 +98,10 @@ func newHeader(titles []string) *header {
 // server returns the server in a row, and its ports.
 func (h *header) server(r row) (s Server, ports string) {
 	s = Server{Name: h.use(r, h.name), Host: h.addressOf(r), Line: r.line, Labels: map[string]string{}}
+	s.Hosts, s.Names = h.hostsOf(r)
+	if s.Name != "" {
+		s.Names = nil
+	}
 	for meaning := range h.columns {
 		switch meaning {
 		case columnName, columnHost, columnIP, columnPort, awa.LabelGroup:
@@ -135,17 +141,32 @@ func (h *header) use(r row, column int) string {
 	return cell
 }
 
-// addressOf returns the cell of the address column, or "" if it has only a remark below an unknown title.
+// addressOf returns the first address cell of a row, or "".
 func (h *header) addressOf(r row) string {
-	cell := r.cell(h.address)
-	if cell == "" {
-		return ""
+	for _, column := range h.addresses {
+		cell := r.cell(column)
+		known, _ := columnOf(h.titles[column])
+		isRemark := known == "" && addressesIn(cell) == nil && !likeAddress.MatchString(cell)
+		if cell != "" && !isRemark {
+			return h.use(r, column)
+		}
 	}
-	known, _ := columnOf(h.titles[h.address])
-	if known == "" && addressesIn(cell) == nil && !likeAddress.MatchString(cell) {
-		return ""
+	return ""
+}
+
+// hostsOf returns the valid hosts in a row, one for each column, and the names that they give to a server without a name.
+func (h *header) hostsOf(r row) (hosts, names []string) {
+	for _, column := range slices.Concat(h.addresses, h.possible) {
+		cell := r.cell(column)
+		if addrs := addressesIn(cell); len(addrs) > 0 {
+			cell, _, _ = strings.Cut(addrs[0], "/")
+		}
+		if s, err := (Server{Host: cell}).normalized(""); err == nil {
+			hosts = append(hosts, s.Host)
+			names = append(names, s.Name)
+		}
 	}
-	return h.use(r, h.address)
+	return hosts, names
 }
 
 // fullNameOf returns the full form of name if a row has it, or "".
@@ -159,7 +180,7 @@ func (h *header) fullNameOf(r row, name string) string {
 }
 
 // hasAddresses reports whether the table has a column for addresses.
-func (h *header) hasAddresses() bool { return h.address != noColumn }
+func (h *header) hasAddresses() bool { return len(h.addresses) > 0 }
 
 // mayHaveSwitchPorts reports whether the ports came from a column that may mean the ports of a switch.
 func (h *header) mayHaveSwitchPorts() bool {

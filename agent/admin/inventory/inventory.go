@@ -32,6 +32,8 @@ type Server struct {
 	Labels     map[string]string
 	Groups     []string // all that it belongs to, also through their children, sorted
 	Line       int
+	// Hosts are all addresses in its row of a table. If the row has no name, Names are the names that these would give it.
+	Hosts, Names []string
 }
 
 // List is a parsed server list.
@@ -43,6 +45,8 @@ type List struct {
 	Skipped []Skipped // the invalid entries, see ReadValid
 	// Unaddressed are the hosts that Ansible reaches without an address. They have only names and groups.
 	Unaddressed []Server
+	// LeftOut are the names in the rows of a table that have no address, and no name to look up.
+	LeftOut []string
 
 	skipsInvalid bool
 	byName       map[string]int // index in Servers

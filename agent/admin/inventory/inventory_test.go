@@ -41,7 +41,7 @@ var samples = map[string]struct{ text, want, err string }{
 	"NetBox": {text: "Name,Status,Primary IP\nAP 01,Active,10.0.0.2/24\nsw2,Active,2001:db8::2/64\nsw3,Planned,—",
 		want: "AP-01 10.0.0.2; sw2 2001:db8::2; sw3 sw3"},
 	"unknown titles": {text: "Name,iLO,Runs on,v4address,Service IP\nweb1,10.0.9.1,10.0.8.1,10.0.0.1,10.0.7.1\n" +
-		"db1,10.0.9.2,10.0.8.1,,10.0.0.2", want: "web1 10.0.7.1; db1 10.0.0.2"},
+		"db1,10.0.9.2,10.0.8.1,,10.0.0.2", want: two},
 	"port 0": {text: "name,ip,port\nweb1,10.0.0.1,0\ndb1,10.0.0.2,0", want: two},
 	"long name": {text: "name,ip\n" + strings.Repeat("x", 70) + ",10.0.0.1",
 		want: strings.Repeat("x", 54) + "-8c28fe39 10.0.0.1"},
@@ -50,7 +50,7 @@ var samples = map[string]struct{ text, want, err string }{
 
 	"unknown title": {text: "name,v4address\nweb1,10.0.0.1\ndb1,10.0.0.2\ndb1,10.0.0.2", want: two},
 	"EC2": {text: "Name,Instance ID,Public IPv4 address,Private IP address\nweb1,i-1,10.0.0.1,10.1.0.1\ndb1,i-2,–,10.0.0.2",
-		want: "web1 10.1.0.1; db1 10.0.0.2"},
+		want: two},
 	"gcloud": {text: "NAME,ZONE,INTERNAL_IP,EXTERNAL_IP\nweb1,a,10.0.0.1,192.0.2.1\ndb1,a,10.0.0.2,", want: two},
 	"addresses of others": {text: "Hostname;Net;Parent;iLO;Service IP\nweb1;10.1.0.0/24;10.2.0.1;10.3.0.1;10.0.0.1\n" +
 		"db1;10.4.0.0/24;10.2.0.1;10.3.0.2;10.0.0.2", want: two},
@@ -61,7 +61,7 @@ var samples = map[string]struct{ text, want, err string }{
 	"text among addresses":  {text: "name,v4\nweb1,10.0.0.1\ndb1,10.0.0.2\nsw3,by DHCP", want: two + "; sw3 sw3"},
 	"None as a label":       {text: "name,role\nweb1,None", want: "web1 web1  map[role:None]"},
 	"known title first": {text: "name,backup,host\nweb1,10.1.0.1,10.0.0.1\ndb1,10.0.0.2,",
-		want: "web1 10.0.0.1; db1 db1"},
+		want: two},
 
 	"hypervisor beside an empty address": {text: "VM,Primary IP Address,Host\nweb1,10.0.0.1,esx1.test\nweb2,,esx1.test",
 		want: "web1 10.0.0.1; web2 web2"},
@@ -74,7 +74,10 @@ var samples = map[string]struct{ text, want, err string }{
 	"hypervisor beside an empty name": {text: "Hostname,IP,Host\nweb1,10.0.0.1,esx1\n,10.0.0.2,esx1",
 		want: "web1 10.0.0.1; 10.0.0.2 10.0.0.2"},
 	"found by its full name": {text: "VM,DNS Name,IP\nweb1,web1.test,10.0.0.1\nweb2,web2.test,\nweb3,old.test,",
-		want: "web1 10.0.0.1; web2 web2.test; web3 web3"},
+		want: "web1 10.0.0.1; web2 web2.test; web3 old.test"},
+	"second address column": {text: "Name,IP Address,Management IP\nweb1,10.0.0.1,10.1.0.1\ndb1,,10.0.0.2", want: two},
+	"hypervisor's address": {text: "Name,IP,Host IP\nweb1,10.0.0.1,10.0.9.1\nweb2,,10.0.9.2",
+		want: "web1 10.0.0.1; web2 web2"},
 	"empty address column": {text: "name,ip,fqdn\nweb1,,w.test", want: "web1 w.test"},
 
 	"row numbers":               {text: "#,Name\n1,app1.test", want: "app1.test app1.test"},

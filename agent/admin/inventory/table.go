@@ -69,6 +69,8 @@ func (l *List) readRows(h *header, rows []row) {
 		if s.Host == "" && h.hasAddresses() {
 			if !mayBeHost(s.Name) {
 				unreachable = append(unreachable, fmt.Sprintf("%q in line %d", awa.Clip(s.Name), r.line))
+				l.LeftOut = append(l.LeftOut, shortened(strings.Join(parts, "-")))
+				l.LeftOut = append(l.LeftOut, s.Names...)
 				continue
 			}
 			s.Host = h.fullNameOf(r, s.Name)
