@@ -192,15 +192,16 @@ func TestWait_namedNode(t *testing.T) {
 	stopped := changed(registered(4, 3, 4), withGoodbye(4, awa.StopService, time.Minute))
 	left := changed(registered(4, 3, 4), temporary(4), withGoodbye(4, awa.StopShutdown, time.Minute))
 	runAnswerTests(t, "", map[string]answerTest{
-		"under maintenance":  {"--wait 5 --node n4", maintained, 2, "n4 is offline"},
-		"one of several":     {"--wait 5 --node n3,n4", maintained, 2, "n4 is offline"},
-		"back":               {"--wait 5 --node n3", changed(registered(3, 3), withMaintenance(3)), 0, "n3 online"},
-		"stopped":            {"--wait 5 --node n4 --stopped-state ok", stopped, 2, "n4"},
-		"temporary":          {"--wait 5 --node n4", left, 2, "n4"},
-		"the whole cluster":  {"--wait 5", maintained, 0, "Not waiting for n4 (under maintenance)"},
-		"a label":            {"--wait 5 --label role=db", maintained, 0, "Not waiting for n4 (under maintenance)"},
-		"a plain check":      {"--node n4", maintained, 0, "n4 offline, maintenance"},
-		"a plain, temporary": {"--node n4", left, 0, "n4"},
+		"under maintenance":   {"--wait 5 --node n4", maintained, 2, "n4 is offline"},
+		"one of several":      {"--wait 5 --node n3,n4", maintained, 2, "n4 is offline"},
+		"back":                {"--wait 5 --node n3", changed(registered(3, 3), withMaintenance(3)), 0, "n3 online"},
+		"stopped":             {"--wait 5 --node n4", stopped, 2, "n4"},
+		"stopped, as allowed": {"--wait 5 --node n4 --stopped-state ok", stopped, 0, "n4"},
+		"temporary":           {"--wait 5 --node n4", left, 2, "n4"},
+		"the whole cluster":   {"--wait 5", maintained, 0, "Not waiting for n4 (under maintenance)"},
+		"a label":             {"--wait 5 --label role=db", maintained, 0, "Not waiting for n4 (under maintenance)"},
+		"a plain check":       {"--node n4", maintained, 0, "n4 offline, maintenance"},
+		"a plain, temporary":  {"--node n4", left, 0, "n4"},
 	})
 }
 

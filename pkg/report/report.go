@@ -111,8 +111,8 @@ type Rules struct {
 	Checks State
 	// AwaitChecks makes a local check Unknown until its first run has ended.
 	AwaitChecks bool
-	// AwaitNamed makes nodes that are selected by name count as usual, even if they are under maintenance or announced
-	// their stop. With another selection, the result names the nodes that are away under maintenance.
+	// AwaitNamed makes nodes that are selected by name count as usual, even if they are under maintenance or have left.
+	// Stopped still applies. With another selection, the result names the nodes that are away under maintenance.
 	AwaitNamed bool
 	// IgnorePlanned makes an announced restart or reboot OK until it is overdue, along with its effects: nodes that
 	// only that agent watches, a lost majority, and pending local checks. Stopped and LeftIsOffline take precedence.
@@ -218,7 +218,6 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
 	if r.named && rules.AwaitNamed {
 		st = WithoutMaintenance(st)
-		r.rules.Stopped = nil
 		r.rules.LeftIsOffline = true
 	}
 	if !r.named { // otherwise the status may have only the named nodes
