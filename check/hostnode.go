@@ -161,14 +161,8 @@ func (h host) isAt(ctx context.Context, node awa.Node) (isSame bool, err error) 
 }
 
 // lookUp returns the addresses of a DNS name, even if the first name server is dead.
-func lookUp(ctx context.Context, name string) (addresses []netip.Addr, err error) {
+func lookUp(ctx context.Context, name string) ([]netip.Addr, error) {
 	names := api.NewNames(nil)
 	defer names.Close()
-	found, err := names.Lookup(ctx, name)
-	for _, text := range found {
-		if address, err := netip.ParseAddr(text); err == nil {
-			addresses = append(addresses, address)
-		}
-	}
-	return addresses, err
+	return alias.Parsed(names.Lookup)(ctx, name)
 }

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"are-we-alive/pkg/resolve"
 )
 
 // Match reports whether one name is the short form of the other, in either order. It ignores case and a trailing dot.
@@ -44,9 +46,7 @@ type Resolver struct {
 
 // System returns the resolver that uses this machine's name service and network interfaces.
 func System() Resolver {
-	r := Resolver{Lookup: func(ctx context.Context, name string) ([]netip.Addr, error) {
-		return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
-	}}
+	r := Resolver{Lookup: Parsed(resolve.Resolver{}.LookupHost)}
 	addrs, _ := net.InterfaceAddrs() // without them, only equal addresses are the same machine
 	for _, a := range addrs {
 		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
@@ -54,6 +54,19 @@ func System() Resolver {
 		}
 	}
 	return r
+}
+
+// Parsed turns a lookup that returns text into a Resolver.Lookup.
+func Parsed(lookup func(context.Context, string) ([]string, error)) func(context.Context, string) ([]netip.Addr, error) {
+	return func(ctx context.Context, name string) (addrs []netip.Addr, err error) {
+		found, err := lookup(ctx, name)
+		for _, text := range found {
+			if addr, err := netip.ParseAddr(text); err == nil {
+				addrs = append(addrs, addr)
+			}
+		}
+		return addrs, err
+	}
 }
 
 // SameMachine reports whether two hosts share an address, or both lead to this machine. Each is a DNS name or an IP

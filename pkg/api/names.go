@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
 )
 
 // Names looks host names up for clients, and remembers the addresses that answered,
@@ -89,8 +90,7 @@ func NewNames(log *slog.Logger) *Names {
 		hosts: map[string]*hostName{},
 		log:   log,
 	}
-	system := net.DefaultResolver
-	dial := system.Dial
+	dial := net.DefaultResolver.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
@@ -101,14 +101,13 @@ func NewNames(log *slog.Logger) *Names {
 		}
 		return dial(ctx, network, addr)
 	}
-	usual := &net.Resolver{PreferGo: system.PreferGo, StrictErrors: system.StrictErrors, Dial: counted}
 	n.lookup = func(ctx context.Context, host string) ([]string, error) {
 		if n.isKept.Load() { // it has addresses to use meanwhile, and its queries are paced
-			return usual.LookupHost(ctx, host)
+			return resolve.Resolver{Dial: counted}.LookupHost(ctx, host)
 		}
 		return lookupPastSlowServers(ctx, dial, host)
 	}
-	n.strictLookup = newStrictResolver(counted).LookupHost
+	n.strictLookup = resolve.Resolver{Dial: counted, IsStrict: true}.LookupHost
 	return n
 }
 

@@ -6,6 +6,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"are-we-alive/pkg/resolve"
 )
 
 // nameServerPatience is how long a name server can take for a query before the next one is asked too. Go's resolver
@@ -30,9 +32,7 @@ func lookupPastSlowServers(ctx context.Context, dial Dial, host string) ([]strin
 	slowServers := make(chan string)
 
 	lookup := func(skipped []string) {
-		resolver := net.Resolver{Dial: watchQueries(dial, skipped, slowServers)}
-		resolver.PreferGo = net.DefaultResolver.PreferGo
-		resolver.StrictErrors = net.DefaultResolver.StrictErrors
+		resolver := resolve.Resolver{Dial: watchQueries(dial, skipped, slowServers)}
 		addrs, err := resolver.LookupHost(ctx, host)
 		if err == nil || len(skipped) == 0 {
 			select {

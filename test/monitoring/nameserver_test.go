@@ -59,3 +59,21 @@ func TestPlugin_silentNameServers(t *testing.T) {
 		}
 	}
 }
+
+// TestPlugin_stubResolver asks a name server that refuses a name without a domain, as systemd-resolved does.
+func TestPlugin_stubResolver(t *testing.T) {
+	if !rig.OwnHost(t, "dnsmasq") {
+		return
+	}
+	rig.StartServer(t, exec.Command("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts",
+		"--local=/a.test/b.test/", "--user=root", "--pid-file=", "--bind-interfaces", "--listen-address=127.0.0.53"))
+	for search, want := range map[string]string{
+		"a.test b.test":       "no such host",
+		"a.test refused.test": "server misbehaving",
+		".":                   "server misbehaving",
+	} {
+		testaid.NoError(t, os.Remove("/etc/resolv.conf"))
+		rig.Write(t, "/etc/resolv.conf", "nameserver 127.0.0.53\nsearch "+search+"\n")
+		rig.AwaitText(t, func() string { return rig.RunLine(t, "/", "check_awa -H typo -o json").Out }, want)
+	}
+}
