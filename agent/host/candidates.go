@@ -18,7 +18,7 @@ import (
 type ownAddress struct {
 	ip          netip.Addr
 	device      net.Interface
-	isTemporary bool // an IPv6 privacy address, which is replaced every day
+	isTemporary bool // a privacy address, which is replaced every day, or a floating one, which moves between servers
 }
 
 // guestDevice matches the interfaces that lead only to this server's containers and virtual machines. Their addresses
@@ -75,19 +75,29 @@ func ownAddresses() (all []ownAddress) {
 	temporary := temporaryAddresses(string(table))
 	for _, device := range devices {
 		addrs, _ := device.Addrs()
+		var prefixes []netip.Prefix
 		for _, addr := range addrs {
 			if prefix, err := netip.ParsePrefix(addr.String()); err == nil {
-				all = append(all, ownAddress{prefix.Addr(), device, temporary[prefix.Addr()]})
+				prefixes = append(prefixes, prefix)
 			}
+		}
+		for _, p := range prefixes {
+			all = append(all, ownAddress{p.Addr(), device, temporary[p.Addr()] || isFloating(p, prefixes)})
 		}
 	}
 	return all
 }
 
-// temporaryAddresses returns the privacy addresses in if_inet6. Its columns are address, interface index, prefix
-// length, scope, flags and interface name.
+// isFloating reports whether an address looks as keepalived adds it: without a network, beside an address in its network.
+func isFloating(p netip.Prefix, ofDevice []netip.Prefix) bool {
+	isItsNetwork := func(other netip.Prefix) bool { return !other.IsSingleIP() && other.Contains(p.Addr()) }
+	return p.IsSingleIP() && slices.ContainsFunc(ofDevice, isItsNetwork)
+}
+
+// temporaryAddresses returns the privacy addresses and the deprecated ones in if_inet6. Its columns are address, interface
+// index, prefix length, scope, flags and interface name.
 func temporaryAddresses(table string) map[netip.Addr]bool {
-	const flagTemporary = 0x01 // IFA_F_TEMPORARY
+	const flagTemporary = 0x01 | 0x20 // IFA_F_TEMPORARY, IFA_F_DEPRECATED
 	all := map[netip.Addr]bool{}
 	for line := range strings.Lines(table) {
 		columns := strings.Fields(line)

@@ -55,8 +55,10 @@ func TestChooseAddresses(t *testing.T) {
 
 func TestTemporaryAddresses(t *testing.T) {
 	got := temporaryAddresses("20010db8000000000000000000000001 02 40 00 80     eth0\n" +
+		"20010db8000000000000000000000008 02 80 00 a2     eth0\n" +
 		"20010db8000000000000000000000009 02 40 00 01     eth0\n")
-	if want := map[netip.Addr]bool{netip.MustParseAddr("2001:db8::9"): true}; !maps.Equal(got, want) {
+	want := map[netip.Addr]bool{netip.MustParseAddr("2001:db8::8"): true, netip.MustParseAddr("2001:db8::9"): true}
+	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -72,6 +74,16 @@ func TestIsUnfit(t *testing.T) {
 	for host, want := range map[string]bool{"127.0.1.1": true, "::1": true, "fe80::1%eth0": true, "web1": false} {
 		if got := IsUnfit(host); got != want {
 			t.Errorf("IsUnfit(%q) is %v", host, got)
+		}
+	}
+}
+
+func TestIsFloating(t *testing.T) {
+	own := netip.MustParsePrefix("2001:db8::1/64")
+	for text, want := range map[string]bool{"2001:db8::100/128": true, "2001:db8::2/64": false, "192.0.2.1/32": false} {
+		p := netip.MustParsePrefix(text)
+		if got := isFloating(p, []netip.Prefix{own, p}); got != want {
+			t.Errorf("isFloating(%s) is %v", p, got)
 		}
 	}
 }
