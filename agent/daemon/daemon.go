@@ -58,7 +58,7 @@ type Daemon struct {
 	webPort  awa.Port
 
 	// The network.
-	host   atomic.Pointer[string] // cfg.Host, until locator.SetHost replaces it
+	host   atomic.Pointer[string] // cfg.Host, until locate.go replaces it
 	ln     net.Listener
 	web    net.Listener   // nil without a web port
 	ports  []port         // ln, and web if there is one
@@ -274,7 +274,8 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
-		Node: d.Node(), AdoptHost: d.adoptHost, Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
+		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost,
+		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }

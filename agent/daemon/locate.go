@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/alias"
@@ -71,19 +72,60 @@ func (c chosenHost) save(dataDir string) error {
 
 // adoptHost implements replica.Config.AdoptHost. A reset or a restore loses the file with the chosen host, but the list
 // still has that host. Without my_host, the agent keeps it if it is an address or the full name of this server.
-func (d *Daemon) adoptHost(listed string) bool {
+func (d *Daemon) adoptHost(listed string) {
 	if *d.host.Load() != d.cfg.HostName || listed == d.cfg.HostName {
-		return false
+		return
 	}
 	isOwnAddress := !isHostName(listed) && !host.IsForeign(awa.Addr(listed, d.cfg.Port))
 	if !isOwnAddress && !alias.Match(listed, d.cfg.HostName) {
-		return false
+		return
 	}
 	if err := (chosenHost{listed}).save(d.cfg.DataDir); err != nil {
 		d.log.Warn("can't save this agent's host", "host", listed, "error", err)
 	}
 	d.host.Store(&listed)
+}
+
+// keepHost implements replica.Config.KeepHost for a server with a new host name. Agents still reach a name that has left
+// the DNS at its last address, so it has both hosts looked up again. It saves nothing: each start decides again.
+func (d *Daemon) keepHost(ctx context.Context, listed awa.Node) bool {
+	want := d.Node()
+	if want.Host != d.cfg.HostName || want.IsOutboundOnly() {
+		return false
+	}
+	if !d.isReachedAt(ctx, listed.Addr()) && d.isReachedAt(ctx, want.Addr()) {
+		return false
+	}
+	d.log.Info("keeping the listed host", "host", listed.Host, "host_name", want.Host, "remedy", "to change it, set my_host")
+	d.host.Store(&listed.Host)
 	return true
+}
+
+const (
+	// reachTimeout is how long isReachedAt waits for one agent.
+	reachTimeout = 5 * time.Second
+	// reachTries is how many other agents it asks at most.
+	reachTries = 3
+)
+
+// isReachedAt reports whether another agent reaches this process at addr. If none can try that, this agent does.
+func (d *Daemon) isReachedAt(ctx context.Context, addr string) bool {
+	others := slices.DeleteFunc(slices.Clone(d.store.Agents()), func(n awa.Node) bool {
+		seen, isChecked := d.seen(n)
+		return n.UID == d.store.Meta().UID || n.IsOutboundOnly() || (isChecked && !seen.Online)
+	})
+	for _, other := range others[:min(len(others), reachTries)] {
+		limited, cancel := context.WithTimeout(ctx, reachTimeout)
+		reached, err := d.client.Reach(limited, other.Addr(), addr)
+		cancel()
+		if err == nil {
+			return reached.Instance == d.instance
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	self, err := (&locator{Daemon: d}).Reach(ctx, addr)
+	return err == nil && self.Instance == d.instance
 }
 
 var _ server.Locator = (*locator)(nil)
@@ -129,7 +171,7 @@ func (l *locator) SetHost(ctx context.Context, to string) error {
 	case isFinal:
 		return awa.Faultf(awa.ErrConflict, "%s keeps its host %s: to change it, set my_host on %[1]s", own.Name, own.Host)
 	case host.IsUnfit(to):
-		return awa.Faultf(awa.ErrBadInput, "%s works only inside %s: use another of its addresses", to, own.Name)
+		return awa.Faultf(awa.ErrBadInput, "%s is an internal or a floating address of %s: use another of its addresses", to, own.Name)
 	}
 	// The file comes first, because the agent registers the file's host after a crash.
 	if err := (chosenHost{to}).save(l.cfg.DataDir); err != nil {

@@ -98,3 +98,23 @@ func TestReset_keepsTheListedAddress(t *testing.T) {
 		t.Errorf("it is listed at %s and would restart at %s, want %s", listed, saved, before.Host)
 	}
 }
+
+func TestNewHostName_keepsAHostThatWorks(t *testing.T) {
+	t.Parallel()
+	hostName := ""
+	c := awatest.New(t, 2, awatest.Configure(func(_ int, cfg *daemon.Config) {
+		if hostName != "" {
+			cfg.Host = hostName
+			cfg.HostName = hostName
+			cfg.Labels = map[string]string{"restarted": "yes"}
+		}
+	}))
+	before := c.Nodes(0)["n1"]
+	c.Stop(1)
+	hostName = "localhost"
+	c.Start(1)
+	testaid.Eventually(t, "n1 has registered", func() bool { return c.Nodes(0)["n1"].Labels["restarted"] != "" })
+	if host := c.Nodes(0)["n1"].Host; host != before.Host {
+		t.Errorf("it is listed at %s, want %s", host, before.Host)
+	}
+}

@@ -17,7 +17,7 @@ func (r *Replica) ownName() string {
 	if n, ok := r.list.Agent(r.uid); ok {
 		return n.Name
 	}
-	return r.cfg.Node.Name
+	return r.cfg.Node().Name
 }
 
 // notRegistered is the condition of this agent while its registration fails.
@@ -51,7 +51,7 @@ func listedElsewhere(entry, want awa.Node) awa.Condition {
 
 // awaitsMove is the condition of an agent that may not register its new address yet.
 func (r *Replica) awaitsMove(entry awa.Node) awa.Condition {
-	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node),
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node()),
 		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.Move)))
 }
 
@@ -61,7 +61,7 @@ func otherAddress(entry, want awa.Node) string {
 
 // awaitsNode is the condition of this agent while it may not replace a silent node that has its name.
 func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
-	at := r.cfg.Node.Addr()
+	at := r.cfg.Node().Addr()
 	detail := fmt.Sprintf("the agent at %s has the name of node %s, which is silent at %s", at, entry.Name, entry.Addr())
 	do := fmt.Sprintf("wait: it replaces the node after %v. To do that now, start it with --take-over, or run "+
 		"`awa-agent node remove %s`", words.Duration(r.cfg.Timing.Vacate), entry.Name)
@@ -82,7 +82,7 @@ func copies(n awa.Node, other string) awa.Condition {
 }
 
 // copyOf is the condition of this agent if it shares its uid with another agent.
-func (r *Replica) copyOf(entry awa.Node) awa.Condition { return copies(entry, r.cfg.Node.Addr()) }
+func (r *Replica) copyOf(entry awa.Node) awa.Condition { return copies(entry, r.cfg.Node().Addr()) }
 
 func twoClaims(n awa.Node, other string) string {
 	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s", n.Name, n.Addr(), other)

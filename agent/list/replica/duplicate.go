@@ -175,7 +175,7 @@ func (r *Replica) holdOrRelease() error {
 		r.log.Error("another agent uses a copy of this data directory: not voting")
 		return r.raft.Hold(true)
 	case !copied && held:
-		listedHere := r.listedAddr(r.uid) == r.cfg.Node.Addr()
+		listedHere := r.listedAddr(r.uid) == r.cfg.Node().Addr()
 		if !listedHere && !r.list.Meta().OnlyVoter() {
 			return nil
 		}

@@ -59,8 +59,7 @@ func tallyOf(results []probeResult) (t tally) {
 }
 
 // claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
-func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condition {
-	results := r.probeHolder(ctx, entry, statusTimeout)
+func (r *registrar) claimBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
 	if seen != (tally{}) {
 		r.silentAddr = ""
@@ -100,7 +99,7 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
 	switch {
 	case seen.alive > 0:
-		return namesakes(entry, r.cfg.Node.Addr())
+		return namesakes(entry, r.cfg.Node().Addr())
 	case mostReachUs, addedForUs, restored, r.majorityConfirmsSilence(results, r.cfg.Timing.Vacate):
 		return awa.Condition{}
 	}
@@ -229,7 +228,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 		return probeResult{}, false
 	}
 	witnessed := n.Verdict == awa.Unreachable && len(n.SeenBy) > 0
-	mayBeThisProcess := entry.IsAgent(&awa.Self{UID: r.uid, Name: r.cfg.Node.Name})
+	mayBeThisProcess := entry.IsAgent(&awa.Self{UID: r.uid, Name: r.cfg.Node().Name})
 	otherAgentAnswers := n.Self != nil && n.Self.UID != entry.UID
 	switch {
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:

@@ -85,7 +85,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	if change != nil {
 		change(&cfg, &want)
 	}
-	cfg.Node = want
+	cfg.Node = func() awa.Node { return want }
 	a.Replica = New(cfg)
 	a.advertisedAddr = want.Addr()
 	l.mu.Lock()

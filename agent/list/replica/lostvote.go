@@ -77,7 +77,7 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 		return n, false
 	}
 	nodes := r.list.Agents()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == r.cfg.Node.Key() })
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == r.cfg.Node().Key() })
 	if i < 0 || len(without(r.Voters(), nodes[i].UID)) > 0 {
 		return n, false
 	}

@@ -25,7 +25,6 @@ const (
 // registrar keeps this agent on the list.
 type registrar struct {
 	*Replica
-	want             awa.Node  // Config.Node, or that node with an adopted host
 	rejoin, takeOver bool      // see Config; cleared once this agent is registered
 	silentAddr       string    // the address of the entry that this agent waits for
 	silentSince      time.Time // since when no agent has reached its holder
@@ -36,7 +35,7 @@ type registrar struct {
 // agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
 // registers again if the agent switches lists. It returns when ctx ends.
 func (r *Replica) StayRegistered(ctx context.Context) error {
-	reg := &registrar{Replica: r, want: r.cfg.Node, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}
+	reg := &registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}
 	return reg.run(ctx)
 }
 
@@ -120,7 +119,7 @@ const (
 // watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
 // does not undo a manual address change, because the new address may be an alias of this server.
 func (r *registrar) watchEntry(ctx context.Context) error {
-	want := r.want
+	want := r.cfg.Node()
 	initial := ownList(r.list)
 	renamed, err := r.serverRenamed(want)
 	if err != nil {
@@ -143,6 +142,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 		if !listed {
 			return nil
 		}
+		want = r.cfg.Node()
 		switchedLists := r.list.State() < initial.State || r.compareLists(initial) != ""
 		switch {
 		case switchedLists, n.IsOutboundOnly() != want.IsOutboundOnly():
@@ -243,7 +243,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 // it is registered.
 func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
 	nodes := r.list.Nodes()
-	want := r.want
+	want := r.cfg.Node()
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
 	byName := byUID
 	if byUID < 0 {
@@ -279,14 +279,19 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	}
 	old := nodes[byName]
 	if !r.takeOver && old.Kind() == awa.KindAgent {
-		if why := r.claimBlocked(ctx, old); why.Code != "" {
+		results := r.probeHolder(ctx, old, statusTimeout)
+		if why := r.claimBlocked(old, results); why.Code != "" {
 			return nil, why, nil
+		}
+		stillWorks := byUID >= 0 && old.Host != want.Host && tallyOf(results).reachedUs > 0
+		if stillWorks && r.cfg.KeepHost != nil && r.cfg.KeepHost(ctx, old) {
+			return r.registration(ctx)
 		}
 	}
 	replacesAgent := byUID < 0 && old.UID != ""
-	if replacesAgent && r.cfg.AdoptHost != nil && r.cfg.AdoptHost(old.Host) {
-		r.want.Host = old.Host
-		want.Host = old.Host
+	if replacesAgent && r.cfg.AdoptHost != nil {
+		r.cfg.AdoptHost(old.Host)
+		want.Host = r.cfg.Node().Host
 	}
 	e, err = r.registrationEdit(awa.Update, old, want)
 	return e, awa.Condition{}, err

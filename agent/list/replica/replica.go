@@ -76,11 +76,12 @@ type Config struct {
 	// Dir is the data directory, for set-aside changes, the files of led.go and copymark.go, and a release's Raft
 	// snapshots.
 	Dir string
-	// Node is this agent's node as configured.
-	Node awa.Node
-	// AdoptHost reports whether this agent keeps the host of a node that it takes over from an earlier agent, in place of
-	// Node.Host. It may be nil.
-	AdoptHost func(listed string) bool
+	// Node returns this agent's node as configured. Only its host can change.
+	Node func() awa.Node
+	// AdoptHost can make Node return the host of a node that this agent takes over from an earlier agent. KeepHost can do
+	// that for this agent's own node, at whose host it has just been reached, and reports whether it did. Both may be nil.
+	AdoptHost func(listed string)
+	KeepHost  func(ctx context.Context, listed awa.Node) bool
 	// Instance identifies this process in its ping answers.
 	Instance string
 	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.

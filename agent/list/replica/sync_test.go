@@ -138,7 +138,8 @@ func TestRegister_Behind(t *testing.T) {
 		go r.syncLoop(t.Context())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		r.cfg.Node = r.list.Nodes()[0]
+		own := r.list.Nodes()[0]
+		r.cfg.Node = func() awa.Node { return own }
 		r.StayRegistered(ctx)
 		if len(net.edits) != 1 || net.edits[0].Action != awa.Update || net.edits[0].IfChanged != 3 {
 			t.Errorf("it registered with %+v", net.edits)
