@@ -300,12 +300,12 @@ func TestJoin_list(t *testing.T) {
 	}
 }
 
-// If a my_host doesn't work in either direction, join doesn't replace it, and changes nothing.
+// If a my_host doesn't work in either direction, join warns, doesn't replace it, and sets the server up.
 func TestJoin_oneDirection(t *testing.T) {
+	testaid.Slow(t)
 	for name, want := range map[string]string{
 		"web1": "web1 is listed at " + unknownHost + ":",
-		"web2": "web1 can't reach this server at " + unknownHost + " (resolve: no such host), so nothing was changed.\n" +
-			"If that host is wrong, correct my_host in DIR/cluster_info.json.",
+		"web2": "web1 can't reach this server at " + unknownHost + " (resolve: no such host).",
 	} {
 		t.Run(name, func(t *testing.T) {
 			servers := map[string]*testServer{"web1": newTestServer(t, "web1"), "web2": newTestServer(t, "web2")}
@@ -313,13 +313,13 @@ func TestJoin_oneDirection(t *testing.T) {
 			first, second := servers["web1"], servers["web2"]
 			first.mustRun("", &initCmd{})
 			token := setup.Token(readKeys(t, first.dir+"/cluster.key"))
-			before := dumpFiles(t, second.dir)
 			out, err := second.run("", &joinCmd{Host: first.addr, Token: []string{token}})
-			if err == nil || !strings.HasPrefix(err.Error(), want) || out != "" {
-				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
+			isOnline := name == "web1"
+			if (err == nil) != isOnline || !strings.HasPrefix(out, "Warning: "+want) || strings.Contains(out, "AWA OK") {
+				t.Errorf("it prints %q, and returns %v, want the warning %q", out, err, want)
 			}
-			if after := dumpFiles(t, second.dir); after != before {
-				t.Errorf("the directory has\n%s\nwant\n%s", after, before)
+			if !strings.Contains(out, "Wrote the cluster key") {
+				t.Errorf("it prints %q, want it to set the server up", out)
 			}
 		})
 	}

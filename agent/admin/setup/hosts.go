@@ -37,8 +37,9 @@ type chooser struct {
 // chooseTimeout limits all calls that choose the hosts.
 const chooseTimeout = 30 * time.Second
 
-// chooseHosts proves that this server and the contact reach each other, and prints the hosts that it chose. It changes
-// the contact's host if necessary, as its last step, and makes write add my_host.
+// chooseHosts finds the hosts at which this server and the contact reach each other, and prints them. It changes the
+// contact's host if necessary, and makes write add my_host. If no host works, it only warns: a script may open the firewall
+// or add the names in its next step.
 // An outbound-only server keeps its host, and nobody tries to reach it.
 func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
@@ -59,21 +60,13 @@ func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) 
 			cmp.Or(contactsAmong(c.nodes), "another server"))
 	}
 	chosen := listed
-	if chosen.Host, err = c.contactHost(ctx, listed); err != nil {
-		return err
-	}
-	own, err := c.ownHost(ctx, chosen)
-	if err != nil {
-		return err
-	}
+	chosen.Host = c.contactHost(ctx, listed)
+	own := c.ownHost(ctx, chosen)
 	var choices []string
 	if !s.isHostSet && !s.isOutboundOnly {
 		choices = append(choices, own+" for this server")
 	}
 	if chosen.Host != listed.Host {
-		if err := client.SetHost(ctx, at.addr(), chosen.Host); err != nil {
-			return fmt.Errorf("list %s at %s: %w", listed.Name, chosen.Host, err)
-		}
 		choices = append(choices, chosen.Host+" for "+listed.Name)
 	}
 	if own != s.host { // the host name needs no setting, so it can change later
@@ -96,8 +89,8 @@ func (c *chooser) contactNode() awa.Node {
 	return awa.Node{Name: c.contact.self.Name, Host: c.contact.Host, Port: c.contact.Port, UID: c.contact.self.UID}
 }
 
-// contactHost returns the host under which the contact must be listed, so that this server reaches it.
-func (c *chooser) contactHost(ctx context.Context, listed awa.Node) (string, error) {
+// contactHost lists the contact under a host that this server reaches, if it can, and returns the contact's host.
+func (c *chooser) contactHost(ctx context.Context, listed awa.Node) string {
 	try := func(ctx context.Context, candidate string) (string, error) {
 		self, err := pingOnce(ctx, c.keys, awa.Addr(candidate, listed.Port), contactTimeout)
 		if err == nil && self.UID != listed.UID {
@@ -107,24 +100,30 @@ func (c *chooser) contactHost(ctx context.Context, listed awa.Node) (string, err
 	}
 	_, failure := try(ctx, listed.Host)
 	if failure == nil {
-		return listed.Host, nil
+		return listed.Host
 	}
-	offered, err := c.client.Hosts(ctx, c.contact.addr())
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return "", fmt.Errorf("ask %s for its addresses: %w", listed.Name, err)
-	}
+	offered, _ := c.client.Hosts(ctx, c.contact.addr()) // released agents offer none
 	if len(offered) > 1 {
 		offered = preferAddress(offered, c.contact.Host)
 	}
 	// A final host differs from the listed one if another server has just chosen it.
-	offered = slices.DeleteFunc(offered, func(candidate string) bool { return candidate == listed.Host })
-	if len(offered) > 0 {
-		if found, failures := firstThatWorks(ctx, offered, try); failures == nil {
-			return found, nil
+	for tried := listed.Host; ; {
+		offered = slices.DeleteFunc(offered, func(candidate string) bool { return candidate == tried })
+		if len(offered) == 0 {
+			break
 		}
+		found, failures := firstThatWorks(ctx, offered, try)
+		if failures != nil {
+			break
+		}
+		if c.client.SetHost(ctx, c.contact.addr(), found) == nil { // it refuses a floating address
+			return found
+		}
+		tried = found
 	}
-	return "", fmt.Errorf("%s is listed at %s, which %s can't reach (%w). Make that host work here, or set my_host on "+
-		"%[1]s to a host that all servers reach and restart its agent", listed.Name, listed.Addr(), c.host, failure)
+	c.Printf(c.Out, "Warning: %s is listed at %s, which %s can't reach (%s).\nMake that host work here, or set my_host "+
+		"on %[1]s to a host that all servers reach and restart its agent.\n", listed.Name, listed.Addr(), c.host, failure.Error())
+	return listed.Host
 }
 
 // preferAddress returns candidates with addr before the other addresses, but after the names.
@@ -147,18 +146,18 @@ func preferAddress(candidates []string, addr string) []string {
 
 func isAddress(host string) bool { return net.ParseIP(host) != nil }
 
-// ownHost returns the host at which the cluster reaches this server. peer is the contact's node.
-func (c *chooser) ownHost(ctx context.Context, peer awa.Node) (string, error) {
+// ownHost returns the host at which the cluster reaches this server, or most likely will. peer is the contact's node.
+func (c *chooser) ownHost(ctx context.Context, peer awa.Node) string {
 	if c.isOutboundOnly {
-		return c.host, nil
+		return c.host
 	}
 	if c.isHostSet && c.Start == nil { // the agent may run elsewhere, as in a container that is not started yet
-		return c.host, nil
+		return c.host
 	}
 	candidates := c.ownCandidates(ctx, peer)
 	instance, stop, err := c.answerPings(ctx, c.keys)
 	if err != nil { // the start of the service frees the port, or explains the fault
-		return guess(ctx, candidates), nil
+		return guess(ctx, candidates)
 	}
 	defer stop()
 	reachedBy := func(others []awa.Node) (string, []error) {
@@ -173,11 +172,12 @@ func (c *chooser) ownHost(ctx context.Context, peer awa.Node) (string, error) {
 	}
 	switch {
 	case failures == nil:
-		return found, nil
+		return found
 	case errors.Is(failures[0], errors.ErrUnsupported):
-		return guess(ctx, candidates), nil
+		return guess(ctx, candidates)
 	}
-	return "", c.notReached(ctx, candidates, failures)
+	c.warnNotReached(ctx, candidates, failures)
+	return candidates[max(0, slices.IndexFunc(failures, isBlocked))]
 }
 
 // ownCandidates returns the hosts under which this server can be listed, the best first.
@@ -252,26 +252,27 @@ func (c *chooser) reach(ctx context.Context, others []awa.Node, candidate, insta
 	return errors.Join(failures...)
 }
 
-// notReached returns the error for a server that the contact reaches at none of the candidates.
-func (c *chooser) notReached(ctx context.Context, candidates []string, failures []error) error {
+// isBlocked reports whether a ping found the host's address, and then got no connection.
+func isBlocked(err error) bool {
+	failure, ok := errors.AsType[*awa.PingError](err)
+	return ok && failure.Stage == awa.StageConnect
+}
+
+// warnNotReached says that the contact reaches this server at none of the candidates, and what to do.
+func (c *chooser) warnNotReached(ctx context.Context, candidates []string, failures []error) {
 	by := c.contact.self.Name
 	var tried []string
-	blocked := "" // the first candidate at which a connection failed
 	for i, err := range failures {
 		tried = append(tried, fmt.Sprintf("%s (%v)", candidates[i], err))
-		if failure, ok := errors.AsType[*awa.PingError](err); ok && failure.Stage == awa.StageConnect {
-			blocked = cmp.Or(blocked, candidates[i])
+	}
+	c.Printf(c.Out, "Warning: %s can't reach this server at %s.\n", by, words.First(tried, len(tried)))
+	if i := slices.IndexFunc(failures, isBlocked); i >= 0 {
+		remedy, commands := doctor.OpenPort(ctx, c.host, c.port, strings.Contains(candidates[i], ":"), by)
+		c.Printf(c.Out, "%s.\n", remedy)
+		for _, command := range commands {
+			c.Printf(c.Out, "  %s\n", command)
 		}
 	}
-	text := fmt.Sprintf("%s can't reach this server at %s, so nothing was changed.", by, words.First(tried, len(tried)))
-	if c.file.Has("my_host") {
-		text += "\nIf that host is wrong, correct my_host in " + c.ConfigFile + "."
-	} else {
-		text += "\nIf " + by + " reaches it at another host, as with a forwarded port, give that host to --my-host."
-	}
-	if blocked != "" {
-		remedy, commands := doctor.OpenPort(ctx, c.host, c.port, strings.Contains(blocked, ":"), by)
-		text += "\n" + strings.Join(append([]string{remedy + "."}, commands...), "\n  ")
-	}
-	return errors.New(text + "\nIf this server can only connect out, as behind NAT, add --outbound-only.")
+	c.Printf(c.Out, "If %s reaches it at another host, set my_host in %s and restart the agent.\n", by, c.ConfigFile)
+	c.Printf(c.Out, "If this server can only connect out, as behind NAT, run this command again with --outbound-only.\n")
 }

@@ -2,9 +2,7 @@
 // the service, and waits until the agent is online.
 //
 // It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
-// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster,
-// and has found hosts at which this server and the cluster reach each other. An outbound-only server need only reach
-// the cluster.
+// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
