@@ -20,11 +20,11 @@ const (
 	dropsPing
 	public // its host has another address than its node
 	maintained
-	closedPort
+	stopped
 	dying
 	cutOff
 	rebooting
-	stopped
+	closedPort  // not a voter: a leader with a closed port gets no edits
 	shop        // outbound-only; its host has the router's address
 	till        // outbound-only; its host has its own address
 	switchedOff // a node without an agent
@@ -35,7 +35,7 @@ const (
 	publicAddress
 	router
 
-	lastAgent  = stopped
+	lastAgent  = closedPort
 	lastNode   = switchedOff
 	lastServer = childOfStopped
 )
