@@ -49,7 +49,7 @@ func TestInit_bare(t *testing.T) {
 	wants := []string{"Added my_host and first to the configuration: DIR/cluster_info.json\n" +
 		"systemd isn't running here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
 		": awa-agent init --here\n",
-		"\nawa-agent join web1.example:" + port + " awa1"}
+		"\nawa-agent join web1.example:" + port}
 	for _, want := range wants {
 		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {
 			t.Errorf("it prints\n%s\nwithout\n%s", out, want)

@@ -27,6 +27,7 @@ type joinCmd struct {
 	Web    string   `placeholder:"ADDR[:PORT]" help:"${help_set_web}"`
 
 	OutboundOnly bool `help:"No other server can connect to this one, as behind NAT: report to them instead."`
+	TakeOver     bool `help:"This server replaces the one with its name, for example after a reinstallation."`
 	identityFlags
 }
 
@@ -68,6 +69,7 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup.Server) error {
 			return usageError{err}
 		}
 	}
+	s.TakeOver = c.TakeOver
 	return s.Join(ctx, peers, keys)
 }
 
@@ -80,6 +82,9 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (peers []se
 		flags := flagText("--my-host", c.MyHost) + c.text() + flagText("--web", c.Web)
 		if c.OutboundOnly {
 			flags += " --outbound-only"
+		}
+		if c.TakeOver {
+			flags += " --take-over"
 		}
 		return nil, nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo %s join %s -%s",
 			conf.Program("awa-agent"), c.Host, flags)

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"are-we-alive/test/support/testaid"
 )
 
 // newServerBehindNAT returns a server that has a host that nobody can look up.
@@ -96,7 +99,9 @@ func TestJoin_memberBecomesOutboundOnly(t *testing.T) {
 func TestJoin_unreachableServerIsToldOfOutboundOnly(t *testing.T) {
 	first, token := startCluster(t, "web1")
 	b := newServerBehindNAT(t, "nat1")
-	b.wantRefusal(&joinCmd{Host: first.addr, Token: []string{token}}, "add --outbound-only")
+	if out, err := b.run("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.Contains(out, "--outbound-only") {
+		t.Errorf("join prints %q (%v), want the advice of --outbound-only", out, err)
+	}
 }
 
 func TestOutboundOnly_startsNoCluster(t *testing.T) {
@@ -110,5 +115,26 @@ func TestOutboundOnly_startsNoCluster(t *testing.T) {
 	code := run(t.Context(), args, strings.NewReader(""), &out, &out)
 	if code == 0 || !strings.Contains(out.String(), "an outbound-only agent can't start a cluster") {
 		t.Errorf("run --first exits with %d and prints %q, want a refusal", code, &out)
+	}
+}
+
+func TestJoin_namesake(t *testing.T) {
+	testaid.Slow(t)
+	for _, isOutbound := range []bool{false, true} {
+		t.Run(fmt.Sprint("outbound-only ", isOutbound), func(t *testing.T) {
+			first, token := startCluster(t, "web1")
+			join := &joinCmd{Host: first.addr, Token: []string{token}, OutboundOnly: isOutbound}
+			original := newTestServer(t, "pi")
+			original.mustRun("", join)
+			second := newTestServer(t, "pi")
+			before := dumpFiles(t, second.dir)
+			_, err := second.run("", join)
+			if err == nil || !strings.Contains(err.Error(), "already named pi") || dumpFiles(t, second.dir) != before {
+				t.Errorf("the second join returns %v, want a refusal that changes nothing", err)
+			}
+			original.stop()
+			join.TakeOver = true
+			second.mustRun("", join)
+		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/api"
@@ -16,6 +17,8 @@ type watching struct {
 	tcp, ping bool
 	hasPort   bool
 	from      nodeedit.From
+
+	isForBranch bool // only outbound-only agents have the labels of from; set by olderAgents
 }
 
 // errFromNeedsKind is the refusal of --from for a node that is meant to have an agent.
@@ -51,11 +54,14 @@ func (w watching) requireSupport(ctx context.Context, client *api.Client, addr s
 }
 
 // olderAgents returns the names of the online agents that are too old for the flags.
-func (w watching) olderAgents(ctx context.Context, client *api.Client, addr string) ([]string, error) {
+func (w *watching) olderAgents(ctx context.Context, client *api.Client, addr string) ([]string, error) {
 	set, err := client.Nodes(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
+	lacksLabels := func(n awa.Node) bool { return n.UID == "" || !w.from.Matches(n) }
+	watchers := slices.DeleteFunc(slices.Clone(set.Nodes), lacksLabels)
+	w.isForBranch = len(watchers) > 0 && len(slices.DeleteFunc(watchers, awa.Node.IsOutboundOnly)) == 0
 	var agents, old []string
 	for _, n := range set.Nodes {
 		if n.UID != "" {
@@ -76,6 +82,9 @@ func (w watching) olderAgents(ctx context.Context, client *api.Client, addr stri
 
 // isSupportedBy reports whether an agent's version supports the flags.
 func (w watching) isSupportedBy(agent *awa.Self) bool {
+	if w.isForBranch {
+		return agent.Knows(awa.KindReported)
+	}
 	if w.ping || w.from.SetsLabel() {
 		return agent.Knows(awa.KindPing) // --from came with the same version
 	}
@@ -85,6 +94,8 @@ func (w watching) isSupportedBy(agent *awa.Self) bool {
 // mistake says what an agent does that doesn't support the flags.
 func (w watching) mistake() string {
 	switch {
+	case w.isForBranch:
+		return "report the device of an outbound-only server as not checked"
 	case w.ping:
 		return "report a ping node as dead"
 	case w.from.SetsLabel():

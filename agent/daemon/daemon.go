@@ -65,6 +65,7 @@ type Daemon struct {
 	keys   *trust.Keyring // nil without a key
 	files  descriptors
 	names  *api.Names
+	routes sync.Map // by uid, the address in Config.Join that leads to an agent; see routes.go
 	client *api.Client
 	pings  *api.Client // same as client, unless descriptors are scarce
 	echo   *echo.Sender
@@ -200,7 +201,7 @@ const keepIdle = 12 * time.Minute
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	clientConfig := api.ClientConfig{
-		Caller: d.caller, Dial: d.cfg.Dial,
+		Caller: d.caller, Dial: d.cfg.Dial, Reroute: d.reroute,
 		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, KeepIdle: keepIdle, Names: d.names,
 	}
 	if d.keys != nil {
@@ -266,16 +267,21 @@ func (d *Daemon) probers() probe.Table {
 	})
 }
 
-func (d *Daemon) replicaConfig() replica.Config {
+// joinAddrs returns Config.Join with ports.
+func (d *Daemon) joinAddrs() []string {
 	contacts := make([]string, len(d.cfg.Join))
 	for i, addr := range d.cfg.Join {
 		name, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
 		contacts[i] = awa.Addr(name, port)
 	}
+	return contacts
+}
+
+func (d *Daemon) replicaConfig() replica.Config {
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
 		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost,
-		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: contacts,
+		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(),
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }

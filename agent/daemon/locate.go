@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -21,7 +24,8 @@ import (
 
 // The first server can't know at which host the others will reach it, so it starts under its host name. If that doesn't
 // work for the second server, awa-agent join gives it another host. The service can't write its configuration, so the
-// agent keeps that host in its data directory. The host is final once a second agent is listed.
+// agent keeps that host in its data directory. The host is final once a second agent is listed, unless that is
+// outbound-only.
 
 // chosenName is the file in the data directory that has a chosenHost, in JSON.
 const chosenName = "host.json"
@@ -102,30 +106,43 @@ func (d *Daemon) keepHost(ctx context.Context, listed awa.Node) bool {
 }
 
 const (
-	// reachTimeout is how long isReachedAt waits for one agent.
+	// reachTimeout limits a ping of reach, or a request for one.
 	reachTimeout = 5 * time.Second
-	// reachTries is how many other agents it asks at most.
+	// reachTries is how many listed agents askToReach asks.
 	reachTries = 3
 )
 
 // isReachedAt reports whether another agent reaches this process at addr. If none can try that, this agent does.
 func (d *Daemon) isReachedAt(ctx context.Context, addr string) bool {
-	others := slices.DeleteFunc(slices.Clone(d.store.Agents()), func(n awa.Node) bool {
+	for reached := range d.askToReach(ctx, addr) {
+		return reached.Instance == d.instance
+	}
+	self, _, err := d.reach(ctx, addr)
+	return err == nil && self.Instance == d.instance
+}
+
+// askToReach has a few other agents ping addr, one after the other, and yields the results of those that answer. The agents
+// to join come last.
+func (d *Daemon) askToReach(ctx context.Context, addr string) iter.Seq[api.Reached] {
+	var others []string
+	for _, n := range d.store.Agents() {
 		seen, isChecked := d.seen(n)
-		return n.UID == d.store.Meta().UID || n.IsOutboundOnly() || (isChecked && !seen.Online)
-	})
-	for _, other := range others[:min(len(others), reachTries)] {
-		limited, cancel := context.WithTimeout(ctx, reachTimeout)
-		reached, err := d.client.Reach(limited, other.Addr(), addr)
-		cancel()
-		if err == nil {
-			return reached.Instance == d.instance
+		if n.UID != d.store.Meta().UID && !n.IsOutboundOnly() && (seen.Online || !isChecked) {
+			others = append(others, n.Addr())
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
-	defer cancel()
-	self, err := (&locator{Daemon: d}).Reach(ctx, addr)
-	return err == nil && self.Instance == d.instance
+	rand.Shuffle(len(others), reflect.Swapper(others))
+	others = append(others[:min(len(others), reachTries)], d.joinAddrs()...)
+	return func(yield func(api.Reached) bool) {
+		for _, other := range others {
+			limited, cancel := context.WithTimeout(ctx, reachTimeout)
+			reached, err := d.client.Reach(limited, other, addr)
+			cancel()
+			if err == nil && !yield(reached) {
+				return
+			}
+		}
+	}
 }
 
 var _ server.Locator = (*locator)(nil)
@@ -142,7 +159,7 @@ func (l *locator) ownEntry() (own awa.Node, isFinal bool) {
 	if !listed {
 		return l.Node(), true
 	}
-	isOtherAgent := func(n awa.Node) bool { return n.UID != "" && n.UID != own.UID }
+	isOtherAgent := func(n awa.Node) bool { return n.UID != "" && n.UID != own.UID && !n.IsOutboundOnly() }
 	isSetByUser := l.cfg.HostName == "" || own.Host != l.Node().Host
 	return own, isSetByUser || slices.ContainsFunc(l.store.Nodes(), isOtherAgent)
 }
@@ -204,13 +221,23 @@ func (l *locator) editHost(ctx context.Context, own awa.Node, to string) error {
 	return err
 }
 
-// Reach implements server.Locator. It uses a new client, because the agent's own remembers names and connections.
-func (l *locator) Reach(ctx context.Context, addr string) (awa.Self, error) {
-	cfg := api.ClientConfig{Dial: l.cfg.Dial}
-	if l.keys != nil {
-		cfg.Secure = l.keys.Secure
+// Reach implements server.Locator.
+func (l *locator) Reach(ctx context.Context, addr string) (self awa.Self, ip string, err error) {
+	return l.reach(ctx, addr)
+}
+
+// reach pings addr with a new client, because the agent's own remembers names, routes and connections.
+func (d *Daemon) reach(ctx context.Context, addr string) (self awa.Self, ip string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	cfg := api.ClientConfig{Dial: d.cfg.Dial, Names: api.NewNames(nil)}
+	defer cfg.Names.Close()
+	if d.keys != nil {
+		cfg.Secure = d.keys.Secure
 	}
 	client := api.NewClient(cfg)
 	defer client.Close()
-	return client.Ping(ctx, addr, true)
+	self, err = client.Ping(ctx, addr, true)
+	name, _, _ := awa.ParseAddr(addr, awa.DefaultPort) // the ping has reported a mistake
+	return self, cfg.Names.Answered(name), err
 }

@@ -17,7 +17,9 @@ func TestSetHost(t *testing.T) {
 	t.Parallel()
 	var dataDir string
 	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) {
-		cfg.HostName = cfg.Host
+		if dataDir == "" { // only the first start is without my_host
+			cfg.HostName = cfg.Host
+		}
 		dataDir = cfg.DataDir
 	}))
 	hostName := c.Nodes(0)["n0"].Host

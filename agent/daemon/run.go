@@ -100,6 +100,7 @@ func (d *Daemon) runListParts(quit, ctx context.Context) error {
 	if untilQuit.Err() != nil {
 		return nil
 	}
+	d.findRoutes(untilQuit, true) // or the first sweep would miss the contacts
 	d.warnOfLowFileLimit()
 	d.recorder.Begin(d.cfg.Name)
 	group, ctx := errgroup.WithContext(ctx)
@@ -110,7 +111,7 @@ func (d *Daemon) runListParts(quit, ctx context.Context) error {
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
-		d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered,
+		d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered, d.keepRoutes, d.borrowAddresses,
 	} {
 		group.Go(func() error { return ignoreCancel(run(untilQuit)) })
 	}

@@ -17,7 +17,7 @@ func (old answers) after(nodes []awa.NodeStatus, own string) answers {
 	for i := range nodes {
 		n := &nodes[i]
 		self := old[n.Node.UID]
-		if n.Verdict == awa.Online && n.Self != nil {
+		if hasAnswered(n) {
 			self = n.Self
 		}
 		if self != nil && n.Node.UID != "" && n.Node.UID != own {
@@ -25,6 +25,11 @@ func (old answers) after(nodes []awa.NodeStatus, own string) answers {
 		}
 	}
 	return all
+}
+
+// hasAnswered reports whether a node's agent has answered this agent itself in a sweep.
+func hasAnswered(n *awa.NodeStatus) bool {
+	return n.Verdict == awa.Online && n.Self != nil && len(n.ReportedBy) == 0
 }
 
 // channelOf returns the channel with an id in a ping answer.
@@ -46,7 +51,7 @@ type teammate struct {
 }
 
 // answered reports whether the teammate's answer is from the latest sweep.
-func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
+func (m teammate) answered() bool { return hasAnswered(m.status) }
 
 // hasCaughtUp reports whether the teammate had run long enough to have caught up with the others.
 func (m teammate) hasCaughtUp() bool { return m.hasRunFor(time.Minute) }

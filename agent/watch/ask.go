@@ -105,7 +105,7 @@ func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, 
 // needsOpinions reports whether other agents could change the verdict that the evidence so far would give.
 func (t *task) needsOpinions() bool {
 	switch {
-	case t.rests, t.isReached():
+	case t.rests, t.branch != nil, t.isReached():
 		return false
 	case t.Own == nil: // its ping is still under way, or this agent sends none
 		return !t.HasAgent

@@ -82,10 +82,16 @@ func (w *Watcher) witnessesOf(names []string) (ids []uint64) {
 	l := w.list.Load()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if l.believes {
+		return w.someContacts(l)
+	}
 	for _, name := range names {
 		entry := l.named(name)
 		if entry == nil || w.nodeOf(entry) == nil {
 			continue
+		}
+		for _, agent := range l.branchOf(entry) {
+			ids = append(ids, agent.ID)
 		}
 		last, _ := w.nodeOf(entry).evidence.Last()
 		for _, e := range last.Opinions {

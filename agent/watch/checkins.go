@@ -39,7 +39,7 @@ type checkInLog struct {
 type checkIn struct {
 	self       *awa.Self
 	at         time.Time
-	copyAt     time.Time // when a copy of the agent last checked in
+	copyAt     time.Time // when a copy or a namesake of the agent last checked in
 	hasStopped bool      // its process has said goodbye since
 	gotGoodbye bool      // it was answered with this agent's goodbye
 }
@@ -48,6 +48,9 @@ type checkIn struct {
 // stopping, it returns its goodbye at once.
 func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	l := &w.checkIns
+	if listed := w.list.Load(); listed != nil {
+		l.noteNamesake(self.UID, listed.named(self.Name))
+	}
 	l.add(&self, from.IsCopy)
 	select {
 	case <-time.After(checkInEvery):
@@ -78,6 +81,21 @@ func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 		c = checkIn{self: self, at: time.Now(), copyAt: c.copyAt, hasStopped: isSameProcess && c.hasStopped}
 	}
 	l.last[self.UID] = c
+}
+
+// noteNamesake notes the check-in of an agent that has the name of a node, if the node's own agent has checked in since the
+// previous one. node may be nil.
+func (l *checkInLog) noteNamesake(uid string, node *awa.Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	previous, isRepeat := l.last[uid]
+	if !isRepeat || node == nil || node.UID == uid {
+		return
+	}
+	if own := l.last[node.UID]; own.at.After(previous.at) {
+		own.copyAt = time.Now()
+		l.last[node.UID] = own
+	}
 }
 
 // answer returns the check-in's ping answer, with the health code of a copy if one runs. Nobody can ask that copy.
@@ -225,6 +243,8 @@ func (t *task) stoppedInstance() string {
 func (s *sweep) hasListener(last *awa.Self) bool {
 	return slices.ContainsFunc(s.list.agents, func(agent *awa.Node) bool {
 		_, answers := s.standing(agent)
-		return answers && !slices.Contains(last.NotOnline(), agent.ID)
+		missed := last.NotOnline()
+		isCutOff := len(missed) >= awa.MaxSees && agent.ID > missed[len(missed)-1]
+		return answers && !isCutOff && !slices.Contains(missed, agent.ID)
 	})
 }

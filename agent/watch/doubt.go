@@ -76,6 +76,14 @@ func (t *task) doubtReport(isBelieved bool) {
 	}
 }
 
+// doubtUnconfirmed marks the failure of an outbound-only agent whose contact has given no verdict in time.
+func (t *task) doubtUnconfirmed() {
+	if t.Own.IsFailure() {
+		t.Own = new(*t.Own)
+		t.Own.Doubt = verdict.ShortWait
+	}
+}
+
 // doubtOpinion is like doubtWait for the silence of an agent that got a time for its ping. Released agents don't allow for
 // the distance themselves.
 func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {

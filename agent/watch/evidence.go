@@ -29,7 +29,7 @@ func (p *ping) pinged(a attempt) {
 		}
 	}
 	// A restored server has another uid. It calls the other agents, but can't call an outbound-only one.
-	mayBeRestored := s.own.IsOutboundOnly() && a.self.Cluster == s.ours.Cluster
+	mayBeRestored := s.list.believes && a.self.Cluster == s.ours.Cluster
 	if e.IsAnswer() || mayBeRestored {
 		s.w.cfg.Heard(*t.entry, *a.self)
 	}

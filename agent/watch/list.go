@@ -16,7 +16,9 @@ type list struct {
 	agents []*awa.Node           // those that have registered, and accept connections
 	byKey  func() map[string]int // the indexes of the nodes, by awa.NameKey
 
-	outboundOnly int // how many other agents there are
+	outboundOnly []*awa.Node // the other agents
+	believes     bool        // this agent is outbound-only, or will be listed so
+	branches     sync.Map    // the results of branchOf, by From
 }
 
 // currentList returns the node list for the agent with a uid.
@@ -26,18 +28,19 @@ func (w *Watcher) currentList(uid string) *list {
 	if l != nil && l.uid == uid && len(nodes) > 0 && len(l.nodes) == len(nodes) && &l.nodes[0] == &nodes[0] {
 		return l
 	}
-	l = &list{nodes: nodes, uid: uid}
+	l = &list{nodes: nodes, uid: uid, believes: w.cfg.OutboundOnly}
 	for i := range nodes {
 		if nodes[i].UID == "" {
 			continue
 		}
 		if nodes[i].IsOutboundOnly() {
-			l.outboundOnly++
+			l.outboundOnly = append(l.outboundOnly, &nodes[i])
 		} else {
 			l.agents = append(l.agents, &nodes[i])
 		}
 		if nodes[i].UID == uid {
 			l.own = &nodes[i]
+			l.believes = l.own.IsOutboundOnly()
 		}
 	}
 	l.byKey = sync.OnceValue(func() map[string]int {

@@ -13,12 +13,15 @@ import (
 // missing returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
 // nodes in its share, at their last ping.
 func (s *sweep) missing() []uint64 {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
 	ids := []uint64{}
 	for i := range s.statuses {
 		t, st := &s.tasks[i], &s.statuses[i]
-		wasPinged := t.probes || t.inShare || t.asking != nil
+		wasPinged := t.probes || t.inShare || t.asking != nil || t.branch != nil
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
-		if wasPinged && hasFailed && st.Told == 0 {
+		hasNoWay := t.HasAgent && t.node.OnlyWitness != "" // see hasListener
+		if hasNoWay || (wasPinged && hasFailed && st.Told == 0) {
 			ids = append(ids, st.Node.ID)
 		}
 	}

@@ -166,19 +166,6 @@ func TestOutboundOnly_longWatchHidesNoDeath(t *testing.T) {
 	})
 }
 
-func TestOutboundOnly_labelDoesNotMakeAWatcher(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 2, OutboundOnly: 1, Pings: 1}, func(w *sim.World) {
-		w.Label("site", "b", "n2")
-		w.WatchFrom("p1", "b")
-		w.Begin()
-		for _, agent := range []string{"n1", "n2"} {
-			if r := w.Check(agent, sim.Usual); !strings.Contains(r.Text(), "only outbound-only agents have site=b") {
-				t.Errorf("%s says %q, want why p1 is not checked", agent, r.Text())
-			}
-		}
-	})
-}
-
 // While this process is paused, it takes no check-ins. That silence is its own.
 func TestOutboundOnly_pauseIsNoOutage(t *testing.T) {
 	withCluster(t, 1, func(s *scene) {

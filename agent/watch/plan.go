@@ -32,9 +32,10 @@ const (
 // task is a sweep's work on one node. Once the pings have begun, Watcher.mu guards what changes in it.
 type task struct {
 	verdict.Round
-	entry *awa.Node
-	node  *node
-	kind  awa.NodeKind
+	entry  *awa.Node
+	node   *node
+	kind   awa.NodeKind
+	branch []*awa.Node // see list.branchOf
 
 	probes     bool // this agent pings the node itself
 	rests      bool // the sweep leaves the node alone, and shows its last status
@@ -51,7 +52,7 @@ type task struct {
 // newTasks makes a task for each node in the scope. The caller holds w.mu.
 func (s *sweep) newTasks() {
 	add := func(entry *awa.Node) {
-		t := task{entry: entry, node: s.w.track(entry), kind: entry.Kind(), probes: true}
+		t := task{entry: entry, node: s.w.track(entry), kind: entry.Kind(), branch: s.list.branchOf(entry), probes: true}
 		t.node.plannedAt = s.began
 		t.Began = s.began
 		t.IsSelf = entry == s.list.own
@@ -63,7 +64,7 @@ func (s *sweep) newTasks() {
 		if t.HasAgent {
 			s.agents++
 		}
-		if s.scope.isCheck && t.kind == awa.KindPing {
+		if s.scope.isCheck && t.kind == awa.KindPing && t.branch == nil {
 			t.AnswerLasts = probe.AnswerLasts(len(s.list.nodes) - len(s.list.agents))
 		}
 		s.tasks = append(s.tasks, t)
@@ -96,6 +97,7 @@ func (s *sweep) plan() []*task {
 	for t := range s.each {
 		t.isHurried = s.hurries(t, now)
 		t.probes = !t.rests && s.isProber(t)
+		t.node.isReported = t.probes && t.branch != nil
 	}
 	if s.isShare() {
 		s.planShare(always)
@@ -122,7 +124,7 @@ func (s *sweep) hurries(t *task, now time.Time) bool {
 
 // planRests lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
 // can't cover many of them. It skips none that another agent misses, and none that have a pace of their own: those that
-// it pings, and outbound-only ones. Voters skip fewer, to notify sooner.
+// it pings, and those that check-ins report. Voters skip fewer, to notify sooner.
 func (s *sweep) planRests(isVoter bool) {
 	w := s.w
 	agentless := len(s.tasks) - s.agents
@@ -137,7 +139,7 @@ func (s *sweep) planRests(isVoter bool) {
 	for t := range s.each {
 		last, decidedAt := t.node.evidence.Last()
 		isRecent := !t.HasAgent && s.began.Sub(decidedAt) < every-w.cfg.Watch
-		isPaced := t.IsOutboundOnly || (t.kind == awa.KindPing && s.isProber(t))
+		isPaced := t.IsOutboundOnly || t.branch != nil || (t.kind == awa.KindPing && s.isProber(t))
 		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
 	}
 }

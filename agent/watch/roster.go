@@ -96,7 +96,7 @@ func (s *sweep) eachAgent(yield func(*awa.Node) bool) {
 			return
 		}
 	}
-	if s.list.own == nil && !s.w.cfg.OutboundOnly {
+	if s.list.own == nil {
 		yield(s.own)
 	}
 }
@@ -117,21 +117,23 @@ func (s *sweep) whoReaches(agent *awa.Node) *awa.Node {
 // isProber reports whether this agent probes a node in every sweep. One that can't ping keeps trying, to say why not.
 func (s *sweep) isProber(t *task) bool {
 	switch {
-	case t.HasAgent, t.IsSelf:
+	case t.IsSelf:
 		return true
+	case t.HasAgent:
+		return !s.list.believes || s.triesAgent(t)
+	case s.list.believes:
+		return s.probesForBranch(t)
 	case t.IsOutboundOnly, t.kind == awa.KindPing && s.ours.CantPing:
-		return mayProbe(s.own, t)
+		return s.own.HasLabels(t.entry.From())
 	}
 	return s.isWatcher(t, s.own.Name)
 }
 
-// mayProbe reports whether an agent is allowed to probe a node without an agent.
-func mayProbe(agent *awa.Node, t *task) bool {
-	return !agent.IsOutboundOnly() && agent.HasLabels(t.entry.From())
-}
-
 // callFor returns what to ask the prober of a node.
 func (s *sweep) callFor(t *task) probe.Call {
+	if t.branch != nil {
+		return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: min(len(t.branch), probe.Watchers)}
+	}
 	return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: s.rosterOf(t).senders,
 		IsSpare: !s.isWatcher(t, s.own.Name)}
 }
@@ -151,7 +153,7 @@ func (s *sweep) candidate(t *task, name string) *awa.Node {
 	if name != s.own.Name {
 		agent = s.list.named(name)
 	}
-	if agent == nil || !mayProbe(agent, t) {
+	if agent == nil || agent.IsOutboundOnly() || !agent.HasLabels(t.entry.From()) {
 		return nil
 	}
 	if self, answers := s.standing(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {

@@ -76,7 +76,8 @@ func showsServer(e *verdict.Evidence) bool {
 // noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
 // as when one has just taken its place, an earlier finding stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
-	if t.HasAgent || t.IsOutboundOnly || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
+	isSearched := !t.HasAgent && !t.IsOutboundOnly && t.branch == nil
+	if !isSearched || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
 		return
 	}
 	witness := s.witnessOf(t)

@@ -31,7 +31,7 @@ const (
 
 // isShare reports whether the sweep leaves nodes to other agents.
 func (s *sweep) isShare() bool {
-	return s.scope.background && s.scope.isWhole() && s.agents > awa.WatchAllMost
+	return s.scope.background && s.scope.isWhole() && s.agents > awa.WatchAllMost && !s.list.believes
 }
 
 // planShare limits the first pings to this agent's share and the agents with the uids in always. Those of them that were

@@ -26,7 +26,7 @@ func (s *sweep) pingSilent() {
 		}
 		ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(time.Now().Add(within)))
 		s.inquiries.Add(1)
-		call := probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: len(s.list.agents) + s.list.outboundOnly}
+		call := probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: len(s.list.agents)}
 		ping(ctx, call, func(r probe.Result) {
 			defer s.inquiries.Done()
 			cancel()

@@ -121,6 +121,10 @@ func (w *Watcher) collect(ctx context.Context, sc scope) *sweep {
 //
 // It skips the later waves if the sweep will be repeated.
 func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
+	if s.list.believes {
+		s.runBelieving()
+		return
+	}
 	timeout := s.w.cfg.PingTimeout
 	pings := s.plan()
 	if s.agents < len(s.tasks) {

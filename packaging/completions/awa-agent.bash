@@ -114,7 +114,7 @@ _awa_agent() {
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'doctor') words='-h --help -V --version --config --notify' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
-            'join') words='-h --help -V --version --my-host --web --outbound-only --my-name --label' ;;
+            'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'notify') words='-h --help -V --version' ;;
             'notify test') words='-h --help -V --version --config' ;;

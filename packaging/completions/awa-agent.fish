@@ -159,6 +159,7 @@ complete -c awa-agent -n "__awa_agent_at 'join'" -l version -s V -d 'Show the ve
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l web -x -d 'Serve the status page and metrics, without a key'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l outbound-only -d 'No other server can connect to this one, as behind NAT'
+complete -c awa-agent -n "__awa_agent_at 'join'" -l take-over -d 'This server replaces the one with its name, for example after a reinstallation'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-name -x -d 'Name of this node'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l label -x -d 'Label of this node'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l help -s h -d 'Show context-sensitive help'

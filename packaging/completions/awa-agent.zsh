@@ -225,6 +225,7 @@ _awa-agent_join() {
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
         '--outbound-only[No other server can connect to this one, as behind NAT]' \
+        '--take-over[This server replaces the one with its name, for example after a reinstallation]' \
         '--my-name=[Name of this node]:NAME: ' \
         '*--label=[Label of this node]:K=V: ' \
         '1::HOST:_hosts' \

@@ -45,6 +45,8 @@ type ClientConfig struct {
 	Names *Names
 	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
 	Dial Dial
+	// Reroute, if not nil, returns the host:port at which to connect to the agent at addr.
+	Reroute func(addr string) string
 	// Redial opens a second connection if the first takes over 250 ms, and keeps the quicker one. It helps a caller that has
 	// only a few seconds on a lossy network. MaxOpen doesn't count the second one.
 	Redial bool
@@ -91,6 +93,9 @@ func NewClient(cfg ClientConfig) *Client {
 	}
 	if cfg.Dial == nil {
 		c.cfg.Dial = dialSocket
+	}
+	if cfg.Reroute == nil {
+		c.cfg.Reroute = func(addr string) string { return addr }
 	}
 	if cfg.Redial {
 		c.cfg.Dial = withRedial(c.cfg.Dial)

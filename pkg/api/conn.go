@@ -21,7 +21,7 @@ func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (c
 	err error) {
 	conn = opened
 	if conn == nil {
-		conn, waited, err = c.open(ctx, addr, toAgent)
+		conn, waited, err = c.open(ctx, c.cfg.Reroute(addr), toAgent)
 		if err != nil {
 			return nil, waited, err
 		}

@@ -37,6 +37,7 @@ func (c *Client) SetHost(ctx context.Context, addr, host string) error {
 // Reached is the result of a ping that an agent has sent for a client.
 type Reached struct {
 	Instance string         // of the process that answered; see awa.Self
+	IP       string         // at which it answered, if the target has a name; released agents leave it empty
 	Failure  *awa.PingError // nil if a process answered
 }
 
@@ -45,7 +46,7 @@ func (c *Client) Reach(ctx context.Context, addr, target string) (Reached, error
 	req := request{method: methodPost, path: wire.PathReach, body: wire.ReachBody{Addr: target}, bound: PushBound()}
 	reached, err := ask(ctx, c, addr, req, func(body wire.ReachAnswer, _ *response) (Reached, error) {
 		if body.Error == "" {
-			return Reached{Instance: body.Instance}, nil
+			return Reached{Instance: body.Instance, IP: body.IP}, nil
 		}
 		stage := awa.Stage(awa.CleanText(string(body.Stage)))
 		return Reached{Failure: &awa.PingError{Stage: stage, Err: errors.New(awa.CleanText(body.Error))}}, nil

@@ -172,6 +172,29 @@ func (n *Names) Remember(host, addr string) {
 	}
 }
 
+// IsUnresolved reports whether the last lookup of host has failed.
+//
+// Deprecated: only awa-agent needs it.
+func (n *Names) IsUnresolved(host string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[host]
+	return h != nil && h.err != nil
+}
+
+// Borrow gives an unresolved name the address that another server has for it. Only connections to agents use that, and only
+// until a lookup succeeds.
+//
+// Deprecated: only awa-agent needs it.
+func (n *Names) Borrow(host, addr string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h := n.hosts[host]; h != nil && h.err != nil && !slices.Contains(h.addrs, addr) {
+		h.addrs = []string{addr}
+		h.gone = true
+	}
+}
+
 // Remembered returns the last addresses of host in the order to try them, even if it is Gone. It starts no lookup.
 //
 // Deprecated: only awa-agent needs it. Use Addresses.

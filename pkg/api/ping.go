@@ -49,7 +49,7 @@ func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, d
 	usePooled := !opts.fresh && c.pool.has(addr)
 	if !usePooled {
 		dialed := time.Now()
-		started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
+		started := c.connector.start(ctx, c.cfg.Reroute(addr), func(conn net.Conn, err error) {
 			if err != nil {
 				finish(awa.Self{}, connectError(err, addr))
 				return

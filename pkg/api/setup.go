@@ -39,7 +39,7 @@ func (c *Client) pingOnNewConn(ctx context.Context, addr string, req request, op
 	var waited time.Duration
 	if conn == nil {
 		var err error
-		conn, waited, err = c.open(ctx, addr, toAgent)
+		conn, waited, err = c.open(ctx, c.cfg.Reroute(addr), toAgent)
 		if err != nil {
 			return awa.Self{}, blameShortage(err, waited, began)
 		}

@@ -30,6 +30,7 @@ func (s Self) Check() error {
 		s.Crash.check(),
 		s.Loss.check(),
 		s.Echoes.check(),
+		checkEach("devices", s.Devices, DeviceResult.check),
 		checkRange("the size of channels", len(s.Channels), MaxChannels),
 		checkEach("channels", s.Channels, Channel.check),
 		checkNumber("db_state", s.State),

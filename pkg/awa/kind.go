@@ -116,7 +116,7 @@ func LaterKinds() []NodeKind {
 			later = append(later, row.kind)
 		}
 	}
-	return append(later, KindOutboundOnly)
+	return append(later, KindOutboundOnly, KindReported)
 }
 
 // Knows reports whether the agent's version knows a kind. If not, it takes a node of that kind for a dead agent.

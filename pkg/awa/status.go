@@ -127,6 +127,10 @@ type Self struct {
 	Loss  *Loss  `json:"loss,omitempty"`
 	// Echoes is set if the agent measures the loss of nodes that are watched by ping.
 	Echoes *Echoes `json:"echoes,omitempty"`
+	// Devices is set only in the report of an outbound-only agent. It is sorted by id.
+	//
+	// Deprecated: see DeviceResult.
+	Devices []DeviceResult `json:"devices,omitempty"`
 }
 
 // NotOnline returns the ids of the nodes that were not online in the agent's last sweep, at most MaxSees. It returns

@@ -11,8 +11,6 @@ import (
 type Unwatched struct {
 	From  map[string]string
 	Nodes []Node
-
-	isOutboundLabel bool // an outbound-only agent has the labels, but probes nothing
 }
 
 // LabelsText names the missing labels: "the label site=b", or "the labels net=bmc site=b".
@@ -23,9 +21,6 @@ func (u Unwatched) LabelsText() string {
 	}
 	for _, key := range slices.Sorted(maps.Keys(u.From)) {
 		words = append(words, key+"="+u.From[key])
-	}
-	if u.isOutboundLabel {
-		words = append(words, "(except outbound-only ones, which probe nothing)")
 	}
 	return strings.Join(words, " ")
 }
@@ -44,14 +39,13 @@ func FindUnwatched(list, nodes []Node) []Unwatched {
 		if !known {
 			i = len(groups)
 			index[key] = i
-			isOutbound := func(agent Node) bool { return agent.IsOutboundOnly() && agent.HasLabels(from) }
-			groups = append(groups, Unwatched{From: from, isOutboundLabel: slices.ContainsFunc(list, isOutbound)})
+			groups = append(groups, Unwatched{From: from})
 		}
 		groups[i].Nodes = append(groups[i].Nodes, n)
 	}
 	return slices.DeleteFunc(groups, func(g Unwatched) bool {
 		return slices.ContainsFunc(list, func(n Node) bool {
-			return n.UID != "" && !n.IsOutboundOnly() && n.HasLabels(g.From)
+			return n.UID != "" && n.HasLabels(g.From)
 		})
 	})
 }

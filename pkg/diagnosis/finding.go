@@ -52,9 +52,7 @@ type Finding struct {
 	// WatchFrom are labels of agents, such as "site=b": those that a node without a watcher requires, or one that would
 	// suit an unreachable node. Watchers are the agents that should watch the node, and are not online.
 	WatchFrom string
-	// IsLabelOutboundOnly is set if an outbound-only agent has the labels that a node without a watcher requires.
-	IsLabelOutboundOnly bool
-	Watchers            []string
+	Watchers  []string
 	// Queue is what the subjects of NotAsked wait for.
 	Queue Queue
 	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.

@@ -42,19 +42,20 @@ func Answered(st awa.ClusterStatus) bool { return hasCurrentSign(st, showsAnswer
 
 // hasCurrentSign reports whether a node outside the agent's server shows a sign that is newer than the last silence.
 func hasCurrentSign(st awa.ClusterStatus, showsSign func(*awa.NodeStatus) bool) bool {
-	ownHost := ""
+	var own awa.Node
 	for i := range st.Nodes {
 		if st.Nodes[i].Node.Name == st.Agent {
-			ownHost = st.Nodes[i].Node.Host
+			own = st.Nodes[i].Node
 		}
 	}
-	onOneServer := ownHost == "" || IsLoopbackHost(ownHost) // such as a demo, which needs no network
+	onOneServer := own.Host == "" || IsLoopbackHost(own.Host) // such as a demo, which needs no network
 	maxAge := max(recent, sinceLastSilence(st))
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		isCurrent := signAge(n) <= maxAge
-		local := !onOneServer && (n.Node.Host == ownHost || IsLoopbackHost(n.Node.Host))
-		if n.Node.Name != st.Agent && !local && isCurrent && showsSign(n) {
+		local := !onOneServer && (n.Node.Host == own.Host || IsLoopbackHost(n.Node.Host))
+		isInBranch := own.IsOutboundOnly() && n.Node.Kind() != awa.KindAgent // it also answers without the branch's line
+		if n.Node.Name != st.Agent && !local && !isInBranch && isCurrent && showsSign(n) {
 			return true
 		}
 	}

@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"cmp"
 	"net/netip"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -54,10 +53,6 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		v.addWatchers(&f, n)
 	case NoSuchWatcher:
 		f.WatchFrom = LabelsText(n.Node.From())
-		from := n.Node.From()
-		f.IsLabelOutboundOnly = slices.ContainsFunc(v.Nodes, func(other awa.NodeStatus) bool {
-			return other.Node.IsOutboundOnly() && other.Node.HasLabels(from)
-		})
 	case Restarting:
 		f.Severity = awa.SeverityWarning
 		f.Announced = n.Goodbye.At

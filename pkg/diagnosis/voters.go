@@ -125,7 +125,10 @@ func (a Agent) votersCondition() awa.Condition {
 	st.Voters = slices.Sorted(slices.Values(st.Voters))
 	voters := VotersOf(st)
 	leaderless := a.Leaderless > MaxElectionTime && a.NotReached.Of == 0 // an agent that nobody reaches hears of no leader
+	isOutOfSight := func(n awa.NodeStatus) bool { return n.NotChecked() && slices.Contains(st.Voters, n.Node.Name) }
 	switch {
+	case st.Isolated && slices.ContainsFunc(st.Nodes, isOutOfSight): // only its contacts could tell
+		return awa.Condition{}
 	case voters.Count() == 0 && !leaderless: // it may learn of them soon
 		return awa.Condition{}
 	case voters.Count() == 0:

@@ -35,8 +35,8 @@ func (v *view) watchersOf(n *awa.NodeStatus) []*awa.NodeStatus {
 		return all
 	}
 	for _, agent := range v.agents() {
-		isWitness := len(n.ReportedBy) == 0 || n.ReportedBy[0] == agent.Node.Name
-		if isWitness && agent.Node.HasLabels(from) {
+		isWitness := len(n.ReportedBy) > 0 && n.ReportedBy[0] == agent.Node.Name
+		if isWitness || (len(n.ReportedBy) == 0 && agent.Node.HasLabels(from)) {
 			all = append(all, agent)
 		}
 	}
@@ -48,7 +48,10 @@ func (v *view) watchersOf(n *awa.NodeStatus) []*awa.NodeStatus {
 // expected for as long as that absence.
 func (v *view) addWatchers(f *Finding, n *awa.NodeStatus) {
 	for _, agent := range v.watchersOf(n) {
-		if agent.Verdict == awa.Online {
+		if agent.NotChecked() && n.Node.Kind() != awa.KindAgent { // its reports don't arrive
+			v.addWatchers(f, agent)
+		}
+		if agent.Verdict == awa.Online || agent.NotChecked() || slices.Contains(f.Watchers, agent.Node.Name) {
 			continue
 		}
 		f.Watchers = append(f.Watchers, agent.Node.Name)
@@ -61,10 +64,10 @@ func (v *view) addWatchers(f *Finding, n *awa.NodeStatus) {
 	}
 }
 
-// agentsOf returns the nodes of a status that are meant to have an agent that others can ask.
+// agentsOf returns the nodes of a status that are meant to have an agent.
 func agentsOf(st awa.ClusterStatus) (all []*awa.NodeStatus) {
 	for i := range st.Nodes {
-		if n := &st.Nodes[i].Node; n.Kind() == awa.KindAgent && !n.IsOutboundOnly() {
+		if st.Nodes[i].Node.Kind() == awa.KindAgent {
 			all = append(all, &st.Nodes[i])
 		}
 	}

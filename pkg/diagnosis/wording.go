@@ -168,9 +168,6 @@ func (f Finding) wording() wording {
 		return listenersAway
 	case f.Cause == NoWatcher && f.WatchFrom == "":
 		return witnessAway
-	case f.Cause == NoSuchWatcher && f.IsLabelOutboundOnly:
-		w.why = "only outbound-only agents have {watchFrom}, and they probe nothing"
-		w.do = "give an ordinary agent the label {watchFrom}, or watch {nodes} with a local check"
 	case f.Queue != NoQueue:
 		w.why = queueWordings[f.Queue]
 		w.do = "ask again in {queueTime}"

@@ -50,7 +50,7 @@ func (r Result) meshViews() []*meshView {
 		}
 	}
 	for _, n := range r.all {
-		if n.Verdict != awa.Online || n.Self == nil {
+		if n.Verdict != awa.Online || n.Self == nil || n.Node.IsOutboundOnly() { // it need not reach the others
 			continue
 		}
 		v := &meshView{agent: n.Node.Name, id: n.Node.ID, unseen: map[uint64]bool{}, lastID: awa.MaxNumber,

@@ -57,7 +57,7 @@ func (r Result) reach(agent, n *awa.NodeStatus, agents int) Reach {
 	isObserver := agent.Node.Key() == awa.NameKey(r.Status.Agent)
 	hasOwnResult := n.Told == 0 && len(n.ReportedBy) == 0
 	switch {
-	case n.Node.IsOutboundOnly(), agent.Node.IsOutboundOnly() && n.Node.Kind().IsCounted():
+	case n.Node.IsOutboundOnly(), agent.Node.IsOutboundOnly() && n.Node.From() == nil:
 		return ReachUnwatched
 	case n.Verdict == awa.Unjudged:
 		return ReachUnknown

@@ -82,7 +82,8 @@ func whyNotBack(st awa.ClusterStatus, n awa.NodeStatus, maxAge time.Duration) st
 // of its own before it reports awa.NotReached, so that code is missing right after a start.
 func isMissedByMost(st awa.ClusterStatus, node awa.Node) bool {
 	others := filter(st.Nodes, func(n awa.NodeStatus) bool {
-		return n.Node.ID != node.ID && n.Verdict == awa.Online && n.Self != nil && n.Self.NotOnline() != nil
+		isPeer := n.Node.ID != node.ID && !n.Node.IsOutboundOnly()
+		return isPeer && n.Verdict == awa.Online && n.Self != nil && n.Self.NotOnline() != nil
 	})
 	missing := count(others, func(n awa.NodeStatus) bool { return slices.Contains(n.Self.NotOnline(), node.ID) })
 	return 2*missing > len(others)

@@ -17,6 +17,7 @@ var ruleTexts = map[string]string{
 	"loses_packets":     "it loses packets and answered a moment ago",
 	"only_others_reach": "another agent reaches it, but {agent} does not",
 	"others_reach":      "another agent reaches it",
+	"believed":          "{agent} is outbound-only and relies on the agents that it reports to",
 	"only_calls":        "its agent calls {agent}, but does not answer",
 	"nobody_reaches":    "no agent reaches it",
 	"reported_missing":  "other agents report it missing",

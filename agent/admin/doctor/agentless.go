@@ -17,7 +17,8 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 	var unchecked []awa.Node
 	own := e.ownNode()
 	for _, n := range e.list().nodes {
-		if n.Kind() == awa.KindPing && own.HasLabels(n.From()) && !own.IsOutboundOnly() {
+		mayWatch := own.HasLabels(n.From()) && (n.From() != nil || !own.IsOutboundOnly())
+		if n.Kind() == awa.KindPing && mayWatch {
 			unchecked = append(unchecked, n)
 		}
 	}

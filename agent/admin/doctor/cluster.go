@@ -113,6 +113,7 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 	for _, a := range all {
 		listed[a.node.UID] = !a.joining && a.node.UID != ""
 	}
+	all = slices.DeleteFunc(all, e.isLeftToAgent)
 	return slices.DeleteFunc(all, func(a answer) bool { return a.joining && a.err == nil && listed[a.self.UID] })
 }
 

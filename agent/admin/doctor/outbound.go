@@ -1,7 +1,9 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"are-we-alive/pkg/awa"
@@ -14,11 +16,27 @@ func withOutboundOnly(found []Finding) []Finding {
 		`In that case, set "outbound_only": true and restart the agent`)...)
 }
 
-// outboundServers returns the other outbound-only servers as the local agent last saw them, because doctor can't ping
-// them. Without that agent, they are not judged.
-func (e *exam) outboundServers() []awa.NodeStatus {
+// isLeftToAgent reports whether a failed ping means nothing, because the local agent has other ways than doctor: it is
+// outbound-only, or has borrowed the address of a name.
+func (e *exam) isLeftToAgent(a answer) bool {
+	lookup, isLookup := errors.AsType[*net.DNSError](a.err)
+	isUnresolved := isLookup && lookup.IsNotFound // a failing name server is a fault of its own
+	if a.own || a.joining || (!e.OutboundOnly && !isUnresolved) || e.isWell(a) {
+		return false
+	}
+	seen, isKnown := byID(e.status())[a.node.ID]
+	return seen.Verdict == awa.Online || (e.OutboundOnly && isKnown)
+}
+
+// unpingedServers returns the agents for which doctor has no ping, as the local agent last saw them. Without that agent,
+// they are not judged.
+func (e *exam) unpingedServers() []awa.NodeStatus {
+	isPinged := map[uint64]bool{}
+	for _, a := range e.answers() {
+		isPinged[a.node.ID] = true
+	}
 	nodes := slices.DeleteFunc(slices.Clone(e.list().nodes), func(n awa.Node) bool {
-		return !n.IsOutboundOnly() || e.isOwnNode(n)
+		return n.Kind() != awa.KindAgent || isPinged[n.ID] || e.isOwnNode(n)
 	})
 	if len(nodes) == 0 {
 		return nil
@@ -39,7 +57,7 @@ func (e *exam) outboundServers() []awa.NodeStatus {
 
 // countReports says how many other outbound-only servers are online.
 func (e *exam) countReports() []Finding {
-	all := e.outboundServers()
+	all := slices.DeleteFunc(e.unpingedServers(), func(n awa.NodeStatus) bool { return !n.Node.IsOutboundOnly() })
 	online := 0
 	for _, n := range all {
 		if n.Verdict == awa.Online {

@@ -60,7 +60,7 @@ func TestLook_labelOfAnOutboundOnlyAgent(t *testing.T) {
 	w.nodes[2] = w.nodes[2].WithOutboundOnly(true)
 	w.nodes[2].Labels = site
 	w.nodes = append(w.nodes, awa.Node{ID: 9, Name: "printer", Host: "192.0.2.9", Port: 1}.WithPing().WithFrom(site))
-	if got := print(Look(t.Context(), w.server(t))); !strings.Contains(got, "except outbound-only ones") {
-		t.Errorf("doctor finds\n%s\nwant why the label doesn't count", got)
+	if got := print(Look(t.Context(), w.server(t))); strings.Contains(got, "site=b") {
+		t.Errorf("doctor finds\n%s\nwant the label to count", got)
 	}
 }

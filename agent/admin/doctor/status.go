@@ -100,7 +100,7 @@ func (e *exam) pinged() awa.ClusterStatus {
 			st.Isolated = false
 		}
 	}
-	for _, n := range e.outboundServers() {
+	for _, n := range e.unpingedServers() {
 		st.Nodes = append(st.Nodes, n)
 		if n.Verdict == awa.Online {
 			st.Isolated = false
@@ -135,7 +135,7 @@ func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, hasOpinion 
 		answers[a.node.ID] = a
 	}
 	for i, n := range st.Nodes {
-		if id := n.Node.ID; hasFailed(n) && id != 0 && !n.Node.IsOutboundOnly() {
+		if id := n.Node.ID; hasFailed(n) && answers[id].node.ID != 0 {
 			st.Nodes[i] = e.reconsider(answers[id], opinionsOf(witness.Agent, byWitness[id]), byAgent[id])
 		}
 	}

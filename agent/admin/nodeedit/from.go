@@ -66,3 +66,6 @@ func (f From) SetFields(fields map[string]any, old awa.Node) {
 		RemoveKey(fields, old, awa.KeyFrom)
 	}
 }
+
+// Matches reports whether an agent has the labels that f sets.
+func (f From) Matches(agent awa.Node) bool { return agent.HasLabels(f.applyTo(nil)) }

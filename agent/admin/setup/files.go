@@ -10,7 +10,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 
 	"are-we-alive/agent/admin/system"
@@ -52,12 +51,12 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	case len(missing) > 0:
 		didConfig = "Added " + keysOf(missing) + " to"
 	}
-	if s.changesWeb() && s.file.Has("web") {
-		text, err = replace(text, setting{"web", strconv.Quote(s.web)})
+	for _, with := range s.replaced {
+		text, err = replace(text, with)
 		if err != nil {
 			return changed, fmt.Errorf("%s: %w", s.ConfigFile, err)
 		}
-		didConfig = "Set " + keysOf(append(missing, setting{key: "web"})) + " in"
+		didConfig = "Set " + keysOf(slices.Concat(missing, s.replaced)) + " in"
 	}
 	if didConfig != "Kept" {
 		for _, want := range missing {
@@ -70,6 +69,15 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	}
 	return changed, s.Printf(s.Out, "%s the cluster key: %s\n%s the configuration: %s\n", didKey, s.KeyFile, didConfig,
 		s.ConfigFile)
+}
+
+// set makes write add a setting, or replace its value.
+func (s *Server) set(to setting) {
+	if s.file.Has(to.key) {
+		s.replaced = append(s.replaced, to)
+	} else {
+		s.wanted = append(s.wanted, to)
+	}
 }
 
 // insert adds line as the first member of a JSON object, and keeps the rest of the text unchanged.

@@ -40,7 +40,7 @@ const chooseTimeout = 30 * time.Second
 // chooseHosts finds the hosts at which this server and the contact reach each other, and prints them. It changes the
 // contact's host if necessary, and makes write add my_host. If no host works, it only warns: a script may open the firewall
 // or add the names in its next step.
-// An outbound-only server keeps its host, and nobody tries to reach it.
+// An outbound-only server needs neither: nobody connects to it, and it keeps using the addresses given to join.
 func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
@@ -59,11 +59,14 @@ func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) 
 		return fmt.Errorf("%s is outbound-only, so nothing was changed: join through %s instead", listed.Name,
 			cmp.Or(contactsAmong(c.nodes), "another server"))
 	}
+	if s.isOutboundOnly {
+		return nil
+	}
 	chosen := listed
 	chosen.Host = c.contactHost(ctx, listed)
 	own := c.ownHost(ctx, chosen)
 	var choices []string
-	if !s.isHostSet && !s.isOutboundOnly {
+	if !s.isHostSet {
 		choices = append(choices, own+" for this server")
 	}
 	if chosen.Host != listed.Host {
@@ -121,6 +124,9 @@ func (c *chooser) contactHost(ctx context.Context, listed awa.Node) string {
 		}
 		tried = found
 	}
+	if awa.StageOf(failure) == awa.StageResolve && len(c.otherAgents()) > 0 { // the agent gets the address from them
+		return listed.Host
+	}
 	c.Printf(c.Out, "Warning: %s is listed at %s, which %s can't reach (%s).\nMake that host work here, or set my_host "+
 		"on %[1]s to a host that all servers reach and restart its agent.\n", listed.Name, listed.Addr(), c.host, failure.Error())
 	return listed.Host
@@ -148,9 +154,6 @@ func isAddress(host string) bool { return net.ParseIP(host) != nil }
 
 // ownHost returns the host at which the cluster reaches this server, or most likely will. peer is the contact's node.
 func (c *chooser) ownHost(ctx context.Context, peer awa.Node) string {
-	if c.isOutboundOnly {
-		return c.host
-	}
 	if c.isHostSet && c.Start == nil { // the agent may run elsewhere, as in a container that is not started yet
 		return c.host
 	}
@@ -192,7 +195,7 @@ func (c *chooser) ownCandidates(ctx context.Context, peer awa.Node) []string {
 	if hasDomain && !isAddress(peer.Host) && !strings.Contains(c.host, ".") && !slices.Contains(all, full) {
 		all = append(all, full)
 	}
-	return preferAddress(all, host.AddressTo(ctx, peer.Addr()))
+	return preferAddress(all, cmp.Or(host.AddressTo(ctx, peer.Addr()), host.AddressTo(ctx, c.contact.addr())))
 }
 
 // guess returns the host to use if the cluster can't try the candidates: the first name that DNS resolves to this

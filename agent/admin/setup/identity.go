@@ -21,6 +21,7 @@ func (s *Server) SetName(name string) error {
 	if old := s.file.Text("my_name"); s.file.Has("my_name") && old != name {
 		return fmt.Errorf("%s has a different my_name, %s: change it there", s.ConfigFile, old)
 	}
+	s.name = name
 	s.wanted = slices.DeleteFunc(s.wanted, func(w setting) bool { return w.key == "my_name" }) // from ReadHere
 	s.wanted = append(s.wanted, setting{"my_name", strconv.Quote(name)})
 	return nil

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"
 )
 
@@ -68,6 +70,9 @@ func (s *Server) JoinLine(ctx context.Context) (string, error) {
 // contacts returns the first argument of the join command: this server, or other servers if it is outbound-only.
 func (s *Server) contacts(ctx context.Context) string {
 	if s.isOutboundOnly {
+		if given := s.joinSetting(); len(given) > 0 { // the listed addresses may not work in its branch
+			return awa.ShellWord(strings.Join(given, ","))
+		}
 		nodes, _ := s.listedNodes(ctx) // on error, there are no contacts
 		return contactsAmong(nodes)
 	}
@@ -86,16 +91,25 @@ func contactText(host string, port awa.Port) string {
 	return awa.ShellWord(awa.Addr(host, port)) // a shell may expand the brackets of an IPv6 address
 }
 
-// joinHosts returns the hosts at which a new server may reach this server. Until a second server has joined, nothing
-// shows which of them works.
+// joinHosts returns the hosts at which a new server may reach this server: its listed host, and its addresses for a site
+// that can't look up its name.
 func (s *Server) joinHosts(ctx context.Context) []string {
-	if s.isHostSet {
-		return []string{s.host}
+	hosts := []string{s.host}
+	if !s.isHostSet {
+		var err error
+		if hosts, err = s.askHosts(ctx); err != nil {
+			hosts = host.Candidates(ctx, s.host)
+		}
 	}
-	if hosts, err := s.askHosts(ctx); err == nil {
+	if diagnosis.IsLoopbackHost(hosts[0]) || (s.isHostSet && isAddress(s.host)) {
 		return hosts
 	}
-	return host.Candidates(ctx, s.host)
+	for _, address := range host.Addresses() {
+		if !slices.Contains(hosts, address) {
+			hosts = append(hosts, address)
+		}
+	}
+	return hosts
 }
 
 // askHosts asks the local agent for the hosts under which it can be listed.

@@ -38,9 +38,17 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 		}
 	}
 	if ownCluster == "" { // a member keeps its host
+		if err := s.checkName(ctx, keys, at); err != nil {
+			return err
+		}
 		if err := s.chooseHosts(ctx, keys, at); err != nil {
 			return err
 		}
+	}
+	switch {
+	case s.isOutboundOnly && err == nil:
+		s.keepContacts(peers)
+	case ownCluster == "":
 		s.wanted = append(s.wanted, setting{"join", "[" + strconv.Quote(at.Text) + "]"})
 	}
 	changed, err := s.write(keys)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goccy/go-json"
+
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/list/store"
@@ -97,4 +99,26 @@ func (s *Server) listedNodes(ctx context.Context) ([]awa.Node, error) {
 		return list.Nodes, nil
 	}
 	return store.ReadNodes(filepath.Join(s.DataDir, "awa.db"))
+}
+
+// joinSetting returns the addresses in the configuration's join.
+func (s *Server) joinSetting() (addrs []string) {
+	if s.file.Has("join") && json.Unmarshal(s.file.Fields["join"], &addrs) != nil {
+		return []string{s.file.Text("join")}
+	}
+	return addrs
+}
+
+// keepContacts makes write add the peers to the configuration's join, through which an outbound-only agent reports.
+func (s *Server) keepContacts(peers []Peer) {
+	addrs := s.joinSetting()
+	for _, p := range peers {
+		if !slices.Contains(addrs, p.Text) {
+			addrs = append(addrs, p.Text)
+		}
+	}
+	if len(addrs) > len(s.joinSetting()) {
+		text, _ := json.Marshal(addrs) // strings can always be encoded
+		s.set(setting{"join", string(text)})
+	}
 }

@@ -36,8 +36,12 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
+			flags := awa.ShellWord(s.ConfigFile)
+			if s.TakeOver {
+				flags += " --take-over"
+			}
 			_, err = fmt.Fprintf(s.Out, "systemd isn't running here, so start the agent yourself: awa-agent run --config %s\n"+
-				"%s%s\n", awa.ShellWord(s.ConfigFile), alternative, next)
+				"%s%s\n", flags, alternative, next)
 			return err
 		}
 		if awaitsOutbound {
@@ -64,7 +68,8 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	return s.Check(ctx, "-o", "table", "-H", addr, "-k", s.KeyFile)
 }
 
-// missesAgent reports whether the local agent can't reach an agent that others reach.
+// missesAgent reports whether the local agent can't reach an agent that others may reach. It gives the agent time to
+// get the addresses that it can't look up.
 func (s *Server) missesAgent(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -73,10 +78,19 @@ func (s *Server) missesAgent(ctx context.Context) bool {
 		return false
 	}
 	defer client.Close()
-	seen, _ := client.ClusterStatus(ctx, s.localAddr, false) // on error, it has no nodes
-	return slices.ContainsFunc(seen.Nodes, func(n awa.NodeStatus) bool {
-		return n.Node.UID != "" && n.Verdict == awa.Unreachable
-	})
+	isMissed := func(n awa.NodeStatus) bool {
+		return n.Node.UID != "" && (n.Verdict == awa.Unreachable || (n.Verdict == awa.Offline && n.Asked == 0))
+	}
+	awaitsAddress := func(n awa.NodeStatus) bool { return isMissed(n) && n.Stage == awa.StageResolve }
+	var seen awa.ClusterStatus
+	for {
+		if now, err := client.ClusterStatus(ctx, s.localAddr, false); err == nil {
+			seen = now
+		}
+		if !slices.ContainsFunc(seen.Nodes, awaitsAddress) || backoff.Wait(ctx, time.Second/2) != nil {
+			return slices.ContainsFunc(seen.Nodes, isMissed)
+		}
+	}
 }
 
 // awaitOnline starts the service, if there is one, and waits until the agent at addr sees the local agent online.
@@ -114,7 +128,8 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 	}
 }
 
-// SeenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees.
+// SeenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees. With TakeOver, it
+// also gives the local agent its node.
 func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	self, err := s.ping(ctx)
 	if err != nil {
@@ -130,6 +145,11 @@ func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 		return err
 	}
 	i := slices.IndexFunc(seen.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == self.UID })
+	if i < 0 && s.TakeOver {
+		if err := s.takeOver(ctx, client, addr, self, seen.Nodes); err != nil {
+			return fmt.Errorf("take over the node %s: %w", self.Name, err)
+		}
+	}
 	if i < 0 {
 		return errors.New("it isn't on the node list")
 	}

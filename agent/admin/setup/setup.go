@@ -1,8 +1,9 @@
 // Package setup sets up a server for awa-agent init and join: it writes the cluster key and the configuration, starts
 // the service, and waits until the agent is online.
 //
-// It keeps what exists, except that --web replaces the key web, and writes each file atomically. So a command that was
-// interrupted can be run again, and does the rest. Join writes nothing until it has checked the token and the cluster.
+// It keeps what exists, except that --web replaces the key web and an outbound-only server adds to the key join. It writes
+// each file atomically, so a command that was interrupted can be run again, and does the rest.
+// Join writes nothing until it has checked the token and the cluster.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
@@ -33,6 +34,7 @@ type Server struct {
 	ConfigFile, KeyFile, DataDir string
 
 	Root     bool // this process runs as root
+	TakeOver bool // Join gives this server the node with its name, whichever agent has it
 	Hostname func() (string, error)
 	// Start starts the service, or restarts it if its files changed, and reports whether it did either. It is nil
 	// without systemd.
@@ -54,6 +56,8 @@ type Server struct {
 	port      awa.Port
 	localAddr string    // HOST:PORT at which this server reaches its agent
 	wanted    []setting // what write adds, unless the configuration has the key
+	replaced  []setting // what write changes
+	name      string    // the value of --my-name, or ""
 	web       string    // the value of --web, or ""
 	isPrivate bool      // new files are for this user alone, and not for the service
 

@@ -30,7 +30,7 @@ func (s *Server) SetWeb(value string) error {
 	if err != nil {
 		return fmt.Errorf("--web: %w", err)
 	}
-	s.wanted = append(s.wanted, setting{"web", strconv.Quote(value)})
+	s.set(setting{"web", strconv.Quote(value)})
 	return nil
 }
 

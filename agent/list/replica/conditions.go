@@ -61,10 +61,10 @@ func otherAddress(entry, want awa.Node) string {
 
 // awaitsNode is the condition of this agent while it may not replace a silent node that has its name.
 func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
-	at := r.cfg.Node().Addr()
-	detail := fmt.Sprintf("the agent at %s has the name of node %s, which is silent at %s", at, entry.Name, entry.Addr())
-	do := fmt.Sprintf("wait: it replaces the node after %v. To do that now, start it with --take-over, or run "+
-		"`awa-agent node remove %s`", words.Duration(r.cfg.Timing.Vacate), entry.Name)
+	detail := fmt.Sprintf("a newly installed agent is named %s, but that node still belongs to an agent that is offline",
+		entry.Name)
+	do := fmt.Sprintf("wait: it gets the node after %v. To do that now, run awa-agent join again with --take-over",
+		words.Duration(r.cfg.Timing.Vacate))
 	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
 }
 
@@ -99,9 +99,8 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
 		do = "if this lasts, run `check_awa -v` to see why it can't be changed"
 	case namesake.UID != "":
-		detail = fmt.Sprintf("%s has the name of node %s, which is silent at %s", who, namesake.Name, namesake.Addr())
-		do = fmt.Sprintf("wait: it replaces the node after %v. To do that now, run `awa-agent node remove %s`",
-			words.Duration(r.cfg.Timing.Vacate), namesake.Name)
+		detail = fmt.Sprintf("a new agent at %s is named %s, like the offline node at %s", at, name, namesake.Addr())
+		do = "if it replaces that server, run awa-agent join there again with --take-over. Otherwise give it another my_name"
 	case namesake.Name != "": // its node was added before
 		detail = who + " has not registered as node " + namesake.Name + " yet"
 		do = "see why in the log of " + name

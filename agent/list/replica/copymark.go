@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"are-we-alive/pkg/awa"
 )
 
 // An agent that has found another process with its uid at its listed address is a copy, and remembers that. Otherwise
@@ -54,5 +56,24 @@ func (r *Replica) setCopyMark(isCopy bool) {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.log.Warn("can't record whether this agent is a copy", "file", path, "error", err)
+	}
+}
+
+// namesakeFile has the uid of an agent with this agent's name that was running beside it. So this is another server, and
+// not that one after a reinstallation.
+const namesakeFile = "namesake-of"
+
+func (r *Replica) isNamesake(entry awa.Node) bool {
+	uid, err := os.ReadFile(filepath.Join(r.cfg.Dir, namesakeFile))
+	return err == nil && string(uid) == entry.UID
+}
+
+func (r *Replica) noteNamesake(entry awa.Node) {
+	if r.isNamesake(entry) {
+		return
+	}
+	path := filepath.Join(r.cfg.Dir, namesakeFile)
+	if err := os.WriteFile(path, []byte(entry.UID), 0o600); err != nil {
+		r.log.Warn("can't record that another server has this name", "file", path, "error", err)
 	}
 }

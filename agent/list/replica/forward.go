@@ -114,8 +114,8 @@ func (r *Replica) forwardTargets(hops int) []string {
 	if hops > 0 {
 		return online
 	}
-	for _, addr := range r.cfg.Contacts {
-		if !slices.Contains(online, addr) && !slices.Contains(offline, addr) {
+	for _, addr := range append([]string{r.contactsAnswer().addr}, r.cfg.Contacts...) {
+		if addr != "" && !slices.Contains(online, addr) && !slices.Contains(offline, addr) {
 			online = append(online, addr)
 		}
 	}

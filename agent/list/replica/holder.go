@@ -97,10 +97,18 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	occupantUnknown := seen.unidentified > 0 && seen.reachedUs == 0
 	addedForUs := addedByHand && !occupantUnknown
 	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
+	if slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh }) {
+		r.noteNamesake(entry)
+	}
+	hasLeft := slices.ContainsFunc(results, func(p probeResult) bool { return p.hasLeft })
 	switch {
 	case seen.alive > 0:
 		return namesakes(entry, r.cfg.Node().Addr())
-	case mostReachUs, addedForUs, restored, r.majorityConfirmsSilence(results, r.cfg.Timing.Vacate):
+	case mostReachUs, addedForUs, restored:
+		return awa.Condition{}
+	case r.isNamesake(entry) && !hasLeft:
+		return namesakes(entry, r.cfg.Node().Addr())
+	case r.majorityConfirmsSilence(results, r.cfg.Timing.Vacate):
 		return awa.Condition{}
 	}
 	return r.awaitsNode(entry)

@@ -38,30 +38,44 @@ func TestClaimBlocked(t *testing.T) {
 			if test.own {
 				r.uid = testlist.UID(1)
 			}
-			if got := (&registrar{Replica: r}).claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != test.code {
+			if got := (&registrar{Replica: r}).tryClaim(t, r.list.Nodes()[0]); got.Code != test.code {
 				t.Errorf("it says %+v", got)
 			}
 		})
 	}
 }
 
-// If no other agent answers, the agent's own pings decide. The holder must be silent without interruption.
+// tryClaim returns what keeps the agent from taking an entry now.
+func (r *registrar) tryClaim(t *testing.T, entry awa.Node) awa.Condition {
+	return r.claimBlocked(entry, r.probeHolder(t.Context(), entry, statusTimeout))
+}
+
+// If no other agent answers, the agent's own pings decide. A server that has run beside the holder never takes its node,
+// which would hide the holder's death.
 func TestClaimBlocked_alone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net := &network{}
-		r := &registrar{Replica: net.newReplica(t, newList(t, 1))}
-		entry := r.list.Nodes()[0]
-		for i, want := range []awa.HealthCode{awa.Unlisted, awa.Duplicate, awa.Unlisted, ""} {
-			net.pingAnswers = nil
-			if want == awa.Duplicate {
-				net.pingAnswers = map[string]awa.Self{entry.Addr(): {UID: entry.UID, Name: entry.Name}}
+	for name, test := range map[string]struct {
+		answersAt int // the look at which the holder answers
+		want      []awa.HealthCode
+	}{
+		"reinstalled": {-1, []awa.HealthCode{awa.Unlisted, ""}},
+		"namesake":    {1, []awa.HealthCode{awa.Unlisted, awa.Duplicate, awa.Duplicate, awa.Duplicate}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			net := &network{}
+			r := &registrar{Replica: net.newReplica(t, newList(t, 1))}
+			entry := r.list.Nodes()[0]
+			for i, want := range test.want {
+				net.pingAnswers = nil
+				if i == test.answersAt {
+					net.pingAnswers = map[string]awa.Self{entry.Addr(): {UID: entry.UID, Name: entry.Name}}
+				}
+				if got := r.tryClaim(t, entry); got.Code != want {
+					t.Errorf("%s: at look %d it says %+v", name, i, got)
+				}
+				time.Sleep(r.cfg.Timing.Vacate) // simulated
 			}
-			if got := r.claimBlocked(t.Context(), entry); got.Code != want {
-				t.Errorf("at look %d it says %+v", i, got)
-			}
-			time.Sleep(r.cfg.Timing.Vacate) // simulated
-		}
-	})
+		})
+	}
 }
 
 func TestProbeResultOf_temporaryNodeThatHasLeft(t *testing.T) {

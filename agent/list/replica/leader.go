@@ -18,7 +18,7 @@ func (r *Replica) Leader() string {
 	if c, backed := r.leaderClaim(); backed {
 		return c.leader
 	}
-	return ""
+	return r.contactsAnswer().leader
 }
 
 // Voters returns the voters' uids: Raft's set on a voter, and the leader's set on other agents.
@@ -26,7 +26,7 @@ func (r *Replica) Leader() string {
 // changed while this agent was down.
 func (r *Replica) Voters() []string {
 	m := r.list.Meta()
-	if r.Leader() == "" {
+	if r.Leader() == "" || r.contactsAnswer().leader != "" {
 		return r.newestVoters().UIDs
 	}
 	isVoter := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)

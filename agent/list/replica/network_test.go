@@ -46,6 +46,7 @@ type reply struct {
 func (n *network) newReplica(t *testing.T, list List) *Replica {
 	n.list = list
 	return New(Config{List: list, Peers: n, Dir: t.TempDir(), Instance: "this", Seen: seenAs(nil),
+		Node:        func() awa.Node { return awa.Node{} },
 		WhyNoLeader: func() string { return "" }, Log: slog.New(slog.DiscardHandler)})
 }
 

@@ -19,6 +19,20 @@ func (r *Replica) isOutboundOnly(uid string) bool {
 	return n.IsOutboundOnly()
 }
 
+// contactsAnswer returns the last answer of an online agent that knows a leader, if this agent is outbound-only and so
+// need not reach that leader. Otherwise it is zero.
+func (r *Replica) contactsAnswer() answer {
+	if !r.cfg.Node().IsOutboundOnly() {
+		return answer{}
+	}
+	for _, n := range r.list.Agents() {
+		if a := r.peer(n.UID).answer; a.leader != "" && !n.IsOutboundOnly() && r.online(n.UID) {
+			return a
+		}
+	}
+	return answer{}
+}
+
 // RefuseOutboundOnly returns an error if a status has running agents that would take an outbound-only node for dead.
 func RefuseOutboundOnly(st awa.ClusterStatus) error {
 	var older []string
@@ -66,7 +80,7 @@ func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
 // agent. Its list may have a wrong address, and nobody can bring it the correction.
 func (r *Replica) seekAgents(ctx context.Context) {
 	agents := r.otherAgents()
-	if slices.ContainsFunc(agents, func(n awa.Node) bool { return !r.offline(n.UID) }) {
+	if slices.ContainsFunc(agents, func(n awa.Node) bool { return r.online(n.UID) }) {
 		return
 	}
 	addrs := slices.Clone(r.cfg.Contacts)

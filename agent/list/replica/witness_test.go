@@ -106,7 +106,7 @@ func TestHolder_unevenReach(t *testing.T) {
 				if got := r.mustNotVote(t.Context(), statusTimeout); got != test.isCopy {
 					t.Errorf("isCopy = %v, want %v", got, test.isCopy)
 				}
-				if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != test.move {
+				if got := r.tryClaim(t, r.list.Nodes()[0]); got.Code != test.move {
 					t.Errorf("the move is blocked by %+v, want %q", got, test.move)
 				}
 			})
@@ -118,7 +118,7 @@ func TestHolder_unevenReach(t *testing.T) {
 func TestHolder_namesakeBehindWitness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newClaimant(t, "new", map[string]view{"n1": hearsFrom("n7")})
-		if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != awa.Duplicate {
+		if got := r.tryClaim(t, r.list.Nodes()[0]); got.Code != awa.Duplicate {
 			t.Errorf("the claim is blocked by %+v, want DUPLICATE", got)
 		}
 	})
@@ -137,7 +137,7 @@ func TestHolder_previousProcess(t *testing.T) {
 					return misses(n)
 				}
 				r := newClaimant(t, uid, map[string]view{"n1": stale, "n2": stale})
-				if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code == awa.Duplicate || got.Code == "" {
+				if got := r.tryClaim(t, r.list.Nodes()[0]); got.Code == awa.Duplicate || got.Code == "" {
 					t.Errorf("the claim is blocked by %+v, want it to wait", got)
 				}
 			})

@@ -11,6 +11,7 @@ type Rule string
 
 // The rules. Their values appear in JSON.
 const (
+	Believed        Rule = "believed"
 	ChecksIn        Rule = "checks_in"
 	Answers         Rule = "answers"
 	IsSelf          Rule = "is_self"
@@ -47,6 +48,7 @@ var rules = []struct {
 	name  Rule
 	apply func(facts) Decision
 }{
+	{Believed, facts.believed},
 	{ChecksIn, facts.checksIn},
 	{Answers, facts.answersNow},
 	{IsSelf, facts.isSelf},
@@ -133,6 +135,13 @@ func (f facts) lacksAttempt() bool {
 
 // isAway reports whether the node was not online at the last decision, and has not answered since.
 func (f facts) isAway() bool { return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed) }
+
+func (f facts) believed() (d Decision) {
+	if e := f.round.Belief; e != nil {
+		return Decision{Verdict: e.Status.Verdict, Basis: e, IsNew: !e.Ended.Before(f.round.Began)}
+	}
+	return d
+}
 
 // checksIn relies on Decide to pass over a check-in that has expired.
 func (f facts) checksIn() (d Decision) {

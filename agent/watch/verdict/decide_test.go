@@ -94,9 +94,11 @@ func stories() []story {
 		return Round{Own: &Evidence{Outcome: Answered, Self: &awa.Self{Instance: "i1"}}, IsOutboundOnly: true}
 	}
 	noCheckIn := func() Round { return Round{Own: silence(""), IsOutboundOnly: true, IsSpare: true} }
+	belief := &Evidence{Outcome: Answered, By: "n2", Status: &awa.NodeStatus{Verdict: awa.Online}}
 	stopped := noCheckIn()
 	stopped.StoppedInstance = "i1"
 	return []story{
+		{"a contact's word", awa.Online, Believed, []Round{{Own: silence(""), Belief: belief}}},
 		{"a check-in of 20 s", awa.Online, ChecksIn, append([]Round{checkIn()}, times(4, noCheckIn)...)},
 		{"a check-in of 25 s", awa.Offline, NobodyReaches, append([]Round{checkIn()}, times(5, noCheckIn)...)},
 		{"a goodbye after a check-in", awa.Offline, NobodyReaches, []Round{checkIn(), stopped}},

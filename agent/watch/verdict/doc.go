@@ -6,6 +6,7 @@
 // The first rule that applies decides. An answer or a failure is certain if it has no [Doubt].
 //
 //	   rule              if                                                              the node is
+//	 0 Believed          this agent is outbound-only, and doesn't reach it itself        as its contact says
 //	 1 ChecksIn          it is outbound-only, and an agent has heard from it in 20 s     online
 //	 2 Answers           it has answered this agent during the sweep                     online
 //	 3 IsSelf            it is this agent, and nothing else answers at its address       online

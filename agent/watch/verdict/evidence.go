@@ -47,6 +47,8 @@ type Evidence struct {
 	Reporters int
 	// IsHearsay is set if the agent that was asked has the result from another agent.
 	IsHearsay bool
+	// Status is that agent's whole verdict; see Round.Belief.
+	Status *awa.NodeStatus
 
 	// The rest is as in awa.NodeStatus.
 	AnswersPing     bool

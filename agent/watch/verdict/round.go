@@ -14,6 +14,8 @@ type Round struct {
 	Own *Evidence
 	// Opinions has one entry for each agent that was asked, those that probe the node all the time first.
 	Opinions []*Evidence
+	// Belief is what an outbound-only agent takes in place of its own attempt, or nil. It has a Status.
+	Belief *Evidence
 	// Report sums up what the ping answers of a long list say of the node, or is nil.
 	Report *Evidence
 	// Call is the last request of the node's agent since it first missed a ping, or nil.
@@ -32,7 +34,7 @@ type Round struct {
 	StoppedInstance string
 	// IsSpare is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
 	IsSpare bool
-	// LacksWatcher is set if this agent may not probe the node: it lacks the node's labels, or is outbound-only.
+	// LacksWatcher is set if this agent may not probe the node, because it lacks the node's labels.
 	LacksWatcher bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
@@ -70,7 +72,7 @@ func (round *Round) hasMiss() bool {
 
 // isOutdated reports whether a decision makes the node online by an answer that no longer counts.
 func (round *Round) isOutdated(d Decision) bool {
-	return d.Verdict == awa.Online && round.hasExpired(d.Basis)
+	return d.Verdict == awa.Online && round.Belief == nil && round.hasExpired(d.Basis)
 }
 
 // hasExpired reports whether an answer is too old for the round, or is the check-in of a process that has stopped.

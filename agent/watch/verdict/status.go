@@ -13,6 +13,10 @@ func (d Decision) Status(node *awa.Node, began, now time.Time) awa.NodeStatus {
 	e := d.Basis
 	st := awa.NodeStatus{Node: *node, Verdict: d.Verdict, Stage: e.Stage, Symptom: e.Symptom, Error: e.Error, RTT: e.RTT,
 		Self: e.Self, Skew: e.Skew, SkewError: e.SkewError, Told: e.Reporters, Age: e.Age, AnswersPing: e.AnswersPing}
+	if e.Status != nil {
+		st = *e.Status
+		st.Node = *node
+	}
 	isEarlier := e.Ended.Before(began) || !d.IsNew || d.Rule == LosesPackets
 	if isEarlier && !e.Ended.IsZero() {
 		st.Age += now.Sub(e.Ended)
@@ -20,6 +24,7 @@ func (d Decision) Status(node *awa.Node, began, now time.Time) awa.NodeStatus {
 	}
 	st.Age = min(st.Age.Round(time.Millisecond), awa.MaxAge)
 	switch {
+	case e.Status != nil:
 	case d.Rule == WitnessAway:
 		st.ReportedBy = []string{e.By}
 	case d.Verdict != awa.Online:

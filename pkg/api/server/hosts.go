@@ -15,8 +15,8 @@ type Locator interface {
 	Hosts(ctx context.Context) []string
 	// SetHost lists this agent under host, now and after a restart.
 	SetHost(ctx context.Context, host string) error
-	// Reach pings addr, with a new lookup and a new connection.
-	Reach(ctx context.Context, addr string) (awa.Self, error)
+	// Reach pings addr, with a new lookup and a new connection. If addr has a name, ip is the address that answered.
+	Reach(ctx context.Context, addr string) (self awa.Self, ip string, err error)
 }
 
 // reachTimeout is the timeout of the ping for POST /v1/reach.
@@ -62,9 +62,9 @@ func (h *handler) reach(r *request) error {
 	}
 	bounded, cancel := context.WithTimeout(context.Background(), reachTimeout)
 	defer cancel()
-	self, err := h.locator.Reach(bounded, awa.Addr(host, port))
+	self, ip, err := h.locator.Reach(bounded, awa.Addr(host, port))
 	if err == nil {
-		return answer(r.RequestCtx, wire.ReachAnswer{Instance: self.Instance})
+		return answer(r.RequestCtx, wire.ReachAnswer{Instance: self.Instance, IP: ip})
 	}
 	failure := &awa.PingError{Stage: awa.StageReply, Err: err}
 	errors.As(err, &failure) // replaces failure if err has a stage

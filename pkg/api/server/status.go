@@ -120,9 +120,10 @@ func (h *handler) answerStatus(r *request, q awa.StatusQuery, form statusForm) e
 // only agents use, and the duplicate of the checks. If long is set, it also removes the output of checks that don't
 // fail.
 func trimmed(n awa.NodeStatus, long bool) awa.NodeStatus {
-	if n.Self != nil && (n.Self.Hears != nil || n.Self.Checks != nil) {
+	if n.Self != nil && (n.Self.Hears != nil || n.Self.Devices != nil || n.Self.Checks != nil) {
 		self := *n.Self
 		self.Hears = nil
+		self.Devices = nil
 		self.Checks = nil
 		n.Self = &self
 	}

@@ -234,6 +234,33 @@ func (p *process) CheckIn(ctx context.Context, addr string, self awa.Self, fresh
 	return theirs, nil
 }
 
+// ClusterStatus implements watch.Listener.
+func (p *process) ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error) {
+	c, err := p.dial(ctx, addr, false)
+	if err != nil {
+		return awa.ClusterStatus{}, err
+	}
+	const replyMargin = 100 * time.Millisecond
+	deadline, _ := ctx.Deadline()
+	q := awa.StatusQuery{Cached: cached, Nodes: nodes, Within: max(time.Millisecond, time.Until(deadline)-replyMargin)}
+	var status awa.ClusterStatus
+	err = c.do(ctx, func() {
+		answered := make(chan awa.ClusterStatus, 1)
+		go func() {
+			st, _ := c.peer.status.Check(q)
+			answered <- st
+		}()
+		select {
+		case status = <-answered:
+		case <-ctx.Done():
+		}
+	})
+	if err != nil {
+		return awa.ClusterStatus{}, err
+	}
+	return status, nil
+}
+
 // fetchLedger implements notify.Agent.Fetch.
 func (p *process) fetchLedger(ctx context.Context, addr, channel string) (ledger []byte, err error) {
 	c, err := p.dial(ctx, addr, false)

@@ -36,10 +36,28 @@ func (j *Judge) mayStayQuiet(agent *server, within time.Duration) bool {
 // awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node that is not pinged "not
 // checked": it has lost the only agent with a way to it.
 func (j *Judge) awaitsOnlyWitness(agent, node *server, within time.Duration) bool {
+	if agent.isOutboundOnly && j.lacksContact(agent, node, within) {
+		return true
+	}
 	return j.anyAgent(func(witness *server) bool {
 		wasLost := !j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) })
 		return wasLost && j.mayBeOnlyWitness(witness, node)
 	})
+}
+
+// lacksContact reports whether an outbound-only agent has no way of its own to a node, and has been without a contact within
+// some time.
+func (j *Judge) lacksContact(agent, node *server, within time.Duration) bool {
+	hasWay := func(to *server) bool { return j.knowsWay(agent, to, within) }
+	return !hasWay(node) && j.lately(within).ever(func(m *moment) bool {
+		return !j.anyAgent(func(other *server) bool { return hasWay(other) && m.answers(agent, other) })
+	})
+}
+
+// knowsWay reports whether an outbound-only agent has had time to find its way to a node, some time ago.
+func (j *Judge) knowsWay(agent, to *server, ago time.Duration) bool {
+	isBlocked := func(m *moment) bool { return m.paths[route{agent, to}].blocked }
+	return to.isPinged() && !j.lately(rareAttempts+ago).ever(isBlocked)
 }
 
 // mayBeOnlyWitness reports whether an agent, when it last reached a node without an agent, had a way that others lacked.

@@ -76,14 +76,14 @@ func unless(isTrue bool, wrong string) string {
 // fitsNotChecked reports whether an agent has a reason to say that a node is not checked, or that it is checked again.
 func (j *Judge) fitsNotChecked(m *moment, from, node *server, isRaised bool) bool {
 	if isRaised {
-		return !m.mayTry(from, node) || m.of(node).onlyFrom != "" || m.mayLackAddress(from, node)
+		return from.isOutboundOnly || !m.mayTry(from, node) || m.of(node).onlyFrom != "" || m.mayLackAddress(from, node)
 	}
 	return j.anySource(from, node, func(source *server) bool { return m.mayTry(source, node) })
 }
 
 // anySource reports whether something holds for an agent whose result about a node another agent may pass on.
 func (j *Judge) anySource(from, node *server, holds func(source *server) bool) bool {
-	if node.isPinged() && !j.hasLongList() {
+	if node.isPinged() && !j.hasLongList() && !from.isOutboundOnly {
 		return holds(from)
 	}
 	return slices.ContainsFunc(j.servers, func(s *server) bool { return s.hasAgent() && holds(s) })

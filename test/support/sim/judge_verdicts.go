@@ -106,6 +106,8 @@ func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
 		return NeedlesslyUnjudged
 	case isCalledAlive, n.Verdict == awa.Unjudged:
 		return ""
+	case a.by.server.isOutboundOnly && n.Asked > 0 && !(j.knowsWay(a.by.server, node, 0) && j.isSurelyReached(a, n, node)):
+		return "" // that is its contact's verdict, which is judged there
 	case j.isSurelyReached(a, n, node), j.isSurelyReachedByOthers(a, node):
 		return AliveIsDead
 	}
@@ -115,6 +117,9 @@ func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
 // lagOf returns how much older than its sweep the facts behind a verdict can be.
 func (j *Judge) lagOf(a answer, n *awa.NodeStatus, node *server) time.Duration {
 	lag := j.lag(a.by.server, node)
+	if a.by.server.isOutboundOnly && (n.Verdict != awa.Online || len(n.ReportedBy) > 0) {
+		lag = max(lag, resultLasts) + 2*sweepEvery // it repeats its contact's last background check
+	}
 	// A check waits less than a second for a node under maintenance.
 	isTooFar := j.now().roundTrip(a.by.server, node) > time.Second/2 &&
 		j.before(a, time.Second).ever(func(m *moment) bool { return m.of(node).isMaintained(a.SweptAt) })

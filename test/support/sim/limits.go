@@ -21,6 +21,8 @@ const (
 	closedPortWithin = 80 * time.Second
 	// reportLasts is how long after its last report an outbound-only node is online.
 	reportLasts = 20 * time.Second
+	// rareAttempts is how often an outbound-only agent tries an agent that it has never reached.
+	rareAttempts = 5 * time.Minute
 	// A server gets one ping a second, averaged over pingWindow. An agent sends at most pingsPerSecond, and
 	// at most pingBurst at once.
 	pingWindow     = 30 * time.Second

@@ -130,7 +130,7 @@ func (p *process) startEcho(ctx context.Context, host string, sent func(), done 
 }
 
 func (p *process) checkMayProbe(host string) {
-	if to := p.w.byHost[host]; p.server.isOutboundOnly && !to.hasAgent() {
+	if to := p.w.byHost[host]; p.server.isOutboundOnly && !p.w.now().isBranchOf(p.server, to) {
 		p.w.t.Errorf("%s is outbound-only, and has probed %s", p.server.name, to.name)
 	}
 }

@@ -130,7 +130,7 @@ func (m *moment) leaderOf(s *server) awa.Node {
 	if m.leader == nil {
 		return awa.Node{}
 	}
-	if m.mayAnswer(s, m.leader) || m.mayAnswer(m.leader, s) {
+	if s.isOutboundOnly || m.mayAnswer(s, m.leader) || m.mayAnswer(m.leader, s) {
 		return m.of(m.leader).node
 	}
 	return awa.Node{}

@@ -127,6 +127,7 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		f.arrangeNodes()
 		f.arrangeChannels()
 		f.hideDevices(int(lasts.Seconds()))
+		f.closePorts(int(lasts.Seconds()))
 		counts = w.Judge().Counts
 		w.Begin()
 		f.play(t, int(lasts.Seconds()))
@@ -228,6 +229,22 @@ func (f *fate) hideDevices(seconds int) {
 	}
 	for _, name := range admitted {
 		f.schedule(f.IntN(seconds), func() { f.rebootOf(name, f.duration()) })
+	}
+}
+
+// closePorts lets half of the outbound-only agents reach only one agent, for some seconds.
+func (f *fate) closePorts(seconds int) {
+	ordinary := f.agents[:len(f.agents)-f.options.OutboundOnly]
+	for _, name := range f.agents[len(ordinary):] {
+		if f.oneIn(2) {
+			continue
+		}
+		for _, agent := range f.shuffled(ordinary)[1:] {
+			if f.claim(name+" to "+agent, seconds) {
+				f.Block(name, agent, true)
+				f.schedule(seconds, func() { f.Block(name, agent, false) })
+			}
+		}
 	}
 }
 

@@ -182,7 +182,7 @@ func (r receiver) Reach(ctx context.Context) error {
 // connect waits for the server's link, as a connection attempt does.
 func (r receiver) connect(ctx context.Context) error {
 	for range connectWithin / time.Second {
-		if r.w.now().of(r.from).linked {
+		if m := r.w.now(); m.of(r.from).linked && !m.lacksLine(r.from) {
 			return nil
 		}
 		if err := pause(ctx, time.Second); err != nil {

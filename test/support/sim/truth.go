@@ -14,6 +14,7 @@ type moment struct {
 	siteDelay time.Duration // the round trip between servers whose labels "site" differ
 	pingLimit int           // how many pings a second reach the nodes without an agent together, or 0 for all
 	sitesCut  bool
+	lineless  string // the site whose line is down, or ""
 	dnsIsDown bool
 
 	clusterName string
@@ -93,9 +94,11 @@ func (m *moment) reaches(from, to *server) bool {
 	}
 	a, b := m.of(from), m.of(to)
 	areConnected := a.linked && b.powered && b.linked && !b.unrouted
-	isCut := m.sitesCut && a.site() != b.site()
+	isCut := (m.sitesCut && a.site() != b.site()) || m.lacksLine(from) != m.lacksLine(to)
 	return areConnected && !isCut && !m.paths[route{from, to}].blocked
 }
+
+func (m *moment) lacksLine(s *server) bool { return m.lineless != "" && m.lineless == m.of(s).site() }
 
 func (m *moment) roundTrip(from, to *server) time.Duration {
 	if m.siteDelay == 0 || m.of(from).site() == m.of(to).site() {
@@ -119,7 +122,14 @@ func (m *moment) mayTry(agent, node *server) bool {
 	site := m.of(node).onlyFrom
 	isAllowed := site == "" || site == m.of(agent).site()
 	isAble := node.kind != awa.KindPing || !m.of(agent).cantPing
-	return isAllowed && isAble && (!agent.isOutboundOnly || node.isPinged())
+	return isAllowed && isAble && (!agent.isOutboundOnly || node.isPinged() || m.isBranchOf(agent, node))
+}
+
+// isBranchOf reports whether a node is watched from an agent's site, and all agents there are outbound-only.
+func (m *moment) isBranchOf(agent, node *server) bool {
+	site := m.of(node).onlyFrom
+	isOrdinary := func(st *state) bool { return st.node.UID != "" && !st.node.IsOutboundOnly() && st.site() == site }
+	return site != "" && site == m.of(agent).site() && !slices.ContainsFunc(m.states, isOrdinary)
 }
 
 // mayLackAddress reports whether an agent can't look up the name of a node, which it may never have needed.
@@ -129,7 +139,7 @@ func (m *moment) mayLackAddress(agent, node *server) bool {
 
 // mayAnswer reports whether a node would answer an agent's probe, or report to it, unless packets are lost.
 func (m *moment) mayAnswer(agent, node *server) bool {
-	if agent.isOutboundOnly && !node.hasAgent() {
+	if agent.isOutboundOnly && !node.hasAgent() && !m.isBranchOf(agent, node) {
 		return false
 	}
 	if node.kind == awa.KindPing {

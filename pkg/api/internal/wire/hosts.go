@@ -20,6 +20,7 @@ type ReachBody struct {
 // ReachAnswer is the answer to POST /v1/reach. It has either Instance, or Stage and Error.
 type ReachAnswer struct {
 	Instance string    `json:"instance,omitempty"`
+	IP       string    `json:"ip,omitempty"` // at which a name was reached
 	Stage    awa.Stage `json:"stage,omitempty"`
 	Error    string    `json:"error,omitempty"`
 }

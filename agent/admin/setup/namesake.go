@@ -1,0 +1,64 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/admin/nodeedit"
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// checkName returns an error if another running server has this server's name. If that is unknown, the agent decides.
+func (s *Server) checkName(ctx context.Context, keys []trust.Key, at contact) error {
+	if s.TakeOver {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
+	defer cancel()
+	client, err := system.NewClient(keys, awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	hostName, _ := s.Hostname() // without it, no node matches
+	name := cmp.Or(s.name, s.file.Text("my_name"), hostName)
+	for began := time.Now(); ctx.Err() == nil; backoff.Wait(ctx, time.Second) {
+		status, _ := client.ClusterStatus(ctx, at.addr(), false, name)
+		i := slices.IndexFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })
+		if i < 0 {
+			break
+		}
+		n := status.Nodes[i]
+		// A temporary node can be replaced by a server that starts before it leaves.
+		if n.Node.UID == "" || n.Verdict != awa.Online || n.Node.Ephemeral != "" {
+			break
+		}
+		if n.Age < time.Since(began) { // an older report may be from this server, before its reinstallation
+			return fmt.Errorf("another running server is already named %s, so nothing was changed: add --my-name with "+
+				"another name, or --take-over if this server replaces it", n.Node.Name)
+		}
+	}
+	return nil
+}
+
+// takeOver has the agent at addr give the local agent the node with its name, if another agent has that node.
+func (s *Server) takeOver(ctx context.Context, client *api.Client, addr string, self awa.Self, nodes []awa.NodeStatus) error {
+	i := slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(self.Name) })
+	if i < 0 || nodes[i].Node.UID == "" {
+		return nil
+	}
+	old := nodes[i].Node
+	fields := map[string]any{"id": old.ID, "name": old.Name, "uid": self.UID, "host": s.host, "port": s.port}
+	edit, err := nodeedit.Parse(awa.Update, fields, old.Changed)
+	if err == nil {
+		_, _, err = client.Edit(ctx, addr, edit.Edit(), 0)
+	}
+	return err
+}

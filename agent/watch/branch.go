@@ -1,0 +1,133 @@
+package watch
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/probe"
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// A branch's device is a node without an agent whose From only outbound-only agents match. They probe it, and their
+// check-ins carry the results, which count as their opinions. Nobody is asked about it.
+
+// These keep a check-in within the size of a ping answer.
+const (
+	maxDevices     = 250
+	maxDeviceError = 80 // bytes
+)
+
+// branchOf returns the agents that may probe a node if it is a branch's device, and otherwise nil.
+func (l *list) branchOf(entry *awa.Node) []*awa.Node {
+	if len(l.outboundOnly) == 0 || entry.Extra[awa.KeyFrom] == nil || entry.Kind() == awa.KindAgent {
+		return nil
+	}
+	key := string(entry.Extra[awa.KeyFrom])
+	if known, ok := l.branches.Load(key); ok {
+		return known.([]*awa.Node)
+	}
+	var branch []*awa.Node
+	from := entry.From()
+	hasLabels := func(agent *awa.Node) bool { return agent.HasLabels(from) }
+	if !slices.ContainsFunc(l.agents, hasLabels) {
+		for _, agent := range l.outboundOnly {
+			if hasLabels(agent) {
+				branch = append(branch, agent)
+			}
+		}
+	}
+	l.branches.Store(key, branch)
+	return branch
+}
+
+// probesForBranch reports whether this agent is one of the first probe.Watchers of a device's branch that are able to probe
+// it. The caller holds w.mu.
+func (s *sweep) probesForBranch(t *task) bool {
+	ahead := 0
+	for _, agent := range t.branch {
+		if agent == s.own {
+			return ahead < probe.Watchers
+		}
+		if n := s.w.nodeOf(agent); n == nil || n.self == nil || (!n.evidence.IsDown() && s.reportsOn(n.self, t)) {
+			ahead++
+		}
+	}
+	return false
+}
+
+func (s *sweep) reportsOn(agent *awa.Self, t *task) bool {
+	return agent.Knows(awa.KindReported) && s.canJudge(agent, t.kind)
+}
+
+// deviceResults returns the value of awa.Self.Devices.
+func (w *Watcher) deviceResults(l *list) (all []awa.DeviceResult) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range l.nodes {
+		entry := &l.nodes[i]
+		n := w.nodeOf(entry)
+		if n == nil || !n.isReported || !isSameTarget(*n.entry, *entry) || len(all) == maxDevices {
+			continue
+		}
+		if e := n.evidence.Own(); e != nil {
+			all = append(all, awa.DeviceResult{
+				ID: entry.ID, Age: min(e.Age+time.Since(e.Ended), awa.MaxAge).Round(time.Millisecond),
+				RTT:   e.RTT.Round(time.Microsecond),
+				Stage: e.Stage, Symptom: e.Symptom.Name(), Error: words.Shorten(e.Error, maxDeviceError),
+			})
+		}
+	}
+	return all
+}
+
+// addBranchOpinions gives a branch's device the results in the check-ins of the agents that are online. Their verdicts must
+// be decided first. The caller holds w.mu.
+func (s *sweep) addBranchOpinions(t *task) {
+	var pending []*verdict.Evidence
+	for _, agent := range t.branch {
+		var last verdict.Decision
+		if n := s.w.nodeOf(agent); n != nil {
+			last, _ = n.evidence.Last()
+		}
+		isReporting := last.Verdict == awa.Online && last.Basis.Self != nil && s.reportsOn(last.Basis.Self, t)
+		if !isReporting && last.Verdict != "" {
+			continue
+		}
+		if e := s.resultIn(last.Basis, agent, t); e != nil {
+			t.Opinions = append(t.Opinions, e)
+		} else if !isReporting || len(last.Basis.Self.Devices) < maxDevices {
+			pending = append(pending, &verdict.Evidence{By: agent.Name, Doubt: verdict.ShortWait})
+		}
+	}
+	if len(t.Opinions) == 0 {
+		t.Opinions = pending
+	}
+	t.node.evidence.Withdraw(func(*verdict.Evidence) bool { return true }) // each check-in has all results
+}
+
+// resultIn returns the result for a device in an agent's check-in, or nil. checkIn may be nil too.
+func (s *sweep) resultIn(checkIn *verdict.Evidence, agent *awa.Node, t *task) *verdict.Evidence {
+	if checkIn == nil {
+		return nil
+	}
+	results := checkIn.Self.Devices
+	i, found := slices.BinarySearchFunc(results, t.entry.ID, func(r awa.DeviceResult, id uint64) int {
+		return cmp.Compare(r.ID, id)
+	})
+	if !found {
+		return nil
+	}
+	r := results[i]
+	o := awa.Opinion{Verdict: awa.Online, RTT: r.RTT, Age: r.Age + checkIn.Age + s.ended.Sub(checkIn.Ended),
+		Stage: r.Stage, Symptom: awa.CauseNamed(r.Symptom), Error: awa.CleanText(r.Error)}
+	if r.Error != "" {
+		o.Verdict = awa.Offline
+	}
+	e := verdict.OfOpinion(agent.Name, o)
+	e.Began = s.ended
+	e.Ended = s.ended
+	return &e
+}

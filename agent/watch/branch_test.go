@@ -1,0 +1,103 @@
+package watch_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// withOnePort runs a story in which two outbound-only agents reach only the hub, and only they reach the devices t1 and p1.
+// The office has p2.
+func withOnePort(t *testing.T, story func(b branches, hub string)) {
+	for _, ordinary := range []int{1, 3, 30} {
+		t.Run(fmt.Sprint(ordinary, " and two"), func(t *testing.T) {
+			t.Parallel()
+			if ordinary > 10 {
+				testaid.Slow(t)
+			}
+			sim.Run(t, sim.Options{Agents: ordinary + 2, OutboundOnly: 2, Ports: 1, Pings: 2}, func(w *sim.World) {
+				names := w.Names()
+				b := branches{World: w, t: t, phone: w.AddChannel(sim.Channel{Name: "phone"}),
+					ordinary: names[:ordinary], other: names[ordinary], last: names[ordinary+1]}
+				hub := names[ordinary-1]
+				w.Label("site", "b", b.other, b.last, "t1", "p1")
+				w.WatchFrom("t1", "b")
+				w.WatchFrom("p1", "b")
+				for _, agent := range b.ordinary {
+					w.Block(b.other, agent, agent != hub)
+					w.Block(b.last, agent, agent != hub)
+					w.Block(agent, "t1", true)
+					w.Block(agent, "p1", true)
+				}
+				w.Begin()
+				b.phone.Want(time.Minute)
+				b.wantCheck(report.OK, "")
+				story(b, hub)
+			})
+		})
+	}
+}
+
+func TestBranch_deaths(t *testing.T) {
+	withOnePort(t, func(b branches, hub string) {
+		for _, name := range slices.Concat([]string{"t1", "p1", "p2", b.last}, b.ordinary[1:min(2, len(b.ordinary))]) {
+			b.PowerOff(name)
+			b.phone.Want(90*time.Second, "*: "+name+" is offline*")
+			b.wantCheck(report.Critical, name+" is offline")
+			if r := b.Check(b.other, sim.Usual, name); r.State != report.Critical {
+				b.t.Errorf("a check of %s in the branch says %q", name, r.Text())
+			}
+			b.PowerOn(name)
+			b.phone.Want(2*time.Minute, "*: "+name+" is back*")
+			b.wantCheck(report.OK, "")
+		}
+	})
+}
+
+func TestBranch_patchNightIsQuiet(t *testing.T) {
+	withOnePort(t, func(b branches, hub string) {
+		for _, names := range [][]string{{hub}, {"n1"}, {b.other}, {b.other, b.last}} {
+			for _, name := range names {
+				b.Stop(name, awa.StopReboot)
+			}
+			b.PowerOff(names...)
+			b.phone.Want(3 * time.Minute)
+			b.PowerOn(names...)
+			b.phone.Want(time.Minute)
+			b.wantCheck(report.OK, "")
+		}
+	})
+}
+
+func TestBranch_deathOfTheHubNamesOnlyIt(t *testing.T) {
+	withOnePort(t, func(b branches, hub string) {
+		b.PowerOff(hub)
+		for _, a := range b.phone.TakeSome(2 * time.Minute) {
+			if len(a.Events) != 1 || a.Events[0].Node != hub {
+				b.t.Errorf("the phone got %s, want only the death of %s", a, hub)
+			}
+		}
+		if r := b.Check(b.other, sim.Usual); r.State != report.Critical || countVerdict(r, awa.Offline) != 1 {
+			b.t.Errorf("the branch says %q, want only %s offline", r.Text(), hub)
+		}
+	})
+}
+
+func TestBranch_lineDropIsOneAlarm(t *testing.T) {
+	withOnePort(t, func(b branches, hub string) {
+		b.SetLine("b", false)
+		b.phone.Want(3*time.Minute, "*: *offline*")
+		if r := b.Check("n1", sim.Usual, "t1", "p1"); countVerdict(r, awa.Unjudged) != 2 {
+			b.t.Errorf("the office says %q, want the devices not checked", r.Text())
+		}
+		b.SetLine("b", true)
+		b.phone.Want(10*time.Minute, "*: * after *")
+		b.wantCheck(report.OK, "")
+	})
+}
