@@ -139,9 +139,9 @@ package-test:
 	test/install-debian.sh $(PACKAGE_TOOLS)
 	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 4 $(SHOW_SKIPS) ./test/packages
 
-# The sites share the booted systems of package-test, which plays the pair too. SITE=pair, trio or office plays one.
+# The sites share the booted systems of package-test, which plays the pair too. SITE=NAME plays one.
 site-test:
-	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core iproute2
+	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core iproute2 nftables
 	$(SYSTEM_TEST) -tags system,site -timeout 60m -parallel 2 -v -run '^TestSite_$(SITE)' ./test/packages
 
 upgrade-test:

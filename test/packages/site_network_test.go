@@ -30,11 +30,13 @@ type server struct {
 	*machine
 	site    *site
 	address string
+	uplink  *server // its switch
 }
 
 // bootHub boots the machine that is the site's switch. It also has the chat, and the addresses of the devices.
 func (s *site) bootHub() {
 	s.hub = s.unpack("hub", s.tree)
+	s.hub.address = hubAddress
 	// Without a fixed MAC address, a bridge takes the lowest of its ports', which changes when a server is added.
 	s.hub.ip("link add eth0 address 02:00:00:00:00:01 type bridge")
 	s.hub.ip("address add " + hubAddress + "/24 dev eth0")
@@ -58,13 +60,24 @@ func (s *site) unplug(name string) {
 
 // addServer connects a new server, which is switched off. It has a copy of the given system, and the package file.
 func (s *site) addServer(name string, number int, tree string) *server {
+	return s.addServerTo(s.hub, name, subnet+strconv.Itoa(number), tree)
+}
+
+// connect plugs one of a server's interfaces into a switch, which is also its default gateway.
+func (m *server) connect(device, address string, uplink *server) {
+	m.uplink = uplink
+	uplink.ip(fmt.Sprintf("link add %s master eth0 type veth peer name %s netns %s", m.name, device, m.network))
+	m.ip("address add " + address + "/24 dev " + device)
+	m.ip("link set " + device + " up")
+	m.ip("route add default via " + uplink.address) // the hub has no way out
+}
+
+// addServerTo is like addServer for any switch.
+func (s *site) addServerTo(uplink *server, name, address, tree string) *server {
 	m := s.unpack(name, tree)
-	m.address = subnet + strconv.Itoa(number)
-	s.addresses[name] = m.address
-	s.hub.ip(fmt.Sprintf("link add %s master eth0 type veth peer name eth0 netns %s", name, m.network))
-	m.ip("address add " + m.address + "/24 dev eth0")
-	m.ip("link set eth0 up")
-	m.ip("route add default via " + hubAddress) // which has no way out
+	m.address = address
+	s.addresses[name] = address
+	m.connect("eth0", address, uplink)
 	m.copyIn(file(s.t, theStage.first, debs[0]))
 	return m
 }
@@ -111,19 +124,25 @@ func (s *site) newNetwork() string {
 // ip runs ip(8) in the server's network.
 func (m *server) ip(args string) {
 	m.t.Helper()
-	must(m.t, "nsenter", append([]string{"--target", m.network, "--net", "ip"}, strings.Fields(args)...)...)
+	m.inNetwork(strings.Fields("ip " + args)...)
+}
+
+// inNetwork runs one of this machine's programs in the server's network.
+func (m *server) inNetwork(command ...string) {
+	m.t.Helper()
+	must(m.t, "nsenter", append([]string{"--target", m.network, "--net"}, command...)...)
 }
 
 func (m *server) powerOn() {
 	m.site.log("%s boots", m.name)
-	m.site.hub.ip("link set " + m.name + " up")
+	m.uplink.ip("link set " + m.name + " up")
 	m.start()
 }
 
 // losePower takes the link down first, so that no connection is closed or refused.
 func (m *server) losePower() {
 	m.site.log("%s loses power", m.name)
-	m.site.hub.ip("link set " + m.name + " down")
+	m.uplink.ip("link set " + m.name + " down")
 	m.cutPower()
 }
 
@@ -131,7 +150,7 @@ func (m *server) losePower() {
 func (m *server) shutDown(verb string) {
 	m.try("systemctl " + verb) // may be killed before it returns
 	m.awaitDown()
-	m.site.hub.ip("link set " + m.name + " down")
+	m.uplink.ip("link set " + m.name + " down")
 }
 
 // serveNames starts a name server that has the given lines of a hosts file, and knows no other name.
