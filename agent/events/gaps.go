@@ -13,6 +13,8 @@ import (
 const (
 	// causeCutOff is the cause of an awa.EventWatching after a time in which this agent ran, but was cut off.
 	causeCutOff = "cut_off"
+	// causeSplit is that cause after the network fell into parts. Only the nodes of the other part were not seen.
+	causeSplit = "split"
 	// causePaused is that cause after a time in which its process was stopped, or its computer slept.
 	causePaused = "paused"
 	// together is how far apart sweeps may notice that nodes have failed or returned at the same moment.
@@ -27,64 +29,120 @@ func IsGap(last, now time.Time, interval time.Duration) bool {
 	return max(now.Sub(last), now.Round(0).Sub(last.Round(0))) > 2*interval+lateSweep
 }
 
-// cutOff recognizes in hindsight that this agent was cut off: it doubted its network when several nodes fell silent
-// together, and one of their agents turns out to have run all the time. Anything less may be a real death, and stays
-// downtime.
+// cutOff recognizes in hindsight that a silence may have been the fault of this agent's network. An agent that returns
+// and has run all the time is a survivor.
+//
+//   - If this agent doubted its network, one survivor shows that it may have been cut off.
+//   - Otherwise, two that left and returned together show a split. Neither part knows whose line has failed.
+//
+// Anything less stays downtime. So does the silence of outbound-only agents, as long as anything else answers.
 type cutOff struct {
-	missing  map[uint64]bool // the ids of those nodes
-	from, to time.Time       // of the silence; zero before it begins and ends
+	interval    time.Duration        // between sweeps
+	silentSince map[uint64]time.Time // by node id
+	doubt       doubt
+	survived    Period    // the silence of the latest survivor
+	recordedAt  time.Time // when the last gap was found
 }
 
-// swept returns how long this agent was cut off if a sweep has just shown that, and otherwise 0.
-func (c *cutOff) swept(nodes []awa.NodeStatus, partition diagnosis.Partition, now time.Time) time.Duration {
-	switch {
-	case partition.Exists():
-		if c.from.IsZero() || !c.to.IsZero() {
-			*c = newCutOff(nodes, partition)
-		}
-		return 0
-	case c.from.IsZero():
-		return 0
-	case c.to.IsZero():
-		c.to = now
-	}
-	lasted := now.Sub(c.from)
-	ranAllTheTime := func(n awa.NodeStatus) bool {
-		isBack := n.Verdict == awa.Online && c.missing[n.Node.ID] && n.Self != nil
-		return isBack && n.Self.Started > 0 && time.Duration(n.Self.Time-n.Self.Started)*time.Second >= lasted
-	}
-	if now.Sub(c.to) > together {
-		*c = cutOff{}
-	} else if slices.ContainsFunc(nodes, ranAllTheTime) {
-		*c = cutOff{}
-		return lasted + time.Second // the first ping that failed began earlier
-	}
-	return 0
+// doubt is the latest time in which this agent doubted its network. It begins with the failures that caused it.
+type doubt struct {
+	Period
+	isAlone bool // nothing answered
+	// isOfDevices is set if those failures were several, and none was of an agent, so that there can be no survivor.
+	isOfDevices bool
 }
 
-func newCutOff(nodes []awa.NodeStatus, partition diagnosis.Partition) cutOff {
-	c := cutOff{missing: map[uint64]bool{}}
-	for _, n := range partition.Missing {
-		c.missing[n.ID] = true
-	}
-	var silentSince []time.Time
-	for i := range nodes {
-		if c.missing[nodes[i].Node.ID] {
-			silentSince = append(silentSince, nodes[i].Since)
+// swept returns the cause and the length of a gap if a sweep has just shown one, and otherwise "".
+func (c *cutOff) swept(st awa.ClusterStatus, now time.Time) (cause string, lasted time.Duration) {
+	var from time.Time
+	silentSince := map[uint64]time.Time{}
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		since, wasSilent := c.silentSince[n.Node.ID]
+		switch {
+		case diagnosis.IsSilent(n):
+			silentSince[n.Node.ID] = n.Since
+		case !wasSilent:
+		case n.Verdict == awa.Unjudged, n.Verdict == awa.Unreachable: // only its own answer shows whether it has run
+			silentSince[n.Node.ID] = since
+		case cause == "" && n.Verdict == awa.Online && now.Sub(c.recordedAt) > together:
+			cause, from = c.returned(n, Period{since, now})
 		}
 	}
-	c.from = commonStart(silentSince)
-	return c
+	c.silentSince = silentSince
+	if cause == "" {
+		c.followDoubt(st, now)
+		return "", 0
+	}
+	c.recordedAt = now
+	c.doubt = doubt{}
+	return cause, now.Sub(from) + time.Second // the first ping that failed began earlier
 }
 
-// commonStart returns when the last failures began, or zero if the last one came alone.
-func commonStart(failures []time.Time) time.Time {
-	last := slices.MaxFunc(failures, time.Time.Compare)
-	failures = slices.DeleteFunc(failures, func(at time.Time) bool { return last.Sub(at) > together })
-	if len(failures) < 2 {
-		return time.Time{}
+// returned returns the cause and the start of the gap that the end of a node's silence shows, or "".
+func (c *cutOff) returned(n *awa.NodeStatus, silence Period) (cause string, from time.Time) {
+	now := silence.Until
+	isWitness := c.doubt.isAlone || !n.Node.IsOutboundOnly()
+	if c.areTogether(c.doubt.Until, now) && (c.doubt.isOfDevices || (isWitness && hasRunFor(n, now.Sub(c.doubt.Since)))) {
+		return causeCutOff, c.doubt.Since
 	}
-	return slices.MinFunc(failures, time.Time.Compare)
+	if n.Node.IsOutboundOnly() || !hasRunFor(n, now.Sub(silence.Since)) {
+		return "", time.Time{}
+	}
+	other := c.survived
+	c.survived = silence
+	if c.areTogether(other.Since, silence.Since) && c.areTogether(other.Until, now) {
+		return causeSplit, diagnosis.Earlier(other.Since, silence.Since)
+	}
+	return "", time.Time{}
+}
+
+// areTogether reports whether what sweeps have noticed at two times may have happened at the same moment.
+func (c *cutOff) areTogether(a, b time.Time) bool {
+	return a.Sub(b).Abs() <= max(together, 3*c.interval)
+}
+
+func hasRunFor(n *awa.NodeStatus, d time.Duration) bool {
+	return n.Self != nil && n.Self.Started > 0 && time.Duration(n.Self.Time-n.Self.Started)*time.Second >= d
+}
+
+// followDoubt begins or extends the doubt if a sweep gives a reason.
+func (c *cutOff) followDoubt(st awa.ClusterStatus, now time.Time) {
+	d := &c.doubt
+	isAlone := diagnosis.PartitionOf(st, now).Unanswered
+	if !isAlone && !missesCluster(st, now) {
+		return
+	}
+	if !c.areTogether(d.Until, now) {
+		failed := lastFailures(st.Nodes)
+		hasAgent := slices.ContainsFunc(failed, func(n awa.NodeStatus) bool { return n.Node.UID != "" })
+		*d = doubt{Period: Period{Since: failed[0].Since}, isOfDevices: isAlone && len(failed) > 1 && !hasAgent}
+	}
+	d.Until = now
+	d.isAlone = isAlone || d.isAlone
+}
+
+// missesCluster reports whether an agent may be cut off although some nodes answer. Outbound-only ones are on neither side.
+func missesCluster(st awa.ClusterStatus, now time.Time) bool {
+	var silent, others int
+	for i := range st.Nodes {
+		switch n := &st.Nodes[i]; {
+		case n.Node.UID == "", n.Node.IsOutboundOnly(), n.Verdict == awa.Unjudged:
+		case diagnosis.IsSilent(n):
+			silent++
+		default:
+			others++
+		}
+	}
+	return silent >= max(1, others) && (others == 0 || diagnosis.PartitionOf(st, now).Exists())
+}
+
+// lastFailures returns the nodes that fell silent with the last one that did, the earliest first.
+func lastFailures(nodes []awa.NodeStatus) []awa.NodeStatus {
+	silent := slices.DeleteFunc(slices.Clone(nodes), func(n awa.NodeStatus) bool { return !diagnosis.IsSilent(&n) })
+	slices.SortFunc(silent, func(a, b awa.NodeStatus) int { return a.Since.Compare(b.Since) })
+	last := silent[len(silent)-1].Since
+	return slices.DeleteFunc(silent, func(n awa.NodeStatus) bool { return last.Sub(n.Since) > diagnosis.SameCut })
 }
 
 // addGaps records an awa.EventWatching for each period in which this agent was not watching. The caller holds r.mu.
@@ -100,7 +158,11 @@ func (r *Recorder) addGaps(st awa.ClusterStatus, interval time.Duration, now tim
 		add(causePaused, "again after a pause", now.Round(0).Sub(r.sweptAt.Round(0)))
 	}
 	r.sweptAt = now
-	if lasted := r.cutOff.swept(st.Nodes, diagnosis.PartitionOf(st, now), now); lasted > 0 {
-		add(causeCutOff, "it was cut off", lasted)
+	r.cutOff.interval = interval
+	switch cause, lasted := r.cutOff.swept(st, now); cause {
+	case causeCutOff:
+		add(cause, "it was cut off", lasted)
+	case causeSplit:
+		add(cause, "it was cut off from some servers", lasted)
 	}
 }

@@ -1,39 +1,57 @@
 package events
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 func TestCutOff(t *testing.T) {
-	now := time.Now()
-	survivor := &awa.Self{Started: 1, Time: 1000}
-	for name, c := range map[string]struct {
-		silentFor []time.Duration
-		back      *awa.Self
-		want      time.Duration
-	}{
-		"its own link":          {[]time.Duration{time.Hour, time.Second, 0}, survivor, 62 * time.Second},
-		"nothing fails":         {nil, survivor, 0},
-		"the only other server": {[]time.Duration{0}, survivor, 0},
-		"one after the other":   {[]time.Duration{time.Minute, 0}, survivor, 0},
-		"only devices":          {[]time.Duration{0, 0}, nil, 0},
-		"the others lost power": {[]time.Duration{0, 0}, &awa.Self{Started: 995, Time: 1000}, 0},
+	// A node is an agent (a), an outbound-only one (o), one that reboots (r), or a device (d). The first one is asked.
+	for name, c := range map[string]struct{ online, silent, want string }{
+		"its own link":          {"a", "aa", causeCutOff},
+		"nothing fails":         {"aa", "", ""},
+		"the only other server": {"a", "a", causeCutOff},
+		"a pair with a router":  {"ad", "a", ""},
+		"another's cable":       {"aa", "a", ""},
+		"the larger part":       {"aaa", "aa", causeSplit},
+		"the smaller part":      {"aa", "aaa", causeCutOff},
+		"a large branch":        {"aa", "ooo", ""},
+		"in that branch":        {"ood", "a", causeCutOff},
+		"all devices":           {"a", "dd", causeCutOff},
+		"the only device":       {"a", "d", ""},
+		"the others lost power": {"a", "rrd", ""},
+		"a rack has lost power": {"aaa", "rr", ""},
 	} {
-		st := awa.ClusterStatus{Agent: "n1", Nodes: []awa.NodeStatus{
-			{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Online, Self: survivor},
-		}}
-		for i, d := range c.silentFor {
-			st.Nodes = append(st.Nodes, awa.NodeStatus{Node: awa.Node{ID: uint64(i + 2)}, Verdict: awa.Offline, Since: now.Add(-d)})
+		now := time.Now()
+		st := awa.ClusterStatus{Agent: "n0"}
+		for i, kind := range c.online + c.silent {
+			node := awa.Node{ID: uint64(i + 1), Name: fmt.Sprint("n", i), Host: fmt.Sprint("192.0.2.", i+1)}
+			n := awa.NodeStatus{Node: node.WithOutboundOnly(kind == 'o'), Verdict: awa.Online, Since: now}
+			if kind != 'd' {
+				n.Node.UID = node.Name
+				n.Self = &awa.Self{Started: 1, Time: 1000}
+			}
+			if kind == 'r' {
+				n.Self.Started = 995
+			}
+			st.Nodes = append(st.Nodes, n)
+		}
+		during := st
+		during.Nodes = slices.Clone(st.Nodes)
+		for i := len(c.online); i < len(st.Nodes); i++ {
+			during.Nodes[i] = awa.NodeStatus{Node: st.Nodes[i].Node, Verdict: awa.Offline, Since: now}
 		}
 		var cut cutOff
-		cut.swept(st.Nodes, diagnosis.PartitionOf(st, now), now)
-		after := []awa.NodeStatus{st.Nodes[0], {Node: awa.Node{ID: uint64(len(st.Nodes))}, Verdict: awa.Online, Self: c.back}}
-		if got := cut.swept(after, diagnosis.Partition{}, now.Add(time.Minute)); got != c.want {
-			t.Errorf("%s: swept = %v, want %v", name, got, c.want)
+		for range 12 {
+			cut.swept(during, now)
+			now = now.Add(awa.DefaultWatch)
+		}
+		if got, lasted := cut.swept(st, now); got != c.want || (got != "" && lasted != 61*time.Second) {
+			t.Errorf("%s: swept = %q for %v, want %q", name, got, lasted, c.want)
 		}
 	}
 }

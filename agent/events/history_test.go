@@ -95,8 +95,8 @@ func TestHistory_spansAndOutages(t *testing.T) {
 	}{
 		"a crash": {events: []awa.Event{at(10, offline), at(14, crashed)}, sums: "60 0 4 1 0",
 			spans: "crashed 10, online 14", outages: "unplanned 4 unexpected reboot: crash or power loss"},
-		"a crash of this agent's server": {events: []awa.Event{at(14, watching(4)), at(14, crashed)}, sums: "56 0 0 1 0",
-			spans: "unwatched 10, online 14", outages: "unplanned 0 unexpected reboot: crash or power loss"},
+		"a crash of this agent's server": {events: []awa.Event{at(14, watching(4)), at(14, crashed)}, sums: "60 0 4 1 0",
+			spans: "crashed 10, online 14", outages: "unplanned 4 unexpected reboot: crash or power loss"},
 		"a killed agent": {
 			events: []awa.Event{at(10, awa.Event{Kind: awa.EventRestarted, Verdict: awa.Online, Away: minutes(1),
 				Killed: &awa.Kill{Result: "oom-kill"}})}, sums: "60 0 1 0 1",

@@ -21,6 +21,8 @@ type PeriodUptime struct {
 	awa.Uptime
 	// Unrecorded is the time of which the events say nothing. It is neither uptime nor downtime.
 	Unrecorded awa.Seconds `json:"unrecorded_s"`
+	// Missed is the part of it that another agent may have: the node was listed, and it is not older than MaxAge.
+	Missed time.Duration `json:"-"`
 }
 
 // Uptimes returns the uptime of each current node, and then of each removed node that has recorded time in the period.
@@ -38,6 +40,11 @@ func (p Period) Uptimes(all []awa.Event, current []awa.NodeStatus, now time.Time
 		u.Uptime = t.uptime(t.pieces(nil, unwatched), r.moment(p.Since), min(r.moment(p.Until), end))
 		recorded := u.Watched + u.Maintenance
 		u.Unrecorded = awa.Seconds(p.Until.Sub(p.Since)) - recorded
+		listed := max(r.moment(p.Since), -MaxAge)
+		if t.joined != nil {
+			listed = max(listed, *t.joined)
+		}
+		u.Missed = max(0, min(r.moment(p.Until), end)-listed-time.Duration(recorded))
 		if !u.Removed || recorded > 0 {
 			uptimes = append(uptimes, u)
 		}

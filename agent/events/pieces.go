@@ -23,6 +23,7 @@ func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
 	all = slices.Grow(all[:0], 1+len(t.states)+len(unwatched)+len(t.planned)+len(t.maintained)+len(t.problems))
 	states := cursor[state]{rest: t.states}
 	gaps := cursor[bool]{rest: unwatched}
+	splits := cursor[*gap]{rest: t.splits}
 	planned := cursor[bool]{rest: t.planned}
 	maintained := cursor[*maintenance]{rest: t.maintained}
 	problems := cursor[*problem]{rest: t.problems}
@@ -32,14 +33,14 @@ func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
 	var unplanned *episode
 	for at := t.floor; at < 0; {
 		stateEnds := min(0, states.seek(at))
-		to := min(stateEnds, gaps.seek(at), planned.seek(at), maintained.seek(at), problems.seek(at))
+		to := min(stateEnds, gaps.seek(at), splits.seek(at), planned.seek(at), maintained.seek(at), problems.seek(at))
 		p := piece{from: at, to: to, kind: states.value.kind, state: states.value}
 		isStillDown := p.kind == Down && p.state.episode == unplanned
 		switch {
 		case maintained.value != nil && !isStillDown:
 			p.kind = Maintenance
 			p.maintenance = maintained.value
-		case gaps.value:
+		case gaps.value && !p.state.isOwnBoot, splits.value.explains(p.state):
 			p.kind = Unwatched
 		case p.kind == Online && problems.value != nil:
 			p.kind = Problem

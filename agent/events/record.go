@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // record is what the events say about some nodes. It uses the events' wall clock times, so setting the clock distorts it
@@ -16,6 +17,7 @@ type record struct {
 	oldest, floor moment
 	dropped       bool // older events were dropped
 	gaps          []gap
+	splits        steps[*gap]       // the gaps with causeSplit
 	tracks        map[uint64]*track // by node id
 	causes        map[cause]*cause  // by the event's fields; outages share them
 }
@@ -24,6 +26,7 @@ type record struct {
 type gap struct {
 	from, to      moment
 	isSameProcess bool
+	nodeID        uint64 // of this agent
 }
 
 // newRecord returns an empty record with a track for each node.
@@ -108,13 +111,32 @@ func (r *record) add(e *awa.Event) {
 	t := r.tracks[e.NodeID]
 	switch {
 	case e.Kind == awa.EventWatching:
-		r.gaps = append(r.gaps, gap{at - time.Duration(e.Lasted), at, e.Cause == causeCutOff || e.Cause == causePaused})
+		r.addGap(e, at)
 	case t == nil:
 	case e.Kind == awa.EventRemoved: // if the list was replaced, another node can get its id
 		*t = track{record: r}
 	default:
 		t.add(e, at)
 	}
+}
+
+func (r *record) addGap(e *awa.Event, at moment) {
+	g := gap{from: at - time.Duration(e.Lasted), to: at, nodeID: e.NodeID}
+	if e.Cause == causeSplit {
+		r.splits.set(g.from, &g)
+		r.splits.set(g.to, nil)
+		return
+	}
+	g.isSameProcess = e.Cause == causeCutOff || e.Cause == causePaused
+	r.gaps = append(r.gaps, g)
+}
+
+// explains reports whether a split, which may be nil, can be the reason for a node's state.
+func (g *gap) explains(s state) bool {
+	if g == nil {
+		return false
+	}
+	return s.kind == Flapping || (s.kind == Down && (s.episode.began-g.from).Abs() <= diagnosis.SameCut)
 }
 
 // lastGap returns the latest gap. If there is none, it returns one from before all time.

@@ -218,8 +218,7 @@ func describe(o *awa.Outage, pieces []piece) {
 	o.Ongoing = o.Ongoing && e.back == ""
 }
 
-// addUnseenCrashes adds an outage without a length for each unexpected reboot whose downtime this agent didn't see, as
-// with its own server.
+// addUnseenCrashes adds an outage without a length for each unexpected reboot whose downtime this agent didn't see.
 func (s *summary) addUnseenCrashes(h *NodeHistory, t *track) {
 	for _, f := range t.faults {
 		if !f.crashed || !f.unseen || f.at < -s.Period {

@@ -22,6 +22,7 @@ type track struct {
 	planned steps[bool]  // whether a stop was announced, and the agent was neither back nor overdue
 	stop    *awa.Goodbye // nil unless the agent has announced a stop and is not back
 	faults  []fault
+	joined  *moment // nil unless an event has it
 	maintenances
 	codes
 }
@@ -33,11 +34,14 @@ type state struct {
 	// away is how long a flapping node was not online until the next step. It is unknown unless measured is set.
 	away     time.Duration
 	measured bool
+	// isOwnBoot is set if this agent's own server was down, which it knows without having watched.
+	isOwnBoot bool
 }
 
 // episode is the time from a node's failure to its return, or from the start of its flapping to the end.
 type episode struct {
 	*cause
+	began   moment        // set for Down
 	back    awa.EventKind // see awa.Outage.Return
 	crashed bool
 	killed  *awa.Kill
@@ -70,6 +74,8 @@ func (t *track) add(e *awa.Event, at moment) {
 		t.raise(e, at)
 	case e.Kind == awa.EventCleared:
 		t.clear(e, at)
+	case e.Kind == awa.EventJoined:
+		t.joined = new(at)
 	case e.Kind == awa.EventStopped:
 		t.announce(at, e.Announced())
 	case e.Verdict != "":
@@ -105,6 +111,7 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 		t.addFlapping(e, at)
 		return
 	}
+	t.addOwnBoot(e)
 	if last = t.states.last(); last.value.kind == Online && e.Away > 0 {
 		t.fail(&awa.Event{Verdict: awa.Offline, StopReason: e.StopReason}, max(at-time.Duration(e.Away), min(last.at, at)))
 	}
@@ -123,6 +130,16 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 	default:
 		t.fail(e, at)
 	}
+}
+
+// addOwnBoot makes the last gap an outage, if an event says that it has ended with a boot of this agent's own server.
+func (t *track) addOwnBoot(e *awa.Event) {
+	g := t.lastGap()
+	if e.Kind != awa.EventRebooted || g.nodeID != e.NodeID || g.isSameProcess || g.from >= g.to {
+		return
+	}
+	t.fail(&awa.Event{Verdict: awa.Offline}, max(g.from, t.states.last().at))
+	t.states[len(t.states)-1].value.isOwnBoot = true
 }
 
 // endAtGap ends flapping with this agent's first restart in it, because a new process doesn't know of it.
@@ -242,7 +259,7 @@ func (t *track) stateOf(e *awa.Event) state {
 	case awa.Unjudged:
 		return state{}
 	}
-	return state{kind: Down, episode: &episode{cause: t.causeOf(e)}}
+	return state{kind: Down, episode: &episode{cause: t.causeOf(e), began: t.moment(e.At)}}
 }
 
 // releasedCauses has the causes that a failed ping alone shows, which is all that events of released versions have.

@@ -165,11 +165,13 @@ func (s situation) withStragglers(changes []change) []change {
 }
 
 // hasUntoldCut reports whether a change follows an alarm that didn't get through to the service, about a silence that the
-// other agents didn't confirm. That was probably this agent's own network.
+// other agents didn't confirm, or that the node's agent has outlived. That was probably this agent's own network.
 func (s situation) hasUntoldCut(c change) bool {
 	tried := s.ledger.tried[c.subject]
-	wasUnconfirmed := tried.Cause == string(diagnosis.NoAnswer) && c.worst.Witnesses == 0
-	return !s.ledger.sent[c.subject].isAlarm() && (tried.CutOff != "" || wasUnconfirmed)
+	n := s.view.Node(c.event.Node)
+	hasSurvived := n != nil && n.Node.UID != "" && c.state == fine && !end{event: c.event}.restarted()
+	isDoubtful := tried.Cause == string(diagnosis.NoAnswer) && (c.worst.Witnesses == 0 || hasSurvived)
+	return !s.ledger.sent[c.subject].isAlarm() && (tried.CutOff != "" || isDoubtful)
 }
 
 // wasReportedSince reports whether another agent has an open alarm about this one, or has ended one since a time.

@@ -54,8 +54,8 @@ func (f Finding) advice() wording {
 	case f.Cause == LossyPath && len(f.Loss.Paths) > 1:
 		w.do = "check what the paths share, starting with the route {worstPath}"
 	}
-	isSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
-	if isSilent && len(f.ReportedBy) > 0 && f.CutOff == "" { // the observer may have no route
+	IsSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
+	if IsSilent && len(f.ReportedBy) > 0 && f.CutOff == "" { // the observer may have no route
 		w.do += ". Test [it|them] from {prober}"
 	}
 	if f.MaybeDistant {

@@ -85,7 +85,7 @@ func sinceLastSilence(st awa.ClusterStatus) time.Duration {
 	var last time.Time
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if !isSilent(n) {
+		if !IsSilent(n) {
 			continue
 		}
 		if n.Since.IsZero() {

@@ -21,8 +21,8 @@ type Partition struct {
 	IsTie bool
 }
 
-// sameCut is how far apart an agent notices the silences that one cut has caused.
-const sameCut = time.Minute
+// SameCut is how far apart an agent notices the silences that one cut has caused.
+const SameCut = time.Minute
 
 // PartitionOf answers whether the agent whose view a status is may be cut off. It may be if nodes are silent, and
 //
@@ -44,7 +44,7 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 			if isAgent && n.Stage != awa.StageResolve { // a failed lookup says nothing about the way to it
 				silentAgents = append(silentAgents, n)
 			}
-		case isAgent && !isSilent(n):
+		case isAgent && !IsSilent(n):
 			ownSide = append(ownSide, n.Node.Name)
 		}
 	}
@@ -66,18 +66,18 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 // Exists reports whether the agent may be cut off.
 func (p Partition) Exists() bool { return p.Side != "" }
 
-// isSilent reports whether nothing at all comes from a node, as if the network to it were cut.
-func isSilent(n *awa.NodeStatus) bool { return n.Verdict == awa.Offline && !responds(n) }
+// IsSilent reports whether nothing at all comes from a node, as if the network to it were cut.
+func IsSilent(n *awa.NodeStatus) bool { return n.Verdict == awa.Offline && !responds(n) }
 
 // isMissing reports whether a node is silent, although its absence is not planned.
 func isMissing(n *awa.NodeStatus, now time.Time) bool {
-	return isSilent(n) && n.Goodbye == nil && !n.Node.InMaintenance(now)
+	return IsSilent(n) && n.Goodbye == nil && !n.Node.InMaintenance(now)
 }
 
 // hasCompany reports whether another node went missing together with a node.
 func hasCompany(st awa.ClusterStatus, n *awa.NodeStatus, now time.Time) bool {
 	return slices.ContainsFunc(st.Nodes, func(other awa.NodeStatus) bool {
-		return other.Node.ID != n.Node.ID && isMissing(&other, now) && other.Since.Sub(n.Since).Abs() <= sameCut
+		return other.Node.ID != n.Node.ID && isMissing(&other, now) && other.Since.Sub(n.Since).Abs() <= SameCut
 	})
 }
 

@@ -60,7 +60,7 @@ func (s *Survey) Node(name string) *awa.NodeStatus { return s.nodes[name] }
 func (s *Survey) HasReturnsSince(before *Survey) bool {
 	return slices.ContainsFunc(before.Nodes, func(was awa.NodeStatus) bool {
 		n := s.nodes[was.Node.Name]
-		return n != nil && isSilent(&was) && responds(n)
+		return n != nil && IsSilent(&was) && responds(n)
 	})
 }
 

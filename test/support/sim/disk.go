@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/api"
@@ -16,6 +17,8 @@ type disk struct {
 	values    map[string][]byte
 	sightings map[uint64]awa.Sighting
 	addresses map[string]string // of host names
+	events    []awa.Event
+	watched   time.Time
 }
 
 func newDisk() *disk {

@@ -45,8 +45,12 @@ func (w *World) start(s *server) {
 func (w *World) Stop(name string, why awa.StopReason) {
 	w.tell("Stop", name, why)
 	s, m := w.named(name), w.now()
+	p := m.of(s).process
+	if w.options.Records {
+		p.isStopping.Store(true)
+		p.recorder.Stopped(why)
+	}
 	if w.options.OutboundOnly > 0 {
-		p := m.of(s).process
 		ended, end := context.WithCancel(p.life)
 		end()
 		p.watcher.EndCheckIns(ended, &awa.Goodbye{Reason: why, Instance: p.instance})

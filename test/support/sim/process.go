@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"are-we-alive/agent/list/replica"
@@ -34,6 +35,8 @@ type process struct {
 	watcher    *watch.Watcher
 	status     status.Source
 	dispatcher *notify.Dispatcher
+	recorder   *recorder   // nil without Options.Records
+	isStopping atomic.Bool // it ends in an orderly way
 
 	// World.mu guards the rest.
 	idle     map[*server][]*process // for each idle connection to a server, the process at its other end
@@ -53,6 +56,7 @@ func (w *World) install(s *server) *process {
 		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, Clock: time.Now, Log: log,
 	})
 	p.setChannels()
+	p.recorder = p.newRecorder(log)
 	probers := probe.Config{
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
 	}
@@ -96,6 +100,9 @@ func (p *process) run() {
 	var loops sync.WaitGroup
 	loops.Go(func() { p.watcher.Run(ctx) })
 	loops.Go(func() { p.dispatcher.Run(ctx) })
+	if p.recorder != nil {
+		loops.Go(func() { p.recorder.log.Run(ctx) })
+	}
 	p.halt = func() {
 		cancel()
 		loops.Wait()
@@ -210,5 +217,9 @@ func (p *process) swept(result watch.Result) {
 		p.findings = findings
 		j.checkVerdicts(answer{ClusterStatus: st, by: p})
 	})
+	if p.recorder != nil {
+		p.recorder.RecordEdits()
+		p.recorder.Swept(st, findings, p.watcher.Interval())
+	}
 	p.dispatcher.Swept(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
 }

@@ -77,6 +77,9 @@ func (w *World) Events(agent, node string) []awa.Event {
 
 func (p *process) onEvents(all []awa.Event) {
 	p.dispatcher.Add(all)
+	if p.recorder != nil {
+		p.recorder.log.Add(all...)
+	}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	p.server.events = append(p.server.events, all...)

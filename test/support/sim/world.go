@@ -27,7 +27,9 @@ type Options struct {
 	TCPInterval time.Duration
 	// Watch is the setting watch. The judge expects its default.
 	Watch time.Duration
-	Seed  uint64
+	// Records makes the agents store their events, for Report.
+	Records bool
+	Seed    uint64
 }
 
 // World is a simulated cluster. Only the test's own goroutine may call its methods.
