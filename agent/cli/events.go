@@ -22,10 +22,13 @@ type eventsCmd struct {
 	askFlags
 	Output       string   `short:"o" enum:"table,json,csv" default:"table" help:"${help_events_output}"`
 	Node         []string `placeholder:"NAME" sep:"none" complete:"node" help:"${help_event_node}"`
+	Label        []string `placeholder:"K=V" sep:"none" help:"Show only the nodes with this label; can be repeated."`
 	Since        string   `placeholder:"TIME" help:"${help_since}"`
 	Until        string   `placeholder:"TIME" help:"${help_events_until}"`
 	Follow       bool     `short:"f" help:"Keep showing new events until interrupted."`
 	Availability bool     `help:"${help_availability}"`
+
+	labeled map[uint64]bool // the ids of the nodes with Label
 }
 
 // Run prints the events, or the availability.
@@ -34,11 +37,14 @@ func (c *eventsCmd) Run(ctx context.Context, std streams) error {
 	if err := cmp.Or(err, c.check()); err != nil {
 		return usageError{err}
 	}
+	if err := c.findLabeled(ctx); err != nil {
+		return err
+	}
 	switch {
 	case !c.Availability:
 		return c.events(ctx, std, period)
 	case c.Since == "" && c.Until == "" && c.Output != "csv":
-		return c.availability(ctx, std)
+		return c.availability(ctx, std, period)
 	}
 	return c.report(ctx, std, period)
 }
@@ -56,14 +62,40 @@ func (c *eventsCmd) check() error {
 	if c.Output == "csv" && !c.Availability {
 		return errors.New("-o csv needs --availability")
 	}
+	if len(c.Label) > 0 {
+		return selection{Name: c.Node, Label: c.Label}.check()
+	}
 	return nil
 }
+
+// findLabeled sets c.labeled. A misspelled label is an error, so that it doesn't look like a customer without outages.
+func (c *eventsCmd) findLabeled(ctx context.Context) error {
+	if len(c.Label) == 0 {
+		return nil
+	}
+	list, err := c.nodes(ctx, awa.RoleCheck)
+	if err != nil {
+		return err
+	}
+	c.labeled = map[uint64]bool{}
+	for _, n := range list {
+		if (selection{Label: c.Label}).has(n) {
+			c.labeled[n.ID] = true
+		}
+	}
+	if len(c.labeled) == 0 {
+		return fmt.Errorf("no node has the label %s: awa-agent node list shows the labels", strings.Join(c.Label, " "))
+	}
+	return nil
+}
+
+func (c *eventsCmd) lacksLabel(nodeID uint64) bool { return len(c.Label) > 0 && !c.labeled[nodeID] }
 
 // events prints events, oldest first, and with --follow waits for new ones. It sorts them because an agent stores them
 // in the order in which it learned of them.
 func (c *eventsCmd) events(ctx context.Context, std streams, p events.Period) error {
 	q := awa.EventQuery{Nodes: c.Node, Since: p.Since}
-	isTooLate := func(e awa.Event) bool { return c.Until != "" && !e.At.Before(p.Until) }
+	isUnwanted := func(e awa.Event) bool { return c.lacksLabel(e.NodeID) || (c.Until != "" && !e.At.Before(p.Until)) }
 	var found []awa.Event // not printed yet
 	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.EventSet, error) {
 		return client.Events(ctx, addr, q)
@@ -71,7 +103,7 @@ func (c *eventsCmd) events(ctx context.Context, std streams, p events.Period) er
 	isEmpty := true
 	var rows eventTable
 	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
-		found = append(found, slices.DeleteFunc(set.Events, isTooLate)...)
+		found = append(found, slices.DeleteFunc(set.Events, isUnwanted)...)
 		if set.Through > q.After {
 			q.After = set.Through
 			return true, nil
@@ -181,7 +213,7 @@ type availabilityJSON struct {
 }
 
 // availability prints the share of time that each node was online.
-func (c *eventsCmd) availability(ctx context.Context, std streams) error {
+func (c *eventsCmd) availability(ctx context.Context, std streams, month events.Period) error {
 	var agent string
 	var all []awa.NodeUptime
 	err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
@@ -191,6 +223,7 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
+	all = slices.DeleteFunc(all, func(n awa.NodeUptime) bool { return c.lacksLabel(n.ID) })
 	all, unknown := named(all, c.Node, func(n awa.NodeUptime) string { return n.Name })
 	if unknown != "" {
 		return notListed(unknown)
@@ -205,7 +238,11 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 		}
 		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
 	}
-	return printAvailability(std.out, all)
+	report, err := c.periodReport(ctx, month)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(printAvailability(std.out, all), report.printDoubts(std.out))
 }
 
 // availabilitySpans are the names of awa.UptimeSpans.

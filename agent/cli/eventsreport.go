@@ -15,6 +15,8 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // periodReport is the output of --availability for a period.
@@ -23,6 +25,8 @@ type periodReport struct {
 	Since time.Time   `json:"since"`
 	Until time.Time   `json:"until"`
 	Nodes []reportRow `json:"nodes"`
+
+	status awa.ClusterStatus // of Agent
 }
 
 // reportRow is a node in a periodReport.
@@ -31,9 +35,26 @@ type reportRow struct {
 	Percent *float64 `json:"percent"` // nil if no time counts
 }
 
-// report prints each node's availability in a period. It computes that from the agent's events, so it also works with
-// older agents.
+// report prints each node's availability in a period.
 func (c *eventsCmd) report(ctx context.Context, std streams, p events.Period) error {
+	report, err := c.periodReport(ctx, p)
+	if err != nil {
+		return err
+	}
+	if cantStore(report.status) {
+		printf(std.err, "Warning: %s can't write to its disk, so its latest events may be missing.\n", report.Agent)
+	}
+	switch c.Output {
+	case "json":
+		return printJSON(std.out, report)
+	case "csv":
+		return report.printCSV(std.out)
+	}
+	return cmp.Or(report.printTables(std.out), report.printDoubts(std.out))
+}
+
+// periodReport computes a report from the agent's events, so it also works with older agents.
+func (c *eventsCmd) periodReport(ctx context.Context, p events.Period) (periodReport, error) {
 	var status awa.ClusterStatus
 	var all []awa.Event
 	err := c.read(ctx, func(bounded context.Context, client *api.Client, addr string) (err error) {
@@ -47,23 +68,16 @@ func (c *eventsCmd) report(ctx context.Context, std streams, p events.Period) er
 		return err
 	})
 	if err != nil {
-		return err
+		return periodReport{}, err
 	}
 	uptimes := p.Uptimes(all, status.Nodes, time.Now())
 	if _, unknown := named(uptimes, c.Node, func(u events.PeriodUptime) string { return u.Name }); unknown != "" {
-		return notListed(unknown)
+		return periodReport{}, notListed(unknown)
 	}
-	if cantStore(status) {
-		printf(std.err, "Warning: %s can't write to its disk, so its latest events may be missing.\n", status.Agent)
-	}
+	uptimes = slices.DeleteFunc(uptimes, func(u events.PeriodUptime) bool { return c.lacksLabel(u.ID) })
 	report := newPeriodReport(status.Agent, p, uptimes, c.Node)
-	switch c.Output {
-	case "json":
-		return printJSON(std.out, report)
-	case "csv":
-		return report.printCSV(std.out)
-	}
-	return report.printTables(std.out)
+	report.status = status
+	return report, nil
 }
 
 // storeDelay is how long an agent may take to store an event.
@@ -126,6 +140,28 @@ func (r periodReport) printTables(w io.Writer) error {
 	}))
 	read := func(n reportRow) (string, awa.Uptime) { return n.shownName(), n.Uptime }
 	return cmp.Or(err, printEventful(w, r.Nodes, read))
+}
+
+// printDoubts says below the tables what the agent doesn't know.
+func (r periodReport) printDoubts(w io.Writer) (err error) {
+	const namesRoom = 30
+	var missed []string
+	for _, n := range r.Nodes {
+		if n.Missed > time.Minute {
+			missed = append(missed, n.Name)
+		}
+	}
+	isOtherAgent := func(n awa.NodeStatus) bool { return n.Node.UID != "" && n.Node.Name != r.Agent }
+	if len(missed) > 0 {
+		err = printf(w, "\n%s has not recorded all the time of %s.\n", r.Agent, words.Names(missed, namesRoom))
+		if slices.ContainsFunc(r.status.Nodes, isOtherAgent) {
+			err = cmp.Or(err, printf(w, "For that time, ask another server: run this command there.\n"))
+		}
+	}
+	if diagnosis.PartitionOf(r.status, time.Now()).Exists() {
+		err = cmp.Or(err, printf(w, "\n%s may be cut off now, so the outages that still last may not be real.\n", r.Agent))
+	}
+	return err
 }
 
 func (n reportRow) shownName() string {

@@ -107,6 +107,11 @@ func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 	if err := a.requireList(); err != nil {
 		return awa.EventSet{}, err
 	}
+	for _, n := range a.store.Nodes() {
+		if slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Key() }) {
+			q.NodeIDs = append(q.NodeIDs, n.ID)
+		}
+	}
 	set, err := a.store.Events(q)
 	set.Agent = a.listedName()
 	return set, err

@@ -145,6 +145,8 @@ type EventQuery struct {
 	Since time.Time // only events at or after this time
 	Nodes []string  // only events of these nodes, by name, ignoring case
 	Limit int       // maximum count, oldest first; 0 lets the agent choose
+	// NodeIDs are the ids of Nodes, which find events under an earlier name. The agent sets them.
+	NodeIDs []uint64
 }
 
 // Wants reports whether e matches the query.
@@ -152,7 +154,7 @@ func (q EventQuery) Wants(e Event) bool {
 	if e.ID <= q.After || e.At.Before(q.Since) {
 		return false
 	}
-	return len(q.Nodes) == 0 || slices.ContainsFunc(q.Nodes, func(name string) bool {
+	return len(q.Nodes) == 0 || slices.Contains(q.NodeIDs, e.NodeID) || slices.ContainsFunc(q.Nodes, func(name string) bool {
 		return NameKey(name) == NameKey(e.Node)
 	})
 }
