@@ -122,6 +122,7 @@ func (c *Config) addURL(t Target, text string) error {
 	if err != nil {
 		return fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
 	}
+	url = url.WithService()
 	if err := url.Check(); err != nil {
 		return err
 	}

@@ -88,16 +88,27 @@ func sendLark(c *lark.Config, m message) ([]request, error) {
 	return []request{postJSON(address, payload, confirms)}, nil
 }
 
+// sendMattermost takes the path TOKEN/CHANNEL, or for a server below a path PATH/hooks/TOKEN/CHANNEL.
 func sendMattermost(c *mattermost.Config, m message) ([]request, error) {
-	if c.Token == "hooks" {
-		return nil, errors.New("the path must be the token and at most a channel, without /hooks")
+	base := []string{"hooks"}
+	rest := m.segments()
+	if i := slices.Index(rest, "hooks"); i == 0 || (i > 0 && i < len(rest)-1) {
+		base = rest[:i+1]
+		rest = rest[i+1:]
+		c.Channel = m.query.Get("channel")
 	}
-	if len(m.segments()) > 2 {
+	if len(rest) == 0 {
+		return nil, errors.New("the token is missing")
+	}
+	if len(rest) > 1 {
+		c.Channel = rest[1]
+	}
+	if len(rest) > 2 {
 		m.ignored.add("the path after the channel", removeIt)
 	}
 	payload := mattermost.JSON{Text: m.whole(), UserName: c.UserName, Channel: c.Channel}
 	payload.SetIcon(c.Icon)
-	return []request{postJSON(m.at("/hooks/"+c.Token), payload, isOK)}, nil
+	return []request{postJSON(m.at("/"+strings.Join(base, "/")+"/"+rest[0]), payload, isOK)}, nil
 }
 
 func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {

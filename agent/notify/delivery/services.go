@@ -108,8 +108,7 @@ func (u URL) requests(text Text, ignored *ignoredParts) ([]request, error) {
 
 func (u URL) unknownService() error {
 	if u.service() == "http" || u.service() == "https" {
-		return fmt.Errorf("names no service: for a webhook, start it with generic+%s://, or for Teams with teams+https://",
-			u.service())
+		return u.noService()
 	}
 	all := append(slices.Collect(maps.Keys(services())), "smtp")
 	all = slices.DeleteFunc(all, func(name string) bool { return name == "hangouts" })
