@@ -68,6 +68,14 @@ quoted() {
 	printf '%s' "$1" | sed 's/[\\"]/\\&/g; s/.*/"&"/'
 }
 
+# accepted exits unless an HTTP status is a success. curl --fail takes a redirect for one. The new
+# address is not followed, because it may be a login page.
+accepted() { # STATUS
+	case $1 in 2??) return ;; esac
+	echo "the server answers with $1 and doesn't take the message: correct url in $conf" >&2
+	exit 75 # the agent retries
+}
+
 # For jq. The messages of older agents have no title, body, headline, detail or advice.
 #   plain          joins a text into one line. The text can be untrusted, such as the issuer of a certificate.
 #   notification   returns the lines of a message's body.

@@ -34,6 +34,10 @@ object ApiUser "awa" {
   password = "a\"b\\c$d&e"
   permissions = [ "actions/process-check-result" ]
 }
+object ApiUser "reader" {
+  password = "x"
+  permissions = [ "objects/query/*" ]
+}
 template Host "told" {
   check_command = "passive"
   enable_active_checks = false
@@ -90,6 +94,13 @@ for (n in range(%d)) {
 
 	unknown := nodeEvent("nobody1", "offline", "critical", "offline", nil)
 	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
+	for _, wrong := range []string{"user=reader\npassword=x\n", "url=https://localhost:5665/v1\n"} {
+		configure(t, settings+"tls_name="+icingaName+"\n"+wrong)
+		rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "permission actions/", "!exit 0")
+	}
+	configure(t, settings+"tls_name="+icingaName+"\nurl=https://localhost:5665/\n")
+	mustHandle(t, "icinga2", newMessage(nil, dead))
+	i.awaitPassive("cache1", 1, `AWA CRITICAL - .*`)
 	configure(t, settings)
 	rig.WantText(t, handle(t, "root", "icinga2", newMessage(nil, dead)), "set tls_name in ", "!exit 0")
 	configure(t, settings+"tls_name="+icingaName+"\nca=/etc/ssl/certs/nothing.pem\n")

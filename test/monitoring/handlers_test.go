@@ -452,6 +452,18 @@ On web1, silence it with awa-agent node maintain cache1 --until-online
 Part of this may have been sent before\.$`)
 }
 
+func TestHandlers_redirect(t *testing.T) {
+	if !rig.OwnHost(t, "curl", "jq") {
+		return
+	}
+	moved := httptest.NewServer(http.RedirectHandler("/login", http.StatusMovedPermanently))
+	defer moved.Close()
+	configure(t, "url="+moved.URL+"\n")
+	for _, handler := range []string{"webhook", "alertmanager"} {
+		rig.WantText(t, handle(t, "root", handler, newMessage(nil, deaths(1, "no answer")...)), "with 301", "!exit 0")
+	}
+}
+
 // TestHandlers_webhook_forms uses fake servers that parse text as each service documents. Untrusted text must be
 // displayed literally.
 func TestHandlers_webhook_forms(t *testing.T) {
