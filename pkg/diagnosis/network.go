@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"iter"
 	"net"
 	"strings"
 	"time"
@@ -42,6 +43,17 @@ func Answered(st awa.ClusterStatus) bool { return hasCurrentSign(st, showsAnswer
 
 // hasCurrentSign reports whether a node outside the agent's server shows a sign that is newer than the last silence.
 func hasCurrentSign(st awa.ClusterStatus, showsSign func(*awa.NodeStatus) bool) bool {
+	maxAge := max(recent, sinceLastSilence(st))
+	for n := range outsideNodes(st) {
+		if signAge(n) <= maxAge && showsSign(n) {
+			return true
+		}
+	}
+	return false
+}
+
+// outsideNodes yields the nodes that the agent can reach only if its network works.
+func outsideNodes(st awa.ClusterStatus) iter.Seq[*awa.NodeStatus] {
 	var own awa.Node
 	for i := range st.Nodes {
 		if st.Nodes[i].Node.Name == st.Agent {
@@ -49,17 +61,16 @@ func hasCurrentSign(st awa.ClusterStatus, showsSign func(*awa.NodeStatus) bool) 
 		}
 	}
 	onOneServer := own.Host == "" || IsLoopbackHost(own.Host) // such as a demo, which needs no network
-	maxAge := max(recent, sinceLastSilence(st))
-	for i := range st.Nodes {
-		n := &st.Nodes[i]
-		isCurrent := signAge(n) <= maxAge
-		local := !onOneServer && (n.Node.Host == own.Host || IsLoopbackHost(n.Node.Host))
-		isInBranch := own.IsOutboundOnly() && n.Node.Kind() != awa.KindAgent // it also answers without the branch's line
-		if n.Node.Name != st.Agent && !local && !isInBranch && isCurrent && showsSign(n) {
-			return true
+	return func(yield func(*awa.NodeStatus) bool) {
+		for i := range st.Nodes {
+			n := &st.Nodes[i]
+			local := !onOneServer && (n.Node.Host == own.Host || IsLoopbackHost(n.Node.Host))
+			isInBranch := own.IsOutboundOnly() && n.Node.Kind() != awa.KindAgent // it also answers without the branch's line
+			if n.Node.Name != st.Agent && !local && !isInBranch && !yield(n) {
+				return
+			}
 		}
 	}
-	return false
 }
 
 // signAge returns the age of the newest thing that is known about a node's server.

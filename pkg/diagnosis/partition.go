@@ -51,7 +51,7 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 	switch {
 	case len(p.Missing) == 0:
 		return Partition{}
-	case !st.Answered && !Answered(st):
+	case !st.Answered && !Answered(st) && !areFewPorts(p.Missing, st):
 		p.Side = st.Agent
 		p.Unanswered = true
 	case len(silentAgents) < max(1, len(ownSide)), len(silentAgents) == 1 && !hasCompany(st, silentAgents[0], now):
@@ -61,6 +61,18 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 		p.IsTie = len(silentAgents) == len(ownSide)
 	}
 	return p
+}
+
+// areFewPorts reports whether the missing nodes are watched by port, and more nodes have answered their last probe. Ports
+// are probed rarely, so no answer need be newer than a death.
+func areFewPorts(missing []awa.Node, st awa.ClusterStatus) bool {
+	online := 0
+	for n := range outsideNodes(st) {
+		if n.Verdict == awa.Online {
+			online++
+		}
+	}
+	return online > len(missing) && !slices.ContainsFunc(missing, func(n awa.Node) bool { return n.Kind() != awa.KindTCP })
 }
 
 // Exists reports whether the agent may be cut off.
