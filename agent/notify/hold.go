@@ -28,8 +28,10 @@ const (
 	// groupWait is how long a recovery message waits for other nodes that failed at the same time, and a milder cause
 	// for the recovery.
 	groupWait = 50 * time.Second
-	// stableFor is how long at least a problem that has come back must be over. No recovery message waits longer.
+	// stableFor is how long at least a problem that has come back must be over.
 	stableFor = 5 * time.Minute
+	// longestStable is how long at most. With groupWait and the sweeps, no recovery message waits more than 10 min.
+	longestStable = 8*time.Minute + 30*time.Second
 	// relapseWithin is how soon after its end a problem counts as one that has come back.
 	relapseWithin = 15 * time.Minute
 )
@@ -89,7 +91,7 @@ func (s situation) hasLasted(c change) bool {
 		return c.finding.Changes == 0 && c.steady.lasted(v) >= v.scaled(groupWait)
 	case c.isGathered():
 		stable := time.Duration(s.ledger.sent[c.subject].Stable) * time.Millisecond
-		return c.steady.lasted(v) >= v.sureAfter() && c.stableFor(v) >= stable
+		return c.steady.lasted(v) >= v.sureAfter() && c.stableFor(v) >= min(stable, v.scaled(longestStable))
 	}
 	return true // somebody has edited the list
 }
@@ -119,7 +121,8 @@ func (s situation) isSure(c change) bool {
 			hold = max(s.options.after, f.Cause.Policy().Hold)
 		}
 	}
-	if f.CutOff != "" && v.AnswersPredate(began) { // those nodes may be behind the same cut, which is one message
+	mayBeCut := f.CutOff != "" || (f.IsOutage() && !v.Answered)
+	if mayBeCut && v.AnswersPredate(began) { // those nodes may be behind the same cut, which is one message
 		hold = max(hold, allProbedWithin)
 	}
 	provenAt := v.SweptAt.Add(-f.Age)

@@ -48,7 +48,7 @@ const (
 	newsAfter = 2 * time.Minute
 	// gatheredWithin is how long good news waits for more. The end of a problem that came back waits up to longestStable.
 	gatheredWithin = 5*time.Minute + 30*time.Second
-	longestStable  = 30 * time.Minute
+	longestStable  = 10 * time.Minute
 	// viewAge is how old the sweep behind a message can be when its sender composes it.
 	viewAge = 15 * time.Second
 	// longestRetry is the longest pause after a message has failed.
