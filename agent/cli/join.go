@@ -91,7 +91,7 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (peers []se
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {
-		if text, err = readToken(ctx, std); err != nil {
+		if text, err = readSecret(ctx, std, "Token", setup.MaxTokenSize); err != nil {
 			return nil, nil, fmt.Errorf("the token can't be read from standard input: %w", err)
 		}
 	}
@@ -125,11 +125,11 @@ func parsePeers(list string) (peers []setup.Peer, err error) {
 	return peers, nil
 }
 
-// readToken prompts for the token without echo if stdin is a terminal. Otherwise it reads a limited amount.
-func readToken(ctx context.Context, std streams) (string, error) {
+// readSecret prompts without echo if stdin is a terminal. Otherwise it reads a limited amount.
+func readSecret(ctx context.Context, std streams, prompt string, limit int64) (string, error) {
 	in, ok := std.in.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
-		b, err := io.ReadAll(io.LimitReader(std.in, setup.MaxTokenSize))
+		b, err := io.ReadAll(io.LimitReader(std.in, limit))
 		return string(b), err
 	}
 	before, err := term.GetState(int(in.Fd()))
@@ -138,7 +138,7 @@ func readToken(ctx context.Context, std streams) (string, error) {
 	}
 	// A signal ends the process during the read, so turn echo back on first.
 	defer context.AfterFunc(ctx, func() { term.Restore(int(in.Fd()), before) })()
-	fmt.Fprint(std.err, "Token: ")
+	fmt.Fprint(std.err, prompt, ": ")
 	b, err := term.ReadPassword(int(in.Fd()))
 	fmt.Fprintln(std.err)
 	return string(b), err

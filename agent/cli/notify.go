@@ -19,8 +19,10 @@ import (
 
 // notifyCmd is awa-agent notify.
 type notifyCmd struct {
-	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and call heartbeat_url."`
-	Drill notifyDrillCmd `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
+	Add    notifyAddCmd    `cmd:"" help:"Test the URL of a chat, pager or mail server, and send alarms there."`
+	Remove notifyRemoveCmd `cmd:"" help:"Stop sending alarms to a URL."`
+	Test   notifyTestCmd   `cmd:"" help:"Send a test message to each URL of notify, and call heartbeat_url."`
+	Drill  notifyDrillCmd  `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
 }
 
 // notifyTestCmd is awa-agent notify test.
@@ -115,7 +117,7 @@ func loadTargets(named string) (*config.Config, []notify.Target, error) {
 
 // noTargets returns the error of a configuration without notify.
 func noTargets(loaded *config.Config) error {
-	return usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
+	return usageError{fmt.Errorf(`notify is not set in %s: run awa-agent notify add ntfy://ntfy.sh/TOPIC, for example`,
 		cmp.Or(loaded.File.Path, awa.ConfigFile))}
 }
 

@@ -65,12 +65,11 @@ func (s *site) setUpCluster() {
 
 // setUpChat follows the guide to notifications, and takes its test messages out of the inbox.
 func (s *site) setUpChat() {
-	for _, m := range s.agents {
-		m.configure("notify", []string{chatURL})
-	}
-	for _, m := range s.agents {
-		out, _ := m.try(codeOf(s.t, "docs/notifications.md", "Set up a channel")[1])
-		m.do(regexp.MustCompile(`.*chmod 640.*`).FindString(out)) // doctor's command that protects the file
+	add := codeOf(s.t, "docs/notifications.md", "Set up a channel")[0]
+	out, _ := s.agents[0].try(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
+	advised := regexp.MustCompile(`(?m)^awa-agent notify add.*`).FindString(out)
+	for _, m := range s.agents[1:] {
+		m.do("echo '" + chatURL + "' | " + advised)
 	}
 	var wrong error
 	if len(s.got.chat) != len(s.agents) {

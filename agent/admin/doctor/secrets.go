@@ -60,9 +60,9 @@ func localAddr(c daemon.Config) string {
 	return conf.ListenAddr(c.Listen, cmp.Or(c.Port, awa.DefaultPort).String())
 }
 
-// publishAddr returns a command that adds the agent's address to the check.json at path. It returns "" if that file
-// names agents already or is broken, or if addr is invalid.
-func publishAddr(path, addr string) string {
+// UnpublishedAgents returns the value of the key agents that the check.json at path needs for the agent at addr. It returns
+// "" if that file names agents already or is broken, or if addr is invalid.
+func UnpublishedAgents(path, addr string) string {
 	host, port, err := awa.ParseAddr(addr, awa.DefaultPort)
 	if err != nil {
 		return ""
@@ -70,13 +70,21 @@ func publishAddr(path, addr string) string {
 	if port == awa.DefaultPort {
 		addr = host // so that check_awa -p still selects the port
 	}
-	agents := fmt.Sprintf(`"agents": [%q]`, addr)
-	file := awa.ShellWord(path)
-	fields, err := conf.Read(path, "")
-	switch {
-	case fields["agents"] != nil, err != nil && system.Exists(path):
+	if fields, err := conf.Read(path, ""); fields["agents"] != nil || (err != nil && system.Exists(path)) {
 		return ""
-	case len(fields) > 0:
+	}
+	return fmt.Sprintf("[%q]", addr)
+}
+
+// publishAddr returns a command that adds UnpublishedAgents to the check.json at path, or "".
+func publishAddr(path, addr string) string {
+	value := UnpublishedAgents(path, addr)
+	if value == "" {
+		return ""
+	}
+	agents := `"agents": ` + value
+	file := awa.ShellWord(path)
+	if fields, _ := conf.Read(path, ""); len(fields) > 0 {
 		return "sed -i " + awa.ShellWord("0,/{/s||{"+agents+", |") + " " + file
 	}
 	return "echo " + awa.ShellWord("{"+agents+"}") + " >" + file + " && chmod 644 " + file

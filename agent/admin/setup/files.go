@@ -1,9 +1,6 @@
 package setup
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +9,7 @@ import (
 	"slices"
 	"syscall"
 
+	"are-we-alive/agent/admin/jsonedit"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/conf"
@@ -52,7 +50,7 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 		didConfig = "Added " + keysOf(missing) + " to"
 	}
 	for _, with := range s.replaced {
-		text, err = replace(text, with)
+		text, err = jsonedit.Set(text, with.key, with.value)
 		if err != nil {
 			return changed, fmt.Errorf("%s: %w", s.ConfigFile, err)
 		}
@@ -60,7 +58,7 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	}
 	if didConfig != "Kept" {
 		for _, want := range missing {
-			text = insert(text, fmt.Sprintf("%q: %s", want.key, want.value))
+			text = jsonedit.Insert(text, want.key, want.value)
 		}
 		changed = true
 		if err := s.replaceConfig(text); err != nil {
@@ -78,43 +76,6 @@ func (s *Server) set(to setting) {
 	} else {
 		s.wanted = append(s.wanted, to)
 	}
-}
-
-// insert adds line as the first member of a JSON object, and keeps the rest of the text unchanged.
-func insert(object []byte, line string) []byte {
-	head, rest, _ := bytes.Cut(object, []byte("{"))
-	body := bytes.TrimLeft(rest, " \t\r\n")
-	blank := string(rest[:len(rest)-len(body)])
-	if body[0] == '}' {
-		return fmt.Appendf(nil, "%s{%s%s", head, line, body)
-	}
-	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, cmp.Or(blank, " "), body)
-}
-
-// replace sets the value of a member of a JSON object, and keeps the rest of the text unchanged. If the key is repeated,
-// it sets the last value, which is the one that counts.
-func replace(object []byte, with setting) ([]byte, error) {
-	start := max(0, bytes.IndexByte(object, '{'))
-	members := json.NewDecoder(bytes.NewReader(object[start:]))
-	if _, err := members.Token(); err != nil {
-		return nil, err
-	}
-	replaced := object
-	for members.More() {
-		key, err := members.Token()
-		if err != nil {
-			return nil, err
-		}
-		var old json.RawMessage
-		if err := members.Decode(&old); err != nil {
-			return nil, err
-		}
-		if key == with.key {
-			end := start + int(members.InputOffset())
-			replaced = slices.Concat(object[:end-len(old)], []byte(with.value), object[end:])
-		}
-	}
-	return replaced, nil
 }
 
 // keysOf returns the keys of settings as a list in words.

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/admin/jsonedit"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/list/backoff"
@@ -151,7 +152,7 @@ func (s *Server) movePort(port string) error {
 	if err != nil {
 		return err
 	}
-	text, err = replace(text, setting{"my_port", port})
+	text, err = jsonedit.Set(text, "my_port", port)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.ConfigFile, err)
 	}

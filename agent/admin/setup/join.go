@@ -7,8 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"are-we-alive/agent/admin/channels"
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // Join sets this server up to join the cluster that has keys. It uses the first of peers that answers.
@@ -58,7 +61,37 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	if s.isOutboundOnly && !s.becomesOutboundOnly() {
 		s.Printf(s.Out, "This server is outbound-only. To change that, remove outbound_only and restart its agent.\n")
 	}
-	return s.bringUp(ctx, changed, addr, "", "")
+	if err := s.bringUp(ctx, changed, addr, "", ""); err != nil {
+		return err
+	}
+	return s.compareChannels(ctx, at.self)
+}
+
+// compareChannels says if another agent has a channel that this server lacks. contact is the answer of one of them.
+func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
+	const namesRoom = 20
+	client, err := system.NewClient(s.keys, awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	own, err := s.ping(ctx)
+	if err != nil && s.file.Has("notify") { // only an agent knows the ids of its channels
+		return nil
+	}
+	others, _ := channels.Others(ctx, client, s.localAddr) // the contact stands in for them
+	var names []string
+	for _, a := range append(others, channels.Agent{Name: contact.Name, Self: &contact}) {
+		if a.HasMoreThan(own) && !slices.Contains(names, a.Name) {
+			names = append(names, a.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return s.Printf(s.Out, "\nThis server lacks a notification channel of %s.\n"+
+		"So that it can report a death too, run this and enter the channel's URL:\nawa-agent notify add -\n",
+		words.Names(names, namesRoom))
 }
 
 // howToLeave returns instructions for taking this server out of its cluster.

@@ -26,16 +26,3 @@ func TestToken(t *testing.T) {
 		}
 	}
 }
-
-func TestInsert(t *testing.T) {
-	for before, want := range map[string]string{
-		"{}\n":                   `{"first": true}` + "\n",
-		"{ }":                    `{"first": true}`,
-		`{"a": 1}`:               `{"first": true, "a": 1}`,
-		"\ufeff{\n  \"a\": 1\n}": "\ufeff{\n  \"first\": true,\n  \"a\": 1\n}",
-	} {
-		if got := string(insert([]byte(before), `"first": true`)); got != want {
-			t.Errorf("%q becomes %q, want %q", before, got, want)
-		}
-	}
-}

@@ -1,0 +1,117 @@
+package channels
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	askWithin       = 3 * time.Second
+	reloadWithin    = 10 * time.Second
+	concurrentPings = 200
+)
+
+func has(self awa.Self, id string) bool {
+	return slices.ContainsFunc(self.Channels, func(c awa.Channel) bool { return c.ID == id })
+}
+
+// IsIn reports whether an agent has the channel.
+func (c Channel) IsIn(self awa.Self) bool {
+	return !slices.ContainsFunc(c.Targets, func(t notify.Target) bool { return !has(self, t.URL.ID()) })
+}
+
+// ErrCantReload means that nothing tells which process the agent is.
+var ErrCantReload = errors.New("the agent is not run by systemd")
+
+// Reload makes a server's agent read its configuration, and waits until its answer is as wanted.
+func Reload(ctx context.Context, s doctor.Server, isDone func(awa.Self) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, reloadWithin)
+	defer cancel()
+	switch pid := system.HerePID(); {
+	case s.Here && pid > 0:
+		if err := syscall.Kill(pid, syscall.SIGHUP); err != nil {
+			return fmt.Errorf("the agent can't be reloaded: %w", err)
+		}
+	case system.HasSystemd() && s.ConfigFile == awa.ConfigFile:
+		if out, err := exec.CommandContext(ctx, "systemctl", "reload", "awa-agent").CombinedOutput(); err != nil {
+			return fmt.Errorf("systemctl reload awa-agent fails: %s", bytes.TrimSpace(out))
+		}
+	default:
+		return ErrCantReload
+	}
+	for backoff.Wait(ctx, 100*time.Millisecond) == nil {
+		if self, err := s.Member.Ping(ctx, s.Addr, false); err == nil && isDone(self) {
+			return nil
+		}
+	}
+	return errors.New("the agent was reloaded, but hasn't applied the change: awa-agent doctor shows why")
+}
+
+// Agent is what is known of the channels of another agent.
+type Agent struct {
+	Name string
+	// Self is nil if its channels are unknown: it is offline, or has some and can't be called from here.
+	Self *awa.Self
+}
+
+// Others returns the agents besides the one at addr.
+func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	status, err := ask.ClusterStatus(ctx, addr, true)
+	if err != nil {
+		return nil, err
+	}
+	nodes := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool {
+		return n.Node.UID == "" || n.Node.Name == status.Agent
+	})
+	all := make([]Agent, len(nodes))
+	var pings errgroup.Group
+	pings.SetLimit(concurrentPings)
+	for i, n := range nodes {
+		pings.Go(func() error {
+			all[i] = Agent{n.Node.Name, selfOf(ctx, ask, n)}
+			return nil
+		})
+	}
+	return all, pings.Wait()
+}
+
+// selfOf returns an answer that has a node's URLs, or nil. A status says only whether there are any.
+func selfOf(ctx context.Context, ask doctor.Asker, n awa.NodeStatus) *awa.Self {
+	if !n.Node.IsOutboundOnly() {
+		if self, err := ask.Ping(ctx, n.Node.Addr(), false); err == nil && self.UID == n.Node.UID {
+			n.Self = &self
+		}
+	}
+	if n.Self != nil && n.Self.NotifyURLs && n.Self.Channels == nil {
+		return nil
+	}
+	return n.Self
+}
+
+// HasMoreThan reports whether the agent has URLs, and a channel that another one lacks.
+func (a Agent) HasMoreThan(other awa.Self) bool {
+	return a.Self != nil && a.Self.NotifyURLs &&
+		slices.ContainsFunc(a.Self.Channels, func(c awa.Channel) bool { return !has(other, c.ID) })
+}
+
+// IsEverywhere reports whether an agent has the channel, and has heard of it from a number of others.
+func (c Channel) IsEverywhere(self awa.Self, others int) bool {
+	self.Channels = slices.DeleteFunc(slices.Clone(self.Channels), func(c awa.Channel) bool { return c.Others < others })
+	return c.IsIn(self)
+}

@@ -1,0 +1,117 @@
+// Package channels adds a notification URL to this server's configuration, or removes it, and finds out which other
+// agents have it. Its errors never quote the URL.
+package channels
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	json "github.com/goccy/go-json"
+
+	"are-we-alive/agent/admin/jsonedit"
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/conf"
+)
+
+// Channel is a URL of notify.
+type Channel struct {
+	// Targets has one target for each recipient.
+	Targets []notify.Target
+	entry   json.RawMessage
+}
+
+// Parse reads a URL as the user has typed it.
+func Parse(text string) (Channel, error) {
+	text = strings.Trim(text, "\ufeff \t\r\n")
+	if text == "" {
+		return Channel{}, errors.New("the URL is missing: give one such as ntfy://ntfy.sh/TOPIC")
+	}
+	entry, _ := json.MarshalWithOption(text, json.DisableHTMLEscape()) // a string can't fail
+	var parsed notify.Config
+	if wrong, ok := errors.AsType[*conf.EntryError](parsed.UnmarshalText(entry)); ok {
+		return Channel{}, fmt.Errorf("the address %w", errors.Unwrap(wrong.Err))
+	}
+	return Channel{parsed.Targets, entry}, nil
+}
+
+// String returns the URL without its secrets.
+func (c Channel) String() string { return c.Targets[0].URL.String() }
+
+// countIn returns how many of the channel's targets a value of notify has, and how many others.
+func (c Channel) countIn(value []byte) (own, others int) {
+	var parsed notify.Config
+	parsed.UnmarshalText(value) // it keeps the valid entries
+	for _, t := range parsed.Targets {
+		if slices.ContainsFunc(c.Targets, func(o notify.Target) bool { return o.URL.ID() == t.URL.ID() }) {
+			own++
+		}
+	}
+	return own, len(parsed.Targets) - own
+}
+
+// valuesIn returns the values of notify in a configuration. They add up.
+func valuesIn(config []byte) ([]jsonedit.Value, error) {
+	return jsonedit.Find(config, "notify", "notify_url")
+}
+
+// AddTo returns a configuration with the channel. It is unchanged if it has the channel.
+func (c Channel) AddTo(config []byte) ([]byte, error) {
+	values, err := valuesIn(config)
+	if err != nil {
+		return nil, err
+	}
+	if len(values) == 0 {
+		return jsonedit.Insert(config, "notify", "["+string(c.entry)+"]"), nil
+	}
+	for _, v := range values {
+		if own, _ := c.countIn(v.JSON); own == len(c.Targets) {
+			return config, nil
+		}
+	}
+	longer := arrayOf(append(entriesOf(values[0].JSON), c.entry))
+	if err := new(notify.Config).UnmarshalText([]byte(longer)); err != nil {
+		return nil, fmt.Errorf("with this URL, notify %w", err)
+	}
+	return values[0].Replace(config, longer), nil
+}
+
+// RemoveFrom returns a configuration without the channel's entries.
+func (c Channel) RemoveFrom(config []byte) ([]byte, error) {
+	values, err := valuesIn(config)
+	for _, v := range slices.Backward(values) {
+		entries := entriesOf(v.JSON)
+		var kept []json.RawMessage
+		for i, entry := range entries {
+			switch own, others := c.countIn(entry); {
+			case own == 0:
+				kept = append(kept, entry)
+			case others > 0:
+				return nil, fmt.Errorf("entry %d of notify has other recipients too: edit it by hand", i+1)
+			}
+		}
+		if len(kept) < len(entries) {
+			config = v.Replace(config, arrayOf(kept))
+		}
+	}
+	return config, err
+}
+
+func entriesOf(value []byte) (entries []json.RawMessage) {
+	if json.Unmarshal(value, &entries) == nil || string(value) == `""` {
+		return entries
+	}
+	return []json.RawMessage{value}
+}
+
+func arrayOf(entries []json.RawMessage) string {
+	var texts []string
+	for _, entry := range entries {
+		texts = append(texts, string(entry))
+	}
+	if len(texts) < 2 {
+		return "[" + strings.Join(texts, "") + "]"
+	}
+	return "[\n    " + strings.Join(texts, ",\n    ") + "\n  ]"
+}
