@@ -76,32 +76,38 @@ func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error)
 	if err != nil {
 		return nil, err
 	}
-	nodes := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool {
-		return n.Node.UID == "" || n.Node.Name == status.Agent
-	})
+	list, err := ask.Nodes(ctx, addr) // the last sweep may lack a new server
+	if err != nil {
+		return nil, err
+	}
+	lastAnswers := map[uint64]*awa.Self{}
+	for _, n := range status.Nodes {
+		lastAnswers[n.Node.ID] = n.Self
+	}
+	nodes := slices.DeleteFunc(list.Nodes, func(n awa.Node) bool { return n.UID == "" || n.Name == status.Agent })
 	all := make([]Agent, len(nodes))
 	var pings errgroup.Group
 	pings.SetLimit(concurrentPings)
 	for i, n := range nodes {
 		pings.Go(func() error {
-			all[i] = Agent{n.Node.Name, selfOf(ctx, ask, n)}
+			all[i] = Agent{n.Name, selfOf(ctx, ask, n, lastAnswers[n.ID])}
 			return nil
 		})
 	}
 	return all, pings.Wait()
 }
 
-// selfOf returns an answer that has a node's URLs, or nil. A status says only whether there are any.
-func selfOf(ctx context.Context, ask doctor.Asker, n awa.NodeStatus) *awa.Self {
-	if !n.Node.IsOutboundOnly() {
-		if self, err := ask.Ping(ctx, n.Node.Addr(), false); err == nil && self.UID == n.Node.UID {
-			n.Self = &self
+// selfOf returns an answer that has a node's channels, or nil. last is from a status, which says only whether it has URLs.
+func selfOf(ctx context.Context, ask doctor.Asker, n awa.Node, last *awa.Self) *awa.Self {
+	if !n.IsOutboundOnly() {
+		if self, err := ask.Ping(ctx, n.Addr(), false); err == nil && self.UID == n.UID {
+			last = &self
 		}
 	}
-	if n.Self != nil && n.Self.NotifyURLs && n.Self.Channels == nil {
+	if last != nil && last.NotifyURLs && last.Channels == nil {
 		return nil
 	}
-	return n.Self
+	return last
 }
 
 // HasMoreThan reports whether the agent has URLs, and a channel that another one lacks.
