@@ -84,6 +84,33 @@ func withMaxTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, MaxTime)
 }
 
+// outlivingCancel returns the result of a call, or returns early if ctx is canceled. The call then goes on until the
+// deadline, because ending it would close its connection.
+func outlivingCancel[T any](ctx context.Context, call func(context.Context) (T, error)) (none T, _ error) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline || ctx.Err() != nil {
+		return call(ctx)
+	}
+	var result T
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		lasting, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+		defer cancel()
+		result, err = call(lasting)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+		if ctx.Err() == context.Canceled {
+			return none, &awa.PingError{Stage: awa.StageReply, Err: context.Canceled}
+		}
+		<-done
+	}
+	return result, err
+}
+
 // callPooled is the part of call that uses a pooled connection. Unless isFinal is set, the request needs a new connection.
 func (c *Client) callPooled(ctx context.Context, addr string, req request,
 	read func(*response) error) (isFinal bool, err error) {
@@ -113,6 +140,9 @@ func (c *Client) callOn(ctx context.Context, conn net.Conn, addr string, req req
 		conn = counted.answered(conn)
 	}
 	if usable && buf.answers.br.Buffered() == 0 {
+		if req.fresh { // the new connection replaces one, because each spare costs keep-alive probes
+			c.pool.dropOldest(addr)
+		}
 		c.pool.put(addr, conn, req.round)
 	} else {
 		conn.Close()

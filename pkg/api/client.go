@@ -214,10 +214,16 @@ func (c *Client) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([
 		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(q.Nodes)),
 		body: wire.ProbeBody{Nodes: q.Nodes, WithinMS: q.Within.Milliseconds(), Background: q.Background},
 	}
-	return ask(ctx, c, addr, req, func(body wire.ProbeAnswer, _ *response) ([]awa.Opinion, error) {
-		all := body.Opinions()
-		return all, awa.CheckOpinions(all, q.Nodes)
-	})
+	call := func(ctx context.Context) ([]awa.Opinion, error) {
+		return ask(ctx, c, addr, req, func(body wire.ProbeAnswer, _ *response) ([]awa.Opinion, error) {
+			all := body.Opinions()
+			return all, awa.CheckOpinions(all, q.Nodes)
+		})
+	}
+	if q.Background { // each sweep cancels its other questions when one is answered
+		return outlivingCancel(ctx, call)
+	}
+	return call(ctx)
 }
 
 // pageSize returns limit, capped at most. If limit is 0 or less, it returns most.

@@ -99,6 +99,15 @@ func (p *pool) put(addr string, conn net.Conn, round int64) {
 	}
 }
 
+// dropOldest closes the connection to an address that has been idle longest, if there is one.
+func (p *pool) dropOldest(addr string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle[addr]) > 0 {
+		p.take(addr, 0).Close()
+	}
+}
+
 // expiryRounds is how often expire runs at most within keepIdle, because it visits every address.
 const expiryRounds = 16
 
