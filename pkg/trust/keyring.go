@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -223,30 +224,31 @@ func (k *Keyring) Secure(ctx context.Context, conn net.Conn, addr, uid string) (
 // pass through ClientError. If it fails, it closes conn.
 func (k *Keyring) Connect(ctx context.Context, conn net.Conn, t Target) (net.Conn, error) {
 	below := newBounded(conn)
-	c := tls.Client(below, k.Client(t))
+	c := tls.Client(below, k.offerDelta(k.Client(t)))
 	if err := c.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, k.ClientError(err)
 	}
 	below.left.Store(unbounded)
-	return &clientConn{c, k}, nil
+	return &clientConn{c, k, streamOf(c)}, nil
 }
 
 // clientConn is a *tls.Conn whose errors pass through ClientError.
 type clientConn struct {
 	*tls.Conn
-	keys *Keyring
+	keys   *Keyring
+	stream io.ReadWriter
 }
 
 // Read reads as tls.Conn does. The first Read can report that the agent rejected our certificate.
 func (c *clientConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+	n, err := c.stream.Read(p)
 	return n, c.keys.ClientError(err)
 }
 
 // Write writes as tls.Conn does.
 func (c *clientConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
+	n, err := c.stream.Write(p)
 	return n, c.keys.ClientError(err)
 }
 

@@ -19,6 +19,9 @@ import (
 // Connections have no timeouts, so set deadlines before the handshake. It runs at the first Read, Write or Handshake.
 func (k *Keyring) Listener(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener {
 	config := k.Server()
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		return k.offerDelta(k.current.Load().serverConfig()), nil
+	}
 	return wrapper{inner, func(c net.Conn) net.Conn { return k.serve(c, config, failed) }}
 }
 
@@ -26,10 +29,15 @@ func (k *Keyring) Listener(inner net.Listener, failed func(remote net.Addr, err 
 func (k *Keyring) serve(c net.Conn, config *tls.Config, failed func(net.Addr, error)) *serverConn {
 	below := newBounded(c)
 	secure := tls.Server(below, config)
-	handshake := func() error {
+	conn := &serverConn{Conn: secure}
+	conn.handshake = sync.OnceValue(func() error {
 		err := secure.Handshake()
 		if err == nil {
+			err = k.checkDelta(secure.ConnectionState())
+		}
+		if err == nil {
 			below.left.Store(unbounded)
+			conn.stream = streamOf(secure)
 			return nil
 		}
 		why := k.ServerError(err)
@@ -38,8 +46,8 @@ func (k *Keyring) serve(c net.Conn, config *tls.Config, failed func(net.Addr, er
 			turnAway(below, why)
 		}
 		return err
-	}
-	return &serverConn{secure, sync.OnceValue(handshake)}
+	})
+	return conn
 }
 
 // wrapper is a listener that wraps each connection.
@@ -61,6 +69,7 @@ func (l wrapper) Accept() (net.Conn, error) {
 type serverConn struct {
 	*tls.Conn
 	handshake func() error
+	stream    io.ReadWriter // set by the handshake
 }
 
 // Handshake runs the handshake unless it has already run. fasthttp looks
@@ -72,7 +81,7 @@ func (c *serverConn) Read(p []byte) (int, error) {
 	if err := c.Handshake(); err != nil {
 		return 0, err
 	}
-	return c.Conn.Read(p)
+	return c.stream.Read(p)
 }
 
 // Write runs the handshake first.
@@ -80,7 +89,7 @@ func (c *serverConn) Write(p []byte) (int, error) {
 	if err := c.Handshake(); err != nil {
 		return 0, err
 	}
-	return c.Conn.Write(p)
+	return c.stream.Write(p)
 }
 
 // lingerTime bounds turnAway.

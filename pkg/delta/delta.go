@@ -1,0 +1,121 @@
+// Package delta leaves out what two agents repeat to each other on a connection. The reader gets exactly the bytes that
+// were written, so all limits above this layer apply to the expanded bytes. It is internal to this project.
+//
+// Each direction remembers four messages. A frame has two bytes, big-endian, and a patch. The upper two bits select a
+// remembered message, which the patch changes into the new one, and the other bits are the patch's length.
+//
+// It is no general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
+// gets shorter with each byte of a secret that foreign text repeats, as a local check's output could do with the id of a
+// channel. A patch leaves out only whole fields.
+package delta
+
+import (
+	"encoding/binary"
+	"io"
+	"sync"
+)
+
+// Protocol is the name on which both ends agree in the TLS handshake.
+const Protocol = "awa-delta/1"
+
+const (
+	headSize   = 2
+	lengthBits = 14
+	slots      = 4
+	// maxMessage is the size at which a write is split. Its patch always fits into a frame.
+	maxMessage = 8 << 10
+)
+
+// scratch is room for one frame. Idle connections have none.
+type scratch struct {
+	frame   [headSize + 1<<lengthBits]byte
+	message [maxMessage]byte
+}
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// New returns a stream over conn, whose other end must be one too. It is safe for concurrent use.
+func New(conn io.ReadWriter) io.ReadWriter {
+	return &struct {
+		reader
+		writer
+	}{reader{from: conn}, writer{to: conn}}
+}
+
+type writer struct {
+	mu     sync.Mutex
+	to     io.Writer
+	sent   [slots][]byte
+	newest int   // the slot that was last given to a new kind of message
+	err    error // final, because the other end may have missed a message
+}
+
+func (w *writer) Write(p []byte) (n int, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	room := scratches.Get().(*scratch)
+	defer scratches.Put(room)
+	for w.err == nil && n < len(p) {
+		message := p[n:min(len(p), n+maxMessage)]
+		slot := w.slotFor(message)
+		frame := appendPatch(room.frame[:headSize], w.sent[slot], message)
+		binary.BigEndian.PutUint16(frame, uint16(slot<<lengthBits|(len(frame)-headSize)))
+		w.sent[slot] = append(w.sent[slot][:0], message...)
+		if _, w.err = w.to.Write(frame); w.err == nil {
+			n += len(message)
+		}
+	}
+	return n, w.err
+}
+
+// slotFor returns the slot of a message that is probably of the same kind, because it has about the same length.
+func (w *writer) slotFor(message []byte) int {
+	for slot, old := range w.sent {
+		if max(len(old)-len(message), len(message)-len(old)) <= len(message)/32 {
+			return slot
+		}
+	}
+	w.newest = (w.newest + 1) % slots
+	return w.newest
+}
+
+type reader struct {
+	mu       sync.Mutex
+	from     io.Reader
+	head     [headSize]byte
+	received [slots][]byte
+	unread   []byte
+	err      error // final, because it came within a frame
+}
+
+func (r *reader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.unread) == 0 && len(p) > 0 && r.err == nil {
+		n, err := io.ReadFull(r.from, r.head[:])
+		if n == 0 { // after a timeout between frames, the stream goes on
+			return 0, err
+		}
+		if r.err = err; err == nil {
+			r.unread, r.err = r.readMessage(binary.BigEndian.Uint16(r.head[:]))
+		}
+	}
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
+	return n, r.err
+}
+
+func (r *reader) readMessage(head uint16) ([]byte, error) {
+	room := scratches.Get().(*scratch)
+	defer scratches.Put(room)
+	patch := room.frame[:head%(1<<lengthBits)]
+	if _, err := io.ReadFull(r.from, patch); err == io.EOF {
+		return nil, io.ErrUnexpectedEOF
+	} else if err != nil {
+		return nil, err
+	}
+	old := &r.received[head>>lengthBits]
+	message, err := applyPatch(room.message[:0], *old, patch)
+	*old = append((*old)[:0], message...)
+	return *old, err
+}
