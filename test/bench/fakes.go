@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delta"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -101,7 +103,7 @@ func playFakes(stdin io.Reader, stdout io.Writer) error {
 	defer ln.Close()
 	port := portOf(ln)
 	if len(identities) > 0 {
-		ln = tls.NewListener(ln, fakeTLS(identities))
+		ln = fakeListener{ln, fakeTLS(identities)}
 	}
 	var accepted atomic.Int64
 	started := time.Now()
@@ -147,7 +149,7 @@ func listenOnLoopback() (net.Listener, error) {
 func fakeTLS(identities []identity) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
-		NextProtos:             []string{"http/1.1"},
+		NextProtos:             []string{delta.Protocol, "http/1.1"},
 		SessionTicketsDisabled: true,
 		ClientAuth:             tls.RequireAnyClientCert,
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -156,6 +158,34 @@ func fakeTLS(identities []identity) *tls.Config {
 		},
 	}
 }
+
+// fakeListener accepts TLS connections, with package delta if the caller asks for it.
+type fakeListener struct {
+	net.Listener
+	config *tls.Config
+}
+
+func (l fakeListener) Accept() (net.Conn, error) {
+	below, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	conn := tls.Server(below, l.config)
+	return fakeConn{conn, sync.OnceValue(func() io.ReadWriter {
+		if conn.Handshake() == nil && conn.ConnectionState().NegotiatedProtocol == delta.Protocol {
+			return delta.New(conn)
+		}
+		return conn
+	})}, nil
+}
+
+type fakeConn struct {
+	net.Conn
+	stream func() io.ReadWriter
+}
+
+func (c fakeConn) Read(p []byte) (int, error)  { return c.stream().Read(p) }
+func (c fakeConn) Write(p []byte) (int, error) { return c.stream().Write(p) }
 
 // calledNode returns the index of the node that a connection is for.
 func calledNode(local net.Addr) int { return indexOf(local.(*net.TCPAddr).AddrPort().Addr()) }

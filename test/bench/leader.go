@@ -94,20 +94,23 @@ func (b *bench) reportRoles(clusters pair[idleCluster], rates pair[[]idleRate]) 
 		now := clusters[today].rateOf(role, rates[today])
 		b.both("  "+role+", wake-ups a second", pair[float64]{before.wakeups, now.wakeups}, "%.0f")
 		b.both("  "+role+", share of one core", pair[float64]{before.core, now.core}, "%.2f %%")
-		b.both("  "+role+", traffic a day", pair[float64]{before.traffic, now.traffic}, "%.2f GB")
+		b.both("  "+role+", traffic a day", pair[float64]{before.traffic, now.traffic}, "%.3f GB")
+		b.both("  "+role+", memory", pair[float64]{before.memory, now.memory}, "%.0f MB")
+		b.both("  "+role+", private memory", pair[float64]{before.private, now.private}, "%.0f MB")
 	}
 }
 
-// besideSerf reports Serf's median, and compares a non-voter among ten agents with it.
+// besideSerf reports Serf's median, and compares a non-voter among eight agents with it.
 func (b *bench) besideSerf(agents int, ours idleRate, serf []idleRate) {
 	if len(serf) == 0 {
 		b.note("SKIPPED: there is no serf: run test/install-debian.sh serf")
 		return
 	}
 	theirs := medianRate(serf)
-	b.note("  Serf: %.0f wake-ups a second, %.2f %% of one core, %.2f GB a day",
-		theirs.wakeups, theirs.core, theirs.traffic)
-	if agents == 10 {
+	b.note("  Serf: %.0f wake-ups a second, %.2f %% of one core, %.3f GB a day, %.0f MB, %.0f MB private",
+		theirs.wakeups, theirs.core, theirs.traffic, theirs.memory, theirs.private)
+	if agents == 8 {
+		b.atMost("  a non-voter's traffic beside Serf's", ours.traffic/theirs.traffic, 1.2, "%.2f times")
 		b.atMost("  a non-voter's processor time beside Serf's", ours.core/theirs.core, 1, "%.2f times")
 	}
 }

@@ -3,7 +3,7 @@
 // into bin:
 //
 //	go run ./test/bench              everything, about an hour
-//	go run ./test/bench -only scale  the default settings and long lists, beside the release ed740e50
+//	go run ./test/bench -only scale  the default settings and long lists, beside the release c1abc7e2
 //	go run ./test/bench -only warm   one part
 //
 // It runs in namespaces of its own, so it needs root or user namespaces.
@@ -115,7 +115,7 @@ func start() error {
 }
 
 func parseFlags() config {
-	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 10, 30}}
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 8, 30}}
 	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
 		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
 	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
@@ -131,7 +131,7 @@ func parseFlags() config {
 		cfg.agents, err = parseNumbers(s)
 		return err
 	})
-	flag.Func("clusters", "sizes of the idle clusters (3,10,30)", func(s string) (err error) {
+	flag.Func("clusters", "sizes of the idle clusters (3,8,30)", func(s string) (err error) {
 		cfg.clusters, err = parseNumbers(s)
 		return err
 	})

@@ -10,16 +10,21 @@ type idleRate struct {
 	wakeups float64 // per second
 	core    float64 // share of one core, in percent
 	traffic float64 // of its server, in GB a day
+	memory  float64 // resident at the end, in MB
+	private float64 // the part of it that is not pages of files
 }
 
 func medianRate(rates []idleRate) idleRate {
-	var wakeups, core, traffic []float64
+	var wakeups, core, traffic, memory, private []float64
 	for _, r := range rates {
 		wakeups = append(wakeups, r.wakeups)
 		core = append(core, r.core)
 		traffic = append(traffic, r.traffic)
+		memory = append(memory, r.memory)
+		private = append(private, r.private)
 	}
-	return idleRate{wakeups: median(wakeups), core: median(core), traffic: median(traffic)}
+	return idleRate{wakeups: median(wakeups), core: median(core), traffic: median(traffic), memory: median(memory),
+		private: median(private)}
 }
 
 // ratesOf watches processes for d.
@@ -48,7 +53,17 @@ func ratesOf(ctx context.Context, pids []int, d time.Duration) (rates []idleRate
 		if err != nil {
 			return nil, err
 		}
+		memory, err := rss(pid)
+		if err != nil {
+			return nil, err
+		}
+		private, err := memoryNow(pid, "RssAnon:")
+		if err != nil {
+			return nil, err
+		}
 		rates = append(rates, idleRate{
+			memory:  memory,
+			private: private,
 			wakeups: float64(after.turns-before[i].turns) / d.Seconds(),
 			core:    100 * float64(after.cpu-before[i].cpu) / float64(d),
 			traffic: float64(bytesAfter-bytesBefore[i]) / 1e9 / (d.Hours() / 24),

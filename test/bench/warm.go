@@ -28,10 +28,11 @@ func warm(ctx context.Context, b *bench) error {
 
 // warmFigures are the checks of one version.
 type warmFigures struct {
-	plugin costs
-	agent  costs   // only processor time
-	opened int     // the most connections that one check opened
-	memory float64 // of check_awa, in MB
+	plugin      costs
+	agent       costs   // only processor time
+	opened      int     // the most connections that one check opened
+	memory      float64 // of check_awa, in MB
+	agentMemory float64 // its peak, in MB
 }
 
 func (b *bench) warmOf(ctx context.Context, versions pair[version], cfg fleetConfig) (err error) {
@@ -104,18 +105,20 @@ func (w *warmFigures) measure(ctx context.Context, f *fleet) error {
 	w.plugin = append(w.plugin, result.cost)
 	w.agent = append(w.agent, cost{cpu: result.agentCPU})
 	w.opened = max(w.opened, result.opened)
-	return nil
+	w.agentMemory, err = peak(f.pid())
+	return err
 }
 
 func (b *bench) reportWarm(cfg fleetConfig, figures pair[warmFigures], yardstick costs) {
 	floor := ms(yardstick.medianTime())
-	var took, times, agent, plugin, memory, opened pair[float64]
+	var took, times, agent, plugin, memory, agentMemory, opened pair[float64]
 	for i, w := range figures {
 		took[i] = ms(w.plugin.medianTime())
 		times[i] = took[i] / floor
 		agent[i] = ms(w.agent.meanCPU())
 		plugin[i] = ms(w.plugin.meanCPU())
 		memory[i] = w.memory
+		agentMemory[i] = w.agentMemory
 		opened[i] = float64(w.opened)
 	}
 	b.note("%v; fping -i0 takes %.0f ms", cfg, floor)
@@ -124,5 +127,6 @@ func (b *bench) reportWarm(cfg fleetConfig, figures pair[warmFigures], yardstick
 	b.bothAtMost("  processor time of the agent", agent, agent[released], "%.0f ms")
 	b.bothAtMost("  processor time of check_awa", plugin, plugin[released], "%.0f ms")
 	b.both("  most resident memory of check_awa", memory, "%.0f MB")
+	b.both("  most resident memory of the agent", agentMemory, "%.0f MB")
 	b.both("  most connections that a check opened", opened, "%.0f")
 }
