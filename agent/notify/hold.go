@@ -105,7 +105,7 @@ func (s situation) isSure(c change) bool {
 	hold := f.Cause.Policy().Hold
 	isConfirmed := f.Cause.Policy().IsConfirmed && c.steady.began.Equal(c.problem.began)
 	if (f.IsOutage() && !isConfirmed) || f.Changes > 0 {
-		hold = v.sureAfter()
+		hold = max(hold, v.sureAfter())
 	}
 	lasting, began := c.steady, c.steady.began
 	if !s.mildestSent(c.subject).state().isProblem() { // a new problem is sent even if its cause keeps changing
