@@ -51,7 +51,7 @@ func (s *sweep) probesForBranch(t *task) bool {
 		if agent == s.own {
 			return ahead < probe.Watchers
 		}
-		if n := s.w.nodeOf(agent); n == nil || n.self == nil || (!n.evidence.IsDown() && s.reportsOn(n.self, t)) {
+		if n := s.w.nodeOf(agent); n == nil || n.LastAnswer() == nil || (!n.evidence.IsDown() && s.reportsOn(n.LastAnswer(), t)) {
 			ahead++
 		}
 	}

@@ -214,7 +214,7 @@ func (w *Watcher) noteResume() {
 	}
 }
 
-// addSkew sets the skew of evidence that has just arrived, if it is a check-in. Nobody knows how long that was under way,
+// addSkew sets the skew of evidence that has just arrived, if it is a check-in. The check-in's transit time is unknown,
 // so it ignores a small difference.
 func (s *sweep) addSkew(e *verdict.Evidence) {
 	if e.Self == nil {
@@ -228,11 +228,7 @@ func (s *sweep) addSkew(e *verdict.Evidence) {
 
 // stoppedInstance returns verdict.Round.StoppedInstance. The caller holds w.mu.
 func (t *task) stoppedInstance() string {
-	var theirs *awa.Goodbye
-	if t.asking != nil {
-		theirs = t.asking.goodbye
-	}
-	if goodbye := cmp.Or(t.node.Goodbye, theirs); goodbye != nil {
+	if goodbye := cmp.Or(t.node.Goodbye, t.othersGoodbye()); goodbye != nil {
 		return goodbye.Instance
 	}
 	return ""

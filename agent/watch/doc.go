@@ -1,5 +1,5 @@
-// Package watch collects evidence about the nodes of a cluster, has package verdict judge it, and records what happened to
-// each node and when. This package is for the agent only.
+// Package watch collects evidence about the nodes of a cluster, has package verdict judge it, and has package history
+// record what happened to each node. This package is for the agent only.
 //
 // The caller supplies the network calls (Config.Pinger, Config.Prober, Config.Agentless), handles the list state in each
 // answer (Config.Heard), and stores what must survive a restart (Memory).
@@ -12,7 +12,7 @@
 //  2. ping.go and ask.go add evidence to the tasks: this agent's attempt, and the opinions of up to three others, among
 //     them the one that last reached the node (peers.go).
 //  3. doubt.go marks the silences that prove nothing, because of haste, overload or packet loss.
-//  4. status.go has each node judged once, and change.go turns new verdicts into events.
+//  4. status.go has each node judged once, and package history turns new verdicts into events.
 //
 // # Nodes without an agent
 //
@@ -81,7 +81,7 @@
 //   - A sweep never silently uses an outdated list. If it hears of a newer list, it waits for one ping timeout or a
 //     third of its caller's remaining time, and pings the new or changed nodes. If the list does not arrive, it
 //     sets Result.Lag.
-//   - A sweep leaves no goroutine behind.
+//   - A sweep leaves no goroutine behind, though Config.Prober may still await the reply to a canceled question.
 //   - Durations use the monotonic clock, and skews use Config.Clock. No ordering depends on the wall clock.
 //   - A node's status time changes only when its verdict changes or its agent restarts. It survives restarts of
 //     this agent.

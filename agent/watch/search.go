@@ -10,7 +10,8 @@ import (
 
 // The search for an agent that reaches a node whose watchers don't. The caller of each function here holds w.mu.
 //
-// If no agent is known to reach the node, all spares try once before it is offline. From then on they take slow turns.
+// If no agent is known to reach the node, all spares try once before it is offline. From then on they probe it in
+// rotation, 10 or 35 s apart.
 
 const (
 	// searchedInLongList bounds a search above awa.WatchAllMost agents, each of which would otherwise ask all others.

@@ -117,7 +117,7 @@ func (s *Survey) AnswersPredate(t time.Time) bool {
 	})
 }
 
-// explainByAgents lets an agent that is away explain that its nodes are not checked, and that the list is read-only.
+// explainByAgents suppresses the alarms that follow from an agent's outage: unchecked nodes, and a read-only list.
 func (s *Survey) explainByAgents() {
 	away := map[string]*Finding{}
 	for i := range s.Alarms {

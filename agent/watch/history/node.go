@@ -1,15 +1,18 @@
-package watch
+// Package history turns the verdicts on a node into its past: since when it has its status, whether it flaps or has
+// crashed, and the events and log lines for that. It has no locks, no clock and no network. It is for the agent only.
+package history
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// sighting is the past of a node's verdicts. Its times include monotonic readings, so wall clock jumps don't
+// Node is the past of a node's verdicts. Its times include monotonic readings, so wall clock jumps don't
 // affect durations.
-type sighting struct {
+type Node struct {
 	// Sighting survives a restart. Its Since is the start of the verdict or of the node's agent, and its Goodbye was
 	// sent by its Instance.
 	awa.Sighting
@@ -28,59 +31,75 @@ type sighting struct {
 	crash       seenCrash
 }
 
-// addAilments adds what an agent's last answer said of its health, if other agents report it as ailing and it was not
-// pinged.
-func (g *sighting) addAilments(st *awa.NodeStatus) {
-	if st.Verdict != awa.Online || st.Self != nil || g.self == nil {
-		return
-	}
-	skew := time.UnixMilli(g.self.TimeMS).Sub(g.answeredAt)
-	st.Ails = g.self.Health
-	st.Loss = lossBy(g.self.Loss, skew)
-	st.Crash = g.crash.last
-	st.Checks = g.self.Checks
-	st.SavedAt = g.self.SavedAtBy(skew)
+// HeldSince returns when the verdict began in this run, or zero if this run has none.
+func (h *Node) HeldSince() time.Time { return h.heldSince }
+
+// HeldFor returns how long this run has confirmed the verdict.
+func (h *Node) HeldFor() time.Duration { return h.confirmedAt.Sub(h.heldSince) }
+
+// AliveFor returns how long some agent has reached the node in this run, or 0 if none does.
+func (h *Node) AliveFor() time.Duration {
+	return h.confirmedAt.Sub(cmp.Or(h.aliveSince, h.confirmedAt))
 }
 
-// persistent returns the part of a node's sighting that survives a restart.
-func (g *sighting) persistent() awa.Sighting {
-	s := g.Sighting
-	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
+// FirstMiss returns when the first sweep of this run began in which the node was not online, or zero while it is.
+func (h *Node) FirstMiss() time.Time { return h.firstMiss }
+
+// LastAnswer returns the node's last answer in this run, or nil.
+func (h *Node) LastAnswer() *awa.Self { return h.self }
+
+// RTT returns the round trip of the last answer.
+func (h *Node) RTT() time.Duration { return h.rtt }
+
+// AddAilments adds what an agent's last answer said of its health, if other agents report it as ailing and it was not
+// pinged.
+func (h *Node) AddAilments(st *awa.NodeStatus) {
+	if st.Verdict != awa.Online || st.Self != nil || h.self == nil {
+		return
+	}
+	skew := time.UnixMilli(h.self.TimeMS).Sub(h.answeredAt)
+	st.Ails = h.self.Health
+	st.Loss = LossBy(h.self.Loss, skew)
+	st.Crash = h.crash.last
+	st.Checks = h.self.Checks
+	st.SavedAt = h.self.SavedAtBy(skew)
+}
+
+// Persistent returns the part of a node's sighting that survives a restart.
+func (h *Node) Persistent() awa.Sighting {
+	s := h.Sighting
+	if e := h.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
 		s.Verdict = e.Before
 		s.Since = e.At.Add(-time.Duration(e.Lasted))
 	}
 	return s
 }
 
-// Goodbye records that the agent with a uid is being stopped. It ignores an agent that is
-// not on the list or has not been pinged yet.
-func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
-	w.checkIns.noteGoodbye(uid, instance)
-	at := w.cfg.Clock()
-	nodes := w.cfg.Nodes()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == uid && uid != "" })
-	if i < 0 {
-		return
-	}
-	n := nodes[i]
-	w.mu.Lock()
-	g := w.nodeOf(&n)
-	if g == nil || g.Verdict == "" || g.isDuplicateGoodbye(instance) {
-		w.mu.Unlock()
-		return
-	}
-	g.Goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
-	w.mu.Unlock()
-	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
-		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(), StopReason: why,
-	}}})
-}
-
-// isDuplicateGoodbye reports whether the node has a goodbye already, and that is from the same process or the node is
+// IsDuplicateGoodbye reports whether the node has a goodbye already, and that is from the same process or the node is
 // still away.
-func (g *sighting) isDuplicateGoodbye(instance string) bool {
-	if g.Goodbye == nil {
+func (h *Node) IsDuplicateGoodbye(instance string) bool {
+	if h.Goodbye == nil {
 		return false
 	}
-	return g.Goodbye.Instance == instance || g.Verdict != awa.Online
+	return h.Goodbye.Instance == instance || h.Verdict != awa.Online
+}
+
+// LossBy returns an agent's loss with times by this agent's clock, given how far the other clock is ahead.
+func LossBy(theirs *awa.Loss, skew time.Duration) *awa.Loss {
+	seconds := int64(skew.Round(time.Second).Seconds())
+	if !theirs.IsLossy() || seconds == 0 {
+		return theirs
+	}
+	shift := func(since int64) int64 { return min(max(since-seconds, 0), awa.MaxUnix) }
+	ours := *theirs
+	if theirs.Link != nil {
+		link := *theirs.Link
+		link.Since = shift(link.Since)
+		ours.Link = &link
+	}
+	ours.Paths = slices.Clone(theirs.Paths)
+	for i := range ours.Paths {
+		ours.Paths[i].Since = shift(ours.Paths[i].Since)
+	}
+	return &ours
 }

@@ -227,6 +227,9 @@ func (f facts) nobodyReaches() (d Decision) {
 	if f.witness != nil && (!f.round.HasAgent || basis.Outcome == Silent) {
 		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
 	}
+	if f.round.HasLeft { // another server may have its address now
+		return f.withOpinions(awa.Offline, basis)
+	}
 	return f.withOpinions(basis.verdict(), basis)
 }
 

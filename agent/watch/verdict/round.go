@@ -32,6 +32,8 @@ type Round struct {
 	IsOutboundOnly bool
 	// StoppedInstance is the process of such a node that has said goodbye, or "".
 	StoppedInstance string
+	// HasLeft is set if the node is temporary, and its agent has said that it leaves.
+	HasLeft bool
 	// IsSpare is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
 	IsSpare bool
 	// LacksWatcher is set if this agent may not probe the node, because it lacks the node's labels.
