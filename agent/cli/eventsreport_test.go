@@ -21,6 +21,14 @@ type recordedAgent struct {
 
 func (a recordedAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) { return a.status, nil }
 
+func (a recordedAgent) Nodes() (awa.NodeSet, error) {
+	set := awa.NodeSet{Cluster: a.status.Cluster}
+	for _, n := range a.status.Nodes {
+		set.Nodes = append(set.Nodes, n.Node)
+	}
+	return set, nil
+}
+
 // recordedDay is an agent's record of the day that starts at since, as flags for awa-agent events.
 type recordedDay struct {
 	since, until time.Time
@@ -74,6 +82,11 @@ db1 (removed)  100.000 %  -        -          12 h
 
 Name  Maintenance  Crashes  Agent killed
 007   -            1        -
+
+web1 has not recorded all the time of db1.
+`,
+		"-o csv --label rack=1": csvHeader + `
+"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
 `,
 		"-o csv --node 007": csvHeader + `
 "'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
@@ -137,7 +150,7 @@ func TestEvents_reportAfterAStart(t *testing.T) {
 	}
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 	day := recordedDay{flags: []string{"events", "--agent", addr}}
-	if out, _ := day.run(t, 0, "--availability --since 3h --until 1h"); !strings.HasSuffix(out, "  2 h\n") {
+	if out, _ := day.run(t, 0, "--availability --since 3h --until 1h"); !strings.Contains(out, "  2 h\n") {
 		t.Errorf("the agent's downtime counts as recorded:\n%s", out)
 	}
 }

@@ -83,7 +83,7 @@ func (c *cutOff) swept(st awa.ClusterStatus, now time.Time) (cause string, laste
 func (c *cutOff) returned(n *awa.NodeStatus, silence Period) (cause string, from time.Time) {
 	now := silence.Until
 	isWitness := c.doubt.isAlone || !n.Node.IsOutboundOnly()
-	if c.areTogether(c.doubt.Until, now) && (c.doubt.isOfDevices || (isWitness && hasRunFor(n, now.Sub(c.doubt.Since)))) {
+	if c.areTogether(c.doubt.Until, now) && (c.doubt.isOfDevices || (isWitness && c.wasUp(n, now))) {
 		return causeCutOff, c.doubt.Since
 	}
 	if n.Node.IsOutboundOnly() || !hasRunFor(n, now.Sub(silence.Since)) {
@@ -95,6 +95,30 @@ func (c *cutOff) returned(n *awa.NodeStatus, silence Period) (cause string, from
 		return causeSplit, diagnosis.Earlier(other.Since, silence.Since)
 	}
 	return "", time.Time{}
+}
+
+// wasUp reports whether a node was up during the doubt. If only its agent has restarted, this one must have missed the new
+// process too.
+func (c *cutOff) wasUp(n *awa.NodeStatus, now time.Time) bool {
+	lasted := now.Sub(c.doubt.Since)
+	wasMissed := hasRunFor(n, together+c.interval) && n.Self.Booted > 0
+	return hasRunFor(n, lasted) || (wasMissed && time.Duration(n.Self.Time-n.Self.Booted)*time.Second >= lasted)
+}
+
+// recall takes a stored event from before this agent's start, because people reboot a server that has lost its network.
+func (c *cutOff) recall(e awa.Event, own string, start time.Time) {
+	switch {
+	case !e.At.Before(start):
+	case e.Verdict == awa.Offline:
+		c.silentSince[e.NodeID] = e.At
+	case e.Verdict != "":
+		delete(c.silentSince, e.NodeID)
+	case e.Code != awa.Isolated || e.Node != own:
+	case e.Kind == awa.EventRaised:
+		c.doubt = doubt{Period: Period{e.At, start}, isAlone: true}
+	default:
+		c.doubt = doubt{}
+	}
 }
 
 // areTogether reports whether what sweeps have noticed at two times may have happened at the same moment.

@@ -91,7 +91,10 @@ func (r *Recorder) Begin(name string) {
 func (r *Recorder) LoadActive() {
 	active := map[conditionKey]*condition{}
 	maintenances := map[uint64]awa.Event{} // the last event of each that has not ended
+	cut := cutOff{silentSince: map[uint64]time.Time{}}
+	own, _ := r.list.Agent(r.list.Meta().UID)
 	err := r.log.Each(time.Time{}, func(e awa.Event) {
+		cut.recall(e, own.Name, r.began)
 		key := conditionKey{e.Code, e.Node}
 		switch e.Kind {
 		case awa.EventRaised:
@@ -111,6 +114,7 @@ func (r *Recorder) LoadActive() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.conditions = active
+	r.cutOff = cut
 }
 
 // RecordEdits adds events for the list's changes since the last call, sorted by node. It looks only at the edited nodes,

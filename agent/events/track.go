@@ -132,10 +132,12 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 	}
 }
 
-// addOwnBoot makes the last gap an outage, if an event says that it has ended with a boot of this agent's own server.
+// addOwnBoot makes the last gap an outage, if an event says that it has ended with a boot of this agent's own server. So
+// does a process that has vanished without systemd's noticing, which all other agents count as downtime too.
 func (t *track) addOwnBoot(e *awa.Event) {
 	g := t.lastGap()
-	if e.Kind != awa.EventRebooted || g.nodeID != e.NodeID || g.isSameProcess || g.from >= g.to {
+	wasDown := e.Kind == awa.EventRebooted || (e.Killed != nil && e.Killed.Result == "")
+	if !wasDown || g.nodeID != e.NodeID || g.isSameProcess || g.from >= g.to {
 		return
 	}
 	t.fail(&awa.Event{Verdict: awa.Offline}, max(g.from, t.states.last().at))

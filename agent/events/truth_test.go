@@ -96,6 +96,17 @@ func (f fault) cable() truth {
 	return f.silenceOf(f.victim)
 }
 
+// reset is a lost cable that ends with a power cycle.
+func (f fault) reset() truth {
+	f.SetLink(f.victim, false)
+	f.Advance(f.d)
+	f.PowerOff(f.victim)
+	f.SetLink(f.victim, true)
+	f.Advance(time.Second)
+	f.PowerOn(f.victim)
+	return f.silenceOf(f.victim)
+}
+
 // silenceOf returns the truth about agents that run, but don't answer. One that is left alone can't tell whose fault it is.
 func (f fault) silenceOf(victims ...string) truth {
 	is := truth{victims: victims, unplanned: f.d, unsure: slices.Concat(victims, f.blinded())}
@@ -122,7 +133,7 @@ func (f fault) line() truth {
 
 var faults = map[string]func(fault) truth{
 	"death": fault.death, "reboot": fault.reboot, "maintenance": fault.maintenance, "stop": fault.agentStop,
-	"pause": fault.pause, "cable": fault.cable, "line": fault.line,
+	"pause": fault.pause, "cable": fault.cable, "line": fault.line, "reset": fault.reset,
 }
 
 // Each agent's report differs from the truth only by the detection time, and by what it states as not recorded.
