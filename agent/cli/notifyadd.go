@@ -70,10 +70,10 @@ func (a *notifyAddCmd) Run(ctx context.Context, std streams) error {
 		if err := sendAll(ctx, std, c.Targets, func(notify.Target) delivery.Text { return delivery.Test(s.Name) }); err != nil {
 			return fmt.Errorf("nothing was changed, because %w", err)
 		}
-		if err := channels.Apply(s, c.AddTo, true); err != nil {
-			return err
-		}
 		result = "Added %s to %s\n"
+	}
+	if err := channels.Apply(s, c.AddTo, true); err != nil { // it also hides a URL that was added by hand
+		return err
 	}
 	printf(std.out, result, c.String(), s.ConfigFile)
 	return channelChange{c, s, true}.finish(ctx, std)

@@ -24,8 +24,8 @@ type Edit func(config []byte) ([]byte, error)
 // Try reports whether an edit would change a server's configuration. It fails if this user can't make it.
 func Try(s doctor.Server, edit Edit) (changes bool, err error) {
 	const writable = 2
-	path, text, err := edited(s, edit)
-	if err != nil || text == nil {
+	path, _, changes, err := edited(s, edit)
+	if err != nil || !changes {
 		return false, err
 	}
 	if err := syscall.Access(filepath.Dir(path), writable); err != nil {
@@ -34,22 +34,19 @@ func Try(s doctor.Server, edit Edit) (changes bool, err error) {
 	return true, nil
 }
 
-// edited returns the real path of the configuration and its new text, which is nil if nothing changes.
-func edited(s doctor.Server, edit Edit) (path string, text []byte, err error) {
+// edited returns the real path of the configuration and its new text.
+func edited(s doctor.Server, edit Edit) (path string, text []byte, changes bool, err error) {
 	if path, err = filepath.EvalSymlinks(s.ConfigFile); err != nil {
-		return "", nil, err
+		return "", nil, false, err
 	}
 	before, err := os.ReadFile(path)
 	if err != nil {
-		return "", nil, err
+		return "", nil, false, err
 	}
 	if text, err = edit(before); err != nil {
-		return "", nil, fmt.Errorf("%s: %w", s.ConfigFile, err)
+		return "", nil, false, fmt.Errorf("%s: %w", s.ConfigFile, err)
 	}
-	if bytes.Equal(text, before) {
-		return path, nil, nil
-	}
-	return path, text, nil
+	return path, text, !bytes.Equal(text, before), nil
 }
 
 // Apply edits a server's configuration atomically. If hides is set, other users can't read the new file.
@@ -61,8 +58,8 @@ func Apply(s doctor.Server, edit Edit, hides bool) error {
 	defer dir.Close()
 	syscall.Flock(int(dir.Fd()), syscall.LOCK_EX) // against a second command; some file systems have no locks
 
-	path, text, err := edited(s, edit)
-	if err != nil || text == nil {
+	path, text, changes, err := edited(s, edit)
+	if err != nil {
 		return err
 	}
 	access, err := accessOf(path)
@@ -74,6 +71,8 @@ func Apply(s doctor.Server, edit Edit, hides bool) error {
 			return err
 		}
 		access = access.onlyFor(s)
+	} else if !changes {
+		return nil
 	}
 	return conf.ReplaceDurably(path, text, access.set)
 }
