@@ -147,7 +147,8 @@ func (h *header) addressOf(r row) string {
 		cell := r.cell(column)
 		known, _ := columnOf(h.titles[column])
 		isRemark := known == "" && addressesIn(cell) == nil && !likeAddress.MatchString(cell)
-		if cell != "" && !isRemark {
+		isNameServer := column != h.addresses[0] && titleWord(h.titles[column]) == "dns" && addressesIn(cell) != nil
+		if cell != "" && !isRemark && !isNameServer {
 			return h.use(r, column)
 		}
 	}

@@ -75,6 +75,7 @@ var samples = map[string]struct{ text, want, err string }{
 		want: "web1 10.0.0.1; 10.0.0.2 10.0.0.2"},
 	"found by its full name": {text: "VM,DNS Name,IP\nweb1,web1.test,10.0.0.1\nweb2,web2.test,\nweb3,old.test,",
 		want: "web1 10.0.0.1; web2 web2.test; web3 old.test"},
+	"name server":           {text: "Name,IP,DNS\nweb1,10.0.0.1,10.0.9.1\nweb2,,10.0.9.1", want: "web1 10.0.0.1; web2 web2"},
 	"second address column": {text: "Name,IP Address,Management IP\nweb1,10.0.0.1,10.1.0.1\ndb1,,10.0.0.2", want: two},
 	"hypervisor's address": {text: "Name,IP,Host IP\nweb1,10.0.0.1,10.0.9.1\nweb2,,10.0.9.2",
 		want: "web1 10.0.0.1; web2 web2"},
