@@ -233,8 +233,7 @@ func TestDoctor(t *testing.T) {
 		db1 := c.newServer("db1", 4, web1.host.addr)
 		db1.host.resolveBy(subnet + "99")
 		db1.startFromFile()
-		const remedy = "On db1, fix DNS, or add their names to /etc/hosts"
-		db1.awaitAlarm(t, "AWA WARNING - db1 cannot resolve web1-web3", remedy)
+		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "") // at the addresses that web1 has
 		db1.awaitFault(t, true, "✗ db1 can't resolve web1-web3: ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
 		db1.stop()

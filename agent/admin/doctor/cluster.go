@@ -113,7 +113,7 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 	for _, a := range all {
 		listed[a.node.UID] = !a.joining && a.node.UID != ""
 	}
-	all = slices.DeleteFunc(all, e.isLeftToAgent)
+	all = e.withoutNeedless(distantCtx, all)
 	return slices.DeleteFunc(all, func(a answer) bool { return a.joining && a.err == nil && listed[a.self.UID] })
 }
 
@@ -140,6 +140,9 @@ func nodeList(_ context.Context, e *exam) []Finding {
 		isProblem := diagnosis.SeverityOf(c, status, time.Now()) != awa.SeverityOK
 		if isOwn && isProblem && !e.isReportedElsewhere(c.Code) && !e.awaitsSweep(c.Code) {
 			found = append(found, e.passOn(c)...)
+		} else if isOwn && c.Code == awa.OtherName {
+			renamed := e.passOn(c)[0]
+			found = append(found, Warning(renamed.Text, renamed.Remedy, renamed.Commands...)...)
 		}
 	}
 	if found != nil {

@@ -1,11 +1,13 @@
 package doctor
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
 
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -16,16 +18,32 @@ func withOutboundOnly(found []Finding) []Finding {
 		`In that case, set "outbound_only": true and restart the agent`)...)
 }
 
-// isLeftToAgent reports whether a failed ping means nothing, because the local agent has other ways than doctor: it is
-// outbound-only, or has borrowed the address of a name.
-func (e *exam) isLeftToAgent(a answer) bool {
-	lookup, isLookup := errors.AsType[*net.DNSError](a.err)
-	isUnresolved := isLookup && lookup.IsNotFound // a failing name server is a fault of its own
-	if a.own || a.joining || (!e.OutboundOnly && !isUnresolved) || e.isWell(a) {
-		return false
-	}
-	seen, isKnown := byID(e.status())[a.node.ID]
-	return seen.Verdict == awa.Online || (e.OutboundOnly && isKnown)
+// withoutNeedless drops the failed pings that mean nothing, because the local agent has other ways than doctor: it is
+// outbound-only, or has borrowed the address of a name that another agent resolves.
+func (e *exam) withoutNeedless(ctx context.Context, all []answer) []answer {
+	return slices.DeleteFunc(slices.Clone(all), func(a answer) bool {
+		lookup, isLookup := errors.AsType[*net.DNSError](a.err)
+		isUnknownName := isLookup && !lookup.IsTimeout // a silent name server is a fault of its own
+		if a.own || a.joining || (!e.OutboundOnly && !isUnknownName) || e.isWell(a) {
+			return false
+		}
+		seen, isKnown := byID(e.status())[a.node.ID]
+		if e.OutboundOnly {
+			return isKnown
+		}
+		return seen.Verdict == awa.Online && e.isResolvedElsewhere(ctx, a.node, all)
+	})
+}
+
+// isResolvedElsewhere reports whether one of a few agents that answer reaches a node by its name.
+func (e *exam) isResolvedElsewhere(ctx context.Context, n awa.Node, all []answer) bool {
+	const most = 3
+	client, isMember := e.Member.(*api.Client)
+	helpers := slices.DeleteFunc(slices.Clone(all), func(a answer) bool { return a.own || a.err != nil })
+	return isMember && slices.ContainsFunc(helpers[max(0, len(helpers)-most):], func(helper answer) bool { // join is last
+		reached, err := client.Reach(ctx, helper.node.Addr(), n.Addr())
+		return err == nil && reached.Failure == nil
+	})
 }
 
 // unpingedServers returns the agents for which doctor has no ping, as the local agent last saw them. Without that agent,
