@@ -271,7 +271,7 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			s.doubtOpinion(t, &e, within)
 			t.asking.note(o, &e, now)
 			s.addHearsay(t)
-		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) {
+		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || s.isFirstSearch(t) {
 			s.doubtOmission(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)

@@ -117,7 +117,8 @@ func (s *sweep) resultIn(checkIn *verdict.Evidence, agent *awa.Node, t *task) *v
 	i, found := slices.BinarySearchFunc(results, t.entry.ID, func(r awa.DeviceResult, id uint64) int {
 		return cmp.Compare(r.ID, id)
 	})
-	if !found {
+	last, _ := t.node.evidence.Last()
+	if mayBeOfOldHost := last.Verdict == "" && checkIn.Self.State < t.entry.Changed; !found || mayBeOfOldHost {
 		return nil
 	}
 	r := results[i]

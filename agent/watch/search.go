@@ -20,6 +20,8 @@ const (
 	silentTurn = 10 * time.Second
 	// quietTurn is that time for a server that is up, and so may count the attempts.
 	quietTurn = 35 * time.Second
+	// firstSearchLasts is how long the first verdict on a node waits for the opinions of overloaded agents.
+	firstSearchLasts = 15 * time.Second
 	// returnNoticedWithin is how long a watcher that has a way to a node can still miss it after its return.
 	returnNoticedWithin = time.Minute
 )
@@ -54,6 +56,11 @@ func (s *sweep) needsSearch(t *task) bool {
 	return !s.hasWitness(t) && !t.isLost() && !t.node.wasOfflineBeforeRestart()
 }
 
+// isFirstSearch reports whether a node is new, so that any agent that doesn't reply may be the only one to reach it.
+func (s *sweep) isFirstSearch(t *task) bool {
+	return t.kind != awa.KindAgent && t.node.Verdict == "" && s.began.Sub(t.node.trackedAt) < firstSearchLasts
+}
+
 // spareInTurn returns the spare whose turn it is at a lost node, or nil. The clock decides, so that all agents ask the
 // same one, which probes once for all of them.
 func (s *sweep) spareInTurn(t *task) *awa.Node {
@@ -78,7 +85,7 @@ func showsServer(e *verdict.Evidence) bool {
 // as when one has just taken its place, an earlier finding stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	isSearched := !t.HasAgent && !t.IsOutboundOnly && t.branch == nil
-	if !isSearched || d.Verdict == awa.Unjudged || t.node.evidence.IsDown() {
+	if !isSearched || d.Verdict == awa.Unjudged {
 		return
 	}
 	witness := s.witnessOf(t)
@@ -92,7 +99,7 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 			}
 		}
 	}
-	if missing < others || t.node.sharedAt.IsZero() {
+	if missing < others {
 		t.node.sharedAt = s.began
 	}
 	switch {

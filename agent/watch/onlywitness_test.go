@@ -1,0 +1,194 @@
+package watch_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/sim"
+)
+
+// A device whose only witness is away is not checked. These stories say when the agents believe that, and when it would
+// hide a death.
+
+func TestOnlyWitness_dies(t *testing.T) {
+	for name, story := range map[string]struct {
+		agents          int
+		device, witness string
+		want            awa.Verdict
+		// before ends when the witness loses power. hide sets whether the other agents have no way to the device.
+		before func(w *sim.World, hide func(bool))
+	}{
+		"it is a watcher": {3, "p1", "n1", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.Begin()
+			w.Advance(14 * time.Second)
+		}},
+		"the agents have just started": {4, "t1", "n1", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.DropPing("t1", true)
+			hide(true)
+			w.Begin()
+			w.Advance(2 * time.Second)
+		}},
+		"the device is new": {3, "p1", "n3", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.SetListed("p1", false)
+			w.Begin()
+			w.SetListed("p1", true)
+			w.Advance(11 * time.Second)
+		}},
+		"the firewall is new": {3, "t1", "n3", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.Begin()
+			hide(true)
+			w.Advance(26 * time.Second)
+		}},
+		"its last answer is old": {3, "t1", "n2", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.Begin()
+			hide(true)
+			w.Advance(44 * time.Second)
+		}},
+		"it was only the first to see a return": {4, "t1", "n4", awa.Offline, func(w *sim.World, hide func(bool)) {
+			w.DropPing("t1", true)
+			w.Begin()
+			w.PowerOff("t1")
+			hide(true)
+			w.Advance(35 * time.Second)
+			w.PowerOn("t1")
+			w.Advance(33 * time.Second)
+			hide(false)
+			w.PowerOff("t1")
+		}},
+		"the node has an agent": {3, "n3", "n2", awa.Offline, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.Begin()
+			w.Advance(time.Minute)
+			w.PowerOff("n3")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := sim.Options{Agents: story.agents, Ports: strings.Count(story.device, "t"), Pings: strings.Count(story.device, "p")}
+			sim.Run(t, o, func(w *sim.World) {
+				others := slices.DeleteFunc(w.Names(), func(n string) bool { return n == story.witness || n == story.device })
+				story.before(w, func(isHidden bool) {
+					for _, agent := range others {
+						w.Block(agent, story.device, isHidden)
+					}
+				})
+				w.PowerOff(story.witness)
+				w.Advance(40 * time.Second)
+				for _, agent := range others {
+					wantVerdictIn(t, w.Cached(agent), story.device, story.want)
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyWitness_thatOthersReachHidesNoDeath(t *testing.T) {
+	withHiddenDevices(t, 3, 1, func(w *sim.World, _ *sim.Service) {
+		w.Block("n1", "n3", true)
+		w.PowerOff("p1")
+		w.Advance(30 * time.Second)
+		wantVerdictIn(t, w.Cached("n1"), "p1", awa.Offline)
+	})
+}
+
+// The watchers probe a port at different times, so the last one still has an answer when the others have failed.
+func TestOnlyWitness_isNotMadeByOldAnswer(t *testing.T) {
+	for after := 5 * time.Second; after < 30*time.Second; after += 5 * time.Second {
+		sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+			w.DropPing("t1", true)
+			w.Begin()
+			w.Advance(70 * time.Second)
+			w.Stop("n3", awa.StopRestart)
+			w.Start("n3")
+			w.Kill("n2")
+			w.Advance(3 * time.Second)
+			w.PowerOff("t1")
+			w.Advance(after)
+			w.PowerOff("n3")
+			w.Advance(40 * time.Second)
+			wantVerdictIn(t, w.Cached("n1"), "t1", awa.Offline)
+		})
+	}
+}
+
+func TestWitness_goodbyeStartsSearch(t *testing.T) {
+	for _, witness := range []string{"n5", "n6"} {
+		withHiddenDevices(t, 6, 2, func(w *sim.World, _ *sim.Service) {
+			w.Stop(witness, awa.StopReboot)
+			wantVerdictIn(t, w.Check("n1", sim.Usual, "t1"), "t1", awa.Unreachable)
+		})
+	}
+}
+
+func TestWitness_ofOutboundOnlyAgentHidesNoDeath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+		w.Block("n4", "n3", true)
+		w.Begin()
+		w.PowerOff("n1", "n4")
+		w.Kill("n2")
+		w.Start("n2")
+		w.Advance(time.Minute)
+		wantVerdictIn(t, w.Cached("n3"), "n4", awa.Offline)
+	})
+}
+
+// n4 wakes up, and remembers the witness of a device that has died meanwhile.
+func TestWitness_fromBeforePauseProvesNothing(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, Ports: 3, Pings: 2}, func(w *sim.World) {
+		w.Judge()
+		w.Begin()
+		w.Advance(26 * time.Second)
+		w.Hang("n4")
+		w.Advance(19 * time.Second)
+		w.PowerOff("n1", "n3", "t1", "t3", "p2")
+		w.Block("n4", "n1", true)
+		w.Advance(42 * time.Second)
+		w.PowerOn("n1")
+		w.Advance(13 * time.Second)
+		w.Resume("n4")
+		w.Advance(5 * time.Second)
+		wantVerdictIn(t, w.Cached("n4"), "t1", awa.Offline, awa.Unjudged)
+	})
+}
+
+// A check sees the witness n2 stop, while a slow background sweep still has its answer.
+func TestWitness_thatStopsDuringSweepKillsNoNode(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 7, Ports: 3, Pings: 2}, func(w *sim.World) {
+		w.WatchFrom("p1", "b")
+		blockFor(w, "t3", "n1", "n3", "n4")
+		blockFor(w, "p2", "n3")
+		w.Judge()
+		w.Begin()
+		w.Advance(15 * time.Second)
+		blockFor(w, "n5", "n3", "n4", "n7")
+		w.Advance(time.Second)
+		w.StartCheck("n4", 1800*time.Millisecond)
+		w.Advance(5 * time.Second)
+		w.Stop("n2", awa.StopRestart)
+		w.Advance(time.Second)
+		w.StartCheck("n4", 200*time.Millisecond)
+		w.Advance(10 * time.Second)
+	})
+}
+
+// n4 pings a distant device again, minutes after an outage in which it last did.
+func TestSpare_oldOutageShortensNoPing(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, Pings: 3}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3", "p1", "p3")
+		w.SetSiteDelay(700 * time.Millisecond)
+		w.WatchFrom("p3", "a")
+		w.Judge()
+		w.Begin()
+		w.Advance(20 * time.Second)
+		w.CutSites(true)
+		w.Advance(31 * time.Second)
+		w.CutSites(false)
+		w.Advance(87 * time.Second)
+		w.Stop("n2", awa.StopReboot)
+		w.Advance(20 * time.Second)
+	})
+}
