@@ -121,7 +121,7 @@ func (s situation) isSure(c change) bool {
 			hold = max(s.options.after, f.Cause.Policy().Hold)
 		}
 	}
-	mayBeCut := f.CutOff != "" || (f.IsOutage() && !v.Answered)
+	mayBeCut := f.CutOff != "" || (f.IsOutage() && !v.Answered && f.Nodes[0].Kind() == awa.KindTCP)
 	if mayBeCut && v.AnswersPredate(began) { // those nodes may be behind the same cut, which is one message
 		hold = max(hold, allProbedWithin)
 	}

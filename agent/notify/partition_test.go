@@ -348,3 +348,28 @@ func TestPartition_withTheNameServerIsOneMessage(t *testing.T) {
 		}
 	})
 }
+
+// The incident of a cut has the id of the agent that is cut off, and so has a warning about that agent.
+func TestPartition_incidentOutranksWarningAboutItsAgent(t *testing.T) {
+	for _, isWarningFirst := range []bool{true, false} {
+		sim.Run(t, sim.Options{Agents: 5}, func(w *sim.World) {
+			pager := w.AddChannel(sim.Channel{Name: "pager"}, "n4", "n5")
+			w.Begin()
+			w.Block("n5", "n4", isWarningFirst)
+			pager.Take(90 * time.Second)
+			w.PowerOff("n1", "n2", "n3")
+			alarm := pager.TakeSome(90 * time.Second)[0].Incidents()[0]
+			if alarm.Escalates != isWarningFirst {
+				t.Errorf("with an earlier warning (%v), the pager gets %+v", isWarningFirst, alarm)
+			}
+			w.Block("n5", "n4", true)
+			for _, message := range pager.Take(90 * time.Second) {
+				for _, text := range message.Incidents() {
+					if text.Incident == alarm.Incident && text.Severity != awa.SeverityCritical {
+						t.Errorf("%q lowers the incident of the cut", text.Title)
+					}
+				}
+			}
+		})
+	}
+}

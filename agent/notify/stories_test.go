@@ -245,7 +245,7 @@ func TestAlarm_seenByOthers(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(70*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
+		p.Want(70*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls from n2 to t1. * / *")
 		p.Want(5 * time.Minute)
 		cut(false)
 		p.Want(2*time.Minute, "n2: n2 can reach t1 again after * min / *")

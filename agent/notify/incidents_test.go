@@ -1,0 +1,66 @@
+package notify
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// What happens to a pager's incidents if the messages of two agents cross.
+
+// told returns the record of a message about n9. second is when it was sent.
+func told(by string, second int64, severity awa.Severity, incident string) record {
+	r := record{By: by, Stamp: start.UnixMilli() + 1000*second, Incident: incident}
+	r.NodeID = 9
+	r.Node = "n9"
+	r.At = time.UnixMilli(r.Stamp)
+	r.Severity = severity
+	return r
+}
+
+func TestLedger_unknownIncidentIsClosed(t *testing.T) {
+	alarm := told("n1", 1, awa.SeverityCritical, "cut")
+	before := ledger{}.withSent([]record{alarm}, start)
+	after := before.withSent([]record{told("n2", 2, awa.SeverityOK, "")}, start).withOrphans(before, start)
+	if after.tried[alarm.subject()].Incident != "cut" {
+		t.Errorf("n2 has ended the alarm without knowing its incident, and nobody will close that: %+v", after)
+	}
+}
+
+func TestLedger_repeatKeepsIncident(t *testing.T) {
+	theirs := told("n2", 2, awa.SeverityCritical, "")
+	repeat := theirs
+	repeat.Stamp++
+	l := ledger{}.withSent([]record{told("n1", 1, awa.SeverityCritical, "cut"), theirs, repeat}, start)
+	if got := l.sent[theirs.subject()].incidents(); !slices.Contains(got, "cut") {
+		t.Errorf("after the reminder of n2, the end closes only %q", got)
+	}
+}
+
+func TestLedger_overtakenAttemptIsSentAgain(t *testing.T) {
+	attempt := told("n1", 1, awa.SeverityCritical, "")
+	l := ledger{}.withTried([]record{attempt}).withSent([]record{told("n2", 2, awa.SeverityWarning, "")}, start)
+	if !l.sent[attempt.subject()].hidesMessage {
+		t.Error("the attempt of n1 may have arrived, and the ledger has forgotten that")
+	}
+}
+
+func TestIncident_escalatesWarningThatTheLedgerLacks(t *testing.T) {
+	s, d := decideAfter(5, bigCluster(9, "n1"))
+	s.warned = map[string]bool{incidentOf("", subject{Node: 9, Name: "n9"}): true}
+	if m, _, _ := s.compose(d); !m.story.incidentParts(true)[0].text.Escalates {
+		t.Error("the death of n9 only updates the incident of its warning")
+	}
+}
+
+func TestIncident_escalatesWhenNodeLeavesCut(t *testing.T) {
+	s, d := decideAfter(5, bigCluster(9, "n1"))
+	_, sent, _ := s.compose(d)
+	sent[0].Incident = "cut"
+	s.ledger = s.ledger.withSent(sent, s.now)
+	if m, _, _ := s.compose(d); !m.story.incidentParts(true)[0].text.Escalates {
+		t.Error("n9 returns to its own incident, which may have a warning, and doesn't alert")
+	}
+}
