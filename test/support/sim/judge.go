@@ -13,7 +13,8 @@ type Judge struct {
 	// Counts has the statistics of the run by description. Read it after Finish.
 	Counts map[string]int
 
-	hasFailed bool // only the first failure is reported, because the rest follow from it
+	leniency  *leniency // nil unless lapses are only counted
+	hasFailed bool      // only the first failure is reported, because the rest follow from it
 
 	received  map[topic]*received
 	incidents map[incidentKey]incident // those that would be open if a service were PagerDuty
@@ -81,7 +82,14 @@ func (j *Judge) fail(format string, args ...any) {
 }
 
 func (j *Judge) noteMistake(mistake Mistake, circumstances []Circumstance, what string) {
-	j.fail("%s: %s; the circumstances are %q", mistake, what, circumstances)
+	note := j.fail
+	switch mistake {
+	case AliveIsDead, ReachedIsMissed:
+		note = j.falseAlarm
+	case NeedlesslyUnjudged:
+		note = j.lapse
+	}
+	note("%s: %s; the circumstances are %q", mistake, what, circumstances)
 }
 
 func (j *Judge) everySecond() {

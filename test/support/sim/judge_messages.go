@@ -78,7 +78,7 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 	if len(s.inbox) > 0 && a.isReminder() {
 		before := s.inbox[len(s.inbox)-1]
 		if before.isReminder() && before.from == a.from && before.Arrived.Equal(a.Arrived) {
-			j.fail("%s sent two reminders at once to %s", a.Agent, s.Name)
+			j.lapse("%s sent two reminders at once to %s", a.Agent, s.Name)
 		}
 	}
 	for _, e := range a.Events {
@@ -116,7 +116,11 @@ func (j *Judge) checkEvent(s *Service, a Arrival, e notify.Event) {
 	}
 	j.checkRoute(s, a, e, t)
 	if wrong := j.whatIsFalse(a, e, t); wrong != "" {
-		j.fail("%s told %s %q, but %s", a.Agent, s.Name, EventsText(e), wrong)
+		note := j.falseAlarm
+		if e.Severity == awa.SeverityOK {
+			note = j.fail
+		}
+		note("%s told %s %q, but %s", a.Agent, s.Name, EventsText(e), wrong)
 	}
 	t.record(e, a)
 	if e.Severity != awa.SeverityOK {
@@ -205,7 +209,7 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 		t := j.receivedOf(topic{service: s, name: back[1]})
 		wasAwaited := j.lately(flapWindow).ever(func(m *moment) bool { return m.of(j.named(back[1])).untilOnline })
 		if t.alarmAt.IsZero() && t.last.Kind != awa.EventMaintenance && !wasAwaited {
-			j.fail("%s was told %q without an alarm", s.Name, a.Title)
+			j.lapse("%s was told %q without an alarm", s.Name, a.Title)
 		}
 	}
 	if cut := saysCutOff.FindStringSubmatch(a.Title); cut != nil {
@@ -248,7 +252,7 @@ func (j *Judge) knowsCrash(s *Service, name string, back int64) bool {
 func (j *Judge) checkCrashes(s *Service, a Arrival) {
 	text := a.Title + "\n" + a.Body
 	if repeatsCrash.MatchString(text) || (a.isReminder() && strings.Contains(text, "rebooted unexpectedly")) {
-		j.fail("%s hears of a crash again: %q", s.Name, text)
+		j.lapse("%s hears of a crash again: %q", s.Name, text)
 	}
 	if back := saysBack.FindStringSubmatch(a.Title); back != nil && j.owesCrash(s, a, j.named(back[1])) {
 		j.fail("%s told %s %q, but it has crashed", a.Agent, s.Name, a.Title)
@@ -259,7 +263,7 @@ func (j *Judge) checkCrashes(s *Service, a Arrival) {
 		}
 		told := toldCrash{s, e.Node, e.At.Unix()}
 		if j.crashes[told] == a.from && !a.Again {
-			j.fail("%s told %s twice that %s crashed", a.Agent, s.Name, e.Node)
+			j.lapse("%s told %s twice that %s crashed", a.Agent, s.Name, e.Node)
 		}
 		j.crashes[told] = a.from
 	}

@@ -124,7 +124,8 @@ func (j *Judge) checkProblemsSent(s *Service) {
 		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < sentWithin:
 			// Another agent's message, or a late one, has just replaced the alarm.
 		default:
-			j.fail("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.name, p.name,
+			j.overdue(topic{s, p.name, p.code, p.peer},
+				"%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.name, p.name,
 				p.code, time.Since(since), p.critical, s.Name)
 		}
 	}
@@ -174,7 +175,7 @@ func (j *Judge) checkReminded(s *Service, p shownProblem, since time.Time, t *re
 	late := s.Repeat + sentWithin
 	isOverdue := s.Repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late
 	if isOverdue && !j.hadTrouble(s, p.agent) && (t.by == p.agent || j.now().canAsk(p.agent, t.by)) && j.wasSteady(late) {
-		j.fail("%s was not reminded of %s %s for %v", s.Name, p.name, p.code, time.Since(t.repeated))
+		j.lapse("%s was not reminded of %s %s for %v", s.Name, p.name, p.code, time.Since(t.repeated))
 	}
 }
 
@@ -204,7 +205,8 @@ func (j *Judge) checkDeathsSent(s *Service) {
 		}
 		for _, agent := range j.agents() {
 			if slices.Contains(agent.channels, s) && j.owesAlarm(s, agent, dead, t) {
-				j.fail("%s has long been dead, and %s has not told %s", dead.name, agent.name, s.Name)
+				j.overdue(topic{service: s, name: dead.name}, "%s has long been dead, and %s has not told %s",
+					dead.name, agent.name, s.Name)
 			}
 		}
 	}

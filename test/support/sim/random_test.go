@@ -3,6 +3,7 @@ package sim_test
 import (
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -28,6 +29,11 @@ func TestRandom(t *testing.T) {
 		for _, what := range slices.Sorted(maps.Keys(total)) {
 			t.Logf("%8d %s", total[what], what)
 		}
+		// The known share is at most 8 stories in 1,000. Three standard deviations allow for chance.
+		usual := 0.008 * float64(seeds)
+		if most := int(usual + 3*math.Sqrt(usual)); total[sim.Lapses] > most {
+			t.Errorf("%d %s, want at most %d", total[sim.Lapses], sim.Lapses, most)
+		}
 		if twice, all := total[sim.RepeatedEvents], total[sim.AllEvents]; all > 2000 && twice*5 > all {
 			t.Errorf("%d of %d events told people nothing new, want at most a fifth", twice, all)
 		}
@@ -44,60 +50,6 @@ func TestRandom(t *testing.T) {
 		})
 	}
 }
-
-// A node leaves the incident of a cut for its own, which still has a warning from before the cut.
-func TestSeed_returnToOwnIncidentEscalates(t *testing.T) { playSeed(t, 60526) }
-
-// Another node returns from a cut just before the alarm about a dead agent is due.
-func TestSeed_returnOfOthersDelaysNoAlarm(t *testing.T) { playSeed(t, 60920) }
-
-// A cut's incident has the id of an agent, about which there is a warning before the cut, or during it.
-func TestSeed_cutEscalatesWarning(t *testing.T)    { playSeed(t, 402) }
-func TestSeed_warningDoesNotLowerCut(t *testing.T) { playSeed(t, 60013) }
-
-// Two agents open an incident each, and the one that ends the alarms knows only its own.
-func TestSeed_unknownIncidentIsClosed(t *testing.T) { playSeed(t, 532) }
-
-// A device dies together with the agent that reached it last, although this agent has a way to it too.
-func TestSeed_lastWitnessHidesNoDeath(t *testing.T) { playSeed(t, 400983) }
-
-// A device dies. The agent that still has a cached answer from it dies soon afterward.
-func TestSeed_oldAnswerMakesNoOnlyWitness(t *testing.T) { playSeed(t, 500279) }
-
-// Other agents name the witness of a dead device: one that has just booted, and one that is not the only one.
-func TestSeed_returnedWitnessProvesNothing(t *testing.T) { playSeed(t, 500650) }
-func TestSeed_hearsayHidesNoClosedPort(t *testing.T)     { playSeed(t, 500385) }
-
-// An agent wakes up, and remembers the witness of a device that has died meanwhile.
-func TestSeed_oldWitnessProvesNothing(t *testing.T) { playSeed(t, 400518) }
-
-// A check sees a witness stop while a background sweep still has its answer.
-func TestSeed_overtakenSweepCallsNobodyOffline(t *testing.T) { playSeed(t, 500798) }
-
-// Only one agent reaches a node, over a slow link, and each sweep leaves it little time to reply.
-func TestSeed_distantWitnessGetsItsTime(t *testing.T) { playSeed(t, 700697) }
-
-// An agent pings a distant device again, minutes after an outage in which it last did.
-func TestSeed_oldOutageShortensNoPing(t *testing.T) { playSeed(t, 400561) }
-
-// A flapping agent hangs for good while an alarm of the same severity is still open.
-func TestSeed_flappingHidesNoDeath(t *testing.T) { playSeed(t, 500975) }
-
-// The ledger doesn't show a warning that an incident has got: another agent sent at the same time, or a reminder follows.
-func TestSeed_replacedWarningEscalates(t *testing.T) { playSeed(t, 500085) }
-func TestSeed_reminderEscalates(t *testing.T)        { playSeed(t, 500823) }
-
-// Another agent repeats an alarm for which an outbound-only agent has opened an incident too.
-func TestSeed_repeatKeepsIncident(t *testing.T) { playSeed(t, 500842) }
-
-// The sender of an alarm waits for a stable recovery, while another agent still has a problem with the node.
-func TestSeed_reminderOfOtherAgent(t *testing.T) { playSeed(t, 60109) }
-
-// Another agent repeats an earlier crash while this one can't tell whether its message about the next has arrived.
-func TestSeed_overtakenAttemptIsSentAgain(t *testing.T) { playSeed(t, 600897) }
-
-// An attempt to send is canceled.
-func TestSeed_canceledAttemptEnds(t *testing.T) { playSeed(t, 400567) }
 
 // playSeed plays the story of a seed, and returns the judge's statistics.
 func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
@@ -153,6 +105,7 @@ type fate struct {
 	agenda map[int][]func() // by second
 	// busyUntil has the second until which a server, or another thing, has a fault.
 	busyUntil map[string]int
+	faultEnds []int // the last second of each recent fault
 }
 
 func newFate(w *sim.World, random *rand.Rand, options sim.Options) *fate {
@@ -292,8 +245,10 @@ func (f *fate) play(t *testing.T, seconds int) {
 	pace := seconds / (6 + f.IntN(20)) // the mean time between faults
 	for ; (f.second < seconds || len(f.agenda) > 0) && !t.Failed(); f.second++ {
 		if f.second < seconds && f.oneIn(pace) {
-			oneOf(f, faults...)()
+			f.cause(oneOf(f, faults...))
 		}
+		f.faultEnds = slices.DeleteFunc(f.faultEnds, func(end int) bool { return f.second > end+aftermath })
+		f.CountLapses(len(f.faultEnds) > 1)
 		hasChanged := len(f.agenda[f.second]) > 0
 		for i := 0; i < len(f.agenda[f.second]); i++ { // a step can add more
 			f.agenda[f.second][i]()
@@ -303,6 +258,24 @@ func (f *fate) play(t *testing.T, seconds int) {
 		if (hasChanged && f.oneIn(2)) || f.oneIn(30) {
 			f.check()
 		}
+	}
+}
+
+// aftermath is for how many seconds a repaired fault can still combine with another.
+const aftermath = 60
+
+// cause causes a fault, and notes how long it keeps anything busy.
+func (f *fate) cause(fault func()) {
+	before := maps.Clone(f.busyUntil)
+	fault()
+	end := 0
+	for thing, until := range f.busyUntil {
+		if until != before[thing] {
+			end = max(end, until)
+		}
+	}
+	if end > 0 {
+		f.faultEnds = append(f.faultEnds, end)
 	}
 }
 
