@@ -119,7 +119,8 @@ func (c *cluster) play(t *testing.T, r row) string {
 	back := time.Since(begin)
 	for _, number := range r.quiet {
 		for _, s := range c.n(number).log.sightings(from[number]) {
-			if s.Error == awa.Refused && s.Time.Before(swept) {
+			isStarting := s.Error == awa.Refused || s.Stage != string(awa.StageConnect) // it listens before it answers
+			if isStarting && s.Time.Before(swept) {
 				continue
 			}
 			t.Errorf("%s: a false alarm in the log of n%d: %+v", r.name, number, s)
