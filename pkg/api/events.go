@@ -83,6 +83,8 @@ func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) e
 
 // CheckIn sends the ping answer of an outbound-only agent. It returns after some seconds, or at once with a
 // goodbye if that agent is stopping. If fresh is set, it opens a new connection. Only agents need it.
+//
+// Deprecated: only awa-agent needs it.
 func (c *Client) CheckIn(ctx context.Context, addr string, self awa.Self, fresh bool) (*awa.Goodbye, error) {
 	req := request{method: methodPost, path: wire.PathCheckIn, body: wire.PingBody{Status: self},
 		bound: PushBound(), fresh: fresh}

@@ -12,6 +12,8 @@ import (
 // return an error that wraps errors.ErrUnsupported.
 
 // Hosts returns the hosts under which an agent can be listed, the best first. There is only one if its host is final.
+//
+// Deprecated: only awa-agent needs it.
 func (c *Client) Hosts(ctx context.Context, addr string) ([]string, error) {
 	req := request{path: wire.PathHosts, bound: PushBound()}
 	hosts, err := ask(ctx, c, addr, req, func(body wire.HostsAnswer, _ *response) ([]string, error) {
@@ -29,12 +31,16 @@ func (c *Client) Hosts(ctx context.Context, addr string) ([]string, error) {
 }
 
 // SetHost makes an agent list itself under host, now and after a restart. awa.ErrConflict means that its host is final.
+//
+// Deprecated: only awa-agent needs it.
 func (c *Client) SetHost(ctx context.Context, addr, host string) error {
 	req := request{method: methodPost, path: wire.PathHosts, body: wire.HostBody{Host: host}, bound: PushBound()}
 	return markUnsupported(c.call(ctx, addr, req, oneOf("{}")))
 }
 
 // Reached is the result of a ping that an agent has sent for a client.
+//
+// Deprecated: only awa-agent needs it.
 type Reached struct {
 	Instance string         // of the process that answered; see awa.Self
 	IP       string         // at which it answered, if the target has a name; released agents leave it empty
@@ -42,6 +48,8 @@ type Reached struct {
 }
 
 // Reach asks the agent at addr to ping target, a host:port that need not be on the node list.
+//
+// Deprecated: only awa-agent needs it.
 func (c *Client) Reach(ctx context.Context, addr, target string) (Reached, error) {
 	req := request{method: methodPost, path: wire.PathReach, body: wire.ReachBody{Addr: target}, bound: PushBound()}
 	reached, err := ask(ctx, c, addr, req, func(body wire.ReachAnswer, _ *response) (Reached, error) {

@@ -115,6 +115,8 @@ func NewNames(log *slog.Logger) *Names {
 type isPacedKey struct{}
 
 // Lookup returns the addresses of host from the name service, without using or changing the cache.
+//
+// Deprecated: only awa-agent needs it.
 func (n *Names) Lookup(ctx context.Context, host string) ([]string, error) {
 	return n.lookup(ctx, host)
 }
@@ -152,6 +154,8 @@ func (n *Names) Gone(host string) bool {
 }
 
 // IsPending reports whether the first lookup of host has been asked for, and has not ended.
+//
+// Deprecated: only awa-agent needs it.
 func (n *Names) IsPending(host string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

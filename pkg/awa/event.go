@@ -146,6 +146,8 @@ type EventQuery struct {
 	Nodes []string  // only events of these nodes, by name, ignoring case
 	Limit int       // maximum count, oldest first; 0 lets the agent choose
 	// NodeIDs are the ids of Nodes, which find events under an earlier name. The agent sets them.
+	//
+	// Deprecated: only awa-agent needs it.
 	NodeIDs []uint64
 }
 

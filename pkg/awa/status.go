@@ -282,6 +282,8 @@ type Opinion struct {
 	Witness string
 	// WitnessIsOnly is set if the other watchers have no way to the node. WitnessIsAway is set if the agent has not lately
 	// heard from the witness that it still reaches the node.
+	//
+	// Deprecated: only awa-agent needs it.
 	WitnessIsOnly, WitnessIsAway bool
 	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.
 	Goodbye    *Goodbye
@@ -298,6 +300,8 @@ type Sighting struct {
 	Instance, Boot string
 	Goodbye        *Goodbye // as in NodeStatus
 	// OnlyWitness names the agent that last reached a node without an agent, if the other watchers had no way to it.
+	//
+	// Deprecated: only awa-agent needs it.
 	OnlyWitness string
 }
 
