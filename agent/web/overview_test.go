@@ -109,7 +109,7 @@ func sights() map[string]sight {
 		"3 of 300": {scene: three, has: []string{"3 of 300 nodes are offline", "for 15 h, since 21 Dec 18:42"},
 			lacks: []string{"more problem"}},
 		"a cut": {scene: cut, has: []string{"app001 can't reach app004", "Unreachable for 10 min",
-			"Check routes and firewalls between app001 and app004"}},
+			"Check routes and firewalls from app001 to app004"}},
 		"read-only": {scene: readOnly, has: []string{"Replication read-only"}, lacks: []string{"node maintain"}},
 		"no leader": {scene: leaderless, has: []string{"Replication app001 knows no leader"}, lacks: []string{"read-only"}},
 		"stale": {scene: stale, has: []string{"app001 hasn't checked the nodes for 10 min", "This page is 10 min old",

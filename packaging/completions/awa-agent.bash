@@ -81,6 +81,8 @@ _awa_agent() {
                         'join') path='join' ;;
                         'run') path='run' ;;
                         'notify') path='notify' ;;
+                        'notify add') path='notify add' ;;
+                        'notify remove') path='notify remove' ;;
                         'notify test') path='notify test' ;;
                         'notify drill') path='notify drill' ;;
                         'key') path='key' ;;
@@ -110,13 +112,15 @@ _awa_agent() {
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
-            'events') words='-h --help -V --version --key-file --agent -o --output --node --since --until -f --follow --availability' ;;
+            'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability' ;;
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'doctor') words='-h --help -V --version --config --notify' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
             'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'notify') words='-h --help -V --version' ;;
+            'notify add') words='-h --help -V --version --config' ;;
+            'notify remove') words='-h --help -V --version --config' ;;
             'notify test') words='-h --help -V --version --config' ;;
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
             'key') words='-h --help -V --version' ;;
@@ -140,7 +144,7 @@ _awa_agent() {
             'node remove':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
-            'notify':0) words='test drill' ;;
+            'notify':0) words='add remove test drill' ;;
             'key':0) words='new new-check refresh cert' ;;
             'key new':0) compopt -o default; return ;;
             'key new-check':0) compopt -o default; return ;;

@@ -19,7 +19,7 @@ function __awa_agent_at
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'doctor' 'init' 'join' 'run' 'notify' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -129,6 +129,7 @@ complete -c awa-agent -n "__awa_agent_at 'events'" -l key-file -r -F -d 'Key fil
 complete -c awa-agent -n "__awa_agent_at 'events'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l output -s o -x -a 'table json csv' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l node -x -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')' -d 'Show only this node\'s events'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l label -x -d 'Show only the nodes with this label'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l since -x -d 'Start of the period'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l until -x -d 'End of the period, written like --since'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l follow -s f -d 'Keep showing new events until interrupted'
@@ -191,10 +192,18 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l notify-url -x -d 'Where to se
 complete -c awa-agent -n "__awa_agent_at 'run'" -l heartbeat-url -x -d 'URL that one agent calls every minute, for an outside watchdog'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l checks -x -d 'Commands that check this server, by name'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label for this node'
+complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a add -d 'Test the URL of a chat, pager or mail server, and send alarms there'
+complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a remove -d 'Stop sending alarms to a URL'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each URL of notify, and call heartbeat_url'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a drill -d 'Send the messages for a node\'s outage and return, marked DRILL'
 complete -c awa-agent -n "__awa_agent_at 'notify'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l config -r -F -d 'Configuration file to change'
+complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l config -r -F -d 'Configuration file to change'
 complete -c awa-agent -n "__awa_agent_at 'notify test'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify test'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify test'" -l config -r -F -d 'Configuration file with notify'

@@ -180,6 +180,7 @@ _awa-agent_events() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json|csv:(table json csv)' \
         '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '*--label=[Show only the nodes with this label]:K=V: ' \
         '--since=[Start of the period]:TIME: ' \
         '--until=[End of the period, written like --since]:TIME: ' \
         '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \
@@ -269,6 +270,8 @@ _awa-agent_notify() {
     local curcontext="$curcontext" state line
     local -A opt_args
     local -a commands=(
+        'add:Test the URL of a chat, pager or mail server, and send alarms there'
+        'remove:Stop sending alarms to a URL'
         'test:Send a test message to each URL of notify, and call heartbeat_url'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
     )
@@ -282,10 +285,28 @@ _awa-agent_notify() {
         rest)
             curcontext="${curcontext%:*}-$line[1]:"
             case $line[1] in
+                add) _awa-agent_notify_add ;;
+                remove) _awa-agent_notify_remove ;;
                 test) _awa-agent_notify_test ;;
                 drill) _awa-agent_notify_drill ;;
             esac ;;
     esac
+}
+
+_awa-agent_notify_add() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--config=[Configuration file to change]:FILE:_files' \
+        '*:URL:( )'
+}
+
+_awa-agent_notify_remove() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--config=[Configuration file to change]:FILE:_files' \
+        '*:URL:( )'
 }
 
 _awa-agent_notify_test() {

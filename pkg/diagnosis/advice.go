@@ -44,7 +44,7 @@ func (f Finding) advice() wording {
 	case f.Cause == NoWatcher && len(f.Watchers) > 0:
 		w.do = "bring back {watchers}, or give another agent the label {watchFrom}"
 	case f.Cause == Unreachable && f.AnswersPing:
-		w.do = "check the firewalls between {observer} and {nodes}"
+		w.do = "check the firewalls from {observer} to {nodes}"
 	case f.Cause == Crashed && len(f.Nodes) > 1:
 		w.do += ". If they went down together, check what they share: power, hypervisor"
 	case f.Cause == LosesPackets && f.isMany():

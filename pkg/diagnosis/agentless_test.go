@@ -76,17 +76,17 @@ func TestDiagnose_nodesWithoutAnAgent(t *testing.T) {
 			"consoles: they may be hung.": statusOf(onlyPing("db1"), withPorts(onlyPing("nas"), 22)),
 		"ups1 is offline: no answer, reported by db3 and db4 | Check the power and network of ups1, and whether a " +
 			"firewall blocks ping. Test it from db3.": statusOf(db3, reportedBy(pinged(silent("ups1")), "db3", "db4")),
-		"ups1 is offline: no route to its network, reported by db3 | Check the routes between db3 and ups1.\n" +
-			"ups2 is offline: no route to its network | Check the routes between n1 and ups2.": statusOf(
+		"ups1 is offline: no route to its network, reported by db3 | Check the routes from db3 to ups1.\n" +
+			"ups2 is offline: no route to its network | Check the routes from n1 to ups2.": statusOf(
 			db3, reportedBy(noRoute("ups1"), "db3"), noRoute("ups2")),
-		"n1 can't reach bmc7: db3 reaches it | On n1, check routes and firewalls between n1 and bmc7. If only some agents " +
+		"n1 can't reach bmc7: db3 reaches it | On n1, check routes and firewalls from n1 to bmc7. If only some agents " +
 			"are meant to reach it, run awa-agent node set bmc7 --from site=b": statusOf(
 			inSiteB(db3), seenByDB3("bmc7", awa.CauseNoAnswer)),
-		"n1 can't reach bmc7: db3 reaches it | Check routes and firewalls between n1 and bmc7. If only some agents are " +
+		"n1 can't reach bmc7: db3 reaches it | Check routes and firewalls from n1 to bmc7. If only some agents are " +
 			"meant to reach it, label them and use awa-agent node set bmc7 --from KEY=VALUE.": statusOf(
 			db3, seenByDB3("bmc7", awa.CauseNoAnswer)),
-		"n1 can't reach bmc7: answers ping, but not on port 443, though db3 reaches it | Check the firewalls between n1 " +
-			"and bmc7.": statusOf(db3, limited),
+		"n1 can't reach bmc7: answers ping, but not on port 443, though db3 reaches it | Check the firewalls from n1 " +
+			"to bmc7.": statusOf(db3, limited),
 		"ups1 is not checked: n1 can't send ping: operation not permitted | On n1, run awa-agent doctor": statusOf(cantPing),
 		"ups1 is not checked: no agent has site=b | Give an agent the label site=b, or change --from of ups1.": statusOf(
 			db3, unwatched("ups1", siteB)),

@@ -23,7 +23,7 @@ var flapAdvice = map[Cause]wording{
 	Hung:         {on: "{nodes}", do: "check the load and the memory, because the agent keeps hanging"},
 	PortClosed:   {on: "{nodes}", do: "find out why the service on {port} keeps stopping"},
 	OnlyPing:     {do: "check the firewall and the load of {nodes}"},
-	Unreachable:  {do: "check routes and firewalls between {observer} and {nodes}"},
+	Unreachable:  {do: "check routes and firewalls from {observer} to {nodes}"},
 	NoNetwork:    {do: "check the routes and tunnels to {nodes}"},
 	CantConnect:  {do: "check the firewalls and routes of {both}"},
 	NameUnknown:  {do: "check that all name servers know {host}"},

@@ -95,7 +95,10 @@ func whyNoSpareVoter(st awa.ClusterStatus) string {
 	voters := diagnosis.VotersOf(st)
 	away := slices.Concat(voters.Missing, voters.Unknown)
 	spare := len(voters.Alive) - diagnosis.Majority(voters.Count())
+	isInBranch := func(n awa.NodeStatus) bool { return n.Node.Name == st.Agent && n.Node.IsOutboundOnly() }
 	switch {
+	case st.Isolated && slices.ContainsFunc(st.Nodes, isInBranch):
+		return st.Agent + " reaches no agent to report to: check its line"
 	case len(away) > 0 && spare < 0:
 		return "The voters have no majority: bring " + words.Some(away) + " back before you stop the next server"
 	case len(away) > 0 && spare == 0:

@@ -97,7 +97,7 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 	switch {
 	case namesake.UID != "" && namesake.Addr() == at:
 		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
-		do = "if this lasts, run `check_awa -v` to see why it can't be changed"
+		do = "if this lasts, run `awa-agent doctor` to see why it can't be changed"
 	case namesake.UID != "":
 		detail = fmt.Sprintf("a new agent at %s is named %s, like the offline node at %s", at, name, namesake.Addr())
 		do = "if it replaces that server, run awa-agent join there again with --take-over. Otherwise give it another my_name"
@@ -175,7 +175,7 @@ func (r *Replica) undecidedConflict() awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(awa.Diverged, name,
 		"the node list of "+name+" conflicts with another agent, and there is no leader to decide",
-		"run `check_awa -v` to see the missing voters")
+		"bring the offline voters back")
 }
 
 // switching is the condition of this agent while it switches to another list, for the reason that format gives.
