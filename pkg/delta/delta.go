@@ -1,8 +1,8 @@
 // Package delta leaves out what two agents repeat to each other on a connection. The reader gets exactly the bytes that
 // were written, so all limits above this layer apply to the expanded bytes. It is internal to this project.
 //
-// Each direction remembers four messages. A frame has two bytes, big-endian, and a patch. The upper two bits select a
-// remembered message, which the patch changes into the new one, and the other bits are the patch's length.
+// Each direction remembers some messages in slots. A frame has the number of a slot, the length of a patch (two bytes,
+// big-endian), and the patch, which changes the slot's message into the new one.
 //
 // It is no general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
 // gets shorter with each byte of a secret that foreign text repeats, as a local check's output could do with the id of a
@@ -19,16 +19,20 @@ import (
 const Protocol = "awa-delta/1"
 
 const (
-	headSize   = 2
-	lengthBits = 14
-	slots      = 4
+	headSize = 3
+	// The first slots are for kinds of short message. The others are for the parts of a long one, in their order.
+	kindSlots = 8
+	slots     = 24
+	// partSize is the size of the parts in which the HTTP server writes a long answer.
+	partSize = 4 << 10
 	// maxMessage is the size at which a write is split. Its patch always fits into a frame.
 	maxMessage = 8 << 10
+	maxPatch   = 2 * maxMessage
 )
 
 // scratch is room for one frame. Idle connections have none.
 type scratch struct {
-	frame   [headSize + 1<<lengthBits]byte
+	frame   [headSize + maxPatch]byte
 	message [maxMessage]byte
 }
 
@@ -47,6 +51,7 @@ type writer struct {
 	to     io.Writer
 	sent   [slots][]byte
 	newest int   // the slot that was last given to a new kind of message
+	parts  int   // how many parts of a long message have just been sent
 	err    error // final, because the other end may have missed a message
 }
 
@@ -59,7 +64,8 @@ func (w *writer) Write(p []byte) (n int, err error) {
 		message := p[n:min(len(p), n+maxMessage)]
 		slot := w.slotFor(message)
 		frame := appendPatch(room.frame[:headSize], w.sent[slot], message)
-		binary.BigEndian.PutUint16(frame, uint16(slot<<lengthBits|(len(frame)-headSize)))
+		frame[0] = byte(slot)
+		binary.BigEndian.PutUint16(frame[1:], uint16(len(frame)-headSize))
 		w.sent[slot] = append(w.sent[slot][:0], message...)
 		if _, w.err = w.to.Write(frame); w.err == nil {
 			n += len(message)
@@ -68,14 +74,19 @@ func (w *writer) Write(p []byte) (n int, err error) {
 	return n, w.err
 }
 
-// slotFor returns the slot of a message that is probably of the same kind, because it has about the same length.
+// slotFor returns the slot of a message that is probably alike, because it has the same place or about the same length.
 func (w *writer) slotFor(message []byte) int {
-	for slot, old := range w.sent {
+	if len(message) >= partSize {
+		w.parts++
+		return min(kindSlots+w.parts, slots) - 1
+	}
+	w.parts = 0
+	for slot, old := range w.sent[:kindSlots] {
 		if max(len(old)-len(message), len(message)-len(old)) <= len(message)/32 {
 			return slot
 		}
 	}
-	w.newest = (w.newest + 1) % slots
+	w.newest = (w.newest + 1) % kindSlots
 	return w.newest
 }
 
@@ -97,7 +108,7 @@ func (r *reader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		if r.err = err; err == nil {
-			r.unread, r.err = r.readMessage(binary.BigEndian.Uint16(r.head[:]))
+			r.unread, r.err = r.readMessage(r.head[0], binary.BigEndian.Uint16(r.head[1:]))
 		}
 	}
 	n := copy(p, r.unread)
@@ -105,16 +116,19 @@ func (r *reader) Read(p []byte) (int, error) {
 	return n, r.err
 }
 
-func (r *reader) readMessage(head uint16) ([]byte, error) {
+func (r *reader) readMessage(slot byte, length uint16) ([]byte, error) {
+	if slot >= slots || length > maxPatch {
+		return nil, errPatch
+	}
 	room := scratches.Get().(*scratch)
 	defer scratches.Put(room)
-	patch := room.frame[:head%(1<<lengthBits)]
+	patch := room.frame[:length]
 	if _, err := io.ReadFull(r.from, patch); err == io.EOF {
 		return nil, io.ErrUnexpectedEOF
 	} else if err != nil {
 		return nil, err
 	}
-	old := &r.received[head>>lengthBits]
+	old := &r.received[slot]
 	message, err := applyPatch(room.message[:0], *old, patch)
 	*old = append((*old)[:0], message...)
 	return *old, err

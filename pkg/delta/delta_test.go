@@ -35,6 +35,16 @@ func TestWrite_leavesOutWhatIsUnchanged(t *testing.T) {
 	}
 }
 
+func TestWrite_comparesPartsOfLongMessages(t *testing.T) {
+	var long []byte
+	for i := range 300 {
+		long = append(long, answer(i, "ok")...)
+	}
+	if size := lastSize(long, []byte("end"), long); size > 40 {
+		t.Errorf("%d unchanged bytes take %d", len(long), size)
+	}
+}
+
 func TestWrite_lengthHidesPartialGuesses(t *testing.T) {
 	sizeWith := func(guess string) int { return lastSize(answer(1, "-------------------"), answer(1, guess)) }
 	for _, guess := range []string{`:"0123456789abcdeX"`, `:123456789abcdef"},`} {
@@ -78,9 +88,9 @@ func FuzzRoundTrip(f *testing.F) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add([]byte("\x00\x04\x00\x00\x01a\x00\x04\x00\x01\x01b"))
-	f.Add([]byte("\x00\x03\x00\x7f\x00"))
-	f.Add([]byte("\x00\x00"))
+	f.Add([]byte("\x00\x00\x04\x00\x00\x01a\x00\x00\x04\x00\x01\x01b"))
+	f.Add([]byte("\x00\x00\x03\x00\x7f\x00"))
+	f.Add([]byte("\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		stream := New(bytes.NewBuffer(frames))
 		room := make([]byte, 2*maxMessage)

@@ -11,15 +11,17 @@ import (
 
 const (
 	// minCopy is the length from which a copy saves more than its step takes.
-	minCopy = 7
+	minCopy = 5
+	// skipCost makes a distant copy need more length, because a short one is probably a value of the next record.
+	skipCost = 6
 	// maxSkip limits the search for a field, so that the time is linear in the length.
 	maxSkip = 200
 )
 
 var errPatch = errors.New("the peer sent an invalid " + Protocol + " frame")
 
-// endsField reports whether a byte ends a name or a value, in JSON or in an HTTP header.
-func endsField(b byte) bool { return b == ',' || b == ':' || b == '\n' }
+// endsField reports whether a byte ends a name or a value, in JSON, in an HTTP header, or in Raft's MessagePack.
+func endsField(b byte) bool { return b == ',' || b == ':' || b == '\n' || b >= 0x80 }
 
 // fieldLength returns the length of the first field of text.
 func fieldLength(text []byte) int {
@@ -46,7 +48,7 @@ func sameFields(a, b []byte) (n int) {
 // find returns where old has the first fields of message, and their length. Both are 0 if it has not.
 func find(old, message []byte) (skip, length int) {
 	for ; skip < min(len(old), maxSkip); skip += fieldLength(old[skip:min(len(old), maxSkip)]) {
-		if length := sameFields(old[skip:], message); length >= minCopy {
+		if length := sameFields(old[skip:], message); length >= minCopy+skip/skipCost {
 			return skip, length
 		}
 	}

@@ -171,7 +171,7 @@ func (l fakeListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	conn := tls.Server(below, l.config)
-	return fakeConn{conn, sync.OnceValue(func() io.ReadWriter {
+	return &fakeConn{conn, sync.OnceValue(func() io.ReadWriter {
 		if conn.Handshake() == nil && conn.ConnectionState().NegotiatedProtocol == delta.Protocol {
 			return delta.New(conn)
 		}
