@@ -16,6 +16,9 @@ import (
 // borrowEvery is how often borrowAddresses looks for such names. Its pause for one name doubles from that up to rareRetry.
 const borrowEvery = time.Second
 
+// joinTime is how long after its start an agent looks without waiting for a sweep, because join is waiting for it.
+const joinTime = 15 * time.Second
+
 // borrowAddresses runs until ctx ends.
 func (d *Daemon) borrowAddresses(ctx context.Context) error {
 	type attempts struct{ first, last time.Time }
@@ -40,6 +43,12 @@ func (d *Daemon) borrowAddresses(ctx context.Context) error {
 			}
 			tried[n.Host] = a
 		}
+		if len(tried) == 0 && time.Since(d.started) > joinTime { // polling would wake an idle agent
+			select {
+			case <-d.lookupFailed:
+			case <-ctx.Done():
+			}
+		}
 	}
 	return nil
 }
@@ -53,6 +62,17 @@ func (d *Daemon) borrowAddress(ctx context.Context, n awa.Node) {
 			}
 			d.names.Borrow(n.Host, ip.String())
 			return
+		}
+	}
+}
+
+// noteLookups wakes borrowAddresses if a sweep has an agent whose name is unresolved.
+func (d *Daemon) noteLookups(nodes []awa.NodeStatus) {
+	isUnresolved := func(n awa.NodeStatus) bool { return n.Node.UID != "" && d.names.IsUnresolved(n.Node.Host) }
+	if slices.ContainsFunc(nodes, isUnresolved) {
+		select {
+		case d.lookupFailed <- struct{}{}:
+		default:
 		}
 	}
 }

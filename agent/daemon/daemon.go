@@ -58,17 +58,18 @@ type Daemon struct {
 	webPort  awa.Port
 
 	// The network.
-	host   atomic.Pointer[string] // cfg.Host, until locate.go replaces it
-	ln     net.Listener
-	web    net.Listener   // nil without a web port
-	ports  []port         // ln, and web if there is one
-	keys   *trust.Keyring // nil without a key
-	files  descriptors
-	names  *api.Names
-	routes sync.Map // by uid, the address in Config.Join that leads to an agent; see routes.go
-	client *api.Client
-	pings  *api.Client // same as client, unless descriptors are scarce
-	echo   *echo.Sender
+	host         atomic.Pointer[string] // cfg.Host, until locate.go replaces it
+	ln           net.Listener
+	web          net.Listener   // nil without a web port
+	ports        []port         // ln, and web if there is one
+	keys         *trust.Keyring // nil without a key
+	files        descriptors
+	names        *api.Names
+	lookupFailed chan struct{} // see noteLookups
+	routes       sync.Map      // by uid, the address in Config.Join that leads to an agent; see routes.go
+	client       *api.Client
+	pings        *api.Client // same as client, unless descriptors are scarce
+	echo         *echo.Sender
 
 	// The parts.
 	store      *store.Store
@@ -117,7 +118,8 @@ func Open(cfg Config) (*Daemon, error) {
 	now := time.Now()
 	d := &Daemon{
 		cfg: cfg, log: cfg.Log,
-		instance: awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
+		lookupFailed: make(chan struct{}, 1),
+		instance:     awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
 		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
