@@ -65,3 +65,20 @@ func TestFlapping_hidesNoDeath(t *testing.T) {
 		t.Error("the new outage is not sent")
 	}
 }
+
+// n2 has sent the alarm and no longer sees the problem. n1 still has another problem with the node.
+func TestReminder_comesFromAgentThatSeesProblem(t *testing.T) {
+	s, d := decideAfter(5, bigCluster(9, "n1"))
+	_, alarm, _ := s.compose(d)
+	alarm[0].By = "n2"
+	st := bigCluster(9, "n1")
+	st.Nodes[8].Verdict = awa.Unreachable
+	for repeat, want := range map[time.Duration]bool{0: false, 2 * time.Minute: true} {
+		s, _ := decideAfter(60, st)
+		s.options.repeat = repeat
+		s.ledger = s.ledger.withSent(alarm, start)
+		if d := decide(s); d.mustSend() != want {
+			t.Errorf("with reminders every %v, n1 decides %q", repeat, d.reason)
+		}
+	}
+}

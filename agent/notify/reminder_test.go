@@ -25,20 +25,3 @@ func TestReminder_doesNotOvertakeAnEscalation(t *testing.T) {
 		})
 	}
 }
-
-// The sender sees t1 back, and n1 still can't reach it.
-func TestReminder_comesFromAgentThatSeesProblem(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 2, Ports: 1}, func(w *sim.World) {
-		w.AddChannel(sim.Channel{Name: "script", Repeat: 2 * time.Minute, IsScript: true})
-		w.Block("n1", "t1", true)
-		w.Judge()
-		w.Begin()
-		w.Advance(26 * time.Second)
-		w.PowerOff("n1", "t1")
-		w.Advance(54 * time.Second)
-		w.PowerOn("n1")
-		w.Advance(2 * time.Second)
-		w.PowerOn("t1")
-		w.Advance(5 * time.Minute)
-	})
-}

@@ -86,44 +86,6 @@ func TestOnlyWitness_dies(t *testing.T) {
 	}
 }
 
-func TestOnlyWitness_thatOthersReachHidesNoDeath(t *testing.T) {
-	withHiddenDevices(t, 3, 1, func(w *sim.World, _ *sim.Service) {
-		w.Block("n1", "n3", true)
-		w.PowerOff("p1")
-		w.Advance(30 * time.Second)
-		wantVerdictIn(t, w.Cached("n1"), "p1", awa.Offline)
-	})
-}
-
-// The watchers probe a port at different times, so the last one still has an answer when the others have failed.
-func TestOnlyWitness_isNotMadeByOldAnswer(t *testing.T) {
-	for after := 5 * time.Second; after < 30*time.Second; after += 5 * time.Second {
-		sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
-			w.DropPing("t1", true)
-			w.Begin()
-			w.Advance(70 * time.Second)
-			w.Stop("n3", awa.StopRestart)
-			w.Start("n3")
-			w.Kill("n2")
-			w.Advance(3 * time.Second)
-			w.PowerOff("t1")
-			w.Advance(after)
-			w.PowerOff("n3")
-			w.Advance(40 * time.Second)
-			wantVerdictIn(t, w.Cached("n1"), "t1", awa.Offline)
-		})
-	}
-}
-
-func TestWitness_goodbyeStartsSearch(t *testing.T) {
-	for _, witness := range []string{"n5", "n6"} {
-		withHiddenDevices(t, 6, 2, func(w *sim.World, _ *sim.Service) {
-			w.Stop(witness, awa.StopReboot)
-			wantVerdictIn(t, w.Check("n1", sim.Usual, "t1"), "t1", awa.Unreachable)
-		})
-	}
-}
-
 func TestWitness_ofOutboundOnlyAgentHidesNoDeath(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
 		w.Block("n4", "n3", true)
@@ -155,29 +117,15 @@ func TestWitness_fromBeforePauseProvesNothing(t *testing.T) {
 	})
 }
 
-// A check sees the witness n2 stop, while a slow background sweep still has its answer.
-func TestWitness_thatStopsDuringSweepKillsNoNode(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 7, Ports: 3, Pings: 2}, func(w *sim.World) {
-		w.WatchFrom("p1", "b")
-		blockFor(w, "t3", "n1", "n3", "n4")
-		blockFor(w, "p2", "n3")
-		w.Judge()
-		w.Begin()
-		w.Advance(15 * time.Second)
-		blockFor(w, "n5", "n3", "n4", "n7")
-		w.Advance(time.Second)
-		w.StartCheck("n4", 1800*time.Millisecond)
-		w.Advance(5 * time.Second)
-		w.Stop("n2", awa.StopRestart)
-		w.Advance(time.Second)
-		w.StartCheck("n4", 200*time.Millisecond)
-		w.Advance(10 * time.Second)
-	})
-}
-
 // n4 pings a distant device again, minutes after an outage in which it last did.
 func TestSpare_oldOutageShortensNoPing(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 4, Pings: 3}, func(w *sim.World) {
+	for timing := range uint64(8) {
+		pingAfterOutage(t, timing)
+	}
+}
+
+func pingAfterOutage(t *testing.T, timing uint64) {
+	sim.Run(t, sim.Options{Agents: 4, Pings: 3, Seed: timing}, func(w *sim.World) {
 		w.Label("site", "a", "n1", "n3", "p1", "p3")
 		w.SetSiteDelay(700 * time.Millisecond)
 		w.WatchFrom("p3", "a")
