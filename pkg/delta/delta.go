@@ -4,7 +4,7 @@
 // Each direction remembers some messages in slots. A frame has the number of a slot, the length of a patch (two bytes,
 // big-endian), and the patch, which changes the slot's message into the new one.
 //
-// It is no general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
+// It is not a general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
 // gets shorter with each byte of a secret that foreign text repeats, as a local check's output could do with the id of a
 // channel. A patch leaves out only whole fields.
 package delta
@@ -82,7 +82,7 @@ func (w *writer) slotFor(message []byte) int {
 	}
 	w.parts = 0
 	for slot, old := range w.sent[:kindSlots] {
-		if max(len(old)-len(message), len(message)-len(old)) <= len(message)/32 {
+		if max(len(old)-len(message), len(message)-len(old)) <= len(message)/6 {
 			return slot
 		}
 	}
