@@ -188,7 +188,8 @@ func (l *locator) SetHost(ctx context.Context, to string) error {
 	case isFinal:
 		return awa.Faultf(awa.ErrConflict, "%s keeps its host %s: to change it, set my_host on %[1]s", own.Name, own.Host)
 	case host.IsUnfit(to):
-		return awa.Faultf(awa.ErrBadInput, "%s is an internal or a floating address of %s: use another of its addresses", to, own.Name)
+		return awa.Faultf(awa.ErrBadInput, "%s is an internal or a floating address of %s: use another of its addresses",
+			to, own.Name)
 	}
 	// The file comes first, because the agent registers the file's host after a crash.
 	if err := (chosenHost{to}).save(l.cfg.DataDir); err != nil {

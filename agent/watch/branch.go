@@ -83,7 +83,7 @@ func (w *Watcher) deviceResults(l *list) (all []awa.DeviceResult) {
 	return all
 }
 
-// addBranchOpinions gives a branch's device the results in the check-ins of the agents that are online. Their verdicts must
+// addBranchOpinions adds the results for a branch's device from the check-ins of online agents. Their verdicts must
 // be decided first. The caller holds w.mu.
 func (s *sweep) addBranchOpinions(t *task) {
 	var pending []*verdict.Evidence

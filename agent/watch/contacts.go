@@ -180,7 +180,7 @@ func beliefOf(contact string, st awa.NodeStatus, asked time.Time) *verdict.Evide
 	return &e
 }
 
-// believe gives a task a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller holds w.mu.
+// believe takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller holds w.mu.
 func (s *sweep) believe(t *task, theirs *verdict.Evidence) {
 	last, decidedAt := t.node.evidence.Last()
 	isOwnDevice := t.probes && !t.HasAgent

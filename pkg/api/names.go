@@ -186,7 +186,7 @@ func (n *Names) IsUnresolved(host string) bool {
 	return h != nil && h.err != nil
 }
 
-// Borrow gives an unresolved name the address that another server has for it. Only connections to agents use that, and only
+// Borrow stores the address that another server has for an unresolved name. Only connections to agents use that, and only
 // until a lookup succeeds.
 //
 // Deprecated: only awa-agent needs it.

@@ -113,7 +113,7 @@ func (b *branch) runDoctors() {
 	}
 }
 
-// changeAddress gives the branch another public address, which ends all its connections.
+// changeAddress changes the branch's public address, which ends all its connections.
 func (b *branch) changeAddress() {
 	b.router.ip("address flush dev wan")
 	b.router.ip("address add " + subnet + "3/24 dev wan")

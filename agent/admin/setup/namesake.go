@@ -49,7 +49,8 @@ func (s *Server) checkName(ctx context.Context, keys []trust.Key, at contact) er
 }
 
 // takeOver has the agent at addr give the local agent the node with its name, if another agent has that node.
-func (s *Server) takeOver(ctx context.Context, client *api.Client, addr string, self awa.Self, nodes []awa.NodeStatus) error {
+func (s *Server) takeOver(ctx context.Context, client *api.Client, addr string, self awa.Self,
+	nodes []awa.NodeStatus) error {
 	i := slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(self.Name) })
 	if i < 0 || nodes[i].Node.UID == "" {
 		return nil

@@ -2,13 +2,12 @@ package setup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/goccy/go-json"
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/replica"

@@ -129,7 +129,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 }
 
 // SeenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees. With TakeOver, it
-// also gives the local agent its node.
+// also assigns the node to the local agent.
 func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	self, err := s.ping(ctx)
 	if err != nil {
