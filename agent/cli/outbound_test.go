@@ -97,6 +97,7 @@ func TestJoin_memberBecomesOutboundOnly(t *testing.T) {
 }
 
 func TestJoin_unreachableServerIsToldOfOutboundOnly(t *testing.T) {
+	testaid.Slow(t)
 	first, token := startCluster(t, "web1")
 	b := newServerBehindNAT(t, "nat1")
 	if out, err := b.run("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.Contains(out, "--outbound-only") {

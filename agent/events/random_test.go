@@ -132,6 +132,9 @@ func (w *world) second() {
 			w.recorder.RecordEdits()
 		}
 		w.last = w.watcher.Sweep(context.Background())
+		for i := range w.last { // these nodes die, so their start times must not suggest a split network
+			w.last[i].Self = nil
+		}
 		w.recorder.Swept(awa.ClusterStatus{Nodes: w.last, Answered: true}, nil, 24*time.Hour)
 		for _, n := range w.network.nodes {
 			id := n.node.ID

@@ -92,7 +92,7 @@ func TestLab_Reinstalled(t *testing.T) {
 			began := time.Now()
 			again := l.start("N3", test.addr, "", func(c *Config, _ *awa.Node) { c.TakeOver = test.takeOver }, all[0].addr)
 			if test.waits {
-				again.waitForCondition(awa.Unlisted, "has the name of node n3")
+				again.waitForCondition(awa.Unlisted, "is named n3")
 			}
 			l.waitFor("it has the entry", func() bool {
 				n, _ := all[0].st.Agent(again.uid)
