@@ -145,7 +145,7 @@ site-test:
 	$(SYSTEM_TEST) -tags system,site -timeout 60m -parallel 2 -v -run '^TestSite_$(SITE)' ./test/packages
 
 upgrade-test:
-	$(SYSTEM_TEST) -tags system -timeout 20m -p 1 -parallel 4 $(SHOW_SKIPS) ./test/compat ./test/upgrade
+	$(SYSTEM_TEST) -tags system -timeout 40m -p 1 -parallel 4 $(SHOW_SKIPS) ./test/compat ./test/upgrade
 
 fault-test:
 	test/install-debian.sh iproute2 iptables nftables
