@@ -10,6 +10,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
 
 // TestHosts_kept upgrades an agent without my_host. It stays listed under its host name, whether or not that works.
@@ -35,7 +36,7 @@ func TestHosts_kept(t *testing.T) {
 // TestHosts_unsupported checks that join can tell a released agent from one that doesn't reach the new server.
 func TestHosts_unsupported(t *testing.T) {
 	t.Parallel()
-	everyCommit(t, func(t *testing.T, commit string) {
+	forCommits(t, releases.Before("c1abc7e2"), func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 1)
 		c.start(1)
 		addr := c.agents[0].Addr()
