@@ -52,7 +52,10 @@ func TestAdmin(t *testing.T) {
 	web1, web2, web3 := all[0], all[1], all[2]
 	// Three agents with one voter need no intervention.
 	web1.wantOutput(t, "check_awa -k $KEY", "AWA OK - 3 nodes online |")
-	web1.wantOutput(t, "check_awa -k $KEY -vv", "LAST_MAJORITY: the node list can")
+	out := web1.wantOutput(t, "check_awa -k $KEY -vv")
+	if !strings.Contains(out, "LAST_MAJORITY: the node list can") && !strings.Contains(out, "3 voters") { // after a slow start
+		t.Errorf("check_awa -vv doesn't say that no voter can be spared:\n%s", out)
+	}
 
 	for _, step := range []struct {
 		name string

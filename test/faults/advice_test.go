@@ -182,8 +182,8 @@ func (c *cluster) historyOf(a *agent) string {
 }
 
 // startFourth starts three agents, which all become voters, and then a fourth. It returns when the three first had
-// a leader.
-func (c *cluster) startFourth() (led time.Time) {
+// a leader. Unless before is nil, it gets the fourth agent before that starts.
+func (c *cluster) startFourth(before func(*agent)) (led time.Time) {
 	c.t.Helper()
 	all := c.agents
 	c.agents = all[:3]
@@ -191,6 +191,9 @@ func (c *cluster) startFourth() (led time.Time) {
 	led = time.Now()
 	c.awaitVoters(3, voterMost)
 	c.agents = all
+	if before != nil {
+		before(c.n(4))
+	}
 	c.n(4).start("--join", c.n(1).host.addr)
 	testaid.Await(c.t, waitMost, func() error { return c.checkListed(c.n(1), c.n(4).name) })
 	return led
@@ -209,7 +212,11 @@ func TestAdvice_ownFault(t *testing.T) {
 		force         bool   // force the recovery
 	}{
 		"it can't resolve their names": {
-			before:   func(db1 *agent) { db1.host.writeHosts(db1) },
+			before: func(db1 *agent) { // the others still know each other's addresses, but have no lookup to pass on
+				for _, a := range db1.c.agents {
+					a.host.writeHosts(db1)
+				}
+			},
 			headline: "db1 cannot resolve web1-web3",
 			advice:   "fix DNS, or add their names to /etc/hosts",
 			refuses:  "db1 can't resolve web1, web2 and web3",
@@ -231,10 +238,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			t.Parallel()
 			c := newNamedCluster(t)
 			db1 := c.n(4)
-			if test.before != nil {
-				test.before(db1)
-			}
-			led := c.startFourth()
+			led := c.startFourth(test.before)
 			if test.after != nil {
 				test.after(db1)
 			}
@@ -300,7 +304,9 @@ func TestAdvice_ownFault(t *testing.T) {
 				db1.stop()
 			}
 			db1.host.clearFirewall()
-			db1.host.writeHosts(c.agents...)
+			for _, a := range c.agents {
+				a.host.writeHosts(c.agents...)
+			}
 			db1.start()
 			testaid.Await(t, waitMost, func() error {
 				got := c.ask(db1)

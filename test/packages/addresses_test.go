@@ -37,7 +37,7 @@ func TestDebian_fullNames(t *testing.T) {
 }
 
 // TestDebian_unknownName joins a server that can't resolve the name under which the first server is listed. That name
-// works for the second server, so it stays, and join must not say OK.
+// works for the second server, so it stays, and the new server borrows its address.
 func TestDebian_unknownName(t *testing.T) {
 	t.Parallel()
 	testaid.ReleaseOnly(t)
@@ -50,12 +50,7 @@ func TestDebian_unknownName(t *testing.T) {
 	s.agents = s.agents[:2]
 	s.setUpCluster()
 	third.install(file(t, theStage.first, debs[0]))
-	refused := third.run("awa-agent", "join", first.address, first.token())
-	wantText(t, "join at web1", refused.errors, "web1 is listed at web1:25483, which web3 can't reach")
-	if refused.code == 0 || exists(third.path(keyFile)) {
-		t.Errorf("join has exit code %d, or has written the key", refused.code)
-	}
-	wantText(t, "join at web2", third.must("awa-agent", "join", second.address, first.token()), "AWA WARNING", "web1:25483")
+	wantText(t, "join", third.must("awa-agent", "join", second.address, first.token()), "AWA OK", "web1:25483")
 }
 
 // TestDebian_twoInterfaces follows the README on servers without DNS, whose default route and first address lead to
@@ -98,7 +93,7 @@ func (s *site) followReadme(hosts ...string) {
 	s.setUpCluster()
 	first := s.agents[0]
 	first.do("systemctl restart awa-agent")
-	wantText(s.t, "init", first.do("awa-agent init"), "awa-agent join "+hosts[0]+" awa1")
+	wantText(s.t, "init", first.do("awa-agent init"), "awa-agent join "+hosts[0])
 	for _, m := range s.agents {
 		m.awaitOK(len(s.agents))
 	}

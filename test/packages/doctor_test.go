@@ -108,8 +108,9 @@ var breakages = []breakage{
 		undo: "web3: usual; restart"},
 	{name: "name servers that don't answer", breaks: "echo nameserver 10.25.0.99 >/etc/resolv.conf; sed -i /web3/d /etc/hosts"},
 	{name: "a name that isn't known",
-		breaks: "sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf; sed -i /web3/d /etc/hosts",
-		undo:   "sed -i 's/^hosts:.*/hosts: files dns/' /etc/nsswitch.conf"},
+		breaks: "sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf; sed -i /web3/d /etc/hosts\n" +
+			"web1: cp /etc/hosts /root/hosts; sed -i /web3/d /etc/hosts", // or web2 would use the address that web1 has
+		undo: "sed -i 's/^hosts:.*/hosts: files dns/' /etc/nsswitch.conf\nweb1: cp /root/hosts /etc/hosts"},
 	{name: "web3 was stopped", breaks: "web3: systemctl stop awa-agent"},
 	{name: "another program has the port of web3", breaks: "web3: stranger",
 		person: "web3: systemctl stop stranger; restart"},
