@@ -101,7 +101,8 @@ var breakages = []breakage{
 	{name: "an agent that was started by hand", breaks: `systemctl stop awa-agent
 		systemd-run -q --unit=hand --uid=_awa-agent awa-agent run --config $C; sleep 1`},
 	{name: "a service that is disabled", breaks: "systemctl disable awa-agent"},
-	{name: "another host name", breaks: "hostname db2; restart", undo: "hostname web2; found"},
+	{name: "another host name", breaks: "hostname db2; awa-agent node set web2 --host db2; restart",
+		undo: "hostname web2; found"},
 
 	{name: "web3 has another key", breaks: "web3: rm $K; awa-agent key new; restart"},
 	{name: "web3 has no key", breaks: `web3: rm $K $D/key-ids; setting '"insecure": true'; restart`,

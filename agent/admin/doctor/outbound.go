@@ -2,9 +2,7 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
 
 	"are-we-alive/pkg/api"
@@ -22,8 +20,7 @@ func withOutboundOnly(found []Finding) []Finding {
 // outbound-only, or has borrowed the address of a name that another agent resolves.
 func (e *exam) withoutNeedless(ctx context.Context, all []answer) []answer {
 	return slices.DeleteFunc(slices.Clone(all), func(a answer) bool {
-		lookup, isLookup := errors.AsType[*net.DNSError](a.err)
-		isUnknownName := isLookup && !lookup.IsTimeout // a silent name server is a fault of its own
+		isUnknownName := awa.CauseOf(a.err) == awa.CauseNoSuchHost // a failing name server is a fault of its own
 		if a.own || a.joining || (!e.OutboundOnly && !isUnknownName) || e.isWell(a) {
 			return false
 		}
