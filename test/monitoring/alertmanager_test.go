@@ -227,8 +227,8 @@ func TestHandlers_alertmanager_expiry(t *testing.T) {
 	}
 }
 
-// withoutAlerts is the start of a fake curl that reports no firing alerts.
-const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; "
+// withoutAlerts is the start of a fake curl that reports no firing alerts, and accepts all. The rest prints to stderr.
+const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; echo 200; exec >&2; "
 
 // TestHandlers_alertmanager_words checks that the words of an event change only the annotations of its alert. With
 // other labels, an alert that was raised before an upgrade would never end.

@@ -458,7 +458,7 @@ func TestHandlers_redirect(t *testing.T) {
 	}
 	moved := httptest.NewServer(http.RedirectHandler("/login", http.StatusMovedPermanently))
 	defer moved.Close()
-	configure(t, "url="+moved.URL+"\n")
+	installHandlers(t, "url="+moved.URL+"\n")
 	for _, handler := range []string{"webhook", "alertmanager"} {
 		rig.WantText(t, handle(t, "root", handler, newMessage(nil, deaths(1, "no answer")...)), "with 301", "!exit 0")
 	}

@@ -280,7 +280,10 @@ func startIcinga(t *testing.T, s rig.Site, own string) *icinga {
 	testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/site.conf", []byte(own), 0o644))
 	rig.WantText(t, rig.Must(t, "icinga2", "daemon", "-C"), "!warning/")
 	i := runIcinga(t, icingaName)
-	t.Cleanup(func() { rig.WantText(t, i.log.String(), "^$") })
+	// A test of the handler provokes this warning.
+	t.Cleanup(func() {
+		rig.WantText(t, i.log.String(), `^([^\n]*Missing permission: actions/process-check-result\n)*$`)
+	})
 	return i
 }
 
