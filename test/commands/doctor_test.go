@@ -106,10 +106,10 @@ func TestDoctor_notify(t *testing.T) {
 			`     | "text":"test message from awa-agent doctor on web1"`, "     | to ops ?\n"}},
 		{"echo no mail server >&2; exit 1", 1, []string{"FAIL A test message through on_event failed: " + prog, "exit status 1",
 			"     | no mail server\n"}},
-		{"exec sleep 20", 1, []string{"did not finish within 2.5 s",
+		{"exec sleep 3", 1, []string{"(on_event) accepted a test",
 			"FAIL A test message through notify failed: ntfy://" + closed}},
 	} {
-		if test.script == "exec sleep 20" {
+		if test.script == "exec sleep 3" {
 			p.Settings["notify"] = "ntfy://" + closed + "/ops?disabletls=yes"
 			p.Configure()
 		}
@@ -124,9 +124,6 @@ func TestDoctor_notify(t *testing.T) {
 		}
 		if strings.ContainsFunc(r.Out, func(r rune) bool { return r > 126 }) {
 			t.Errorf("without UTF-8 it prints\n%s", r.Out)
-		}
-		if r.Took > testaid.Stretch(5*time.Second) {
-			t.Errorf("%s: it took %v", test.script, r.Took)
 		}
 	}
 }

@@ -144,7 +144,7 @@ var breakages = []breakage{
 	{name: "a script with #! alone", breaks: `script '#!\n'`},
 	{name: "a script without its interpreter", breaks: `script '#!/usr/bin/env python9\n'`,
 		person: "ln -s sh /usr/bin/python9"},
-	{name: "much at once", args: " --notify", breaks: `chmod 644 $K; restart; script '#!/bin/sh\nsleep 20\n'
+	{name: "much at once", args: " --notify", breaks: `chmod 644 $K; restart; script '#!/bin/sh\nsleep 2; false\n'
 		setting '"wach": "5s"'; echo nameserver 10.25.0.99 >/etc/resolv.conf; sed -i /web3/d /etc/hosts
 web1: kill -STOP $(pid)`, person: `usual; script '#!/bin/sh\n'`},
 }

@@ -15,9 +15,7 @@ import (
 const (
 	// scriptInspection is the name of the inspection that can run the script.
 	scriptInspection = "on_event"
-	// notifyWithin is how long a program may take for a test message.
-	notifyWithin = 2500 * time.Millisecond
-	// notifyMargin is the time for building that message, and for killing the program and its children, on a busy server.
+	// notifyMargin is the time for building a test message, and for killing the program and its children, on a busy server.
 	notifyMargin = 10 * time.Second
 )
 
@@ -70,10 +68,10 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
 }
 
-// notify runs the script with a test message, as the agent's user.
+// notify runs the script with a test message, as the agent's user and with the agent's time limit.
 func (e *exam) notify(ctx context.Context) []Finding {
 	var printed []string
-	program := notify.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
+	program := notify.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler),
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
 	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
 	err := program.Tell(ctx, m)

@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
-// On a busy server the script starts late. It still gets its full timeout, and the finding is about the script.
+// On a busy server the script starts late. It still gets as much time as the agent allows it.
 func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
+	t.Parallel()
 	for script, want := range map[string]string{
-		"sleep 0.3":     "(on_event) got no node status",
-		"exec sleep 20": "did not finish within " + words.Duration(notifyWithin),
+		"sleep 3":           "(on_event) got no node status",
+		"sleep 0.3; exit 1": "exit status 1",
 	} {
 		w := newWorld(1)
 		s := w.server(t)
