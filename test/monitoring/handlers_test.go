@@ -117,11 +117,15 @@ func handlerSite(t *testing.T, name, settings string, flags ...string) rig.Site 
 	return rig.NewSite(t, "10.0.0", "web1 web2 cache1", append(flags, "--on-event", filepath.Join(handlerFolder, name))...)
 }
 
-// tryHandler runs awa-agent doctor --notify on cache1 of a handlerSite.
+// tryHandler runs awa-agent doctor --notify on cache1 of a handlerSite, and then kills the site's agents.
 func tryHandler(s rig.Site, name string) {
 	s["cache1"].SetConfig(fmt.Sprintf(`{"my_name": "cache1", "my_host": "10.0.0.3", "listen": "10.0.0.3", "data_dir": "data",
 		"on_event": %q}`, filepath.Join(handlerFolder, name)))
-	s["cache1"].WantOutput("awa-agent doctor --notify", name+` \(on_event\) accepted a test message:\s+check`)
+	// The message has the node's status only once its restarted agent knows the leader.
+	s["cache1"].AwaitOutput("awa-agent doctor --notify", name+` \(on_event\) accepted a test message:\s+check`)
+	for _, a := range s { // their messages would overwrite the results that the test submits next
+		a.Kill()
+	}
 }
 
 // settingCases maps settings lines for KEY to the expected value. Text that a shell would treat as a command is
