@@ -5,6 +5,7 @@ package daemon_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -84,7 +85,8 @@ func TestNotify_refused(t *testing.T) {
 	}
 }
 
-// An undelivered alarm survives a restart of all agents. It is delivered once the service accepts messages.
+// An undelivered alarm survives a restart of all agents. It is delivered once the service accepts messages. An agent
+// that stops last or starts first may begin an attempt of its own, so each agent may deliver it, but only once.
 func TestNotify_restartOfAll(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
@@ -113,11 +115,20 @@ func TestNotify_restartOfAll(t *testing.T) {
 	awaitAttempts()
 	c.Kill(0, 1, 2)
 	c.Start(0, 1, 2)
-	c.Leader() // until the agents have found each other, each of them may send the alarm
+	c.Leader()
 	server.mu.Lock()
 	server.refuse = nil
 	server.mu.Unlock()
-	server.awaitTitles(c, "dead is offline")
-	c.MustEdit(0, awatest.CreateEdit("last")) // a duplicate alarm would arrive before this message
-	server.awaitTitles(c, "dead is offline; last is offline")
+	awaitTitles := func(pattern string) {
+		t.Helper()
+		c.Wait("people hear: "+pattern, func() error {
+			if got := server.receivedTitles(); !regexp.MustCompile(pattern).MatchString(got + "; ") {
+				return fmt.Errorf("they heard %q", got)
+			}
+			return nil
+		})
+	}
+	awaitTitles("^(dead is offline; ){1,3}$")
+	c.MustEdit(0, awatest.CreateEdit("last")) // further repeats would arrive before this message
+	awaitTitles("^(dead is offline; ){1,3}last is offline; ")
 }
