@@ -32,10 +32,17 @@ func (e *exam) withoutNeedless(ctx context.Context, all []answer) []answer {
 	})
 }
 
+// reacher is an Asker that can have the agent at addr ping target.
+type reacher interface {
+	Reach(ctx context.Context, addr, target string) (api.Reached, error)
+}
+
+var _ reacher = (*api.Client)(nil)
+
 // isResolvedElsewhere reports whether one of a few agents that answer reaches a node by its name.
 func (e *exam) isResolvedElsewhere(ctx context.Context, n awa.Node, all []answer) bool {
 	const most = 3
-	client, isMember := e.Member.(*api.Client)
+	client, isMember := e.Member.(reacher)
 	helpers := slices.DeleteFunc(slices.Clone(all), func(a answer) bool { return a.own || a.err != nil })
 	return isMember && slices.ContainsFunc(helpers[max(0, len(helpers)-most):], func(helper answer) bool { // join is last
 		reached, err := client.Reach(ctx, helper.node.Addr(), n.Addr())

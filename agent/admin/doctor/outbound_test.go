@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
 
@@ -62,5 +63,28 @@ func TestLook_labelOfAnOutboundOnlyAgent(t *testing.T) {
 	w.nodes = append(w.nodes, awa.Node{ID: 9, Name: "printer", Host: "192.0.2.9", Port: 1}.WithPing().WithFrom(site))
 	if got := print(Look(t.Context(), w.server(t))); strings.Contains(got, "site=b") {
 		t.Errorf("doctor finds\n%s\nwant the label to count", got)
+	}
+}
+
+// lender is a world whose agents try an address for doctor, with the same result.
+type lender struct {
+	*world
+	reached api.Reached
+}
+
+// Reach implements reacher.
+func (w lender) Reach(context.Context, string, string) (api.Reached, error) { return w.reached, nil }
+
+func TestLook_nameThatOnlyOthersResolve(t *testing.T) {
+	unknown := &awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost}
+	for wantsFault, reached := range map[bool]api.Reached{false: {}, true: {Failure: unknown}} {
+		w := newWorld(3)
+		w.fails["web3"] = unknown
+		w.online["web3"] = true
+		s := w.server(t)
+		s.Member = lender{w, reached}
+		if got := print(Look(t.Context(), s)); strings.Contains(got, "can't resolve web3") != wantsFault {
+			t.Errorf("doctor finds\n%s\nwant a fault of the name: %t", got, wantsFault)
+		}
 	}
 }
