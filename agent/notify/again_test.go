@@ -78,3 +78,26 @@ func TestAgain_notAfterOwnRestart(t *testing.T) {
 		})
 	}
 }
+
+// The others wait for an agent that says that it is sending. So it must not say that while it shuts down.
+func TestCanceledAttemptEnds(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		sender := w.Dispatcher("n1")
+		isSending := func() bool {
+			var self awa.Self
+			sender.Describe(&self)
+			return self.Channels[0].State == awa.ChannelSending
+		}
+		w.SetService("phone", sim.IsSlow, "n1")
+		w.PowerOff("n3")
+		p.Want(soon, "n1: n3 is offline*")
+		if !isSending() {
+			t.Fatal("n1 doesn't wait for the service's answer")
+		}
+		w.Stop("n1", awa.StopReboot)
+		w.Advance(time.Second)
+		if isSending() {
+			t.Error("n1 says that it is sending after its attempt was canceled")
+		}
+	})
+}
