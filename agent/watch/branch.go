@@ -118,7 +118,8 @@ func (s *sweep) resultIn(checkIn *verdict.Evidence, agent *awa.Node, t *task) *v
 		return cmp.Compare(r.ID, id)
 	})
 	last, _ := t.node.evidence.Last()
-	if mayBeOfOldHost := last.Verdict == "" && checkIn.Self.State < t.entry.Changed; !found || mayBeOfOldHost {
+	mayBeOfOldHost := last.Verdict == "" && checkIn.Self.State < t.entry.Changed
+	if !found || mayBeOfOldHost {
 		return nil
 	}
 	r := results[i]

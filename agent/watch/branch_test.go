@@ -3,6 +3,7 @@ package watch_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,8 +97,30 @@ func TestBranch_lineDropIsOneAlarm(t *testing.T) {
 		if r := b.Check("n1", sim.Usual, "t1", "p1"); countVerdict(r, awa.Unjudged) != 2 {
 			b.t.Errorf("the office says %q, want the devices not checked", r.Text())
 		}
+		status := *b.Check(b.other, sim.Usual).Status
+		ready := report.Ready(status, report.Selection{}, report.Rules{}, time.Now(), time.Now())
+		b.wantText(ready, report.Warning, "reaches no agent to report to")
 		b.SetLine("b", true)
 		b.phone.Want(10*time.Minute, "*: * after *")
 		b.wantCheck(report.OK, "")
 	})
+}
+
+// A result for a device's old host says nothing about its new one.
+func TestBranch_readdressedDeviceAwaitsAReport(t *testing.T) {
+	withOnePort(t, func(b branches, hub string) {
+		for _, device := range []string{"t1", "p1"} {
+			b.UseHostName(device)
+			b.wantText(b.Check(hub, sim.Usual), report.Unknown, "no result from its branch")
+			b.phone.Want(time.Minute)
+			b.wantCheck(report.OK, "")
+		}
+	})
+}
+
+func (b branches) wantText(r report.Result, state report.State, text string) {
+	b.t.Helper()
+	if r.State != state || !strings.Contains(r.Text(), text) {
+		b.t.Errorf("the check says %v %q, want %v and %q", r.State, r.Text(), state, text)
+	}
 }

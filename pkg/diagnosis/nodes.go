@@ -42,7 +42,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 			f.WatchFrom = v.suggestWatchLabel(n)
 		}
 	case NotAsked:
-		f.Queue = queueOf(n)
+		f.Queue = v.queueOf(n)
 	case CantPing:
 		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
 	case NoWatcher:
