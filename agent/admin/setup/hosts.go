@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"are-we-alive/agent/admin/doctor"
-	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -41,14 +40,9 @@ const chooseTimeout = 30 * time.Second
 // contact's host if necessary, and makes write add my_host. If no host works, it only warns: a script may open the firewall
 // or add the names in its next step.
 // An outbound-only server needs neither: nobody connects to it, and it keeps using the addresses given to join.
-func (s *Server) chooseHosts(ctx context.Context, keys []trust.Key, at contact) error {
+func (s *Server) chooseHosts(ctx context.Context, client *api.Client, keys []trust.Key, at contact) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
-	client, err := system.NewClient(keys, awa.RoleMember)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	list, err := client.Nodes(ctx, at.addr())
 	if err != nil {
 		return fmt.Errorf("read the node list of %s: %w", at.Text, err)

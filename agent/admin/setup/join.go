@@ -35,18 +35,8 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	case ownCluster != "" && ownCluster != at.self.Cluster:
 		return fmt.Errorf("%s has a node list of a different cluster from %s. %s", s.host, at.Text, s.howToLeave())
 	}
-	if s.becomesOutboundOnly() || (s.isOutboundOnly && ownCluster == "") {
-		if err := s.checkListeners(ctx, keys, at); err != nil {
-			return err
-		}
-	}
-	if ownCluster == "" { // a member keeps its host
-		if err := s.checkName(ctx, keys, at); err != nil {
-			return err
-		}
-		if err := s.chooseHosts(ctx, keys, at); err != nil {
-			return err
-		}
+	if err := s.consult(ctx, keys, at, ownCluster == ""); err != nil {
+		return err
 	}
 	switch {
 	case s.isOutboundOnly && err == nil:
@@ -67,6 +57,28 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	return s.compareChannels(ctx, at.self)
 }
 
+// consult asks the contact whether this server can join as it is set up, and chooses the hosts for a new server. A member
+// keeps its name and its host.
+func (s *Server) consult(ctx context.Context, keys []trust.Key, at contact, isNew bool) error {
+	client, err := system.NewClient(keys, awa.RoleMember)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if s.becomesOutboundOnly() || (s.isOutboundOnly && isNew) {
+		if err := s.checkListeners(ctx, client, at); err != nil {
+			return err
+		}
+	}
+	if !isNew {
+		return nil
+	}
+	if err := s.checkName(ctx, client, at); err != nil {
+		return err
+	}
+	return s.chooseHosts(ctx, client, keys, at)
+}
+
 // compareChannels says if another agent has a channel that this server lacks. contact is the answer of one of them.
 func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
 	const namesRoom = 20
@@ -79,7 +91,7 @@ func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
 	if err != nil && s.file.Has("notify") { // only an agent knows the ids of its channels
 		return nil
 	}
-	others, _ := channels.Others(ctx, client, s.localAddr) // the contact stands in for them
+	others, _ := channels.Others(ctx, client, s.localAddr) // on error, only the contact is compared
 	var names []string
 	for _, a := range append(others, channels.Agent{Name: contact.Name, Self: &contact}) {
 		if a.HasMoreThan(own) && !slices.Contains(names, a.Name) {

@@ -8,25 +8,18 @@ import (
 	"time"
 
 	"are-we-alive/agent/admin/nodeedit"
-	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/trust"
 )
 
 // checkName returns an error if another running server has this server's name. If that is unknown, the agent decides.
-func (s *Server) checkName(ctx context.Context, keys []trust.Key, at contact) error {
+func (s *Server) checkName(ctx context.Context, client *api.Client, at contact) error {
 	if s.TakeOver {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
-	client, err := system.NewClient(keys, awa.RoleMember)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	hostName, _ := s.Hostname() // without it, no node matches
 	name := cmp.Or(s.name, s.file.Text("my_name"), hostName)
 	for began := time.Now(); ctx.Err() == nil; backoff.Wait(ctx, time.Second) {

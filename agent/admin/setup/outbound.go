@@ -12,8 +12,8 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/list/store"
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/trust"
 )
 
 // ErrOutboundFirst means that the first server of a cluster was to be outbound-only.
@@ -42,14 +42,9 @@ func (s *Server) outboundNeedsRestart() bool {
 }
 
 // checkListeners returns an error unless the contact's cluster can watch this server by its reports.
-func (s *Server) checkListeners(ctx context.Context, keys []trust.Key, at contact) error {
+func (s *Server) checkListeners(ctx context.Context, client *api.Client, at contact) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
-	client, err := system.NewClient(keys, awa.RoleMember)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
 	status, err := client.ClusterStatus(ctx, at.addr(), false)
 	if err != nil {
 		return fmt.Errorf("ask %s about the other agents: %w", at.Text, err)
