@@ -107,7 +107,8 @@ func (r *reader) Read(p []byte) (int, error) {
 		if n == 0 { // after a timeout between frames, the stream goes on
 			return 0, err
 		}
-		if r.err = err; err == nil {
+		r.err = err
+		if err == nil {
 			r.unread, r.err = r.readMessage(r.head[0], binary.BigEndian.Uint16(r.head[1:]))
 		}
 	}

@@ -34,7 +34,7 @@ func (c Channel) IsIn(self awa.Self) bool {
 	return !slices.ContainsFunc(c.Targets, func(t notify.Target) bool { return !has(self, t.URL.ID()) })
 }
 
-// ErrCantReload means that nothing tells which process the agent is.
+// ErrCantReload means that the agent's process is unknown, so it can't be signaled.
 var ErrCantReload = errors.New("the agent is not run by systemd")
 
 // Reload makes a server's agent read its configuration, and waits until its answer is as wanted.
@@ -110,7 +110,7 @@ func selfOf(ctx context.Context, ask doctor.Asker, n awa.Node, last *awa.Self) *
 	return last
 }
 
-// HasMoreThan reports whether the agent has URLs, and a channel that another one lacks.
+// HasMoreThan reports whether the agent uses notify URLs and has a channel that other lacks.
 func (a Agent) HasMoreThan(other awa.Self) bool {
 	return a.Self != nil && a.Self.NotifyURLs &&
 		slices.ContainsFunc(a.Self.Channels, func(c awa.Channel) bool { return !has(other, c.ID) })

@@ -36,7 +36,7 @@ type Value struct {
 	end  int
 }
 
-// Replace returns the object with another value. The places of later values no longer hold.
+// Replace returns object with v replaced by value. That invalidates the offsets of later values.
 func (v Value) Replace(object []byte, value string) []byte {
 	return slices.Concat(object[:v.end-len(v.JSON)], []byte(value), object[v.end:])
 }

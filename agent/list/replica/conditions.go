@@ -99,7 +99,7 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
 		do = "if this lasts, run `awa-agent doctor` to see why it can't be changed"
 	case namesake.UID != "":
-		detail = fmt.Sprintf("a new agent at %s is named %s, like the offline node at %s", at, name, namesake.Addr())
+		detail = fmt.Sprintf("the new agent at %s can't be %s: the server at %s has that name", at, name, namesake.Addr())
 		do = "if it replaces that server, run awa-agent join there again with --take-over. Otherwise give it another my_name"
 	case namesake.Name != "": // its node was added before
 		detail = who + " has not registered as node " + namesake.Name + " yet"

@@ -14,7 +14,7 @@ var (
 	slackOther     = regexp.MustCompile(`^hooks\.slack(-gov)?\.com/`)
 	discordWebhook = regexp.MustCompile(`^(?:\w+\.)?discord(?:app)?\.com/api(?:/v\d+)?/webhooks/(\d+)/([\w-]+)/?$`)
 	teamsWebhook   = regexp.MustCompile(`^[^/]+\.(logic\.azure\.(com|us)|api\.powerplatform\.com|webhook\.office\.com)/`)
-	// jsonWebhook matches those of Google Chat, Mattermost and Rocket.Chat.
+	// jsonWebhook matches the webhook URLs of Google Chat, Mattermost and Rocket.Chat.
 	jsonWebhook = regexp.MustCompile(`//chat\.googleapis\.com/|/hooks/`)
 )
 
