@@ -63,7 +63,7 @@ func (s *site) setUpCluster() {
 	}
 }
 
-// setUpChat follows the guide to notifications, and takes its test messages out of the inbox.
+// setUpChat follows the guide to notifications.
 func (s *site) setUpChat() {
 	add := codeOf(s.t, "docs/notifications.md", "Set up a channel")[0]
 	out, _ := s.agents[0].try(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
@@ -71,6 +71,11 @@ func (s *site) setUpChat() {
 	for _, m := range s.agents[1:] {
 		m.do("echo '" + chatURL + "' | " + advised)
 	}
+	s.takeTestMessages()
+}
+
+// takeTestMessages takes one message of each server out of the inbox.
+func (s *site) takeTestMessages() {
 	var wrong error
 	if len(s.got.chat) != len(s.agents) {
 		wrong = fmt.Errorf("%d servers have sent %q", len(s.agents), s.got.chat)

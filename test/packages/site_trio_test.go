@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -78,12 +79,25 @@ func releasedPackage(t *testing.T) string {
 
 func (r *trio) setUp() {
 	r.setUpCluster()
-	r.setUpChat()
+	r.configureChat()
 	r.agents[0].addDatabase()
 	r.agents[0].do("awa-agent node add printer " + r.addresses["printer"] + " --ping")
 	r.icinga.do(codeOf(r.t, "docs/install.md", "A monitoring host")[1])
 	hosts := codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0]
 	r.icinga.do(strings.ReplaceAll(hosts, "key new-check", "key check")) // the released package has only the old name
+}
+
+// configureChat sets up the chat by hand, because the released package lacks notify add.
+func (r *trio) configureChat() {
+	for _, m := range r.agents {
+		m.configure("notify", []string{chatURL})
+	}
+	for _, m := range r.agents {
+		m.do("awa-agent notify test")
+		out, _ := m.try("awa-agent doctor")
+		m.do(regexp.MustCompile(`.*chmod 640.*`).FindString(out)) // doctor's command that protects the file
+	}
+	r.takeTestMessages()
 }
 
 // fleet returns the servers as they run now, because a reboot changes the way into a machine.
