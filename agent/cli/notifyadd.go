@@ -21,7 +21,7 @@ import (
 type channelArgs struct {
 	// URL is a list, because the parser would print a second argument with its secret.
 	URL    []string `arg:"" name:"url" help:"The service's URL, in quotes; - reads it from standard input."`
-	Config string   `placeholder:"FILE" help:"Configuration file to change. Default: this server's."`
+	Config string   `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
 }
 
 // load returns the channel, and the server to change.

@@ -297,7 +297,7 @@ _awa-agent_notify_add() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--config=[Configuration file to change]:FILE:_files' \
+        '--config=[Configuration file with notify]:FILE:_files' \
         '*:URL:( )'
 }
 
@@ -305,7 +305,7 @@ _awa-agent_notify_remove() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--config=[Configuration file to change]:FILE:_files' \
+        '--config=[Configuration file with notify]:FILE:_files' \
         '*:URL:( )'
 }
 

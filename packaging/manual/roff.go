@@ -206,7 +206,11 @@ func options(commands []command) string {
 func environment(commands []command) string {
 	uses := map[string][]string{}
 	var order []string
-	for _, f := range distinct(commands) {
+	var flags []*kong.Flag // not only the distinct ones: an option can have its variable in just one command
+	for _, c := range commands {
+		flags = append(flags, c.flags...)
+	}
+	for _, f := range flags {
 		for _, env := range f.Envs {
 			if uses[env] == nil {
 				order = append(order, env)
