@@ -77,10 +77,7 @@ func (s *sweep) runBelieving() {
 		case contact != nil || lost == nil:
 			s.believe(t, theirs[t.entry.ID])
 		case !t.probes || t.node.OnlyWitness != "":
-			t.Belief = &verdict.Evidence{By: lost.Name, Ended: time.Now(), Status: &awa.NodeStatus{
-				Verdict: awa.Unjudged, Symptom: awa.CauseNoWatcher, ReportedBy: []string{lost.Name},
-				Error: "no agent that " + s.own.Name + " reports to answers",
-			}}
+			t.Belief = verdict.OfLostContact(s.own.Name, lost.Name, time.Now())
 		}
 	}
 }
@@ -148,36 +145,10 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	for _, st := range status.Nodes {
 		hasVerdict := st.Verdict != awa.Unjudged || st.NotChecked()
 		if t := s.taskOf(st.Node.ID); t != nil && t.entry.UID == st.Node.UID && hasVerdict {
-			all[st.Node.ID] = beliefOf(contact.Name, st, began)
+			all[st.Node.ID] = verdict.OfContact(contact.Name, st, began, time.Now())
 		}
 	}
 	return all
-}
-
-// beliefOf turns a contact's status of a node into this agent's. A broken path of the contact is left to the contact.
-func beliefOf(contact string, st awa.NodeStatus, asked time.Time) *verdict.Evidence {
-	if st.Verdict == awa.Unreachable {
-		st = awa.NodeStatus{Verdict: awa.Online, ReportedBy: st.SeenBy[:min(1, len(st.SeenBy))]}
-	}
-	if st.Verdict == awa.Online {
-		st.ReportedBy = append(slices.Clone(st.ReportedBy), contact)[:1]
-		st.SeenBy = st.ReportedBy
-	} else if st.Verdict != awa.Unjudged {
-		st.Asked = min(st.Asked+1, awa.MaxSeenBy)
-	}
-	if st.Self != nil {
-		st.Self = new(*st.Self)
-		st.Self.Checks = st.Checks
-	}
-	st.Flapping = 0 // this agent counts the changes itself
-	st.FlapCause = ""
-	st.Why = nil
-	e := verdict.OfOpinion(contact, awa.Opinion{Verdict: st.Verdict, Stage: st.Stage, Symptom: st.Symptom, Error: st.Error,
-		RTT: st.RTT, Age: st.Age})
-	e.Began = asked
-	e.Ended = time.Now()
-	e.Status = &st
-	return &e
 }
 
 // believe takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller holds w.mu.

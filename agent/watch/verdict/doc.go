@@ -6,7 +6,7 @@
 // The first rule that applies decides. An answer or a failure is certain if it has no [Doubt].
 //
 //	   rule              if                                                              the node is
-//	 0 Believed          this agent is outbound-only, and doesn't reach it itself        as its contact says
+//	 0 Believed          this agent is outbound-only, and doesn't reach it itself        as its contact says (d)
 //	 1 ChecksIn          it is outbound-only, and an agent has heard from it in 20 s     online
 //	 2 Answers           it has answered this agent during the sweep                     online
 //	 3 IsSelf            it is this agent, and nothing else answers at its address       online
@@ -30,6 +30,8 @@
 // nor one online that it has just found away.
 //
 // (c) And nothing else speaks against that answer; see Round.IsUndisputed.
+//
+// (d) It is online if only others reach it, and not checked if no contact answers; see [OfContact].
 //
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 4 lets an older answer stand in
 // for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost. In a
