@@ -6,7 +6,7 @@
 //
 // It is not a general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
 // gets shorter with each byte of a secret that foreign text repeats, as a local check's output could do with the id of a
-// channel. A patch leaves out only whole fields.
+// channel. A patch leaves out only whole fields, and the punctuation before them.
 package delta
 
 import (

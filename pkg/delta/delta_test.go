@@ -35,6 +35,14 @@ func TestWrite_leavesOutWhatIsUnchanged(t *testing.T) {
 	}
 }
 
+func TestWrite_leavesOutPunctuation(t *testing.T) {
+	withMore := lastSize([]byte(`{"times":[{"at":"1"}],"name":"web1"}`), []byte(`{"times":[{"at":"2"}],"name":"web1"}`))
+	withLess := lastSize([]byte(`{"times":"1","name":"web1"}`), []byte(`{"times":"2","name":"web1"}`))
+	if withMore != withLess {
+		t.Errorf("a new value takes %d bytes before closing brackets, and otherwise %d", withMore, withLess)
+	}
+}
+
 func TestWrite_comparesPartsOfLongMessages(t *testing.T) {
 	var long []byte
 	for i := range 300 {

@@ -1,6 +1,7 @@
 package delta
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -45,6 +46,15 @@ func sameFields(a, b []byte) (n int) {
 	return n
 }
 
+// samePunctuation returns the length of the punctuation with which two texts end.
+func samePunctuation(a, b []byte) (n int) {
+	limit := min(len(a), len(b)-len(bytes.TrimRight(b, ",\"]}\r\n")))
+	for n < limit && a[len(a)-1-n] == b[len(b)-1-n] {
+		n++
+	}
+	return n
+}
+
 // find returns where old has the first fields of message, and their length. Both are 0 if it has not.
 func find(old, message []byte) (skip, length int) {
 	for ; skip < min(len(old), maxSkip); skip += fieldLength(old[skip:min(len(old), maxSkip)]) {
@@ -64,11 +74,16 @@ func appendPatch(patch, old, message []byte) []byte {
 		old = old[skip+copied:]
 		message = message[copied:]
 		added := 0
+		skip = 0
 		for ; added < len(message); added += fieldLength(message[added:]) {
 			if skip, copied = find(old, message[added:]); copied > 0 {
 				break
 			}
 		}
+		kept := samePunctuation(old[:skip], message[:added])
+		skip -= kept
+		copied += kept
+		added -= kept
 		patch = binary.AppendUvarint(patch, uint64(added))
 		patch = append(patch, message[:added]...)
 		message = message[added:]
