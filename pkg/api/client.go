@@ -46,6 +46,8 @@ type ClientConfig struct {
 	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
 	Dial Dial
 	// Reroute, if not nil, returns the host:port at which to connect to the agent at addr.
+	//
+	// Deprecated: only awa-agent needs it.
 	Reroute func(addr string) string
 	// Redial opens a second connection if the first takes over 250 ms, and keeps the quicker one. It helps a caller that has
 	// only a few seconds on a lossy network. MaxOpen doesn't count the second one.

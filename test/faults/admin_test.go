@@ -97,7 +97,7 @@ func TestAdmin(t *testing.T) {
 		web3.startFromFile()
 		const command = "awa-agent node set web3 --name db9"
 		web3.awaitOutput(t, "check_awa -v -k $KEY",
-			"OTHER_NAME on web3: the server of node web3 is called db9 now. On web3, run "+command)
+			"OTHER_NAME on web3: the host name of web3 is now db9. On web3, run "+command)
 		web3.wantOutput(t, command, "db9 is node 3 at ")
 		web3.awaitOutput(t, "check_awa -k $KEY", "AWA OK - 3 nodes online |")
 	}}, {"a connection has the port", func(t *testing.T) {

@@ -184,7 +184,7 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	if f.Note != "" {
 		remedy += ". " + f.Note
 	}
-	if len(commands) == 0 && c.Code != awa.NoMajority {
+	if f.Advice().Do == "" {
 		commands = []string{"check_awa -v"}
 	}
 	return Fault(text, remedy, commands...)

@@ -327,7 +327,7 @@ func TestLook(t *testing.T) {
 			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
 		}, []string{"Two agents claim to be web1 (DUPLICATE): another agent claims it ✗ Stop " +
-			"that one: check_awa -v\n"}, "not here"},
+			"that one: \n"}, "not here"},
 		"no node list, and an agent in join that is down": {3, func(w *world, s *Server) {
 			s.Join, s.Stored = []string{w.nodes[1].Addr(), w.nodes[2].Addr()}, func() ([]awa.Node, error) { return nil, nil }
 			w.fails["web1"], w.fails["web3"] = refused, refused

@@ -58,7 +58,8 @@ func (e *exam) unpingedServers() []awa.NodeStatus {
 		isPinged[a.node.ID] = true
 	}
 	nodes := slices.DeleteFunc(slices.Clone(e.list().nodes), func(n awa.Node) bool {
-		return n.Kind() != awa.KindAgent || isPinged[n.ID] || e.isOwnNode(n)
+		isAwaited := n.Key() == awa.NameKey(e.Name) // nodeList explains why this agent doesn't have that node
+		return n.Kind() != awa.KindAgent || isPinged[n.ID] || e.isOwnNode(n) || isAwaited
 	})
 	if len(nodes) == 0 {
 		return nil

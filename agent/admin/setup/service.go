@@ -156,6 +156,9 @@ func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	if s.isOutboundOnly && !seen.Nodes[i].Node.IsOutboundOnly() {
 		return errors.New("it isn't listed as outbound-only")
 	}
+	if answer := seen.Nodes[i].Self; answer != nil && slices.Contains(answer.Health, awa.Unlisted) {
+		return errors.New("it hasn't learned yet that it is on the node list")
+	}
 	if seen.Nodes[i].Verdict == awa.Online {
 		return nil
 	}

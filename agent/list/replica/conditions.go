@@ -38,7 +38,7 @@ func wasRemoved(want awa.Node, by, at string) awa.Condition {
 // wasRenamed is the condition of an agent whose entry has the previous name of its server.
 func wasRenamed(entry, want awa.Node) awa.Condition {
 	return awa.NewCondition(awa.OtherName, entry.Name,
-		fmt.Sprintf("the server of node %s is called %s now", entry.Name, want.Name),
+		fmt.Sprintf("the host name of %s is now %s", entry.Name, want.Name),
 		fmt.Sprintf("run `awa-agent node set %s --name %s`", entry.Name, want.Name))
 }
 

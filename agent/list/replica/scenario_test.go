@@ -308,7 +308,7 @@ func TestLab_Names(t *testing.T) {
 		if name := second.st.ClusterName(); name != "a" || len(again.st.Nodes()) != 2 {
 			t.Errorf("the cluster is called %q and has the nodes %v", name, again.st.Nodes())
 		}
-		if !again.hasCondition(awa.OtherName, "the server of node n1 is called m1 now: on n1, run awa-agent node set n1 "+
+		if !again.hasCondition(awa.OtherName, "the host name of n1 is now m1: on n1, run awa-agent node set n1 "+
 			"--name m1") {
 			t.Errorf("it says %v", again.Conditions())
 		}
