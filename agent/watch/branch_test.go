@@ -124,3 +124,19 @@ func (b branches) wantText(r report.Result, state report.State, text string) {
 		b.t.Errorf("the check says %v %q, want %v and %q", r.State, r.Text(), state, text)
 	}
 }
+
+// A contact still calls a server online in the seconds after its death. That must not count as a way that only it has.
+func TestBranch_rebootOfAHubHidesNoOtherHubsDeath(t *testing.T) {
+	for pause := range 10 {
+		sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+			phone := w.AddChannel(sim.Channel{Name: "phone"})
+			w.Begin()
+			w.Advance(time.Minute)
+			w.PowerOff("n2")
+			w.Advance(time.Duration(pause) * time.Second)
+			w.Stop("n1", awa.StopReboot)
+			w.PowerOff("n1")
+			phone.Want(2*time.Minute, "n3: *n2 *")
+		})
+	}
+}

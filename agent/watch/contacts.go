@@ -20,6 +20,8 @@ const (
 	// no contact answers.
 	rareTries   = 5 * time.Minute
 	searchTries = 30 * time.Second
+	// contactLag is how long a contact may still call a dead agent online, if its packets were getting lost before.
+	contactLag = 30 * time.Second
 	// contactPoll is how often a sweep looks whether a contact has answered.
 	contactPoll = 5 * time.Millisecond
 	// maxNames is how many names fit into the request for a status.
@@ -160,7 +162,7 @@ func (s *sweep) believe(t *task, theirs *verdict.Evidence) {
 	case theirs != nil:
 		t.Belief = theirs
 		t.asked().goodbye = theirs.Status.Goodbye
-		if t.HasAgent && t.Own.IsFailure() && theirs.IsAnswer() {
+		if t.HasAgent && t.Own.IsFailure() && theirs.IsAnswer() && !s.wasJustReached(t.node) {
 			t.node.OnlyWitness = theirs.By
 		}
 	case last.Rule == verdict.Believed && s.w.timing.IsFresh(s.began.Sub(decidedAt)):
@@ -168,4 +170,12 @@ func (s *sweep) believe(t *task, theirs *verdict.Evidence) {
 	default:
 		t.doubtUnconfirmed()
 	}
+}
+
+// wasJustReached reports whether this agent may have reached a node within contactLag, perhaps before its own restart.
+func (s *sweep) wasJustReached(n *node) bool {
+	if answer := n.evidence.Answer(); answer != nil {
+		return s.began.Sub(answer.Ended) < contactLag
+	}
+	return n.Verdict != "" && s.began.Sub(n.trackedAt) < contactLag
 }
