@@ -81,6 +81,7 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		f.hideDevices(int(lasts.Seconds()))
 		f.closePorts(int(lasts.Seconds()))
 		counts = w.Judge().Counts
+		w.CountLapses(false)
 		w.Begin()
 		f.play(t, int(lasts.Seconds()))
 		if seed%40 != 10 { // the warning's hour makes a run four times as long
