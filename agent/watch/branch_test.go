@@ -140,3 +140,31 @@ func TestBranch_rebootOfAHubHidesNoOtherHubsDeath(t *testing.T) {
 		})
 	}
 }
+
+func TestBranch_serverThatOnlyCallsIsNotOnline(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+		w.Block("n3", "n2", true)
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Advance(time.Minute)
+		hub, branch := w.Check("n1", sim.Usual), w.Check("n3", sim.Usual)
+		if branch.State != hub.State || countVerdict(branch, awa.Unreachable) != 1 {
+			t.Errorf("the branch says %q, and its contact %q", branch.Text(), hub.Text())
+		}
+	})
+}
+
+// n1 can't judge n3 just after its own start, so n2 has only an earlier verdict.
+func TestBranch_believedReportExpires(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 2}, func(w *sim.World) {
+		w.Begin()
+		w.PowerOff("n3")
+		w.Advance(15 * time.Second)
+		w.Stop("n1", awa.StopRestart)
+		w.Start("n1")
+		w.Advance(17 * time.Second)
+		if r := w.Check("n2", sim.Usual, "n3"); r.State == report.OK {
+			t.Errorf("32 s after the death, the branch says %q", r.Text())
+		}
+	})
+}

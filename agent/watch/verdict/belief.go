@@ -11,8 +11,8 @@ import (
 
 // OfContact turns a contact's status of a node into this agent's. A broken path of the contact is left to the contact.
 func OfContact(contact string, st awa.NodeStatus, asked, answered time.Time) *Evidence {
-	if st.Verdict == awa.Unreachable {
-		st = awa.NodeStatus{Verdict: awa.Online, ReportedBy: st.SeenBy[:min(1, len(st.SeenBy))]}
+	if st.Verdict == awa.Unreachable && len(st.SeenBy) > 0 {
+		st = awa.NodeStatus{Verdict: awa.Online, ReportedBy: st.SeenBy[:1]}
 	}
 	if st.Verdict == awa.Online {
 		st.ReportedBy = append(slices.Clone(st.ReportedBy), contact)[:1]

@@ -74,7 +74,8 @@ func (round *Round) hasMiss() bool {
 
 // isOutdated reports whether a decision makes the node online by an answer that no longer counts.
 func (round *Round) isOutdated(d Decision) bool {
-	return d.Verdict == awa.Online && round.Belief == nil && round.hasExpired(d.Basis)
+	isJustBelieved := d.Basis == round.Belief && d.IsNew // the contact has applied the limit
+	return d.Verdict == awa.Online && !isJustBelieved && round.hasExpired(d.Basis)
 }
 
 // hasExpired reports whether an answer is too old for the round, or is the check-in of a process that has stopped.

@@ -153,7 +153,9 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 		return true
 	}
 	return !j.before(a, lag).ever(func(m *moment) bool {
-		calls := node.hasAgent() && m.of(node).works() && m.reaches(node, agent)
+		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
+		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
+		calls := node.hasAgent() && m.of(node).works() && isHeard
 		return j.isAlive(m, node) || (calls && n.Verdict == awa.Unreachable)
 	})
 }
