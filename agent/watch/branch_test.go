@@ -168,3 +168,21 @@ func TestBranch_believedReportExpires(t *testing.T) {
 		}
 	})
 }
+
+func TestBranch_believesNothingFromBeforeItsContactsPause(t *testing.T) {
+	for extra := range 10 {
+		sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+			w.Begin()
+			w.Hang("n1")
+			w.PowerOff("n2")
+			w.Advance(time.Minute + time.Duration(extra)*time.Second/2)
+			w.Resume("n1")
+			for range 10 {
+				w.Advance(time.Second)
+				if r := w.Cached("n3"); countVerdict(r, awa.Online) == 3 {
+					t.Fatalf("the branch says %q", r.Text())
+				}
+			}
+		})
+	}
+}

@@ -143,6 +143,9 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(began.Add(s.w.timing.ProbeTime+s.w.cfg.PingTimeout)))
 	defer cancel()
 	status, _ := s.w.cfg.Listener.ClusterStatus(ctx, contact.Addr(), s.scope.background, names...) // on error, it is empty
+	if s.scope.background && s.isOverdue(status, contact) {
+		status, _ = s.w.cfg.Listener.ClusterStatus(ctx, contact.Addr(), false, names...)
+	}
 	all := map[uint64]*verdict.Evidence{}
 	for _, st := range status.Nodes {
 		hasVerdict := st.Verdict != awa.Unjudged || st.NotChecked()
@@ -151,6 +154,15 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 		}
 	}
 	return all
+}
+
+// isOverdue reports whether a contact's last background sweep is too old to believe, as after a pause of its process.
+func (s *sweep) isOverdue(status awa.ClusterStatus, contact *awa.Node) bool {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	self := s.taskOf(contact.ID).answer() // its clock may differ from this agent's
+	longest := 3 * max(s.w.cfg.Watch, awa.DefaultWatch)
+	return self != nil && len(status.Nodes) > 0 && time.UnixMilli(self.TimeMS).Sub(status.SweptAt) > longest
 }
 
 // believe takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller holds w.mu.
