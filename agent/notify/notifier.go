@@ -44,8 +44,8 @@ type notifier struct {
 	reach   reachCheck
 	// isConfirmed is set once a teammate has had the same ledger as this process.
 	isConfirmed bool
-	// maybeRepeated has the open alarms that failed attempts have named. Such a message may have arrived, and raised
-	// them again.
+	// maybeRepeated has the open alarms that were named in messages of which the others can't learn: failed attempts, which
+	// may have arrived, and those of an outbound-only agent. They may have raised the alarms again.
 	maybeRepeated map[subject]record
 
 	mu       sync.Mutex
@@ -240,8 +240,12 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finish(d, err, began)
-	if err != nil && !unreached {
+	if !unreached && (err != nil || s.team.isUnheard) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
+	}
+	// A new stamp would hide the end that the alarm's sender has sent. Only a reminder must be recorded, or it stays due.
+	if s.team.isUnheard && d.reason != mustRemind {
+		repeated = slices.DeleteFunc(repeated, func(r record) bool { return r.By != s.team.own })
 	}
 	n.update(func(l ledger) ledger {
 		now := n.agent.Clock()
@@ -253,7 +257,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	return err == nil
 }
 
-// recordMaybeRepeated records the open alarms that a failed attempt has named.
+// recordMaybeRepeated adds the open alarms that a message has named to maybeRepeated.
 func (n *notifier) recordMaybeRepeated(records []record) {
 	n.maybeRepeated = cloned(n.maybeRepeated)
 	for _, r := range records {

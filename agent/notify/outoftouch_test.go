@@ -94,3 +94,26 @@ func TestOutOfTouch_alarmInALateMessageEndsAgain(t *testing.T) {
 		})
 	}
 }
+
+// No agent can fetch the ledger of an outbound-only one, so none learns that it has named an alarm after its end.
+func TestOutboundOnlyAgentEndsWhatItHasRepeated(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1, Pings: 2}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "p1")
+		w.Label("site", "b", "n2", "n3", "n4", "p2")
+		w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2", "n4")
+		w.Judge()
+		w.Begin()
+		w.CutSites(true)
+		w.PowerOff("p1") // both sides raise it
+		w.Advance(2 * time.Minute)
+		w.Block("n4", "n2", true)
+		w.PowerOn("p1") // n1 ends it between the next two messages
+		w.Advance(20 * time.Second)
+		w.PowerOff("p2") // n2 and later n4 send that, and name p1 as open
+		w.Advance(2 * time.Minute)
+		w.Block("n4", "n2", false)
+		w.CutSites(false)
+		w.PowerOn("p2")
+		w.Finish()
+	})
+}

@@ -94,6 +94,8 @@ type team struct {
 	// alone is set if no teammate has answered this process after running for a while, so that none could say what the
 	// others have sent.
 	alone bool
+	// isUnheard is set if this agent is outbound-only, so that no teammate can fetch its ledger.
+	isUnheard bool
 	// releasedLeader is set if the leader is of a released version and notifies without sharing what it has sent.
 	releasedLeader bool
 }
@@ -127,6 +129,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 	t := team{own: own, mates: map[string]teammate{}, alone: true}
 	me := v.Node(v.Agent)
 	listed := me != nil && me.Node.UID == own
+	t.isUnheard = listed && me.Node.IsOutboundOnly()
 	isRegular := func(name string) bool { return !v.longList || slices.Contains(v.Voters, name) }
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
@@ -148,7 +151,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 			case !listed, regular && !isRegular(v.Agent):
 				m.ahead = true
 				t.inReserve = t.inReserve || m.isReached()
-			case me.Node.IsOutboundOnly():
+			case t.isUnheard:
 				m.ahead = true
 			case regular == isRegular(v.Agent):
 				m.ahead = m.rank().compare(rank{leads: v.Leader == v.Agent, id: me.Node.ID}) < 0
