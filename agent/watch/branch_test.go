@@ -186,3 +186,18 @@ func TestBranch_believesNothingFromBeforeItsContactsPause(t *testing.T) {
 		})
 	}
 }
+
+func TestBranch_findsANewlyOpenedPort(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+		w.Block("n3", "n2", true)
+		w.Begin()
+		w.Advance(20 * time.Minute)
+		w.Block("n3", "n2", false)
+		w.Advance(5*time.Minute + 10*time.Second)
+		w.PowerOff("n1")
+		w.Advance(25 * time.Second)
+		if r := w.Check("n2", sim.Usual, "n3"); countVerdict(r, awa.Online) != 1 {
+			t.Errorf("n2 says %q, want n3 online", r.Text())
+		}
+	})
+}

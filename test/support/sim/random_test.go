@@ -186,7 +186,8 @@ func (f *fate) hideDevices(seconds int) {
 	}
 }
 
-// closePorts lets half of the outbound-only agents reach only one agent, for some seconds.
+// closePorts lets half of the outbound-only agents reach only one agent. That is not a fault, so it is never repaired.
+// seconds is the length of the story.
 func (f *fate) closePorts(seconds int) {
 	ordinary := f.agents[:len(f.agents)-f.options.OutboundOnly]
 	for _, name := range f.agents[len(ordinary):] {
@@ -196,7 +197,6 @@ func (f *fate) closePorts(seconds int) {
 		for _, agent := range f.shuffled(ordinary)[1:] {
 			if f.claim(name+" to "+agent, seconds) {
 				f.Block(name, agent, true)
-				f.schedule(seconds, func() { f.Block(name, agent, false) })
 			}
 		}
 	}
