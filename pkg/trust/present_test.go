@@ -276,13 +276,15 @@ func presentAsServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost
 	return cost, err
 }
 
-// fastestOf returns the smallest of several measurements, because noise only adds time.
-func fastestOf(measure func() time.Duration) time.Duration {
-	least := measure()
-	for range 6 {
-		least = min(least, measure())
+// medianRatio returns how many times as much one certificate costs as another. It measures them in turn, because the speed
+// of a shared processor changes.
+func medianRatio(costOf func(*tls.Certificate) time.Duration, cert, yardstick *tls.Certificate) float64 {
+	ratios := make([]float64, 15)
+	for i := range ratios {
+		ratios[i] = float64(costOf(cert)) / float64(costOf(yardstick))
 	}
-	return least
+	slices.Sort(ratios)
+	return ratios[len(ratios)/2]
 }
 
 // Each chain is accepted, or refused with a clear message. A refusal costs little more than that of an ordinary
@@ -294,11 +296,16 @@ func TestKeyring_presented(t *testing.T) {
 	all := s.costCases(t)
 	nobody, plain := tls.Certificate{}, all["a stranger's"].cert
 	const times = 4 // allowed multiple of a stranger's cost; parsing 7 KiB of URIs uses half of it
-	strangers := [2]time.Duration{
-		fastestOf(func() time.Duration { _, cost, _ := presentAsClient(t, agent, &plain); return cost }),
-		fastestOf(func() time.Duration { cost, _ := presentAsServer(t, client, &plain); return cost }),
+	costs := map[string]func(*tls.Certificate) time.Duration{
+		"server": func(cert *tls.Certificate) time.Duration {
+			_, cost, _ := presentAsClient(t, agent, cert)
+			return cost
+		},
+		"client": func(cert *tls.Certificate) time.Duration {
+			cost, _ := presentAsServer(t, client, cert)
+			return cost
+		},
 	}
-	t.Logf("an ordinary stranger costs the server %v, the client %v", strangers[0], strangers[1])
 	checkError := func(t *testing.T, err error, want awa.Code, text string) {
 		t.Helper()
 		if codeOf(err) != want || !strings.Contains(err.Error(), text) {
@@ -328,15 +335,9 @@ func TestKeyring_presented(t *testing.T) {
 			}
 			checkError(t, err, p.server, p.serverSays)
 			checkError(t, byClient, p.client, p.clientSays)
-			costs := [2]time.Duration{
-				fastestOf(func() time.Duration { _, cost, _ := presentAsClient(t, agent, &p.cert); return cost }),
-				fastestOf(func() time.Duration { cost, _ := presentAsServer(t, client, &p.cert); return cost }),
-			}
-			t.Logf("it costs the server %v, the client %v", costs[0], costs[1])
-			for side, cost := range costs {
-				if cost > times*strangers[side] {
-					t.Errorf("it costs the %s %v, and an ordinary stranger %v", []string{"server", "client"}[side], cost,
-						strangers[side])
+			for side, costOf := range costs {
+				if ratio := medianRatio(costOf, &p.cert, &plain); ratio > times {
+					t.Errorf("it costs the %s %.1f times as much as an ordinary stranger", side, ratio)
 				}
 			}
 		})
