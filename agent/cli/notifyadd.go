@@ -148,7 +148,7 @@ func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
 	return c.server.Member.Ping(ctx, c.server.Addr, false)
 }
 
-// printOthers names the agents that lack the change. With isEverywhere, those that can't be asked count as done.
+// printOthers lists the agents that still need the change. If isEverywhere is set, it omits unreachable agents.
 func (c channelChange) printOthers(w io.Writer, others []channels.Agent, isEverywhere bool) error {
 	verb, heading, allDone := "add", "Servers that lack this channel: ", "All servers have this channel.\n"
 	if !c.isAdded {

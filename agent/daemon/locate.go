@@ -121,8 +121,8 @@ func (d *Daemon) isReachedAt(ctx context.Context, addr string) bool {
 	return err == nil && self.Instance == d.instance
 }
 
-// askToReach has a few other agents ping addr, one after the other, and yields the results of those that answer. It asks
-// the addresses in Config.Join last.
+// askToReach asks a few other agents in turn to ping addr, and yields each reply. It tries the addresses in Config.Join
+// last.
 func (d *Daemon) askToReach(ctx context.Context, addr string) iter.Seq[api.Reached] {
 	var others []string
 	for _, n := range d.store.Agents() {

@@ -44,8 +44,8 @@ type notifier struct {
 	reach   reachCheck
 	// isConfirmed is set once a teammate has had the same ledger as this process.
 	isConfirmed bool
-	// maybeRepeated has the open alarms that were named in messages of which the others can't learn: failed attempts, which
-	// may have arrived, and those of an outbound-only agent. They may have raised the alarms again.
+	// maybeRepeated has the open alarms that this agent may have raised again without the other agents' knowledge.
+	// That happens if a failed attempt was delivered after all, or if this agent is outbound-only.
 	maybeRepeated map[subject]record
 
 	mu       sync.Mutex
