@@ -124,6 +124,11 @@ func raftConfig(uid string, t Timing, log hclog.Logger) *raft.Config {
 // Stop stops Raft and closes the streams to other voters. It fails if that takes longer than
 // timeout, because raft's shutdown can hang on a busy state machine.
 func (c *Consensus) Stop(timeout time.Duration) error {
+	return c.stop(func(ended func() error) error { return within(timeout, ended) })
+}
+
+// stop stops Raft. await decides how long to wait for its end.
+func (c *Consensus) stop(await func(ended func() error) error) error {
 	r := c.run.Swap(nil)
 	if r == nil {
 		return nil
@@ -133,16 +138,16 @@ func (c *Consensus) Stop(timeout time.Duration) error {
 		r.loops.Wait()
 		return stopped.Error()
 	}
-	return errors.Join(r.transport.Close(), within(timeout, ended))
+	return errors.Join(r.transport.Close(), await(ended))
 }
 
 // Restart stops Raft, calls change to modify the list or Raft's data on disk, and starts Raft again,
-// also if change fails. It first waits for a write that hangs, because Raft can't stop before that ends.
+// also if change fails. It waits for a write that hangs or lacks room, because Raft can't stop before that ends.
 func (c *Consensus) Restart(change func() error) error {
 	if err := c.Disk.awaitWrite(); err != nil {
 		return err
 	}
-	if err := c.Stop(10 * time.Second); err != nil {
+	if err := c.stop(c.Disk.awaitRaft); err != nil {
 		return fmt.Errorf("stop Raft: %w", err)
 	}
 	changeErr := change()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,7 +28,8 @@ type Disk struct {
 	log     *slog.Logger
 	stop    chan struct{} // closed by Close
 	once    sync.Once
-	fatal   chan error // capacity 1: the first reason why the agent must stop
+	fatal   chan error    // capacity 1: the first reason why the agent must stop
+	retries atomic.Uint64 // how many writes Retry has had to repeat
 
 	mu   sync.Mutex
 	code awa.HealthCode // "" while the disk is writable
@@ -110,6 +112,29 @@ func (d *Disk) awaitWrite() error {
 	return nil
 }
 
+// stopWithin is how long Raft may take to stop, unless the disk holds it up.
+const stopWithin = 10 * time.Second
+
+// awaitRaft calls ended, which waits for Raft to stop. It returns errSlow after stopWithin in which the disk was not to
+// blame, and ErrEnding if the agent stops first.
+func (d *Disk) awaitRaft(ended func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- ended() }()
+	for {
+		retries := d.retries.Load()
+		select {
+		case err := <-done:
+			return err
+		case <-d.stop:
+			return ErrEnding
+		case <-time.After(stopWithin):
+		}
+		if d.retries.Load() == retries && d.writing() == 0 {
+			return errSlow
+		}
+	}
+}
+
 // pause waits for diskPause. It returns ErrEnding if the agent stops first.
 func (d *Disk) pause() error {
 	select {
@@ -146,6 +171,7 @@ func (d *Disk) Retry(write func() error) error {
 		if err == nil || !d.Failed(err) {
 			return err
 		}
+		d.retries.Add(1)
 		if err := d.pause(); err != nil {
 			return err
 		}
