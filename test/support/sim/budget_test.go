@@ -188,10 +188,13 @@ func (n *night) powerCut() {
 	site := n.sites[n.anySite()]
 	n.PowerOff(site...)
 	n.wait(45, 240)
+	began := time.Now()
 	for _, name := range n.shuffled(site) {
 		n.PowerOn(name)
 		n.wait(0, 30)
 	}
+	// The last node counts as back after 20 s, and no recovery waits longer than 5 min for the others.
+	n.extra = int((time.Since(began) + 20*time.Second) / (5 * time.Minute))
 	n.calmDown()
 }
 
