@@ -141,6 +141,8 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	case !j.isFor(s, e.Node, e.Peer, true):
 		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
+	case e.Severity == awa.SeverityOK && !before.alarmAt.IsZero() && e.Kind == before.last.Kind:
+		j.lapse("%s got %q twice for one alarm", s.Name, EventsText(e))
 	default:
 		j.fail("%s got %q, but only critical problems", s.Name, EventsText(e))
 	}
