@@ -112,7 +112,7 @@ func (d *Disk) awaitWrite() error {
 	return nil
 }
 
-// stopWithin is how long Raft may take to stop, unless the disk holds it up.
+// stopWithin is the timeout for stopping Raft. It is extended while a write is blocked.
 const stopWithin = 10 * time.Second
 
 // awaitRaft calls ended, which waits for Raft to stop. It returns errSlow after stopWithin in which the disk was not to

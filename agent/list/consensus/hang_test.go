@@ -81,7 +81,7 @@ func TestRestart_waitsForFreeSpace(t *testing.T) {
 				time.Sleep(time.Second) // simulated: the entry is committed
 				restarted := make(chan error, 1)
 				go func() { restarted <- c.Restart(func() error { return nil }) }()
-				time.Sleep(time.Hour) // simulated
+				time.Sleep(time.Hour) // simulated: far longer than stopWithin
 				if len(restarted) > 0 {
 					t.Error("Restart ended while the disk was full")
 				}
