@@ -80,16 +80,20 @@ type encoder struct {
 	err    error
 }
 
-// Read encodes another page when the last one has been read.
+// Read encodes another page when the last one has been read. It continues with that page in the same call, because
+// package delta takes a short chunk for the end of an answer.
 func (e *encoder) Read(p []byte) (int, error) {
-	if e.page.Len() == 0 && e.tail != nil {
-		e.server.withCPUSlot(e.fill)
-		if e.err != nil {
-			e.server.log.Error("a long answer was cut short", "error", e.err)
-			return 0, e.err
-		}
+	n, err := e.page.Read(p)
+	if n == len(p) || e.tail == nil {
+		return n, err
 	}
-	return e.page.Read(p)
+	e.server.withCPUSlot(e.fill)
+	if e.err != nil {
+		e.server.log.Error("a long answer was cut short", "error", e.err)
+		return 0, e.err
+	}
+	more, err := e.page.Read(p[n:])
+	return n + more, err
 }
 
 // fill encodes a page, or sets err.
