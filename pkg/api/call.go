@@ -84,11 +84,15 @@ func withMaxTime(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, MaxTime)
 }
 
-// outlivingCancel returns the result of a call, or returns early if ctx is canceled. The call then goes on until the
-// deadline, because ending it would close its connection.
+// outlivingCancel returns the result of a call, or returns early if ctx is canceled. A call that has begun goes on until
+// the deadline, because ending it would close its connection.
 func outlivingCancel[T any](ctx context.Context, call func(context.Context) (T, error)) (none T, _ error) {
+	canceled := &awa.PingError{Stage: awa.StageReply, Err: context.Canceled}
+	if ctx.Err() == context.Canceled {
+		return none, canceled
+	}
 	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || ctx.Err() != nil {
+	if !hasDeadline {
 		return call(ctx)
 	}
 	var result T
@@ -104,7 +108,7 @@ func outlivingCancel[T any](ctx context.Context, call func(context.Context) (T, 
 	case <-done:
 	case <-ctx.Done():
 		if ctx.Err() == context.Canceled {
-			return none, &awa.PingError{Stage: awa.StageReply, Err: context.Canceled}
+			return none, canceled
 		}
 		<-done
 	}

@@ -43,3 +43,15 @@ func TestOutlivingCancel(t *testing.T) {
 		}
 	})
 }
+
+func TestOutlivingCancel_skipsCanceledCall(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	cancel()
+	_, err := outlivingCancel(ctx, func(context.Context) (int, error) {
+		t.Error("the call was made, which closes its connection")
+		return 0, nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the caller gets %v", err)
+	}
+}
