@@ -62,26 +62,3 @@ func (s situation) newsBehind(c change) *diagnosis.Finding {
 	}
 	return &crash.finding
 }
-
-// newsEndings returns the recoveries of crashed nodes whose crash is not an alarm in this message, as on a channel
-// that gets no warnings.
-func (s story) newsEndings(ends []end) (all []ending) {
-	isAlarm := map[string]bool{}
-	for _, f := range s.alarms {
-		if f.Cause == diagnosis.Crashed {
-			isAlarm[f.Name()] = true
-		}
-	}
-	var untold []diagnosis.Finding
-	for _, e := range ends {
-		if !isAlarm[e.news.Name()] {
-			untold = append(untold, *e.news)
-		}
-	}
-	for _, f := range diagnosis.Group(untold, s.status.Nodes) {
-		f.Zone = s.zone()
-		details := append(s.details(f), f.Advice().String())
-		all = append(all, ending{headline: f.Headline(), details: details, line: f.Line(), subjects: len(f.Nodes)})
-	}
-	return all
-}
