@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
@@ -183,4 +184,86 @@ func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt 
 	a.stage = awa.StageOf(err)
 	a.late = end.Sub(p.began) >= p.timeout
 	return a
+}
+
+// slowAnswer is the time from which an answer suggests a distant agent.
+const slowAnswer = awa.DefaultPingTimeout / 2
+
+// awaitOvertime returns the result of an attempt to ping an agent. If the attempt is in overtime, it waits for the
+// result, because otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping
+// timeout for each round trip at most, never beyond the sweep's deadline, and not for a hurried node.
+func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt {
+	pending, inOvertime := errors.AsType[awa.Overtime](err)
+	if !inOvertime {
+		return p.attemptResult(start, self, err)
+	}
+	full := p.began.Add(verdict.SetUpTrips * p.s.fullTime(p.t))
+	deadline := full
+	if p.t.isHurried {
+		deadline = p.began.Add(p.timeout)
+	}
+	if ends := p.s.deadline; !ends.IsZero() && ends.Before(deadline) {
+		deadline = ends
+	}
+	ctx, cancel := context.WithDeadline(p.s.ctx, deadline)
+	defer cancel()
+	self, err = pending.Await(ctx)
+	a := p.attemptResult(start, self, err)
+	a.late = awa.IsTimeout(err)
+	a.wasProgressing = a.late && ctx.Err() != nil && deadline.Before(full)
+	return a
+}
+
+// mayBeDistant reports whether distance can explain a timeout; see awa.NodeStatus. One ping can't tell a very
+// distant agent from a dead one, so the earlier answers decide.
+func (n *node) mayBeDistant() bool {
+	hasAgent := n.UID != ""
+	neverAnswered := n.Instance == "" && n.LastAnswer() == nil
+	return hasAgent && (neverAnswered || n.RTT() > slowAnswer)
+}
+
+// attempt is the result of one attempt at a ping.
+type attempt struct {
+	self *awa.Self // who answered; nil when nobody did
+	rtt  time.Duration
+	end  time.Time
+	at   time.Time // end, by Config.Clock
+
+	err   error // nil when it was answered; otherwise:
+	stage awa.Stage
+	late  bool // it ended because the ping timed out
+	isCut bool // the ping had less than its full time
+	// wasProgressing is set if its new connection was still making progress, and the sweep could not wait for it.
+	wasProgressing bool
+}
+
+// better returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
+// wins, because one unanswered attempt proves nothing. Otherwise the second attempt wins, because the first may have
+// used a dead connection, unless it only hung on its way to the stage that the first reached.
+func better(first, second attempt) attempt {
+	switch {
+	case first.err == nil:
+		return first
+	case second.err == nil:
+		return second
+	case first.definite():
+		return first
+	case second.definite(), errors.Is(second.err, awa.ErrShortage):
+		return second
+	case errors.Is(first.err, awa.ErrShortage):
+		return first
+	}
+	hungInHandshake := second.stage == awa.StageTLS && first.stage == awa.StageReply
+	if second.stage == awa.StageResolve || hungInHandshake {
+		return first
+	}
+	return second
+}
+
+// definite reports whether a failure is conclusive.
+func (a attempt) definite() bool {
+	if code, ok := errors.AsType[awa.Code](a.err); ok {
+		return code != awa.ErrShortage
+	}
+	return !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
 }

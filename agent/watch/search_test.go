@@ -2,6 +2,8 @@ package watch_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -142,5 +144,136 @@ func TestTurns_dontDependOnTheFirstWatcher(t *testing.T) {
 		w.Advance(80 * time.Second)
 		wantVerdictIn(t, w.Cached("n2"), "p1", awa.Unreachable)
 		wantVerdictIn(t, w.Cached("n5"), "p1", awa.Online)
+	})
+}
+
+// A device whose only witness is away is not checked. These stories say when the agents believe that, and when it would
+// hide a death.
+
+func TestOnlyWitness_dies(t *testing.T) {
+	for name, story := range map[string]struct {
+		agents          int
+		device, witness string
+		want            awa.Verdict
+		// before ends when the witness loses power. hide sets whether the other agents have no way to the device.
+		before func(w *sim.World, hide func(bool))
+	}{
+		"it is a watcher": {3, "p1", "n1", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.Begin()
+			w.Advance(14 * time.Second)
+		}},
+		"the agents have just started": {4, "t1", "n1", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.DropPing("t1", true)
+			hide(true)
+			w.Begin()
+			w.Advance(2 * time.Second)
+		}},
+		"the device is new": {3, "p1", "n3", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.SetListed("p1", false)
+			w.Begin()
+			w.SetListed("p1", true)
+			w.Advance(11 * time.Second)
+		}},
+		"the firewall is new": {3, "t1", "n3", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.Begin()
+			hide(true)
+			w.Advance(26 * time.Second)
+		}},
+		"its last answer is old": {3, "t1", "n2", awa.Unjudged, func(w *sim.World, hide func(bool)) {
+			w.Begin()
+			hide(true)
+			w.Advance(44 * time.Second)
+		}},
+		"it was only the first to see a return": {4, "t1", "n4", awa.Offline, func(w *sim.World, hide func(bool)) {
+			w.DropPing("t1", true)
+			w.Begin()
+			w.PowerOff("t1")
+			hide(true)
+			w.Advance(35 * time.Second)
+			w.PowerOn("t1")
+			w.Advance(33 * time.Second)
+			hide(false)
+			w.PowerOff("t1")
+		}},
+		"the node has an agent": {3, "n3", "n2", awa.Offline, func(w *sim.World, hide func(bool)) {
+			hide(true)
+			w.Begin()
+			w.Advance(time.Minute)
+			w.PowerOff("n3")
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := sim.Options{Agents: story.agents, Ports: strings.Count(story.device, "t"), Pings: strings.Count(story.device, "p")}
+			sim.Run(t, o, func(w *sim.World) {
+				others := slices.DeleteFunc(w.Names(), func(n string) bool { return n == story.witness || n == story.device })
+				story.before(w, func(isHidden bool) {
+					for _, agent := range others {
+						w.Block(agent, story.device, isHidden)
+					}
+				})
+				w.PowerOff(story.witness)
+				w.Advance(40 * time.Second)
+				for _, agent := range others {
+					wantVerdictIn(t, w.Cached(agent), story.device, story.want)
+				}
+			})
+		})
+	}
+}
+
+func TestWitness_ofOutboundOnlyAgentHidesNoDeath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+		w.Block("n4", "n3", true)
+		w.Begin()
+		w.PowerOff("n1", "n4")
+		w.Kill("n2")
+		w.Start("n2")
+		w.Advance(time.Minute)
+		wantVerdictIn(t, w.Cached("n3"), "n4", awa.Offline)
+	})
+}
+
+// n4 wakes up, and remembers the witness of a device that has died meanwhile.
+func TestWitness_fromBeforePauseProvesNothing(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, Ports: 3, Pings: 2}, func(w *sim.World) {
+		w.Judge()
+		w.Begin()
+		w.Advance(26 * time.Second)
+		w.Hang("n4")
+		w.Advance(19 * time.Second)
+		w.PowerOff("n1", "n3", "t1", "t3", "p2")
+		w.Block("n4", "n1", true)
+		w.Advance(42 * time.Second)
+		w.PowerOn("n1")
+		w.Advance(13 * time.Second)
+		w.Resume("n4")
+		w.Advance(5 * time.Second)
+		wantVerdictIn(t, w.Cached("n4"), "t1", awa.Offline, awa.Unjudged)
+	})
+}
+
+// n4 pings a distant device again, minutes after an outage in which it last did.
+func TestSpare_oldOutageShortensNoPing(t *testing.T) {
+	for timing := range uint64(8) {
+		pingAfterOutage(t, timing)
+	}
+}
+
+func pingAfterOutage(t *testing.T, timing uint64) {
+	sim.Run(t, sim.Options{Agents: 4, Pings: 3, Seed: timing}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3", "p1", "p3")
+		w.SetSiteDelay(700 * time.Millisecond)
+		w.WatchFrom("p3", "a")
+		w.Judge()
+		w.Begin()
+		w.Advance(20 * time.Second)
+		w.CutSites(true)
+		w.Advance(31 * time.Second)
+		w.CutSites(false)
+		w.Advance(87 * time.Second)
+		w.Stop("n2", awa.StopReboot)
+		w.Advance(20 * time.Second)
 	})
 }
