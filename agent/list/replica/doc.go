@@ -15,7 +15,7 @@
 //   - diverged: its list conflicts with the leader's or belongs to an earlier history. It saves its
 //     conflicting changes to a file and switches lists (reconcile).
 //   - copy: another running process with the same uid was seen at its node's address, by at least as many
-//     agents as see this process there. It reports this, and neither votes nor takes the node (see copymark.go).
+//     agents as see this process there. It reports this, and neither votes nor takes the node (see clone.go).
 //
 // Being on the list is independent of these states: see StayRegistered and claimBlocked.
 //
@@ -51,7 +51,7 @@
 //
 // # What a crash leaves behind
 //
-// Apart from the files of led.go and copymark.go, this package writes to disk only through List and consensus. It
+// Apart from the files of leaderperiods.go and clone.go, this package writes to disk only through List and consensus. It
 // switches lists in one transaction.
 // Pings refill the peer table. An interrupted join leaves a prefix of the list, and the agent fetches
 // the rest as usual.

@@ -73,7 +73,7 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory, for set-aside changes, the files of led.go and copymark.go, and a release's Raft
+	// Dir is the data directory, for set-aside changes, the files of leaderperiods.go and clone.go, and a release's Raft
 	// snapshots.
 	Dir string
 	// Node returns this agent's node as configured. Only its host can change.
@@ -140,7 +140,7 @@ type Replica struct {
 	wakeManager chan struct{} // capacity 1: check the voters now
 	wakeSync    chan struct{} // capacity 1: another agent is ahead
 	copied      atomic.Bool   // the last result of mustNotVote
-	isMarked    atomic.Bool   // see copymark.go
+	isMarked    atomic.Bool   // see clone.go
 	// Since when the conditions of takeLostVote and takeRolledBackVotes hold. Only manage uses them.
 	voteLostAt, rolledBackAt time.Time
 
