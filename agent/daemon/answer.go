@@ -59,14 +59,14 @@ func (a *agent) Heard(from awa.Caller) {
 	own := a.store.Meta().Cluster
 	bothJoined := from.Cluster != "" && own != ""
 	if bothJoined && from.Cluster == own {
-		a.watch.Called(from)
+		a.watch.RecordCall(from)
 	} else if bothJoined {
 		if _, ok := a.strangers.Allow(from.UID); ok {
 			a.log.Warn("got a request from an agent of another cluster", "uid", from.UID, "its_cluster", from.Cluster,
 				"our_cluster", own, "remedy", "remove its node here, or start it with an empty data directory and join")
 		}
 	}
-	a.Replica.Heard(from)
+	a.Replica.RecordRequest(from)
 }
 
 // Status implements server.Agent.
@@ -148,7 +148,7 @@ func (a *agent) Fits(e awa.ParsedEdit) error { return a.store.Fits(e) }
 
 // Goodbye implements server.Agent.
 func (a *agent) Goodbye(from awa.Caller, why awa.StopReason) {
-	a.watch.Goodbye(from.UID, from.Instance, why)
+	a.watch.RecordGoodbye(from.UID, from.Instance, why)
 }
 
 // Notify implements server.Agent.
@@ -161,7 +161,7 @@ func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 
 // Sent implements server.Agent.
 func (a *agent) Sent(channel string) ([]byte, error) {
-	ledger, ok := a.dispatcher.Sent(channel)
+	ledger, ok := a.dispatcher.EncodedLedger(channel)
 	if !ok {
 		return nil, awa.Faultf(awa.ErrBadInput, "agent %s has no channel with this id: take one from its answer to GET /ping",
 			a.listedName())

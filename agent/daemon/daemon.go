@@ -36,13 +36,13 @@ import (
 )
 
 var (
-	_ watch.Starter  = (*api.Client)(nil)
-	_ watch.Sampler  = (*api.Client)(nil)
-	_ watch.Prober   = (*api.Client)(nil)
-	_ watch.Listener = (*api.Client)(nil)
-	_ watch.Memory   = (*store.Store)(nil)
-	_ events.Store   = (*store.Store)(nil)
-	_ crash.Store    = (*store.Store)(nil)
+	_ watch.Pinger        = (*api.Client)(nil)
+	_ watch.Sampler       = (*api.Client)(nil)
+	_ watch.OpinionClient = (*api.Client)(nil)
+	_ watch.ContactClient = (*api.Client)(nil)
+	_ watch.Memory        = (*store.Store)(nil)
+	_ events.Store        = (*store.Store)(nil)
+	_ crash.Store         = (*store.Store)(nil)
 )
 
 // Daemon is one agent.
@@ -74,7 +74,7 @@ type Daemon struct {
 	// The parts.
 	store      *store.Store
 	replica    *replica.Replica
-	watch      *watch.Watcher
+	watch      *watch.Monitor
 	status     status.Source
 	checks     *checks.Runner
 	crashes    *crash.Detector
@@ -223,10 +223,10 @@ func (d *Daemon) wire() {
 	d.agent = &agent{Daemon: d}
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Sampler: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
-		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
+		Heard:     func(n awa.Node, self awa.Self) { d.replica.RecordAnswer(n.Addr(), self) },
 		Agentless: d.probers(), AwaitsLookup: d.names.IsPending,
-		Prober: d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
-		OutboundOnly: d.cfg.OutboundOnly, Listener: d.client,
+		OpinionClient: d.pings, VoterUIDs: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
+		OutboundOnly: d.cfg.OutboundOnly, ContactClient: d.client,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.onEvents, Swept: d.onSweep,
@@ -234,7 +234,7 @@ func (d *Daemon) wire() {
 	d.replica = replica.New(d.replicaConfig())
 	d.agent.Replica = d.replica
 	d.status = status.Source{
-		Watcher: d.watch, List: d.store, Own: d.ownState, Acknowledged: d.replica.Acknowledged, Clock: d.cfg.Clock,
+		Monitor: d.watch, List: d.store, Own: d.ownState, Acknowledged: d.replica.Acknowledged, Clock: d.cfg.Clock,
 	}
 	d.recorder = events.NewRecorder(d.store, d.events)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{

@@ -140,7 +140,7 @@ func TestDaemon_leader_hands_over(t *testing.T) {
 	t.Parallel()
 	const heartbeat = 10 * time.Second
 	timing := awatest.Timing
-	timing.Heartbeat, timing.Patience = heartbeat, 40*time.Second
+	timing.Heartbeat, timing.EditTimeout = heartbeat, 40*time.Second
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Timing = replica.Timing(timing) }))
 	leader := c.Leader()
 	other := (leader + 1) % c.Len()

@@ -48,7 +48,8 @@ const joinTimeout = 2 * time.Second
 // Such an agent blocks a new cluster, even if it goes silent, until it answers that it has no list.
 func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 	otherKey := map[string]bool{} // by address; true if this agent is the one that lacks a key
-	return replica.Join(ctx, d.replicaConfig(), joinTimeout, func(tried []replica.Tried, pause time.Duration) (again bool) {
+	cfg := d.replicaConfig()
+	return replica.Join(ctx, cfg, joinTimeout, func(tried []replica.FailedContact, pause time.Duration) (again bool) {
 		var all []string
 		for _, t := range tried {
 			all = append(all, t.String())
@@ -74,11 +75,11 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 
 // joinAdvice returns the remedy when no agent to join has sent a list. lacksKey means that one of them has a key that
 // this agent lacks.
-func joinAdvice(tried []replica.Tried, lacksKey bool) string {
+func joinAdvice(tried []replica.FailedContact, lacksKey bool) string {
 	switch {
 	case lacksKey:
 		return "copy the key file from an agent to join, and run systemctl reload awa-agent"
-	case slices.ContainsFunc(tried, func(t replica.Tried) bool { return errors.Is(t.Err, awa.ErrNotJoined) }):
+	case slices.ContainsFunc(tried, func(t replica.FailedContact) bool { return errors.Is(t.Err, awa.ErrNotJoined) }):
 		return "no agent to join has a node list: start one that has, or start a new cluster with --first"
 	}
 	return "is an agent to join running, and is its address right?"

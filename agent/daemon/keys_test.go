@@ -104,7 +104,7 @@ func (s *traffic) awaitMore(c *awatest.Cluster) {
 func tolerateStalls(_ int, cfg *daemon.Config) {
 	cfg.PingTimeout = 10 * time.Second
 	cfg.Timing.Heartbeat = 10 * time.Second
-	cfg.Timing.Patience = time.Minute
+	cfg.Timing.EditTimeout = time.Minute
 	cfg.Timing.Replace = time.Hour
 }
 

@@ -34,14 +34,14 @@ func awaitHealth(t *testing.T, c *awatest.Cluster, i int, code awa.HealthCode, p
 	})
 }
 
-// An agent at a new address keeps its old address on the list until that has been silent for Timing.Move, unless
+// An agent at a new address keeps its old address on the list until that has been silent for Timing.MoveAfter, unless
 // TakeOver is set.
 func TestRegister_MoveWaits(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
 	takeOver := false
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {
-		cfg.Timing.Move, cfg.Timing.Replace, cfg.TakeOver = time.Hour, time.Hour, takeOver
+		cfg.Timing.MoveAfter, cfg.Timing.Replace, cfg.TakeOver = time.Hour, time.Hour, takeOver
 	}))
 	old := c.Nodes(0)["n2"]
 	c.Stop(2)
@@ -81,7 +81,7 @@ func TestRegister_NewcomerCutOff(t *testing.T) {
 		if i != 3 {
 			return
 		}
-		cfg.Name, cfg.Timing.Vacate = "n2", time.Nanosecond
+		cfg.Name, cfg.Timing.TakeOverAfter = "n2", time.Nanosecond
 		dial := cfg.Dial
 		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if addr == holder {

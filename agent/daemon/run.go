@@ -111,7 +111,7 @@ func (d *Daemon) runListParts(quit, ctx context.Context) error {
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
-		d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered, d.keepRoutes, d.borrowAddresses,
+		d.watch.Run, d.followList, d.replica.PingContacts, d.replica.StayRegistered, d.keepRoutes, d.borrowAddresses,
 	} {
 		group.Go(func() error { return ignoreCancel(run(untilQuit)) })
 	}

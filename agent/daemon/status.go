@@ -12,7 +12,7 @@ import (
 func (d *Daemon) onEvents(all []awa.Event) {
 	d.events.Add(all...)
 	if !d.replica.IsCopy() {
-		d.dispatcher.Add(all)
+		d.dispatcher.AddEvents(all)
 	}
 }
 
@@ -26,7 +26,7 @@ func (d *Daemon) onSweep(result watch.Result) {
 	d.noteLookups(status.Nodes)
 	d.recorder.Swept(status, findings, d.watch.Interval())
 	if !d.replica.IsCopy() { // it would send under the original's name, and keep the heartbeat of a dead server going
-		d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
+		d.dispatcher.AddSweep(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
 	}
 }
 

@@ -102,7 +102,7 @@ func TestDay(t *testing.T) {
 			Pinger: w, Nodes: func() []awa.Node { return list },
 			Self:   func() awa.Self { return awa.Self{Name: "observer", Cluster: "c"} },
 			Events: func(all []awa.Event) { log.Add(all...) }, Busy: func() bool { return false },
-			Prober: w, Memory: st, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+			OpinionClient: w, Memory: st, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
 			Heard: func(awa.Node, awa.Self) {},
 		})
 		ctx, cancel := context.WithCancel(t.Context())

@@ -40,7 +40,7 @@ type world struct {
 	started  time.Time
 	log      *events.Log
 	recorder *events.Recorder
-	watcher  *watch.Watcher
+	watcher  *watch.Monitor
 	stop     func() // nil while the observer is off
 	last     []awa.NodeStatus
 }
@@ -83,7 +83,7 @@ func (w *world) start() {
 	w.recorder.Begin("observer")
 	w.recorder.LoadActive()
 	w.watcher = watch.New(watch.Config{
-		Pinger: w.network, Prober: w.network, Nodes: w.nodes, Memory: w, Clock: time.Now, Log: log,
+		Pinger: w.network, OpinionClient: w.network, Nodes: w.nodes, Memory: w, Clock: time.Now, Log: log,
 		Self:   func() awa.Self { return awa.Self{Name: "observer", Cluster: "c"} },
 		Events: func(all []awa.Event) { w.log.Add(all...) }, Busy: func() bool { return false },
 		Heard: func(awa.Node, awa.Self) {},

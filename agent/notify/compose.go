@@ -13,8 +13,8 @@ import (
 // alarms that it names.
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
-	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
-		escalated: map[subject]bool{}, warned: s.warned}
+	st := content{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
+		escalated: map[subject]bool{}, warnedIncidents: s.warnedIncidents}
 	events := []Event{}
 	inMessage := map[subject]bool{}
 	again := false
@@ -24,7 +24,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		r := s.recordOf(c, e)
 		r.Incident = incidents[c.subject]
 		if !r.isAlarm() {
-			r = r.alsoIn(s.incidentsOf(c.subject))
+			r = r.withOtherIncidents(s.incidentsOf(c.subject))
 		}
 		events = append(events, e)
 		changed = append(changed, r)
@@ -34,29 +34,29 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
 			st.escalated[c.subject] = s.escalates(c, r.Incident)
-			st.stable = max(st.stable, time.Duration(r.Stable)*time.Millisecond)
+			st.requiredStableTime = max(st.requiredStableTime, time.Duration(r.Stable)*time.Millisecond)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
 		}
 	}
 	open := slices.DeleteFunc(slices.Clone(changed), func(r record) bool { return !r.isAlarm() })
-	for _, r := range sorted(s.ledger.sent) {
+	for _, r := range sortedRecords(s.ledger.sent) {
 		key := r.subject()
 		if !r.isAlarm() || inMessage[key] || key.Cluster != clusterName {
 			continue
 		}
-		o := s.view.of(key)
-		_, tried := s.ledger.tried[key] // people may have another state than r, so only a change can correct that
+		o := s.view.observationOf(key)
+		_, tried := s.ledger.attempted[key] // people may have another state than r, so only a change can correct that
 		switch {
-		case r.isOnce():
-		case st.reminder && r.says(o.state) && !tried && s.selects(change{subject: key, observation: o}, r.Severity):
+		case r.isOneOff():
+		case st.reminder && r.hasState(o.state) && !tried && s.routesSelect(change{subject: key, observation: o}, r.Severity):
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
 		if s.listsAsOpen(r) {
 			open = append(open, r)
-			repeated = append(repeated, s.repeat(r, st.reminder))
+			repeated = append(repeated, s.repeatedRecord(r, st.reminder))
 		}
 	}
 	st.status.ClusterName = clusterName
@@ -87,7 +87,7 @@ func (s situation) alarmOf(key subject) record {
 	if sent := s.ledger.sent[key]; sent.state() != fine {
 		return sent
 	}
-	if tried := s.ledger.tried[key]; tried.isAlarm() {
+	if tried := s.ledger.attempted[key]; tried.isAlarm() {
 		return tried
 	}
 	return record{}
@@ -96,7 +96,7 @@ func (s situation) alarmOf(key subject) record {
 // escalates reports whether an alarm must alert people although its incident is open. incident is its shared one, or "".
 func (s situation) escalates(c change, incident string) bool {
 	sent := s.ledger.sent[c.subject]
-	if sent.isAlarm() && (c.isOnce() || c.gravity() > sent.gravity() || s.isNewOutage(c)) {
+	if sent.isAlarm() && (c.isOneOff() || c.stateRank() > sent.stateRank() || s.isNewOutage(c)) {
 		return true
 	}
 	returnsToOwn := sent.Incident != "" && incident == "" // which may still have a warning from before the cut
@@ -106,8 +106,8 @@ func (s situation) escalates(c change, incident string) bool {
 // wasWarning reports whether people have, or may have, a warning about a subject. The ledger lacks what an agent has sent
 // just before it went away.
 func (s situation) wasWarning(c change) bool {
-	sent, tried := s.ledger.sent[c.subject], s.ledger.tried[c.subject]
-	mayBeReplaced := sent.isAlarm() && s.mayBeEnded(c)
+	sent, tried := s.ledger.sent[c.subject], s.ledger.attempted[c.subject]
+	mayBeReplaced := sent.isAlarm() && s.alarmMayBeEnded(c)
 	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || mayBeReplaced
 }
 
@@ -129,7 +129,7 @@ func (s situation) eventOf(c change) Event {
 	}
 	endsOutage := alarm.state() != fine || e.Before != awa.Online
 	if c.state == fine && endsOutage && e.Kind != awa.EventSettled { // the watcher also counts the time that it missed
-		from, to := s.period(c.observation, alarm)
+		from, to := s.problemPeriod(c.observation, alarm)
 		e.Lasted = awa.Seconds(durationOf(from, to))
 		e.Away = 0
 	}
@@ -138,9 +138,9 @@ func (s situation) eventOf(c change) Event {
 
 // recordOf returns the record of a change that is sent with the event e.
 func (s situation) recordOf(c change, e Event) record {
-	r := record{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
+	r := record{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.nextStamp(c.subject, s.now)}
 	r.Occurrence = s.ledger.sent[c.subject].Occurrence
-	if c.occurs() {
+	if c.hasOccurrence() {
 		next := c.finding.Occurrence
 		if r.Occurrence != nil {
 			next.At = max(next.At, r.Occurrence.At+1)
@@ -160,18 +160,18 @@ func (s situation) recordOf(c change, e Event) record {
 	r.Changes = f.Changes
 	r.Redundant = f.Redundant
 	if r.isAlarm() {
-		r.Stable = s.stableTime(c).Milliseconds()
+		r.Stable = s.requiredStableTime(c).Milliseconds()
 	}
-	if from, _ := s.period(c.observation, r); !from.IsZero() && c.state != flapping {
+	if from, _ := s.problemPeriod(c.observation, r); !from.IsZero() && c.state != flapping {
 		r.Began = from.UnixMilli()
 	}
 	return r
 }
 
-// repeat returns the record of an open alarm after a message that names it. It is newer than an end that another
+// repeatedRecord returns the record of an open alarm after a message that names it. It is newer than an end that another
 // agent may have sent meanwhile, because the receiver now takes the problem for open again.
-func (s situation) repeat(r record, reminder bool) record {
-	r.Stamp = s.ledger.stamp(r.subject(), s.now)
+func (s situation) repeatedRecord(r record, reminder bool) record {
+	r.Stamp = s.ledger.nextStamp(r.subject(), s.now)
 	if s.isResponsible(r) {
 		r.By = s.team.own
 	}
@@ -181,15 +181,15 @@ func (s situation) repeat(r record, reminder bool) record {
 	return r
 }
 
-// period returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
-func (s situation) period(o observation, alarm record) (from, to time.Time) {
+// problemPeriod returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
+func (s situation) problemPeriod(o observation, alarm record) (from, to time.Time) {
 	if alarm.Kind == "" { // there was none
-		alarm.Verdict = o.worst.Verdict
-		alarm.CutOff = o.worst.CutOff
+		alarm.Verdict = o.worstFinding.Verdict
+		alarm.CutOff = o.worstFinding.CutOff
 	}
-	watched := o.away
+	watched := o.findingSpan
 	if alarm.Verdict != "" && diagnosis.IsDead(alarm.Verdict) {
-		watched = o.dead
+		watched = o.deadSpan
 	}
 	switch {
 	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
@@ -205,7 +205,7 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 // confirmsStart reports whether the start in an alarm is that of the present problem, which this process didn't see begin.
 // The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
 func (s situation) confirmsStart(o observation, alarm record) bool {
-	agrees := time.UnixMilli(alarm.Began).Sub(o.worst.Since).Abs() <= learnTime
+	agrees := time.UnixMilli(alarm.Began).Sub(o.worstFinding.Since).Abs() <= ledgerSyncTime
 	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm, s.now)
 }
 
@@ -220,15 +220,15 @@ func durationOf(from, to time.Time) time.Duration {
 // findingOf returns the present finding of an open alarm, with the start that an agent watched.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
-	if o.isOnce() { // the node's own agent has watched it
+	if o.isOneOff() { // the node's own agent has watched it
 		return f
 	}
-	if !alarm.says(o.state) {
+	if !alarm.hasState(o.state) {
 		alarm.Began = 0
 	}
 	alarm.Verdict = f.Verdict
 	alarm.CutOff = f.CutOff
-	f.Since, _ = s.period(o, alarm)
+	f.Since, _ = s.problemPeriod(o, alarm)
 	if f.IsFlapping() {
 		f.Since = time.Time{}
 	}
@@ -238,28 +238,28 @@ func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 // endOf returns the end of a problem for people. e is the script's event for it.
 func (s situation) endOf(c change, e Event) end {
 	alarm := s.alarmOf(c.subject)
-	result := end{finding: alarm.finding(), event: e, expected: s.ledger.sent[c.subject].state() != fine}
+	result := end{finding: alarm.finding(), event: e, alarmWasSent: s.ledger.sent[c.subject].state() != fine}
 	if alarm.state() == fine { // people got no alarm from this agent
-		result.finding = c.worst
+		result.finding = c.worstFinding
 	}
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
-	wasCutOff := c.state == fine && s.hasUntoldCut(c)
+	wasCutOff := c.state == fine && s.hasUnsentPartitionAlarm(c)
 	if wasCutOff {
 		result.finding.CutOff = s.view.Agent
 	}
 	result.finding = s.view.Ending(c.subject, result.finding)
-	result.lasted = durationOf(s.period(c.observation, alarm))
-	hasRebooted := c.hasReturned && alarm.state() == fine && !s.mayBeOpen(c)
-	result.isRoutine = hasRebooted || (wasCutOff && s.wasReportedSince(alarm.At))
-	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= stableFor)
+	result.lasted = durationOf(s.problemPeriod(c.observation, alarm))
+	hasRebooted := c.hasPlannedReturn && alarm.state() == fine && !s.mayHaveOpenAlarm(c)
+	result.isRoutine = hasRebooted || (wasCutOff && s.wasOwnNodeReportedSince(alarm.At))
+	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= minStableTime)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
 	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again
 		result.event.Kind = awa.EventRemoved
-		if s.view.lists(alarm.NodeID) {
+		if s.view.hasNodeID(alarm.NodeID) {
 			result.event.Why = renamed
 		}
 	}
-	result.news = s.newsBehind(c)
+	result.crash = s.explainingCrash(c)
 	return result
 }
 

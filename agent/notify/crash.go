@@ -24,8 +24,8 @@ func (s situation) awaitsEndOfOutage(c change) bool {
 	return outage.Severity == awa.SeverityCritical || outage.state() == flapping
 }
 
-// withNews adds the unexpected reboots of the nodes whose outages end, even if it is not this agent's turn.
-func (s situation) withNews(changes []change) []change {
+// withCrashes adds the unexpected reboots of the nodes whose outages end, even if it is not this agent's turn.
+func (s situation) withCrashes(changes []change) []change {
 	isDue := map[subject]bool{}
 	for _, c := range changes {
 		isDue[c.subject] = true
@@ -35,7 +35,7 @@ func (s situation) withNews(changes []change) []change {
 		if c.Node == 0 || c.state != fine || isDue[c.crashSubject()] {
 			continue
 		}
-		if crash, differs := s.compare(c.crashSubject()); differs && crash.isOnce() {
+		if crash, differs := s.compare(c.crashSubject()); differs && crash.isOneOff() {
 			all = append(all, crash)
 		}
 	}
@@ -43,21 +43,21 @@ func (s situation) withNews(changes []change) []change {
 	return all
 }
 
-// newsBehind returns the finding about the unexpected reboot that explains the end of a node's problem, or nil.
-func (s situation) newsBehind(c change) *diagnosis.Finding {
-	crash := change{subject: c.crashSubject(), observation: s.view.of(c.crashSubject())}
-	if c.Node == 0 || c.state != fine || !crash.isOnce() {
+// explainingCrash returns the finding about the unexpected reboot that explains the end of a node's problem, or nil.
+func (s situation) explainingCrash(c change) *diagnosis.Finding {
+	crash := change{subject: c.crashSubject(), observation: s.view.observationOf(c.crashSubject())}
+	if c.Node == 0 || c.state != fine || !crash.isOneOff() {
 		return nil
 	}
 	alarm := s.alarmOf(c.subject)
-	began := diagnosis.Earlier(c.steady.since, c.problem.since)
+	began := diagnosis.Earlier(c.stateStreak.since, c.problemStreak.since)
 	switch {
 	case alarm.state() == flapping:
 		return nil
 	case alarm.isAlarm():
 		began = alarm.At
 	}
-	if !s.isUnsent(crash) || crash.finding.Since.Before(began.Add(-learnTime)) {
+	if !s.isUnsent(crash) || crash.finding.Since.Before(began.Add(-ledgerSyncTime)) {
 		return nil
 	}
 	return &crash.finding

@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// learnTime is how long it can take to learn of another agent's message.
-const learnTime = 15 * time.Second
+// ledgerSyncTime is how long it can take to learn of another agent's message.
+const ledgerSyncTime = 15 * time.Second
 
 // situation is all that a decision depends on.
 type situation struct {
@@ -20,15 +20,15 @@ type situation struct {
 	options options
 	now     time.Time
 	// waiting is from the previous decision.
-	waiting map[subject]wait
-	// warned has the ids of the incidents for which this process may last have delivered a warning. The ledger doesn't show
-	// that if another agent sent at the same time.
-	warned map[string]bool
-	// failed has the states that the last attempt failed to send, and retryAt is when the next attempt may begin.
-	failed  map[subject]state
-	retryAt time.Time
-	// troubled is set if the channel has failed since the sweep began.
-	troubled bool
+	waiting map[subject]standbyWait
+	// warnedIncidents has the ids of the incidents for which this process may last have delivered a warning. The ledger
+	// doesn't show that if another agent sent at the same time.
+	warnedIncidents map[string]bool
+	// failedStates has the states that the last attempt failed to send, and retryAt is when the next attempt may begin.
+	failedStates map[subject]state
+	retryAt      time.Time
+	// channelFailed is set if the channel has failed since the sweep began.
+	channelFailed bool
 }
 
 // options are a channel's settings.
@@ -64,7 +64,7 @@ type decision struct {
 	// changes are the subjects to send, sorted. They are under one cluster name. leftOut counts those for the next message.
 	changes []change
 	leftOut int
-	waiting map[subject]wait
+	waiting map[subject]standbyWait
 }
 
 func (d decision) mustSend() bool { return d.reason == hasChanged || d.reason == mustRemind }
@@ -79,7 +79,7 @@ type change struct {
 
 // decide returns what a channel must be sent now.
 func decide(s situation) decision {
-	d := decision{reason: upToDate, waiting: map[subject]wait{}}
+	d := decision{reason: upToDate, waiting: map[subject]standbyWait{}}
 	var changes []change
 	for _, key := range s.subjects() {
 		if c, differs := s.compare(key); differs {
@@ -88,11 +88,11 @@ func decide(s situation) decision {
 			d.waiting[key] = w
 		}
 	}
-	d.changes = s.withNews(s.withStragglers(s.due(changes, &d)))
+	d.changes = s.withCrashes(s.withStragglers(s.dueChanges(changes, &d)))
 	if len(d.changes) == 0 && !s.reminderIsDue() {
 		return d
 	}
-	isNew := func(c change) bool { return s.failed[c.subject] != c.state }
+	isNew := func(c change) bool { return s.failedStates[c.subject] != c.state }
 	switch {
 	case s.now.Before(s.retryAt) && !slices.ContainsFunc(d.changes, isNew):
 		d.reason = retryPause
@@ -105,44 +105,44 @@ func decide(s situation) decision {
 	return d
 }
 
-// due returns the changes that this agent must send now. It notes in d why the others wait.
-func (s situation) due(changes []change, d *decision) (due []change) {
+// dueChanges returns the changes that this agent must send now. It notes in d why the others wait.
+func (s situation) dueChanges(changes []change, d *decision) (dueChanges []change) {
 	var pending []change
 	causes := map[diagnosis.Cause]bool{}
-	expectsMore := s.expectsMore(changes)
+	expectsMore := s.expectsMoreRecoveries(changes)
 	for _, c := range changes {
 		isDue := false
 		switch {
 		case !s.hasLasted(c):
 			d.reason = unconfirmed
-		case c.isGathered() && expectsMore:
+		case c.waitsForOtherRecoveries() && expectsMore:
 			d.reason = gathering
 		default:
-			d.waiting[c.subject], isDue = s.turn(c)
+			d.waiting[c.subject], isDue = s.checkTurn(c)
 			d.reason = othersFirst
 		}
 		if !isDue || s.isOldRefusal(c) {
 			pending = append(pending, c)
 			continue
 		}
-		due = append(due, c)
-		if s.isBad(c) {
+		dueChanges = append(dueChanges, c)
+		if s.isAlarming(c) {
 			causes[c.finding.Cause] = true
 		}
 	}
 	for _, c := range pending {
-		joinsAlarm := len(causes) > 0 && c.isGathered() && s.goesFirst(c)
-		if (joinsAlarm && s.hasLasted(c)) || s.goesAlong(c, causes) {
-			due = append(due, c)
+		joinsAlarm := len(causes) > 0 && c.waitsForOtherRecoveries() && s.sendsWithoutWaiting(c)
+		if (joinsAlarm && s.hasLasted(c)) || s.joinsAlarm(c, causes) {
+			dueChanges = append(dueChanges, c)
 		}
 	}
-	return due
+	return dueChanges
 }
 
 // subjects returns those that the view or the ledger has, in order.
 func (s situation) subjects() []subject {
 	all := slices.Collect(maps.Keys(s.view.subjects))
-	all = slices.AppendSeq(all, maps.Keys(s.ledger.tried))
+	all = slices.AppendSeq(all, maps.Keys(s.ledger.attempted))
 	for key, r := range s.ledger.sent {
 		if r.state() != fine {
 			all = append(all, key)
@@ -154,37 +154,37 @@ func (s situation) subjects() []subject {
 
 // compare reports whether this agent has something to send about a subject.
 func (s situation) compare(key subject) (c change, differs bool) {
-	c = change{subject: key, observation: s.view.of(key)}
+	c = change{subject: key, observation: s.view.observationOf(key)}
 	sent := s.ledger.sent[key]
-	_, tried := s.ledger.tried[key]
+	_, tried := s.ledger.attempted[key]
 	isOpen := sent.state() != fine
-	isSame := isOpen && sent.says(c.state) && !s.isNewOutage(c)
-	if c.occurs() {
+	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c)
+	if c.hasOccurrence() {
 		isSame = !s.isUnsent(c)
 	}
-	c.maybeSent = tried || isSame || sent.hidesMessage || s.othersMayHaveSent(c)
+	c.maybeSent = tried || isSame || sent.replacedUnsentMessage || s.othersMayHaveSent(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
-	case c.occurs():
-		isTask := !s.team.inReserve || s.isOwn(key)
+	case c.hasOccurrence():
+		isTask := !s.team.sendsOnlyOwnAlarms || s.wasLastSender(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
 	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent must step in
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
-		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.missedReminder(sent))
-		return c, stepsIn && c.state.isProblem() && !s.team.inReserve
+		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.isReminderOverdue(sent))
+		return c, stepsIn && c.state.isProblem() && !s.team.sendsOnlyOwnAlarms
 	case tried:
 		return c, true
-	case s.team.inReserve && !s.isOwn(key):
+	case s.team.sendsOnlyOwnAlarms && !s.wasLastSender(key):
 		return c, false
 	case isOpen:
-		return c, !isSame || s.mayBeEnded(c)
+		return c, !isSame || s.alarmMayBeEnded(c)
 	case !s.isRouted(c):
 		return c, false
 	case c.state.isProblem():
 		return c, true
 	}
-	return c, s.team.onDuty() && s.isNews(c)
+	return c, s.team.onDuty() && s.isWorthSending(c)
 }
 
 // isUnsent reports whether the channel has not been sent the occurrence of a change.
@@ -199,22 +199,22 @@ func (s situation) isUnsent(c change) bool {
 // othersMayHaveSent reports whether an agent whose ledger this one can't fetch may have sent a change.
 func (s situation) othersMayHaveSent(c change) bool {
 	sent := s.ledger.sent[c.subject]
-	return s.team.releasedLeader || s.mayHaveAlarm(c) || (sent.state() != fine && s.team.leftWhileSending(sent))
+	return s.team.leaderHasNoLedger || s.lostSenderMayHaveAlarmed(c) || (sent.state() != fine && s.team.leftWhileSending(sent))
 }
 
 // isRouted reports whether the channel gets a change of a subject that has no alarm there. For an end, the alarm that
 // another agent may have sent decides.
 func (s situation) isRouted(c change) bool {
 	severity := c.event.Severity
-	if c.state == fine && s.mayHaveAlarm(c) {
-		severity = c.worst.Severity
+	if c.state == fine && s.lostSenderMayHaveAlarmed(c) {
+		severity = c.worstFinding.Severity
 	}
-	return s.selects(c, severity)
+	return s.routesSelect(c, severity)
 }
 
-// selects reports whether the channel's routes select a change at a severity: by its node, by the other end of its path,
-// or by a node whose problem it explains.
-func (s situation) selects(c change, severity awa.Severity) bool {
+// routesSelect reports whether the channel's routes select a change at a severity: by its node, by the other end of its
+// path, or by a node whose problem it explains.
+func (s situation) routesSelect(c change, severity awa.Severity) bool {
 	routes := s.options.routes
 	isSelected := func(f diagnosis.Finding) bool {
 		return len(f.Nodes) > 0 && routes.Select(&f.Nodes[0], f.Severity) && routes.Select(&f.Nodes[0], severity)
@@ -233,7 +233,7 @@ func (s situation) selects(c change, severity awa.Severity) bool {
 
 // canJudge reports whether the view has anything to say against the ledger.
 func (s situation) canJudge(c change) bool {
-	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.troubled // it would arrive once it is untrue
+	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.channelFailed // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
 	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached
@@ -245,48 +245,52 @@ func (s situation) recordIsNewer(key subject) bool {
 	return !s.ledger.sent[key].learnedAt.Before(s.view.SweptAt)
 }
 
-// mayHaveAlarm reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
-func (s situation) mayHaveAlarm(c change) bool {
+// lostSenderMayHaveAlarmed reports whether an agent that has gone away may have sent an alarm for the subject's latest
+// problem.
+func (s situation) lostSenderMayHaveAlarmed(c change) bool {
 	until := s.now
 	if !c.state.isProblem() {
-		until = c.steady.since.Add(learnTime)
+		until = c.stateStreak.since.Add(ledgerSyncTime)
 	}
-	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, until, c.Name)
+	return c.problemStreak.sweeps > 0 && s.isUnrecorded(c) && s.team.senderLeftBetween(c.problemStreak.since, until, c.Name)
 }
 
-// mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.
-func (s situation) mayBeEnded(c change) bool {
-	learnedBy := c.problem.since.Add(learnTime)
+// alarmMayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has
+// ended.
+func (s situation) alarmMayBeEnded(c change) bool {
+	learnedBy := c.problemStreak.since.Add(ledgerSyncTime)
 	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
 }
 
 // isUnrecorded reports whether the subject's latest problem began after its record.
 func (s situation) isUnrecorded(c change) bool {
-	return s.ledger.sent[c.subject].learnedAt.Before(c.problem.since)
+	return s.ledger.sent[c.subject].learnedAt.Before(c.problemStreak.since)
 }
 
-// isNews reports whether people want to hear of a subject that is neither a problem now nor has an alarm. Each agent
+// isWorthSending reports whether people want to hear of a subject that is neither a problem now nor has an alarm. Each agent
 // sees a different past, so only the one on duty asks.
-func (s situation) isNews(c change) bool {
+func (s situation) isWorthSending(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
 	}
-	return (s.mayBeOpen(c) || (c.hasReturned && s.isUnrecorded(c))) && s.now.Sub(c.steady.since) < relapseWithin
+	isRecent := s.now.Sub(c.stateStreak.since) < relapseWithin
+	return isRecent && (s.mayHaveOpenAlarm(c) || (c.hasPlannedReturn && s.isUnrecorded(c)))
 }
 
-// mayBeOpen is like mayHaveAlarm for a problem that is over, which must have lasted long enough for an alarm.
-func (s situation) mayBeOpen(c change) bool {
-	hold := max(s.options.after, c.worst.Cause.Policy().Hold)
-	if hold == 0 && c.worst.IsOutage() {
-		hold = s.view.sureAfter()
+// mayHaveOpenAlarm is like lostSenderMayHaveAlarmed for a problem that is over, which must have lasted long enough for
+// an alarm.
+func (s situation) mayHaveOpenAlarm(c change) bool {
+	hold := max(s.options.after, c.worstFinding.Cause.Policy().Hold)
+	if hold == 0 && c.worstFinding.IsOutage() {
+		hold = s.view.confirmTime()
 	}
-	wasNearlyDue := c.steady.since.Sub(c.problem.since) >= hold-s.view.Interval
-	return wasNearlyDue && s.mayHaveAlarm(c)
+	wasNearlyDue := c.stateStreak.since.Sub(c.problemStreak.since) >= hold-s.view.Interval
+	return wasNearlyDue && s.lostSenderMayHaveAlarmed(c)
 }
 
-// isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
-func (s situation) isOwn(key subject) bool {
-	_, tried := s.ledger.tried[key]
+// wasLastSender reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
+func (s situation) wasLastSender(key subject) bool {
+	_, tried := s.ledger.attempted[key]
 	sent := s.ledger.sent[key]
 	ownsAlarm := sent.By == s.team.own && sent.state() != fine
 	return tried || ownsAlarm
@@ -303,7 +307,7 @@ func (s situation) isResponsible(r record) bool {
 func (s situation) listsAsOpen(r record) bool {
 	isOwnAbsence := r.Verdict != "" && r.Node == s.view.Agent
 	inCharge := s.isResponsible(r) && !s.view.Partition.Exists() && !isOwnAbsence
-	return inCharge || r.says(s.view.of(r.subject()).state)
+	return inCharge || r.hasState(s.view.observationOf(r.subject()).state)
 }
 
 // reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
@@ -313,21 +317,21 @@ func (s situation) reminderIsDue() bool {
 	}
 	for _, r := range s.ledger.sent {
 		isRecent := s.now.Sub(time.UnixMilli(r.Reminded)).Abs() < s.options.repeat
-		if !r.isAlarm() || r.isOnce() || isRecent {
+		if !r.isAlarm() || r.isOneOff() || isRecent {
 			continue
 		}
-		c := change{subject: r.subject(), observation: s.view.of(r.subject())}
+		c := change{subject: r.subject(), observation: s.view.observationOf(r.subject())}
 		lasts := c.state != fine && c.state != maintained
-		if lasts && s.selects(c, r.Severity) && s.isResponsible(r) && s.listsAsOpen(r) {
+		if lasts && s.routesSelect(c, r.Severity) && s.isResponsible(r) && s.listsAsOpen(r) {
 			return true
 		}
 	}
 	return false
 }
 
-// missedReminder reports whether an alarm's reminder is overdue. That happens when its sender no longer sees the problem.
-func (s situation) missedReminder(r record) bool {
-	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+learnTime
+// isReminderOverdue reports whether an alarm's reminder is overdue. That happens when its sender no longer sees the problem.
+func (s situation) isReminderOverdue(r record) bool {
+	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+ledgerSyncTime
 }
 
 // firstBatch returns the changes for one message, and counts the rest. A message has one cluster name, and the

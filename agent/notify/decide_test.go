@@ -39,7 +39,7 @@ func decideAfterAll(sweeps []awa.ClusterStatus) (s situation, d decision) {
 		now = now.Add(awa.DefaultWatch)
 		st.SweptAt = now
 		v := tracker.update(Sweep{Status: st, Findings: diagnosis.Diagnose(st, now), Interval: awa.DefaultWatch}, now)
-		known = known.after(v.Nodes, st.Agent)
+		known = known.updatedWith(v.Nodes, st.Agent)
 		team := newTeam(v, known, st.Agent, "c")
 		s = situation{view: v, team: team, now: now, waiting: d.waiting}
 		d = decide(s)
@@ -254,7 +254,7 @@ func TestDecide_endOfAnUnknownAlarm(t *testing.T) {
 func deathAfter(sweeps int) (situation, change) {
 	s, _ := decideAfter(sweeps, bigCluster(9, "n1"))
 	key := subject{Node: 9, Name: "n9"}
-	return s, change{subject: key, observation: s.view.of(key)}
+	return s, change{subject: key, observation: s.view.observationOf(key)}
 }
 
 func TestIsSure(t *testing.T) {
@@ -272,7 +272,7 @@ func TestIsSure(t *testing.T) {
 		}, true},
 		"a port that is closed after a silence may be booting": {2, func(_ *view, c *change) {
 			c.finding.Cause = diagnosis.PortClosed
-			c.steady.began = c.problem.began.Add(time.Second)
+			c.stateStreak.began = c.problemStreak.began.Add(time.Second)
 		}, false},
 		"a flapping check may be OK again soon": {2, func(_ *view, c *change) {
 			c.finding = diagnosis.Finding{Cause: diagnosis.CheckFails, Changes: 6}
@@ -288,7 +288,7 @@ func TestIsSure(t *testing.T) {
 	} {
 		s, c := deathAfter(test.sweeps)
 		test.vary(s.view, &c)
-		if got := s.isSure(c); got != test.want {
+		if got := s.isConfirmed(c); got != test.want {
 			t.Errorf("%s: isSure = %v", name, got)
 		}
 	}
@@ -302,7 +302,7 @@ func TestFlapping_hidesNoDeath(t *testing.T) {
 	s.ledger = s.ledger.withSent(earlier, s.now)
 	c.state = raised // any other state of the same severity
 	c.finding.Changes = 6
-	c.away.from = s.now.Add(-3 * time.Minute)
+	c.findingSpan.from = s.now.Add(-3 * time.Minute)
 	if !s.hasLasted(c) {
 		t.Error("the new outage is not sent")
 	}

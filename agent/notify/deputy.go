@@ -36,13 +36,13 @@ var errNoDeputy = errors.New("no other agent can send it either")
 func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) error {
 	online := d.deputiesFor(notice)
 	for range min(maxDeputies, len(online)) {
-		n := online[int(d.deputy.Load())%len(online)]
+		n := online[int(d.nextDeputy.Load())%len(online)]
 		began := time.Now()
 		asking, cancel := context.WithTimeout(ctx, askWithin)
 		err := d.agent.Ask(asking, n.Addr(), notice)
 		cancel()
 		if err == nil {
-			if _, ok := d.asked.Allow(successText); ok {
+			if _, ok := d.deputyLogLimiter.Allow(successText); ok {
 				d.agent.Log.Info(successText, "agent", n.Name)
 			}
 			return nil
@@ -51,7 +51,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 		if errors.Is(err, awa.ErrServiceBusy) { // that agent knows when the pause ends
 			break
 		}
-		d.deputy.Add(1)
+		d.nextDeputy.Add(1)
 		if ctx.Err() != nil || time.Since(began) >= slowFailure {
 			break
 		}
@@ -96,9 +96,9 @@ func mayDeliver(self *awa.Self, notice awa.Notice) bool {
 	return has
 }
 
-// admit counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
+// admitNotice counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
 // not configured, and reports whether the message is within the rate limit.
-func (d *Dispatcher) admit(id string) (send sender, ok bool) {
+func (d *Dispatcher) admitNotice(id string) (send sender, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if time.Since(d.noticesSince) >= noticeSpan {
@@ -115,7 +115,7 @@ func (d *Dispatcher) admit(id string) (send sender, ok bool) {
 // PassOn sends a notice for an agent that can't reach the service. own is this agent's name. Errors are
 // awa.ErrServiceBusy or awa.ErrNotReachable.
 func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
-	send, ok := d.admit(n.To)
+	send, ok := d.admitNotice(n.To)
 	switch {
 	case send == nil:
 		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",

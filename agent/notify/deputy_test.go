@@ -25,7 +25,7 @@ func TestAskOthers_hangs(t *testing.T) {
 				}
 				return ctx.Err()
 			}})
-		d.Swept(Sweep{Status: s})
+		d.AddSweep(Sweep{Status: s})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		began := time.Now()

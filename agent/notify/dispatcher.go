@@ -21,7 +21,7 @@ type Agent struct {
 	Dial  delivery.Dial
 	// Ask asks the agent at addr to send a notice.
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
-	// Fetch returns what Dispatcher.Sent returns on the agent at addr.
+	// Fetch returns what Dispatcher.EncodedLedger returns on the agent at addr.
 	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
 	// Clock is the clock of the sweeps.
 	Clock func() time.Time
@@ -31,26 +31,26 @@ type Agent struct {
 // Dispatcher runs all channels of an agent. Each has its own notifier, so a failing channel does not delay the others.
 // It is safe for concurrent use.
 type Dispatcher struct {
-	agent  Agent
-	swept  chan struct{}   // holds a token when there was a sweep
-	deputy atomic.Uint32   // which of the other agents is asked first
-	asked  ratelog.Limiter // limits log lines about messages sent by other agents
+	agent            Agent
+	sweepSignal      chan struct{}   // holds a token when there was a sweep
+	nextDeputy       atomic.Uint32   // which of the other agents is asked first
+	deputyLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
 
-	tracking sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
-	tracker  *tracker
+	trackerMu sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
+	tracker   *tracker
 
-	mu           sync.Mutex
-	notifiers    []*notifier       // the script first; not modified
-	senders      map[string]sender // by the id of the URL
-	hasURLs      bool
-	heartbeat    delivery.URL
-	view         *view // the latest; nil before the first sweep
-	answers      answers
-	others       map[string]int // see awa.Channel.Others, by id
-	lastBeat     time.Time      // when the last heartbeat was due
-	beatFails    beatFailures
-	notices      int // sent for other agents since noticesSince
-	noticesSince time.Time
+	mu            sync.Mutex
+	notifiers     []*notifier       // the script first; not modified
+	senders       map[string]sender // by the id of the URL
+	hasURLs       bool
+	heartbeat     delivery.URL
+	view          *view // the latest; nil before the first sweep
+	answers       answers
+	channelCounts map[string]int // see awa.Channel.Others, by id
+	lastBeat      time.Time      // when the last heartbeat was due
+	beatFails     beatFailures
+	notices       int // sent for other agents since noticesSince
+	noticesSince  time.Time
 }
 
 // sender sends a text to a URL.
@@ -58,7 +58,7 @@ type sender func(context.Context, delivery.Text) error
 
 // NewDispatcher returns a Dispatcher with no channels.
 func NewDispatcher(agent Agent) *Dispatcher {
-	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), tracker: newTracker()}
+	return &Dispatcher{agent: agent, sweepSignal: make(chan struct{}, 1), tracker: newTracker()}
 }
 
 // Channel is a Receiver with its settings.
@@ -85,7 +85,7 @@ func (c Channel) releasedKey() string {
 func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat delivery.URL) {
 	var channels []Channel
 	if script != "" {
-		to := Program{Path: script, Log: d.agent.Log}
+		to := Script{Path: script, Log: d.agent.Log}
 		channels = append(channels, Channel{ID: delivery.ScriptID(script), To: to, Repeat: repeat, IsScript: true})
 	}
 	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx, d.agent.Dial) }
@@ -93,7 +93,7 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	for _, t := range targets {
 		id := t.URL.ID()
 		to := NewReceiver(t, d.agent.Dial)
-		to.Others = func(ctx context.Context, text delivery.Text) error {
+		to.SendViaOthers = func(ctx context.Context, text delivery.Text) error {
 			notice := noticeOf(id, text)
 			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
 		}
@@ -116,7 +116,7 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 		if n == nil {
 			n = newNotifier(c.ID, c.releasedKey(), d.agent, d.latest)
 		}
-		n.set(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, noDeputies: c.IsScript})
+		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, noDeputies: c.IsScript})
 		notifiers = append(notifiers, n)
 	}
 	d.mu.Lock()
@@ -145,23 +145,23 @@ func (d *Dispatcher) latest() (*view, answers) {
 	return d.view, d.answers
 }
 
-// Add records the watcher's events, which supply the details of later messages. It does not block.
-func (d *Dispatcher) Add(events []awa.Event) {
-	d.tracking.Lock()
-	defer d.tracking.Unlock()
+// AddEvents records the watcher's events, which supply the details of later messages. It does not block.
+func (d *Dispatcher) AddEvents(events []awa.Event) {
+	d.trackerMu.Lock()
+	defer d.trackerMu.Unlock()
 	d.tracker.add(events)
 }
 
-// Swept processes a background sweep. It does not block, and must not be called concurrently with itself.
-func (d *Dispatcher) Swept(s Sweep) {
+// AddSweep processes a background sweep. It does not block, and must not be called concurrently with itself.
+func (d *Dispatcher) AddSweep(s Sweep) {
 	if len(s.Status.Nodes) == 0 {
 		return
 	}
-	d.tracking.Lock()
+	d.trackerMu.Lock()
 	v := d.tracker.update(s, d.agent.Clock())
-	d.tracking.Unlock()
+	d.trackerMu.Unlock()
 	_, known := d.latest()
-	known = known.after(v.Nodes, d.agent.UID)
+	known = known.updatedWith(v.Nodes, d.agent.UID)
 	others := map[string]int{}
 	for _, self := range known {
 		for _, c := range self.Channels {
@@ -171,10 +171,10 @@ func (d *Dispatcher) Swept(s Sweep) {
 	d.mu.Lock()
 	d.view = v
 	d.answers = known
-	d.others = others
+	d.channelCounts = others
 	d.mu.Unlock()
 	select {
-	case d.swept <- struct{}{}:
+	case d.sweepSignal <- struct{}{}:
 	default:
 	}
 }
@@ -184,7 +184,7 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 	d.mu.Lock()
 	notifiers := d.notifiers
 	heartbeat := d.heartbeat
-	others := d.others
+	others := d.channelCounts
 	self.NotifyURLs = d.hasURLs
 	d.mu.Unlock()
 	self.Notifies = len(notifiers) > 0
@@ -220,8 +220,8 @@ func (d *Dispatcher) messageTrouble() string {
 	return ""
 }
 
-// Sent returns the JSON of what a channel was sent, for other agents that have it. ok is false for an unknown id.
-func (d *Dispatcher) Sent(id string) (ledger []byte, ok bool) {
+// EncodedLedger returns the JSON of what a channel was sent, for other agents that have it. ok is false for an unknown id.
+func (d *Dispatcher) EncodedLedger(id string) (ledger []byte, ok bool) {
 	n := d.notifier(id)
 	if n == nil {
 		return nil, false
@@ -236,7 +236,7 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 	defer running.Wait()
 	for {
 		select {
-		case <-d.swept:
+		case <-d.sweepSignal:
 		case <-ctx.Done():
 			return nil
 		}

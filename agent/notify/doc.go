@@ -29,7 +29,7 @@
 //
 // # Invariants
 //
-//   - Sweeps never block: Swept and Add only update memory.
+//   - Sweeps never block: AddSweep and AddEvents only update memory.
 //   - A channel has one message under way at a time, and never waits for another channel.
 //   - An attempt is stored before it is made, and counts as perhaps delivered until one succeeds. So a crash or a
 //     failure can repeat a message, but loses neither an alarm nor its end.

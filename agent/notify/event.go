@@ -118,14 +118,14 @@ func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
 		e.Kind = awa.EventCleared
 	case n != nil && n.Node.ID == key.Node && key.Cluster == v.ClusterName:
 		return nodeEvent(n, last, since)
-	case v.lists(key.Node):
+	case v.hasNodeID(key.Node):
 		e.Why = renamed
 	}
 	return e
 }
 
-// lists reports whether a node with the id is on the list.
-func (v *view) lists(id uint64) bool {
+// hasNodeID reports whether a node with the id is on the list.
+func (v *view) hasNodeID(id uint64) bool {
 	byID := func(n awa.NodeStatus, id uint64) int { return cmp.Compare(n.Node.ID, id) }
 	_, found := slices.BinarySearchFunc(v.Nodes, id, byID)
 	return found

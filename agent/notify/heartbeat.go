@@ -13,8 +13,8 @@ import (
 // beatEvery is how often the agent on duty calls the heartbeat URL.
 const beatEvery = time.Minute
 
-// lastingFailures is how many calls in a row must fail before that becomes a health code.
-const lastingFailures = 3
+// heartbeatFailureLimit is how many calls in a row must fail before that becomes a health code.
+const heartbeatFailureLimit = 3
 
 // beatFailures are the calls that have failed in a row, while this agent was on duty. They don't make the channel
 // awa.ChannelFailing, because that stops the calls of all agents.
@@ -37,7 +37,7 @@ func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 		return url, false
 	}
 	onDuty := newTeam(v, known, d.agent.UID, url.ID()).onDuty()
-	due = onDuty && d.messageTrouble() == "" && !othersFail(v)
+	due = onDuty && d.messageTrouble() == "" && !anyChannelFails(v)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !onDuty {
@@ -65,15 +65,15 @@ func (d *Dispatcher) setHeartbeat(url delivery.URL) {
 func (d *Dispatcher) beatTrouble() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.beatFails.count < lastingFailures {
+	if d.beatFails.count < heartbeatFailureLimit {
 		return ""
 	}
 	return "heartbeat_url " + d.beatFails.last.Error()
 }
 
-// othersFail reports whether an agent has messages that it fails to deliver. It may serve a channel that this agent
+// anyChannelFails reports whether an agent has messages that it fails to deliver. It may serve a channel that this agent
 // lacks.
-func othersFail(v *view) bool {
+func anyChannelFails(v *view) bool {
 	fails := func(c awa.Channel) bool { return c.State == awa.ChannelFailing }
 	return slices.ContainsFunc(v.Nodes, func(n awa.NodeStatus) bool {
 		return n.Verdict == awa.Online && n.Self != nil && slices.ContainsFunc(n.Self.Channels, fails)

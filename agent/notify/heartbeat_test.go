@@ -33,7 +33,7 @@ func TestHeartbeat_lastingFailureWarns(t *testing.T) {
 	pass := func(what string, minutes int, body string, want bool) {
 		t.Helper()
 		answer.Store(body)
-		d.Swept(Sweep{Status: awa.ClusterStatus{Agent: "b", Isolated: isolated, Nodes: []awa.NodeStatus{
+		d.AddSweep(Sweep{Status: awa.ClusterStatus{Agent: "b", Isolated: isolated, Nodes: []awa.NodeStatus{
 			{Node: awa.Node{ID: 1, Name: "a", UID: "a"}, Verdict: awa.Online, Self: other},
 			{Node: awa.Node{ID: 2, Name: "b", UID: "b"}, Verdict: awa.Online}}}})
 		for range minutes {

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/sim"
 )
 
-// These stories say when an alarm is due. Each condition of isSure is needed by one of them, or by a story nearby.
+// These stories say when an alarm is due. Each condition of isConfirmed is needed by one of them, or by a story nearby.
 
 // withChannel plays a story in which only n1 has a channel.
 func withChannel(t *testing.T, o sim.Options, c sim.Channel, story func(w *sim.World, phone *sim.Service)) {

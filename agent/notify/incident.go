@@ -14,8 +14,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// part is one text of a message. A service with incidents gets one for each incident, and other services one in all.
-type part struct {
+// textPart is one text of a message. A service with incidents gets one for each incident, and other services one in all.
+type textPart struct {
 	id   partID
 	text delivery.Text
 }
@@ -30,17 +30,17 @@ type partID struct {
 // TextsFor returns the texts that a target gets for the message, in order.
 func (m Message) TextsFor(t Target) []delivery.Text {
 	var texts []delivery.Text
-	for _, p := range m.story.parts(t) {
+	for _, p := range m.content.parts(t) {
 		texts = append(texts, p.text)
 	}
 	return texts
 }
 
 // parts returns the texts for a target, the worst first.
-func (s story) parts(t Target) []part {
+func (s content) parts(t Target) []textPart {
 	if !t.URL.HasIncidents() {
 		if text := s.text(t.Resolved); text != (delivery.Text{}) {
-			return []part{{text: text}}
+			return []textPart{{text: text}}
 		}
 		return nil
 	}
@@ -48,31 +48,31 @@ func (s story) parts(t Target) []part {
 }
 
 // incidentParts returns the texts for a service with incidents. It includes ends only if resolved is set.
-func (s story) incidentParts(resolved bool) (parts []part) {
+func (s content) incidentParts(resolved bool) (parts []textPart) {
 	ids, alarms := s.alarmsByIncident()
 	for _, id := range ids {
-		parts = append(parts, s.opening(id, alarms[id]))
+		parts = append(parts, s.openingPart(id, alarms[id]))
 	}
-	slices.SortStableFunc(parts, func(a, b part) int { return diagnosis.CompareSeverity(b.text.Severity, a.text.Severity) })
+	slices.SortStableFunc(parts, func(a, b textPart) int { return diagnosis.CompareSeverity(b.text.Severity, a.text.Severity) })
 	if !resolved {
 		return parts
 	}
 	for _, id := range s.incidents.ended {
-		parts = append(parts, s.closing(id, s.ends))
+		parts = append(parts, s.closingPart(id, s.ends))
 	}
 	for _, e := range s.ends {
 		id := incidentOf(s.status.Cluster, record{Event: e.event, Cluster: s.status.ClusterName}.subject())
 		if !s.incidents.isOpen[id] && !slices.Contains(s.incidents.ended, id) {
-			parts = append(parts, s.closing(id, []end{e}))
+			parts = append(parts, s.closingPart(id, []end{e}))
 		}
 	}
 	return parts
 }
 
 // warnedAfter returns situation.warned after an attempt to send the story.
-func (s story) warnedAfter(wasDelivered bool) map[string]bool {
+func (s content) warnedAfter(wasDelivered bool) map[string]bool {
 	warned := map[string]bool{}
-	maps.Copy(warned, s.warned)
+	maps.Copy(warned, s.warnedIncidents)
 	for _, p := range s.incidentParts(true) {
 		if p.text.Severity == awa.SeverityWarning {
 			warned[p.text.Incident] = true
@@ -84,7 +84,7 @@ func (s story) warnedAfter(wasDelivered bool) map[string]bool {
 }
 
 // alarmsByIncident returns the ids of the incidents in the order of the alarms, and the alarms of each.
-func (s story) alarmsByIncident() (ids []string, alarms map[string][]diagnosis.Finding) {
+func (s content) alarmsByIncident() (ids []string, alarms map[string][]diagnosis.Finding) {
 	alarms = map[string][]diagnosis.Finding{}
 	for _, f := range s.alarms {
 		if f.Redundant {
@@ -100,8 +100,8 @@ func (s story) alarmsByIncident() (ids []string, alarms map[string][]diagnosis.F
 	return ids, alarms
 }
 
-// opening returns the part that opens or repeats the incident of some alarms.
-func (s story) opening(id string, alarms []diagnosis.Finding) part {
+// openingPart returns the part that opens or repeats the incident of some alarms.
+func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
 	s.alarms = alarms
 	s.ends = nil
 	s.open = nil
@@ -110,26 +110,26 @@ func (s story) opening(id string, alarms []diagnosis.Finding) part {
 	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) { // a warning about its agent doesn't lower it
 		text.Severity = awa.SeverityCritical
 	}
-	turnsCritical := s.warned[id] && text.Severity == awa.SeverityCritical
+	turnsCritical := s.warnedIncidents[id] && text.Severity == awa.SeverityCritical
 	text.Escalates = turnsCritical || s.incidents.hasGrown[id] || s.escalated[alarms[0].Subject(s.status.ClusterName)]
-	return part{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
+	return textPart{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }
 
-// closing returns the part that closes an incident, even if people would not be told of its ends.
-func (s story) closing(id string, ends []end) part {
+// closingPart returns the part that closes an incident, even if people would not be told of its ends.
+func (s content) closingPart(id string, ends []end) textPart {
 	s.alarms = nil
 	s.ends = ends
 	s.open = nil
 	text := s.text(true)
 	if text.Title == "" {
-		text = delivery.Text{Title: s.prefix() + "The problem has ended", Severity: awa.SeverityOK}
+		text = delivery.Text{Title: s.clusterPrefix() + "The problem has ended", Severity: awa.SeverityOK}
 	}
 	text.Incident = id
 	at := s.now
 	if len(ends) > 0 {
 		at = ends[0].event.At
 	}
-	return part{partID{id, text.Severity, at.UnixMilli()}, text}
+	return textPart{partID{id, text.Severity, at.UnixMilli()}, text}
 }
 
 // incidentOf returns the id of a subject's incident. All agents compute the same, so that any of them can close it.
@@ -173,7 +173,7 @@ func (r record) incidents() []string {
 
 // incidentsOf returns the shared incidents that the alarms about a subject have opened, or may have.
 func (s situation) incidentsOf(key subject) (ids []string) {
-	for _, r := range []record{s.ledger.sent[key], s.ledger.tried[key]} {
+	for _, r := range []record{s.ledger.sent[key], s.ledger.attempted[key]} {
 		if r.state() != fine {
 			ids = append(ids, r.incidents()...)
 		}
@@ -181,28 +181,29 @@ func (s situation) incidentsOf(key subject) (ids []string) {
 	return ids
 }
 
-// alsoIn returns a copy of the record with AlsoIn set to ids, except for the record's own incident.
-func (r record) alsoIn(ids []string) record {
+// withOtherIncidents returns a copy of the record with AlsoIn set to ids, except for the record's own incident.
+func (r record) withOtherIncidents(ids []string) record {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	r.AlsoIn = slices.DeleteFunc(ids, func(id string) bool { return id == r.Incident })
 	return r
 }
 
-// withOrphans returns the ledger after a merge, which may have replaced all alarms of an incident that the sender of their
-// ends didn't know of. One of them then counts as tried, so that its end is sent again and closes the incident.
-func (l ledger) withOrphans(before ledger, now time.Time) ledger {
+// withOrphanedIncidents returns the ledger after a merge, which may have replaced all alarms of an incident that the
+// sender of their ends didn't know of. One of them then counts as tried, so that its end is sent again and closes the
+// incident.
+func (l ledger) withOrphanedIncidents(before ledger, now time.Time) ledger {
 	isKnown := map[string]bool{}
 	for key, r := range l.sent {
 		for _, id := range r.incidents() {
 			isKnown[id] = isKnown[id] || r.isAlarm() || r.isNewerThan(before.sent[key])
 		}
 	}
-	for _, r := range slices.Concat(sorted(before.tried), sorted(before.sent)) {
+	for _, r := range slices.Concat(sortedRecords(before.attempted), sortedRecords(before.sent)) {
 		for _, id := range r.incidents() {
 			if r.isAlarm() && !isKnown[id] {
 				isKnown[id] = true
-				r.Stamp = l.stamp(r.subject(), now)
-				l = l.withTried([]record{r})
+				r.Stamp = l.nextStamp(r.subject(), now)
+				l = l.withAttempted([]record{r})
 			}
 		}
 	}
@@ -226,7 +227,7 @@ func (s situation) incidentsAfter(changed []record) incidents {
 		if r.isAlarm() {
 			wasOpen[cmp.Or(r.Incident, incidentOf(s.view.Cluster, key))] = true
 		}
-		if state := s.view.of(key).state; r.isAlarm() && state != fine && state != maintained {
+		if state := s.view.observationOf(key).state; r.isAlarm() && state != fine && state != maintained {
 			lasting[key] = r
 		}
 	}

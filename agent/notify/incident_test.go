@@ -23,8 +23,8 @@ func told(by string, second int64, severity awa.Severity, incident string) recor
 func TestLedger_unknownIncidentIsClosed(t *testing.T) {
 	alarm := told("n1", 1, awa.SeverityCritical, "cut")
 	before := ledger{}.withSent([]record{alarm}, start)
-	after := before.withSent([]record{told("n2", 2, awa.SeverityOK, "")}, start).withOrphans(before, start)
-	if after.tried[alarm.subject()].Incident != "cut" {
+	after := before.withSent([]record{told("n2", 2, awa.SeverityOK, "")}, start).withOrphanedIncidents(before, start)
+	if after.attempted[alarm.subject()].Incident != "cut" {
 		t.Errorf("n2 has ended the alarm without knowing its incident, and nobody will close that: %+v", after)
 	}
 }
@@ -41,16 +41,16 @@ func TestLedger_repeatKeepsIncident(t *testing.T) {
 
 func TestLedger_overtakenAttemptIsSentAgain(t *testing.T) {
 	attempt := told("n1", 1, awa.SeverityCritical, "")
-	l := ledger{}.withTried([]record{attempt}).withSent([]record{told("n2", 2, awa.SeverityWarning, "")}, start)
-	if !l.sent[attempt.subject()].hidesMessage {
+	l := ledger{}.withAttempted([]record{attempt}).withSent([]record{told("n2", 2, awa.SeverityWarning, "")}, start)
+	if !l.sent[attempt.subject()].replacedUnsentMessage {
 		t.Error("the attempt of n1 may have arrived, and the ledger has forgotten that")
 	}
 }
 
 func TestIncident_escalatesWarningThatTheLedgerLacks(t *testing.T) {
 	s, d := decideAfter(5, bigCluster(9, "n1"))
-	s.warned = map[string]bool{incidentOf("", subject{Node: 9, Name: "n9"}): true}
-	if m, _, _ := s.compose(d); !m.story.incidentParts(true)[0].text.Escalates {
+	s.warnedIncidents = map[string]bool{incidentOf("", subject{Node: 9, Name: "n9"}): true}
+	if m, _, _ := s.compose(d); !m.content.incidentParts(true)[0].text.Escalates {
 		t.Error("the death of n9 only updates the incident of its warning")
 	}
 }
@@ -60,7 +60,7 @@ func TestIncident_escalatesWhenNodeLeavesCut(t *testing.T) {
 	_, sent, _ := s.compose(d)
 	sent[0].Incident = "cut"
 	s.ledger = s.ledger.withSent(sent, s.now)
-	if m, _, _ := s.compose(d); !m.story.incidentParts(true)[0].text.Escalates {
+	if m, _, _ := s.compose(d); !m.content.incidentParts(true)[0].text.Escalates {
 		t.Error("n9 returns to its own incident, which may have a warning, and doesn't alert")
 	}
 }

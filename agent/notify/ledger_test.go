@@ -228,7 +228,7 @@ func newPair(t *testing.T) *pair {
 	p := &pair{agents: map[string]*notify.Dispatcher{}}
 	for name, other := range map[string]string{"n1": "n2", "n2": "n1"} {
 		fetch := func(_ context.Context, _, channel string) ([]byte, error) {
-			ledger, _ := p.agents[other].Sent(channel)
+			ledger, _ := p.agents[other].EncodedLedger(channel)
 			return ledger, nil
 		}
 		log := slog.New(slog.DiscardHandler)
@@ -245,7 +245,7 @@ func (*pair) SaveNotified(string, []byte) error { return nil }
 func (*pair) Check() error                      { return nil }
 func (*pair) Reach(context.Context) error       { return nil }
 
-func (p *pair) Tell(_ context.Context, m notify.Message) error {
+func (p *pair) Deliver(_ context.Context, m notify.Message) error {
 	p.sent = append(p.sent, m.Agent+": "+m.Title)
 	return nil
 }
@@ -260,7 +260,7 @@ func (p *pair) endSweep(agent, leader string, began time.Time, verdict awa.Verdi
 		st.Nodes = append(st.Nodes, awa.NodeStatus{Node: node, Verdict: awa.Online, Self: self})
 	}
 	st.Nodes = append(st.Nodes, awa.NodeStatus{Node: awa.Node{ID: 3, Name: "db1"}.WithPing(), Verdict: verdict})
-	p.agents[agent].Swept(notify.Sweep{Status: st, Findings: diagnosis.Diagnose(st, time.Now()), Interval: time.Second})
+	p.agents[agent].AddSweep(notify.Sweep{Status: st, Findings: diagnosis.Diagnose(st, time.Now()), Interval: time.Second})
 	synctest.Wait()
 	<-time.After(time.Second)
 }

@@ -19,12 +19,12 @@ const (
 	// minPause and maxPause bound the backoff after failed attempts.
 	minPause = 10 * time.Second
 	maxPause = 5 * time.Minute
-	// failsFor is how long a channel must fail before that becomes a health code.
-	failsFor = 20 * time.Second
+	// failureWarnsAfter is how long a channel must fail before that becomes a health code.
+	failureWarnsAfter = 20 * time.Second
 	// stuckAfter is how long an attempt must be under way before that becomes a health code.
 	stuckAfter = 45 * time.Second
-	// freshFor is how long after a sweep a message may describe it.
-	freshFor = 10 * time.Second
+	// maxSweepAge is how long after a sweep a message may describe it.
+	maxSweepAge = 10 * time.Second
 	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
 	maxMessages = 3
 )
@@ -38,33 +38,33 @@ type notifier struct {
 
 	queued atomic.Bool // a call of send waits for running
 
-	running chan struct{} // holds a token during send, and guards the next fields
-	waiting map[subject]wait
-	warned  map[string]bool // see situation
-	merged  map[string]bool // the digests of other agents' ledgers that were merged
-	reach   reachCheck
-	// isConfirmed is set once a teammate has had the same ledger as this process.
-	isConfirmed bool
+	running         chan struct{} // holds a token during send, and guards the next fields
+	waiting         map[subject]standbyWait
+	warnedIncidents map[string]bool // see situation
+	mergedDigests   map[string]bool // the digests of other agents' ledgers that were merged
+	reach           reachCheck
+	// isLedgerConfirmed is set once a teammate has had the same ledger as this process.
+	isLedgerConfirmed bool
 	// maybeRepeated has the open alarms that this agent may have raised again without the other agents' knowledge.
 	// That happens if a failed attempt was delivered after all, or if this agent is outbound-only.
 	maybeRepeated map[subject]record
 
-	mu       sync.Mutex
-	to       Receiver
-	options  options
-	ledger   ledger
-	digest   string    // of ledger
-	sending  time.Time // when the attempt under way began; zero if there is none
-	unusable trouble   // by Receiver.Check
-	failing  trouble   // by Receiver.Tell
-	failedAt time.Time
-	failed   map[subject]state // see situation
-	retryAt  time.Time
-	pause    time.Duration // after the next failure
+	mu           sync.Mutex
+	destination  Receiver
+	options      options
+	ledger       ledger
+	digest       string       // of ledger
+	sendingSince time.Time    // when the attempt under way began; zero if there is none
+	unusable     channelError // by Receiver.Check
+	failing      channelError // by Receiver.Deliver
+	failedAt     time.Time
+	failedStates map[subject]state // see situation
+	retryAt      time.Time
+	pause        time.Duration // after the next failure
 }
 
-// trouble is an error, and since when there has been one. It is zero while all is well.
-type trouble struct {
+// channelError is an error, and since when there has been one. It is zero while all is well.
+type channelError struct {
 	since time.Time
 	text  string
 }
@@ -80,22 +80,22 @@ type reachCheck struct {
 // the channel's open problems.
 func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
 	n := &notifier{id: id, agent: agent, latest: latest, running: make(chan struct{}, 1)}
-	if err := n.load(releasedKey); err != nil {
+	if err := n.loadLedger(releasedKey); err != nil {
 		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
 	n.digest = n.ledger.digest()
 	return n
 }
 
-// set replaces the Receiver and the options. The next attempt is made without a pause.
-func (n *notifier) set(to Receiver, o options) {
+// configure replaces the Receiver and the options. The next attempt is made without a pause.
+func (n *notifier) configure(to Receiver, o options) {
 	err := to.Check()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.to = to
+	n.destination = to
 	n.options = o
-	n.unusable = trouble{}
-	n.failing = trouble{}
+	n.unusable = channelError{}
+	n.failing = channelError{}
 	n.resetBackoff()
 	n.recordTrouble(&n.unusable, err, n.agent.Clock())
 }
@@ -107,9 +107,9 @@ func (n *notifier) resetBackoff() {
 }
 
 // recordTrouble records the result of a check or an attempt that began at a time. The caller holds n.mu.
-func (n *notifier) recordTrouble(t *trouble, err error, began time.Time) {
+func (n *notifier) recordTrouble(t *channelError, err error, began time.Time) {
 	if err == nil {
-		*t = trouble{}
+		*t = channelError{}
 		return
 	}
 	text := err.Error()
@@ -125,7 +125,7 @@ func (n *notifier) recordTrouble(t *trouble, err error, began time.Time) {
 	t.text = text
 }
 
-// status returns the channel for ping answers. why is its error once that has lasted failsFor, and otherwise "".
+// status returns the channel for ping answers. why is its error once that has lasted failureWarnsAfter, and otherwise "".
 func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -134,11 +134,11 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	if n.unusable.text != "" {
 		problem = n.unusable
 	}
-	if problem.text != "" && n.agent.Clock().Sub(problem.since) >= failsFor {
+	if problem.text != "" && n.agent.Clock().Sub(problem.since) >= failureWarnsAfter {
 		why = problem.text
 	}
-	isSending := !n.sending.IsZero()
-	if why == "" && isSending && n.agent.Clock().Sub(n.sending) >= stuckAfter {
+	isSending := !n.sendingSince.IsZero()
+	if why == "" && isSending && n.agent.Clock().Sub(n.sendingSince) >= stuckAfter {
 		why = "a message has been waiting for its service for " + words.Duration(stuckAfter)
 	}
 	switch {
@@ -178,7 +178,7 @@ func (n *notifier) send(ctx context.Context) {
 func (n *notifier) receiver() Receiver {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.to
+	return n.destination
 }
 
 func (n *notifier) isUsable() bool {
@@ -204,7 +204,7 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 		err := n.receiver().Reach(ctx)
 		switch {
 		case err == nil && (n.reach.err != nil || n.agent.Clock().Sub(began) > lateConnection):
-			n.reach = reachCheck{reached: n.agent.Clock().Add(v.sureAfter())} // the nodes may be about to return too
+			n.reach = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())} // the nodes may be about to return too
 		case err == nil:
 			n.reach = reachCheck{reached: n.agent.Clock()}
 		case n.reach.err == nil:
@@ -217,7 +217,7 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
 	unreached := s.view.Partition.Exists() && n.reach.err != nil // the attempt fails without a message, however old the view is
-	if !unreached && !n.mayDescribe(s.view, s.now) {
+	if !unreached && !n.isViewCurrent(s.view, s.now) {
 		return false
 	}
 	d := decide(s)
@@ -228,30 +228,30 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	}
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
-	n.begin(changed)
+	n.beginAttempt(changed)
 	defer n.setSending(time.Time{}) // last, so that other agents see either the attempt or the new ledger
 	began := n.reach.began
 	err := n.reach.err
 	if !unreached {
 		began = s.now
-		err = n.receiver().Tell(ctx, m)
+		err = n.receiver().Deliver(ctx, m)
 	}
-	n.warned = m.story.warnedAfter(err == nil)
+	n.warnedIncidents = m.content.warnedAfter(err == nil)
 	if ctx.Err() != nil {
 		return false // the attempt is stored, so it is made again after the restart
 	}
-	n.finish(d, err, began)
-	if !unreached && (err != nil || s.team.isUnheard) {
+	n.finishAttempt(d, err, began)
+	if !unreached && (err != nil || s.team.isOutboundOnly) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
 	}
 	// A new stamp would hide the end that the alarm's sender has sent. Only a reminder must be recorded, or it stays due.
-	if s.team.isUnheard && d.reason != mustRemind {
+	if s.team.isOutboundOnly && d.reason != mustRemind {
 		repeated = slices.DeleteFunc(repeated, func(r record) bool { return r.By != s.team.own })
 	}
-	n.update(func(l ledger) ledger {
+	n.updateLedger(func(l ledger) ledger {
 		now := n.agent.Clock()
 		if err != nil {
-			return l.withTried(restamped(changed, now))
+			return l.withAttempted(restamped(changed, now))
 		}
 		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
 	})
@@ -260,7 +260,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 
 // recordMaybeRepeated adds the open alarms that a message has named to maybeRepeated.
 func (n *notifier) recordMaybeRepeated(records []record) {
-	n.maybeRepeated = cloned(n.maybeRepeated)
+	n.maybeRepeated = cloneRecords(n.maybeRepeated)
 	for _, r := range records {
 		n.maybeRepeated[r.subject()] = r
 	}
@@ -282,15 +282,15 @@ func (n *notifier) reopenMaybeRepeated() {
 		}
 	}
 	if len(reopened) > 0 {
-		n.update(func(l ledger) ledger { return l.withTried(reopened) })
+		n.updateLedger(func(l ledger) ledger { return l.withAttempted(reopened) })
 	}
 }
 
-// mayDescribe reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
+// isViewCurrent reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
 // have been reached before that sweep, or the network may have returned since.
-func (n *notifier) mayDescribe(v *view, now time.Time) bool {
+func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
 	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
-	return now.Sub(v.Now) <= freshFor && (!v.Partition.Exists() || wasReached)
+	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
 }
 
 func (n *notifier) situation() situation {
@@ -299,16 +299,16 @@ func (n *notifier) situation() situation {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return situation{
-		view:     v,
-		ledger:   n.ledger,
-		team:     t,
-		options:  n.options,
-		now:      n.agent.Clock(),
-		waiting:  n.waiting,
-		warned:   n.warned,
-		failed:   n.failed,
-		retryAt:  n.retryAt,
-		troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt),
+		view:            v,
+		ledger:          n.ledger,
+		team:            t,
+		options:         n.options,
+		now:             n.agent.Clock(),
+		waiting:         n.waiting,
+		warnedIncidents: n.warnedIncidents,
+		failedStates:    n.failedStates,
+		retryAt:         n.retryAt,
+		channelFailed:   n.failing.text != "" || !n.failedAt.Before(v.SweptAt),
 	}
 }
 
@@ -316,33 +316,33 @@ func (n *notifier) situation() situation {
 func (n *notifier) noteIdle(why reason) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	leftToOthers := why == othersFirst && len(n.ledger.tried) == 0
+	leftToOthers := why == othersFirst && len(n.ledger.attempted) == 0
 	if why == upToDate || leftToOthers {
 		if n.failing.text != "" {
 			n.failedAt = n.agent.Clock()
 		}
-		n.failing = trouble{}
-		n.failed = nil
+		n.failing = channelError{}
+		n.failedStates = nil
 		n.resetBackoff()
 	}
 }
 
-// begin stores an attempt.
-func (n *notifier) begin(changed []record) {
+// beginAttempt stores an attempt.
+func (n *notifier) beginAttempt(changed []record) {
 	n.setSending(n.agent.Clock())
 	if len(changed) > 0 {
-		n.update(func(l ledger) ledger { return l.withTried(changed) })
+		n.updateLedger(func(l ledger) ledger { return l.withAttempted(changed) })
 	}
 }
 
 func (n *notifier) setSending(since time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.sending = since
+	n.sendingSince = since
 }
 
-// finish records the result of an attempt that began at a time.
-func (n *notifier) finish(d decision, err error, began time.Time) {
+// finishAttempt records the result of an attempt that began at a time.
+func (n *notifier) finishAttempt(d decision, err error, began time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := n.agent.Clock()
@@ -351,16 +351,16 @@ func (n *notifier) finish(d decision, err error, began time.Time) {
 	}
 	n.recordTrouble(&n.failing, err, began)
 	if err == nil {
-		n.failed = nil
+		n.failedStates = nil
 		n.resetBackoff()
 		return
 	}
-	n.failed = map[subject]state{}
+	n.failedStates = map[subject]state{}
 	for key, w := range d.waiting {
-		n.failed[key] = w.state
+		n.failedStates[key] = w.state
 	}
 	for _, c := range d.changes {
-		n.failed[c.subject] = c.state
+		n.failedStates[c.subject] = c.state
 	}
 	if busy, ok := errors.AsType[*delivery.BusyError](err); ok && busy.RetryAfter > 0 {
 		n.retryAt = now.Add(min(busy.RetryAfter, maxRetryAfter))
@@ -386,9 +386,9 @@ const (
 	fetchWithin = 2 * time.Second
 )
 
-// load reads the stored ledger. If there is none, it converts what a released version stored, and empties that, so that
-// it is converted only once.
-func (n *notifier) load(releasedKey string) error {
+// loadLedger reads the stored ledger. If there is none, it converts what a released version stored, and empties that,
+// so that it is converted only once.
+func (n *notifier) loadLedger(releasedKey string) error {
 	store := n.agent.Store
 	released, err := store.Notified(releasedKey)
 	if err == nil && len(released) > len("[]\n") {
@@ -406,8 +406,8 @@ func (n *notifier) load(releasedKey string) error {
 	return errors.Join(err, ledgerErr)
 }
 
-// update changes the ledger and stores it. Only send calls it.
-func (n *notifier) update(change func(ledger) ledger) {
+// updateLedger changes the ledger and stores it. Only send calls it.
+func (n *notifier) updateLedger(change func(ledger) ledger) {
 	l := change(n.currentLedger())
 	digest := l.digest()
 	n.mu.Lock()
@@ -431,7 +431,7 @@ func (n *notifier) exportLedger() []byte { return ledger{sent: n.currentLedger()
 // fetchLedgers merges the ledgers of the teammates whose ping answers show one that this agent has not seen.
 func (n *notifier) fetchLedgers(ctx context.Context) {
 	s := n.situation()
-	if s.team.inReserve && !slices.ContainsFunc(s.subjects(), s.isOwn) {
+	if s.team.sendsOnlyOwnAlarms && !slices.ContainsFunc(s.subjects(), s.wasLastSender) {
 		return
 	}
 	own, _, _ := n.status()
@@ -439,26 +439,26 @@ func (n *notifier) fetchLedgers(ctx context.Context) {
 	fetches := 0
 	for _, m := range slices.Concat(s.team.ahead, slices.Collect(maps.Values(s.team.mates))) {
 		digest := m.channel.Sent
-		if !n.isConfirmed && digest == own.Sent && m.answered() && m.hasCaughtUp() {
-			n.isConfirmed = true
-			n.update(func(l ledger) ledger { return l.confirmedAt(s.view.Now) })
+		if !n.isLedgerConfirmed && digest == own.Sent && m.answered() && m.hasCaughtUp() {
+			n.isLedgerConfirmed = true
+			n.updateLedger(func(l ledger) ledger { return l.confirmedAt(s.view.Now) })
 		}
 		if !m.answered() || merged[digest] {
 			continue
 		}
 		switch {
-		case n.merged[digest]:
+		case n.mergedDigests[digest]:
 			merged[digest] = true
 		case fetches < maxFetches:
 			fetches++
-			merged[digest] = n.fetch(ctx, m)
+			merged[digest] = n.fetchLedger(ctx, m)
 		}
 	}
-	n.merged = merged
+	n.mergedDigests = merged
 }
 
-// fetch merges a teammate's ledger, and reports whether it could.
-func (n *notifier) fetch(ctx context.Context, from teammate) bool {
+// fetchLedger merges a teammate's ledger, and reports whether it could.
+func (n *notifier) fetchLedger(ctx context.Context, from teammate) bool {
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	b, err := n.agent.Fetch(ctx, from.status.Node.Addr(), n.id)
@@ -470,9 +470,9 @@ func (n *notifier) fetch(ctx context.Context, from teammate) bool {
 		n.agent.Log.Debug("can't fetch what another agent has sent", "agent", from.status.Node.Name, "error", err)
 		return false
 	}
-	n.update(func(l ledger) ledger {
+	n.updateLedger(func(l ledger) ledger {
 		now := n.agent.Clock()
-		return l.withSent(slices.Collect(maps.Values(theirs.sent)), now).withOrphans(l, now)
+		return l.withSent(slices.Collect(maps.Values(theirs.sent)), now).withOrphanedIncidents(l, now)
 	})
 	return true
 }

@@ -42,18 +42,18 @@ type observation struct {
 	state state
 	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
 	finding diagnosis.Finding
-	// worst is the most severe finding of the latest problem.
-	worst diagnosis.Finding
+	// worstFinding is the most severe finding of the latest problem.
+	worstFinding diagnosis.Finding
 	// event describes the state for the script.
 	event Event
 
-	steady  streak // of the state
-	problem streak // of states that are problems, whichever; kept after its end
-	// critical is the latest part of problem in which the finding was critical.
-	critical streak
-	// away is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
+	stateStreak   streak // of the state
+	problemStreak streak // of states that are problems, whichever; kept after its end
+	// criticalStreak is the latest part of problem in which the finding was critical.
+	criticalStreak streak
+	// findingSpan is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
 	// the node. Announced reboots and maintenance count.
-	away, dead span
+	findingSpan, deadSpan span
 	// interrupted is the state, with its streak, from before the sweeps that can't show the subject.
 	interrupted struct {
 		state  state
@@ -63,28 +63,28 @@ type observation struct {
 	flapsSince time.Time
 	// wasExplained is set if another finding has explained the latest problem for a while.
 	wasExplained bool
-	// hasReturned is set if scripts hear that a node is fine even without an alarm: it has rebooted, or was under a
+	// hasPlannedReturn is set if scripts hear that a node is fine even without an alarm: it has rebooted, or was under a
 	// maintenance that lasts until it is online.
-	hasReturned bool
+	hasPlannedReturn bool
 }
 
-// isOnce reports whether the subject has a finding that is sent once.
-func (o observation) isOnce() bool { return o.state == raised && o.finding.Cause.Policy().Once }
+// isOneOff reports whether the subject has a finding that is sent once.
+func (o observation) isOneOff() bool { return o.state == raised && o.finding.Cause.Policy().Once }
 
-// occurs reports whether the subject has a finding with an occurrence.
-func (o observation) occurs() bool {
+// hasOccurrence reports whether the subject has a finding with an occurrence.
+func (o observation) hasOccurrence() bool {
 	return o.state == raised && o.finding.Occurrence != diagnosis.Occurrence{}
 }
 
 // mayBeBack reports whether a node may have returned during a sweep: between this agent's ping and the second opinions,
 // or too late in the ping to reply.
 func (o observation) mayBeBack() bool {
-	return (o.state == state(awa.Unreachable) || o.finding.Cause == diagnosis.Hung) && o.steady.sweeps < minSweeps
+	return (o.state == state(awa.Unreachable) || o.finding.Cause == diagnosis.Hung) && o.stateStreak.sweeps < minSweeps
 }
 
 // stableFor returns how long ago a subject that is fine had its last problem, apart from flapping.
 func (o observation) stableFor(v *view) time.Duration {
-	return v.Now.Sub(diagnosis.Earlier(o.steady.since, o.away.to))
+	return v.Now.Sub(diagnosis.Earlier(o.stateStreak.since, o.findingSpan.to))
 }
 
 // streak is a number of sweeps in a row.
@@ -151,41 +151,41 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, v *view) observation {
 	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
 		o.state = o.interrupted.state
-		o.steady = o.interrupted.streak
+		o.stateStreak = o.interrupted.streak
 	}
 	o.interrupted.state = ""
 	away := f != nil && !f.IsFlapping()
 	if s != o.state || (f != nil && f.Occurrence.ID != o.finding.Occurrence.ID) {
-		o.steady = v.newStreak(0)
-		o.hasReturned = false
+		o.stateStreak = v.newStreak(0)
+		o.hasPlannedReturn = false
 	}
-	o.steady.sweeps++
+	o.stateStreak.sweeps++
 	switch {
 	case s.isProblem() && !o.state.isProblem():
-		o.problem = v.newStreak(1)
+		o.problemStreak = v.newStreak(1)
 	case s.isProblem():
-		o.problem.sweeps++
-	case away && !o.away.active:
-		o.problem = v.newStreak(0)
+		o.problemStreak.sweeps++
+	case away && !o.findingSpan.active:
+		o.problemStreak = v.newStreak(0)
 	}
 	o.wasExplained = away && (o.wasExplained || f.IsExplained)
 	if s.isProblem() && f.Severity == awa.SeverityCritical {
 		wasCritical := o.state.isProblem() && o.finding.Severity == awa.SeverityCritical
 		if !wasCritical {
-			o.critical = v.newStreak(0)
+			o.criticalStreak = v.newStreak(0)
 		}
-		o.critical.sweeps++
+		o.criticalStreak.sweeps++
 	}
-	if away && (!o.away.active || diagnosis.CompareSeverity(f.Severity, o.worst.Severity) >= 0) {
-		o.worst = *f
+	if away && (!o.findingSpan.active || diagnosis.CompareSeverity(f.Severity, o.worstFinding.Severity) >= 0) {
+		o.worstFinding = *f
 	}
 	inDoubt := away && f.CutOff != ""
-	o.away = o.away.next(away, inDoubt, watched, v.Now)
+	o.findingSpan = o.findingSpan.next(away, inDoubt, watched, v.Now)
 	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
-	o.dead = o.dead.next(dead, inDoubt, watched, v.Now)
+	o.deadSpan = o.deadSpan.next(dead, inDoubt, watched, v.Now)
 	if away && f.Verdict != "" && !watched && o.state != "" {
-		o.away.hasGap = true
-		o.dead.hasGap = true
+		o.findingSpan.hasGap = true
+		o.deadSpan.hasGap = true
 	}
 	switch {
 	case f == nil || f.Changes == 0:

@@ -32,7 +32,7 @@ func outage(dead ...string) Message {
 	for i, name := range dead {
 		status.Nodes = append(status.Nodes, awa.NodeStatus{Node: awa.Node{ID: uint64(i + 2), Name: name}, Verdict: awa.Offline})
 	}
-	return newMessage(story{status: status, alarms: diagnosis.Diagnose(status, time.Now())}, nil, nil)
+	return newMessage(content{status: status, alarms: diagnosis.Diagnose(status, time.Now())}, nil, nil)
 }
 
 func titles(texts []delivery.Text) (all []string) {
@@ -55,7 +55,7 @@ func TestMessage_TextsFor(t *testing.T) {
 	real := outage("db1", "db2").TextsFor(incidentTarget)
 	wantTexts(t, real, "critical: db1 is offline", "critical: db2 is offline", "warning: web1 can't reach n1")
 
-	alarm, recovery := Drill(outage("db1").story.status, 1, time.Now())
+	alarm, recovery := Drill(outage("db1").content.status, 1, time.Now())
 	drill := slices.Concat(alarm.TextsFor(incidentTarget), recovery.TextsFor(incidentTarget))
 	wantTexts(t, drill, "critical: db1 is offline", "ok: db1 is back after 1 s")
 	if drill[0].Incident != drill[1].Incident || drill[0].Incident == real[0].Incident || real[0].Incident == real[1].Incident {
@@ -74,7 +74,7 @@ func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delive
 		}
 		return answers[len(*got)-1]
 	}
-	r.Others = func(context.Context, delivery.Text) error {
+	r.SendViaOthers = func(context.Context, delivery.Text) error {
 		*askedOthers++
 		return errNoDeputy
 	}
@@ -88,13 +88,13 @@ func TestURLReceiver_obeysRetryAfter(t *testing.T) {
 		r, got, askedOthers := fakeService(incidentTarget, nil, busy)
 		m := outage("db1", "db2")
 		for range 3 {
-			if err := r.Tell(t.Context(), m); err == nil {
+			if err := r.Deliver(t.Context(), m); err == nil {
 				t.Error("the message counts as sent during the pause")
 			}
 			<-time.After(20 * time.Second)
 		}
-		if err := r.Tell(t.Context(), m); err != nil || *askedOthers > 0 {
-			t.Errorf("Tell after the pause: %v, and other agents were asked %d times; want neither", err, *askedOthers)
+		if err := r.Deliver(t.Context(), m); err != nil || *askedOthers > 0 {
+			t.Errorf("Deliver after the pause: %v, and other agents were asked %d times; want neither", err, *askedOthers)
 		}
 		wantTexts(t, *got, "critical: db1 is offline", "critical: db2 is offline", "critical: db2 is offline",
 			"warning: web1 can't reach n1")
@@ -105,8 +105,8 @@ func TestURLReceiver_obeysRetryAfter(t *testing.T) {
 func TestURLReceiver_asksOthersAtSecondSilence(t *testing.T) {
 	r, _, askedOthers := fakeService(chatTarget, delivery.ErrUnconfirmed, delivery.ErrUnconfirmed)
 	for attempt := range 2 {
-		if err := r.Tell(t.Context(), outage()); err == nil || *askedOthers != attempt {
-			t.Errorf("Tell %d: %v, and other agents were asked %d times; want an error and %d",
+		if err := r.Deliver(t.Context(), outage()); err == nil || *askedOthers != attempt {
+			t.Errorf("Deliver %d: %v, and other agents were asked %d times; want an error and %d",
 				attempt+1, err, *askedOthers, attempt)
 		}
 	}
@@ -120,7 +120,7 @@ func TestFreshSender(t *testing.T) {
 			conn, _ := net.Pipe()
 			return conn, nil
 		}
-		send := freshSender(dial, func(dial delivery.Dial) sender {
+		send := droppingStaleTexts(dial, func(dial delivery.Dial) sender {
 			return func(ctx context.Context, _ delivery.Text) error {
 				_, err := dial(ctx, "tcp", "service:443")
 				return err

@@ -14,23 +14,23 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// ProgramTimeout is how long a run of the script may last.
-const ProgramTimeout = 30 * time.Second
+// ScriptTimeout is how long a run of the script may last.
+const ScriptTimeout = 30 * time.Second
 
-// Program is a Receiver that reads each message from its standard input.
-type Program struct {
+// Script is a Receiver that reads each message from its standard input.
+type Script struct {
 	Path string
 	Log  *slog.Logger
 	// Print receives each line of the program's output. nil means Log.
 	Print func(line string)
-	// Timeout is how long a run may last. 0 means ProgramTimeout.
+	// Timeout is how long a run may last. 0 means ScriptTimeout.
 	Timeout time.Duration
 	// User is the user to run the program as. nil means the current user. Only root can choose another user.
 	User *syscall.Credential
 }
 
 // Check implements Receiver, see command.CheckAs.
-func (p Program) Check() error {
+func (p Script) Check() error {
 	if p.User != nil {
 		return command.CheckAs(p.Path, int(p.User.Uid))
 	}
@@ -38,16 +38,16 @@ func (p Program) Check() error {
 }
 
 // Reach implements Receiver. It returns nil, because only the script knows where it sends to.
-func (p Program) Reach(context.Context) error { return nil }
+func (p Script) Reach(context.Context) error { return nil }
 
-// Tell implements Receiver. It returns when the program and all its children have exited. If the program fails, the
+// Deliver implements Receiver. It returns when the program and all its children have exited. If the program fails, the
 // error includes its last line of output, unless Print has got that.
-func (p Program) Tell(ctx context.Context, m Message) error {
+func (p Script) Deliver(ctx context.Context, m Message) error {
 	if err := p.Check(); err != nil {
 		return err
 	}
 	p.Log.Info("running the on_event script", "program", p.Path, "events", len(m.Events), "text", m.Text)
-	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, ProgramTimeout), User: p.User}
+	run := command.Command{Args: []string{p.Path}, Input: jsonLine(m), Timeout: cmp.Or(p.Timeout, ScriptTimeout), User: p.User}
 	lines, err := run.Run(ctx)
 	last := ""
 	for _, line := range lines {

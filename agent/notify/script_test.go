@@ -26,7 +26,7 @@ func script(t *testing.T, text string) string {
 	return path
 }
 
-func TestProgram(t *testing.T) {
+func TestScript(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("SECRET", "of the agent")
 	for name, c := range map[string]struct{ text, err, log string }{
@@ -42,16 +42,16 @@ func TestProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := &testaid.Log{}
-			p := notify.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
+			p := notify.Script{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
 			if strings.Contains(c.err, "500 ms") {
 				p.Timeout = 500 * time.Millisecond
 			}
-			err := p.Tell(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
+			err := p.Deliver(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
-				t.Errorf("Tell: %v, want the error %q", err, c.err)
+				t.Errorf("Deliver: %v, want the error %q", err, c.err)
 			}
 			if !strings.Contains(log.String(), c.log) {
-				t.Errorf("Tell logged %q, want %q in it", log, c.log)
+				t.Errorf("Deliver logged %q, want %q in it", log, c.log)
 			}
 			if strings.Contains(log.String(), "SECRET") {
 				t.Errorf("it sees the agent's environment: %s", log)
@@ -72,7 +72,7 @@ func alive(pid int) bool {
 }
 
 // No child process outlives a run of the script, however it was started.
-func TestProgram_children(t *testing.T) {
+func TestScript_children(t *testing.T) {
 	for name, text := range map[string]string{
 		"in the background": `sleep 1000 & echo $! >PIDS`,
 		"of a child":        `(sleep 1000 & echo $! >PIDS; wait) & until [ -s PIDS ]; do sleep 0.01; done`,
@@ -84,12 +84,12 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			t.Parallel()
 			pids := filepath.Join(t.TempDir(), "pids")
 			text := strings.NewReplacer("PIDS", pids, "NEW", pids+".new").Replace(text)
-			p := notify.Program{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
+			p := notify.Script{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				p.Tell(ctx, notify.Message{}) // the error doesn't matter
+				p.Deliver(ctx, notify.Message{}) // the error doesn't matter
 			}()
 			if strings.HasSuffix(text, "sleep 1000") { // it does not end by itself
 				testaid.Await(t, time.Minute, func() error {
@@ -119,13 +119,13 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 }
 
 // Stopping the agent ends a running script.
-func TestProgram_end(t *testing.T) {
+func TestScript_end(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	began := time.Now()
-	err := notify.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, notify.Message{})
+	err := notify.Script{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Deliver(ctx, notify.Message{})
 	if err == nil || time.Since(began) > testaid.Stretch(10*time.Second) {
-		t.Errorf("a canceled Tell ends with %v after %v, want an error at once", err, time.Since(began))
+		t.Errorf("a canceled Deliver ends with %v after %v, want an error at once", err, time.Since(began))
 	}
 }
 
@@ -189,7 +189,7 @@ func TestCheck(t *testing.T) {
 }
 
 // Root can run a program as the agent's user. The program must belong to that user or to root.
-func TestProgram_user(t *testing.T) {
+func TestScript_user(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can run a program as another user")
 	}
@@ -203,10 +203,10 @@ func TestProgram_user(t *testing.T) {
 		t.Fatalf("can't write the test's files: %v", err)
 	}
 	log := &testaid.Log{}
-	p := notify.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
+	p := notify.Script{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
 		User: &syscall.Credential{Uid: nobody, Gid: nobody}}
-	if err := p.Tell(t.Context(), notify.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
-		t.Errorf("Tell as nobody: %v, and it logged %q; want no error and the uid 65534", err, log)
+	if err := p.Deliver(t.Context(), notify.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
+		t.Errorf("Deliver as nobody: %v, and it logged %q; want no error and the uid 65534", err, log)
 	}
 	testaid.NoError(t, os.Chown(program, nobody, nobody))
 	if mine, theirs := command.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {

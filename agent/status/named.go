@@ -35,7 +35,7 @@ func (s *Source) namedStatusOf(result watch.Result, acknowledged replica.Acknowl
 func (s *Source) backdropFor(result watch.Result) *diagnosis.Backdrop {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if last := s.Watcher.Last(); !last.At.IsZero() {
+	if last := s.Monitor.Last(); !last.At.IsZero() {
 		result = last
 	}
 	if s.backdrop == nil || !s.backdropAt.Equal(result.At) {

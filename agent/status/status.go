@@ -22,7 +22,7 @@ type List interface {
 
 // Source answers for one agent. All exported fields must be set. It is safe for concurrent use.
 type Source struct {
-	Watcher *watch.Watcher
+	Monitor *watch.Monitor
 	List    List
 	// Own returns what the agent knows without a sweep.
 	Own          func() diagnosis.Agent
@@ -50,21 +50,21 @@ func (s *Source) Check(q awa.StatusQuery) (awa.ClusterStatus, error) {
 // sweepFor returns the last background sweep if q accepts it and there is one. Otherwise it pings the nodes of q.
 func (s *Source) sweepFor(q awa.StatusQuery) watch.Result {
 	if q.Cached {
-		last := s.Watcher.Last()
+		last := s.Monitor.Last()
 		if !last.At.IsZero() || last.Shortage != nil {
 			return last
 		}
 	}
 	if len(q.Nodes) > 0 {
-		return s.Watcher.SweepNamed(s.List.State(), q.Nodes, q.Within)
+		return s.Monitor.SweepNamed(s.List.State(), q.Nodes, q.Within)
 	}
-	return s.Watcher.SweepShared(s.List.State(), q.Within)
+	return s.Monitor.SweepShared(s.List.State(), q.Within)
 }
 
 // Last returns what the last background sweep saw.
 func (s *Source) Last() awa.ClusterStatus {
 	acknowledged := s.Acknowledged()
-	return s.statusOf(s.Watcher.Last(), acknowledged)
+	return s.statusOf(s.Monitor.Last(), acknowledged)
 }
 
 // Diagnose returns the status and the findings of a background sweep, for events and notifications.
@@ -86,7 +86,7 @@ func (s *Source) statusWith(result watch.Result, acknowledged replica.Acknowledg
 	choose func([]awa.NodeStatus) []awa.NodeStatus) awa.ClusterStatus {
 	missing := s.Acknowledged().Missing // the edit may have arrived during the sweep
 	list := s.List.Nodes()
-	result, unchecked := result.Edited(list, acknowledged.State)
+	result, unchecked := result.WithEdits(list, acknowledged.State)
 	result.Nodes = choose(result.Nodes)
 	agent := s.After(result.Current(list))
 	agent.Found = append(agent.Found, missing, agent.Unchecked(unchecked))
@@ -112,9 +112,9 @@ func (s *Source) After(sweep watch.Result) diagnosis.Agent {
 // WhyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
 // lost majority, because that sweep may be older than the fault.
 func (s *Source) WhyNoLeader() string {
-	why, lost := s.After(s.Watcher.Last().Current(s.List.Nodes())).WhyNoLeader()
+	why, lost := s.After(s.Monitor.Last().Current(s.List.Nodes())).WhyNoLeader()
 	if !lost {
-		why, _ = s.After(s.Watcher.SweepShared(s.List.State(), 3*time.Second).Current(s.List.Nodes())).WhyNoLeader()
+		why, _ = s.After(s.Monitor.SweepShared(s.List.State(), 3*time.Second).Current(s.List.Nodes())).WhyNoLeader()
 	}
 	return why
 }

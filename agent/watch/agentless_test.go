@@ -37,7 +37,7 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 				}()
 			}}
 			if test.voter {
-				s.cfg.Always = func() []string { return []string{observer.UID} }
+				s.cfg.VoterUIDs = func() []string { return []string{observer.UID} }
 			}
 			last := len(s.list) - 1
 			s.want("verdict", s.runFor(4 * test.every).Nodes[last].Verdict, awa.Online)

@@ -14,30 +14,30 @@ import (
 const (
 	// askNextAfter is how long an inquiry waits for one agent before it also asks the next.
 	askNextAfter = 300 * time.Millisecond
-	// leastToAsk is the least time in which even a neighbor can be expected to ping a node and reply.
-	leastToAsk = 20 * time.Millisecond
+	// minOpinionTime is the least time in which even a neighbor can be expected to ping a node and reply.
+	minOpinionTime = 20 * time.Millisecond
 )
 
-// Prober asks other agents to ping nodes. It must be safe for concurrent use.
-type Prober interface {
+// OpinionClient asks other agents to ping nodes. It must be safe for concurrent use.
+type OpinionClient interface {
 	// Opinions asks the agent at addr, a host:port, to ping nodes. It returns soon after ctx ends. The opinions pass
 	// awa.CheckOpinions.
 	Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error)
 }
 
-// asking is what a task keeps of its questions, apart from the opinions.
-type asking struct {
+// inquiryState is what a task keeps of its questions, apart from the opinions.
+type inquiryState struct {
 	chosen []*awa.Node // the agents that have been put into a queue
-	// hearsay has the agents that others have named as reaching the node.
-	hearsay []hearsay
+	// witnessReports has the agents that others have named as reaching the node.
+	witnessReports []witnessReport
 	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
 	goodbye *awa.Goodbye
 }
 
-// hearsay is a second-hand report that an agent reaches a node. See awa.Opinion for the flags.
-type hearsay struct {
+// witnessReport is a second-hand report that an agent reaches a node. See awa.Opinion for the flags.
+type witnessReport struct {
 	*verdict.Evidence
-	isOnly, isAway bool
+	isOnlyWitness, witnessIsAway bool
 }
 
 // question has the agents to ask about a node. For a node without an agent they take turns until one reaches it,
@@ -47,11 +47,11 @@ type question struct {
 	queue []*awa.Node
 }
 
-func (q question) inTurn(turn int) []*awa.Node {
+func (q question) agentsForTurn(turn int) []*awa.Node {
 	switch {
-	case q.HasAgent && turn == 0:
+	case q.AcceptsPings && turn == 0:
 		return q.queue
-	case !q.HasAgent && turn < len(q.queue) && !q.isReached():
+	case !q.AcceptsPings && turn < len(q.queue) && !q.isReached():
 		return q.queue[turn : turn+1]
 	}
 	return nil
@@ -67,21 +67,21 @@ type inquiry struct {
 	s         *sweep
 	questions []question
 	isHurried bool
-	// ends is when a neighbor must have replied. Distance adds to it, as far as the caller's time allows.
-	ends    time.Time
-	replied chan struct{} // gets a value for each request that ends
-	running int
+	// deadline is when a neighbor must have replied. Distance adds to it, as far as the caller's time allows.
+	deadline        time.Time
+	replied         chan struct{} // gets a value for each request that ends
+	pendingRequests int
 }
 
 // ask starts to ask about each node that needs it the agents that choose returns, unless they have been chosen before.
 // Hurried nodes get hurriedFor, and the others get until ends. s.inquiries counts until it is done.
 func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, hurriedFor time.Duration) {
 	patient := &inquiry{s: s}
-	hurried := &inquiry{s: s, isHurried: true, ends: time.Now().Add(hurriedFor)}
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	hurried := &inquiry{s: s, isHurried: true, deadline: time.Now().Add(hurriedFor)}
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	s.forgetChoices()
-	for t := range s.each {
+	for t := range s.eachTask {
 		if !t.needsOpinions() {
 			continue
 		}
@@ -92,7 +92,7 @@ func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, 
 			hurried.questions = append(hurried.questions, q)
 		default:
 			patient.questions = append(patient.questions, q)
-			patient.ends = diagnosis.Later(patient.ends, ends(t))
+			patient.deadline = diagnosis.Later(patient.deadline, ends(t))
 		}
 	}
 	for _, q := range []*inquiry{patient, hurried} {
@@ -105,23 +105,23 @@ func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, 
 // needsOpinions reports whether other agents could change the verdict that the evidence so far would give.
 func (t *task) needsOpinions() bool {
 	switch {
-	case t.rests, t.branch != nil, t.isReached():
+	case t.isSkipped, t.branchAgents != nil, t.isReached():
 		return false
 	case t.Own == nil: // its ping is still under way, or this agent sends none
-		return !t.HasAgent
+		return !t.AcceptsPings
 	case t.IsSelf:
 		return t.Own.Outcome == verdict.WrongAgent
 	case t.IsOutboundOnly: // also if it is too early for this agent to say
 		return true
 	}
-	isFollowedUp := t.HasAgent && t.Own.Doubt == verdict.Loss
+	isFollowedUp := t.AcceptsPings && t.Own.Doubt == verdict.Loss
 	return !isFollowedUp && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
 }
 
 // enqueue returns those of the agents that have not been chosen for the task before.
 func (t *task) enqueue(agents []*awa.Node) (queue []*awa.Node) {
 	for _, agent := range agents {
-		if asked := t.asked(); !slices.Contains(asked.chosen, agent) {
+		if asked := t.ensureInquiryState(); !slices.Contains(asked.chosen, agent) {
 			asked.chosen = append(asked.chosen, agent)
 			queue = append(queue, agent)
 		}
@@ -129,11 +129,11 @@ func (t *task) enqueue(agents []*awa.Node) (queue []*awa.Node) {
 	return queue
 }
 
-func (t *task) asked() *asking {
-	if t.asking == nil {
-		t.asking = &asking{}
+func (t *task) ensureInquiryState() *inquiryState {
+	if t.inquiryState == nil {
+		t.inquiryState = &inquiryState{}
 	}
-	return t.asking
+	return t.inquiryState
 }
 
 // run makes the requests, and returns when all have ended.
@@ -142,14 +142,14 @@ func (q *inquiry) run() {
 	q.replied = make(chan struct{})
 	turns := 1
 	for _, one := range q.questions {
-		if !one.HasAgent {
+		if !one.AcceptsPings {
 			turns = max(turns, len(one.queue))
 		}
 	}
-	step := min(askNextAfter, time.Until(q.s.scope.limit(q.ends))/time.Duration(max(turns+2, 2*turns)))
+	step := min(askNextAfter, time.Until(q.s.scope.capByDeadline(q.deadline))/time.Duration(max(turns+2, 2*turns)))
 	for turn := range turns {
 		for _, r := range q.requests(turn) {
-			q.running++
+			q.pendingRequests++
 			go func() {
 				q.send(ctx, r)
 				q.replied <- struct{}{}
@@ -159,18 +159,18 @@ func (q *inquiry) run() {
 	}
 	q.await(nil)
 	cancel()
-	for ; q.running > 0; q.running-- {
+	for ; q.pendingRequests > 0; q.pendingRequests-- {
 		<-q.replied
 	}
 }
 
 // await waits until no reply could matter any more, or until timeout fires.
 func (q *inquiry) await(timeout <-chan time.Time) {
-	pinged := q.s.pinged
-	for q.running > 0 && !q.isSettled() {
+	pinged := q.s.pingsDone
+	for q.pendingRequests > 0 && !q.isSettled() {
 		select {
 		case <-q.replied:
-			q.running--
+			q.pendingRequests--
 		case <-pinged:
 			pinged = nil
 		case <-timeout:
@@ -182,10 +182,10 @@ func (q *inquiry) await(timeout <-chan time.Time) {
 // isSettled reports whether this agent or a watcher has reached each node. A spare's opinion is not enough, because the
 // spare must be relieved as soon as a watcher reaches the node.
 func (q *inquiry) isSettled() bool {
-	q.s.w.mu.Lock()
-	defer q.s.w.mu.Unlock()
+	q.s.m.mu.Lock()
+	defer q.s.m.mu.Unlock()
 	return !slices.ContainsFunc(q.questions, func(one question) bool {
-		return !(one.probes && one.Own.IsAnswer()) && !q.s.watcherReaches(one.task)
+		return !(one.isProbedHere && one.Own.IsAnswer()) && !q.s.watcherReaches(one.task)
 	})
 }
 
@@ -193,28 +193,28 @@ func (q *inquiry) isSettled() bool {
 type request struct {
 	agent *awa.Node
 	tasks []*task
-	// toAgent is the round trip to the agent, and toNodes a guess at how long its slowest ping travels.
-	toAgent, toNodes time.Duration
-	mayBeFar         bool // the agent has not answered yet
+	// agentRTT is the round trip to the agent, and nodesTravelTime a guess at how long its slowest ping travels.
+	agentRTT, nodesTravelTime time.Duration
+	mayBeFar                  bool // the agent has not answered yet
 }
 
 // requests returns the requests of a turn.
 func (q *inquiry) requests(turn int) map[*awa.Node]*request {
-	w := q.s.w
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	m := q.s.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	all := map[*awa.Node]*request{}
 	for _, one := range q.questions {
-		for _, agent := range one.inTurn(turn) {
+		for _, agent := range one.agentsForTurn(turn) {
 			if all[agent] == nil {
-				n := w.nodeOf(agent)
-				all[agent] = &request{agent: agent, toAgent: min(n.roundTrip(), w.cfg.PingTimeout),
+				n := m.nodeOf(agent)
+				all[agent] = &request{agent: agent, agentRTT: min(n.roundTrip(), m.cfg.PingTimeout),
 					mayBeFar: n == nil || n.evidence.Answer() == nil}
 			}
 			r := all[agent]
 			r.tasks = append(r.tasks, one.task)
-			toNode := min(max(r.toAgent, one.node.roundTrip(), one.node.roundTripFrom(agent)), w.cfg.PingTimeout)
-			r.toNodes = max(r.toNodes, one.trips()*toNode)
+			toNode := min(max(r.agentRTT, one.node.roundTrip(), one.node.roundTripFrom(agent)), m.cfg.PingTimeout)
+			r.nodesTravelTime = max(r.nodesTravelTime, one.maxRoundTrips()*toNode)
 		}
 	}
 	return all
@@ -223,14 +223,14 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 // budget returns how long to wait for a reply, and how much of that the other agent gets for its pings. It uses that time
 // up if one node is silent, and the reply must still arrive for the other nodes.
 func (q *inquiry) budget(r *request) (wait, within time.Duration) {
-	travel := verdict.SetUpTrips * r.toAgent
-	ends := q.ends
+	travel := verdict.SetUpTrips * r.agentRTT
+	ends := q.deadline
 	if !q.isHurried {
-		ends = ends.Add(travel + r.toNodes)
+		ends = ends.Add(travel + r.nodesTravelTime)
 	}
-	wait = time.Until(q.s.scope.limit(ends))
-	if wait-travel < q.s.enoughTime(r.toNodes) { // count on the connection that the ping has left open
-		travel = r.toAgent
+	wait = time.Until(q.s.scope.capByDeadline(ends))
+	if wait-travel < q.s.minConclusiveWait(r.nodesTravelTime) { // count on the connection that the ping has left open
+		travel = r.agentRTT
 	}
 	const marginShare = 12
 	return wait, wait - wait/marginShare - travel
@@ -249,19 +249,19 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 		opinions, err = s.opinionsOf(ctx, r, within)
 	}
 	if errors.Is(err, awa.ErrShortage) {
-		s.cantAsk.Store(&err)
+		s.askErr.Store(&err)
 	}
 	missing.Doubt = q.doubtOfNoReply(r, wait, err)
 	missing.Ended = time.Now()
-	itsTime := min(within.Truncate(time.Millisecond), s.w.timing.ProbeTime)
+	itsTime := min(within.Truncate(time.Millisecond), s.m.timing.ProbeTime)
 	ranOutOfTime := err == nil && missing.Ended.Sub(missing.Began) >= itsTime
 	byID := make(map[uint64]*awa.Opinion, len(opinions))
 	for i := range opinions {
 		byID[opinions[i].ID] = &opinions[i]
 	}
-	now := s.w.cfg.Clock()
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	now := s.m.cfg.Clock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	for _, t := range r.tasks {
 		e := missing
 		if o := byID[t.entry.ID]; o != nil {
@@ -269,14 +269,14 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			e.Began, e.Ended = missing.Began, missing.Ended
 			s.addSkew(&e)
 			s.doubtOpinion(t, &e, within)
-			t.asking.note(o, &e, now)
-			s.addHearsay(t)
+			t.inquiryState.noteOpinion(o, &e, now)
+			s.addWitnessReports(t)
 		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || s.isFirstSearch(t) {
 			s.doubtOmission(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)
-		if err != nil && r.mayBeFar && !t.HasAgent { // the next wave may ask again, and knows the distance
-			t.asking.chosen = slices.DeleteFunc(t.asking.chosen, func(agent *awa.Node) bool { return agent == r.agent })
+		if err != nil && r.mayBeFar && !t.AcceptsPings { // the next wave may ask again, and knows the distance
+			t.inquiryState.chosen = slices.DeleteFunc(t.inquiryState.chosen, func(agent *awa.Node) bool { return agent == r.agent })
 		}
 	}
 }
@@ -288,22 +288,22 @@ func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration
 		ids[i] = t.entry.ID
 	}
 	q := awa.ProbeQuery{Nodes: ids, Within: within, Background: s.scope.background}
-	if r.agent == s.own {
-		return s.w.Probe(ctx, q), nil
+	if r.agent == s.ownEntry {
+		return s.m.Probe(ctx, q), nil
 	}
-	opinions, err := s.w.cfg.Prober.Opinions(ctx, r.agent.Addr(), q)
+	opinions, err := s.m.cfg.OpinionClient.Opinions(ctx, r.agent.Addr(), q)
 	if err != nil {
 		return nil, err
 	}
-	s.wasReplied.Store(true)
+	s.gotOpinions.Store(true)
 	return opinions, nil
 }
 
-// addOpinion adds what an agent has said to a task. The caller holds w.mu.
+// addOpinion adds what an agent has said to a task. The caller holds m.mu.
 func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
-	e.IsHearsay = !t.HasAgent && !agent.HasLabels(t.entry.From())
+	e.IsSecondhand = !t.AcceptsPings && !agent.HasLabels(t.entry.From())
 	switch {
-	case agent == s.own:
+	case agent == s.ownEntry:
 		e.By = ""
 		t.Own = e
 	case s.isWatcher(t, e.By):
@@ -313,28 +313,29 @@ func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
 	}
 }
 
-// addHearsay takes the opinions' word that a witness reaches the node, if only other agents reach that witness. No agent
-// passes hearsay on. The caller holds w.mu.
-func (s *sweep) addHearsay(t *task) {
-	if t.asking == nil {
+// addWitnessReports takes the opinions' word that a witness reaches the node, if only other agents reach that witness.
+// No agent passes hearsay on. The caller holds m.mu.
+func (s *sweep) addWitnessReports(t *task) {
+	if t.inquiryState == nil {
 		return
 	}
-	for _, h := range t.asking.hearsay {
-		agent := s.list.named(h.By)
-		if agent == nil || h.isAway || t.isReached() {
+	for _, h := range t.inquiryState.witnessReports {
+		agent := s.list.nodeNamed(h.By)
+		if agent == nil || h.witnessIsAway || t.isReached() {
 			continue
 		}
-		if _, answers := s.standing(agent); !answers && s.isRelayed(agent) {
+		if _, answers := s.lastAnswerOf(agent); !answers && s.isRelayed(agent) {
 			t.Opinions = append(t.Opinions, h.Evidence)
 		}
 	}
 }
 
-// note keeps what an opinion says besides its result e. It arrived at the time now.
-func (a *asking) note(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
+// noteOpinion keeps what an opinion says besides its result e. It arrived at the time now.
+func (a *inquiryState) noteOpinion(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
 	if o.Witness != "" && o.Witness != e.By {
-		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsHearsay: true, Began: e.Began, Ended: e.Ended}
-		a.hearsay = append(a.hearsay, hearsay{Evidence: answer, isOnly: o.WitnessIsOnly, isAway: o.WitnessIsAway})
+		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsSecondhand: true, Began: e.Began, Ended: e.Ended}
+		a.witnessReports = append(a.witnessReports,
+			witnessReport{Evidence: answer, isOnlyWitness: o.WitnessIsOnly, witnessIsAway: o.WitnessIsAway})
 	}
 	at := now.Add(-o.GoodbyeAgo)
 	if o.Goodbye != nil && (a.goodbye == nil || at.After(a.goodbye.At)) {

@@ -20,9 +20,9 @@ const (
 	maxDeviceError = 80 // bytes
 )
 
-// branchOf returns the agents that may probe a node if it is a branch's device, and otherwise nil.
-func (l *list) branchOf(entry *awa.Node) []*awa.Node {
-	if len(l.outboundOnly) == 0 || entry.Extra[awa.KeyFrom] == nil || entry.Kind() == awa.KindAgent {
+// branchAgentsOf returns the agents that may probe a node if it is a branch's device, and otherwise nil.
+func (l *nodeList) branchAgentsOf(entry *awa.Node) []*awa.Node {
+	if len(l.outboundOnlyAgents) == 0 || entry.Extra[awa.KeyFrom] == nil || entry.Kind() == awa.KindAgent {
 		return nil
 	}
 	key := string(entry.Extra[awa.KeyFrom])
@@ -32,8 +32,8 @@ func (l *list) branchOf(entry *awa.Node) []*awa.Node {
 	var branch []*awa.Node
 	from := entry.From()
 	hasLabels := func(agent *awa.Node) bool { return agent.HasLabels(from) }
-	if !slices.ContainsFunc(l.agents, hasLabels) {
-		for _, agent := range l.outboundOnly {
+	if !slices.ContainsFunc(l.pingableAgents, hasLabels) {
+		for _, agent := range l.outboundOnlyAgents {
 			if hasLabels(agent) {
 				branch = append(branch, agent)
 			}
@@ -44,32 +44,33 @@ func (l *list) branchOf(entry *awa.Node) []*awa.Node {
 }
 
 // probesForBranch reports whether this agent is one of the first probe.Watchers of a device's branch that are able to probe
-// it. The caller holds w.mu.
+// it. The caller holds m.mu.
 func (s *sweep) probesForBranch(t *task) bool {
 	ahead := 0
-	for _, agent := range t.branch {
-		if agent == s.own {
+	for _, agent := range t.branchAgents {
+		if agent == s.ownEntry {
 			return ahead < probe.Watchers
 		}
-		if n := s.w.nodeOf(agent); n == nil || n.LastAnswer() == nil || (!n.evidence.IsDown() && s.reportsOn(n.LastAnswer(), t)) {
+		n := s.m.nodeOf(agent)
+		if n == nil || n.LastAnswer() == nil || (!n.evidence.IsDown() && s.canReportDevice(n.LastAnswer(), t)) {
 			ahead++
 		}
 	}
 	return false
 }
 
-func (s *sweep) reportsOn(agent *awa.Self, t *task) bool {
+func (s *sweep) canReportDevice(agent *awa.Self, t *task) bool {
 	return agent.Knows(awa.KindReported) && s.canJudge(agent, t.kind)
 }
 
 // deviceResults returns the value of awa.Self.Devices.
-func (w *Watcher) deviceResults(l *list) (all []awa.DeviceResult) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for i := range l.nodes {
 		entry := &l.nodes[i]
-		n := w.nodeOf(entry)
-		if n == nil || !n.isReported || !isSameTarget(*n.entry, *entry) || len(all) == maxDevices {
+		n := m.nodeOf(entry)
+		if n == nil || !n.isProbedForBranch || !isSameTarget(*n.entry, *entry) || len(all) == maxDevices {
 			continue
 		}
 		if e := n.evidence.Own(); e != nil {
@@ -84,19 +85,19 @@ func (w *Watcher) deviceResults(l *list) (all []awa.DeviceResult) {
 }
 
 // addBranchOpinions adds the results for a branch's device from the check-ins of online agents. Their verdicts must
-// be decided first. The caller holds w.mu.
+// be decided first. The caller holds m.mu.
 func (s *sweep) addBranchOpinions(t *task) {
 	var pending []*verdict.Evidence
-	for _, agent := range t.branch {
+	for _, agent := range t.branchAgents {
 		var last verdict.Decision
-		if n := s.w.nodeOf(agent); n != nil {
+		if n := s.m.nodeOf(agent); n != nil {
 			last, _ = n.evidence.Last()
 		}
-		isReporting := last.Verdict == awa.Online && last.Basis.Self != nil && s.reportsOn(last.Basis.Self, t)
+		isReporting := last.Verdict == awa.Online && last.Basis.Self != nil && s.canReportDevice(last.Basis.Self, t)
 		if !isReporting && last.Verdict != "" {
 			continue
 		}
-		if e := s.resultIn(last.Basis, agent, t); e != nil {
+		if e := s.deviceResultIn(last.Basis, agent, t); e != nil {
 			t.Opinions = append(t.Opinions, e)
 		} else if !isReporting || len(last.Basis.Self.Devices) < maxDevices {
 			pending = append(pending, &verdict.Evidence{By: agent.Name, Doubt: verdict.ShortWait})
@@ -108,8 +109,8 @@ func (s *sweep) addBranchOpinions(t *task) {
 	t.node.evidence.Withdraw(func(*verdict.Evidence) bool { return true }) // each check-in has all results
 }
 
-// resultIn returns the result for a device in an agent's check-in, or nil. checkIn may be nil too.
-func (s *sweep) resultIn(checkIn *verdict.Evidence, agent *awa.Node, t *task) *verdict.Evidence {
+// deviceResultIn returns the result for a device in an agent's check-in, or nil. checkIn may be nil too.
+func (s *sweep) deviceResultIn(checkIn *verdict.Evidence, agent *awa.Node, t *task) *verdict.Evidence {
 	if checkIn == nil {
 		return nil
 	}

@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// busySample is the minimum time between two samples of the scheduler.
-	busySample = time.Millisecond
-	// busyFor is how long an overload must last to count. A hundred simultaneous ping timeouts take less.
-	busyFor = 4 * time.Millisecond
-	// busyStale is the sample age after which an overload is no longer assumed to have been continuous.
-	busyStale = 20 * time.Millisecond
+	// loadSampleInterval is the minimum time between two samples of the scheduler.
+	loadSampleInterval = time.Millisecond
+	// minOverloadTime is how long an overload must last to count. A hundred simultaneous ping timeouts take less.
+	minOverloadTime = 4 * time.Millisecond
+	// maxLoadSampleAge is the sample age after which an overload is no longer assumed to have been continuous.
+	maxLoadSampleAge = 20 * time.Millisecond
 )
 
-// processors is the load of this process.
-var processors = loadMeter{queued: queued}
+// processLoad is the load of this process.
+var processLoad = loadMeter{queued: isRunQueueLong}
 
 // loadMeter tracks whether there are more runnable goroutines than the processors can serve.
 type loadMeter struct {
@@ -35,20 +35,20 @@ func (l *loadMeter) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if passed := now.Sub(l.sampledAt); passed >= busySample {
+	if passed := now.Sub(l.sampledAt); passed >= loadSampleInterval {
 		switch {
 		case !l.queued():
 			l.since = time.Time{}
-		case l.since.IsZero() || passed >= busyStale:
+		case l.since.IsZero() || passed >= maxLoadSampleAge:
 			l.since = now
 		}
 		l.sampledAt = now
 	}
-	return !l.since.IsZero() && now.Sub(l.since) >= busyFor
+	return !l.since.IsZero() && now.Sub(l.since) >= minOverloadTime
 }
 
-// queued reports whether more than two goroutines per processor are runnable.
-func queued() bool {
+// isRunQueueLong reports whether more than two goroutines per processor are runnable.
+func isRunQueueLong() bool {
 	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(runnable)
 	return runnable[0].Value.Uint64() > 2*uint64(runtime.GOMAXPROCS(0))

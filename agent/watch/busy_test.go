@@ -56,7 +56,7 @@ func TestQueued(t *testing.T) {
 }
 
 // While this process is busy a ping keeps its permit, and a moment later it continues as usual.
-func TestWatcher_Sweep_busy_for_a_moment(t *testing.T) {
+func TestMonitor_Sweep_busy_for_a_moment(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.setReplies(s.list[0], blackHole)
 		s.cfg.InFlight = 1

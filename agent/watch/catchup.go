@@ -15,11 +15,11 @@ const minAwait = 300 * time.Millisecond
 // lag returns how far our list is behind the newest list of our history that any node reported. Unlike
 // newestState, it trusts a single agent, because the other agents may lack the same change.
 func (s *sweep) lag() (lag diagnosis.Lag) {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	for p := range s.eachPeer {
-		if state := p.self.State; state > s.ours.State+lag.Changes {
-			lag = diagnosis.Lag{Changes: state - s.ours.State, Agent: p.entry.Name, State: state}
+		if state := p.self.State; state > s.self.State+lag.Changes {
+			lag = diagnosis.Lag{Changes: state - s.self.State, Agent: p.entry.Name, State: state}
 		}
 	}
 	return lag
@@ -28,20 +28,20 @@ func (s *sweep) lag() (lag diagnosis.Lag) {
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
 // discards the results of the new or changed nodes, and returns their ids so that they are pinged again. If the
 // list does not arrive, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
+func (m *Monitor) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
 	lag = s.lag()
 	if lag.Changes == 0 || s.shortage() != nil {
 		return nil, diagnosis.Lag{}
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, w.awaitTime(s.scope.due))
+	ctx, cancel := context.WithTimeout(s.ctx, m.listWaitTime(s.scope.deadline))
 	defer cancel()
-	if w.cfg.Await(ctx, lag.State) != nil {
+	if m.cfg.Await(ctx, lag.State) != nil {
 		return nil, lag
 	}
-	list := w.currentList(s.ours.UID)
+	list := m.currentList(s.self.UID)
 	part := s.scope.idsIn(list)
 	for _, n := range list.nodes {
-		if n.Changed <= s.ours.State || (s.scope.isPart && !slices.Contains(part, n.ID)) {
+		if n.Changed <= s.self.State || (s.scope.isPart && !slices.Contains(part, n.ID)) {
 			continue
 		}
 		changed = append(changed, n.ID)
@@ -52,14 +52,14 @@ func (w *Watcher) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
 			break
 		}
 	}
-	s.ours.State = lag.State
+	s.self.State = lag.State
 	return changed, diagnosis.Lag{}
 }
 
-// awaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.
-func (w *Watcher) awaitTime(due time.Time) time.Duration {
+// listWaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.
+func (m *Monitor) listWaitTime(due time.Time) time.Duration {
 	if due.IsZero() {
-		return w.cfg.PingTimeout
+		return m.cfg.PingTimeout
 	}
 	left := max(0, time.Until(due))
 	return min(left, max(left/3, minAwait))

@@ -12,7 +12,7 @@ import (
 )
 
 // A sweep that learns of a newer list uses it, or reports that its own list is outdated.
-func TestWatcher_oldList(t *testing.T) {
+func TestMonitor_oldList(t *testing.T) {
 	const never = time.Hour
 	for name, c := range map[string]struct {
 		after, within time.Duration

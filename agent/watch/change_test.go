@@ -54,7 +54,7 @@ func withTwoNodes(t *testing.T, test func(s *scene)) {
 	})
 }
 
-func TestWatcher_Events_restart(t *testing.T) {
+func TestMonitor_Events_restart(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		since := func(st awa.NodeStatus, want string) { s.want("online since", st.Since.Sub(s.began), want) }
 		since(s.sweepAfter(10, s.restarted("b", "boot1", 4), "10s n2 restarted after 10s away 6s: its agent was restarted"), "6s")
@@ -68,10 +68,10 @@ func TestWatcher_Events_restart(t *testing.T) {
 	})
 }
 
-func TestWatcher_Goodbye(t *testing.T) {
+func TestMonitor_Goodbye(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		for _, uid := range []string{s.list[1].UID, s.list[1].UID, "somebody"} { // it may be sent twice
-			s.w.Goodbye(uid, "a", awa.StopShutdown)
+			s.w.RecordGoodbye(uid, "a", awa.StopShutdown)
 		}
 		s.want("while it answers", s.sweepAfter(0, answers, "0s n2 stopped: by systemd, the server is shutting down").Goodbye, nil)
 		st := s.sweepAfter(1, refuses, "1s n2 offline after 1s: its agent was stopped (by systemd, the server is shutting down)")
@@ -81,7 +81,7 @@ func TestWatcher_Goodbye(t *testing.T) {
 	})
 }
 
-func TestWatcher_Goodbye_addressOfTemporaryNodeIsReused(t *testing.T) {
+func TestMonitor_Goodbye_addressOfTemporaryNodeIsReused(t *testing.T) {
 	for name, test := range map[string]struct {
 		ephemeral string
 		why       awa.StopReason
@@ -94,7 +94,7 @@ func TestWatcher_Goodbye_addressOfTemporaryNodeIsReused(t *testing.T) {
 		runCase(t, name, 2, func(s *scene) {
 			s.list[1].Ephemeral = test.ephemeral
 			s.sweepAfter(0, s.restarted("a", "boot1", 3600))
-			s.w.Goodbye(s.list[1].UID, "a", test.why)
+			s.w.RecordGoodbye(s.list[1].UID, "a", test.why)
 			s.answerAs(s.list[1], awa.Self{UID: observer.UID[1:] + "0", Name: "next"})
 			st := s.sweep()[1]
 			s.want("verdict", st.Verdict, test.want)
@@ -104,30 +104,30 @@ func TestWatcher_Goodbye_addressOfTemporaryNodeIsReused(t *testing.T) {
 }
 
 // An agent that announces a restart gets a grace period before it is reported offline.
-func TestWatcher_Goodbye_restart(t *testing.T) {
+func TestMonitor_Goodbye_restart(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		advance(10 * time.Second)
-		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
+		s.w.RecordGoodbye(s.list[1].UID, "a", awa.StopRestart)
 		s.sweepAfter(0, refuses, "10s "+stopped)
 		s.want("asked live", s.sweepAfter(20, refuses).Verdict, awa.Offline)
 		s.sweepAfter(5, s.restarted("b", "boot1", 1), "35s n2 restarted after 10s away 25s: its agent was restarted")
 
 		// A second goodbye doesn't extend the grace period.
-		s.w.Goodbye(s.list[1].UID, "b", awa.StopRestart)
+		s.w.RecordGoodbye(s.list[1].UID, "b", awa.StopRestart)
 		s.sweepAfter(5, refuses, "35s "+stopped)
 		s.sweepAfter(20, refuses)
-		s.w.Goodbye(s.list[1].UID, "b2", awa.StopRestart)
+		s.w.RecordGoodbye(s.list[1].UID, "b2", awa.StopRestart)
 		s.sweepAfter(10, refuses, "40s n2 offline after 5s: "+notRestarted)
 		s.sweepAfter(10, s.restarted("c", "boot1", 1), "1m20s n2 restarted after 40s: its agent was restarted")
 
 		// If the same process answers again, that was an outage and not a restart.
-		s.w.Goodbye(s.list[1].UID, "c", awa.StopRestart)
+		s.w.RecordGoodbye(s.list[1].UID, "c", awa.StopRestart)
 		s.sweepAfter(10, refuses, "1m20s "+stopped)
 		s.sweepAfter(10, answers, "1m30s n2 offline after 10s: "+notRestarted, "1m40s n2 online after 10s")
 	})
 }
 
-func TestWatcher_Flapping(t *testing.T) {
+func TestMonitor_Flapping(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		s.sweepAfter(5, refuses, "5s n2 offline after 5s: "+down)
 		s.sweepAfter(5, answers, "10s n2 online after 5s")
@@ -146,7 +146,7 @@ func TestWatcher_Flapping(t *testing.T) {
 }
 
 // Six changes in ten minutes are flapping.
-func TestWatcher_Flapping_window(t *testing.T) {
+func TestMonitor_Flapping_window(t *testing.T) {
 	for span, changes := range map[time.Duration]int{10 * time.Minute: 6, 10*time.Minute + 5: 0} {
 		withTwoNodes(t, func(s *scene) {
 			for i := range 6 {
@@ -160,7 +160,7 @@ func TestWatcher_Flapping_window(t *testing.T) {
 }
 
 // An agent that keeps crashing is flapping too. It settles if it finally stays offline.
-func TestWatcher_Flapping_restarts(t *testing.T) {
+func TestMonitor_Flapping_restarts(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		for i := range 10 {
 			advance(5 * time.Second)
@@ -176,14 +176,14 @@ func TestWatcher_Flapping_restarts(t *testing.T) {
 }
 
 // While a node is flapping, an announced restart counts as away only for as long as it takes.
-func TestWatcher_Flapping_goodbye(t *testing.T) {
+func TestMonitor_Flapping_goodbye(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		for i := range 6 {
 			s.setReplies(s.list[1], []reply{refuses, answers}[i%2])
 			s.sweep()
 		}
 		advance(time.Minute)
-		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
+		s.w.RecordGoodbye(s.list[1].UID, "a", awa.StopRestart)
 		s.events = nil
 		s.sweepAfter(0, refuses)
 		s.sweepAfter(5, s.restarted("b", "boot1", 1))
@@ -192,11 +192,11 @@ func TestWatcher_Flapping_goodbye(t *testing.T) {
 }
 
 // An administrator who restarts an agent or reboots its server again and again doesn't make it flap.
-func TestWatcher_Flapping_announced(t *testing.T) {
+func TestMonitor_Flapping_announced(t *testing.T) {
 	for _, reason := range []awa.StopReason{awa.StopRestart, awa.StopReboot, awa.StopSignal} {
 		withTwoNodes(t, func(s *scene) {
 			for i := range 10 {
-				s.w.Goodbye(s.list[1].UID, s.selfs[s.list[1].Addr()].Instance, reason)
+				s.w.RecordGoodbye(s.list[1].UID, s.selfs[s.list[1].Addr()].Instance, reason)
 				if i%2 == 0 { // otherwise it is back before the next sweep
 					s.setReplies(s.list[1], refuses)
 					s.sweep()
@@ -210,7 +210,7 @@ func TestWatcher_Flapping_announced(t *testing.T) {
 }
 
 // A local check flaps, and settles, by the rule for nodes.
-func TestWatcher_Flapping_check(t *testing.T) {
+func TestMonitor_Flapping_check(t *testing.T) {
 	withCluster(t, 1, func(s *scene) {
 		reports := func(state awa.CheckState) awa.CheckResult {
 			self := selfOf(s.list[0])
@@ -233,9 +233,9 @@ func TestWatcher_Flapping_check(t *testing.T) {
 	})
 }
 
-// A Watcher remembers verdicts across its own restart. A node that doesn't return from its restart is reported once, even
+// A Monitor remembers verdicts across its own restart. A node that doesn't return from its restart is reported once, even
 // if this agent restarted meanwhile, for example during a cluster-wide upgrade.
-func TestWatcher_Events_after_a_restart(t *testing.T) {
+func TestMonitor_Events_after_a_restart(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		life := func(seconds time.Duration, events ...string) awa.NodeStatus {
 			s.Helper()
@@ -247,7 +247,7 @@ func TestWatcher_Events_after_a_restart(t *testing.T) {
 		life(10)
 		s.restarted("b", "boot2", 5)
 		life(10, "10s n2 rebooted after 10s: its server was rebooted")
-		s.watcher().Goodbye(s.list[1].UID, "b", awa.StopRestart)
+		s.watcher().RecordGoodbye(s.list[1].UID, "b", awa.StopRestart)
 		s.setReplies(s.list[1], refuses)
 		life(10, "20s "+stopped)
 		life(60, "30s n2 offline after 25s: "+notRestarted)

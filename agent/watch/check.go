@@ -12,12 +12,12 @@ import (
 // A check is a sweep that a caller waits for.
 
 const (
-	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
-	longSweep = 10
-	// maxTimed limits the concurrent checks of all nodes for callers with different time limits.
-	maxTimed = 8
-	// maxNamed limits the concurrent checks of some nodes.
-	maxNamed = 256
+	// maxSweepTimeouts is how many ping timeouts a sweep of the longest list takes at most.
+	maxSweepTimeouts = 10
+	// maxTimedChecks limits the concurrent checks of all nodes for callers with different time limits.
+	maxTimedChecks = 8
+	// maxNamedChecks limits the concurrent checks of some nodes.
+	maxNamedChecks = 256
 	// sampleSize is how many agents stand for the rest of the list in a check of some nodes.
 	sampleSize = 12
 	// answerTimePerNode is how long it takes to record, encode and send the status of one node on a busy server.
@@ -27,15 +27,15 @@ const (
 // SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
 // current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
 // caller's time limit, or 0 for none. Nodes that can't be pinged in time have what the background sweeps know, or
-// else are awa.Unjudged. While maxTimed sweeps with a limit are running, further callers get a sweep without a limit.
-func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
-	within = w.roundTimeLimit(within)
+// else are awa.Unjudged. While maxTimedChecks sweeps with a limit are running, further callers get a sweep without a limit.
+func (m *Monitor) SweepShared(state uint64, within time.Duration) Result {
+	within = m.roundTimeLimit(within)
 	if within > 0 {
-		if result, ok := w.joinSweep(fmt.Sprint(state), within, scope{}, w.timed); ok {
+		if result, ok := m.joinSweep(fmt.Sprint(state), within, scope{}, m.timedCheckSlots); ok {
 			return result
 		}
 	}
-	result, _ := w.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	result, _ := m.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
 	return result
 }
 
@@ -43,34 +43,34 @@ func (w *Watcher) SweepShared(state uint64, within time.Duration) Result {
 // The result can have a few more nodes.
 //
 // Its work doesn't grow with the list, or with the load: it asks a sample of the agents of Run's last sweep, and while
-// maxNamed such checks are running, further callers get what is known without a ping.
-func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration) Result {
+// maxNamedChecks such checks are running, further callers get what is known without a ping.
+func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration) Result {
 	began := time.Now()
-	within = w.roundTimeLimit(within)
-	last := w.Last()
+	within = m.roundTimeLimit(within)
+	last := m.Last()
 	if last.At.IsZero() {
-		return w.SweepShared(state, within)
+		return m.SweepShared(state, within)
 	}
 	key := fmt.Sprint(state, " only ", names)
-	sc := scope{isPart: true, names: names, ids: w.witnessesOf(names), before: last.sample}
-	result, ok := w.joinSweep(key, within, sc, w.named)
+	sc := scope{isPart: true, names: names, ids: m.witnessesOf(names), otherStatuses: last.sample}
+	result, ok := m.joinSweep(key, within, sc, m.namedCheckSlots)
 	if !ok {
 		sc.isCheck = true
-		sc.due = began
-		return w.sweepAndRecord(context.Background(), sc)
+		sc.deadline = began
+		return m.sweepAndRecord(context.Background(), sc)
 	}
 	var left time.Duration
 	if within > 0 {
 		left = within - time.Since(began)
 	}
-	if !result.isUnconfirmed || (within > 0 && left < w.cfg.PingTimeout) {
+	if !result.isUnconfirmed || (within > 0 && left < m.cfg.PingTimeout) {
 		return result
 	}
 	// No agent has replied, so this one may be cut off. Pings of the sample show that, or whom else to ask.
 	for _, st := range last.sample {
 		sc.ids = append(sc.ids, st.Node.ID)
 	}
-	if again, ok := w.joinSweep(key+" and others", w.roundTimeLimit(left), sc, w.named); ok {
+	if again, ok := m.joinSweep(key+" and others", m.roundTimeLimit(left), sc, m.namedCheckSlots); ok {
 		return again
 	}
 	return result
@@ -78,24 +78,24 @@ func (w *Watcher) SweepNamed(state uint64, names []string, within time.Duration)
 
 // witnessesOf returns the ids of the other agents whose opinions keep the named nodes alive. A check pings them too, because
 // an agent's opinion is dropped when it goes offline.
-func (w *Watcher) witnessesOf(names []string) (ids []uint64) {
-	l := w.list.Load()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if l.believes {
-		return w.someContacts(l)
+func (m *Monitor) witnessesOf(names []string) (ids []uint64) {
+	l := m.list.Load()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if l.isOutboundOnly {
+		return m.contactsToAsk(l)
 	}
 	for _, name := range names {
-		entry := l.named(name)
-		if entry == nil || w.nodeOf(entry) == nil {
+		entry := l.nodeNamed(name)
+		if entry == nil || m.nodeOf(entry) == nil {
 			continue
 		}
-		for _, agent := range l.branchOf(entry) {
+		for _, agent := range l.branchAgentsOf(entry) {
 			ids = append(ids, agent.ID)
 		}
-		last, _ := w.nodeOf(entry).evidence.Last()
+		last, _ := m.nodeOf(entry).evidence.Last()
 		for _, e := range last.Opinions {
-			if agent := l.named(e.By); agent != nil && e.IsAnswer() && !e.IsHearsay {
+			if agent := l.nodeNamed(e.By); agent != nil && e.IsAnswer() && !e.IsSecondhand {
 				ids = append(ids, agent.ID)
 			}
 		}
@@ -129,8 +129,8 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 
 // joinSweep returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
 // place in the semaphore slots. ok is false if there is none.
-func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
-	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
+func (m *Monitor) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
+	v, _, _ := m.runningChecks.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
@@ -139,28 +139,28 @@ func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots ch
 		}
 		sc.isCheck = true
 		if within > 0 {
-			sc.due = time.Now().Add(within - w.answerTime(sc, within))
+			sc.deadline = time.Now().Add(within - m.encodingTime(sc, within))
 		}
 		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
-		return w.sweepAndRecord(context.Background(), sc), nil
+		return m.sweepAndRecord(context.Background(), sc), nil
 	})
 	result, ok = v.(Result)
 	return result, ok
 }
 
 // roundTimeLimit rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
-func (w *Watcher) roundTimeLimit(within time.Duration) time.Duration {
+func (m *Monitor) roundTimeLimit(within time.Duration) time.Duration {
 	const step = 100 * time.Millisecond
-	if within >= longSweep*w.cfg.PingTimeout {
+	if within >= maxSweepTimeouts*m.cfg.PingTimeout {
 		return 0
 	}
 	return max(within.Truncate(step), min(within, step))
 }
 
-// answerTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
+// encodingTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
 // the caller's own margin.
-func (w *Watcher) answerTime(sc scope, within time.Duration) time.Duration {
-	nodes := len(w.cfg.Nodes())
+func (m *Monitor) encodingTime(sc scope, within time.Duration) time.Duration {
+	nodes := len(m.cfg.Nodes())
 	if !sc.isWhole() || nodes <= awa.WatchAllMost {
 		return 0
 	}

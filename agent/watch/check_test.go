@@ -20,7 +20,7 @@ func concurrently(n int, f func(i int)) {
 }
 
 // Callers share a sweep if they have the same list and similar time limits. Many different limits cause only a few sweeps.
-func TestWatcher_Shared(t *testing.T) {
+func TestMonitor_Shared(t *testing.T) {
 	for name, c := range map[string]struct {
 		callers, states int
 		within, step    time.Duration // the first caller's time limit, and the increase for each further caller
@@ -49,13 +49,13 @@ func TestWatcher_Shared(t *testing.T) {
 }
 
 // A caller with a time limit gets the results known by then, with second opinions.
-func TestWatcher_Shared_within(t *testing.T) {
+func TestMonitor_Shared_within(t *testing.T) {
 	for within, want := range map[time.Duration]int{
 		ms: 1, 99 * ms: 1, 1200 * ms: 101, 1700 * ms: 101, 2700 * ms: 201, 3000 * ms: 201, 3700 * ms: 301, 20 * time.Second: 500,
 	} {
 		runCase(t, within, 500, func(s *scene) {
 			s.setAllReplies(s.list[1:], blackHole)
-			s.cfg.Prober, s.cfg.InFlight, s.cfg.MaxOpen = &prober{}, 100, 100
+			s.cfg.OpinionClient, s.cfg.InFlight, s.cfg.MaxOpen = &prober{}, 100, 100
 			judged := 0
 			for _, st := range s.watcher().SweepShared(1, within).Nodes {
 				switch {

@@ -46,10 +46,10 @@ type checkIn struct {
 
 // CheckIn records the check-in of an outbound-only agent, and returns when the next one is due. If this agent is
 // stopping, it returns its goodbye at once.
-func (w *Watcher) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
-	l := &w.checkIns
-	if listed := w.list.Load(); listed != nil {
-		l.noteNamesake(self.UID, listed.named(self.Name))
+func (m *Monitor) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
+	l := &m.checkIns
+	if listed := m.list.Load(); listed != nil {
+		l.noteNamesake(self.UID, listed.nodeNamed(self.Name))
 	}
 	l.add(&self, from.IsCopy)
 	select {
@@ -121,8 +121,8 @@ func (l *checkInLog) noteGoodbye(uid, instance string) {
 	}
 }
 
-// of returns an agent's last check-in. ok is false if there is none that still counts.
-func (l *checkInLog) of(uid string) (c checkIn, ok bool) {
+// lastOf returns an agent's last check-in. ok is false if there is none that still counts.
+func (l *checkInLog) lastOf(uid string) (c checkIn, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, ok = l.last[uid]
@@ -138,8 +138,8 @@ func (l *checkInLog) prune() {
 
 // EndCheckIns answers all check-ins from now on at once, with a goodbye unless that is nil. It returns when each
 // outbound-only agent has got the goodbye, or when ctx ends. Call it once, when this agent stops.
-func (w *Watcher) EndCheckIns(ctx context.Context, goodbye *awa.Goodbye) {
-	l := &w.checkIns
+func (m *Monitor) EndCheckIns(ctx context.Context, goodbye *awa.Goodbye) {
+	l := &m.checkIns
 	l.mu.Lock()
 	l.goodbye = goodbye
 	close(l.ended)
@@ -161,15 +161,15 @@ func pollUntil(ctx context.Context, isDone func() bool) {
 	}
 }
 
-// startLooking looks up an outbound-only node's last check-in instead of pinging it. The caller holds p.mu.
-func (p *ping) startLooking() {
-	p.begun++
+// startCheckInLookup looks up an outbound-only node's last check-in instead of pinging it. The caller holds p.mu.
+func (p *ping) startCheckInLookup() {
+	p.startedAttempts++
 	go func() {
 		e := p.s.lookForCheckIn(p.ctx, p.t)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.ended++
-		p.record(&e, attempt{end: time.Now(), at: p.s.w.cfg.Clock()})
+		p.endedAttempts++
+		p.record(&e, attempt{end: time.Now(), at: p.s.m.cfg.Clock()})
 		p.finish()
 	}()
 }
@@ -178,25 +178,25 @@ func (p *ping) startLooking() {
 // the time to find this process after its start or a pause, so a watcher waits for the first check-in.
 func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	if t.IsSelf {
-		return verdict.Evidence{Outcome: verdict.Answered, Self: &s.ours}
+		return verdict.Evidence{Outcome: verdict.Answered, Self: &s.self}
 	}
-	w := s.w
-	w.mu.Lock()
-	w.noteResume()
+	m := s.m
+	m.mu.Lock()
+	m.noteResume()
 	hasOtherReason := t.node.Goodbye != nil || t.node.evidence.IsDown() || t.node.wasOfflineBeforeRestart()
-	isEarly := time.Since(diagnosis.Later(t.node.trackedAt, w.resumedAt)) < verdict.CheckInLasts && !hasOtherReason
-	isWatcher := s.isWatcher(t, s.own.Name)
-	w.mu.Unlock()
+	isEarly := time.Since(diagnosis.Later(t.node.trackedAt, m.resumedAt)) < verdict.CheckInLasts && !hasOtherReason
+	isWatcher := s.isWatcher(t, s.ownEntry.Name)
+	m.mu.Unlock()
 	if isEarly && isWatcher {
 		pollUntil(ctx, func() bool {
-			_, ok := w.checkIns.of(t.entry.UID)
+			_, ok := m.checkIns.lastOf(t.entry.UID)
 			return ok
 		})
 	}
-	c, ok := w.checkIns.of(t.entry.UID)
+	c, ok := m.checkIns.lastOf(t.entry.UID)
 	switch {
 	case ok && !c.hasStopped:
-		e := verdict.OfAnswer(t.entry, c.answer(), s.ours.Cluster)
+		e := verdict.OfAnswer(t.entry, c.answer(), s.self.Cluster)
 		e.Age = max(time.Since(c.at), time.Millisecond)
 		s.addSkew(&e)
 		return e
@@ -207,10 +207,10 @@ func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 }
 
 // noteResume records that this process has resumed after a pause, detected by an overdue background sweep.
-// The caller holds w.mu.
-func (w *Watcher) noteResume() {
-	if !w.due.IsZero() && time.Since(w.due) > checkInEvery && w.resumedAt.Before(w.due) {
-		w.resumedAt = time.Now()
+// The caller holds m.mu.
+func (m *Monitor) noteResume() {
+	if !m.sweepDeadline.IsZero() && time.Since(m.sweepDeadline) > checkInEvery && m.resumedAt.Before(m.sweepDeadline) {
+		m.resumedAt = time.Now()
 	}
 }
 
@@ -221,12 +221,12 @@ func (s *sweep) addSkew(e *verdict.Evidence) {
 		return
 	}
 	e.SkewError = checkInTimeout
-	if skew, _ := skewOf(*e.Self, s.w.cfg.Clock().Add(-e.Age), 0); skew.Abs() > checkInTimeout {
+	if skew, _ := skewOf(*e.Self, s.m.cfg.Clock().Add(-e.Age), 0); skew.Abs() > checkInTimeout {
 		e.Skew = skew
 	}
 }
 
-// stoppedInstance returns verdict.Round.StoppedInstance. The caller holds w.mu.
+// stoppedInstance returns verdict.Round.StoppedInstance. The caller holds m.mu.
 func (t *task) stoppedInstance() string {
 	if goodbye := cmp.Or(t.node.Goodbye, t.othersGoodbye()); goodbye != nil {
 		return goodbye.Instance
@@ -234,11 +234,11 @@ func (t *task) stoppedInstance() string {
 	return ""
 }
 
-// hasListener reports whether an agent answers to which an outbound-only node had a way, by its last check-in. The caller
-// holds w.mu.
-func (s *sweep) hasListener(last *awa.Self) bool {
-	return slices.ContainsFunc(s.list.agents, func(agent *awa.Node) bool {
-		_, answers := s.standing(agent)
+// hasLiveContact reports whether an agent answers to which an outbound-only node had a way, by its last check-in. The caller
+// holds m.mu.
+func (s *sweep) hasLiveContact(last *awa.Self) bool {
+	return slices.ContainsFunc(s.list.pingableAgents, func(agent *awa.Node) bool {
+		_, answers := s.lastAnswerOf(agent)
 		missed := last.NotOnline()
 		isCutOff := len(missed) >= awa.MaxSees && agent.ID > missed[len(missed)-1]
 		return answers && !isCutOff && !slices.Contains(missed, agent.ID)

@@ -16,10 +16,10 @@ import (
 // An agent that only a contact reaches has that contact as its OnlyWitness, which survives a restart.
 
 const (
-	// The pause between two pings of an agent that has never answered doubles up to rareTries, or up to searchTries while
-	// no contact answers.
-	rareTries   = 5 * time.Minute
-	searchTries = 30 * time.Second
+	// The pause between two pings of an agent that has never answered doubles up to maxRetryPause, or up to
+	// maxRetryPauseIsolated while no contact answers.
+	maxRetryPause         = 5 * time.Minute
+	maxRetryPauseIsolated = 30 * time.Second
 	// contactLag is how long a contact may still call a dead agent online, if its packets were getting lost before.
 	contactLag = 30 * time.Second
 	// contactPoll is how often a sweep looks whether a contact has answered.
@@ -28,29 +28,29 @@ const (
 	maxNames = 50
 )
 
-// triesAgent reports whether the sweep pings an agent. The caller holds w.mu.
-func (s *sweep) triesAgent(t *task) bool {
+// pingsPossibleContact reports whether the sweep pings an agent. The caller holds m.mu.
+func (s *sweep) pingsPossibleContact(t *task) bool {
 	n := t.node
-	if !slices.Contains(s.list.listeners(), t.entry) {
+	if !slices.Contains(s.list.possibleContacts(), t.entry) {
 		return false
 	}
 	if n.OnlyWitness == "" || n.evidence.Answer() != nil {
 		return true
 	}
-	longest := rareTries
-	if s.w.last.Isolated {
-		longest = searchTries
+	longest := maxRetryPause
+	if s.m.lastResult.Isolated {
+		longest = maxRetryPauseIsolated
 	}
 	return s.scope.background && s.began.Sub(n.pingedAt()) >= min(n.pingedAt().Sub(n.trackedAt), longest)
 }
 
-// someContacts returns the ids of a few contacts, online ones first. The caller holds w.mu.
-func (w *Watcher) someContacts(l *list) []uint64 {
+// contactsToAsk returns the ids of a few contacts, online ones first. The caller holds m.mu.
+func (m *Monitor) contactsToAsk(l *nodeList) []uint64 {
 	var online, away []uint64
-	for _, agent := range l.listeners() {
-		switch n := w.nodeOf(agent); {
+	for _, agent := range l.possibleContacts() {
+		switch n := m.nodeOf(agent); {
 		case n == nil, n.OnlyWitness != "":
-		case n.isAway():
+		case n.isNotOnline():
 			away = append(away, agent.ID)
 		default:
 			online = append(online, agent.ID)
@@ -60,26 +60,26 @@ func (w *Watcher) someContacts(l *list) []uint64 {
 	return all[:min(len(all), agentsAsked)]
 }
 
-// runBelieving is run for an outbound-only agent.
-func (s *sweep) runBelieving() {
+// runOutboundOnly is run for an outbound-only agent.
+func (s *sweep) runOutboundOnly() {
 	s.pingAll(s.plan())
 	go s.awaitPings()
 	contact := s.awaitContact()
 	theirs := s.fetchVerdicts(contact)
-	<-s.pinged
+	<-s.pingsDone
 
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	lost := s.lostContact()
-	for t := range s.each {
+	for t := range s.eachTask {
 		switch {
-		case t.IsSelf, t.rests:
+		case t.IsSelf, t.isSkipped:
 		case t.Own.IsAnswer(), t.answer() != nil:
 			t.node.OnlyWitness = ""
 		case contact != nil || lost == nil:
-			s.believe(t, theirs[t.entry.ID])
-		case !t.probes || t.node.OnlyWitness != "":
-			t.Belief = verdict.OfLostContact(s.own.Name, lost.Name, time.Now())
+			s.adoptContactVerdict(t, theirs[t.entry.ID])
+		case !t.isProbedHere || t.node.OnlyWitness != "":
+			t.Belief = verdict.OfLostContact(s.ownEntry.Name, lost.Name, time.Now())
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (s *sweep) runBelieving() {
 func (s *sweep) awaitContact() *awa.Node {
 	for wait := askNextAfter; ; wait = contactPoll {
 		select {
-		case <-s.pinged:
+		case <-s.pingsDone:
 			return s.bestContact()
 		case <-time.After(wait):
 		}
@@ -100,10 +100,10 @@ func (s *sweep) awaitContact() *awa.Node {
 
 // bestContact returns the first of the answering contacts that miss the fewest nodes, or nil.
 func (s *sweep) bestContact() *awa.Node {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	var best peer
-	for t := range s.each {
+	for t := range s.eachTask {
 		self := t.answer()
 		if s.isPeer(self) && (best.self == nil || len(self.NotOnline()) < len(best.self.NotOnline())) {
 			best = peer{t.entry, self}
@@ -112,11 +112,11 @@ func (s *sweep) bestContact() *awa.Node {
 	return best.entry
 }
 
-// lostContact returns a contact that is away, preferably one that has said goodbye, or nil. The caller holds w.mu.
+// lostContact returns a contact that is away, preferably one that has said goodbye, or nil. The caller holds m.mu.
 func (s *sweep) lostContact() (lost *awa.Node) {
-	for t := range s.each {
+	for t := range s.eachTask {
 		isAway := t.Own.IsFailure() || (t.Own.IsMiss() && t.node.evidence.IsDown())
-		if t.HasAgent && isAway && t.node.OnlyWitness == "" && (lost == nil || t.node.Goodbye != nil) {
+		if t.AcceptsPings && isAway && t.node.OnlyWitness == "" && (lost == nil || t.node.Goodbye != nil) {
 			lost = t.entry
 		}
 	}
@@ -126,13 +126,13 @@ func (s *sweep) lostContact() (lost *awa.Node) {
 // fetchVerdicts returns a contact's verdicts on the nodes that have not answered yet, by id. contact may be nil.
 func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	var names []string
-	s.w.mu.Lock()
-	for t := range s.each {
-		if !t.IsSelf && !t.rests && !t.Own.IsAnswer() {
+	s.m.mu.Lock()
+	for t := range s.eachTask {
+		if !t.IsSelf && !t.isSkipped && !t.Own.IsAnswer() {
 			names = append(names, t.entry.Name)
 		}
 	}
-	s.w.mu.Unlock()
+	s.m.mu.Unlock()
 	if contact == nil || len(names) == 0 {
 		return nil
 	}
@@ -140,11 +140,11 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 		names = nil
 	}
 	began := time.Now()
-	ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(began.Add(s.w.timing.ProbeTime+s.w.cfg.PingTimeout)))
+	ctx, cancel := context.WithDeadline(s.ctx, s.scope.capByDeadline(began.Add(s.m.timing.ProbeTime+s.m.cfg.PingTimeout)))
 	defer cancel()
-	status, _ := s.w.cfg.Listener.ClusterStatus(ctx, contact.Addr(), s.scope.background, names...) // on error, it is empty
-	if s.scope.background && s.isOverdue(status, contact) {
-		status, _ = s.w.cfg.Listener.ClusterStatus(ctx, contact.Addr(), false, names...)
+	status, _ := s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), s.scope.background, names...) // on error, it is empty
+	if s.scope.background && s.isContactStale(status, contact) {
+		status, _ = s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), false, names...)
 	}
 	all := map[uint64]*verdict.Evidence{}
 	for _, st := range status.Nodes {
@@ -156,28 +156,29 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	return all
 }
 
-// isOverdue reports whether a contact's last background sweep is too old to believe, as after a pause of its process.
-func (s *sweep) isOverdue(status awa.ClusterStatus, contact *awa.Node) bool {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+// isContactStale reports whether a contact's last background sweep is too old to believe, as after a pause of its process.
+func (s *sweep) isContactStale(status awa.ClusterStatus, contact *awa.Node) bool {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	self := s.taskOf(contact.ID).answer() // its clock may differ from this agent's
-	longest := 3 * max(s.w.cfg.Watch, awa.DefaultWatch)
+	longest := 3 * max(s.m.cfg.Watch, awa.DefaultWatch)
 	return self != nil && len(status.Nodes) > 0 && time.UnixMilli(self.TimeMS).Sub(status.SweptAt) > longest
 }
 
-// believe takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller holds w.mu.
-func (s *sweep) believe(t *task, theirs *verdict.Evidence) {
+// adoptContactVerdict takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller
+// holds m.mu.
+func (s *sweep) adoptContactVerdict(t *task, theirs *verdict.Evidence) {
 	last, decidedAt := t.node.evidence.Last()
-	isOwnDevice := t.probes && !t.HasAgent
+	isOwnDevice := t.isProbedHere && !t.AcceptsPings
 	switch {
 	case isOwnDevice && !theirs.IsCertain():
 	case theirs != nil:
 		t.Belief = theirs
-		t.asked().goodbye = theirs.Status.Goodbye
-		if t.HasAgent && t.Own.IsFailure() && theirs.IsAnswer() && !s.wasJustReached(t.node) {
+		t.ensureInquiryState().goodbye = theirs.Status.Goodbye
+		if t.AcceptsPings && t.Own.IsFailure() && theirs.IsAnswer() && !s.wasJustReached(t.node) {
 			t.node.OnlyWitness = theirs.By
 		}
-	case last.Rule == verdict.Believed && s.w.timing.IsFresh(s.began.Sub(decidedAt)):
+	case last.Rule == verdict.Believed && s.m.timing.IsFresh(s.began.Sub(decidedAt)):
 		t.Belief = last.Basis
 	default:
 		t.doubtUnconfirmed()

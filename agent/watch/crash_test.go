@@ -42,7 +42,7 @@ func (s *scene) crashText(st awa.NodeStatus) string {
 	return fmt.Sprint(at, " to ", time.Unix(st.Crash.Back, 0).Sub(s.began))
 }
 
-func TestWatcher_crash_betweenTwoSweeps(t *testing.T) {
+func TestMonitor_crash_betweenTwoSweeps(t *testing.T) {
 	for name, c := range map[string]struct {
 		after, ahead, ago time.Duration
 		want              string
@@ -64,7 +64,7 @@ func TestWatcher_crash_betweenTwoSweeps(t *testing.T) {
 	}
 }
 
-func TestWatcher_crash_afterOutage(t *testing.T) {
+func TestMonitor_crash_afterOutage(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		s.sweepAfter(5, refuses, "5s n2 offline after 5s: "+down)
 		advance(235 * time.Second)
@@ -79,7 +79,7 @@ func TestWatcher_crash_afterOutage(t *testing.T) {
 	})
 }
 
-func TestWatcher_crash_maintenanceDismissesIt(t *testing.T) {
+func TestMonitor_crash_maintenanceDismissesIt(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		s.list[1].Maintenance = time.Now().Add(time.Hour).Format(time.RFC3339)
 		s.crash(s.list[1], "boot2", 0, 0)
@@ -91,10 +91,10 @@ func TestWatcher_crash_maintenanceDismissesIt(t *testing.T) {
 	})
 }
 
-func TestWatcher_Events_killedAndAnnounced(t *testing.T) {
+func TestMonitor_Events_killedAndAnnounced(t *testing.T) {
 	withTwoNodes(t, func(s *scene) {
 		last := func() awa.Event { return s.events[len(s.events)-1] }
-		s.w.Goodbye(s.list[1].UID, "a", awa.StopReboot)
+		s.w.RecordGoodbye(s.list[1].UID, "a", awa.StopReboot)
 		s.restarted("b", "boot2", 0)
 		s.sweep()
 		s.want("stop reason", last().StopReason, awa.StopReboot)
@@ -107,7 +107,7 @@ func TestWatcher_Events_killedAndAnnounced(t *testing.T) {
 	})
 }
 
-func TestWatcher_crash_inALongList(t *testing.T) {
+func TestMonitor_crash_inALongList(t *testing.T) {
 	withCluster(t, 500, func(s *scene) {
 		mine, outside := s.resetReports()
 		rack := outside[:60] // more than one sweep pings

@@ -1,8 +1,8 @@
 // Package watch collects evidence about the nodes of a cluster, has package verdict judge it, and has package history
 // record what happened to each node. This package is for the agent only.
 //
-// The caller supplies the network calls (Config.Pinger, Config.Prober, Config.Agentless), handles the list state in each
-// answer (Config.Heard), and stores what must survive a restart (Memory).
+// The caller supplies the network calls (Config.Pinger, Config.OpinionClient, Config.Agentless), handles the list state
+// in each answer (Config.Heard), and stores what must survive a restart (Memory).
 //
 // # Sweeps
 //
@@ -68,7 +68,7 @@
 //   - it has answered this process at its present address, or
 //   - it is in the shares of two agents that have answered, and have had time to ping it, and no agent calls it ailing.
 //
-// The other nodes are therefore pinged first (inOrder). A timeout that overload can explain counts as a lack of time,
+// The other nodes are therefore pinged first (inPingOrder). A timeout that overload can explain counts as a lack of time,
 // unless another agent confirms it.
 //
 // # Invariants
@@ -81,7 +81,7 @@
 //   - A sweep never silently uses an outdated list. If it hears of a newer list, it waits for one ping timeout or a
 //     third of its caller's remaining time, and pings the new or changed nodes. If the list does not arrive, it
 //     sets Result.Lag.
-//   - A sweep leaves no goroutine behind, though Config.Prober may still await the reply to a canceled question.
+//   - A sweep leaves no goroutine behind, though Config.OpinionClient may still await the reply to a canceled question.
 //   - Durations use the monotonic clock, and skews use Config.Clock. No ordering depends on the wall clock.
 //   - A node's status time changes only when its verdict changes or its agent restarts. It survives restarts of
 //     this agent.

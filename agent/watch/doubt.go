@@ -12,10 +12,11 @@ import (
 // Silence can be this agent's fault or the network's. Only this file says so in the evidence, before it is judged.
 
 const (
-	// maxStalled is how many agents may accept a connection and not answer, before this agent suspects its own handshakes.
-	maxStalled = 32
-	// crowdLasts is how long after a crowded check background sweeps expect that another one competes with them.
-	crowdLasts = 5 * time.Second
+	// maxStalledHandshakes is how many agents may accept a connection and not answer, before this agent suspects its
+	// own handshakes.
+	maxStalledHandshakes = 32
+	// overloadLasts is how long after a crowded check background sweeps expect that another one competes with them.
+	overloadLasts = 5 * time.Second
 )
 
 // The evidence of the pings that have no result: one for which there was no time, and one whose repeats are under way.
@@ -26,19 +27,19 @@ var (
 )
 
 // doubtWait marks the silence of a ping whose connection was still being set up, or that was cut short and had too little
-// time for the node's distance. The caller holds w.mu.
+// time for the node's distance. The caller holds m.mu.
 func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 	if a.wasProgressing {
 		e.Doubt = verdict.ShortWait
 	}
-	if !a.isCut {
+	if !a.wasShortened {
 		return
 	}
 	waited := e.Ended.Sub(e.Began)
 	roundTrip, isKnown := t.node.evidence.RoundTrip()
-	enough := s.enoughTime(t.trips() * roundTrip)
+	enough := s.minConclusiveWait(t.maxRoundTrips() * roundTrip)
 	if !isKnown && s.scope.isCheck {
-		enough = s.w.cfg.PingTimeout * 3 / 4 // longer than any round trip
+		enough = s.m.cfg.PingTimeout * 3 / 4 // longer than any round trip
 	}
 	if t.isHurried || waited < enough {
 		e.Doubt = verdict.ShortWait
@@ -50,21 +51,22 @@ func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 
 // doubtOfNoReply returns the doubt of the opinions that a request doesn't bring. It had the time wait, and ended with err.
 func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verdict.Doubt {
-	isTooFar := wait < leastToAsk+verdict.SetUpTrips*r.toAgent+r.toNodes || (r.mayBeFar && !q.s.scope.due.IsZero())
+	needed := minOpinionTime + verdict.SetUpTrips*r.agentRTT + r.nodesTravelTime
+	isTooFar := wait < needed || (r.mayBeFar && !q.s.scope.deadline.IsZero())
 	switch {
 	case errors.Is(err, awa.ErrShortage):
 		return verdict.Shortage
-	case isTooFar, q.isHurried, r.agent == q.s.own:
+	case isTooFar, q.isHurried, r.agent == q.s.ownEntry:
 		return verdict.ShortWait
 	}
 	return verdict.NoDoubt
 }
 
 // doubtOmission marks the opinion that an agent had no time for, if it may be the only one to reach a node without an
-// agent, or if it has just started and still waits for a check-in that it used to get. The caller holds w.mu.
+// agent, or if it has just started and still waits for a check-in that it used to get. The caller holds m.mu.
 func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
 	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
-	if awaitsCheckIn || (!t.HasAgent && !s.hasWitness(t)) {
+	if awaitsCheckIn || (!t.AcceptsPings && !s.hasWitness(t)) {
 		e.Doubt = verdict.ShortWait
 	}
 }
@@ -87,26 +89,27 @@ func (t *task) doubtUnconfirmed() {
 // doubtOpinion is like doubtWait for the silence of an agent that got a time for its ping. Released agents don't allow for
 // the distance themselves.
 func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {
-	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTime(t) {
+	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTimeout(t) {
 		return
 	}
 	last := t.node.evidence.Witness()
-	isTooFar := last != nil && last.By == e.By && within < min(s.enoughTime(t.trips()*last.RTT), s.w.cfg.PingTimeout)
+	isTooFar := last != nil && last.By == e.By &&
+		within < min(s.minConclusiveWait(t.maxRoundTrips()*last.RTT), s.m.cfg.PingTimeout)
 	if t.isHurried || isTooFar {
 		e.Doubt = verdict.ShortWait
 	}
 }
 
-// doubtLoss marks a silence that packet loss can explain. The caller holds w.mu.
+// doubtLoss marks a silence that packet loss can explain. The caller holds m.mu.
 func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
 	if t.node.evidence.Excuses(e) && t.node.Goodbye == nil && s.showsLoss(t) {
 		e.Doubt = verdict.Loss
 	}
 }
 
-// doubtLoneLoss marks the silence of a node that loses this agent's few pings, if the other watchers' opinions got lost
-// too. The caller holds w.mu.
-func (t *task) doubtLoneLoss() {
+// doubtLossWithoutOpinions marks the silence of a node that loses this agent's few pings, if the other watchers'
+// opinions got lost too. The caller holds m.mu.
+func (t *task) doubtLossWithoutOpinions() {
 	lacksOpinions := len(t.Opinions) > 0 && !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain)
 	if t.node.losesPings && lacksOpinions && t.Own.MayBeLoss() && t.node.evidence.Answer() != nil {
 		t.Own = new(*t.Own)
@@ -114,13 +117,13 @@ func (t *task) doubtLoneLoss() {
 	}
 }
 
-// showsLoss reports whether there are signs of packet loss between this agent and a node. The caller holds w.mu.
+// showsLoss reports whether there are signs of packet loss between this agent and a node. The caller holds m.mu.
 func (s *sweep) showsLoss(t *task) bool {
 	if !t.mayFollowUp() {
 		return t.node.losesPings
 	}
 	theirs := t.node.evidence.Answer().Self.Loss
-	isMeasured := losesFrom(theirs, s.ours.Name) || losesFrom(s.ours.Loss, t.entry.Name)
+	isMeasured := losesFrom(theirs, s.self.Name) || losesFrom(s.self.Loss, t.entry.Name)
 	return isMeasured || t.node.evidence.AnswersLate()
 }
 
@@ -138,15 +141,15 @@ func (s *sweep) doubtLoad(wasLate bool) {
 	if len(s.tasks) <= firstPermits && !wasLate {
 		return
 	}
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
-	isCrowded := s.isCrowded()
-	isBesideCheck := s.isShare() && (isCrowded || len(s.w.timed) > 0)
-	if s.scope.due.IsZero() && !isBesideCheck {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	isCrowded := s.isOverloaded()
+	isBesideCheck := s.isShare() && (isCrowded || len(s.m.timedCheckSlots) > 0)
+	if s.scope.deadline.IsZero() && !isBesideCheck {
 		return
 	}
-	isOutage := s.isOutage()
-	for t := range s.each {
+	isOutage := s.isMassOutage()
+	for t := range s.eachTask {
 		if !t.Own.IsFailure() || !t.timedOut() {
 			continue
 		}
@@ -161,23 +164,23 @@ func (s *sweep) doubtLoad(wasLate bool) {
 	}
 }
 
-// isCrowded reports whether a check had more pings to make than this server could manage. For a background sweep, it
+// isOverloaded reports whether a check had more pings to make than this server could manage. For a background sweep, it
 // reports whether a recent check had.
-func (s *sweep) isCrowded() bool {
+func (s *sweep) isOverloaded() bool {
 	if s.scope.background {
-		return time.Since(s.w.crowdedAt) < crowdLasts
+		return time.Since(s.m.overloadedAt) < overloadLasts
 	}
-	isCrowded := s.ranOutOfTime || len(s.where((*task).hasStalled)) > maxStalled
+	isCrowded := s.ranOutOfTime || len(s.tasksWhere((*task).hasStalled)) > maxStalledHandshakes
 	if isCrowded {
-		s.w.crowdedAt = time.Now()
+		s.m.overloadedAt = time.Now()
 	}
 	return isCrowded
 }
 
-// isOutage reports whether more nodes have fallen silent than have answered. Earlier answers then mean nothing.
-func (s *sweep) isOutage() bool {
+// isMassOutage reports whether more nodes have fallen silent than have answered. Earlier answers then mean nothing.
+func (s *sweep) isMassOutage() bool {
 	balance := 0
-	for t := range s.each {
+	for t := range s.eachTask {
 		switch {
 		case t.IsSelf:
 		case t.Own.IsAnswer():

@@ -9,24 +9,24 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// pingSilent starts to send ICMP echo to the servers of the agents that were silent. That tells a firewall or a hung
+// echoSilentAgents starts to send ICMP echo to the servers of the agents that were silent. That tells a firewall or a hung
 // server from one that is off. s.inquiries counts until it is done.
-func (s *sweep) pingSilent() {
-	ping := s.w.cfg.Agentless[awa.KindPing]
-	for t := range s.each {
-		if ping == nil || !t.HasAgent || !t.Own.IsMiss() || t.Own.Symptom != awa.CauseNoAnswer {
+func (s *sweep) echoSilentAgents() {
+	ping := s.m.cfg.Agentless[awa.KindPing]
+	for t := range s.eachTask {
+		if ping == nil || !t.AcceptsPings || !t.Own.IsMiss() || t.Own.Symptom != awa.CauseNoAnswer {
 			continue
 		}
 		if t.IsSelf || t.Own.Doubt == verdict.Loss {
 			continue
 		}
-		within := s.w.cfg.PingTimeout / 2
+		within := s.m.cfg.PingTimeout / 2
 		if t.isHurried {
-			within = min(within, hurriedOpinions)
+			within = min(within, hurriedOpinionTimeout)
 		}
-		ctx, cancel := context.WithDeadline(s.ctx, s.scope.limit(time.Now().Add(within)))
+		ctx, cancel := context.WithDeadline(s.ctx, s.scope.capByDeadline(time.Now().Add(within)))
 		s.inquiries.Add(1)
-		call := probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: len(s.list.agents)}
+		call := probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: len(s.list.pingableAgents)}
 		ping(ctx, call, func(r probe.Result) {
 			defer s.inquiries.Done()
 			cancel()

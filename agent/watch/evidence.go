@@ -13,14 +13,14 @@ import (
 
 // What a ping has found, as evidence.
 
-// pinged records the attempt that decides the ping of an agent.
-func (p *ping) pinged(a attempt) {
+// recordAttempt records the attempt that decides the ping of an agent.
+func (p *ping) recordAttempt(a attempt) {
 	if a.err != nil {
-		p.missed(verdict.OfError(a.err), a)
+		p.recordMiss(verdict.OfError(a.err), a)
 		return
 	}
 	s, t := p.s, p.t
-	e := verdict.OfAnswer(t.entry, a.self, s.ours.Cluster)
+	e := verdict.OfAnswer(t.entry, a.self, s.self.Cluster)
 	if e.IsAnswer() {
 		e.RTT = a.rtt
 		e.Skew, e.SkewError = skewOf(*a.self, a.at, a.rtt)
@@ -29,17 +29,17 @@ func (p *ping) pinged(a attempt) {
 		}
 	}
 	// A restored server has another uid. It calls the other agents, but can't call an outbound-only one.
-	mayBeRestored := s.list.believes && a.self.Cluster == s.ours.Cluster
+	mayBeRestored := s.list.isOutboundOnly && a.self.Cluster == s.self.Cluster
 	if e.IsAnswer() || mayBeRestored {
-		s.w.cfg.Heard(*t.entry, *a.self)
+		s.m.cfg.Heard(*t.entry, *a.self)
 	}
 	p.record(&e, a)
 }
 
-// probed records the result of a prober.
-func (p *ping) probed(r probe.Result) {
+// recordProbe records the result of a prober.
+func (p *ping) recordProbe(r probe.Result) {
 	s, t := p.s, p.t
-	if r.Err != nil && s.w.cfg.AwaitsLookup(t.entry.Host) { // so nothing was sent
+	if r.Err != nil && s.m.cfg.AwaitsLookup(t.entry.Host) { // so nothing was sent
 		r = probe.Result{Err: probe.ErrNotYet}
 	}
 	if r.InDoubt && !s.doubtsRefusal(t) {
@@ -49,10 +49,10 @@ func (p *ping) probed(r probe.Result) {
 		s.noteLoss(t, r)
 	}
 	r.IsOverdue = r.IsOverdue && !s.scope.background // the next sweep gets the result of the repeats
-	a := attempt{err: r.Err, end: time.Now(), at: s.w.cfg.Clock(), late: awa.IsTimeout(r.Err)}
+	a := attempt{err: r.Err, end: time.Now(), at: s.m.cfg.Clock(), timedOut: awa.IsTimeout(r.Err)}
 	e := evidenceOf(r)
 	if r.Err != nil {
-		p.missed(e, a)
+		p.recordMiss(e, a)
 		return
 	}
 	p.record(&e, a)
@@ -61,9 +61,9 @@ func (p *ping) probed(r probe.Result) {
 // doubtsRefusal reports whether this agent may take the first refusal of a port for a rate limit. Only one that has just
 // reached the node may, because otherwise its last success can be from before the outage.
 func (s *sweep) doubtsRefusal(t *task) bool {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
-	return s.isWitness(t) && s.w.timing.IsFresh(s.began.Sub(t.node.evidence.Own().Ended))
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	return s.isWitness(t) && s.m.timing.IsFresh(s.began.Sub(t.node.evidence.Own().Ended))
 }
 
 func evidenceOf(r probe.Result) verdict.Evidence {
@@ -85,19 +85,19 @@ func evidenceOf(r probe.Result) verdict.Evidence {
 	return e
 }
 
-// missed records a ping that got no answer.
-func (p *ping) missed(e verdict.Evidence, a attempt) {
-	wasShortened := p.timeout < p.s.fullTime(p.t) && a.end.Sub(p.began) >= p.timeout
+// recordMiss records a ping that got no answer.
+func (p *ping) recordMiss(e verdict.Evidence, a attempt) {
+	wasShortened := p.timeout < p.s.fullTimeout(p.t) && a.end.Sub(p.began) >= p.timeout
 	switch {
 	case e.Doubt == verdict.Shortage:
 		p.s.noteShortage(a.err)
 	case e.Outcome == verdict.NotTried && wasShortened: // there was no time to send
 		e = *notStarted
-	case p.s.cutShort(a.end) && a.end.Sub(p.began) < p.timeout: // the caller gave up
+	case p.s.isCanceledAt(a.end) && a.end.Sub(p.began) < p.timeout: // the caller gave up
 		e = *notStarted
-	case a.late: // whichever error ended it
+	case a.timedOut: // whichever error ended it
 		e.Outcome = verdict.Silent
-		a.isCut = wasShortened
+		a.wasShortened = wasShortened
 		if _, namesServer := errors.AsType[*awa.NameServerError](a.err); !namesServer {
 			e.Symptom = awa.CauseOf(&awa.PingError{Stage: e.Stage, Err: context.DeadlineExceeded})
 			e.Error = awa.NoAnswerWithin + p.timeout.Round(time.Millisecond).String()
@@ -114,22 +114,22 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	s, t := p.s, p.t
 	e.Began, e.Ended = p.began, a.end
 	took := e.Ended.Sub(e.Began)
-	isOwnDelay := !t.HasAgent || (e.IsAnswer() && took >= verdict.ResendDelay && s.w.cfg.Busy())
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	isOwnDelay := !t.AcceptsPings || (e.IsAnswer() && took >= verdict.ResendDelay && s.m.cfg.Busy())
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	s.doubtWait(t, e, a)
-	decides := !s.scope.onlyObserves || !t.HasAgent
+	decides := !s.scope.onlyObserves || !t.AcceptsPings
 	if decides {
 		s.doubtLoss(t, e)
 	}
 	wasSilent := t.node.evidence.IsSilent()
 	t.node.evidence.Note(e, isOwnDelay)
-	s.w.planFollowUps(t, e, wasSilent, decides)
+	s.m.planFollowUps(t, e, wasSilent, decides)
 	switch {
 	case e.IsAnswer():
-		t.node.failure = nil
-	case t.kind == awa.KindTCP && e.IsFailure() && (!a.isCut || took >= s.fullTime(t)/2):
-		t.node.failure = e
+		t.node.portFailure = nil
+	case t.kind == awa.KindTCP && e.IsFailure() && (!a.wasShortened || took >= s.fullTimeout(t)/2):
+		t.node.portFailure = e
 	}
 	t.Own = e
 	t.endedAt = a.at

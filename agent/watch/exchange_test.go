@@ -8,7 +8,7 @@ import (
 )
 
 // The skew compares the two clocks at the midpoint of the round trip.
-func TestWatcher_Sweep_skew(t *testing.T) {
+func TestMonitor_Sweep_skew(t *testing.T) {
 	for name, c := range map[string]struct {
 		ours, theirs time.Duration // ahead of the true time
 		rtt          time.Duration
@@ -34,7 +34,7 @@ func TestWatcher_Sweep_skew(t *testing.T) {
 }
 
 // Behind counts from the newest list that this agent has or that two other agents report.
-func TestWatcher_Sweep_newest(t *testing.T) {
+func TestMonitor_Sweep_newest(t *testing.T) {
 	const absurd = uint64(awa.MaxNumber)
 	for name, c := range map[string]struct {
 		ours   uint64
@@ -64,7 +64,7 @@ func TestWatcher_Sweep_newest(t *testing.T) {
 	}
 }
 
-func TestWatcher_isolated(t *testing.T) {
+func TestMonitor_isolated(t *testing.T) {
 	for name, c := range map[string]struct {
 		replies []reply // the first one is our own
 		want    bool

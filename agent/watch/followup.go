@@ -15,22 +15,22 @@ import (
 const (
 	// followUpEvery is the time between two rounds of follow-ups. Some fifty rounds fit into what is left of the grace.
 	followUpEvery = 250 * time.Millisecond
-	// searchTime is how long a node without late answers is followed up when a silence begins, and when it ends. That
+	// lossSearchTime is how long a node without late answers is followed up when a silence begins, and when it ends. That
 	// changes no verdict, but finds the signs of a loss that has just begun.
-	searchTime = 3 * time.Second
+	lossSearchTime = 3 * time.Second
 	// maxFollowUps limits the pings of a round, which also takes at most one in followUpShare of Config.MaxOpen.
 	maxFollowUps  = 32
 	followUpShare = 32
 )
 
-// mayFollowUp reports whether a node has another agent that has answered before. The caller holds w.mu.
+// mayFollowUp reports whether a node has another agent that has answered before. The caller holds m.mu.
 func (t *task) mayFollowUp() bool {
-	return !t.IsSelf && t.HasAgent && t.node.evidence.Answer() != nil
+	return !t.IsSelf && t.AcceptsPings && t.node.evidence.Answer() != nil
 }
 
 // planFollowUps starts or ends the follow-ups of a node after a ping. wasSilent is set if the ping before got no answer,
-// and decides if a verdict depends on this one. The caller holds w.mu.
-func (w *Watcher) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides bool) {
+// and decides if a verdict depends on this one. The caller holds m.mu.
+func (m *Monitor) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides bool) {
 	n := t.node
 	// A hung agent would have to accept the connections.
 	fallsSilent := decides && e.IsFailure() && e.Symptom == awa.CauseNoAnswer && !n.evidence.HasFailed()
@@ -39,23 +39,23 @@ func (w *Watcher) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides
 	case e.IsAnswer() && n.evidence.AnswersLate(), e.IsFailure() && !e.MayBeLoss():
 		n.followUntil = time.Time{}
 	case e.Doubt == verdict.Loss:
-		w.followUp(n, n.evidence.Answer().Ended.Add(verdict.LossGrace))
+		m.followUp(n, n.evidence.Answer().Ended.Add(verdict.LossGrace))
 	case e.IsAnswer() && wasSilent, fallsSilent && !n.followUntil.After(e.Began):
-		w.followUp(n, e.Ended.Add(searchTime))
+		m.followUp(n, e.Ended.Add(lossSearchTime))
 	}
 }
 
-// followUp has a node pinged until the given time, unless an answer ends that sooner. The caller holds w.mu.
-func (w *Watcher) followUp(n *node, until time.Time) {
+// followUp has a node pinged until the given time, unless an answer ends that sooner. The caller holds m.mu.
+func (m *Monitor) followUp(n *node, until time.Time) {
 	n.followUntil = until
 	select {
-	case w.unanswered <- struct{}{}:
+	case m.followUpSignal <- struct{}{}:
 	default:
 	}
 }
 
 // keepFollowingUp makes the follow-ups until ctx ends. Rounds overlap, because a ping takes longer than followUpEvery.
-func (w *Watcher) keepFollowingUp(ctx context.Context) {
+func (m *Monitor) keepFollowingUp(ctx context.Context) {
 	var rounds sync.WaitGroup
 	defer rounds.Wait()
 	var next <-chan time.Time // nil while no node is followed up
@@ -63,27 +63,27 @@ func (w *Watcher) keepFollowingUp(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-w.unanswered:
+		case <-m.followUpSignal:
 			if next != nil {
 				continue
 			}
 		case <-next:
 		}
 		next = nil
-		if ids := w.dueFollowUps(); len(ids) > 0 {
-			rounds.Go(func() { w.pingAgain(ctx, ids) })
+		if ids := m.dueFollowUps(); len(ids) > 0 {
+			rounds.Go(func() { m.pingAgain(ctx, ids) })
 			next = time.After(followUpEvery)
 		}
 	}
 }
 
 // dueFollowUps returns the ids of the nodes for one round. If there are too many, the map's order picks them at random.
-func (w *Watcher) dueFollowUps() (ids []uint64) {
-	most := min(maxFollowUps, max(1, w.cfg.MaxOpen/followUpShare))
+func (m *Monitor) dueFollowUps() (ids []uint64) {
+	most := min(maxFollowUps, max(1, m.cfg.MaxOpen/followUpShare))
 	now := time.Now()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for id, n := range w.nodes {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, n := range m.nodes {
 		if now.Before(n.followUntil) && len(ids) < most {
 			ids = append(ids, id)
 		}
@@ -92,8 +92,8 @@ func (w *Watcher) dueFollowUps() (ids []uint64) {
 }
 
 // pingAgain pings nodes only to add to their records.
-func (w *Watcher) pingAgain(ctx context.Context, ids []uint64) {
-	s := newSweep(ctx, w, scope{isPart: true, ids: ids, onlyObserves: true})
-	s.pingAll(slices.Collect(s.each))
+func (m *Monitor) pingAgain(ctx context.Context, ids []uint64) {
+	s := newSweep(ctx, m, scope{isPart: true, ids: ids, onlyObserves: true})
+	s.pingAll(slices.Collect(s.eachTask))
 	s.awaitPings()
 }

@@ -184,13 +184,14 @@ func TestSweep_silenceIsExcusedBySignsOfLoss(t *testing.T) {
 		"always slow":             {func(s *scene) { s.answerLate(48) }, awa.Offline},
 		"silent for 19 s":         {lateThen(func(*scene) { advance(18 * time.Second) }), awa.Online},
 		"silent for 20 s":         {lateThen(func(*scene) { advance(19 * time.Second) }), awa.Offline},
-		"it said goodbye":         {lateThen(func(s *scene) { s.w.Goodbye(s.list[0].UID, "", awa.StopShutdown) }), awa.Offline},
-		"its link":                {measured(nil, link), awa.Online},
-		"our link":                {measured(link, nil), awa.Online},
-		"the path to it":          {measured(nil, pathFrom(observer.Name)), awa.Online},
-		"the path from it":        {measured(pathFrom("n1"), nil), awa.Online},
-		"other agents' paths":     {measured(pathFrom("n7"), pathFrom("n7")), awa.Offline},
-		"too little loss":         {measured(nil, &awa.Loss{Percent: 1}), awa.Offline},
+		"it said goodbye": {lateThen(func(s *scene) { s.w.RecordGoodbye(s.list[0].UID, "", awa.StopShutdown) }),
+			awa.Offline},
+		"its link":            {measured(nil, link), awa.Online},
+		"our link":            {measured(link, nil), awa.Online},
+		"the path to it":      {measured(nil, pathFrom(observer.Name)), awa.Online},
+		"the path from it":    {measured(pathFrom("n1"), nil), awa.Online},
+		"other agents' paths": {measured(pathFrom("n7"), pathFrom("n7")), awa.Offline},
+		"too little loss":     {measured(nil, &awa.Loss{Percent: 1}), awa.Offline},
 		"this agent was busy": {func(s *scene) {
 			s.cfg.Busy = func() bool { return true }
 			s.answerLate(2)

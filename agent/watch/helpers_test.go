@@ -72,16 +72,16 @@ func countOnline(statuses []awa.NodeStatus) int {
 // advance advances the simulated clock by d.
 func advance(d time.Duration) { <-time.After(d) }
 
-// scene is a Watcher among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
-// Watcher is the observer's, and nobody gives it second opinions.
+// scene is a Monitor among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
+// Monitor is the observer's, and nobody gives it second opinions.
 type scene struct {
 	*testing.T
 	list  []awa.Node
-	self  awa.Self // the identity of the Watcher's agent
+	self  awa.Self // the identity of the Monitor's agent
 	cfg   watch.Config
 	began time.Time
 	log   bytes.Buffer
-	w     *watch.Watcher // see watcher
+	w     *watch.Monitor // see watcher
 
 	mu       sync.Mutex
 	selfs    map[string]awa.Self // by address
@@ -98,16 +98,16 @@ type call struct {
 	fresh bool
 }
 
-// baseConfig returns the Config of a Watcher whose second opinions fail and whose callbacks do nothing.
+// baseConfig returns the Config of a Monitor whose second opinions fail and whose callbacks do nothing.
 func baseConfig() watch.Config {
 	return watch.Config{
-		Prober: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
-		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
-		Heard:  func(awa.Node, awa.Self) {},
-		Always: func() []string { return nil },
-		Busy:   func() bool { return false },
-		Events: func([]awa.Event) {},
-		Swept:  func(watch.Result) {},
+		OpinionClient: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+		Await:     func(context.Context, uint64) error { return context.DeadlineExceeded },
+		Heard:     func(awa.Node, awa.Self) {},
+		VoterUIDs: func() []string { return nil },
+		Busy:      func() bool { return false },
+		Events:    func([]awa.Event) {},
+		Swept:     func(watch.Result) {},
 	}
 }
 
@@ -135,8 +135,8 @@ func runCase(t *testing.T, name any, n int, test func(s *scene)) {
 	t.Run(fmt.Sprint(name), func(t *testing.T) { withCluster(t, n, test) })
 }
 
-// watcher returns the Watcher. Its first call reads s.cfg.
-func (s *scene) watcher() *watch.Watcher {
+// watcher returns the Monitor. Its first call reads s.cfg.
+func (s *scene) watcher() *watch.Monitor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.w == nil {

@@ -9,14 +9,14 @@ import (
 
 // HostNames returns the host names of the nodes, with true for those whose servers may have moved: a node without an
 // agent that is not online, or an agent that calls but doesn't answer, or in whose place something else answers.
-func (w *Watcher) HostNames() map[string]bool {
+func (m *Monitor) HostNames() map[string]bool {
 	mayHaveMoved := map[string]bool{}
-	for _, n := range w.cfg.Nodes() {
-		if isName(n.Host) && !n.IsOutboundOnly() {
+	for _, n := range m.cfg.Nodes() {
+		if isHostName(n.Host) && !n.IsOutboundOnly() {
 			mayHaveMoved[n.Host] = false
 		}
 	}
-	last := w.Last().Nodes
+	last := m.Last().Nodes
 	for i := range last {
 		st := &last[i]
 		isSuspect := st.Verdict != awa.Online && (st.Calls || st.Verdict == awa.Mismatch || st.Node.Kind() != awa.KindAgent)
@@ -33,14 +33,14 @@ func (s *sweep) awaitsLookup(t *task) bool {
 	if t.IsOutboundOnly {
 		return false
 	}
-	if !t.HasAgent {
-		isNewPort := t.kind == awa.KindTCP && t.node.Verdict == "" && isName(t.entry.Host)
-		return isNewPort || s.w.cfg.AwaitsLookup(t.entry.Host)
+	if !t.AcceptsPings {
+		isNewPort := t.kind == awa.KindTCP && t.node.Verdict == "" && isHostName(t.entry.Host)
+		return isNewPort || s.m.cfg.AwaitsLookup(t.entry.Host)
 	}
 	return t.Own != nil && t.Own.Doubt == verdict.ShortWait && t.Own.Stage == awa.StageResolve
 }
 
-func isName(host string) bool {
+func isHostName(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err != nil
 }

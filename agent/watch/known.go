@@ -9,18 +9,18 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What a check knows of the nodes for which it has no time. The caller of each function here holds w.mu.
+// What a check knows of the nodes for which it has no time. The caller of each function here holds m.mu.
 
-// addKnown says in each such task whether an earlier answer is undisputed. If there is none, and the node is in the shares
-// of two agents that have had time to ping it, it adds their reports.
-func (s *sweep) addKnown() {
+// addBackgroundResults says in each such task whether an earlier answer is undisputed. If there is none, and the node
+// is in the shares of two agents that have had time to ping it, it adds their reports.
+func (s *sweep) addBackgroundResults() {
 	if !s.scope.isCheck {
 		return
 	}
-	open := s.where(func(t *task) bool {
-		return t.probes && !t.IsOutboundOnly && !t.Own.IsCertain() && !t.node.isSuspect()
+	open := s.tasksWhere(func(t *task) bool {
+		return t.isProbedHere && !t.IsOutboundOnly && !t.Own.IsCertain() && !t.node.isSuspect()
 	})
-	if len(open) == 0 || s.isOutage() {
+	if len(open) == 0 || s.isMassOutage() {
 		return
 	}
 	heard := s.recentReports()
@@ -30,8 +30,8 @@ func (s *sweep) addKnown() {
 		switch {
 		case heard.missed[t.entry.ID]:
 		case answer != nil:
-			t.IsUndisputed = !isAiling || showsAilment(answer.Self)
-		case t.HasAgent && !isAiling:
+			t.IsUndisputed = !isAiling || showsProblem(answer.Self)
+		case t.AcceptsPings && !isAiling:
 			if age, isCovered := heard.coverage(t.entry); isCovered {
 				t.Report = &verdict.Evidence{Outcome: verdict.Answered, Reporters: minReporters, Ended: s.ended, Age: age}
 			}
@@ -44,15 +44,15 @@ func (s *sweep) freshAnswer(n *node) *verdict.Evidence {
 	if n == nil || n.Goodbye != nil {
 		return nil
 	}
-	return n.evidence.FreshAnswer(s.began, s.w.timing)
+	return n.evidence.FreshAnswer(s.began, s.m.timing)
 }
 
 // recentReports is what the fresh answers of other agents say about the nodes.
 type recentReports struct {
-	missed    map[uint64]bool // the ids in any Self.NotOnline
-	ailing    map[uint64]bool // the ids in any Self.Ailing
-	reporters []reporter      // the newest first
-	settled   uint64          // see listAge
+	missed       map[uint64]bool // the ids in any Self.NotOnline
+	ailing       map[uint64]bool // the ids in any Self.Ailing
+	reporters    []reporter      // the newest first
+	settledState uint64          // see listAge
 }
 
 // reporter is an agent that would have named any node of its share that is away or ailing.
@@ -63,8 +63,8 @@ type reporter struct {
 
 // recentReports collects the reports.
 func (s *sweep) recentReports() *recentReports {
-	w := s.w
-	all := &recentReports{missed: map[uint64]bool{}, ailing: map[uint64]bool{}, settled: w.listAge.settled}
+	m := s.m
+	all := &recentReports{missed: map[uint64]bool{}, ailing: map[uint64]bool{}, settledState: m.listAge.settledState}
 	for self, answeredAt := range s.freshAnswers {
 		for _, id := range self.NotOnline() {
 			all.missed[id] = true
@@ -72,9 +72,10 @@ func (s *sweep) recentReports() *recentReports {
 		for _, id := range self.Ailing {
 			all.ailing[id] = true
 		}
-		sweptAt := answeredAt.Add(-w.cfg.Watch)
-		if s.scope.isWhole() && reportsAll(self) && self.State >= all.settled && w.timing.IsFresh(time.Since(sweptAt)) {
-			all.reporters = append(all.reporters, reporter{awa.WatchShareOf(self.UID, s.agents), sweptAt})
+		sweptAt := answeredAt.Add(-m.cfg.Watch)
+		isCurrent := self.State >= all.settledState && m.timing.IsFresh(time.Since(sweptAt))
+		if s.scope.isWhole() && reportsAllProblems(self) && isCurrent {
+			all.reporters = append(all.reporters, reporter{awa.WatchShareOf(self.UID, s.pingableCount), sweptAt})
 		}
 	}
 	slices.SortFunc(all.reporters, func(a, b reporter) int { return b.sweptAt.Compare(a.sweptAt) })
@@ -87,28 +88,28 @@ func (s *sweep) freshAnswers(yield func(*awa.Self, time.Time) bool) {
 		e := s.freshAnswer(n)
 		return e == nil || n.entry.IsOutboundOnly() || !s.isPeer(e.Self) || yield(e.Self, e.Began)
 	}
-	for t := range s.each {
+	for t := range s.eachTask {
 		if !goesOn(t.node) {
 			return
 		}
 	}
-	for i := range s.scope.before {
-		if !goesOn(s.w.nodeOf(&s.scope.before[i].Node)) {
+	for i := range s.scope.otherStatuses {
+		if !goesOn(s.m.nodeOf(&s.scope.otherStatuses[i].Node)) {
 			return
 		}
 	}
 }
 
-// reportsAll reports whether an answer names every node of the agent's share that is away or ailing. Released agents
+// reportsAllProblems reports whether an answer names every node of the agent's share that is away or ailing. Released agents
 // know neither crashes nor packet loss.
-func reportsAll(self *awa.Self) bool {
+func reportsAllProblems(self *awa.Self) bool {
 	isCut := len(self.NotOnline()) >= awa.MaxSees || len(self.Ailing) >= awa.MaxSees
 	return self.NotOnline() != nil && self.Ping && !isCut
 }
 
 // coverage reports whether n is in the shares of minReporters agents, and returns the age of their results.
 func (r *recentReports) coverage(n *awa.Node) (age time.Duration, isCovered bool) {
-	if n.Changed > r.settled {
+	if n.Changed > r.settledState {
 		return 0, false
 	}
 	found := 0
@@ -129,14 +130,14 @@ const settleSweeps = 3
 
 // listAge tells the nodes that other agents have had time to ping from those that were just added or changed.
 type listAge struct {
-	settled uint64 // a state that the list had settleSweeps ago or earlier, or else at the start
-	next    uint64 // the state at nextAt
-	nextAt  time.Time
+	settledState uint64 // a state that the list had settleSweeps ago or earlier, or else at the start
+	next         uint64 // the state at nextAt
+	nextAt       time.Time
 }
 
 // note records the list's state at the start of a sweep. watch is Config.Watch.
 func (age *listAge) note(state uint64, watch time.Duration) {
-	if age.settled == 0 || time.Since(age.nextAt) >= settleSweeps*watch {
-		*age = listAge{settled: min(cmp.Or(age.next, state), state), next: state, nextAt: time.Now()}
+	if age.settledState == 0 || time.Since(age.nextAt) >= settleSweeps*watch {
+		*age = listAge{settledState: min(cmp.Or(age.next, state), state), next: state, nextAt: time.Now()}
 	}
 }

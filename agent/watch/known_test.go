@@ -20,7 +20,7 @@ import (
 // and needs it for a handshake with each agent that it pings for the first time.
 type coldNet struct {
 	*testing.T
-	w         *watch.Watcher
+	w         *watch.Monitor
 	handshake time.Duration
 	stallsAt  awa.Stage      // where a ping is when it times out in the queue
 	isMute    bool           // no agent gives second opinions
@@ -90,7 +90,7 @@ func (c *coldNet) start(memory watch.Memory) {
 func (c *coldNet) open(memory watch.Memory) {
 	cfg := baseConfig()
 	cfg.Pinger = c
-	cfg.Prober = c
+	cfg.OpinionClient = c
 	cfg.Memory = memory
 	cfg.Busy = func() bool { return c.backlog() > 4*c.handshake }
 	cfg.Nodes = func() []awa.Node {

@@ -39,7 +39,7 @@ func (m *memory) Remember(seen []awa.Sighting, gone []uint64) error {
 }
 
 // If one node is added and another removed at once, Memory stores the new node and deletes the old one.
-func TestWatcher_Memory_replaced(t *testing.T) {
+func TestMonitor_Memory_replaced(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		all, m := s.list, newMemory()
 		s.list, s.cfg.Memory = all[:2], m
@@ -53,7 +53,7 @@ func TestWatcher_Memory_replaced(t *testing.T) {
 }
 
 // A disk that hangs or fails delays no sweep, and a burst of changes becomes one write.
-func TestWatcher_Memory_slow(t *testing.T) {
+func TestMonitor_Memory_slow(t *testing.T) {
 	withCluster(t, 30, func(s *scene) {
 		m := newMemory()
 		s.cfg.Memory, m.hangs, m.err = m, s.began.Add(2*time.Minute), errors.New("input/output error")

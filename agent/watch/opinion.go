@@ -12,24 +12,24 @@ import (
 // Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
 // means Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain
 // result are omitted.
-func (w *Watcher) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
-	ends := time.Now().Add(cmp.Or(q.Within, w.cfg.PingTimeout))
+func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
+	ends := time.Now().Add(cmp.Or(q.Within, m.cfg.PingTimeout))
 	wait, cancel := context.WithDeadline(ctx, ends)
 	defer cancel()
 	all := []awa.Opinion{}
 	select {
-	case w.probeSlots <- struct{}{}:
-		defer func() { <-w.probeSlots }()
+	case m.probeSlots <- struct{}{}:
+		defer func() { <-m.probeSlots }()
 	case <-wait.Done():
 		return all
 	}
-	s := newSweep(ctx, w, scope{isPart: true, ids: q.Nodes, onlyObserves: true, background: q.Background})
+	s := newSweep(ctx, m, scope{isPart: true, ids: q.Nodes, onlyObserves: true, background: q.Background})
 	s.deadline = ends
 	s.pingAll(s.planOpinions())
 	s.awaitPings()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for t := range s.each {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for t := range s.eachTask {
 		if e := t.opinion(); e.IsCertain() {
 			all = append(all, s.opinionFrom(t, e))
 		}
@@ -40,20 +40,20 @@ func (w *Watcher) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 // planOpinions returns the tasks whose nodes this agent must probe to have an opinion. The others get what it passes on:
 // its own recent failure at a port, because all agents ask in every sweep, or else a watcher's opinion.
 func (s *sweep) planOpinions() []*task {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	isRecent := func(e *verdict.Evidence, most time.Duration) bool { return e != nil && s.began.Sub(e.Ended) <= most }
-	return s.where(func(t *task) bool {
+	return s.tasksWhere(func(t *task) bool {
 		last, _ := t.node.evidence.Last()
 		switch {
-		case t.HasAgent, t.IsOutboundOnly:
+		case t.AcceptsPings, t.IsOutboundOnly:
 			return true
-		case !s.own.HasLabels(t.entry.From()):
-			if isRecent(last.Basis, s.w.cfg.Watch+verdict.PassedOnFor) && !last.Basis.IsHearsay {
+		case !s.ownEntry.HasLabels(t.entry.From()):
+			if isRecent(last.Basis, s.m.cfg.Watch+verdict.PassedOnFor) && !last.Basis.IsSecondhand {
 				t.Own = last.Basis
 			}
-		case isRecent(t.node.failure, min(2*s.w.cfg.Watch, verdict.PassedOnFor)):
-			t.Own = t.node.failure
+		case isRecent(t.node.portFailure, min(2*s.m.cfg.Watch, verdict.PassedOnFor)):
+			t.Own = t.node.portFailure
 		default:
 			return true
 		}
@@ -73,7 +73,7 @@ func (t *task) opinion() *verdict.Evidence {
 	return t.Own
 }
 
-// opinionFrom returns evidence for another agent, with the witness or the goodbye that goes with it. The caller holds w.mu.
+// opinionFrom returns evidence for another agent, with the witness or the goodbye that goes with it. The caller holds m.mu.
 func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o := e.Opinion(t.entry.ID)
 	o.Age += max(0, s.began.Sub(e.Ended))
@@ -84,16 +84,16 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 		}
 		return o
 	}
-	if t.node.Verdict == awa.Unreachable || (!t.HasAgent && !t.node.evidence.IsDown()) {
+	if t.node.Verdict == awa.Unreachable || (!t.AcceptsPings && !t.node.evidence.IsDown()) {
 		last, decidedAt := t.node.evidence.Last()
 		o.Witness = s.witnessOf(t)
 		o.WitnessIsOnly = o.Witness != "" && o.Witness == t.node.OnlyWitness
-		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.w.timing.IsFresh(s.began.Sub(decidedAt))
+		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.m.timing.IsFresh(s.began.Sub(decidedAt))
 	}
 	goodbye := t.node.Goodbye
 	if goodbye != nil && (e.Outcome != verdict.WrongAgent || goodbye.IsLeaving(t.entry)) {
 		o.Goodbye = &awa.Goodbye{Reason: goodbye.Reason, Instance: goodbye.Instance}
-		o.GoodbyeAgo = max(0, s.w.cfg.Clock().Sub(goodbye.At))
+		o.GoodbyeAgo = max(0, s.m.cfg.Clock().Sub(goodbye.At))
 	}
 	return o
 }

@@ -54,14 +54,14 @@ func (p *prober) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([
 	return all, nil
 }
 
-// useProber makes the Watcher ask p for second opinions.
+// useProber makes the Monitor ask p for second opinions.
 func (s *scene) useProber(p *prober) *prober {
-	s.cfg.Prober = p
+	s.cfg.OpinionClient = p
 	return p
 }
 
 // A node that failed is unreachable if another agent reaches it. Otherwise this agent's verdict is kept.
-func TestWatcher_Sweep_second_opinion(t *testing.T) {
+func TestMonitor_Sweep_second_opinion(t *testing.T) {
 	both := nodes(3)[1:] // n1 is this agent, and n4 is the node under test
 	n2, n3 := both[:1], both[1:]
 	stranger := reply{stage: awa.StageReply, err: awa.ErrNoAgent}
@@ -93,7 +93,7 @@ func TestWatcher_Sweep_second_opinion(t *testing.T) {
 }
 
 // A sweep takes at most 2.2 ping timeouts, even if the agents that it asks never answer.
-func TestWatcher_Sweep_whole_time(t *testing.T) {
+func TestMonitor_Sweep_whole_time(t *testing.T) {
 	for _, dead := range []int{1, 90, 299} {
 		for _, timeout := range []time.Duration{time.Second, 250 * ms} {
 			runCase(t, fmt.Sprint(dead, " dead at ", timeout), 301, func(s *scene) {
@@ -110,7 +110,7 @@ func TestWatcher_Sweep_whole_time(t *testing.T) {
 
 // Background sweeps ask again after 30 s about a node that stays away. They ask sooner if another agent saw it within 3 s
 // of its first miss: it may have died between that ping and ours. A live sweep always asks.
-func TestWatcher_Run_asks_now_and_then(t *testing.T) {
+func TestMonitor_Run_asks_now_and_then(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.setReplies(s.list[1], refuses)
 		p := s.useProber(&prober{see: s.list})
@@ -134,7 +134,7 @@ func TestWatcher_Run_asks_now_and_then(t *testing.T) {
 }
 
 // An opinion is not reused after its author has said that it misses the node too.
-func TestWatcher_Run_witnessMissesItToo(t *testing.T) {
+func TestMonitor_Run_witnessMissesItToo(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		witness, dying := s.list[0], s.list[1]
 		s.setReplies(dying, refuses)
@@ -149,7 +149,7 @@ func TestWatcher_Run_witnessMissesItToo(t *testing.T) {
 }
 
 // If only one of many agents reaches a node, that agent is among those that are asked.
-func TestWatcher_Sweep_onlyWitness(t *testing.T) {
+func TestMonitor_Sweep_onlyWitness(t *testing.T) {
 	withCluster(t, 9, func(s *scene) {
 		witness, hidden := s.list[0], s.list[8]
 		s.setReplies(hidden, refuses)
@@ -164,7 +164,7 @@ func TestWatcher_Sweep_onlyWitness(t *testing.T) {
 }
 
 // An agent that is stopped while it waits for second opinions reports no change.
-func TestWatcher_Run_stopped_while_it_asks(t *testing.T) {
+func TestMonitor_Run_stopped_while_it_asks(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.setReplies(s.list[1], refuses)
 		p := s.useProber(&prober{see: s.list, after: 500 * ms})
@@ -175,7 +175,7 @@ func TestWatcher_Run_stopped_while_it_asks(t *testing.T) {
 	})
 }
 
-func TestWatcher_Probe(t *testing.T) {
+func TestMonitor_Probe(t *testing.T) {
 	for name, c := range map[string]struct {
 		within, took time.Duration
 		ids          []uint64
@@ -208,11 +208,11 @@ func TestWatcher_Probe(t *testing.T) {
 }
 
 // An agent that calls is running. If no other agent can be asked, only the path from here is known to be cut.
-func TestWatcher_Sweep_callers(t *testing.T) {
+func TestMonitor_Sweep_callers(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.useProber(&prober{})
 		call := func(addr string) {
-			s.watcher().Called(awa.Caller{UID: s.list[0].UID, Addr: addr, Instance: "i", IP: "::ffff:10.0.0.9"})
+			s.watcher().RecordCall(awa.Caller{UID: s.list[0].UID, Addr: addr, Instance: "i", IP: "::ffff:10.0.0.9"})
 			advance(time.Second)
 		}
 		want := func(when string, verdicts ...awa.Verdict) awa.NodeStatus {
@@ -240,7 +240,7 @@ func TestWatcher_Sweep_callers(t *testing.T) {
 }
 
 // A slow agent still calls while a ping waits for it. If its death then breaks the ping, those calls prove nothing.
-func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
+func TestMonitor_Sweep_callDuringFirstMiss(t *testing.T) {
 	for name, c := range map[string]struct {
 		replies   []reply
 		wantCalls bool
@@ -253,7 +253,7 @@ func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
 			s.sweep()
 			s.setReplies(n1, c.replies...)
 			time.AfterFunc(100*time.Millisecond, func() {
-				s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
+				s.watcher().RecordCall(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
 			})
 			s.sweep()
 			advance(time.Second)
@@ -263,7 +263,7 @@ func TestWatcher_Sweep_callDuringFirstMiss(t *testing.T) {
 }
 
 // One ping is lost, the agent calls and dies, and a second ping is refused while the first one still waits.
-func TestWatcher_Sweep_callBeforeRefusal(t *testing.T) {
+func TestMonitor_Sweep_callBeforeRefusal(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		n1, n2 := s.list[0], s.list[1]
 		s.sweep()
@@ -271,7 +271,7 @@ func TestWatcher_Sweep_callBeforeRefusal(t *testing.T) {
 		var sweeps sync.WaitGroup
 		sweeps.Go(func() { s.sweep() })
 		advance(100 * time.Millisecond)
-		s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
+		s.watcher().RecordCall(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "i"})
 		advance(500 * time.Millisecond)
 		s.setReplies(n1, refuses)
 		s.setReplies(n2, blackHole) // so that the first sweep ends first
@@ -281,27 +281,27 @@ func TestWatcher_Sweep_callBeforeRefusal(t *testing.T) {
 	})
 }
 
-func TestWatcher_Sweep_callOfCopyIsNoSignOfLife(t *testing.T) {
+func TestMonitor_Sweep_callOfCopyIsNoSignOfLife(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		n1 := s.list[0]
 		s.setReplies(n1, blackHole)
 		s.sweep()
-		s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "copy", IsCopy: true})
+		s.watcher().RecordCall(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "copy", IsCopy: true})
 		advance(time.Second)
 		s.want("it counts as running", s.sweep()[0].Calls, false)
 	})
 }
 
 // A server that returns from its reboot with a closed port is not rebooting any more.
-func TestWatcher_Sweep_callEndsGoodbye(t *testing.T) {
+func TestMonitor_Sweep_callEndsGoodbye(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		n1 := s.list[0]
 		s.sweep()
-		s.watcher().Goodbye(n1.UID, "old", awa.StopReboot)
+		s.watcher().RecordGoodbye(n1.UID, "old", awa.StopReboot)
 		s.setReplies(n1, blackHole)
 		s.sweep()
 		for instance, wantGoodbye := range []bool{true, false} {
-			s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: []string{"old", "new"}[instance]})
+			s.watcher().RecordCall(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: []string{"old", "new"}[instance]})
 			advance(time.Second)
 			st := s.sweep()[0]
 			s.want("the goodbye lasts", st.Goodbye != nil, wantGoodbye)

@@ -45,9 +45,9 @@ func (q *suspects) next() (id uint64, ok bool) {
 	return id, true
 }
 
-// inOrder yields tasks in the order in which to start their pings. If time may run out, those come first for which
+// inPingOrder yields tasks in the order in which to start their pings. If time may run out, those come first for which
 // no recent result shows them online. That includes the suspects that the sweep's own answers name meanwhile.
-func (s *sweep) inOrder(tasks []*task) iter.Seq[*task] {
+func (s *sweep) inPingOrder(tasks []*task) iter.Seq[*task] {
 	if s.suspects == nil {
 		return slices.Values(tasks)
 	}
@@ -60,7 +60,7 @@ func (s *sweep) inOrder(tasks []*task) iter.Seq[*task] {
 			} else {
 				rest = rest[1:]
 			}
-			isWaiting := t != nil && t.probes && !t.hasStarted
+			isWaiting := t != nil && t.isProbedHere && !t.hasStarted
 			if isWaiting && !yield(t) {
 				return
 			}
@@ -73,12 +73,12 @@ func (s *sweep) inOrder(tasks []*task) iter.Seq[*task] {
 func (s *sweep) byUrgency(tasks []*task) []*task {
 	var urgent []*task
 	others := make([]*task, 0, len(tasks))
-	s.w.mu.Lock()
+	s.m.mu.Lock()
 	for self := range s.freshAnswers {
 		s.suspects.add(self)
 	}
 	for _, t := range tasks {
-		cantBeCovered := t.entry.Changed > s.w.listAge.settled || !t.HasAgent
+		cantBeCovered := t.entry.Changed > s.m.listAge.settledState || !t.AcceptsPings
 		isUnknown := cantBeCovered && s.freshAnswer(t.node) == nil
 		if isUnknown || t.IsSelf || t.node.isSuspect() {
 			urgent = append(urgent, t)
@@ -88,7 +88,7 @@ func (s *sweep) byUrgency(tasks []*task) []*task {
 	}
 	slices.SortFunc(others, func(a, b *task) int { return a.node.pingedAt().Compare(b.node.pingedAt()) })
 	unknown := sort.Search(len(others), func(i int) bool { return s.freshAnswer(others[i].node) != nil })
-	s.w.mu.Unlock()
+	s.m.mu.Unlock()
 	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
 }
 
@@ -96,7 +96,7 @@ func (s *sweep) byUrgency(tasks []*task) []*task {
 // are enough for a verdict on all.
 func (s *sweep) coverFirst(tasks []*task) []*task {
 	var first, rest []*task
-	planned := recentReports{settled: s.ours.State}
+	planned := recentReports{settledState: s.self.State}
 	for _, t := range tasks {
 		if _, isCovered := planned.coverage(t.entry); isCovered {
 			rest = append(rest, t)
@@ -104,7 +104,7 @@ func (s *sweep) coverFirst(tasks []*task) []*task {
 		}
 		first = append(first, t)
 		if t.entry.UID != "" {
-			planned.reporters = append(planned.reporters, reporter{share: awa.WatchShareOf(t.entry.UID, s.agents)})
+			planned.reporters = append(planned.reporters, reporter{share: awa.WatchShareOf(t.entry.UID, s.pingableCount)})
 		}
 	}
 	return append(first, rest...)

@@ -13,13 +13,13 @@ import (
 // An outbound-only agent checks in with each agent that it may reach, in place of that agent's pings. In a long
 // list it keeps to the first awa.WatchAllMost. The pace doesn't depend on Config.Watch, which can differ between agents.
 
-// quickRetry is the pause after a failed check-in with one of the first agents, whom the others ask first. An agent that
-// has restarted waits for the next one.
-const quickRetry = time.Second
+// checkInRetryPause is the pause after a failed check-in with one of the first agents, whom the others ask first. An
+// agent that has restarted waits for the next one.
+const checkInRetryPause = time.Second
 
-// Listener makes the calls of an outbound-only agent. It must be safe for concurrent use.
-type Listener interface {
-	// CheckIn passes self to Watcher.CheckIn of the agent at addr, a host:port, and returns its result. If fresh is set,
+// ContactClient makes the calls of an outbound-only agent. It must be safe for concurrent use.
+type ContactClient interface {
+	// CheckIn passes self to Monitor.CheckIn of the agent at addr, a host:port, and returns its result. If fresh is set,
 	// it must open a new connection. It returns soon after ctx ends.
 	CheckIn(ctx context.Context, addr string, self awa.Self, fresh bool) (*awa.Goodbye, error)
 	// ClusterStatus returns that agent's status of the named nodes, or of all, from its last background sweep if cached is set.
@@ -27,17 +27,17 @@ type Listener interface {
 }
 
 // keepCheckingIn checks in until ctx ends, while the configuration or the list says that this agent is outbound-only.
-func (w *Watcher) keepCheckingIn(ctx context.Context) {
+func (m *Monitor) keepCheckingIn(ctx context.Context) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	var running sync.Map // the uids of the agents that have a loop
-	uid := w.cfg.Self().UID
-	for w.mustCheckIn(uid) {
-		for place, agent := range w.contacts(uid) {
+	uid := m.cfg.Self().UID
+	for m.mustCheckIn(uid) {
+		for place, agent := range m.contacts(uid) {
 			if _, hasLoop := running.LoadOrStore(agent.UID, true); !hasLoop {
 				loops.Go(func() {
 					defer running.Delete(agent.UID)
-					w.checkInWith(ctx, uid, *agent, place < probe.Watchers)
+					m.checkInWith(ctx, uid, *agent, place < probe.Watchers)
 				})
 			}
 		}
@@ -47,46 +47,48 @@ func (w *Watcher) keepCheckingIn(ctx context.Context) {
 	}
 }
 
-func (w *Watcher) mustCheckIn(uid string) bool {
-	return w.cfg.OutboundOnly || w.currentList(uid).believes
+func (m *Monitor) mustCheckIn(uid string) bool {
+	return m.cfg.OutboundOnly || m.currentList(uid).isOutboundOnly
 }
 
-// listeners returns the agents that can be contacts.
-func (l *list) listeners() []*awa.Node { return l.agents[:min(len(l.agents), awa.WatchAllMost)] }
+// possibleContacts returns the agents that can be contacts.
+func (l *nodeList) possibleContacts() []*awa.Node {
+	return l.pingableAgents[:min(len(l.pingableAgents), awa.WatchAllMost)]
+}
 
 // contacts returns the agents with which the agent with a uid checks in.
-func (w *Watcher) contacts(uid string) []*awa.Node {
-	return slices.DeleteFunc(slices.Clone(w.currentList(uid).listeners()), w.isNeverReached)
+func (m *Monitor) contacts(uid string) []*awa.Node {
+	return slices.DeleteFunc(slices.Clone(m.currentList(uid).possibleContacts()), m.isNeverReached)
 }
 
 // isNeverReached reports whether an agent is known to run, and has never answered this process.
-func (w *Watcher) isNeverReached(agent *awa.Node) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := w.nodeOf(agent)
+func (m *Monitor) isNeverReached(agent *awa.Node) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := m.nodeOf(agent)
 	return n != nil && n.OnlyWitness != "" && n.evidence.Answer() == nil
 }
 
 // checkInWith checks in with one agent, until ctx ends or that agent's entry or this agent's setting changes.
-func (w *Watcher) checkInWith(ctx context.Context, uid string, agent awa.Node, isAskedFirst bool) {
+func (m *Monitor) checkInWith(ctx context.Context, uid string, agent awa.Node, isAskedFirst bool) {
 	retry := checkInEvery
 	if isAskedFirst {
-		retry = quickRetry
+		retry = checkInRetryPause
 	}
 	hasFailed := false
-	for w.mustCheckIn(uid) {
-		entry := w.currentList(uid).named(agent.Name)
-		if entry == nil || entry.UID != agent.UID || !isSameTarget(*entry, agent) || w.isNeverReached(entry) {
+	for m.mustCheckIn(uid) {
+		entry := m.currentList(uid).nodeNamed(agent.Name)
+		if entry == nil || entry.UID != agent.UID || !isSameTarget(*entry, agent) || m.isNeverReached(entry) {
 			return
 		}
-		self := w.cfg.Self()
-		self.Devices = w.deviceResults(w.currentList(uid))
+		self := m.cfg.Self()
+		self.Devices = m.deviceResults(m.currentList(uid))
 		began := time.Now()
 		attempt, cancel := context.WithTimeout(ctx, checkInTimeout)
-		goodbye, err := w.cfg.Listener.CheckIn(attempt, agent.Addr(), self, hasFailed)
+		goodbye, err := m.cfg.ContactClient.CheckIn(attempt, agent.Addr(), self, hasFailed)
 		cancel()
 		if goodbye != nil {
-			w.Goodbye(agent.UID, goodbye.Instance, goodbye.Reason)
+			m.RecordGoodbye(agent.UID, goodbye.Instance, goodbye.Reason)
 		}
 		hasFailed = err != nil
 		if !pause(ctx, retry-time.Since(began)) {

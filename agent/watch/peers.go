@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Whom to ask about a node with an agent. The caller of each function here holds w.mu.
+// Whom to ask about a node with an agent. The caller of each function here holds m.mu.
 
 const (
 	// agentsAsked is how many other agents are asked for a second opinion.
@@ -29,14 +29,14 @@ func (p peer) misses(t *task) bool {
 	return found
 }
 
-// choices is what a sweep has worked out about whom to ask. It is only valid until more pings have ended.
-type choices struct {
+// peerChoices is what a sweep has worked out about whom to ask. It is only valid until more pings have ended.
+type peerChoices struct {
 	peers   []peer
 	isAsked map[*awa.Node]bool
 	rosters map[rosterKey]*roster
 }
 
-func (s *sweep) forgetChoices() { s.choices = choices{} }
+func (s *sweep) forgetChoices() { s.choices = peerChoices{} }
 
 // answer returns what the node's agent has said in this sweep, or what stands in for that, or nil.
 func (t *task) answer() *awa.Self {
@@ -52,18 +52,18 @@ func (t *task) answer() *awa.Self {
 
 // isPeer reports whether an answer, which may be nil, is from a peer.
 func (s *sweep) isPeer(self *awa.Self) bool {
-	return self != nil && self.UID != s.ours.UID && s.canJudge(self, awa.KindAgent)
+	return self != nil && self.UID != s.self.UID && s.canJudge(self, awa.KindAgent)
 }
 
 // eachPeer yields the peers of this sweep, and those outside its scope that have answered before.
 func (s *sweep) eachPeer(yield func(peer) bool) {
-	for t := range s.each {
+	for t := range s.eachTask {
 		if self := t.answer(); s.isPeer(self) && !yield(peer{t.entry, self}) {
 			return
 		}
 	}
-	for i := range s.scope.before {
-		st := &s.scope.before[i]
+	for i := range s.scope.otherStatuses {
+		st := &s.scope.otherStatuses[i]
 		at, isListed := indexOf(s.list.nodes, st.Node.ID)
 		isOutside := isListed && s.taskOf(st.Node.ID) == nil && !st.Node.IsOutboundOnly()
 		if isOutside && st.Verdict == awa.Online && s.isPeer(st.Self) && !yield(peer{&s.list.nodes[at], st.Self}) {
@@ -101,7 +101,7 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
 	mayReuse := s.scope.background && len(peers) > 0
-	reachesIt := func(p peer) bool { return reportsAll(p.self) && !p.misses(t) }
+	reachesIt := func(p peer) bool { return reportsAllProblems(p.self) && !p.misses(t) }
 	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.isShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
 	if t.ReusesOpinions || (t.Report.IsFailure() && t.node.Verdict != awa.Unreachable) {
@@ -124,15 +124,15 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 // a node of which nothing is known, it can also be an agent for which a check had too little time. It may be nil.
 func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
-		return s.list.named(last.By)
+		return s.list.nodeNamed(last.By)
 	}
 	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.misses(t) }); i >= 0 {
 		return peers[i].entry
 	}
-	if last, _ := t.node.evidence.Last(); last.Verdict != "" || len(s.list.agents) > awa.WatchAllMost {
+	if last, _ := t.node.evidence.Last(); last.Verdict != "" || len(s.list.pingableAgents) > awa.WatchAllMost {
 		return nil
 	}
-	for _, agent := range s.list.agents {
+	for _, agent := range s.list.pingableAgents {
 		if other := s.taskOf(agent.ID); other != nil && other != t && other.Own != nil && other.Own.Doubt == verdict.ShortWait {
 			return agent
 		}
@@ -146,21 +146,21 @@ func (s *sweep) withdrawOpinions(t *task) {
 
 // isWithdrawn reports whether the agent of an earlier opinion has gone away, or had reached the node and now misses it.
 func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
-	agent := s.list.named(e.By)
+	agent := s.list.nodeNamed(e.By)
 	if agent == nil {
 		return true
 	}
-	self, answers := s.standing(agent)
+	self, answers := s.lastAnswerOf(agent)
 	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.misses(t))
 }
 
-// standing reports whether an agent answers this one, by the latest sweep that has pinged it. One that has never been pinged
-// does. self is its last answer, or nil.
-func (s *sweep) standing(agent *awa.Node) (self *awa.Self, answers bool) {
-	n := s.w.nodeOf(agent)
+// lastAnswerOf reports whether an agent answers this one, by the latest sweep that has pinged it. One that has never
+// been pinged does. self is its last answer, or nil.
+func (s *sweep) lastAnswerOf(agent *awa.Node) (self *awa.Self, answers bool) {
+	n := s.m.nodeOf(agent)
 	switch {
-	case agent == s.own:
-		return &s.ours, true
+	case agent == s.ownEntry:
+		return &s.self, true
 	case n == nil:
 		return nil, true
 	}
@@ -171,19 +171,19 @@ func (s *sweep) standing(agent *awa.Node) (self *awa.Self, answers bool) {
 	if t := s.taskOf(agent.ID); t != nil && t.Own.IsCertain() && !decidedAt.After(t.Own.Ended) {
 		return self, t.Own.IsAnswer()
 	}
-	return self, !n.isAway()
+	return self, !n.isNotOnline()
 }
 
 // canJudge reports whether an agent has our list, and can probe a kind of node.
 func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
-	if agent.Cluster != s.ours.Cluster || agent.History != s.ours.History {
+	if agent.Cluster != s.self.Cluster || agent.History != s.self.History {
 		return false
 	}
 	switch kind {
 	case awa.KindAgent:
 		return true
 	case awa.KindTCP:
-		return agent.TCP || agent.UID == s.ours.UID
+		return agent.TCP || agent.UID == s.self.UID
 	case awa.KindPing:
 		return agent.Ping && !agent.CantPing
 	}

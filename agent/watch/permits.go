@@ -25,22 +25,22 @@ const (
 func (s *sweep) pingAll(tasks []*task) {
 	started := 0
 	defer func() { s.noteUnstarted(tasks, started) }()
-	most := s.w.cfg.InFlight
+	most := s.m.cfg.InFlight
 	granted := min(most, firstPermits)
 	free := granted
 	permit := permitTime
 	returned := make(chan time.Duration, most)
 	ctx := s.ctx // limits when pings may start
-	if !s.lastStart.IsZero() {
+	if !s.pingStartDeadline.IsZero() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, s.lastStart)
+		ctx, cancel = context.WithDeadline(ctx, s.pingStartDeadline)
 		defer cancel()
 	}
 	release := func(next time.Duration) {
-		<-s.w.permits
+		<-s.m.fastPingSlots
 		returned <- next
 	}
-	for t := range s.inOrder(tasks) {
+	for t := range s.inPingOrder(tasks) {
 		if free == 0 {
 			select {
 			case permit = <-returned:
@@ -48,22 +48,22 @@ func (s *sweep) pingAll(tasks []*task) {
 			case <-ctx.Done():
 				return
 			}
-			if granted < most && !s.w.cfg.Busy() {
+			if granted < most && !s.m.cfg.Busy() {
 				granted++
 				free++
 			}
 		}
-		if s.tooSlow() {
+		if s.mustStopPinging() {
 			s.noteShortage(awa.Faultf(awa.ErrShortage, "the open-file limit allows %d pings at once, too few for %d "+
-				"nodes: raise LimitNOFILE= or ulimit -n", s.w.cfg.MaxOpen, len(tasks)))
+				"nodes: raise LimitNOFILE= or ulimit -n", s.m.cfg.MaxOpen, len(tasks)))
 			return
 		}
-		if !s.w.acquire(ctx) {
+		if !s.m.acquirePingSlot(ctx) {
 			return
 		}
 		free--
 		started++
-		s.begin(t, permit, release)
+		s.startPing(t, permit, release)
 	}
 }
 
@@ -72,8 +72,8 @@ func (s *sweep) noteUnstarted(tasks []*task, started int) {
 	if started == len(tasks) {
 		return
 	}
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	s.ranOutOfTime = true
 	for _, t := range tasks {
 		if !t.hasStarted {
@@ -82,27 +82,27 @@ func (s *sweep) noteUnstarted(tasks []*task, started int) {
 	}
 }
 
-// acquire waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
-func (w *Watcher) acquire(ctx context.Context) bool {
+// acquirePingSlot waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
+func (m *Monitor) acquirePingSlot(ctx context.Context) bool {
 	if ctx.Err() != nil { // otherwise select may choose either
 		return false
 	}
 	select {
-	case w.open <- struct{}{}:
+	case m.pendingPingSlots <- struct{}{}:
 	case <-ctx.Done():
 		return false
 	}
 	select {
-	case w.permits <- struct{}{}:
+	case m.fastPingSlots <- struct{}{}:
 		return true
 	case <-ctx.Done():
-		<-w.open
+		<-m.pendingPingSlots
 		return false
 	}
 }
 
-// shorterHold returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
+// shorterPermitTime returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
 // for less time, so a thousand dead nodes cost little more than one.
-func shorterHold(permit time.Duration) time.Duration {
+func shorterPermitTime(permit time.Duration) time.Duration {
 	return max(permit/2, permitTime/64)
 }

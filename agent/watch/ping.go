@@ -15,38 +15,38 @@ import (
 // connection broke. A ping is driven by timer and attempt callbacks instead of a goroutine, because thousands are
 // pending at once during a network outage. A node without an agent gets one attempt, because its prober retries.
 type ping struct {
-	s       *sweep
-	t       *task
-	began   time.Time
-	timeout time.Duration   // how long it may take
-	ctx     context.Context // ends at the timeout or at the first answer
-	cancel  context.CancelFunc
-	hold    time.Duration            // how long it may hold the permit
-	release func(next time.Duration) // returns the permit
-	running *sync.WaitGroup
+	s          *sweep
+	t          *task
+	began      time.Time
+	timeout    time.Duration   // how long it may take
+	ctx        context.Context // ends at the timeout or at the first answer
+	cancel     context.CancelFunc
+	permitTime time.Duration            // how long it may hold the permit
+	release    func(next time.Duration) // returns the permit
+	running    *sync.WaitGroup
 
-	mu       sync.Mutex // guards what follows
-	timer    *time.Timer
-	held     bool       // it still holds the permit
-	begun    int        // attempts started, at most two
-	ended    int        // attempts finished
-	parallel bool       // the second attempt started while the first was running
-	attempts [2]attempt // their results
+	mu              sync.Mutex // guards what follows
+	timer           *time.Timer
+	holdsPermit     bool       // it still holds the permit
+	startedAttempts int        // attempts started, at most two
+	endedAttempts   int        // attempts finished
+	parallel        bool       // the second attempt started while the first was running
+	attempts        [2]attempt // their results
 }
 
-// begin starts the ping of a task. When the ping ends, it gives the task its evidence. Before that it calls
+// startPing starts the ping of a task. When the ping ends, it gives the task its evidence. Before that it calls
 // release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
 // ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
-func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Duration)) {
-	p := &ping{s: s, t: t, began: time.Now(), timeout: s.fullTime(t), hold: hold, held: true, release: release,
+func (s *sweep) startPing(t *task, hold time.Duration, release func(next time.Duration)) {
+	p := &ping{s: s, t: t, began: time.Now(), timeout: s.fullTimeout(t), permitTime: hold, holdsPermit: true, release: release,
 		running: &s.otherPings}
-	if t.HasAgent {
+	if t.AcceptsPings {
 		p.running = &s.agentPings
 	}
 	p.running.Add(1)
 	t.hasStarted = true
 	if t.isHurried {
-		p.timeout = min(p.timeout, hurriedPing)
+		p.timeout = min(p.timeout, hurriedPingTimeout)
 	}
 	if !s.deadline.IsZero() {
 		p.timeout = max(min(p.timeout, s.deadline.Sub(p.began)), 0)
@@ -56,10 +56,10 @@ func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Durati
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(hold, p.onTimer)
 	switch {
-	case t.HasAgent:
+	case t.AcceptsPings:
 		p.startAttempt()
 	case t.IsOutboundOnly:
-		p.startLooking()
+		p.startCheckInLookup()
 	default:
 		p.startProbe()
 	}
@@ -67,26 +67,26 @@ func (s *sweep) begin(t *task, hold time.Duration, release func(next time.Durati
 
 // startProbe begins the only attempt for a node without an agent; the caller holds mu.
 func (p *ping) startProbe() {
-	p.begun++
-	startProbe := p.s.w.cfg.Agentless[p.t.kind]
-	p.s.w.mu.Lock()
-	call := p.s.callFor(p.t)
-	p.s.w.mu.Unlock()
+	p.startedAttempts++
+	startProbe := p.s.m.cfg.Agentless[p.t.kind]
+	p.s.m.mu.Lock()
+	call := p.s.probeCallFor(p.t)
+	p.s.m.mu.Unlock()
 	startProbe(p.ctx, call, func(r probe.Result) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.ended++
-		p.probed(r)
+		p.endedAttempts++
+		p.recordProbe(r)
 		p.finish()
 	})
 }
 
 // startAttempt begins an attempt; the caller holds mu.
 func (p *ping) startAttempt() {
-	n := p.begun
+	n := p.startedAttempts
 	start := time.Now()
-	p.begun++
-	p.s.send(p.ctx, p.t.entry, n > 0, func(self awa.Self, err error) {
+	p.startedAttempts++
+	p.s.sendPing(p.ctx, p.t.entry, n > 0, func(self awa.Self, err error) {
 		p.endAttempt(n, p.awaitOvertime(start, self, err))
 	})
 }
@@ -95,26 +95,26 @@ func (p *ping) startAttempt() {
 func (p *ping) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	w := p.s.w
-	mayRetry := p.begun == 1 && p.t.HasAgent
-	if p.ended == p.begun {
+	m := p.s.m
+	mayRetry := p.startedAttempts == 1 && p.t.AcceptsPings
+	if p.endedAttempts == p.startedAttempts {
 		return // the ping has ended
 	}
-	if !p.held && !mayRetry {
+	if !p.holdsPermit && !mayRetry {
 		return // it can only wait for its answer
 	}
-	isBusy := w.cfg.Busy()
+	isBusy := m.cfg.Busy()
 	p.t.wasBusy = isBusy && mayRetry
 	switch {
 	case isBusy:
 		p.timer.Reset(permitTime / 16)
-	case p.held:
-		p.held = false
-		p.release(shorterHold(p.hold))
+	case p.holdsPermit:
+		p.holdsPermit = false
+		p.release(shorterPermitTime(p.permitTime))
 		p.timer.Reset(time.Until(p.began.Add(retryAfter)))
 	default:
 		select {
-		case w.second <- struct{}{}:
+		case m.secondAttemptSlots <- struct{}{}:
 			p.parallel = true
 			p.startAttempt()
 		default: // thousands of nodes are silent
@@ -128,24 +128,24 @@ func (p *ping) endAttempt(n int, a attempt) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.attempts[n] = a
-	p.ended++
+	p.endedAttempts++
 	if n == 1 && p.parallel {
-		<-p.s.w.second
+		<-p.s.m.secondAttemptSlots
 	}
 	if a.err == nil {
 		p.cancel() // the other attempt need not wait any longer
 	}
-	if p.begun == 1 && p.shouldRetry(a) {
+	if p.startedAttempts == 1 && p.shouldRetry(a) {
 		p.startAttempt()
 	}
-	if p.ended < p.begun {
+	if p.endedAttempts < p.startedAttempts {
 		return
 	}
 	best := p.attempts[0]
-	if p.begun == 2 {
-		best = better(best, p.attempts[1])
+	if p.startedAttempts == 2 {
+		best = decidingAttempt(best, p.attempts[1])
 	}
-	p.pinged(best)
+	p.recordAttempt(best)
 	p.finish()
 }
 
@@ -153,10 +153,10 @@ func (p *ping) endAttempt(n int, a attempt) {
 func (p *ping) finish() {
 	p.cancel()
 	p.timer.Stop()
-	if p.held {
+	if p.holdsPermit {
 		p.release(permitTime)
 	}
-	<-p.s.w.open
+	<-p.s.m.pendingPingSlots
 	p.running.Done()
 }
 
@@ -174,7 +174,7 @@ func (p *ping) shouldRetry(first attempt) bool {
 
 // attemptResult returns the result of an attempt that has just ended.
 func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt {
-	at := p.s.w.cfg.Clock() // first, so that a pause between the two readings widens the error of the skew
+	at := p.s.m.cfg.Clock() // first, so that a pause between the two readings widens the error of the skew
 	end := time.Now()
 	a := attempt{err: err, end: end, at: at, rtt: end.Sub(start)}
 	if err == nil {
@@ -182,7 +182,7 @@ func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt 
 		return a
 	}
 	a.stage = awa.StageOf(err)
-	a.late = end.Sub(p.began) >= p.timeout
+	a.timedOut = end.Sub(p.began) >= p.timeout
 	return a
 }
 
@@ -197,7 +197,7 @@ func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt 
 	if !inOvertime {
 		return p.attemptResult(start, self, err)
 	}
-	full := p.began.Add(verdict.SetUpTrips * p.s.fullTime(p.t))
+	full := p.began.Add(verdict.SetUpTrips * p.s.fullTimeout(p.t))
 	deadline := full
 	if p.t.isHurried {
 		deadline = p.began.Add(p.timeout)
@@ -209,8 +209,8 @@ func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt 
 	defer cancel()
 	self, err = pending.Await(ctx)
 	a := p.attemptResult(start, self, err)
-	a.late = awa.IsTimeout(err)
-	a.wasProgressing = a.late && ctx.Err() != nil && deadline.Before(full)
+	a.timedOut = awa.IsTimeout(err)
+	a.wasProgressing = a.timedOut && ctx.Err() != nil && deadline.Before(full)
 	return a
 }
 
@@ -229,26 +229,26 @@ type attempt struct {
 	end  time.Time
 	at   time.Time // end, by Config.Clock
 
-	err   error // nil when it was answered; otherwise:
-	stage awa.Stage
-	late  bool // it ended because the ping timed out
-	isCut bool // the ping had less than its full time
+	err          error // nil when it was answered; otherwise:
+	stage        awa.Stage
+	timedOut     bool // it ended because the ping timed out
+	wasShortened bool // the ping had less than its full time
 	// wasProgressing is set if its new connection was still making progress, and the sweep could not wait for it.
 	wasProgressing bool
 }
 
-// better returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
+// decidingAttempt returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
 // wins, because one unanswered attempt proves nothing. Otherwise the second attempt wins, because the first may have
 // used a dead connection, unless it only hung on its way to the stage that the first reached.
-func better(first, second attempt) attempt {
+func decidingAttempt(first, second attempt) attempt {
 	switch {
 	case first.err == nil:
 		return first
 	case second.err == nil:
 		return second
-	case first.definite():
+	case first.isConclusive():
 		return first
-	case second.definite(), errors.Is(second.err, awa.ErrShortage):
+	case second.isConclusive(), errors.Is(second.err, awa.ErrShortage):
 		return second
 	case errors.Is(first.err, awa.ErrShortage):
 		return first
@@ -260,10 +260,10 @@ func better(first, second attempt) attempt {
 	return second
 }
 
-// definite reports whether a failure is conclusive.
-func (a attempt) definite() bool {
+// isConclusive reports whether a failure is conclusive.
+func (a attempt) isConclusive() bool {
 	if code, ok := errors.AsType[awa.Code](a.err); ok {
 		return code != awa.ErrShortage
 	}
-	return !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
+	return !a.timedOut && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
 }

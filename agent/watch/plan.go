@@ -15,44 +15,45 @@ import (
 const (
 	// connectTime is long enough for the kernel to retransmit a lost SYN.
 	connectTime = 3 * time.Second
-	// hurriedPing is enough for a second attempt, and for a new connection to another continent. With hurriedOpinions
-	// for the second opinions that follow, it stays below a second.
-	hurriedPing     = 600 * time.Millisecond
-	hurriedOpinions = 330 * time.Millisecond
+	// hurriedPingTimeout is enough for a second attempt, and for a new connection to another continent. With
+	// hurriedOpinionTimeout for the second opinions that follow, it stays below a second.
+	hurriedPingTimeout    = 600 * time.Millisecond
+	hurriedOpinionTimeout = 330 * time.Millisecond
 
 	// probesPerSecond is how many online nodes without an agent the background sweeps deal with, on average.
 	probesPerSecond = 200
-	// restPerAgent limits all non-voters together to two questions a second per node, so that a large cluster doesn't
+	// skipTimePerAgent limits all non-voters together to two questions a second per node, so that a large cluster doesn't
 	// flood its watchers.
-	restPerAgent = 500 * time.Millisecond
-	// maxRest caps the resulting pause between one agent's pings.
-	maxRest = time.Minute
+	skipTimePerAgent = 500 * time.Millisecond
+	// maxSkipTime caps the resulting pause between one agent's pings.
+	maxSkipTime = time.Minute
 )
 
-// task is a sweep's work on one node. Once the pings have begun, Watcher.mu guards what changes in it.
+// task is a sweep's work on one node. Once the pings have begun, Monitor.mu guards what changes in it.
 type task struct {
 	verdict.Round
-	entry  *awa.Node
-	node   *node
-	kind   awa.NodeKind
-	branch []*awa.Node // see list.branchOf
+	entry        *awa.Node
+	node         *node
+	kind         awa.NodeKind
+	branchAgents []*awa.Node // see list.branchAgentsOf
 
-	probes     bool // this agent pings the node itself
-	rests      bool // the sweep leaves the node alone, and shows its last status
-	isHurried  bool // the sweep doesn't wait long for the node
-	inShare    bool // see share.go
-	isStale    bool // its entry has changed during the sweep, so the result isn't recorded
-	hasStarted bool // its ping
-	wasBusy    bool // this process was still overloaded when the ping ended
+	isProbedHere bool // this agent pings the node itself
+	isSkipped    bool // the sweep leaves the node alone, and shows its last status
+	isHurried    bool // the sweep doesn't wait long for the node
+	inShare      bool // see share.go
+	isStale      bool // its entry has changed during the sweep, so the result isn't recorded
+	hasStarted   bool // its ping
+	wasBusy      bool // this process was still overloaded when the ping ended
 
-	endedAt time.Time // of its ping, by Config.Clock
-	asking  *asking   // nil until other agents are asked
+	endedAt      time.Time     // of its ping, by Config.Clock
+	inquiryState *inquiryState // nil until other agents are asked
 }
 
-// newTasks makes a task for each node in the scope. The caller holds w.mu.
+// newTasks makes a task for each node in the scope. The caller holds m.mu.
 func (s *sweep) newTasks() {
 	add := func(entry *awa.Node) {
-		t := task{entry: entry, node: s.w.track(entry), kind: entry.Kind(), branch: s.list.branchOf(entry), probes: true}
+		t := task{entry: entry, node: s.m.track(entry), kind: entry.Kind(), isProbedHere: true}
+		t.branchAgents = s.list.branchAgentsOf(entry)
 		t.node.plannedAt = s.began
 		t.Began = s.began
 		t.IsSelf = entry == s.list.own
@@ -60,12 +61,12 @@ func (s *sweep) newTasks() {
 		if t.IsOutboundOnly {
 			t.kind = awa.KindOutboundOnly
 		}
-		t.HasAgent = t.kind == awa.KindAgent
-		if t.HasAgent {
-			s.agents++
+		t.AcceptsPings = t.kind == awa.KindAgent
+		if t.AcceptsPings {
+			s.pingableCount++
 		}
-		if s.scope.isCheck && t.kind == awa.KindPing && t.branch == nil {
-			t.AnswerLasts = probe.AnswerLasts(len(s.list.nodes) - len(s.list.agents))
+		if s.scope.isCheck && t.kind == awa.KindPing && t.branchAgents == nil {
+			t.AnswerLasts = probe.AnswerLasts(len(s.list.nodes) - len(s.list.pingableAgents))
 		}
 		s.tasks = append(s.tasks, t)
 	}
@@ -87,60 +88,60 @@ func (s *sweep) newTasks() {
 func (s *sweep) plan() []*task {
 	var always []string
 	if s.scope.background {
-		always = s.w.cfg.Always()
+		always = s.m.cfg.VoterUIDs()
 	}
-	now := s.w.cfg.Clock()
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
-	s.w.listAge.note(s.ours.State, s.w.cfg.Watch)
-	s.planRests(slices.Contains(always, s.ours.UID))
-	for t := range s.each {
-		t.isHurried = s.hurries(t, now)
-		t.probes = !t.rests && s.isProber(t)
-		t.node.isReported = t.probes && t.branch != nil
+	now := s.m.cfg.Clock()
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	s.m.listAge.note(s.self.State, s.m.cfg.Watch)
+	s.planSkips(slices.Contains(always, s.self.UID))
+	for t := range s.eachTask {
+		t.isHurried = s.shouldHurry(t, now)
+		t.isProbedHere = !t.isSkipped && s.isProber(t)
+		t.node.isProbedForBranch = t.isProbedHere && t.branchAgents != nil
 	}
 	if s.isShare() {
 		s.planShare(always)
 	}
-	if s.scope.isCheck && !s.scope.due.IsZero() && len(s.tasks) > firstPermits {
+	if s.scope.isCheck && !s.scope.deadline.IsZero() && len(s.tasks) > firstPermits {
 		s.suspects = &suspects{named: map[uint64]bool{}}
 	}
-	return s.where(func(t *task) bool { return t.probes })
+	return s.tasksWhere(func(t *task) bool { return t.isProbedHere })
 }
 
-// hurries reports whether a check waits only briefly for a node, because it is known to be down or is under maintenance.
+// shouldHurry reports whether a check waits only briefly for a node, because it is known to be down or is under maintenance.
 // The background sweeps give it its full time.
-func (s *sweep) hurries(t *task, now time.Time) bool {
-	if !s.scope.isCheck || s.w.due.IsZero() || t.IsSelf {
+func (s *sweep) shouldHurry(t *task, now time.Time) bool {
+	if !s.scope.isCheck || s.m.sweepDeadline.IsZero() || t.IsSelf {
 		return false
 	}
-	if t.HasAgent && t.trips()*t.node.roundTrip() > hurriedPing { // its return could not be seen
+	if t.AcceptsPings && t.maxRoundTrips()*t.node.roundTrip() > hurriedPingTimeout { // its return could not be seen
 		return false
 	}
 	_, decidedAt := t.node.evidence.Last()
-	isKnownDown := t.node.evidence.IsDown() && s.w.timing.IsFresh(s.began.Sub(decidedAt))
+	isKnownDown := t.node.evidence.IsDown() && s.m.timing.IsFresh(s.began.Sub(decidedAt))
 	return isKnownDown || (t.entry.Maintenance != "" && t.entry.InMaintenance(now))
 }
 
-// planRests lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
+// planSkips lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
 // can't cover many of them. It skips none that another agent misses, and none that have a pace of their own: those that
 // it pings, and those that check-ins report. Voters skip fewer, to notify sooner.
-func (s *sweep) planRests(isVoter bool) {
-	w := s.w
-	agentless := len(s.tasks) - s.agents
+func (s *sweep) planSkips(isVoter bool) {
+	m := s.m
+	agentless := len(s.tasks) - s.pingableCount
 	if !s.scope.background || !s.scope.isWhole() || agentless == 0 {
 		return
 	}
 	every := time.Duration(agentless) * time.Second / probesPerSecond
 	if !isVoter {
-		every = max(every, min(time.Duration(s.agents)*restPerAgent, maxRest))
+		every = max(every, min(time.Duration(s.pingableCount)*skipTimePerAgent, maxSkipTime))
 	}
-	missed := missedByAny(w.last.Nodes)
-	for t := range s.each {
+	missed := missedByAny(m.lastResult.Nodes)
+	for t := range s.eachTask {
 		last, decidedAt := t.node.evidence.Last()
-		isRecent := !t.HasAgent && s.began.Sub(decidedAt) < every-w.cfg.Watch
-		isPaced := t.IsOutboundOnly || t.branch != nil || (t.kind == awa.KindPing && s.isProber(t))
-		t.rests = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
+		isRecent := !t.AcceptsPings && s.began.Sub(decidedAt) < every-m.cfg.Watch
+		isPaced := t.IsOutboundOnly || t.branchAgents != nil || (t.kind == awa.KindPing && s.isProber(t))
+		t.isSkipped = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
 	}
 }
 
@@ -162,21 +163,23 @@ func probeTime(pingTimeout time.Duration) time.Duration {
 	return max(pingTimeout, min(3*pingTimeout, connectTime))
 }
 
-// fullTime returns how long the ping of a node takes if nobody is in a hurry.
-func (s *sweep) fullTime(t *task) time.Duration {
-	if t.HasAgent {
-		return s.w.cfg.PingTimeout
+// fullTimeout returns how long the ping of a node takes if nobody is in a hurry.
+func (s *sweep) fullTimeout(t *task) time.Duration {
+	if t.AcceptsPings {
+		return s.m.cfg.PingTimeout
 	}
-	return s.w.timing.ProbeTime
+	return s.m.timing.ProbeTime
 }
 
-// trips returns how many round trips a ping of the node can take.
-func (t *task) trips() time.Duration {
-	if t.HasAgent {
+// maxRoundTrips returns how many round trips a ping of the node can take.
+func (t *task) maxRoundTrips() time.Duration {
+	if t.AcceptsPings {
 		return verdict.SetUpTrips
 	}
 	return 1
 }
 
-// enoughTime returns how long a shortened ping must wait until its silence counts, given how long its packets travel.
-func (s *sweep) enoughTime(travel time.Duration) time.Duration { return s.w.cfg.PingTimeout/4 + travel }
+// minConclusiveWait returns how long a shortened ping must wait until its silence counts, given how long its packets travel.
+func (s *sweep) minConclusiveWait(travel time.Duration) time.Duration {
+	return s.m.cfg.PingTimeout/4 + travel
+}

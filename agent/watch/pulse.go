@@ -18,12 +18,12 @@ type pulse struct {
 	stopped bool
 }
 
-// beats is the number of beats per ping timeout.
-const beats = 20
+// beatsPerTimeout is the number of beats per ping timeout.
+const beatsPerTimeout = 20
 
 // startPulse starts a pulse. The caller must stop it.
-func (w *Watcher) startPulse() *pulse {
-	p := &pulse{now: w.cfg.Clock, every: w.cfg.PingTimeout / beats, last: w.cfg.Clock()}
+func (m *Monitor) startPulse() *pulse {
+	p := &pulse{now: m.cfg.Clock, every: m.cfg.PingTimeout / beatsPerTimeout, last: m.cfg.Clock()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(p.every, p.beat)
@@ -63,5 +63,5 @@ func (p *pulse) observe(now time.Time) {
 	p.last = now
 }
 
-// tooLate returns the timer delay from which a failed ping may be this process's own fault.
-func (w *Watcher) tooLate() time.Duration { return w.cfg.PingTimeout / 5 }
+// pauseThreshold returns the timer delay from which a failed ping may be this process's own fault.
+func (m *Monitor) pauseThreshold() time.Duration { return m.cfg.PingTimeout / 5 }

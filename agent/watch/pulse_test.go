@@ -19,7 +19,7 @@ func (s *scene) jumpClock(at, by time.Duration) {
 }
 
 // A process that was paused in the middle of a sweep doesn't blame others.
-func TestWatcher_Sweep_stood_still(t *testing.T) {
+func TestMonitor_Sweep_stood_still(t *testing.T) {
 	for name, c := range map[string]struct {
 		stop   time.Duration // how long the process is paused
 		after  time.Duration // when the pause begins, from the start of the sweep
@@ -48,7 +48,7 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 }
 
 // A sweep is repeated only once, and the repeat always asks for second opinions. If all nodes answer, it is not repeated.
-func TestWatcher_Sweep_stands_still_always(t *testing.T) {
+func TestMonitor_Sweep_stands_still_always(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		s.setReplies(s.list[2], blackHole)
 		s.useProber(&prober{see: s.list[1:2]})
@@ -63,7 +63,7 @@ func TestWatcher_Sweep_stands_still_always(t *testing.T) {
 }
 
 // A timer delay of a fifth of the ping timeout counts as a pause.
-func TestWatcher_Sweep_how_late(t *testing.T) {
+func TestMonitor_Sweep_how_late(t *testing.T) {
 	for timeout, most := range map[time.Duration]time.Duration{
 		100 * ms: 20 * ms, time.Second: 200 * ms, 10 * time.Second: 2 * time.Second,
 	} {

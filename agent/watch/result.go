@@ -49,9 +49,9 @@ func majorityTime(sweep Result) time.Time {
 	return sweep.At.Add(min(max(0, lowerMedian), upperMedian))
 }
 
-// Edited returns the result with the entries of list, if the sweep used a list from before a state. It pings nothing,
+// WithEdits returns the result with the entries of list, if the sweep used a list from before a state. It pings nothing,
 // so unchecked has the nodes that were added or have moved since the sweep. list must be sorted by id.
-func (r Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
+func (r Result) WithEdits(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
 	if r.state >= state {
 		return r, nil
 	}

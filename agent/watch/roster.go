@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Who probes a node without an agent, and whom to ask about it. The caller of each function here holds w.mu.
+// Who probes a node without an agent, and whom to ask about it. The caller of each function here holds m.mu.
 
 // roster has the agents that may probe a node without an agent, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
@@ -22,8 +22,8 @@ type roster struct {
 	relayed []string
 	// relays reach those agents. They are set only if this agent can ask no watcher.
 	relays []*awa.Node
-	// senders is how many watchers there are while all agents answer.
-	senders int
+	// maxWatchers is how many watchers there are while all agents answer.
+	maxWatchers int
 }
 
 // rosterKey is the same for nodes that have the same roster.
@@ -58,17 +58,17 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		if !agent.HasLabels(from) {
 			continue
 		}
-		r.senders = min(r.senders+1, probe.Watchers)
-		self, answers := s.standing(agent)
+		r.maxWatchers = min(r.maxWatchers+1, probe.Watchers)
+		self, answers := s.lastAnswerOf(agent)
 		switch {
 		case self != nil && !s.canJudge(self, kind):
 		case !answers:
-			if relay := s.whoReaches(agent); relay != nil {
+			if relay := s.relayFor(agent); relay != nil {
 				r.relayed = append(r.relayed, agent.Name)
 				r.relays = append(r.relays, relay)
 				places--
 			}
-		case self != nil && !self.Ping && agent != s.own:
+		case self != nil && !self.Ping && agent != s.ownEntry:
 			released = append(released, agent)
 		case places > 0:
 			r.watchers = append(r.watchers, agent)
@@ -91,25 +91,25 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 
 // eachAgent yields the agents that accept connections, and this agent even if it is not on the list.
 func (s *sweep) eachAgent(yield func(*awa.Node) bool) {
-	for _, agent := range s.list.agents {
+	for _, agent := range s.list.pingableAgents {
 		if !yield(agent) {
 			return
 		}
 	}
 	if s.list.own == nil {
-		yield(s.own)
+		yield(s.ownEntry)
 	}
 }
 
-// whoReaches returns an agent that reaches another agent, which doesn't answer this one, or nil.
-func (s *sweep) whoReaches(agent *awa.Node) *awa.Node {
-	last, _ := s.w.nodeOf(agent).evidence.Last()
+// relayFor returns an agent that reaches another agent, which doesn't answer this one, or nil.
+func (s *sweep) relayFor(agent *awa.Node) *awa.Node {
+	last, _ := s.m.nodeOf(agent).evidence.Last()
 	opinions := last.Opinions
 	if t := s.taskOf(agent.ID); t != nil && t.isReached() {
 		opinions = t.Opinions
 	}
 	if i := slices.IndexFunc(opinions, (*verdict.Evidence).IsAnswer); i >= 0 {
-		return s.list.named(opinions[i].By)
+		return s.list.nodeNamed(opinions[i].By)
 	}
 	return nil
 }
@@ -119,27 +119,27 @@ func (s *sweep) isProber(t *task) bool {
 	switch {
 	case t.IsSelf:
 		return true
-	case t.HasAgent:
-		return !s.list.believes || s.triesAgent(t)
-	case s.list.believes:
+	case t.AcceptsPings:
+		return !s.list.isOutboundOnly || s.pingsPossibleContact(t)
+	case s.list.isOutboundOnly:
 		return s.probesForBranch(t)
-	case t.IsOutboundOnly, t.kind == awa.KindPing && s.ours.CantPing:
-		return s.own.HasLabels(t.entry.From())
+	case t.IsOutboundOnly, t.kind == awa.KindPing && s.self.CantPing:
+		return s.ownEntry.HasLabels(t.entry.From())
 	}
-	return s.isWatcher(t, s.own.Name)
+	return s.isWatcher(t, s.ownEntry.Name)
 }
 
-// callFor returns what to ask the prober of a node.
-func (s *sweep) callFor(t *task) probe.Call {
-	if t.branch != nil {
-		return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: min(len(t.branch), probe.Watchers)}
+// probeCallFor returns what to ask the prober of a node.
+func (s *sweep) probeCallFor(t *task) probe.Call {
+	if t.branchAgents != nil {
+		return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: min(len(t.branchAgents), probe.Watchers)}
 	}
-	return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: s.rosterOf(t).senders,
-		IsSpare: !s.isWatcher(t, s.own.Name)}
+	return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: s.rosterOf(t).maxWatchers,
+		IsSpare: !s.isWatcher(t, s.ownEntry.Name)}
 }
 
 func (s *sweep) isWatcher(t *task, name string) bool {
-	return !t.HasAgent && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
+	return !t.AcceptsPings && slices.ContainsFunc(s.rosterOf(t).watchers, func(n *awa.Node) bool { return n.Name == name })
 }
 
 // watcherReaches reports whether another watcher has reached a node in this sweep.
@@ -147,16 +147,16 @@ func (s *sweep) watcherReaches(t *task) bool {
 	return slices.ContainsFunc(t.Opinions, func(e *verdict.Evidence) bool { return e.IsAnswer() && s.isWatcher(t, e.By) })
 }
 
-// candidate returns the named agent if it can be asked to probe a node, or else nil.
-func (s *sweep) candidate(t *task, name string) *awa.Node {
-	agent := s.own
-	if name != s.own.Name {
-		agent = s.list.named(name)
+// askableAgent returns the named agent if it can be asked to probe a node, or else nil.
+func (s *sweep) askableAgent(t *task, name string) *awa.Node {
+	agent := s.ownEntry
+	if name != s.ownEntry.Name {
+		agent = s.list.nodeNamed(name)
 	}
 	if agent == nil || agent.IsOutboundOnly() || !agent.HasLabels(t.entry.From()) {
 		return nil
 	}
-	if self, answers := s.standing(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {
+	if self, answers := s.lastAnswerOf(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {
 		return nil
 	}
 	return agent
@@ -168,52 +168,53 @@ func (s *sweep) witnessOf(t *task) string {
 	switch {
 	case last == nil: // since this agent's start
 		return t.node.OnlyWitness
-	case last.IsHearsay:
+	case last.IsSecondhand:
 		return ""
 	case last.By == "":
-		return s.own.Name
+		return s.ownEntry.Name
 	}
 	return last.By
 }
 
 // isWitness reports whether this agent was the last to reach a node, lately, and hasn't failed since.
 func (s *sweep) isWitness(t *task) bool {
-	return s.witnessOf(t) == s.own.Name && t.node.evidence.Own().IsAnswer() && t.node.failure == nil
+	return s.witnessOf(t) == s.ownEntry.Name && t.node.evidence.Own().IsAnswer() && t.node.portFailure == nil
 }
 
 // chooseWatchers returns a node's watchers, its witness, and more agents, without this one if it probes anyway.
 func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 	r := s.rosterOf(t)
-	witness := s.candidate(t, s.witnessOf(t))
-	if witness == s.own && t.node.isWatched { // a spare that answers sooner than the watchers would otherwise stay the witness
+	witness := s.askableAgent(t, s.witnessOf(t))
+	// A spare that answers sooner than the watchers would otherwise stay the witness.
+	if witness == s.ownEntry && t.node.otherWatcherReaches {
 		witness = nil
 	}
 	all := slices.Concat(r.watchers, r.relays, []*awa.Node{witness}, more)
-	return slices.DeleteFunc(all, func(agent *awa.Node) bool { return agent == nil || (agent == s.own && t.probes) })
+	return slices.DeleteFunc(all, func(agent *awa.Node) bool { return agent == nil || (agent == s.ownEntry && t.isProbedHere) })
 }
 
-// chooseAhead returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
-func (s *sweep) chooseAhead(t *task) []*awa.Node {
+// chooseFirstWave returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
+func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 	switch {
-	case t.HasAgent, t.IsSelf, t.probes && s.isWitness(t):
+	case t.AcceptsPings, t.IsSelf, t.isProbedHere && s.isWitness(t):
 		return nil
-	case t.isLost() && s.scope.background:
+	case t.wasUnreached() && s.scope.background:
 		return s.chooseWatchers(t, s.spareInTurn(t))
 	}
 	return s.chooseWatchers(t)
 }
 
-// chooseLast returns whom to ask when the watchers have failed: the witnesses that they name, and spares.
-func (s *sweep) chooseLast(t *task) []*awa.Node {
-	if t.HasAgent || t.isHurried || t.awaitsTurn() {
+// chooseThirdWave returns whom to ask when the watchers have failed: the witnesses that they name, and spares.
+func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
+	if t.AcceptsPings || t.isHurried || t.awaitsEchoResult() {
 		return nil
 	}
 	var more []*awa.Node
-	for _, h := range t.asked().hearsay {
-		more = append(more, s.candidate(t, h.By))
+	for _, h := range t.ensureInquiryState().witnessReports {
+		more = append(more, s.askableAgent(t, h.By))
 	}
-	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.w.cfg.PingTimeout/4) {
-		more = append(more, s.candidate(t, s.own.Name))
+	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.m.cfg.PingTimeout/4) {
+		more = append(more, s.askableAgent(t, s.ownEntry.Name))
 	}
 	if s.needsSearch(t) {
 		spares := s.rosterOf(t).spares
@@ -222,8 +223,8 @@ func (s *sweep) chooseLast(t *task) []*awa.Node {
 	return s.chooseWatchers(t, more...)
 }
 
-// awaitsTurn reports whether no agent has a result for a node that is watched by ping, and one is still at it.
-func (t *task) awaitsTurn() bool {
+// awaitsEchoResult reports whether no agent has a result for a node that is watched by ping, and one is still at it.
+func (t *task) awaitsEchoResult() bool {
 	all := append([]*verdict.Evidence{t.Own}, t.Opinions...)
 	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }
 	hasResult := slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)

@@ -10,17 +10,17 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// missing returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
+// missingIDs returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
 // nodes in its share, at their last ping.
-func (s *sweep) missing() []uint64 {
-	s.w.mu.Lock()
-	defer s.w.mu.Unlock()
+func (s *sweep) missingIDs() []uint64 {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
 	ids := []uint64{}
 	for i := range s.statuses {
 		t, st := &s.tasks[i], &s.statuses[i]
-		wasPinged := t.probes || t.inShare || t.asking != nil || t.branch != nil
+		wasPinged := t.isProbedHere || t.inShare || t.inquiryState != nil || t.branchAgents != nil
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
-		hasNoWay := t.HasAgent && t.node.OnlyWitness != "" // see hasListener
+		hasNoWay := t.AcceptsPings && t.node.OnlyWitness != "" // see hasLiveContact
 		if hasNoWay || (wasPinged && hasFailed && st.Told == 0) {
 			ids = append(ids, st.Node.ID)
 		}
@@ -42,11 +42,11 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 // isAiling reports whether a node answered with a problem.
 func isAiling(n *awa.NodeStatus) bool {
 	isFlapping := func(c awa.CheckResult) bool { return c.Flapping > 0 }
-	return n.Verdict == awa.Online && n.Self != nil && (showsAilment(n.Self) || slices.ContainsFunc(n.Checks, isFlapping))
+	return n.Verdict == awa.Online && n.Self != nil && (showsProblem(n.Self) || slices.ContainsFunc(n.Checks, isFlapping))
 }
 
-// showsAilment reports whether an answer, which may be nil, has a problem.
-func showsAilment(self *awa.Self) bool {
+// showsProblem reports whether an answer, which may be nil, has a problem.
+func showsProblem(self *awa.Self) bool {
 	if self == nil {
 		return false
 	}
@@ -63,19 +63,19 @@ type Rumors struct {
 }
 
 // Rumors returns Run's latest findings, or the zero Rumors until its first sweep ends.
-func (w *Watcher) Rumors() Rumors {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.rumors
+func (m *Monitor) Rumors() Rumors {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.rumors
 }
 
-// publish adds the results of a sweep's first pings to the rumors. Recovered nodes are removed when the sweep ends.
-func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.rumors.Hears = hears
-	if w.rumors.Sees != nil { // nil until this agent has pinged its whole share
-		w.rumors.Sees = union(w.rumors.Sees, missing)
+// publishRumors adds the results of a sweep's first pings to the rumors. Recovered nodes are removed when the sweep ends.
+func (m *Monitor) publishRumors(missing []uint64, hears awa.IDSet) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.rumors.Hears = hears
+	if m.rumors.Sees != nil { // nil until this agent has pinged its whole share
+		m.rumors.Sees = union(m.rumors.Sees, missing)
 	}
 }
 
@@ -88,36 +88,36 @@ func union(a, b []uint64) []uint64 {
 }
 
 // NotReached returns Run's latest finding on whether other agents can reach this agent.
-func (w *Watcher) NotReached() diagnosis.NotReached {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.notReachedBy
+func (m *Monitor) NotReached() diagnosis.NotReached {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.notReachedBy
 }
 
-// checkReached determines whether most of the agents that this agent reaches can't reach it in return. Their ping
+// updateNotReached determines whether most of the agents that this agent reaches can't reach it in return. Their ping
 // answers may predate this agent's start, so it asks some of them for a fresh ping.
-func (w *Watcher) checkReached(ctx context.Context, result Result) {
-	found := w.notReached(ctx, result)
+func (m *Monitor) updateNotReached(ctx context.Context, result Result) {
+	found := m.notReached(ctx, result)
 	if ctx.Err() != nil { // the answers are incomplete
 		return
 	}
-	w.mu.Lock()
-	before := w.notReachedBy
-	w.notReachedBy = found
-	w.mu.Unlock()
+	m.mu.Lock()
+	before := m.notReachedBy
+	m.notReachedBy = found
+	m.mu.Unlock()
 	if found.Addr == before.Addr {
 		return
 	}
 	if found.Addr == "" {
-		w.cfg.Log.Info("other agents can reach this server again", "addr", before.Addr)
+		m.cfg.Log.Info("other agents can reach this server again", "addr", before.Addr)
 	} else {
-		w.cfg.Log.Warn("other agents can't reach this server", "addr", found.Addr, "by", found.By, "of", found.Of,
+		m.cfg.Log.Warn("other agents can't reach this server", "addr", found.Addr, "by", found.By, "of", found.Of,
 			"stage", string(found.Stage), "error", found.Error)
 	}
 }
 
-func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotReached {
-	ours := w.cfg.Self()
+func (m *Monitor) notReached(ctx context.Context, result Result) diagnosis.NotReached {
+	ours := m.cfg.Self()
 	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
 	if own < 0 || ours.UID == "" || result.Nodes[own].Node.IsOutboundOnly() {
 		return diagnosis.NotReached{}
@@ -144,7 +144,7 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	if 2*len(doubters) <= found.Of {
 		return diagnosis.NotReached{}
 	}
-	opinions := w.askAboutSelf(ctx, entry.ID, doubters[:min(len(doubters), agentsAsked)])
+	opinions := m.askAboutSelf(ctx, entry.ID, doubters[:min(len(doubters), agentsAsked)])
 	away := slices.DeleteFunc(slices.Clone(opinions), (*verdict.Evidence).IsAnswer)
 	if 2*len(away) <= len(opinions) {
 		return diagnosis.NotReached{}
@@ -156,13 +156,13 @@ func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotRe
 }
 
 // askAboutSelf returns the certain opinions of some agents on this agent's node.
-func (w *Watcher) askAboutSelf(ctx context.Context, id uint64, agents []*awa.Node) []*verdict.Evidence {
-	s := newSweep(ctx, w, scope{isPart: true, ids: []uint64{id}, onlyObserves: true})
+func (m *Monitor) askAboutSelf(ctx context.Context, id uint64, agents []*awa.Node) []*verdict.Evidence {
+	s := newSweep(ctx, m, scope{isPart: true, ids: []uint64{id}, onlyObserves: true})
 	t := s.taskOf(id)
 	if t == nil {
 		return nil
 	}
-	q := inquiry{s: s, questions: []question{{t, t.enqueue(agents)}}, ends: s.began.Add(w.cfg.PingTimeout * 3 / 2)}
+	q := inquiry{s: s, questions: []question{{t, t.enqueue(agents)}}, deadline: s.began.Add(m.cfg.PingTimeout * 3 / 2)}
 	q.run()
 	return slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() })
 }

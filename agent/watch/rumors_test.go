@@ -14,7 +14,7 @@ import (
 
 // With a long list, an agent publishes the nodes that it misses before it asks for second opinions, unless the fault may
 // be its own.
-func TestWatcher_Rumors_early(t *testing.T) {
+func TestMonitor_Rumors_early(t *testing.T) {
 	for name, c := range map[string]struct {
 		self reply // to the agent's ping of its own address
 		late time.Duration
@@ -42,7 +42,7 @@ func TestWatcher_Rumors_early(t *testing.T) {
 }
 
 // An agent reports which nodes have a health code. It ignores the codes of a wrong agent at a node's address.
-func TestWatcher_Rumors_ailing(t *testing.T) {
+func TestMonitor_Rumors_ailing(t *testing.T) {
 	withCluster(t, 4, func(s *scene) {
 		s.editAnswer(s.list[0], func(a *awa.Self) { a.Checks = []awa.CheckResult{{State: awa.CheckOK}} })
 		s.editAnswer(s.list[1], func(a *awa.Self) { a.Health = []awa.HealthCode{awa.DiskFull} })
@@ -54,7 +54,7 @@ func TestWatcher_Rumors_ailing(t *testing.T) {
 }
 
 // An agent finds out whether others can reach it from their ping answers, and confirms that by asking for fresh pings.
-func TestWatcher_NotReached(t *testing.T) {
+func TestMonitor_NotReached(t *testing.T) {
 	own := []uint64{1}
 	for name, c := range map[string]struct {
 		sees [][]uint64 // Sees in the ping answers of n2, n3 and n4
@@ -95,7 +95,7 @@ func TestWatcher_NotReached(t *testing.T) {
 
 // The agent logs when others can't reach it, when its address changes meanwhile, and when they reach it again. It logs
 // nothing if it is stopped while it asks. It waits one and a half ping timeouts for the fresh pings.
-func TestWatcher_NotReached_log(t *testing.T) {
+func TestMonitor_NotReached_log(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.self = selfOf(s.list[0])
 		s.reportMissing(s.list[1:], s.list[:1])
@@ -114,7 +114,7 @@ func TestWatcher_NotReached_log(t *testing.T) {
 }
 
 // Some pings only the named nodes, and asks for second opinions only on those.
-func TestWatcher_Some(t *testing.T) {
+func TestMonitor_Some(t *testing.T) {
 	withCluster(t, 300, func(s *scene) {
 		p := s.useProber(&prober{see: s.list, only: 7})
 		some := func(nodes, pings int, names ...string) watch.Result {
@@ -150,13 +150,13 @@ func TestWatcher_Some(t *testing.T) {
 }
 
 // A caller who asks for one node with a time limit gets the verdict in time.
-func TestWatcher_Some_within(t *testing.T) {
+func TestMonitor_Some_within(t *testing.T) {
 	for _, within := range []time.Duration{500 * ms, 900 * ms, 1700 * ms, 3700 * ms, time.Minute} {
 		for _, ping := range []time.Duration{time.Second, 2 * time.Second} {
 			// The mute agents fail slowly, so a second sweep with the full time limit would be late.
 			for _, p := range []*prober{{}, {mute: nodes(5), after: time.Second}} {
 				runCase(t, fmt.Sprint(within, ping, p.after), 5, func(s *scene) {
-					s.cfg.Prober, s.cfg.PingTimeout = p, ping
+					s.cfg.OpinionClient, s.cfg.PingTimeout = p, ping
 					s.runFor(time.Second)
 					s.setReplies(s.list[0], blackHole)
 					want := awa.Offline

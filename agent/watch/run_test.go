@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-func TestWatcher_Run_pauses(t *testing.T) {
+func TestMonitor_Run_pauses(t *testing.T) {
 	for name, c := range map[string]struct {
 		nodes       int
 		every       time.Duration
@@ -23,7 +23,7 @@ func TestWatcher_Run_pauses(t *testing.T) {
 	} {
 		runCase(t, name, c.nodes, func(s *scene) {
 			s.cfg.Watch = c.every
-			s.cfg.Always = func() []string { return []string{s.list[0].UID} }
+			s.cfg.VoterUIDs = func() []string { return []string{s.list[0].UID} }
 			all := s.sweeps(32)
 			s.want("first sweep", all[0].At, s.began)
 			var pauses []time.Duration
@@ -37,7 +37,7 @@ func TestWatcher_Run_pauses(t *testing.T) {
 }
 
 // A panic ends the process at once, so that systemd can restart it. Run must not wait for its context first.
-func TestWatcher_Run_panic(t *testing.T) {
+func TestMonitor_Run_panic(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		s.cfg.Swept = func(watch.Result) { panic("a fault") }
 		defer func() {
@@ -49,7 +49,7 @@ func TestWatcher_Run_panic(t *testing.T) {
 }
 
 // Overdue shows a supervisor that a sweep hangs. A sweep may take five ping timeouts, or ten if MaxOpen is low.
-func TestWatcher_Overdue(t *testing.T) {
+func TestMonitor_Overdue(t *testing.T) {
 	for open, most := range map[int]time.Duration{0: 5 * time.Second, 140: 5 * time.Second, 139: 10 * time.Second} {
 		runCase(t, open, 1, func(s *scene) {
 			s.cfg.MaxOpen = open

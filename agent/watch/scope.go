@@ -17,21 +17,21 @@ type scope struct {
 	// onlyObserves is set if the sweep decides no verdicts.
 	onlyObserves bool
 	// isPart limits the sweep to the nodes with these ids or names. before has earlier statuses that stand for the rest.
-	isPart bool
-	ids    []uint64
-	names  []string
-	before []awa.NodeStatus
+	isPart        bool
+	ids           []uint64
+	names         []string
+	otherStatuses []awa.NodeStatus
 	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
-	due time.Time
+	deadline time.Time
 }
 
 func (sc *scope) isWhole() bool { return !sc.isPart }
 
 // idsIn returns the sorted ids of the part of a list that is in the scope.
-func (sc *scope) idsIn(l *list) []uint64 {
+func (sc *scope) idsIn(l *nodeList) []uint64 {
 	ids := slices.Clone(sc.ids)
 	for _, name := range sc.names {
-		if n := l.named(name); n != nil {
+		if n := l.nodeNamed(name); n != nil {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -39,23 +39,25 @@ func (sc *scope) idsIn(l *list) []uint64 {
 	return slices.Compact(ids)
 }
 
-// limit returns a time, or the sweep's deadline if that is earlier.
-func (sc *scope) limit(t time.Time) time.Time {
-	if !sc.due.IsZero() && sc.due.Before(t) {
-		return sc.due
+// capByDeadline returns a time, or the sweep's deadline if that is earlier.
+func (sc *scope) capByDeadline(t time.Time) time.Time {
+	if !sc.deadline.IsZero() && sc.deadline.Before(t) {
+		return sc.deadline
 	}
 	return t
 }
 
 // hasTime reports whether at least d is left until the sweep's deadline.
-func (sc *scope) hasTime(d time.Duration) bool { return sc.due.IsZero() || time.Until(sc.due) >= d }
+func (sc *scope) hasTime(d time.Duration) bool {
+	return sc.deadline.IsZero() || time.Until(sc.deadline) >= d
+}
 
-// everyone returns the sweep's results, plus the previous status of the nodes outside its scope.
-func (s *sweep) everyone() []awa.NodeStatus {
+// allStatuses returns the sweep's results, plus the previous status of the nodes outside its scope.
+func (s *sweep) allStatuses() []awa.NodeStatus {
 	if s.scope.isWhole() {
 		return s.statuses
 	}
-	return Merge(s.scope.before, s.statuses)
+	return Merge(s.scope.otherStatuses, s.statuses)
 }
 
 // Merge returns the union of before and since, preferring since. The arguments and the result are sorted by node

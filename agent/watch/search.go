@@ -8,18 +8,19 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The search for an agent that reaches a node whose watchers don't. The caller of each function here holds w.mu.
+// The search for an agent that reaches a node whose watchers don't. The caller of each function here holds m.mu.
 //
 // If no agent is known to reach the node, all spares try once before it is offline. From then on they probe it in
 // rotation, 10 or 35 s apart.
 
 const (
-	// searchedInLongList bounds a search above awa.WatchAllMost agents, each of which would otherwise ask all others.
-	searchedInLongList = 8
-	// silentTurn is the time between two spares' attempts on a silent node. The watchers leave three pings in 30 s.
-	silentTurn = 10 * time.Second
-	// quietTurn is that time for a server that is up, and so may count the attempts.
-	quietTurn = 35 * time.Second
+	// maxSparesInLongList bounds a search above awa.WatchAllMost agents, each of which would otherwise ask all others.
+	maxSparesInLongList = 8
+	// silentNodeSpareInterval is the time between two spares' attempts on a silent node. The watchers leave three pings
+	// in 30 s.
+	silentNodeSpareInterval = 10 * time.Second
+	// liveServerSpareInterval is that time for a server that is up, and so may count the attempts.
+	liveServerSpareInterval = 35 * time.Second
 	// firstSearchLasts is how long the first verdict on a node waits for the opinions of overloaded agents.
 	firstSearchLasts = 15 * time.Second
 	// returnNoticedWithin is how long a watcher that has a way to a node can still miss it after its return.
@@ -28,24 +29,24 @@ const (
 
 // maxSearched returns how many spares a search asks.
 func (s *sweep) maxSearched() int {
-	if len(s.list.agents) > awa.WatchAllMost {
-		return searchedInLongList
+	if len(s.list.pingableAgents) > awa.WatchAllMost {
+		return maxSparesInLongList
 	}
-	return len(s.list.agents)
+	return len(s.list.pingableAgents)
 }
 
 // hasWitness reports whether the agent that reached a node last can be asked, and has not just said goodbye.
 func (s *sweep) hasWitness(t *task) bool {
-	agent := s.candidate(t, s.witnessOf(t))
+	agent := s.askableAgent(t, s.witnessOf(t))
 	if agent == nil {
 		return false
 	}
-	n := s.w.nodeOf(agent)
+	n := s.m.nodeOf(agent)
 	return n == nil || n.Goodbye == nil
 }
 
-// isLost reports whether the last decision found no agent that reaches a node.
-func (t *task) isLost() bool {
+// wasUnreached reports whether the last decision found no agent that reaches a node.
+func (t *task) wasUnreached() bool {
 	last, _ := t.node.evidence.Last()
 	return t.node.evidence.IsDown() || last.Rule == verdict.WitnessAway
 }
@@ -53,7 +54,7 @@ func (t *task) isLost() bool {
 // needsSearch reports whether all spares must try a node that the watchers don't reach. A restart of this agent doesn't
 // repeat the search.
 func (s *sweep) needsSearch(t *task) bool {
-	return !s.hasWitness(t) && !t.isLost() && !t.node.wasOfflineBeforeRestart()
+	return !s.hasWitness(t) && !t.wasUnreached() && !t.node.wasOfflineBeforeRestart()
 }
 
 // isFirstSearch reports whether a node is new, so that any agent that doesn't reply may be the only one to reach it.
@@ -68,30 +69,30 @@ func (s *sweep) spareInTurn(t *task) *awa.Node {
 	if len(spares) == 0 {
 		return nil
 	}
-	turn := silentTurn
-	if last, _ := t.node.evidence.Last(); showsServer(last.Basis) {
-		turn = quietTurn
+	turn := silentNodeSpareInterval
+	if last, _ := t.node.evidence.Last(); showsServerIsUp(last.Basis) {
+		turn = liveServerSpareInterval
 	}
-	turns := s.w.cfg.Clock().UnixMilli() / max(turn, s.w.cfg.Watch).Milliseconds()
+	turns := s.m.cfg.Clock().UnixMilli() / max(turn, s.m.cfg.Watch).Milliseconds()
 	return spares[uint64(turns)%uint64(len(spares))]
 }
 
-// showsServer reports whether a failure shows that the server is up.
-func showsServer(e *verdict.Evidence) bool {
+// showsServerIsUp reports whether a failure shows that the server is up.
+func showsServerIsUp(e *verdict.Evidence) bool {
 	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
 }
 
 // noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
 // as when one has just taken its place, an earlier finding stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
-	isSearched := !t.HasAgent && !t.IsOutboundOnly && t.branch == nil
+	isSearched := !t.AcceptsPings && !t.IsOutboundOnly && t.branchAgents == nil
 	if !isSearched || d.Verdict == awa.Unjudged {
 		return
 	}
 	witness := s.witnessOf(t)
 	others, missing := 0, 0
 	for _, agent := range s.rosterOf(t).watchers {
-		if self, _ := s.standing(agent); agent.Name != witness && agent != s.own && self != nil {
+		if self, _ := s.lastAnswerOf(agent); agent.Name != witness && agent != s.ownEntry && self != nil {
 			others++
 			failsToo := func(e *verdict.Evidence) bool { return e.By == agent.Name && e.IsFailure() }
 			if (peer{agent, self}).misses(t) || (d.Verdict == awa.Unreachable && slices.ContainsFunc(t.Opinions, failsToo)) {
@@ -100,43 +101,43 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 		}
 	}
 	if missing < others {
-		t.node.sharedAt = s.began
+		t.node.otherWatcherReachedAt = s.began
 	}
 	switch {
 	case missing == 0 && d.Verdict == awa.Online, s.began.Sub(t.node.offlineAt) < returnNoticedWithin:
 		t.node.OnlyWitness = ""
-	case missing == others && (d.Verdict == awa.Unreachable || !s.mayHaveJustDied(t)):
+	case missing == others && (d.Verdict == awa.Unreachable || !s.witnessAnswerIsOld(t)):
 		t.node.OnlyWitness = witness
 	}
 }
 
-// mayHaveJustDied reports whether the witness's answer is from before the other watchers began to miss a node. That means
+// witnessAnswerIsOld reports whether the witness's answer is from before the other watchers began to miss a node. That means
 // nothing for a node that is new to this agent, because they may never have reached it.
-func (s *sweep) mayHaveJustDied(t *task) bool {
+func (s *sweep) witnessAnswerIsOld(t *task) bool {
 	answer := t.node.evidence.Witness()
 	isNew := t.node.evidence.Answer() == nil && s.began.Sub(t.node.trackedAt) < returnNoticedWithin
-	return !isNew && (answer == nil || !answer.Ended.Add(-answer.Age).After(t.node.sharedAt))
+	return !isNew && (answer == nil || !answer.Ended.Add(-answer.Age).After(t.node.otherWatcherReachedAt))
 }
 
 // absentWitness returns verdict.Round.AbsentWitness. An agent that has not reached the node itself takes the word of the
 // others.
 func (s *sweep) absentWitness(t *task) string {
-	if t.HasAgent {
+	if t.AcceptsPings {
 		return ""
 	}
 	last := t.node.evidence.CheckIn()
 	witness := s.witnessOf(t)
 	switch {
-	case last != nil && s.isGone(witness) && !s.hasListener(last.Self):
+	case last != nil && s.isGone(witness) && !s.hasLiveContact(last.Self):
 		return witness
 	case witness != "" && witness == t.node.OnlyWitness && s.isGone(witness):
 		return witness
-	case t.asking == nil, t.node.evidence.Answer() != nil:
+	case t.inquiryState == nil, t.node.evidence.Answer() != nil:
 		return ""
 	}
-	for _, h := range t.asking.hearsay {
-		isAbsent := s.isGone(h.By) || (h.isAway && s.candidate(t, h.By) == nil)
-		if h.isOnly && isAbsent && (witness == "" || witness == h.By) {
+	for _, h := range t.inquiryState.witnessReports {
+		isAbsent := s.isGone(h.By) || (h.witnessIsAway && s.askableAgent(t, h.By) == nil)
+		if h.isOnlyWitness && isAbsent && (witness == "" || witness == h.By) {
 			return h.By
 		}
 	}
@@ -145,16 +146,16 @@ func (s *sweep) absentWitness(t *task) string {
 
 // isGone reports whether the named agent is on the list, and no agent reaches it.
 func (s *sweep) isGone(name string) bool {
-	agent := s.list.named(name)
+	agent := s.list.nodeNamed(name)
 	if agent == nil {
 		return false
 	}
-	_, answers := s.standing(agent)
+	_, answers := s.lastAnswerOf(agent)
 	return !answers && !s.isRelayed(agent)
 }
 
 // isRelayed reports whether other agents reach an agent that doesn't answer this one, and have had time to ask it. Just
 // after its return, they still name it for what it had reached before.
 func (s *sweep) isRelayed(agent *awa.Node) bool {
-	return s.whoReaches(agent) != nil && s.began.Sub(s.w.nodeOf(agent).offlineAt) > s.w.cfg.Watch+verdict.PassedOnFor
+	return s.relayFor(agent) != nil && s.began.Sub(s.m.nodeOf(agent).offlineAt) > s.m.cfg.Watch+verdict.PassedOnFor
 }

@@ -31,89 +31,91 @@ const (
 
 // isShare reports whether the sweep leaves nodes to other agents.
 func (s *sweep) isShare() bool {
-	return s.scope.background && s.scope.isWhole() && s.agents > awa.WatchAllMost && !s.list.believes
+	return s.scope.background && s.scope.isWhole() && s.pingableCount > awa.WatchAllMost && !s.list.isOutboundOnly
 }
 
 // planShare limits the first pings to this agent's share and the agents with the uids in always. Those of them that were
 // away are pinged later, so that they don't delay news about the others, and each gets a random substitute for its
-// reports. The caller holds w.mu.
+// reports. The caller holds m.mu.
 func (s *sweep) planShare(always []string) {
-	s.w.sharedFrom = cmp.Or(s.w.sharedFrom, s.ours.State)
-	share := awa.WatchShareOf(s.ours.UID, s.agents)
+	s.m.shareStartState = cmp.Or(s.m.shareStartState, s.self.State)
+	share := awa.WatchShareOf(s.self.UID, s.pingableCount)
 	away := 0
-	for t := range s.each {
-		if !t.HasAgent {
+	for t := range s.eachTask {
+		if !t.AcceptsPings {
 			continue
 		}
 		t.inShare = share.Has(t.entry.ID) || t.IsSelf || (t.entry.UID != "" && slices.Contains(always, t.entry.UID))
-		t.probes = t.inShare && !t.node.isAway()
-		if t.inShare && !t.probes {
+		t.isProbedHere = t.inShare && !t.node.isNotOnline()
+		if t.inShare && !t.isProbedHere {
 			away++
 		}
 	}
 	if away == 0 {
 		return
 	}
-	others := s.where(func(t *task) bool { return !t.inShare && !t.node.isAway() && t.entry.UID != "" })
+	others := s.tasksWhere(func(t *task) bool { return !t.inShare && !t.node.isNotOnline() && t.entry.UID != "" })
 	for i := range min(away, len(others)) {
 		j := i + rand.IntN(len(others)-i)
 		others[i], others[j] = others[j], others[i]
-		others[i].probes = true
+		others[i].isProbedHere = true
 	}
 }
 
 // followReports pings the nodes that were away, or that the answers so far report as missing or ailing. It then gives
 // the reports to the tasks as evidence.
 func (s *sweep) followReports(p *pulse) {
-	w := s.w
-	mayBeOwnFault := p.lateness() >= w.tooLate() || s.shortage() != nil || s.ctx.Err() != nil
-	w.mu.Lock()
-	s.heard = s.reports()
-	extra := s.moreTasks()
+	m := s.m
+	mayBeOwnFault := p.lateness() >= m.pauseThreshold() || s.shortage() != nil || s.ctx.Err() != nil
+	m.mu.Lock()
+	s.peerReports = s.tallyReports()
+	extra := s.extraTasks()
 	var failed []uint64
-	for _, t := range s.where(func(t *task) bool { return t.HasAgent && !t.IsSelf && t.Own.IsFailure() }) {
+	for _, t := range s.tasksWhere(func(t *task) bool { return t.AcceptsPings && !t.IsSelf && t.Own.IsFailure() }) {
 		failed = append(failed, t.entry.ID)
 	}
 	for _, t := range extra {
-		t.probes = true
+		t.isProbedHere = true
 	}
-	w.mu.Unlock()
+	m.mu.Unlock()
 	if !mayBeOwnFault {
-		w.publish(failed, s.hears()) // now, because the rest takes longer than a ping
+		m.publishRumors(failed, s.secondhandMissing()) // now, because the rest takes longer than a ping
 	}
 	s.pingAll(extra)
 	s.agentPings.Wait()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	s.heard = s.reports()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.peerReports = s.tallyReports()
 	s.addReports()
 }
 
-// addReports gives each agent's task what the reports say. The caller holds w.mu.
+// addReports gives each agent's task what the reports say. The caller holds m.mu.
 func (s *sweep) addReports() {
 	now := time.Now()
 	areConfirmed := s.confirmsReports()
-	fine := &verdict.Evidence{Outcome: verdict.Answered, Reporters: s.heard.agents, Began: s.began, Ended: now}
-	for i, r := range s.heard.of {
+	fine := &verdict.Evidence{Outcome: verdict.Answered, Reporters: s.peerReports.agents, Began: s.began, Ended: now}
+	for i, r := range s.peerReports.byNode {
 		switch t := &s.tasks[i]; {
-		case !t.HasAgent:
+		case !t.AcceptsPings:
 		case r.isMissed():
 			t.Report = &verdict.Evidence{Outcome: verdict.Failed, Reporters: r.reporters(), Began: s.began, Ended: now}
 			t.doubtReport(r.isCredible() && areConfirmed)
-		case s.heard.agents >= minAnswers && !s.isNew(t):
+		case s.peerReports.agents >= minAnswers && !s.isNewNode(t):
 			t.Report = fine
 		}
 	}
 }
 
-// isNew reports whether a node has no verdict, and other agents may not have pinged it yet.
-func (s *sweep) isNew(t *task) bool { return t.node.Verdict == "" && t.entry.Changed > s.w.sharedFrom }
+// isNewNode reports whether a node has no verdict, and other agents may not have pinged it yet.
+func (s *sweep) isNewNode(t *task) bool {
+	return t.node.Verdict == "" && t.entry.Changed > s.m.shareStartState
+}
 
 // report counts the answering agents that list a node in Sees, Hears and Ailing of their awa.Self.
-type report struct{ misses, hears, ails int }
+type report struct{ missedBy, secondhandBy, ailingBy int }
 
 // reporters returns the larger of the two counts of agents that report the node missing.
-func (r report) reporters() int { return max(r.misses, r.hears) }
+func (r report) reporters() int { return max(r.missedBy, r.secondhandBy) }
 
 // isMissed reports whether any agent reports the node missing.
 func (r report) isMissed() bool { return r.reporters() > 0 }
@@ -123,21 +125,21 @@ func (r report) isCredible() bool { return r.reporters() >= minReporters }
 
 // reports has the report for every node.
 type reports struct {
-	of     []report // by node index
+	byNode []report // by node index
 	agents int      // number of agents that reported
 }
 
-// reports tallies the other agents' answers so far.
-func (s *sweep) reports() reports {
-	all := reports{of: make([]report, len(s.tasks))}
+// tallyReports tallies the other agents' answers so far.
+func (s *sweep) tallyReports() reports {
+	all := reports{byNode: make([]report, len(s.tasks))}
 	for p := range s.eachPeer {
 		if p.self.NotOnline() == nil {
 			continue
 		}
 		all.agents++
-		s.forEachID(slices.Values(p.self.NotOnline()), func(i int) { all.of[i].misses++ })
-		s.forEachID(p.self.Hears.All(), func(i int) { all.of[i].hears++ })
-		s.forEachID(slices.Values(p.self.Ailing), func(i int) { all.of[i].ails++ })
+		s.forEachID(slices.Values(p.self.NotOnline()), func(i int) { all.byNode[i].missedBy++ })
+		s.forEachID(p.self.Hears.All(), func(i int) { all.byNode[i].secondhandBy++ })
+		s.forEachID(slices.Values(p.self.Ailing), func(i int) { all.byNode[i].ailingBy++ })
 	}
 	return all
 }
@@ -156,12 +158,12 @@ func (s *sweep) forEachID(ids iter.Seq[uint64], f func(i int)) {
 	}
 }
 
-// hears returns the nodes that enough agents can't reach themselves, if there are more than extraPings. With fewer,
-// it is faster for each agent to ping them.
-func (s *sweep) hears() awa.IDSet {
+// secondhandMissing returns the nodes that enough agents can't reach themselves, if there are more than extraPings.
+// With fewer, it is faster for each agent to ping them.
+func (s *sweep) secondhandMissing() awa.IDSet {
 	var ids []uint64
-	for i, r := range s.heard.of {
-		if r.misses >= minReporters {
+	for i, r := range s.peerReports.byNode {
+		if r.missedBy >= minReporters {
 			ids = append(ids, s.tasks[i].entry.ID)
 		}
 	}
@@ -175,34 +177,34 @@ func (s *sweep) hears() awa.IDSet {
 const (
 	missedByMany = iota
 	missedByOne
-	unheard   // too few reports, or the node is new
-	shareAway // it was away and is in the share, or only others reach it, so that no report shows its death
-	otherAway // it was away and is outside the share, or is ailing
-	reasons   // the number of reasons
+	tooFewReports    // too few reports, or the node is new
+	downInShare      // it was away and is in the share, or only others reach it, so that no report shows its death
+	downOutsideShare // it was away and is outside the share, or is ailing
+	pingReasonCount  // the number of reasons
 )
 
-// moreTasks returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
+// extraTasks returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
 // quarter of the pings is reserved for nodes that were away. If more nodes are missedByMany than it can ping, it
 // takes just enough of them to confirm the reports (see confirmsReports), then the nodes with too few reporters.
-func (s *sweep) moreTasks() []*task {
-	var nodes [reasons][]*task
-	for i, r := range s.heard.of {
+func (s *sweep) extraTasks() []*task {
+	var nodes [pingReasonCount][]*task
+	for i, r := range s.peerReports.byNode {
 		t := &s.tasks[i]
-		if t.probes || !t.HasAgent {
+		if t.isProbedHere || !t.AcceptsPings {
 			continue
 		}
 		because := func(reason int) { nodes[reason] = append(nodes[reason], t) }
 		switch {
-		case t.node.isAway() && t.inShare, t.node.Verdict == awa.Unreachable:
-			because(shareAway)
-		case t.node.isAway() || r.ails > 0:
-			because(otherAway)
+		case t.node.isNotOnline() && t.inShare, t.node.Verdict == awa.Unreachable:
+			because(downInShare)
+		case t.node.isNotOnline() || r.ailingBy > 0:
+			because(downOutsideShare)
 		case r.isCredible():
 			because(missedByMany)
 		case r.isMissed():
 			because(missedByOne)
-		case s.heard.agents < minAnswers, s.isNew(t):
-			because(unheard)
+		case s.peerReports.agents < minAnswers, s.isNewNode(t):
+			because(tooFewReports)
 		}
 	}
 	for _, of := range nodes {
@@ -215,8 +217,8 @@ func (s *sweep) moreTasks() []*task {
 		rest = many[2*minConfirmations:]
 		many = many[:2*minConfirmations]
 	}
-	news := slices.Concat(many, nodes[missedByOne], nodes[unheard], rest)
-	away := slices.Concat(nodes[shareAway], nodes[otherAway])
+	news := slices.Concat(many, nodes[missedByOne], nodes[tooFewReports], rest)
+	away := slices.Concat(nodes[downInShare], nodes[downOutsideShare])
 	news = news[:min(len(news), max(extraPings*3/4, extraPings-len(away)))]
 	return slices.Concat(news, away[:min(len(away), extraPings-len(news))])
 }
@@ -225,7 +227,7 @@ func (s *sweep) moreTasks() []*task {
 // is cut only between other servers.
 func (s *sweep) confirmsReports() bool {
 	silent, answered := 0, 0
-	for i, r := range s.heard.of {
+	for i, r := range s.peerReports.byNode {
 		switch t := &s.tasks[i]; {
 		case !r.isCredible():
 		case t.Own.IsAnswer():

@@ -61,11 +61,11 @@ func (s *scene) sweeps(n int) (all []watch.Result) {
 }
 
 // In a long list, the agent either pings a node or relies on other agents' reports. All agents ping the voters.
-func TestWatcher_Run_share(t *testing.T) {
+func TestMonitor_Run_share(t *testing.T) {
 	withCluster(t, 2000, func(s *scene) {
 		mine, outside := s.resetReports()
 		s.reportMissing(mine, []awa.Node{{ID: 4711}}) // not on this agent's list yet
-		s.cfg.Always = func() []string { return []string{outside[0].UID} }
+		s.cfg.VoterUIDs = func() []string { return []string{outside[0].UID} }
 		mine = append(mine, outside[0])
 		l := s.sweeps(2)[1]
 		s.want("online", countOnline(l.Nodes), 2000)
@@ -83,7 +83,7 @@ func TestWatcher_Run_share(t *testing.T) {
 
 // If too few agents answer to cover the list, a node isn't online just because no agent misses it. The agent pings as
 // many nodes as it can.
-func TestWatcher_Run_share_few(t *testing.T) {
+func TestMonitor_Run_share_few(t *testing.T) {
 	withCluster(t, 2000, func(s *scene) {
 		s.resetReports()
 		for some := range slices.Chunk(s.list, 200) {
@@ -102,7 +102,7 @@ func TestWatcher_Run_share_few(t *testing.T) {
 
 // If more nodes are missing than the agent can ping, it accepts second-hand reports from several agents, and asks for no
 // second opinions. It never accepts a single agent's report, even if that lists a node several times.
-func TestWatcher_Run_share_many(t *testing.T) {
+func TestMonitor_Run_share_many(t *testing.T) {
 	withCluster(t, 2000, func(s *scene) {
 		mine, outside := s.resetReports()
 		dead, alive := outside[:300], ids(outside[300:500])
@@ -123,7 +123,7 @@ func TestWatcher_Run_share_many(t *testing.T) {
 
 // All agents learn of a node's health code, because the agents that ping the node report it. If there are too many such
 // nodes for one sweep, the agent pings them in turns. The codes disappear as soon as the nodes recover.
-func TestWatcher_Run_share_ailing(t *testing.T) {
+func TestMonitor_Run_share_ailing(t *testing.T) {
 	withCluster(t, 500, func(s *scene) {
 		mine, outside := s.resetReports()
 		ill := outside[:150]
@@ -150,7 +150,7 @@ func TestWatcher_Run_share_ailing(t *testing.T) {
 }
 
 // A goodbye from a restart doesn't explain an outage minutes later, unless the same process was still answering.
-func TestWatcher_Run_share_goodbye(t *testing.T) {
+func TestMonitor_Run_share_goodbye(t *testing.T) {
 	for name, test := range map[string]struct {
 		pinged    bool // by this agent, which therefore knows that the process is the same
 		after     time.Duration
@@ -164,7 +164,7 @@ func TestWatcher_Run_share_goodbye(t *testing.T) {
 			mine, outside := s.resetReports()
 			n := map[bool]awa.Node{true: mine[0], false: outside[0]}[test.pinged]
 			s.runFor(time.Second)
-			s.w.Goodbye(n.UID, "", awa.StopRestart)
+			s.w.RecordGoodbye(n.UID, "", awa.StopRestart)
 			s.runFor(test.after)
 			s.setReplies(n, blackHole)
 			st := s.sweep()[n.ID-1]
@@ -175,7 +175,7 @@ func TestWatcher_Run_share_goodbye(t *testing.T) {
 }
 
 // A live check that runs during a background sweep overrides the reports in that sweep.
-func TestWatcher_Run_share_meanwhile(t *testing.T) {
+func TestMonitor_Run_share_meanwhile(t *testing.T) {
 	withCluster(t, 500, func(s *scene) {
 		mine, outside := s.resetReports()
 		n := outside[5]
@@ -191,7 +191,7 @@ func TestWatcher_Run_share_meanwhile(t *testing.T) {
 }
 
 // An agent that misses no node always reports an empty Sees. A nil Sees would mean that it has not swept yet.
-func TestWatcher_Rumors_healthy(t *testing.T) {
+func TestMonitor_Rumors_healthy(t *testing.T) {
 	withCluster(t, 2000, func(s *scene) {
 		mine, outside := s.resetReports()
 		s.reportMissing(mine[:1], outside[:1])
@@ -213,7 +213,7 @@ func TestWatcher_Rumors_healthy(t *testing.T) {
 
 // If more nodes are reported missing than the agent can ping, it accepts the reports of two agents and passes them on.
 // One agent's report is not enough, so the node's status stays unknown.
-func TestWatcher_Run_believes_two(t *testing.T) {
+func TestMonitor_Run_believes_two(t *testing.T) {
 	for _, c := range []struct{ dead, agents, offline, hears int }{
 		{60, 2, 60, 60},
 		{60, 1, 40, 0},
@@ -232,7 +232,7 @@ func TestWatcher_Run_believes_two(t *testing.T) {
 }
 
 // The agent accepts reports only if ten reported nodes fail its own ping, plus ten for each reported node that answers.
-func TestWatcher_Run_believes_what_it_finds_too(t *testing.T) {
+func TestMonitor_Run_believes_what_it_finds_too(t *testing.T) {
 	for answering, offline := range map[int]int{3: 60, 4: 40} { // it pings 40 nodes outside its share
 		runCase(t, answering, 300, func(s *scene) {
 			mine, outside := s.resetReports()
@@ -245,7 +245,7 @@ func TestWatcher_Run_believes_what_it_finds_too(t *testing.T) {
 }
 
 // A node that no agent misses is online once twenty agents have reported. With fewer, the agent pings more nodes itself.
-func TestWatcher_Run_believes_twenty_voices(t *testing.T) {
+func TestMonitor_Run_believes_twenty_voices(t *testing.T) {
 	for reporting, more := range map[int]int{20: 0, 19: 40} {
 		runCase(t, reporting, 300, func(s *scene) {
 			mine, outside := s.resetReports()
@@ -261,7 +261,7 @@ func TestWatcher_Run_believes_twenty_voices(t *testing.T) {
 
 // The agent's own ping outweighs reports for ten seconds. A report that a node is away also stays in force for ten seconds
 // after the reports stop.
-func TestWatcher_Run_believes_nobody_for_a_while(t *testing.T) {
+func TestMonitor_Run_believes_nobody_for_a_while(t *testing.T) {
 	for age, changed := range map[time.Duration]int{10*time.Second - 1: 40, 10 * time.Second: 100} { // it pings forty
 		runCase(t, age, 300, func(s *scene) {
 			mine, outside := s.resetReports()
@@ -280,7 +280,7 @@ func TestWatcher_Run_believes_nobody_for_a_while(t *testing.T) {
 
 // An agent pings forty nodes outside its share: first nodes that several agents miss, then nodes that one agent misses.
 // At least ten pings go to nodes that were away. If several agents miss more than forty nodes, twenty of those come first.
-func TestWatcher_Run_pings_besides(t *testing.T) {
+func TestMonitor_Run_pings_besides(t *testing.T) {
 	for _, c := range []struct{ several, one, away [2]int }{ // {how many exist, how many are pinged}
 		{[2]int{10, 10}, [2]int{10, 10}, [2]int{30, 20}},
 		{[2]int{}, [2]int{60, 35}, [2]int{5, 5}},
@@ -305,7 +305,7 @@ func TestWatcher_Run_pings_besides(t *testing.T) {
 }
 
 // With a long list, every other sweep is interim. With a short list, none is.
-func TestWatcher_Run_interim(t *testing.T) {
+func TestMonitor_Run_interim(t *testing.T) {
 	for n, want := range map[int][]bool{250: {false, false, false}, 251: {true, false, true}} {
 		runCase(t, n, n, func(s *scene) {
 			for i, l := range s.sweeps(3) {

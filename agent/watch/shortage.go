@@ -7,9 +7,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// slowSweep is the number of ping timeouts after which a sweep starts no more pings, because the caller would soon
-// give up. It applies only if Config.MaxOpen is so low that dead nodes delay the sweep.
-const slowSweep = 5
+// starvedSweepTimeouts is the number of ping timeouts after which a sweep starts no more pings, because the caller
+// would soon give up. It applies only if Config.MaxOpen is so low that dead nodes delay the sweep.
+const starvedSweepTimeouts = 5
 
 // noteShortage records that this agent lacked the resources to ping a node. The node keeps its previous verdict,
 // and the sweep's result is not shown.
@@ -17,18 +17,18 @@ func (s *sweep) noteShortage(err error) {
 	if fault, ok := errors.AsType[*awa.Fault](err); ok { // strip the ping stage
 		err = fault
 	}
-	s.short.CompareAndSwap(nil, &err)
+	s.shortageErr.CompareAndSwap(nil, &err)
 }
 
 // shortage returns the first error that noteShortage got, or nil.
 func (s *sweep) shortage() error {
-	if err := s.short.Load(); err != nil {
+	if err := s.shortageErr.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// tooSlow reports whether the sweep must begin no further pings.
-func (s *sweep) tooSlow() bool {
-	return len(s.tasks) > slowSweep*s.w.cfg.MaxOpen && time.Since(s.began) > slowSweep*s.w.cfg.PingTimeout
+// mustStopPinging reports whether the sweep must begin no further pings.
+func (s *sweep) mustStopPinging() bool {
+	return len(s.tasks) > starvedSweepTimeouts*s.m.cfg.MaxOpen && time.Since(s.began) > starvedSweepTimeouts*s.m.cfg.PingTimeout
 }

@@ -13,7 +13,7 @@ import (
 var shortage = reply{stage: awa.StageConnect, err: &awa.Fault{Code: awa.ErrShortage, Text: "out of descriptors"}}
 
 // A shortage on this agent never becomes a verdict. Here it hits some attempts on the second of three nodes.
-func TestWatcher_shortage(t *testing.T) {
+func TestMonitor_shortage(t *testing.T) {
 	for name, c := range map[string]struct {
 		replies []reply
 		want    awa.Verdict // "" for none
@@ -42,7 +42,7 @@ func TestWatcher_shortage(t *testing.T) {
 }
 
 // A background sweep with a shortage keeps the previous results, and logs the shortage once.
-func TestWatcher_Run_shortage(t *testing.T) {
+func TestMonitor_Run_shortage(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		s.setReplies(s.list[2], refuses)
 		before := s.runFor(12 * time.Second)
@@ -64,7 +64,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 }
 
 // A failed node gets no verdict if a shortage prevented all requests for second opinions.
-func TestWatcher_shortage_of_opinions(t *testing.T) {
+func TestMonitor_shortage_of_opinions(t *testing.T) {
 	for p, known := range map[*prober]bool{
 		{mute: nodes(3), err: &awa.PingError{Stage: awa.StageConnect, Err: shortage.err}}: false,
 		{mute: nodes(2), err: shortage.err}:                                               true,
@@ -80,7 +80,7 @@ func TestWatcher_shortage_of_opinions(t *testing.T) {
 }
 
 // With a low MaxOpen, dead nodes slow a sweep down. A sweep that would take too long reports a shortage.
-func TestWatcher_MaxOpen(t *testing.T) {
+func TestMonitor_MaxOpen(t *testing.T) {
 	for name, c := range map[string]struct {
 		nodes, dead, sweeps int
 		least, most         time.Duration

@@ -9,7 +9,7 @@ import (
 )
 
 // A slow sweep doesn't overwrite the results of a sweep that began later, or forget a node that was added meanwhile.
-func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
+func TestMonitor_Sweep_older_news_do_not_count(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		all := s.list
 		s.list = all[:2]
@@ -30,7 +30,7 @@ func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
 }
 
 // Events are shown by their times, so a change is never dated before the one that it undoes.
-func TestWatcher_Sweep_changes_keep_their_order(t *testing.T) {
+func TestMonitor_Sweep_changes_keep_their_order(t *testing.T) {
 	withCluster(t, 3, func(s *scene) {
 		node := s.list[1]
 		s.setReplies(node, refuses)
@@ -54,7 +54,7 @@ func TestWatcher_Sweep_changes_keep_their_order(t *testing.T) {
 }
 
 // Each change is logged once. More than ten changes of one kind become one line with a count.
-func TestWatcher_Sweep_log(t *testing.T) {
+func TestMonitor_Sweep_log(t *testing.T) {
 	withCluster(t, 40, func(s *scene) {
 		logs := func(nodes []awa.Node, r reply, lines int, end string) {
 			s.Helper()
@@ -80,7 +80,7 @@ func TestWatcher_Sweep_log(t *testing.T) {
 	})
 }
 
-func TestWatcher_Seen(t *testing.T) {
+func TestMonitor_Seen(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.list[1].UID = ""
 		s.want("seen before any sweep", s.remembers(s.list[0]), false)

@@ -44,7 +44,7 @@ type world struct {
 type member struct {
 	*world
 	i         int
-	watcher   *watch.Watcher // nil for a model
+	watcher   *watch.Monitor // nil for a model
 	model     model          // what it would miss and hear; real agents have one too
 	dead      atomic.Bool
 	changedAt atomic.Pointer[time.Time] // when it last died or returned; nil if never
@@ -75,7 +75,7 @@ func (w *world) newMember(i int, model bool) *member {
 		return m
 	}
 	cfg := baseConfig()
-	cfg.Pinger, cfg.Prober, cfg.Self, cfg.Swept, cfg.Watch = m, m, m.self, m.recordSweep, sweepInterval()
+	cfg.Pinger, cfg.OpinionClient, cfg.Self, cfg.Swept, cfg.Watch = m, m, m.self, m.recordSweep, sweepInterval()
 	cfg.Nodes = func() []awa.Node { return w.list }
 	m.watcher = watch.New(cfg)
 	return m
@@ -92,8 +92,8 @@ func (m *member) self() awa.Self {
 	return s
 }
 
-// model stands in for a Watcher, and gives the same ping answers without pinging. It computes the nodes that it misses and
-// hears of from the times at which it would have swept. It copies the results of extra pings from a real Watcher.
+// model stands in for a Monitor, and gives the same ping answers without pinging. It computes the nodes that it misses and
+// hears of from the times at which it would have swept. It copies the results of extra pings from a real Monitor.
 type model struct {
 	phase time.Duration // of its sweeps
 	share func() []*member

@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // Each case gives one node's replies to the two attempts of a ping, and the expected status and timing.
-func TestWatcher_Sweep(t *testing.T) {
+func TestMonitor_Sweep(t *testing.T) {
 	const (
 		refused  = "offline connect: connection refused"
 		noAnswer = "offline connect: no answer within 1s"
@@ -92,7 +92,7 @@ func TestWatcher_Sweep(t *testing.T) {
 }
 
 // A second attempt counts toward MaxSecond until it ends, even if the first attempt has failed meanwhile.
-func TestWatcher_Sweep_second_attempts(t *testing.T) {
+func TestMonitor_Sweep_second_attempts(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.setReplies(s.list[0], refuses.delayed(400*ms), refuses.delayed(310*ms)) // until 610 ms
 		s.setReplies(s.list[1], blackHole)
@@ -103,7 +103,7 @@ func TestWatcher_Sweep_second_attempts(t *testing.T) {
 }
 
 // A sweep with dead nodes takes one ping timeout, and only a little longer if there are many.
-func TestWatcher_Sweep_black_holes(t *testing.T) {
+func TestMonitor_Sweep_black_holes(t *testing.T) {
 	every3rd := func(i int) bool { return i%10 < 3 }
 	for name, c := range map[string]struct {
 		nodes int
@@ -131,7 +131,7 @@ func TestWatcher_Sweep_black_holes(t *testing.T) {
 }
 
 // Concurrent sweeps give consistent results if answers, failures, permit expiry, second attempts and timeouts coincide.
-func TestWatcher_Sweep_coincidences(t *testing.T) {
+func TestMonitor_Sweep_coincidences(t *testing.T) {
 	at := []time.Duration{0, 50 * ms, 100 * ms, 300 * ms, 350 * ms, time.Second}
 	kinds := []reply{answers, refuses, blackHole, reset}
 	pick := func() reply { return kinds[rand.IntN(len(kinds))].delayed(at[rand.IntN(len(at))]) }
@@ -152,7 +152,7 @@ func TestWatcher_Sweep_coincidences(t *testing.T) {
 	})
 }
 
-func TestWatcher_Sweep_cut_short(t *testing.T) {
+func TestMonitor_Sweep_cut_short(t *testing.T) {
 	const unjudged = "unjudged : no time was left for it"
 	for name, deadline := range map[string]time.Duration{"cancelled": time.Hour, "deadline": 100 * ms, "before it began": 0} {
 		runCase(t, name, 50, func(s *scene) {

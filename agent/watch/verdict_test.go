@@ -8,7 +8,7 @@ import (
 )
 
 // Only the node's own agent makes the node online.
-func TestWatcher_Sweep_who_answers(t *testing.T) {
+func TestMonitor_Sweep_who_answers(t *testing.T) {
 	const uid, other = "11111111111111111111111111111111", "22222222222222222222222222222222"
 	self := func(name, uid, cluster string) awa.Self { return awa.Self{Name: name, UID: uid, Cluster: cluster} }
 	for name, c := range map[string]struct {
@@ -56,7 +56,7 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 }
 
 // If two nodes have the same address, the agent at that address makes only its own node online.
-func TestWatcher_Sweep_one_address_twice(t *testing.T) {
+func TestMonitor_Sweep_one_address_twice(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.list[1].Host = s.list[0].Host
 		all := s.sweep()

@@ -38,8 +38,8 @@ const (
 	maxProbes = 256
 )
 
-// Starter starts ping attempts. It must be safe for concurrent use.
-type Starter interface {
+// Pinger starts ping attempts. It must be safe for concurrent use.
+type Pinger interface {
 	// StartPing asks the agent at addr, a host:port, for a Self that passes its Check. It returns immediately, so
 	// that thousands of silent nodes need no goroutine each. If fresh is set, it must open a new connection, because
 	// an idle one may be dead.
@@ -50,15 +50,15 @@ type Starter interface {
 	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
 }
 
-// Config is what a Watcher needs. A field must be set unless it has a default.
+// Config is what a Monitor needs. A field must be set unless it has a default.
 type Config struct {
-	Pinger Starter
+	Pinger Pinger
 	// Sampler replaces Pinger in background sweeps. If it is nil, the packet loss of agents is not measured.
 	Sampler Sampler
 	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds. If it has
 	// one for awa.KindPing, the servers of silent agents are pinged too.
 	Agentless probe.Table
-	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
+	// Nodes returns the node list, sorted by id. The Monitor does not modify it.
 	Nodes func() []awa.Node
 	// Self returns this agent's identity. Other agents must belong to its cluster.
 	Self func() awa.Self
@@ -68,14 +68,14 @@ type Config struct {
 	// Heard is called for each answer from a node's own agent, including this agent. An outbound-only agent also calls it
 	// for other agents of its cluster. It is called concurrently and must be quick, because the sweep waits for it.
 	Heard func(awa.Node, awa.Self)
-	// Prober asks other agents for second opinions.
-	Prober Prober
-	// OutboundOnly makes this agent check in, even before the list says so. Listener is only needed for that.
-	OutboundOnly bool
-	Listener     Listener
-	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
+	// OpinionClient asks other agents for second opinions.
+	OpinionClient OpinionClient
+	// OutboundOnly makes this agent check in, even before the list says so. ContactClient is only needed for that.
+	OutboundOnly  bool
+	ContactClient ContactClient
+	// VoterUIDs returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
 	// addition to the share.
-	Always func() []string
+	VoterUIDs func() []string
 	// Memory stores each node's status time across restarts. Only Run writes to it.
 	Memory Memory
 	// Clock is the source of status times and the reference for skews. No ordering depends on it.
@@ -112,42 +112,42 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Watcher pings nodes. It is safe for concurrent use.
-type Watcher struct {
-	cfg        Config
-	timing     verdict.Timing
-	permits    chan struct{} // semaphore for pings that hold a permit
-	open       chan struct{} // semaphore for all pending pings
-	second     chan struct{} // semaphore for parallel second attempts
-	probeSlots chan struct{} // semaphore for Probe
-	named      chan struct{} // semaphore for SweepNamed
-	timed      chan struct{} // semaphore for SweepShared sweeps with a deadline
-	unsaved    chan struct{} // holds a token when the sightings may have changed
-	unanswered chan struct{} // holds a token when a node needs follow-ups
+// Monitor pings nodes. It is safe for concurrent use.
+type Monitor struct {
+	cfg                Config
+	timing             verdict.Timing
+	fastPingSlots      chan struct{} // semaphore for pings that hold a permit
+	pendingPingSlots   chan struct{} // semaphore for all pending pings
+	secondAttemptSlots chan struct{} // semaphore for parallel second attempts
+	probeSlots         chan struct{} // semaphore for Probe
+	namedCheckSlots    chan struct{} // semaphore for SweepNamed
+	timedCheckSlots    chan struct{} // semaphore for SweepShared sweeps with a deadline
+	saveSignal         chan struct{} // holds a token when the sightings may have changed
+	followUpSignal     chan struct{} // holds a token when a node needs follow-ups
 
-	shared   singleflight.Group   // sweeps under way, by state
-	list     atomic.Pointer[list] // see currentList
-	callLog  callLog
-	checkIns checkInLog
-	loss     *loss.Meter
+	runningChecks singleflight.Group       // sweeps under way, by state
+	list          atomic.Pointer[nodeList] // see currentList
+	callLog       callLog
+	checkIns      checkInLog
+	loss          *loss.Meter
 
 	mu           sync.Mutex
 	nodes        map[uint64]*node        // by id
 	saved        map[uint64]awa.Sighting // what Memory has
-	last         Result
+	lastResult   Result
 	rumors       Rumors
 	notReachedBy diagnosis.NotReached
-	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
+	// shareStartState is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
-	sharedFrom uint64
-	crowdedAt  time.Time // when a check was last crowded, see sweep.isCrowded
-	resumedAt  time.Time // see noteResume
-	listAge    listAge
-	due        time.Time // when the background sweep should end; zero if Run is not running
+	shareStartState uint64
+	overloadedAt    time.Time // when a check was last crowded, see sweep.isOverloaded
+	resumedAt       time.Time // see noteResume
+	listAge         listAge
+	sweepDeadline   time.Time // when the background sweep should end; zero if Run is not running
 }
 
-// New returns a Watcher. It starts no goroutines.
-func New(cfg Config) *Watcher {
+// New returns a Monitor. It starts no goroutines.
+func New(cfg Config) *Monitor {
 	cfg.PingTimeout = cmp.Or(cfg.PingTimeout, awa.DefaultPingTimeout)
 	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
 	cfg.MaxOpen = min(cmp.Or(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
@@ -157,30 +157,30 @@ func New(cfg Config) *Watcher {
 		cfg.AwaitsLookup = func(string) bool { return false }
 	}
 	if cfg.Busy == nil {
-		cfg.Busy = processors.busy
+		cfg.Busy = processLoad.busy
 	}
 	if cfg.Random == nil {
 		cfg.Random = rand.Float64
 	}
-	w := &Watcher{
-		cfg:        cfg,
-		timing:     verdict.Timing{Watch: cfg.Watch, ProbeTime: probeTime(cfg.PingTimeout)},
-		permits:    make(chan struct{}, cfg.InFlight),
-		open:       make(chan struct{}, cfg.MaxOpen),
-		second:     make(chan struct{}, cfg.MaxSecond),
-		probeSlots: make(chan struct{}, maxProbes),
-		timed:      make(chan struct{}, maxTimed),
-		named:      make(chan struct{}, maxNamed),
-		nodes:      map[uint64]*node{},
-		unanswered: make(chan struct{}, 1),
-		saved:      map[uint64]awa.Sighting{},
-		unsaved:    make(chan struct{}, 1),
-		callLog:    callLog{calls: map[caller]calls{}},
-		checkIns:   checkInLog{last: map[string]checkIn{}, ended: make(chan struct{})},
-		loss:       loss.NewMeter(cfg.Watch, cfg.Clock),
+	m := &Monitor{
+		cfg:                cfg,
+		timing:             verdict.Timing{Watch: cfg.Watch, ProbeTime: probeTime(cfg.PingTimeout)},
+		fastPingSlots:      make(chan struct{}, cfg.InFlight),
+		pendingPingSlots:   make(chan struct{}, cfg.MaxOpen),
+		secondAttemptSlots: make(chan struct{}, cfg.MaxSecond),
+		probeSlots:         make(chan struct{}, maxProbes),
+		timedCheckSlots:    make(chan struct{}, maxTimedChecks),
+		namedCheckSlots:    make(chan struct{}, maxNamedChecks),
+		nodes:              map[uint64]*node{},
+		followUpSignal:     make(chan struct{}, 1),
+		saved:              map[uint64]awa.Sighting{},
+		saveSignal:         make(chan struct{}, 1),
+		callLog:            callLog{calls: map[caller]callStreak{}},
+		checkIns:           checkInLog{last: map[string]checkIn{}, ended: make(chan struct{})},
+		loss:               loss.NewMeter(cfg.Watch, cfg.Clock),
 	}
-	w.load()
-	return w
+	m.loadSightings()
+	return m
 }
 
 // Result is what one sweep saw.
@@ -202,9 +202,9 @@ type Result struct {
 	// or have outdated addresses.
 	Lag diagnosis.Lag
 
-	missing []uint64 // see sweep.missing
-	share   bool     // see sweep.isShare
-	state   uint64   // of the list
+	missingIDs []uint64 // see sweep.missing
+	isShare    bool     // see sweep.isShare
+	state      uint64   // of the list
 
 	sample        []awa.NodeStatus // of a background sweep; see sampleOf
 	isUnconfirmed bool             // a node has failed, and no agent has replied
@@ -214,53 +214,53 @@ type Result struct {
 // It takes at most 2.2 ping timeouts, however many nodes are dead (5 if they have no agent), and twice that if
 // the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
 // reported. Distant agents add their round trips.
-func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
-	return w.sweepAndRecord(ctx, scope{}).Nodes
+func (m *Monitor) Sweep(ctx context.Context) []awa.NodeStatus {
+	return m.sweepAndRecord(ctx, scope{}).Nodes
 }
 
 // Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
 // goroutines have exited.
-func (w *Watcher) Run(ctx context.Context) error {
+func (m *Monitor) Run(ctx context.Context) error {
 	var keeper sync.WaitGroup
-	keeper.Go(func() { w.keepSaving(ctx) })
-	keeper.Go(func() { w.keepFollowingUp(ctx) })
-	keeper.Go(func() { w.keepCheckingIn(ctx) })
-	w.sweepUntil(ctx)
-	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
-	w.setDue(time.Time{})
+	keeper.Go(func() { m.keepSaving(ctx) })
+	keeper.Go(func() { m.keepFollowingUp(ctx) })
+	keeper.Go(func() { m.keepCheckingIn(ctx) })
+	m.sweepUntil(ctx)
+	// None of this is deferred: a panic would wait for ctx, or for m.mu, instead of ending the process.
+	m.setSweepDeadline(time.Time{})
 	keeper.Wait()
-	w.save() // changes since the last write
+	m.saveSightings() // changes since the last write
 	return nil
 }
 
 // sweepUntil makes the background sweeps until ctx ends.
-func (w *Watcher) sweepUntil(ctx context.Context) {
+func (m *Monitor) sweepUntil(ctx context.Context) {
 	for n := 1; ; n++ {
 		began := time.Now()
-		w.setDue(began)
-		result := w.sweepAndRecord(ctx, scope{background: true})
+		m.setSweepDeadline(began)
+		result := m.sweepAndRecord(ctx, scope{background: true})
 		if ctx.Err() != nil {
 			return
 		}
-		every := w.cfg.Watch
-		if result.share {
+		every := m.cfg.Watch
+		if result.isShare {
 			every /= shareSweeps
 			result.Interim = n%shareSweeps != 0
 		}
-		w.keepResult(result)
-		w.callLog.prune()
-		w.checkIns.prune()
-		w.checkReached(ctx, result)
+		m.keepResult(result)
+		m.callLog.prune()
+		m.checkIns.prune()
+		m.updateNotReached(ctx, result)
 		if result.Shortage == nil {
-			w.cfg.Swept(result)
+			m.cfg.Swept(result)
 		}
 
 		pinged := result.Pinged
 		if len(result.Nodes) > 0 { // interval takes 0 for an empty list
 			pinged = max(pinged, 1)
 		}
-		next := began.Add(interval(every, pinged, w.cfg.Random()))
-		w.setDue(next)
+		next := began.Add(interval(every, pinged, m.cfg.Random()))
+		m.setSweepDeadline(next)
 		if !pause(ctx, time.Until(next)) {
 			return
 		}
@@ -268,64 +268,64 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 }
 
 // keepResult stores a background sweep's result. After a shortage it keeps the previous result.
-func (w *Watcher) keepResult(result Result) {
-	w.mu.Lock()
-	before := w.last.Shortage
-	w.last.Shortage = result.Shortage
+func (m *Monitor) keepResult(result Result) {
+	m.mu.Lock()
+	before := m.lastResult.Shortage
+	m.lastResult.Shortage = result.Shortage
 	if result.Shortage == nil {
-		w.last = result
-		w.rumors.Sees = result.missing
-		w.rumors.Ailing = ailing(result.Nodes)
-		if !result.share {
-			w.rumors.Hears = nil
-			w.sharedFrom = result.state
+		m.lastResult = result
+		m.rumors.Sees = result.missingIDs
+		m.rumors.Ailing = ailing(result.Nodes)
+		if !result.isShare {
+			m.rumors.Hears = nil
+			m.shareStartState = result.state
 		}
 	}
-	w.mu.Unlock()
+	m.mu.Unlock()
 	switch {
 	case result.Shortage != nil && before == nil:
-		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", result.Shortage)
+		m.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", result.Shortage)
 	case result.Shortage == nil && before != nil:
-		w.cfg.Log.Info("all nodes are checked again")
+		m.cfg.Log.Info("all nodes are checked again")
 	}
 }
 
-// setDue sets the deadline of a background sweep that starts at began. The zero time clears it.
-func (w *Watcher) setDue(began time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.noteResume()
-	w.due = began
+// setSweepDeadline sets the deadline of a background sweep that starts at began. The zero time clears it.
+func (m *Monitor) setSweepDeadline(began time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.noteResume()
+	m.sweepDeadline = began
 	if !began.IsZero() {
-		w.due = began.Add(5 * w.cfg.PingTimeout) // see Sweep
-		if w.cfg.MaxOpen < awa.WatchShareSize+extraPings {
-			w.due = w.due.Add(slowSweep * w.cfg.PingTimeout)
+		m.sweepDeadline = began.Add(5 * m.cfg.PingTimeout) // see Sweep
+		if m.cfg.MaxOpen < awa.WatchShareSize+extraPings {
+			m.sweepDeadline = m.sweepDeadline.Add(starvedSweepTimeouts * m.cfg.PingTimeout)
 		}
 	}
 }
 
 // Interval returns the usual time between the background sweeps that are not interim.
-func (w *Watcher) Interval() time.Duration {
-	return interval(w.cfg.Watch, max(1, w.Last().Pinged), 0.5)
+func (m *Monitor) Interval() time.Duration {
+	return interval(m.cfg.Watch, max(1, m.Last().Pinged), 0.5)
 }
 
 // Overdue returns how late the background sweep is, or 0 if it is on time. A paused or overloaded server makes
 // sweeps late. A sweep that stays late means that the agent hangs.
-func (w *Watcher) Overdue() time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.due.IsZero() {
+func (m *Monitor) Overdue() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.sweepDeadline.IsZero() {
 		return 0
 	}
-	return max(0, time.Since(w.due))
+	return max(0, time.Since(m.sweepDeadline))
 }
 
 // Last returns the result of the last background sweep without a shortage, with a zero At if there is none yet.
 // Shortage is set if the sweeps since then had a shortage.
-func (w *Watcher) Last() Result {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.last
+func (m *Monitor) Last() Result {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lastResult
 }
 
 // interval returns the time between the starts of two background sweeps of n nodes. random, in [0,1), keeps agents

@@ -196,21 +196,21 @@ type Result struct {
 	restated, morePerfdata string
 }
 
-// unusedView is the error of an agent that answered, but whose view is not used. It follows the agent's name.
-type unusedView string
+// ignoredViewError is the error of an agent that answered, but whose view is not used. It follows the agent's name.
+type ignoredViewError string
 
-func (why unusedView) Error() string { return string(why) + ", so its view is not used" }
+func (why ignoredViewError) Error() string { return string(why) + ", so its view is not used" }
 
 // ErrIsolated means that an agent's view was not used, because it reaches no other agent while another queried agent
 // does.
-var ErrIsolated error = unusedView("reaches no other agent")
+var ErrIsolated error = ignoredViewError("reaches no other agent")
 
 // ErrDoubtful means that another queried agent's view was preferred, because this agent is alone on its list, is not on
 // it, or has a different list than the cluster.
-var ErrDoubtful error = unusedView("is alone on its list, not on it, or has a different list from the cluster")
+var ErrDoubtful error = ignoredViewError("is alone on its list, not on it, or has a different list from the cluster")
 
 // ErrOldList means that an agent's view was not used, because another queried agent has a newer node list.
-var ErrOldList error = unusedView("has an old node list")
+var ErrOldList error = ignoredViewError("has an old node list")
 
 // Evaluate applies the rules to the selected nodes of a status. The result is Unknown if no node is selected, or if a
 // named node is not on the list. Voters are not judged if nodes are selected by name. The result shares memory with st.

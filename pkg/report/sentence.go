@@ -140,7 +140,7 @@ func (r Result) onlineText() string {
 // viewLeftOut names the first agent whose view is not used, and says why. It returns "" if there is none.
 func (r Result) viewLeftOut() string {
 	for _, f := range r.Failures {
-		if why, ok := errors.AsType[unusedView](f.Err); ok {
+		if why, ok := errors.AsType[ignoredViewError](f.Err); ok {
 			return safe(f.Agent) + " " + string(why)
 		}
 	}

@@ -73,7 +73,7 @@ func (r Result) belowTable(o Options) []string {
 	}
 	for _, f := range r.Failures {
 		why := "gave no status: " + clip(plain(f.Err.Error()), maxText)
-		if _, answered := errors.AsType[unusedView](f.Err); answered {
+		if _, answered := errors.AsType[ignoredViewError](f.Err); answered {
 			why = f.Err.Error()
 		}
 		t.addSentence("", safe(f.Agent)+" "+why)

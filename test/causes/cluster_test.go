@@ -67,7 +67,7 @@ type agent struct {
 	socket  socket
 	names   *api.Names
 	client  *api.Client
-	watcher *watch.Watcher
+	watcher *watch.Monitor
 	log     testaid.Log
 
 	mu       sync.Mutex
@@ -100,7 +100,7 @@ func (a *agent) start() {
 	c.t.Cleanup(a.names.Close)
 	a.client = api.NewClient(api.ClientConfig{Dial: a.dial, Secure: a.secure, Names: a.names})
 	a.watcher = watch.New(watch.Config{
-		Pinger: a.client, Prober: a.client, Agentless: a.probers(),
+		Pinger: a.client, OpinionClient: a.client, Agentless: a.probers(),
 		Nodes: c.Nodes, Self: a.Self,
 		Memory: noDisk{}, Clock: c.now, Heard: a.answered,
 		Events: a.happened, Log: slog.New(slog.NewJSONHandler(&a.log, nil)),

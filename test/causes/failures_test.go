@@ -101,7 +101,7 @@ func blockPort(o *observer) { o.db1.set(fault{socket: o.blackHole(), callsAs: o.
 func announcedFailures() []failure {
 	goodbye := func(why awa.StopReason, then func(*observer)) func(*observer) {
 		return func(o *observer) {
-			o.web1.watcher.Goodbye(o.db1.node.UID, o.db1.Self().Instance, why)
+			o.web1.watcher.RecordGoodbye(o.db1.node.UID, o.db1.Self().Instance, why)
 			o.db1.restart()
 			then(o)
 		}

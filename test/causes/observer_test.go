@@ -41,7 +41,7 @@ const sweepInterval = time.Hour
 func (o *observer) sweep() {
 	for _, a := range o.agents {
 		if ip := a.fault().callsAs; ip != "" {
-			o.web1.watcher.Called(awa.Caller{UID: a.node.UID, Instance: a.Self().Instance, Addr: a.node.Addr(), IP: ip})
+			o.web1.watcher.RecordCall(awa.Caller{UID: a.node.UID, Instance: a.Self().Instance, Addr: a.node.Addr(), IP: ip})
 		}
 		if a.node.Name == behindNAT && !a.fault().isMute {
 			go o.web1.watcher.CheckIn(awa.Caller{UID: a.node.UID}, a.Self())
@@ -55,7 +55,7 @@ func (o *observer) sweep() {
 	}
 	events := o.takeEvents()
 	o.history = append(o.history, events...)
-	o.dispatcher.Add(events)
+	o.dispatcher.AddEvents(events)
 
 	known := o.web1.known()
 	status := known.Status
@@ -66,7 +66,7 @@ func (o *observer) sweep() {
 		interval = sweepInterval
 	}
 	o.sweptAt = o.now()
-	o.dispatcher.Swept(notify.Sweep{Status: status, Findings: o.findings, Interval: interval})
+	o.dispatcher.AddSweep(notify.Sweep{Status: status, Findings: o.findings, Interval: interval})
 }
 
 func (o *observer) sweepImpatiently() {
@@ -134,7 +134,7 @@ type inbox chan notify.Message
 func (inbox) Check() error                { return nil }
 func (inbox) Reach(context.Context) error { return nil }
 
-func (in inbox) Tell(ctx context.Context, m notify.Message) error {
+func (in inbox) Deliver(ctx context.Context, m notify.Message) error {
 	select {
 	case in <- m:
 		return nil

@@ -87,7 +87,7 @@ for (n in range(%d)) {
 	mustHandle(t, "icinga2", newMessage(all, all...))
 	took := time.Since(began)
 	t.Logf("%d results took %s", icingaMany, took)
-	if took > testaid.Stretch(notify.ProgramTimeout/2) {
+	if took > testaid.Stretch(notify.ScriptTimeout/2) {
 		t.Errorf("%d results took %s", icingaMany, took)
 	}
 	i.awaitPassive(fmt.Sprint("many", icingaMany-1), 1, `AWA CRITICAL - .*`)

@@ -172,7 +172,7 @@ func run(ctx context.Context, s Server, all []inspection, within time.Duration) 
 	for i, insp := range all {
 		limit := within
 		if insp.name == scriptInspection && s.Notify {
-			limit += notify.ProgramTimeout + notifyMargin
+			limit += notify.ScriptTimeout + notifyMargin
 		}
 		running.Go(func() { found[i] = insp.await(ctx, e, began, limit) })
 	}

@@ -71,10 +71,10 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 // notify runs the script with a test message, as the agent's user and with the agent's time limit.
 func (e *exam) notify(ctx context.Context) []Finding {
 	var printed []string
-	program := notify.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler),
+	program := notify.Script{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler),
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
 	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
-	err := program.Tell(ctx, m)
+	err := program.Deliver(ctx, m)
 	found := Fine(e.OnEvent + " (on_event) accepted a test message: check that it arrived")
 	if len(m.Events) == 0 {
 		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +

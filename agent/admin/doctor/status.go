@@ -24,7 +24,7 @@ func FailedContact(n awa.Node, err error) awa.NodeStatus {
 // decide returns the status that doctor's ping and the opinions yield. If the node is presumed alive, that counts as
 // an answer against a failed lookup.
 func decide(n awa.Node, own verdict.Evidence, opinions []*verdict.Evidence, isPresumedAlive bool) awa.NodeStatus {
-	round := verdict.Round{Own: &own, HasAgent: true}
+	round := verdict.Round{Own: &own, AcceptsPings: true}
 	switch {
 	case own.Stage == awa.StageResolve && isPresumedAlive:
 		round.Opinions = []*verdict.Evidence{{Outcome: verdict.Answered}}

@@ -90,7 +90,7 @@ func (r *Replica) hasChange(id uint64, key string) bool {
 
 // isStillPending reports whether the list lacks an edit and can still get it. It can't after a switch to another history,
 // or if the voters have lost the edit. A new or deposed leader can lack it for a moment, so the edit counts as lost
-// only after the leader has had nothing new for Timing.Patience.
+// only after the leader has had nothing new for Timing.EditTimeout.
 func (r *Replica) isStillPending(edit *missingEdit) bool {
 	if !r.isOwnHistory(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
 		return false
@@ -101,7 +101,7 @@ func (r *Replica) isStillPending(edit *missingEdit) bool {
 		edit.caughtUpSince = time.Time{}
 	case edit.caughtUpSince.IsZero():
 		edit.caughtUpSince = at
-	case at.Sub(edit.caughtUpSince) >= r.cfg.Timing.Patience:
+	case at.Sub(edit.caughtUpSince) >= r.cfg.Timing.EditTimeout:
 		return false
 	}
 	return true

@@ -17,25 +17,25 @@ const maxInFlight = 64
 
 // dial implements consensus.Config.Dial.
 func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
-	addr := r.addr(uid)
+	addr := r.addrOf(uid)
 	if addr == "" {
 		return nil, awa.Faultf(awa.ErrUnknownNode, "no node of the list has the uid %s", uid)
 	}
 	return r.cfg.Peers.DialRaft(ctx, addr, uid)
 }
 
-// ask implements consensus.Config.Ask, within a second at most.
-func (r *Replica) ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
-	answers := r.askAnyHistory(ctx, fresh, uids...)
+// pingAgents implements consensus.Config.Ask, within a second at most.
+func (r *Replica) pingAgents(ctx context.Context, fresh bool, uids ...string) []awa.Self {
+	answers := r.pingAgentsOfAnyHistory(ctx, fresh, uids...)
 	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.isOwnHistory(self.Cluster, self.History) })
 }
 
-// askAnyHistory is like ask, but also returns the answers of agents that have another history of this cluster.
-func (r *Replica) askAnyHistory(ctx context.Context, fresh bool, uids ...string) []awa.Self {
+// pingAgentsOfAnyHistory is like ask, but also returns the answers of agents that have another history of this cluster.
+func (r *Replica) pingAgentsOfAnyHistory(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return askAll(uids, func(uid string) (awa.Self, bool) {
-		addr := r.addr(uid)
+		addr := r.addrOf(uid)
 		if uid == r.uid || addr == "" || ctx.Err() != nil {
 			return awa.Self{}, false
 		}
@@ -71,7 +71,7 @@ func (r *Replica) pingAll(ctx context.Context, addrs []string) []pingResult {
 	return askAll(addrs, func(addr string) (pingResult, bool) {
 		self, err := r.ping(ctx, addr)
 		if err == nil {
-			r.Answered(addr, self)
+			r.RecordAnswer(addr, self)
 		}
 		return pingResult{self, addr}, err == nil
 	})

@@ -72,16 +72,16 @@ func (r *Replica) newerLists() []peerList {
 	r.heardNewer = len(newer) > 0
 	return slices.DeleteFunc(newer, func(l peerList) bool {
 		if !l.sameHistory(own) {
-			return r.rejected[l.history]
+			return r.rejectedHistories[l.history]
 		}
-		return !l.voters.After(own.voters) && r.peers.all[l.uid].conflicting == l.Position
+		return !l.voters.After(own.voters) && r.peers.all[l.uid].conflictingPosition == l.Position
 	})
 }
 
-// news returns the newer lists that did not come from this leader's own log. If it has heard of any, it first applies its
-// whole log, which fails unless it still leads. Lists that it hears of meanwhile may come from later entries, and are
-// left to the next call.
-func (r *Replica) news(ctx context.Context) ([]peerList, error) {
+// foreignNewerLists returns the newer lists that did not come from this leader's own log. If it has heard of any, it
+// first applies its whole log, which fails unless it still leads. Lists that it hears of meanwhile may come from later
+// entries, and are left to the next call.
+func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
 	heard := r.newerLists()
 	if len(heard) == 0 {
 		return nil, nil
@@ -93,13 +93,13 @@ func (r *Replica) news(ctx context.Context) ([]peerList, error) {
 	return slices.DeleteFunc(heard, func(l peerList) bool { return !l.isNewerThan(own) }), nil
 }
 
-// mayDecide returns an error that matches awa.ErrNoMajority while another agent has news for this leader.
-func (r *Replica) mayDecide(ctx context.Context) error {
-	news, err := r.news(ctx)
+// refuseIfOutdated returns an error that matches awa.ErrNoMajority while another agent has news for this leader.
+func (r *Replica) refuseIfOutdated(ctx context.Context) error {
+	news, err := r.foreignNewerLists(ctx)
 	if len(news) == 0 {
 		return err
 	}
-	return awa.Faultf(awa.ErrNoMajority, "%s", r.oldList(news[0], nil).Text)
+	return awa.Faultf(awa.ErrNoMajority, "%s", r.outdatedLeaderCondition(news[0], nil).Text)
 }
 
 // learnVoters stores the newest voters that any agent has reported.
@@ -135,7 +135,7 @@ func (r *Replica) newestVoters() awa.VoterSet {
 
 // pingOwner pings the agent that has a list, where it was heard and where it is listed, and records the answer.
 func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) {
-	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addr(l.uid), l.addr)}))
+	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addrOf(l.uid), l.addr)}))
 	i := slices.IndexFunc(answers, func(a pingResult) bool { return a.UID == l.uid })
 	if i < 0 {
 		return pingResult{}, false
@@ -146,7 +146,7 @@ func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) 
 // catchUp makes a leader take the changes that another agent has. While that fails, this agent has OLD_LIST.
 func (r *Replica) catchUp(ctx context.Context) {
 	behind := r.tryCatchUp(ctx)
-	before := r.swapCondition(&r.behind, behind)
+	before := r.swapCondition(&r.oldListCondition, behind)
 	if behind.Code != "" && before.Code == "" {
 		r.log.Warn("accepting no changes: another agent has a newer node list", "why", behind.Detail)
 	}
@@ -157,12 +157,12 @@ func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
 	if !r.IsLeader() {
 		return awa.Condition{}
 	}
-	news, err := r.news(ctx)
+	news, err := r.foreignNewerLists(ctx)
 	if err != nil || len(news) == 0 {
 		return awa.Condition{}
 	}
 	if err := r.takeChanges(ctx, news[0]); err != nil {
-		return r.oldList(news[0], err)
+		return r.outdatedLeaderCondition(news[0], err)
 	}
 	return awa.Condition{}
 }
@@ -180,7 +180,7 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	}
 	changes, err := r.changesAfter(ctx, from.addr, own.Position)
 	if errors.Is(err, awa.ErrDiverged) { // the other agent must follow
-		r.updatePeer(l.uid, func(p *peer) { p.conflicting = theirs.Position })
+		r.updatePeer(l.uid, func(p *peer) { p.conflictingPosition = theirs.Position })
 		return nil
 	}
 	if err != nil || len(changes) == 0 {
@@ -225,16 +225,16 @@ func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position
 // unheardRoundTTL is how long a sole voter trusts that those agents are still silent.
 const unheardRoundTTL = time.Second
 
-// unheardRound is the last round of askUnheard.
+// unheardRound is the last round of pingUnheardAgents.
 type unheardRound struct {
 	mu    sync.Mutex // held during a round
 	term  uint64     // 0 if the round no longer counts
 	ended time.Time
 }
 
-// askUnheard pings the agents that this leader has not heard from, unless its last round still counts. It takes as long
-// as one ping.
-func (r *Replica) askUnheard(ctx context.Context) {
+// pingUnheardAgents pings the agents that this leader has not heard from, unless its last round still counts. It takes
+// as long as one ping.
+func (r *Replica) pingUnheardAgents(ctx context.Context) {
 	r.unheardRound.mu.Lock()
 	defer r.unheardRound.mu.Unlock()
 	_, term, _ := r.raft.Leader()
@@ -244,21 +244,21 @@ func (r *Replica) askUnheard(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPingTimeout) // other edits rely on this round
 	defer cancel()
-	r.pingAll(ctx, r.unheard())
+	r.pingAll(ctx, r.unheardAddrs())
 	r.unheardRound.term = term
 	r.unheardRound.ended = time.Now()
 }
 
-// resetUnheardRound makes the next askUnheard ask, because the list may have agents that it has not asked yet.
+// resetUnheardRound makes the next pingUnheardAgents ask, because the list may have agents that it has not asked yet.
 func (r *Replica) resetUnheardRound() {
 	r.unheardRound.mu.Lock()
 	defer r.unheardRound.mu.Unlock()
 	r.unheardRound.term = 0
 }
 
-// unheard returns the addresses of the listed agents that this process has not heard from. If it has heard from none,
+// unheardAddrs returns the addresses of the listed agents that this process has not heard from. If it has heard from none,
 // the contacts are among them.
-func (r *Replica) unheard() (addrs []string) {
+func (r *Replica) unheardAddrs() (addrs []string) {
 	agents := r.otherAgents()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,11 +21,11 @@ import (
 const copyMarkFile = "is-copy"
 
 // IsCopy reports whether this agent has run beside the agent whose data it has. A copy doesn't speak for the node.
-func (r *Replica) IsCopy() bool { return r.isMarked.Load() }
+func (r *Replica) IsCopy() bool { return r.hasCopyMark.Load() }
 
 func (r *Replica) loadCopyMark() {
 	_, err := os.Stat(filepath.Join(r.cfg.Dir, copyMarkFile))
-	r.isMarked.Store(err == nil)
+	r.hasCopyMark.Store(err == nil)
 	if r.cfg.TakeOver {
 		r.setCopyMark(false)
 	}
@@ -36,18 +36,18 @@ func (r *Replica) loadCopyMark() {
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
 	isAlone := len(r.list.Agents()) == 1
-	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh })
+	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && p.isFresh })
 	leadsHere := slices.ContainsFunc(results, func(p probeResult) bool { return p.reachedUs && (isAlone || !p.ownPing) })
 	switch {
 	case anotherAnswers && seen.reachedUs == 0:
 		r.setCopyMark(true)
-	case leadsHere && seen.alive == 0:
+	case leadsHere && seen.holderAnswered == 0:
 		r.setCopyMark(false)
 	}
 }
 
 func (r *Replica) setCopyMark(isCopy bool) {
-	if r.isMarked.Swap(isCopy) == isCopy {
+	if r.hasCopyMark.Swap(isCopy) == isCopy {
 		return
 	}
 	path := filepath.Join(r.cfg.Dir, copyMarkFile)
@@ -85,21 +85,21 @@ func (r *Replica) noteNamesake(entry awa.Node) {
 // When the original returns, other agents give the node back to it. It can't ask for that itself: if it is a voter,
 // the clone gets its changes.
 
-// byGiveBack is the author of that edit.
-const byGiveBack = "the return of the original"
+// byOriginalsReturn is the author of that edit.
+const byOriginalsReturn = "the return of the original"
 
-// giveBack lists a node at addr, where a second process with its uid runs, if a server with another name has moved the
-// node away from there.
-func (r *Replica) giveBack(ctx context.Context, n awa.Node, addr string) {
+// returnNodeToOriginal lists a node at addr, where a second process with its uid runs, if a server with another name
+// has moved the node away from there.
+func (r *Replica) returnNodeToOriginal(ctx context.Context, n awa.Node, addr string) {
 	if _, holder := r.whoAnswers(ctx, n); !slices.Contains(holder.Health, awa.OtherName) {
 		return
 	}
 	from, by := r.lastMove(n)
-	if from != addr || by == byGiveBack {
+	if from != addr || by == byOriginalsReturn {
 		return
 	}
 	host, port, _ := net.SplitHostPort(addr) // it was on the list
-	fields := map[string]any{"id": n.ID, "name": n.Name, "host": host, "port": port, "by": byGiveBack}
+	fields := map[string]any{"id": n.ID, "name": n.Name, "host": host, "port": port, "by": byOriginalsReturn}
 	r.editNode(ctx, n, "gave a node back to its original, which a clone had replaced", awa.Update, fields)
 }
 

@@ -79,21 +79,21 @@ func (r *Replica) Conditions() []awa.Condition {
 // ownConditions returns the problems of this agent.
 func (r *Replica) ownConditions() (all []awa.Condition) {
 	r.mu.Lock()
-	conflict := r.conflict
-	unregistered := r.unregistered
-	behind := r.behind
-	saved := r.saved
+	conflict := r.conflictCondition
+	unregistered := r.registrationCondition
+	behind := r.oldListCondition
+	saved := r.setAsideCondition
 	r.mu.Unlock()
 	if entry, ok := r.list.Agent(r.uid); ok && r.raft.Held() {
-		unregistered = r.copyOf(entry)
+		unregistered = r.ownCopyCondition(entry)
 	}
 	var damaged awa.Condition
 	if err := r.list.Damaged(); err != nil {
-		damaged = r.damaged(err)
+		damaged = r.damagedCondition(err)
 	}
 	for _, c := range []awa.Condition{conflict, unregistered, behind, damaged, r.raft.Disk.Condition(), saved} {
 		if c.Code != "" {
-			c.Agent = r.name(r.uid)
+			c.Agent = r.nameOf(r.uid)
 			all = append(all, c)
 		}
 	}

@@ -20,77 +20,79 @@ func (r *Replica) ownName() string {
 	return r.cfg.Node().Name
 }
 
-// notRegistered is the condition of this agent while its registration fails.
-func (r *Replica) notRegistered(err error) awa.Condition {
+// notRegisteredCondition is the condition of this agent while its registration fails.
+func (r *Replica) notRegisteredCondition(err error) awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(awa.Unlisted, name, fmt.Sprintf("%s is not on the list yet: %v", name, err),
 		"if this lasts, run `journalctl -u awa-agent -e`")
 }
 
-// wasRemoved is the condition of an agent whose node somebody has removed. by and at may be "".
-func wasRemoved(want awa.Node, by, at string) awa.Condition {
+// removedCondition is the condition of an agent whose node somebody has removed. by and at may be "".
+func removedCondition(want awa.Node, by, at string) awa.Condition {
 	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
 		cmp.Or(at, "an unknown time"))
 	do := fmt.Sprintf("stop the agent, or run `awa-agent node add %s %s %s`", want.Name, want.Host, want.Port)
 	return awa.NewCondition(awa.Unlisted, want.Name, detail, do)
 }
 
-// wasRenamed is the condition of an agent whose entry has the previous name of its server.
-func wasRenamed(entry, want awa.Node) awa.Condition {
+// renamedCondition is the condition of an agent whose entry has the previous name of its server.
+func renamedCondition(entry, want awa.Node) awa.Condition {
 	return awa.NewCondition(awa.OtherName, entry.Name,
 		fmt.Sprintf("the host name of %s is now %s", entry.Name, want.Name),
 		fmt.Sprintf("run `awa-agent node set %s --name %s`", entry.Name, want.Name))
 }
 
-// listedElsewhere is the condition of an agent whose entry was changed to an address at which it doesn't answer.
-func listedElsewhere(entry, want awa.Node) awa.Condition {
+// listedElsewhereCondition is the condition of an agent whose entry was changed to an address at which it doesn't answer.
+func listedElsewhereCondition(entry, want awa.Node) awa.Condition {
 	do := fmt.Sprintf("restart the agent, or run `awa-agent node set %s --host %s --port %s`", entry.Name, want.Host,
 		want.Port)
-	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, want), do)
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, want), do)
 }
 
-// awaitsMove is the condition of an agent that may not register its new address yet.
-func (r *Replica) awaitsMove(entry awa.Node) awa.Condition {
-	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node()),
-		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.Move)))
+// awaitsMoveCondition is the condition of an agent that may not register its new address yet.
+func (r *Replica) awaitsMoveCondition(entry awa.Node) awa.Condition {
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, r.cfg.Node()),
+		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.MoveAfter)))
 }
 
-func otherAddress(entry, want awa.Node) string {
+func otherAddressText(entry, want awa.Node) string {
 	return fmt.Sprintf("the list has %s at %s, but it is at %s", entry.Name, entry.Addr(), want.Addr())
 }
 
-// awaitsNode is the condition of this agent while it may not replace a silent node that has its name.
-func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
+// awaitsTakeOverCondition is the condition of this agent while it may not replace a silent node that has its name.
+func (r *Replica) awaitsTakeOverCondition(entry awa.Node) awa.Condition {
 	detail := fmt.Sprintf("a newly installed agent is named %s, but that node still belongs to an agent that is offline",
 		entry.Name)
 	do := fmt.Sprintf("wait: it gets the node after %v. To do that now, run awa-agent join again with --take-over",
-		words.Duration(r.cfg.Timing.Vacate))
+		words.Duration(r.cfg.Timing.TakeOverAfter))
 	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
 }
 
-// namesakes is the condition of two agents with one name: that of node n, and the one at another address.
-func namesakes(n awa.Node, other string) awa.Condition {
-	return awa.NewCondition(awa.Duplicate, n.Name, twoClaims(n, other),
+// duplicateNameCondition is the condition of two agents with one name: that of node n, and the one at another address.
+func duplicateNameCondition(n awa.Node, other string) awa.Condition {
+	return awa.NewCondition(awa.Duplicate, n.Name, twoClaimsText(n, other),
 		"stop one, give the second another my_name and my_host, or start it with --take-over")
 }
 
-// copies is the condition of two agents with one uid: that of node n, and the one at another address.
-func copies(n awa.Node, other string) awa.Condition {
-	return awa.NewCondition(awa.Duplicate, n.Name, twoClaims(n, other)+", and one runs on a copied data directory",
+// duplicateUIDCondition is the condition of two agents with one uid: that of node n, and the one at another address.
+func duplicateUIDCondition(n awa.Node, other string) awa.Condition {
+	return awa.NewCondition(awa.Duplicate, n.Name, twoClaimsText(n, other)+", and one runs on a copied data directory",
 		"stop the agent at "+other+", empty its data directory, delete first and my_host from its configuration, and "+
 			"run awa-agent join there. If that server replaces "+n.Name+", start it with --take-over instead")
 }
 
-// copyOf is the condition of this agent if it shares its uid with another agent.
-func (r *Replica) copyOf(entry awa.Node) awa.Condition { return copies(entry, r.cfg.Node().Addr()) }
+// ownCopyCondition is the condition of this agent if it shares its uid with another agent.
+func (r *Replica) ownCopyCondition(entry awa.Node) awa.Condition {
+	return duplicateUIDCondition(entry, r.cfg.Node().Addr())
+}
 
-func twoClaims(n awa.Node, other string) string {
+func twoClaimsText(n awa.Node, other string) string {
 	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s", n.Name, n.Addr(), other)
 }
 
-// unlisted is the condition of an agent that has the cluster key but is not on the list. name is what it calls itself,
-// and may be anything. namesake is the node with that name, if any.
-func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
+// unlistedCondition is the condition of an agent that has the cluster key but is not on the list. name is what it calls
+// itself, and may be anything. namesake is the node with that name, if any.
+func (r *Replica) unlistedCondition(name, at string, namesake awa.Node) awa.Condition {
 	const notListed = " has the cluster key but is not on the list"
 	var detail, do string
 	who := name + " at " + at
@@ -138,7 +140,7 @@ func (r *Replica) otherListCondition(l peerList) awa.Condition {
 func (r *Replica) historyAdvice(theirs awa.History) string {
 	ours := r.list.Meta().History
 	r.mu.Lock()
-	rejected := r.rejected[theirs]
+	rejected := r.rejectedHistories[theirs]
 	r.mu.Unlock()
 	switch {
 	case rejected && theirs.IsSelfMade():
@@ -156,8 +158,9 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 	return "choose a list: stop the agents with the other list, empty their data directories and let them join"
 }
 
-// oldList is the condition of a leader while another agent has a newer list. err is why it can't take that list, or nil.
-func (r *Replica) oldList(newer peerList, err error) awa.Condition {
+// outdatedLeaderCondition is the condition of a leader while another agent has a newer list. err is why it can't take
+// that list, or nil.
+func (r *Replica) outdatedLeaderCondition(newer peerList, err error) awa.Condition {
 	name := r.ownName()
 	other := "the agent at " + newer.addr
 	if n, listed := r.list.Agent(newer.uid); listed {
@@ -170,28 +173,28 @@ func (r *Replica) oldList(newer peerList, err error) awa.Condition {
 	return awa.NewCondition(awa.OldList, name, detail, "if this lasts, check the network from "+name+" to "+other)
 }
 
-// undecidedConflict is the condition of this agent while no leader decides which of two lists is right.
-func (r *Replica) undecidedConflict() awa.Condition {
+// noLeaderConflictCondition is the condition of this agent while no leader decides which of two lists is right.
+func (r *Replica) noLeaderConflictCondition() awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(awa.Diverged, name,
 		"the node list of "+name+" conflicts with another agent, and there is no leader to decide",
 		"bring the offline voters back")
 }
 
-// switching is the condition of this agent while it switches to another list, for the reason that format gives.
-func (r *Replica) switching(code awa.HealthCode, format string, args ...any) awa.Condition {
+// switchingCondition is the condition of this agent while it switches to another list, for the reason that format gives.
+func (r *Replica) switchingCondition(code awa.HealthCode, format string, args ...any) awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(code, name, fmt.Sprintf(format, args...), "wait: "+name+" switches automatically")
 }
 
-// switchFailed is the condition of this agent after the switch that why describes has failed.
-func switchFailed(why awa.Condition, err error) awa.Condition {
+// switchFailedCondition is the condition of this agent after the switch that why describes has failed.
+func switchFailedCondition(why awa.Condition, err error) awa.Condition {
 	return awa.NewCondition(why.Code, why.Agent, fmt.Sprintf("%s, and the switch failed: %v", why.Detail, err),
 		"if this lasts, run `journalctl -u awa-agent -e`")
 }
 
-// damaged is the condition of this agent after a read of its list has found damage.
-func (r *Replica) damaged(err error) awa.Condition {
+// damagedCondition is the condition of this agent after a read of its list has found damage.
+func (r *Replica) damagedCondition(err error) awa.Condition {
 	name := r.ownName()
 	c := awa.NewCondition(awa.DataDamaged, name, fmt.Sprintf("the node list of %s in %s is damaged", name, r.cfg.Dir),
 		"stop the agent, move its data directory away and start it with join. If no other agent has the list, "+

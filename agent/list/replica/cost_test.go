@@ -62,7 +62,7 @@ func TestCost_afterCheck(t *testing.T) {
 		return allocatedBy(func() {
 			r.describeSelf()
 			r.Conditions()
-			r.sources()
+			r.syncSources()
 			testaid.NoError(t, r.reconcile(t.Context()))
 		})
 	}
@@ -108,13 +108,13 @@ func TestAgents_completeVoters(t *testing.T) {
 			r.receiveAnswer(awa.Self{UID: voters[0], Health: []awa.HealthCode{awa.DiskFull}})
 		}, 9},
 		"one is being removed": {func(r *Replica) {
-			r.updatePeer(voters[0], func(p *peer) { p.plan = plan{until: time.Now().Add(time.Hour)} })
+			r.updatePeer(voters[0], func(p *peer) { p.pendingListing = pendingListing{until: time.Now().Add(time.Hour)} })
 		}, 9},
 	} {
 		r := new(network).newReplica(t, list)
 		r.cfg.Seen = seenAs(seen)
 		test.change(r)
-		if got := len(r.agents()); got != test.want {
+		if got := len(r.voterCandidates()); got != test.want {
 			t.Errorf("%s: it describes %d agents, want %d", name, got, test.want)
 		}
 	}
@@ -128,8 +128,8 @@ func TestPeerTable_forgets(t *testing.T) {
 		for i := 10; i < 20; i++ {
 			self := answerFrom(i, i, 1)
 			self.State = uint64(i)
-			r.Answered(fmt.Sprint("gone:", i), self)
-			r.Answered(fmt.Sprint("moved:", i), self)
+			r.RecordAnswer(fmt.Sprint("gone:", i), self)
+			r.RecordAnswer(fmt.Sprint("moved:", i), self)
 		}
 		time.Sleep(peerTTL + 1) // simulated
 		r.peers.prune(time.Now(), r.isListed)

@@ -19,7 +19,7 @@ func TestAgents_Distant(t *testing.T) {
 	if err := r.list.SetVoters(awa.VoterSet{Index: 5, UIDs: []string{voter}}); err != nil {
 		t.Fatal(err)
 	}
-	if all := r.agents(); !all[near].Online || all[distant].Online || !all[voter].Online {
+	if all := r.voterCandidates(); !all[near].Online || all[distant].Online || !all[voter].Online {
 		t.Errorf("the agents are %+v", all)
 	}
 }

@@ -16,14 +16,14 @@ import (
 // copy of its data directory. A request alone proves nothing, so both the caller and the node are
 // pinged.
 
-// caller is an agent whose requests do not match the list.
-type caller struct {
+// mismatchedCaller is an agent whose requests do not match the list.
+type mismatchedCaller struct {
 	from        awa.Caller
 	first, last time.Time
 	condition   awa.Condition // zero while nothing is known
 }
 
-func (r *Replica) callers() []caller {
+func (r *Replica) callers() []mismatchedCaller {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.peers.callers()
@@ -37,10 +37,10 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 			r.seekAgents(ctx)
 		}
 		r.mu.Lock()
-		claimed := r.unregistered.Code == awa.Duplicate
+		claimed := r.registrationCondition.Code == awa.Duplicate
 		r.mu.Unlock()
-		if r.copied.Load() || claimed || r.mayBeUnnoticedCopy() || len(r.peer(r.uid).callers) > 0 {
-			r.copied.Store(r.mustNotVote(ctx, statusTimeout))
+		if r.isVoteBlocked.Load() || claimed || r.mayBeUnnoticedCopy() || len(r.peer(r.uid).callers) > 0 {
+			r.isVoteBlocked.Store(r.mustNotVote(ctx, statusTimeout))
 		}
 	}
 	return nil
@@ -55,7 +55,7 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, k := range callers[:min(len(callers), maxInFlight)] {
 		all.Go(func() {
-			condition := r.verify(ctx, k)
+			condition := r.verifyCaller(ctx, k)
 			if condition.Code != "" && condition.Code != k.condition.Code {
 				r.log.Warn("a request came from an agent that does not match the node list",
 					"code", string(condition.Code), "why", condition.Text)
@@ -76,11 +76,11 @@ func (r *Replica) isListed(key string) bool {
 	return listed || r.list.HasUnregistered(key)
 }
 
-// verify pings a caller, and the node that it claims to be.
-func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
+// verifyCaller pings a caller, and the node that it claims to be.
+func (r *Replica) verifyCaller(ctx context.Context, k mismatchedCaller) awa.Condition {
 	self, at, reached := r.pingCaller(ctx, k.from)
 	if reached {
-		r.Answered(at, self)
+		r.RecordAnswer(at, self)
 	}
 	node, listed := r.list.Agent(k.from.UID)
 	switch {
@@ -89,16 +89,17 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	case !reached: // the node or the caller has moved
 		return awa.Condition{}
 	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
-		return r.copyOf(node)
-	case r.bothRun(ctx, node, k.from):
-		r.giveBack(ctx, node, k.from.Addr)
-		return copies(node, at)
+		return r.ownCopyCondition(node)
+	case r.areTwoProcesses(ctx, node, k.from):
+		r.returnNodeToOriginal(ctx, node, k.from.Addr)
+		return duplicateUIDCondition(node, at)
 	}
 	return awa.Condition{}
 }
 
 // verifyUnlisted is verify for a caller whose uid is not on the list. self, at and reached come from pingCaller.
-func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, at string, reached bool) awa.Condition {
+func (r *Replica) verifyUnlisted(ctx context.Context, k mismatchedCaller, self awa.Self, at string,
+	reached bool) awa.Condition {
 	theirs := peerList{
 		Position: awa.Position{State: k.from.State, Digest: k.from.Digest},
 		cluster:  k.from.Cluster,
@@ -114,8 +115,8 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 	nodes := r.list.Nodes()
 	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 {
 		namesake = nodes[i]
-		if r.bothRun(ctx, namesake, k.from) {
-			return namesakes(namesake, at)
+		if r.areTwoProcesses(ctx, namesake, k.from) {
+			return duplicateNameCondition(namesake, at)
 		}
 	}
 	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
@@ -124,15 +125,15 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 	if isNew || isGone {
 		return awa.Condition{}
 	}
-	return r.unlisted(self.Name, at, namesake)
+	return r.unlistedCondition(self.Name, at, namesake)
 }
 
-// bothRun reports whether the node's agent and a caller that has just answered are two running processes. It pings
+// areTwoProcesses reports whether the node's agent and a caller that has just answered are two running processes. It pings
 // the caller again, because the node's agent may be the caller after a restart.
-func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool {
+func (r *Replica) areTwoProcesses(ctx context.Context, n awa.Node, from awa.Caller) bool {
 	who, self := r.whoAnswers(ctx, n)
 	isOwnNode := n.UID == r.uid
-	anotherProcessAnswers := who == itsAgent && self.Instance != from.Instance
+	anotherProcessAnswers := who == listedAgent && self.Instance != from.Instance
 	if !isOwnNode && !anotherProcessAnswers {
 		return false
 	}
@@ -154,21 +155,21 @@ func (r *Replica) pingCaller(ctx context.Context, from awa.Caller) (self awa.Sel
 	return awa.Self{}, from.Addr, false
 }
 
-// holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
+// stopVotingIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
 // address, because two voters with one uid could vote twice.
-func (r *Replica) holdIfCopy(ctx context.Context) error {
+func (r *Replica) stopVotingIfCopy(ctx context.Context) error {
 	if r.mustNotVote(ctx, time.Second) {
-		r.copied.Store(true)
-		return r.holdOrRelease()
+		r.isVoteBlocked.Store(true)
+		return r.updateVoteBlock()
 	}
 	return nil
 }
 
-// holdOrRelease stops Raft if another agent uses this agent's uid. It restarts Raft only when that
+// updateVoteBlock stops Raft if another agent uses this agent's uid. It restarts Raft only when that
 // agent is gone and the list has this agent's address, because during a partition the other agent may
 // just be unreachable. A sole voter does not wait for its address, because it can't edit the list before it leads.
-func (r *Replica) holdOrRelease() error {
-	copied := r.copied.Load()
+func (r *Replica) updateVoteBlock() error {
+	copied := r.isVoteBlocked.Load()
 	held := r.raft.Held()
 	switch {
 	case copied && !held:
@@ -196,5 +197,5 @@ func (r *Replica) mustNotVote(ctx context.Context, timeout time.Duration) bool {
 	results := r.probeHolder(ctx, entry, timeout)
 	r.updateCopyMark(results)
 	seen := tallyOf(results)
-	return r.IsCopy() || (seen.alive > 0 && seen.alive >= seen.reachedUs)
+	return r.IsCopy() || (seen.holderAnswered > 0 && seen.holderAnswered >= seen.reachedUs)
 }

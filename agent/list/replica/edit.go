@@ -20,7 +20,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		return 0, awa.Node{}, awa.NotJoined("")
 	}
 	e = e.WithKey(awa.NewUID())
-	timeout := r.cfg.Timing.Patience
+	timeout := r.cfg.Timing.EditTimeout
 	if hops > 0 { // the forwarding agent waits no longer than this
 		timeout = r.cfg.Timing.attemptTimeout()
 	}
@@ -71,7 +71,7 @@ func (r *Replica) undecidedError(ctx context.Context, unknown error) error {
 // whyUndecided returns why no leader has decided an edit, and what to do.
 func (r *Replica) whyUndecided() string {
 	if newer := r.newerLists(); r.IsLeader() && len(newer) > 0 {
-		return r.oldList(newer[0], nil).Text
+		return r.outdatedLeaderCondition(newer[0], nil).Text
 	}
 	return r.cfg.WhyNoLeader()
 }
@@ -89,8 +89,8 @@ func (r *Replica) editOnce(ctx, deadlineCtx context.Context, e awa.ParsedEdit, h
 
 // decide proposes an edit to the voters. This agent must be their leader.
 func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
-	r.askUnheard(ctx)
-	if err := r.mayDecide(ctx); err != nil {
+	r.pingUnheardAgents(ctx)
+	if err := r.refuseIfOutdated(ctx); err != nil {
 		return 0, awa.Node{}, err
 	}
 	if err := r.prepareVoters(e); err != nil {

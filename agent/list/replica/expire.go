@@ -20,10 +20,10 @@ const (
 	maxExpireRound = 10 * time.Minute
 )
 
-// expire removes expired nodes, and ends the maintenance of returned nodes, until ctx ends. A new
+// expireLoop removes expired nodes, and ends the maintenance of returned nodes, until ctx ends. A new
 // leader waits a full interval before its first removal, because the previous leader may have just run
 // a round.
-func (r *Replica) expire(ctx context.Context) error {
+func (r *Replica) expireLoop(ctx context.Context) error {
 	began := time.Now()
 	lastRound := time.Now()
 	for {
@@ -90,7 +90,7 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 func (r *Replica) majorityConfirmsExpiry(ctx context.Context, n awa.Node) bool {
 	asked, gone := 1, 1 // this agent
 	for _, s := range r.probeFromOthers(ctx, n) {
-		if s.alive {
+		if s.holderAnswered {
 			return false
 		}
 		asked++

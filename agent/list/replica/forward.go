@@ -87,12 +87,12 @@ func errorAfterAttempt(before, failed error) error {
 func (r *Replica) forwardTargets(hops int) []string {
 	var online, offline []string
 	add := func(uid string) {
-		addr := r.addr(uid)
+		addr := r.addrOf(uid)
 		isDuplicate := slices.Contains(online, addr) || slices.Contains(offline, addr)
 		if addr == "" || uid == r.uid || isDuplicate {
 			return
 		}
-		if r.offline(uid) {
+		if r.isOffline(uid) {
 			offline = append(offline, addr)
 		} else {
 			online = append(online, addr)
@@ -114,7 +114,7 @@ func (r *Replica) forwardTargets(hops int) []string {
 	if hops > 0 {
 		return online
 	}
-	for _, addr := range append([]string{r.contactsAnswer().addr}, r.cfg.Contacts...) {
+	for _, addr := range append([]string{r.contactAnswerWithLeader().addr}, r.cfg.Contacts...) {
 		if addr != "" && !slices.Contains(online, addr) && !slices.Contains(offline, addr) {
 			online = append(online, addr)
 		}

@@ -136,7 +136,7 @@ func (l *lab) expectLeader(all []*labAgent, hung *labAgent) {
 	leader := all[slices.IndexFunc(all, func(a *labAgent) bool { return a != hung })].Leader()
 	for _, a := range all {
 		if got := a.Leader(); got == "" || got == hung.uid || got != leader {
-			l.t.Fatalf("%s names the leader %q while the disk of %s hangs", a.name, a.Replica.name(got), hung.name)
+			l.t.Fatalf("%s names the leader %q while the disk of %s hangs", a.name, a.Replica.nameOf(got), hung.name)
 		}
 	}
 }

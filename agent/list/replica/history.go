@@ -52,15 +52,15 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 			choice := r.chooseHistory(ctx, l.history, self)
 			rejected[l.history] = choice == rejectLater
 			if answered && choice == followLater {
-				why = r.switching(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
+				why = r.switchingCondition(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
 					self.Name, l.addr, self.History, r.ownName(), own.history)
 			}
 		case !answered:
 			continue
 		case l.cluster != own.cluster:
-			why = r.whyChangeCluster(ctx, self, l.addr)
+			why = r.reasonToChangeCluster(ctx, self, l.addr)
 		default:
-			why = r.whyReturn(ctx, self, l.addr)
+			why = r.reasonToRevertHistory(ctx, self, l.addr)
 		}
 		if why.Code != "" {
 			return true, r.rebase(ctx, l.addr, self, why)
@@ -68,7 +68,7 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.rejected = rejected
+	r.rejectedHistories = rejected
 	return false, nil
 }
 
@@ -96,7 +96,7 @@ func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) 
 		return awa.Self{}, false
 	}
 	if !listFromAnswer(self, l.addr).sameHistory(l) { // it has switched since
-		r.Answered(l.addr, self)
+		r.RecordAnswer(l.addr, self)
 		return awa.Self{}, false
 	}
 	return self, self.Digest != awa.Digest{}
@@ -114,10 +114,10 @@ func (r *Replica) isStillFetching(other awa.Self) bool {
 	return other.Cluster == m.Cluster && !isLeader && other.State < min(fork.State, r.list.State())
 }
 
-// whyChangeCluster returns the reason for an agent that is alone on its list to join another cluster, or the zero
+// reasonToChangeCluster returns the reason for an agent that is alone on its list to join another cluster, or the zero
 // Condition. A founder that lost its disk creates a second cluster if its configuration still says first. It rejoins
 // the cluster whose agents call it. If both are new and empty, the lower cluster id wins.
-func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string) awa.Condition {
+func (r *Replica) reasonToChangeCluster(ctx context.Context, to awa.Self, addr string) awa.Condition {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	set, err := r.cfg.Peers.NodesOf(ctx, addr)
@@ -128,7 +128,8 @@ func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string
 	if ownClusterWins {
 		return awa.Condition{}
 	}
-	return r.switching(awa.OtherCluster, "%s had started its own cluster, and agent %s at %s called it from cluster %s",
+	return r.switchingCondition(awa.OtherCluster,
+		"%s had started its own cluster, and agent %s at %s called it from cluster %s",
 		r.ownName(), to.Name, addr, to.Cluster)
 }
 
@@ -154,16 +155,17 @@ func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member a
 	leaderless := r.Leaderless()
 	mostAreSilent := len(evidence) < diagnosis.Majority(len(voters))
 	switch {
-	case slices.Contains(evidence, hadLeader) && leaderless < r.cfg.Timing.Vacate: // after that, they count as lost since
+	// Voters that have had no leader for TakeOverAfter count as lost, even if they had one during the recovery.
+	case slices.Contains(evidence, hadLeader) && leaderless < r.cfg.Timing.TakeOverAfter:
 		return rejectLater
-	case slices.Contains(evidence, tooEarly), mostAreSilent && leaderless <= diagnosis.MaxElectionTime:
+	case slices.Contains(evidence, tooEarlyToTell), mostAreSilent && leaderless <= diagnosis.MaxElectionTime:
 		return undecided
 	}
 	return followLater
 }
 
-// whyReturn returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
-func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.Condition {
+// reasonToRevertHistory returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
+func (r *Replica) reasonToRevertHistory(ctx context.Context, to awa.Self, addr string) awa.Condition {
 	m := r.list.Meta()
 	voters := to.VoterSet()
 	earlierHasLeader := to.Leader != ""
@@ -173,12 +175,12 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 	abandoned := leaderless && earlierIsInUse
 	switch {
 	case earlierHasLeader && m.History.Overlooked(to.History, voters.Mark()):
-		return r.switching(awa.OtherHistory, "a reinstalled agent made list %s, but list %s has newer voters and a "+
+		return r.switchingCondition(awa.OtherHistory, "a reinstalled agent made list %s, but list %s has newer voters and a "+
 			"leader, according to agent %s at %s", m.History, to.History, to.Name, addr)
 	case !m.History.IsDoubtful():
 		return awa.Condition{}
 	case abandoned, earlierHasLeader && r.recoveryWasNeedless(ctx, to):
-		return r.switching(awa.OtherHistory, "a recovery made list %s unnecessarily: the voters of list %s are running, "+
+		return r.switchingCondition(awa.OtherHistory, "a recovery made list %s unnecessarily: the voters of list %s are running, "+
 			"according to agent %s at %s", m.History, to.History, to.Name, addr)
 	}
 	return awa.Condition{}
@@ -200,7 +202,7 @@ func (r *Replica) recoveryWasNeedless(ctx context.Context, to awa.Self) bool {
 func (r *Replica) askVoters(ctx context.Context, uids []string, earlier, later awa.History,
 	ahead time.Duration) []leaderEvidence {
 	return askAll(uids, func(uid string) (leaderEvidence, bool) {
-		answers := r.askAnyHistory(ctx, true, uid)
+		answers := r.pingAgentsOfAnyHistory(ctx, true, uid)
 		if len(answers) == 0 || answers[0].History != earlier {
 			return hadNoLeader, len(answers) > 0
 		}

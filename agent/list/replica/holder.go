@@ -18,8 +18,8 @@ import (
 // An "unreachable" verdict does not say which process its witnesses reached, so they are asked too.
 
 const (
-	// holderSample is how many other agents are asked at a time.
-	holderSample = 5
+	// maxAgentsAsked is how many other agents are asked at a time.
+	maxAgentsAsked = 5
 	// statusTimeout is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
 	// repeated if the agent was paused during it.
 	statusTimeout = 5 * time.Second
@@ -29,10 +29,10 @@ const (
 
 // probeResult is what one agent found at an entry's address.
 type probeResult struct {
-	ownPing   bool // the result is from this agent's own ping
-	alive     bool // the holder answered, and is not this process
-	isFresh   bool // it did so for this probe, not earlier
-	reachedUs bool // this process answered at the address
+	ownPing        bool // the result is from this agent's own ping
+	holderAnswered bool // the holder answered, and is not this process
+	isFresh        bool // it did so for this probe, not earlier
+	reachedUs      bool // this process answered at the address
 	// unidentified is set if only that agent's witnesses reached a process, which may be this one.
 	unidentified bool
 	// silentFor is how long the holder has been silent.
@@ -41,14 +41,14 @@ type probeResult struct {
 	hasLeft bool
 }
 
-// tally counts probe results by who answered at the address.
-type tally struct{ alive, reachedUs, unidentified int }
+// probeTally counts probe results by who answered at the address.
+type probeTally struct{ holderAnswered, reachedUs, unidentified int }
 
-func tallyOf(results []probeResult) (t tally) {
+func tallyOf(results []probeResult) (t probeTally) {
 	for _, p := range results {
 		switch {
-		case p.alive:
-			t.alive++
+		case p.holderAnswered:
+			t.holderAnswered++
 		case p.reachedUs:
 			t.reachedUs++
 		case p.unidentified:
@@ -61,7 +61,7 @@ func tallyOf(results []probeResult) (t tally) {
 // claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
 func (r *registrar) claimBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
-	if seen != (tally{}) {
+	if seen != (probeTally{}) {
 		r.silentAddr = ""
 	} else if r.silentAddr != entry.Addr() {
 		r.silentAddr = entry.Addr()
@@ -79,14 +79,14 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 	r.updateCopyMark(results)
 	seen := tallyOf(results)
 	switch {
-	case seen.alive > 0, r.IsCopy():
-		return r.copyOf(entry)
+	case seen.holderAnswered > 0, r.IsCopy():
+		return r.ownCopyCondition(entry)
 	case seen.reachedUs > 0:
 		return awa.Condition{}
-	case seen.unidentified == 0 && r.majorityConfirmsSilence(results, r.cfg.Timing.Move):
+	case seen.unidentified == 0 && r.majorityConfirmsSilence(results, r.cfg.Timing.MoveAfter):
 		return awa.Condition{}
 	}
-	return r.awaitsMove(entry)
+	return r.awaitsMoveCondition(entry)
 }
 
 // takeOverBlocked is claimBlocked for an entry with this agent's name and another uid, or none.
@@ -97,21 +97,21 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	occupantUnknown := seen.unidentified > 0 && seen.reachedUs == 0
 	addedForUs := addedByHand && !occupantUnknown
 	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
-	if slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && p.isFresh }) {
+	if slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && p.isFresh }) {
 		r.noteNamesake(entry)
 	}
 	hasLeft := slices.ContainsFunc(results, func(p probeResult) bool { return p.hasLeft })
 	switch {
-	case seen.alive > 0:
-		return namesakes(entry, r.cfg.Node().Addr())
+	case seen.holderAnswered > 0:
+		return duplicateNameCondition(entry, r.cfg.Node().Addr())
 	case mostReachUs, addedForUs, restored:
 		return awa.Condition{}
 	case r.isNamesake(entry) && !hasLeft:
-		return namesakes(entry, r.cfg.Node().Addr())
-	case r.majorityConfirmsSilence(results, r.cfg.Timing.Vacate):
+		return duplicateNameCondition(entry, r.cfg.Node().Addr())
+	case r.majorityConfirmsSilence(results, r.cfg.Timing.TakeOverAfter):
 		return awa.Condition{}
 	}
-	return r.awaitsNode(entry)
+	return r.awaitsTakeOverCondition(entry)
 }
 
 // majorityConfirmsSilence reports whether most results show that the holder has been silent for at least d,
@@ -134,7 +134,7 @@ func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.
 	expired := r.started.Add(maxSightingAge)
 	mayBeStale := time.Now().Before(expired)
 	results := r.probeOnce(ctx, entry, timeout)
-	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && !p.ownPing })
+	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && !p.ownPing })
 	if !mayBeStale || !seenByOthers {
 		return results
 	}
@@ -151,7 +151,7 @@ func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, timeout time.Du
 	go func() { others <- r.probeFromOthersWithin(ctx, entry, timeout) }()
 	own := r.probeFromHere(ctx, entry, timeout)
 	results := <-others
-	if len(results) > 0 && !own.alive {
+	if len(results) > 0 && !own.holderAnswered {
 		return results
 	}
 	return []probeResult{own}
@@ -165,7 +165,7 @@ func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout tim
 	if who == nobody {
 		who, _ = r.whoAnswers(ctx, entry)
 	}
-	return probeResult{ownPing: true, reachedUs: who == thisProcess, alive: who == itsAgent, isFresh: true}
+	return probeResult{ownPing: true, reachedUs: who == thisProcess, holderAnswered: who == listedAgent, isFresh: true}
 }
 
 // probeFromOthers asks a few other agents to ping the holder, preferring those that are online. If one of
@@ -181,17 +181,17 @@ func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, tim
 		if n.ID == entry.ID {
 			continue
 		}
-		if r.online(n.UID) {
+		if r.isOnline(n.UID) {
 			online = append(online, n)
 		} else {
 			rest = append(rest, n)
 		}
 	}
 	agents := append(online, rest...)
-	asked := min(len(agents), holderSample)
+	asked := min(len(agents), maxAgentsAsked)
 	results, named := r.probeFrom(ctx, agents[:asked], entry, timeout)
 	witnesses := slices.DeleteFunc(agents[asked:], func(n awa.Node) bool { return !slices.Contains(named, n.Name) })
-	more, _ := r.probeFrom(ctx, witnesses[:min(len(witnesses), holderSample)], entry, timeout)
+	more, _ := r.probeFrom(ctx, witnesses[:min(len(witnesses), maxAgentsAsked)], entry, timeout)
 	return append(results, more...)
 }
 
@@ -202,7 +202,7 @@ func (r *Replica) probeFrom(ctx context.Context, agents []awa.Node, entry awa.No
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answers := askAll(agents, func(agent awa.Node) (awa.ClusterStatus, bool) {
-		st, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(agent.UID), false, entry.Name)
+		st, err := r.cfg.Peers.ClusterStatus(ctx, r.addrOf(agent.UID), false, entry.Name)
 		return st, err == nil
 	})
 	for _, st := range answers {
@@ -242,16 +242,17 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
 		p.reachedUs = true
 	case n.Verdict == awa.Online && entry.IsOutboundOnly():
-		p.alive = n.Age+statusTimeout < time.Since(r.started) // an older report may be from this server's previous process
-		p.isFresh = p.alive
-		p.unidentified = !p.alive
+		// An older report may be from this server's previous process.
+		p.holderAnswered = n.Age+statusTimeout < time.Since(r.started)
+		p.isFresh = p.holderAnswered
+		p.unidentified = !p.holderAnswered
 	case n.Verdict == awa.Online:
-		p.alive = true
+		p.holderAnswered = true
 		p.isFresh = n.Self != nil && n.Age == 0 && !n.Background
 	case witnessed && st.State > r.list.State(): // the witnesses may have seen this agent at a newly registered address
 		return probeResult{}, false
 	case witnessed && !mayBeThisProcess:
-		p.alive = true
+		p.holderAnswered = true
 	case witnessed:
 		p.unidentified = true
 	case n.Verdict == awa.Unreachable:
@@ -271,7 +272,7 @@ type occupant int
 const (
 	nobody occupant = iota
 	thisProcess
-	itsAgent // another process, which is the node's agent
+	listedAgent // another process, which is the node's agent
 	otherAgent
 )
 
@@ -287,7 +288,7 @@ func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (occupant, awa.Sel
 	case self.Instance == r.cfg.Instance:
 		return thisProcess, self
 	case n.IsAgent(&self):
-		return itsAgent, self
+		return listedAgent, self
 	}
 	return otherAgent, self
 }

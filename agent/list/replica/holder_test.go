@@ -16,8 +16,8 @@ import (
 // If the holder of an entry does not answer an agent, the reports of the other agents decide whether the agent may
 // take the entry over.
 func TestClaimBlocked(t *testing.T) {
-	vacate := Timing{}.WithDefaults().Vacate
-	move := Timing{}.WithDefaults().Move
+	vacate := Timing{}.WithDefaults().TakeOverAfter
+	move := Timing{}.WithDefaults().MoveAfter
 	for name, test := range map[string]struct {
 		own    bool // the entry is this agent's own, with its previous address
 		others []time.Duration
@@ -76,7 +76,7 @@ func TestClaimBlocked_alone(t *testing.T) {
 				if got := r.tryClaim(t, entry); got.Code != want {
 					t.Errorf("%s: at look %d it says %+v", name, i, got)
 				}
-				time.Sleep(r.cfg.Timing.Vacate) // simulated
+				time.Sleep(r.cfg.Timing.TakeOverAfter) // simulated
 			}
 		})
 	}
@@ -147,7 +147,7 @@ func newClaimant(t *testing.T, uid string, views map[string]view) *registrar {
 	net := &network{}
 	r := net.newReplica(t, newList(t, 8))
 	online := map[string]Seen{}
-	for _, n := range r.list.Nodes()[1 : holderSample+1] {
+	for _, n := range r.list.Nodes()[1 : maxAgentsAsked+1] {
 		online[n.UID] = Seen{Online: true}
 	}
 	r.uid = uid
@@ -298,7 +298,7 @@ func TestVerify_callerWithOtherChanges(t *testing.T) {
 				net.pingAnswers[addr] = awa.Self{Name: test.answers, UID: from.UID, Instance: from.Instance,
 					Cluster: from.Cluster, History: from.History, State: at.State, Digest: at.Digest}
 			}
-			got := r.verify(t.Context(), caller{from: from, first: time.Now().Add(-time.Hour), last: time.Now()})
+			got := r.verifyCaller(t.Context(), mismatchedCaller{from: from, first: time.Now().Add(-time.Hour), last: time.Now()})
 			if got.Code != test.want {
 				t.Errorf("verify = %+v, want %q", got, test.want)
 			}

@@ -13,28 +13,28 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Tried records why a contact did not send its list.
-type Tried struct {
+// FailedContact records why a contact did not send its list.
+type FailedContact struct {
 	Addr string
 	Err  error // awa.ErrNotJoined if the contact has no list
 }
 
-func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
+func (t FailedContact) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 
 // Join fetches the list from one of the contacts, tried in random order, and reports whether it
 // succeeded. After each unsuccessful round it calls failed with the reasons, and retries after a
 // growing pause unless failed returns false. timeout applies to each contact in the first round.
 func Join(ctx context.Context, cfg Config, timeout time.Duration,
-	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
+	failed func(tried []FailedContact, pause time.Duration) (again bool)) (joined bool, err error) {
 	pauses := newJoinPauses()
 	for {
-		var tried []Tried
+		var tried []FailedContact
 		for _, i := range rand.Perm(len(cfg.Contacts)) {
 			err := joinFrom(ctx, cfg, cfg.Contacts[i], timeout)
 			if err == nil || ctx.Err() != nil {
 				return err == nil, ctx.Err()
 			}
-			tried = append(tried, Tried{cfg.Contacts[i], err})
+			tried = append(tried, FailedContact{cfg.Contacts[i], err})
 		}
 		pause := pauses.Next()
 		if !failed(tried, pause) {
@@ -66,20 +66,20 @@ func joinFrom(ctx context.Context, cfg Config, addr string, timeout time.Duratio
 	if err := errors.Join(upgradeErr, resetErr); err != nil {
 		return err
 	}
-	if err := cfg.List.Init(translated(cfg.List, set)); err != nil {
+	if err := cfg.List.Init(toCurrentFormat(cfg.List, set)); err != nil {
 		return err
 	}
 	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
 	if cfg.List.State() < set.State {
-		pull(ctx, cfg, addr) // on failure, later pings find an agent with the rest
+		pullChanges(ctx, cfg, addr) // on failure, later pings find an agent with the rest
 	}
 	return nil
 }
 
-// Meet pings the contacts in random order, with growing pauses until one answers, because all other
+// PingContacts pings the contacts in random order, with growing pauses until one answers, because all other
 // agents may have moved while this agent was down. It returns awa.ErrOtherCluster if a contact belongs
 // to a separately bootstrapped cluster.
-func (r *Replica) Meet(ctx context.Context) error {
+func (r *Replica) PingContacts(ctx context.Context) error {
 	pauses := newJoinPauses()
 	for {
 		met := 0
@@ -88,7 +88,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 			addr := r.cfg.Contacts[i]
 			self, err := r.ping(ctx, addr)
 			m := r.list.Meta()
-			canSwitch := self.Digest != awa.Digest{} && r.isAlone() // see whyChangeCluster
+			canSwitch := self.Digest != awa.Digest{} && r.isAlone() // see reasonToChangeCluster
 			switch {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
@@ -99,7 +99,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)
 			default:
 				met++
-				r.Answered(addr, self)
+				r.RecordAnswer(addr, self)
 			}
 		}
 		if met > 0 || len(failed) == 0 || ctx.Err() != nil {

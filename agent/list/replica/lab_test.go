@@ -80,7 +80,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	fmt.Sscan(port, &want.Port)
 	cfg := Config{
 		List: st, Peers: labPeers{a}, Dir: dir, Instance: awa.NewUID(), Seen: a.lastSeen, Contacts: contacts,
-		WhyNoLeader: a.whyNoLeader, Timing: Timing{Vacate: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
+		WhyNoLeader: a.whyNoLeader, Timing: Timing{TakeOverAfter: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
 	}
 	if change != nil {
 		change(&cfg, &want)
@@ -97,14 +97,14 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 		if st.Meta().Cluster == "" && len(contacts) == 0 {
 			err = consensus.Bootstrap(st)
 		} else if st.Meta().Cluster == "" {
-			_, err = Join(ctx, cfg, syncTimeout, func([]Tried, time.Duration) bool { return true })
+			_, err = Join(ctx, cfg, syncTimeout, func([]FailedContact, time.Duration) bool { return true })
 		}
 		if err != nil {
 			return
 		}
 		all.Go(func() { a.sweep(ctx) })
 		all.Go(func() { a.StayRegistered(ctx) })
-		all.Go(func() { a.Meet(ctx) })
+		all.Go(func() { a.PingContacts(ctx) })
 		if err := a.Run(ctx); err != nil {
 			l.t.Errorf("Run of %s: %v, want no error", name, err)
 		}
@@ -310,7 +310,7 @@ func (a *labAgent) sweep(ctx context.Context) {
 		for _, n := range a.st.Nodes() {
 			self, err := labPeers{a}.Ping(ctx, n.Addr(), false)
 			if err == nil && self.UID != a.uid {
-				a.Answered(n.Addr(), self)
+				a.RecordAnswer(n.Addr(), self)
 			}
 			a.mu.Lock()
 			now := sighting{online: err == nil && self.UID == n.UID, since: time.Now(), self: self}
@@ -336,7 +336,7 @@ func (a *labAgent) lastSeen(node awa.Node) (Seen, bool) {
 		answersOthers := occupant != nil && occupant.uid == uid && !a.lab.isolated[n.Addr()]
 		a.lab.mu.Unlock()
 		if !s.online && n.UID == uid && answersOthers {
-			seen.Elsewhere = true
+			seen.OnlyOthersReach = true
 		}
 	}
 	return seen, ok
@@ -362,7 +362,7 @@ func (a *labAgent) statusOf(n awa.Node) awa.NodeStatus {
 func (a *labAgent) whyNoLeader() string {
 	h := diagnosis.Agent{UID: a.uid, Status: awa.ClusterStatus{Agent: a.name, SweptAt: time.Now()}}
 	for _, uid := range a.Voters() {
-		h.Status.Voters = append(h.Status.Voters, a.Replica.name(uid))
+		h.Status.Voters = append(h.Status.Voters, a.Replica.nameOf(uid))
 	}
 	for _, n := range a.st.Nodes() {
 		h.Status.Nodes = append(h.Status.Nodes, a.statusOf(n))
@@ -387,7 +387,7 @@ func (p labPeers) connect(addr string) (*labAgent, error) {
 	if p.Replica != nil && to != p.labAgent {
 		from := Caller(p.st, p.advertisedAddr, p.cfg.Instance)
 		from.IP, _, _ = net.SplitHostPort(p.addr)
-		to.Heard(from)
+		to.RecordRequest(from)
 	}
 	return to, nil
 }

@@ -20,7 +20,7 @@ func (r *Replica) Leader() string {
 	if c, backed := r.leaderClaim(); backed {
 		return c.leader
 	}
-	return r.contactsAnswer().leader
+	return r.contactAnswerWithLeader().leader
 }
 
 // Voters returns the voters' uids: Raft's set on a voter, and the leader's set on other agents.
@@ -28,7 +28,7 @@ func (r *Replica) Leader() string {
 // changed while this agent was down.
 func (r *Replica) Voters() []string {
 	m := r.list.Meta()
-	if r.Leader() == "" || r.contactsAnswer().leader != "" {
+	if r.Leader() == "" || r.contactAnswerWithLeader().leader != "" {
 		return r.newestVoters().UIDs
 	}
 	isVoter := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)
@@ -55,7 +55,7 @@ func (r *Replica) leaderClaim() (c answer, backed bool) {
 		return answer{}, false
 	}
 	for _, c := range all {
-		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.offline(uid) }
+		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.isOffline(uid) }
 		if backs(c.leader) || slices.ContainsFunc(c.voters.UIDs, backs) {
 			return c, true
 		}
@@ -66,7 +66,7 @@ func (r *Replica) leaderClaim() (c answer, backed bool) {
 // leaderAddr returns the leader's address, or "" if it is unknown or this agent leads.
 func (r *Replica) leaderAddr() string {
 	if uid := r.Leader(); uid != r.uid {
-		return r.addr(uid)
+		return r.addrOf(uid)
 	}
 	return ""
 }
@@ -79,27 +79,27 @@ func (r *Replica) Leaderless() time.Duration {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Since(r.ledUntil)
+	return time.Since(r.leaderKnownUntil)
 }
 
 // noteLeader notes that a leader is known.
 func (r *Replica) noteLeader() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.ledUntil) > diagnosis.MaxElectionTime {
-		r.ledSince = time.Now()
+	if time.Since(r.leaderKnownUntil) > diagnosis.MaxElectionTime {
+		r.leaderKnownSince = time.Now()
 	}
-	r.ledUntil = time.Now()
+	r.leaderKnownUntil = time.Now()
 }
 
-// ledFor returns how long this agent has known a leader of its history.
-func (r *Replica) ledFor() time.Duration {
+// leaderKnownFor returns how long this agent has known a leader of its history.
+func (r *Replica) leaderKnownFor() time.Duration {
 	if r.Leaderless() > diagnosis.MaxElectionTime {
 		return 0
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Since(r.ledSince)
+	return time.Since(r.leaderKnownSince)
 }
 
 // handOverWhenCut transfers the leadership if this leader can't reach a voter that other agents reach,
@@ -115,39 +115,39 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 		seen, _ := r.seen(uid)
 		if seen.Online || uid == r.uid {
 			reached++
-		} else if seen.Elsewhere {
+		} else if seen.OnlyOthersReach {
 			cut = append(cut, uid)
 		}
 	}
 	if len(cut) == 0 {
 		return
 	}
-	to := r.reachesMore(ctx, voters, reached)
+	to := r.betterConnectedVoter(ctx, voters, reached)
 	if to == "" {
 		return
 	}
 	// Ping first: a voter that came back after the last sweep looks the same as a cut link.
-	if answers := r.ask(ctx, true, cut...); len(answers) > 0 {
+	if answers := r.pingAgents(ctx, true, cut...); len(answers) > 0 {
 		return
 	}
-	r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
+	r.log.Info("another voter reaches more voters than this leader", "node", r.nameOf(to), "reached_here", reached)
 	r.raft.HandOver(to)
 }
 
-// reachesMore asks the other voters how many voters they reach. It returns the uid of the voter with
+// betterConnectedVoter asks the other voters how many voters they reach. It returns the uid of the voter with
 // the highest count, or "" if no count exceeds reachedHere.
-func (r *Replica) reachesMore(ctx context.Context, voters []string, reachedHere int) (best string) {
+func (r *Replica) betterConnectedVoter(ctx context.Context, voters []string, reachedHere int) (best string) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var names []string
 	for _, uid := range voters {
-		names = append(names, r.name(uid))
+		names = append(names, r.nameOf(uid))
 	}
 	counts := askAll(voters, func(uid string) (int, bool) {
-		if uid == r.uid || !r.online(uid) {
+		if uid == r.uid || !r.isOnline(uid) {
 			return 0, true
 		}
-		status, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(uid), false, names...)
+		status, err := r.cfg.Peers.ClusterStatus(ctx, r.addrOf(uid), false, names...)
 		if err != nil {
 			return 0, true
 		}

@@ -21,36 +21,37 @@ import (
 // failure loses about the last half minute; the recovered history then wins, as if the voter had died earlier.
 
 const (
-	// ledFile is the record in the data directory: ledOnDisk in JSON, padded with spaces to ledFileSize.
-	ledFile = "led.json"
-	// ledFileSize is one disk sector, so that overwriting the file can't tear it.
-	ledFileSize = 512
+	// leaderPeriodsFile is the record in the data directory: storedLeaderPeriods in JSON, padded with spaces to
+	// leaderPeriodsFileSize.
+	leaderPeriodsFile = "led.json"
+	// leaderPeriodsFileSize is one disk sector, so that overwriting the file can't tear it.
+	leaderPeriodsFileSize = 512
 	// staleLeaderMargin is how long a voter can still follow a leader that has lost its majority.
 	staleLeaderMargin = 4 * time.Second
 	// maxElectionGap is the longest election that does not end a period.
 	maxElectionGap = 5 * time.Second
 )
 
-// ledOnDisk is the content of ledFile.
-type ledOnDisk struct {
-	History awa.History `json:"history"`
-	Periods []ledPeriod `json:"periods"`
+// storedLeaderPeriods is the content of leaderPeriodsFile.
+type storedLeaderPeriods struct {
+	History awa.History    `json:"history"`
+	Periods []leaderPeriod `json:"periods"`
 }
 
-// ledPeriod is the start and the end of a period, in Unix milliseconds.
-type ledPeriod [2]int64
+// leaderPeriod is the start and the end of a period, in Unix milliseconds.
+type leaderPeriod [2]int64
 
-// ledRecord has the periods in which this agent's Raft knew a leader. It is safe for concurrent use.
-type ledRecord struct {
+// leaderPeriodLog has the periods in which this agent's Raft knew a leader. It is safe for concurrent use.
+type leaderPeriodLog struct {
 	mu      sync.Mutex
 	history awa.History
-	ended   []ledPeriod // the oldest first
+	ended   []leaderPeriod // the oldest first
 	// from and until are the period that may still go on, or zero.
 	from, until time.Time
 }
 
 // note records whether a leader of a history is known now.
-func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
+func (l *leaderPeriodLog) note(h awa.History, led bool, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h != l.history {
@@ -73,11 +74,11 @@ func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
 
 // periods returns all periods, with margin taken off the end of the current one. If there are too many, it closes the
 // shortest gap. The caller holds mu.
-func (l *ledRecord) periods(margin time.Duration) []ledPeriod {
+func (l *leaderPeriodLog) periods(margin time.Duration) []leaderPeriod {
 	all := slices.Clone(l.ended)
 	if !l.from.IsZero() {
 		from := l.from.UnixMilli()
-		all = append(all, ledPeriod{from, max(from, l.until.Add(-margin).UnixMilli())})
+		all = append(all, leaderPeriod{from, max(from, l.until.Add(-margin).UnixMilli())})
 	}
 	for len(all) > awa.MaxPeriods {
 		gapBefore := func(i int) int64 { return all[i][0] - all[i-1][1] }
@@ -94,7 +95,7 @@ func (l *ledRecord) periods(margin time.Duration) []ledPeriod {
 }
 
 // report returns the periods of a history for a ping answer.
-func (l *ledRecord) report(h awa.History, now time.Time) (all []awa.Period) {
+func (l *leaderPeriodLog) report(h awa.History, now time.Time) (all []awa.Period) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h != l.history {
@@ -106,9 +107,9 @@ func (l *ledRecord) report(h awa.History, now time.Time) (all []awa.Period) {
 	return all
 }
 
-// encode returns the content of ledFile, or nil if there is no period. If the agent dies while it is led, its last
+// encode returns the content of leaderPeriodsFile, or nil if there is no period. If the agent dies while it is led, its last
 // seconds count.
-func (l *ledRecord) encode(led bool) []byte {
+func (l *leaderPeriodLog) encode(led bool) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	margin := staleLeaderMargin
@@ -119,17 +120,17 @@ func (l *ledRecord) encode(led bool) []byte {
 	if len(periods) == 0 {
 		return nil
 	}
-	text, _ := json.Marshal(ledOnDisk{l.history, periods}) // numbers and strings can't fail
-	return append(text, bytes.Repeat([]byte(" "), max(0, ledFileSize-len(text)))...)
+	text, _ := json.Marshal(storedLeaderPeriods{l.history, periods}) // numbers and strings can't fail
+	return append(text, bytes.Repeat([]byte(" "), max(0, leaderPeriodsFileSize-len(text)))...)
 }
 
 // load reads the record from the data directory. A missing or damaged file counts as empty.
-func (l *ledRecord) load(dir string) {
-	text, err := os.ReadFile(filepath.Join(dir, ledFile))
+func (l *leaderPeriodLog) load(dir string) {
+	text, err := os.ReadFile(filepath.Join(dir, leaderPeriodsFile))
 	if err != nil {
 		return
 	}
-	var stored ledOnDisk
+	var stored storedLeaderPeriods
 	if err := json.Unmarshal(text, &stored); err != nil {
 		return
 	}
@@ -137,18 +138,18 @@ func (l *ledRecord) load(dir string) {
 	l.ended = stored.Periods
 }
 
-// recordLed keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
-func (r *Replica) recordLed(ctx context.Context) error {
+// recordLeaderPeriods keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
+func (r *Replica) recordLeaderPeriods(ctx context.Context) error {
 	var written []byte
 	for backoff.Wait(ctx, r.untilTick()) == nil {
 		history := r.list.Meta().History
 		leader, _, _ := r.raft.Leader()
-		r.led.note(history, leader != "", time.Now())
-		text := r.led.encode(leader != "")
+		r.leaderPeriods.note(history, leader != "", time.Now())
+		text := r.leaderPeriods.encode(leader != "")
 		if text == nil || bytes.Equal(text, written) {
 			continue
 		}
-		if err := overwrite(filepath.Join(r.cfg.Dir, ledFile), text); err != nil { // the disk reports its own trouble
+		if err := overwrite(filepath.Join(r.cfg.Dir, leaderPeriodsFile), text); err != nil { // the disk reports its own trouble
 			r.log.Debug("can't record that there is a leader", "error", err)
 			continue
 		}
@@ -171,8 +172,8 @@ func overwrite(path string, text []byte) error {
 type leaderEvidence int
 
 const (
-	hadNoLeader leaderEvidence = iota
-	tooEarly                   // a period that began before that moment may still go on
+	hadNoLeader    leaderEvidence = iota
+	tooEarlyToTell                // a period that began before that moment may still go on
 	hadLeader
 )
 
@@ -195,7 +196,7 @@ func evidenceFrom(voter awa.Self, later awa.History, now time.Time) leaderEviden
 		case p.To <= to:
 			return hadLeader
 		case p.To <= (staleLeaderMargin + maxElectionGap).Milliseconds():
-			found = tooEarly
+			found = tooEarlyToTell
 		}
 	}
 	return found

@@ -47,7 +47,7 @@ const lostVoteDelay = 6 * time.Second
 // takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
 func (r *Replica) takeLostVote(ctx context.Context) error {
 	predecessor, ok := r.predecessor()
-	if !ok || !r.voteLost(ctx, predecessor) {
+	if !ok || !r.isSoleVoteLost(ctx, predecessor) {
 		r.voteLostAt = time.Time{}
 		return nil
 	}
@@ -84,8 +84,8 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 	return nodes[i], true
 }
 
-// voteLost reports whether this agent currently appears to have replaced the sole voter.
-func (r *Replica) voteLost(ctx context.Context, predecessor awa.Node) bool {
+// isSoleVoteLost reports whether this agent currently appears to have replaced the sole voter.
+func (r *Replica) isSoleVoteLost(ctx context.Context, predecessor awa.Node) bool {
 	if r.peer(predecessor.UID).callerAddr(time.Now()) != "" || r.isCalling(predecessor.UID) {
 		return false
 	}
@@ -95,7 +95,7 @@ func (r *Replica) voteLost(ctx context.Context, predecessor awa.Node) bool {
 			others = append(others, n.UID)
 		}
 	}
-	answers := r.ask(ctx, true, others...)
+	answers := r.pingAgents(ctx, true, others...)
 	if len(others) == 0 || len(answers) < len(others) || slices.ContainsFunc(answers, r.mayVote) {
 		return false
 	}
@@ -144,6 +144,6 @@ func (r *Replica) votersRolledBack(ctx context.Context) bool {
 	if mayBeElected(r.describeSelf()) {
 		return false
 	}
-	answers := r.ask(ctx, true, voters.UIDs...)
+	answers := r.pingAgents(ctx, true, voters.UIDs...)
 	return len(answers) == len(voters.UIDs)-1 && !slices.ContainsFunc(answers, mayBeElected)
 }

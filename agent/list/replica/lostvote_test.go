@@ -250,10 +250,10 @@ func TestLab_VoterReinstalled(t *testing.T) {
 	withLab(t, func(l *lab) {
 		all := l.startAgents(3)
 		n1, n2 := all[0], all[1]
-		l.waitFor("n1 is seen", func() bool { return n2.online(n1.uid) })
+		l.waitFor("n1 is seen", func() bool { return n2.isOnline(n1.uid) })
 		n1.stop()
 		all[2].stop()
-		l.waitFor("n1 is missed", func() bool { return n2.offline(n1.uid) })
+		l.waitFor("n1 is missed", func() bool { return n2.isOffline(n1.uid) })
 		n1 = l.start("n1", n1.addr, "", nil, n2.addr)
 		n1.waitForCondition(awa.Unlisted, "n1 is not on the list yet: the change was refused: the only voter is needed")
 		n2.waitForCondition(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")

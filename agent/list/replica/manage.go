@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// manage does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
+// manageRaft does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
 // the voters, one step at a time.
-func (r *Replica) manage(ctx context.Context) error {
+func (r *Replica) manageRaft(ctx context.Context) error {
 	lastLeader := ""
 	for {
 		select {
@@ -41,13 +41,13 @@ func (r *Replica) logLeader(uid string) {
 		r.log.Warn("there is no leader: the node list can't be changed")
 		return
 	}
-	r.log.Info("the leader is known", "node", r.name(uid), "uid", uid)
+	r.log.Info("the leader is known", "node", r.nameOf(uid), "uid", uid)
 }
 
 // adjustVoters changes the voters step by step, while this agent leads and hears of no newer list.
 func (r *Replica) adjustVoters(ctx context.Context) {
-	for ctx.Err() == nil && r.IsLeader() && r.mayDecide(ctx) == nil {
-		changed, err := r.raft.ChangeVoters(ctx, r.agents())
+	for ctx.Err() == nil && r.IsLeader() && r.refuseIfOutdated(ctx) == nil {
+		changed, err := r.raft.ChangeVoters(ctx, r.voterCandidates())
 		if err != nil && ctx.Err() == nil {
 			r.log.Info("can't change the voters yet", "error", err)
 		}
@@ -77,6 +77,6 @@ func (r *Replica) doHousekeeping(ctx context.Context) error {
 	if err := r.takeRolledBackVotes(ctx); err != nil {
 		return err
 	}
-	r.noteSaved()
-	return r.holdOrRelease()
+	r.noteSetAsideFiles()
+	return r.updateVoteBlock()
 }

@@ -27,7 +27,7 @@ func TestVoters_MajorityOfThePast(t *testing.T) {
 	c := awatest.New(t, 5, awatest.Configure(func(_ int, cfg *daemon.Config) {
 		cfg.Timing.Replace = time.Second
 		cfg.Timing.Settle = 2 * time.Second
-		cfg.Timing.Patience = time.Second
+		cfg.Timing.EditTimeout = time.Second
 		cfg.Timing.Heartbeat = heartbeat
 	}))
 	c.Kill(0)

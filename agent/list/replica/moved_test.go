@@ -34,7 +34,7 @@ func TestLab_Copy(t *testing.T) {
 		all := l.startThreeVoters()
 		dir := all[2].stopAndCopy()
 		all[2] = l.start("n3", all[2].addr, all[2].dir, nil)
-		l.waitFor("it is back", func() bool { return all[2].Leader() != "" && all[0].online(all[2].uid) })
+		l.waitFor("it is back", func() bool { return all[2].Leader() != "" && all[0].isOnline(all[2].uid) })
 		second := l.start("n3", "10.0.0.33:1", dir, nil)
 		for _, a := range []*labAgent{second, all[2], all[0]} {
 			a.waitForCondition(awa.Duplicate, "two agents claim node n3")
@@ -133,7 +133,7 @@ func TestLab_AllReinstalled(t *testing.T) {
 				other.mustEdit(awa.Create, nodeJSON(i))
 				time.Sleep(away) // simulated
 				all[i] = l.start(a.name, a.addr, "", nil, other.addr)
-				l.waitFor("it is online", func() bool { return other.online(all[i].uid) })
+				l.waitFor("it is online", func() bool { return other.isOnline(all[i].uid) })
 			}
 			all[0].mustEdit(awa.Create, nodeJSON(9))
 			l.waitForVoters(3)

@@ -157,10 +157,10 @@ func (r *Replica) receiveAnswer(self awa.Self) {
 	m := r.list.Meta()
 	self.Cluster = m.Cluster
 	self.History = m.History
-	r.Answered(r.listedAddr(self.UID), self)
+	r.RecordAnswer(r.listedAddr(self.UID), self)
 }
 
 // receiveRequest simulates a request from an agent whose list is at the given position.
 func (r *Replica) receiveRequest(uid, addr, cluster string, h awa.History, at awa.Position) {
-	r.Heard(awa.Caller{UID: uid, Addr: addr, Cluster: cluster, History: h, State: at.State, Digest: at.Digest})
+	r.RecordRequest(awa.Caller{UID: uid, Addr: addr, Cluster: cluster, History: h, State: at.State, Digest: at.Digest})
 }

@@ -19,14 +19,14 @@ func (r *Replica) isOutboundOnly(uid string) bool {
 	return n.IsOutboundOnly()
 }
 
-// contactsAnswer returns the last answer of an online agent that knows a leader, if this agent is outbound-only and so
-// need not reach that leader. Otherwise it is zero.
-func (r *Replica) contactsAnswer() answer {
+// contactAnswerWithLeader returns the last answer of an online agent that knows a leader, if this agent is
+// outbound-only and so need not reach that leader. Otherwise it is zero.
+func (r *Replica) contactAnswerWithLeader() answer {
 	if !r.cfg.Node().IsOutboundOnly() {
 		return answer{}
 	}
 	for _, n := range r.list.Agents() {
-		if a := r.peer(n.UID).answer; a.leader != "" && !n.IsOutboundOnly() && r.online(n.UID) {
+		if a := r.peer(n.UID).answer; a.leader != "" && !n.IsOutboundOnly() && r.isOnline(n.UID) {
 			return a
 		}
 	}
@@ -53,7 +53,7 @@ func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
 	defer cancel()
 	var addrs []string
 	for _, n := range r.otherAgents() {
-		if !r.offline(n.UID) && len(addrs) < holderSample {
+		if !r.isOffline(n.UID) && len(addrs) < maxAgentsAsked {
 			addrs = append(addrs, n.Addr())
 		}
 	}
@@ -80,11 +80,11 @@ func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
 // agent. Its list may have a wrong address, and nobody can bring it the correction.
 func (r *Replica) seekAgents(ctx context.Context) {
 	agents := r.otherAgents()
-	if slices.ContainsFunc(agents, func(n awa.Node) bool { return r.online(n.UID) }) {
+	if slices.ContainsFunc(agents, func(n awa.Node) bool { return r.isOnline(n.UID) }) {
 		return
 	}
 	addrs := slices.Clone(r.cfg.Contacts)
-	for _, n := range agents[:min(len(agents), holderSample)] {
+	for _, n := range agents[:min(len(agents), maxAgentsAsked)] {
 		if last := r.peer(n.UID).answer.addr; last != "" && last != n.Addr() && !slices.Contains(addrs, last) {
 			addrs = append(addrs, last)
 		}

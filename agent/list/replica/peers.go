@@ -13,21 +13,21 @@ import (
 type peer struct {
 	list   peerList // according to its last answer or request
 	answer answer   // its last answer to a ping
-	// conflicting is the position of a longer list of this agent that does not continue ours.
-	conflicting awa.Position
+	// conflictingPosition is the position of a longer list of this agent that does not continue ours.
+	conflictingPosition awa.Position
 	// lastRequest is the time of the last request from the process that matches its node.
 	lastRequest time.Time
 	// otherAddr is the address at which it was seen, if that differs from its listed address.
-	otherAddr    string
-	callers      map[string]caller // by instance: processes with its uid that don't match the list
-	plan         plan              // what a pending edit does to it
-	diskFailedAt time.Time         // since when it has reported an unusable disk
-	nextPush     uint64            // the next change to push to it, or 0
-	pushing      bool              // a push to it is under way
-	streamsFrom  string            // the instance whose Raft stream was accepted last
-	isOriginal   bool              // it has answered like the original program
-	updated      time.Time         // when this record was last written
-	indexed      indexKeys         // where the indexes of the peerTable have it
+	otherAddr      string
+	callers        map[string]mismatchedCaller // by instance: processes with its uid that don't match the list
+	pendingListing pendingListing              // what a pending edit does to it
+	diskFailedAt   time.Time                   // since when it has reported an unusable disk
+	nextPush       uint64                      // the next change to push to it, or 0
+	pushing        bool                        // a push to it is under way
+	raftInstance   string                      // the instance whose Raft stream was accepted last
+	isRubyProgram  bool                        // it has answered like the original program
+	updated        time.Time                   // when this record was last written
+	indexed        indexKeys                   // where the indexes of the peerTable have it
 }
 
 // peerList is the list that an agent had at some time.
@@ -108,8 +108,8 @@ func (p peer) addr(listed string, online bool, now time.Time) string {
 	switch {
 	case p.otherAddr != "" && !online:
 		return p.otherAddr
-	case listed == "" && now.Before(p.plan.until):
-		listed = p.plan.addr
+	case listed == "" && now.Before(p.pendingListing.until):
+		listed = p.pendingListing.addr
 	}
 	return cmp.Or(listed, p.callerAddr(now))
 }
@@ -137,11 +137,11 @@ func listFromAnswer(self awa.Self, addr string) peerList {
 		uid: self.UID, addr: addr, at: time.Now()}
 }
 
-// Answered records an answer to a ping: the leader, the voters, and that agent's list.
-func (r *Replica) Answered(addr string, self awa.Self) {
+// RecordAnswer records an answer to a ping: the leader, the voters, and that agent's list.
+func (r *Replica) RecordAnswer(addr string, self awa.Self) {
 	if self.IsOriginal() {
 		r.updatePeer(addr, func(p *peer) {
-			p.isOriginal = true
+			p.isRubyProgram = true
 			p.nextPush = self.State + 1
 		})
 	}
@@ -180,8 +180,8 @@ func isDiskFault(code awa.HealthCode) bool {
 	return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
 }
 
-// Heard records a request from another agent, which may have moved, be ahead, or be a copy.
-func (r *Replica) Heard(from awa.Caller) {
+// RecordRequest records a request from another agent, which may have moved, be ahead, or be a copy.
+func (r *Replica) RecordRequest(from awa.Caller) {
 	isThisProcess := from.UID == r.uid && from.Instance == r.cfg.Instance
 	// The list of an outbound-only agent can't be fetched, so no leader may wait for it.
 	if from.Cluster == "" || isThisProcess || r.isOutboundOnly(from.UID) {
@@ -202,7 +202,7 @@ func (r *Replica) Heard(from awa.Caller) {
 	hasUsableAddr := from.Addr != "" && r.isOwnHistory(from.Cluster, from.History)
 	// While an agent answers at its listed address, a caller from another address is a copy.
 	atOtherAddr := listedAddr != "" && from.Addr != listedAddr
-	moved := hasUsableAddr && isOtherUID && atOtherAddr && r.offline(from.UID)
+	moved := hasUsableAddr && isOtherUID && atOtherAddr && r.isOffline(from.UID)
 	noteRequest := func(p *peer) {
 		if moved {
 			p.otherAddr = from.Addr
@@ -216,10 +216,10 @@ func (r *Replica) Heard(from awa.Caller) {
 			return
 		}
 		if p.callers == nil {
-			p.callers = map[string]caller{}
+			p.callers = map[string]mismatchedCaller{}
 		}
 		k := p.callers[from.Instance]
-		p.callers[from.Instance] = caller{from: from, first: cmp.Or(k.first, now), last: now, condition: k.condition}
+		p.callers[from.Instance] = mismatchedCaller{from: from, first: cmp.Or(k.first, now), last: now, condition: k.condition}
 	}
 	if isOtherUID {
 		r.noteList(theirs, noteRequest)

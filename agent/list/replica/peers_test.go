@@ -63,7 +63,7 @@ func TestAnswered_InPlaceOfAnother(t *testing.T) {
 	for _, addr := range []string{"a:1", "b:1"} {
 		r.receiveRequest("of "+addr, addr, "d", m.History, awa.Position{})
 	}
-	r.Answered("a:1", awa.Self{UID: "y", Cluster: m.Cluster, History: m.History})
+	r.RecordAnswer("a:1", awa.Self{UID: "y", Cluster: m.Cluster, History: m.History})
 	if r.hasCondition(awa.OtherCluster, "a:1") || !r.hasCondition(awa.OtherCluster, "b:1") {
 		t.Errorf("it says %v", r.Conditions())
 	}
@@ -79,8 +79,9 @@ func TestProbeResultOf(t *testing.T) {
 		status awa.NodeStatus
 		want   probeResult
 	}{
-		"it answers":          {awa.NodeStatus{Verdict: awa.Online}, probeResult{alive: true}},
-		"others see it":       {awa.NodeStatus{Verdict: awa.Unreachable, SeenBy: []string{"n2"}}, probeResult{alive: true}},
+		"it answers": {awa.NodeStatus{Verdict: awa.Online}, probeResult{holderAnswered: true}},
+		"others see it": {awa.NodeStatus{Verdict: awa.Unreachable, SeenBy: []string{"n2"}},
+			probeResult{holderAnswered: true}},
 		"it calls that agent": {awa.NodeStatus{Verdict: awa.Unreachable}, probeResult{}},
 		"this agent answers": {awa.NodeStatus{Verdict: awa.Mismatch, Self: &awa.Self{Instance: "this"}},
 			probeResult{reachedUs: true}},
@@ -119,7 +120,7 @@ func TestPeers_prune(t *testing.T) {
 	now := time.Now()
 	longAgo := now.Add(-peerTTL - 1)
 	records := peerSet{
-		"listed":    {updated: longAgo, callers: map[string]caller{"gone": {last: longAgo}, "calls": {last: now}}},
+		"listed":    {updated: longAgo, callers: map[string]mismatchedCaller{"gone": {last: longAgo}, "calls": {last: now}}},
 		"removed":   {updated: longAgo},
 		"new":       {updated: now},
 		"new voter": {updated: longAgo, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
@@ -141,7 +142,7 @@ func TestPeers_prune(t *testing.T) {
 func TestPeer_addr(t *testing.T) {
 	now := time.Now()
 	called := func(ago time.Duration) peer {
-		return peer{callers: map[string]caller{"i": {from: awa.Caller{Addr: "b:1"}, last: now.Add(-ago)}}}
+		return peer{callers: map[string]mismatchedCaller{"i": {from: awa.Caller{Addr: "b:1"}, last: now.Add(-ago)}}}
 	}
 	for name, test := range map[string]struct {
 		peer   peer
@@ -152,8 +153,8 @@ func TestPeer_addr(t *testing.T) {
 		"unknown":            {peer{}, "", false, ""},
 		"moved":              {peer{otherAddr: "b:1"}, "a:1", false, "b:1"},
 		"copied":             {peer{otherAddr: "b:1"}, "a:1", true, "a:1"},
-		"about to take over": {peer{plan: plan{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
-		"did not take over":  {peer{plan: plan{addr: "b:1", until: now}}, "", false, ""},
+		"about to take over": {peer{pendingListing: pendingListing{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
+		"did not take over":  {peer{pendingListing: pendingListing{addr: "b:1", until: now}}, "", false, ""},
 		"removed and calls":  {called(0), "", false, "b:1"},
 		"removed and silent": {called(recentRequest), "", false, ""},
 	} {
@@ -179,7 +180,7 @@ func TestVoters_Ask(t *testing.T) {
 		asked = append(asked, testlist.UID(i+1))
 	}
 	var answered []string
-	for _, self := range r.ask(t.Context(), true, asked...) {
+	for _, self := range r.pingAgents(t.Context(), true, asked...) {
 		answered = append(answered, self.UID)
 	}
 	if !slices.Equal(answered, []string{testlist.UID(1), testlist.UID(5)}) {
@@ -197,11 +198,11 @@ func TestAgents_FullDisk(t *testing.T) {
 			r.receiveAnswer(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
 			time.Sleep(time.Minute) // simulated
 		}
-		if a := r.agents()[uid]; a.Online || a.For != 2*time.Minute {
+		if a := r.voterCandidates()[uid]; a.Online || a.For != 2*time.Minute {
 			t.Errorf("with a full disk it is %+v", a)
 		}
 		r.receiveAnswer(awa.Self{UID: uid})
-		if a := r.agents()[uid]; !a.Online {
+		if a := r.voterCandidates()[uid]; !a.Online {
 			t.Errorf("with room again it is %+v", a)
 		}
 	})

@@ -17,13 +17,13 @@ import (
 type peerTable struct {
 	all peerSet
 
-	leading   peerSet               // they say that they lead
-	calling   peerSet               // they have callers
-	planned   peerSet               // they have a plan
-	originals peerSet               // they run the original program
-	byVersion peerGroups[peerList]  // by the version of their list, while it is recent
-	byVoters  peerGroups[votersKey] // by the voters in their answer
-	byAddr    map[string]*peer      // the last one that answered at an address, until it answers elsewhere
+	leading            peerSet               // they say that they lead
+	calling            peerSet               // they have callers
+	withPendingListing peerSet               // they have a plan
+	rubyPrograms       peerSet               // they run the original program
+	byVersion          peerGroups[peerList]  // by the version of their list, while it is recent
+	byVoters           peerGroups[votersKey] // by the voters in their answer
+	byAddr             map[string]*peer      // the last one that answered at an address, until it answers elsewhere
 }
 
 // peerSet maps a uid, or an address if the uid is unknown, to its peer.
@@ -47,14 +47,14 @@ type indexKeys struct {
 
 func newPeerTable() *peerTable {
 	return &peerTable{
-		all:       peerSet{},
-		leading:   peerSet{},
-		calling:   peerSet{},
-		planned:   peerSet{},
-		originals: peerSet{},
-		byVersion: peerGroups[peerList]{},
-		byVoters:  peerGroups[votersKey]{},
-		byAddr:    map[string]*peer{},
+		all:                peerSet{},
+		leading:            peerSet{},
+		calling:            peerSet{},
+		withPendingListing: peerSet{},
+		rubyPrograms:       peerSet{},
+		byVersion:          peerGroups[peerList]{},
+		byVoters:           peerGroups[votersKey]{},
+		byAddr:             map[string]*peer{},
 	}
 }
 
@@ -94,8 +94,8 @@ func (t *peerTable) index(uid string, p *peer, now time.Time) {
 	}
 	t.leading.include(uid, p, namesVoters && p.answer.leader == uid)
 	t.calling.include(uid, p, len(p.callers) > 0)
-	t.planned.include(uid, p, now.Before(p.plan.until))
-	t.originals.include(uid, p, p.isOriginal)
+	t.withPendingListing.include(uid, p, now.Before(p.pendingListing.until))
+	t.rubyPrograms.include(uid, p, p.isRubyProgram)
 	t.byVersion.move(uid, p, p.indexed.version, keys.version)
 	t.byVoters.move(uid, p, p.indexed.voters, keys.voters)
 	if old := p.indexed.addr; old != keys.addr && t.byAddr[old] == p {
@@ -150,7 +150,7 @@ func (t *peerTable) prune(now time.Time, listed func(uid string) bool) {
 		}
 	}
 	for uid, p := range t.calling {
-		maps.DeleteFunc(p.callers, func(_ string, k caller) bool { return now.Sub(k.last) > peerTTL })
+		maps.DeleteFunc(p.callers, func(_ string, k mismatchedCaller) bool { return now.Sub(k.last) > peerTTL })
 		t.index(uid, p, now)
 	}
 	for uid, p := range t.all {
@@ -223,7 +223,7 @@ func (t *peerTable) isCurrent(l peerList, now time.Time) bool {
 }
 
 // callers returns the processes whose requests don't match the list.
-func (t *peerTable) callers() (all []caller) {
+func (t *peerTable) callers() (all []mismatchedCaller) {
 	for _, p := range t.calling {
 		all = slices.AppendSeq(all, maps.Values(p.callers))
 	}

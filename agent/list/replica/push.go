@@ -16,7 +16,7 @@ import (
 
 // Push handles a change that another agent announces. applied is false if the list already had it.
 // awa.ErrGap means that this agent will fetch the missing changes itself. A push is only a hint: a
-// leader refuses it, a voter waits for its own log, and other agents fetch from the leader (see Heard).
+// leader refuses it, a voter waits for its own log, and other agents fetch from the leader (see RecordRequest).
 func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 	switch {
 	case r.list.Meta().Cluster == "":
@@ -60,7 +60,7 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 		if !r.IsLeader() {
 			continue
 		}
-		for _, addr := range r.listedOriginals() {
+		for _, addr := range r.listedRubyPrograms() {
 			r.startPush(ctx, &pushes, "", addr, state)
 		}
 		if !grown {
@@ -68,7 +68,7 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 		}
 		agents := r.list.Agents()
 		for _, n := range agents {
-			if n.UID != r.uid && !r.offline(n.UID) && !n.IsOutboundOnly() { // those ask after their next ping
+			if n.UID != r.uid && !r.isOffline(n.UID) && !n.IsOutboundOnly() { // those ask after their next ping
 				r.startPush(ctx, &pushes, n.UID, n.Addr(), state)
 			}
 		}
@@ -79,10 +79,10 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 	return pushes.Wait()
 }
 
-// listedOriginals returns the addresses of the nodes that run the original program.
-func (r *Replica) listedOriginals() []string {
+// listedRubyPrograms returns the addresses of the nodes that run the original program.
+func (r *Replica) listedRubyPrograms() []string {
 	r.mu.Lock()
-	addrs := slices.Collect(maps.Keys(r.peers.originals))
+	addrs := slices.Collect(maps.Keys(r.peers.rubyPrograms))
 	r.mu.Unlock()
 	return slices.DeleteFunc(addrs, func(addr string) bool { return !r.list.HasUnregistered(addr) })
 }
@@ -95,7 +95,7 @@ func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, ad
 		if uid != "" {
 			p.nextPush = state
 		}
-		if !p.pushing && p.isDue(state) {
+		if !p.pushing && p.hasChangeToPush(state) {
 			p.pushing = true
 			start = true
 		}
@@ -108,8 +108,8 @@ func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, ad
 	}
 }
 
-// isDue reports whether a list with this state has the next change to push to p.
-func (p peer) isDue(state uint64) bool { return p.nextPush > 0 && p.nextPush <= state }
+// hasChangeToPush reports whether a list with this state has the next change to push to p.
+func (p peer) hasChangeToPush(state uint64) bool { return p.nextPush > 0 && p.nextPush <= state }
 
 // pushDue pushes to one server until no change is due or a push fails.
 func (r *Replica) pushDue(ctx context.Context, key, addr string) {
@@ -125,7 +125,7 @@ func (r *Replica) pushDue(ctx context.Context, key, addr string) {
 			} else {
 				p.nextPush = 0
 			}
-			again = p.isDue(r.list.State()) && r.IsLeader()
+			again = p.hasChangeToPush(r.list.State()) && r.IsLeader()
 			p.pushing = again
 		})
 	}

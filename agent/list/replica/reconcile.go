@@ -25,7 +25,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	switch {
 	case leader == "":
 		if len(r.otherLists(diverged)) > 0 {
-			conflict = r.undecidedConflict()
+			conflict = r.noLeaderConflictCondition()
 		}
 	case leader == r.uid:
 		if r.raft.Overwritten() && len(r.otherLists(diverged)) > 0 {
@@ -33,12 +33,12 @@ func (r *Replica) reconcile(ctx context.Context) error {
 			r.HandOver()
 		}
 	case leaderDiffers && r.mayConflict(leaderList):
-		addr := cmp.Or(r.addr(leader), leaderList.addr) // the local list may have another node in the leader's place
+		addr := cmp.Or(r.addrOf(leader), leaderList.addr) // the local list may have another node in the leader's place
 		if tried, err := r.followLeader(ctx, leader, addr); tried || err != nil {
 			return err
 		}
 	}
-	r.swapCondition(&r.conflict, conflict)
+	r.swapCondition(&r.conflictCondition, conflict)
 	return nil
 }
 
@@ -61,11 +61,11 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 		return false, nil
 	}
 	if r.Compare(self) != awa.Diverged { // if the leader is ahead, only it can compare the digests
-		if _, err := r.fetch(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
+		if _, err := r.fetchOneChange(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
 			return false, nil
 		}
 	}
-	why := r.switching(awa.Diverged, "the node list of %s conflicts with the leader's (%s at %s)", r.ownName(),
+	why := r.switchingCondition(awa.Diverged, "the node list of %s conflicts with the leader's (%s at %s)", r.ownName(),
 		self.Name, addr)
 	return true, r.rebase(ctx, addr, self, why)
 }
@@ -85,7 +85,7 @@ func hasOnlyAgent(nodes []awa.Node, uid string) bool {
 // drops them. If either list is replaced meanwhile or the file can't be written, it drops nothing and
 // pauses; the next reconcile retries. Until then, why is a condition of this agent.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
-	r.swapCondition(&r.conflict, why)
+	r.swapCondition(&r.conflictCondition, why)
 	compared := r.list.Position()
 	at, failed := r.commonPrefix(ctx, addr, to)
 	if failed == nil {
@@ -110,7 +110,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	}
 	if failed != nil {
 		r.raft.Disk.Failed(failed)
-		r.swapCondition(&r.conflict, switchFailed(why, failed))
+		r.swapCondition(&r.conflictCondition, switchFailedCondition(why, failed))
 		r.log.Error("can't switch to another node list, trying again", "from", addr, "error", failed)
 		backoff.Wait(ctx, 4*r.cfg.Timing.Tick)
 		return nil
@@ -121,13 +121,13 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 		p.answer.voters = awa.VoterSet{}
 		p.otherAddr = ""
 	})
-	r.ledSince = time.Now()
-	r.ledUntil = time.Now()
-	r.conflict = awa.Condition{}
+	r.leaderKnownSince = time.Now()
+	r.leaderKnownUntil = time.Now()
+	r.conflictCondition = awa.Condition{}
 	r.heardNewer = true
 	r.mu.Unlock()
 	r.resetUnheardRound()
-	r.Answered(addr, to) // it may be ahead
+	r.RecordAnswer(addr, to) // it may be ahead
 	return nil
 }
 
@@ -154,8 +154,8 @@ func (r *Replica) switchTo(at uint64, to awa.Self, why string) error {
 	return nil
 }
 
-// fetch requests one change after at, to find out whether the other list continues from that position.
-func (r *Replica) fetch(ctx context.Context, addr string, at awa.Position) (awa.ChangeSet, error) {
+// fetchOneChange requests one change after at, to find out whether the other list continues from that position.
+func (r *Replica) fetchOneChange(ctx context.Context, addr string, at awa.Position) (awa.ChangeSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return r.cfg.Peers.Fetch(ctx, addr, at, 1)
@@ -179,7 +179,7 @@ func (r *Replica) commonPrefix(ctx context.Context, addr string, to awa.Self) (u
 		if err != nil {
 			return 0, err
 		}
-		set, err := r.fetch(ctx, addr, awa.Position{State: at, Digest: digest})
+		set, err := r.fetchOneChange(ctx, addr, awa.Position{State: at, Digest: digest})
 		switch {
 		case errors.Is(err, awa.ErrDiverged):
 			high = at - 1

@@ -59,7 +59,7 @@ func (r *registrar) run(ctx context.Context) error {
 				continue
 			}
 		default: // the local list has this agent as configured
-			if !r.upToDate(ctx) {
+			if !r.isUpToDate(ctx) {
 				continue
 			}
 			if err := r.watchEntry(ctx); err != nil {
@@ -96,7 +96,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	if len(r.newerLists()) > 0 { // they may have this agent
 		r.setUnregistered(awa.Condition{})
 	} else { // replaces any earlier reason
-		r.setUnregistered(r.notRegistered(err))
+		r.setUnregistered(r.notRegisteredCondition(err))
 	}
 	return false, nil
 }
@@ -121,7 +121,7 @@ const (
 func (r *registrar) watchEntry(ctx context.Context) error {
 	want := r.cfg.Node()
 	initial := ownList(r.list)
-	renamed, err := r.serverRenamed(want)
+	renamed, err := r.hostNameChangeCondition(want)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			}
 			r.setUnregistered(renamed)
 		case time.Since(lastPing) >= elsewherePoll:
-			r.setUnregistered(r.entryElsewhere(ctx, n, want))
+			r.setUnregistered(r.otherAddressCondition(ctx, n, want))
 			lastPing = time.Now()
 		}
 		hasOverride := r.rejoin || r.takeOver
@@ -172,9 +172,9 @@ func isNameOf(entry, want awa.Node) bool {
 	return entry.Key() == want.Key() || alias.Match(entry.Name, want.Name)
 }
 
-// serverRenamed returns a condition if the list still has this server's previous name. It ignores a
+// hostNameChangeCondition returns a condition if the list still has this server's previous name. It ignores a
 // node that was renamed by hand.
-func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
+func (r *Replica) hostNameChangeCondition(want awa.Node) (awa.Condition, error) {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok || isNameOf(entry, want) {
 		return awa.Condition{}, nil
@@ -188,24 +188,24 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 	if err != nil || len(names) > 1 { // agents never rename nodes, so a user did
 		return awa.Condition{}, err
 	}
-	return wasRenamed(entry, want), nil
+	return renamedCondition(entry, want), nil
 }
 
-// entryElsewhere returns the problem, if any, with an entry whose address differs from this agent's.
-func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.Condition {
+// otherAddressCondition returns the problem, if any, with an entry whose address differs from this agent's.
+func (r *Replica) otherAddressCondition(ctx context.Context, entry, want awa.Node) awa.Condition {
 	who, _ := r.whoAnswers(ctx, entry)
 	switch who {
 	case thisProcess:
 		return awa.Condition{}
-	case itsAgent:
-		return r.copyOf(entry)
+	case listedAgent:
+		return r.ownCopyCondition(entry)
 	}
-	return listedElsewhere(entry, want)
+	return listedElsewhereCondition(entry, want)
 }
 
 // setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
 func (r *Replica) setUnregistered(why awa.Condition) {
-	before := r.swapCondition(&r.unregistered, why)
+	before := r.swapCondition(&r.registrationCondition, why)
 	changed := why.Code != before.Code || why.Text != before.Text
 	switch {
 	case why.Code != "" && changed:
@@ -216,15 +216,15 @@ func (r *Replica) setUnregistered(why awa.Condition) {
 }
 
 const (
-	// upToDateSample is how many agents upToDate asks.
+	// upToDateSample is how many agents isUpToDate asks.
 	upToDateSample = 3
-	// catchUpTimeout is how long register and upToDate wait for missing changes.
+	// catchUpTimeout is how long register and isUpToDate wait for missing changes.
 	catchUpTimeout = 10 * time.Second
 )
 
-// upToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
+// isUpToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
 // it registered a new address may lack that edit, and must not trust its old entry.
-func (r *Replica) upToDate(ctx context.Context) bool {
+func (r *Replica) isUpToDate(ctx context.Context) bool {
 	var addrs []string
 	for _, n := range r.otherAgents() {
 		addrs = append(addrs, n.Addr())
@@ -360,7 +360,7 @@ func (r *Replica) removalCondition(want awa.Node) (awa.Condition, error) {
 	if err != nil || by == awa.ByExpiry { // an expired node may come back
 		return awa.Condition{}, nil
 	}
-	return wasRemoved(want, by, at), nil
+	return removedCondition(want, by, at), nil
 }
 
 // registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero

@@ -31,7 +31,7 @@ func (r *Replica) hasOlderVoters(from awa.Caller) bool {
 	if from.Voters != (awa.VoterMark{}) {
 		return r.list.Meta().Voters.Mark().After(from.Voters)
 	}
-	answers := r.ask(context.Background(), true, from.UID)
+	answers := r.pingAgents(context.Background(), true, from.UID)
 	if len(answers) == 0 || answers[0].Voters == nil {
 		return false
 	}

@@ -36,7 +36,7 @@ func TestLab_ReleasedFounderClaimsOnlyVote(t *testing.T) {
 		all[1].stop()
 		n2 := l.start("n2", all[1].addr, all[1].dir, func(c *Config, _ *awa.Node) { c.Peers = releasedFounder{c.Peers, claim} })
 		for range 20 {
-			n2.Answered(n1.addr, claim)
+			n2.RecordAnswer(n1.addr, claim)
 			time.Sleep(time.Second) // simulated
 		}
 		n2.mustEdit(awa.Create, nodeJSON(1))

@@ -62,11 +62,11 @@ type Peers interface {
 // Seen is how another agent looked in the last background sweeps.
 type Seen struct {
 	Online bool
-	// Elsewhere is set if it answers other agents but not this agent.
-	Elsewhere bool
-	RTT       time.Duration // of its last answer
-	For       time.Duration // how long it has been online or offline
-	AliveFor  time.Duration // how long any agent has been reaching it
+	// OnlyOthersReach is set if it answers other agents but not this agent.
+	OnlyOthersReach bool
+	RTT             time.Duration // of its last answer
+	For             time.Duration // how long it has been online or offline
+	AliveFor        time.Duration // how long any agent has been reaching it
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
@@ -102,29 +102,29 @@ type Config struct {
 // Timing sets a Replica's timeouts. Zero fields mean the default.
 type Timing struct {
 	consensus.Timing
-	// Move is how long this agent's listed address must be silent before it registers a new address, 30 s.
-	Move time.Duration
-	// Vacate is how long an agent must be offline before an agent with the same name and another uid
+	// MoveAfter is how long this agent's listed address must be silent before it registers a new address, 30 s.
+	MoveAfter time.Duration
+	// TakeOverAfter is how long an agent must be offline before an agent with the same name and another uid
 	// takes over its entry, 5 min.
-	Vacate time.Duration
-	// Patience is how long an edit waits for a leader before it is refused,
+	TakeOverAfter time.Duration
+	// EditTimeout is how long an edit waits for a leader before it is refused,
 	// 8 s by default. It must be longer than an election takes, which is up to
 	// about three times Heartbeat after a leader was killed.
-	Patience time.Duration
+	EditTimeout time.Duration
 }
 
 // WithDefaults returns the timing with a default in place of each zero field.
 func (t Timing) WithDefaults() Timing {
 	return Timing{
-		Timing:   t.Timing.WithDefaults(),
-		Move:     cmp.Or(t.Move, 30*time.Second),
-		Vacate:   cmp.Or(t.Vacate, 5*time.Minute),
-		Patience: cmp.Or(t.Patience, 8*time.Second),
+		Timing:        t.Timing.WithDefaults(),
+		MoveAfter:     cmp.Or(t.MoveAfter, 30*time.Second),
+		TakeOverAfter: cmp.Or(t.TakeOverAfter, 5*time.Minute),
+		EditTimeout:   cmp.Or(t.EditTimeout, 8*time.Second),
 	}
 }
 
 // attemptTimeout returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
-func (t Timing) attemptTimeout() time.Duration { return t.Patience / 3 }
+func (t Timing) attemptTimeout() time.Duration { return t.EditTimeout / 3 }
 
 // Replica is one agent's part in the replication. It is safe for concurrent
 // use.
@@ -137,32 +137,32 @@ type Replica struct {
 
 	started time.Time // when New was called
 
-	wakeManager chan struct{} // capacity 1: check the voters now
-	wakeSync    chan struct{} // capacity 1: another agent is ahead
-	copied      atomic.Bool   // the last result of mustNotVote
-	isMarked    atomic.Bool   // see clone.go
+	wakeManager   chan struct{} // capacity 1: check the voters now
+	wakeSync      chan struct{} // capacity 1: another agent is ahead
+	isVoteBlocked atomic.Bool   // the last result of mustNotVote
+	hasCopyMark   atomic.Bool   // see clone.go
 	// Since when the conditions of takeLostVote and takeRolledBackVotes hold. Only manage uses them.
 	voteLostAt, rolledBackAt time.Time
 
-	mu           sync.Mutex
-	peers        *peerTable
-	conflict     awa.Condition // why this agent's list is not the right one
-	unregistered awa.Condition // why this agent is not registered as configured
-	behind       awa.Condition // why this leader can't take a newer list
-	saved        awa.Condition // the newest file of changes that were set aside
-	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
+	mu                    sync.Mutex
+	peers                 *peerTable
+	conflictCondition     awa.Condition // why this agent's list is not the right one
+	registrationCondition awa.Condition // why this agent is not registered as configured
+	oldListCondition      awa.Condition // why this leader can't take a newer list
+	setAsideCondition     awa.Condition // the newest file of changes that were set aside
+	// From leaderKnownSince to leaderKnownUntil this agent has known a leader of its history, ignoring short gaps for
 	// elections. New sets both to the current time.
-	ledSince, ledUntil time.Time
+	leaderKnownSince, leaderKnownUntil time.Time
 	// heardNewer is set if peers may have a newer list, so that most edits need not look.
 	heardNewer bool
-	// rejected has the later histories that must give way to ours, as of the last followHistory.
-	rejected map[awa.History]bool
+	// rejectedHistories has the later histories that must give way to ours, as of the last followHistory.
+	rejectedHistories map[awa.History]bool
 
-	unheardRound unheardRound
-	led          ledRecord
+	unheardRound  unheardRound
+	leaderPeriods leaderPeriodLog
 
-	knownFiles savedFiles // only noteSaved uses it, so it needs no lock
-	acks       acknowledgements
+	setAsideFiles savedFiles // only noteSetAsideFiles uses it, so it needs no lock
+	acks          acknowledgements
 }
 
 // New makes a Replica; it starts nothing.
@@ -170,21 +170,21 @@ func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	now := time.Now()
 	r := &Replica{
-		cfg:         cfg,
-		list:        cfg.List,
-		log:         cfg.Log,
-		uid:         cfg.List.Meta().UID,
-		started:     now,
-		peers:       newPeerTable(),
-		wakeManager: make(chan struct{}, 1),
-		wakeSync:    make(chan struct{}, 1),
-		ledSince:    now,
-		ledUntil:    now,
+		cfg:              cfg,
+		list:             cfg.List,
+		log:              cfg.Log,
+		uid:              cfg.List.Meta().UID,
+		started:          now,
+		peers:            newPeerTable(),
+		wakeManager:      make(chan struct{}, 1),
+		wakeSync:         make(chan struct{}, 1),
+		leaderKnownSince: now,
+		leaderKnownUntil: now,
 	}
-	r.led.load(cfg.Dir)
+	r.leaderPeriods.load(cfg.Dir)
 	r.loadCopyMark()
 	r.raft = consensus.New(consensus.Config{
-		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
+		List: cfg.List, Dial: r.dial, Ask: r.pingAgents, Name: r.nameOf, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
 	return r
 }
@@ -193,13 +193,13 @@ func New(cfg Config) *Replica {
 // disk fails or Raft can't start. The data directory must have a list (see consensus.Bootstrap and
 // Join).
 func (r *Replica) Run(ctx context.Context) error {
-	r.noteSaved()
+	r.noteSetAsideFiles()
 	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
 	err := r.raft.Disk.Retry(func() error { return r.start(ctx) })
 	if err == nil {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, loop := range []func(context.Context) error{
-			r.raft.Disk.Fatal, r.syncLoop, r.pushLoop, r.manage, r.watchCallers, r.expire, r.recordLed,
+			r.raft.Disk.Fatal, r.syncLoop, r.pushLoop, r.manageRaft, r.watchCallers, r.expireLoop, r.recordLeaderPeriods,
 		} {
 			group.Go(func() error { return loop(ctx) })
 		}
@@ -220,7 +220,7 @@ func (r *Replica) start(ctx context.Context) error {
 	if err := consensus.Upgrade(r.list, r.cfg.Dir); err != nil {
 		return fmt.Errorf("upgrade Raft's data in %s: %w", r.cfg.Dir, err)
 	}
-	if err := r.holdIfCopy(ctx); err != nil {
+	if err := r.stopVotingIfCopy(ctx); err != nil {
 		return err
 	}
 	return r.raft.Start()
@@ -249,7 +249,7 @@ func (r *Replica) Describe(self *awa.Self) {
 		self.Health = append(self.Health, c.Code)
 	}
 	self.Leader = r.Leader()
-	self.Led = uint64(r.ledFor().Seconds())
+	self.Led = uint64(r.leaderKnownFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
 		v.Since = v.Mark().Since // 0 would mean a released version
@@ -259,29 +259,29 @@ func (r *Replica) Describe(self *awa.Self) {
 		self.Voters = &v
 	}
 	if slices.Contains(m.Voters.UIDs, r.uid) {
-		self.LedDuring = r.led.report(m.History, time.Now())
+		self.LedDuring = r.leaderPeriods.report(m.History, time.Now())
 	}
 }
 
 // AcceptRaft returns nil if Raft streams from an agent are accepted now, and otherwise the reason. An agent obeys no
 // leader and votes for no candidate whose voters are older than its own.
 func (r *Replica) AcceptRaft(from awa.Caller) error {
-	if !r.follows(from) && r.hasOlderVoters(from) {
+	if !r.isCurrentLeader(from) && r.hasOlderVoters(from) {
 		return awa.Faultf(awa.ErrConflict, "%s knows newer voters than %s, which must catch up first", r.ownName(),
-			r.name(from.UID))
+			r.nameOf(from.UID))
 	}
 	if !r.raft.Running() {
 		return awa.Faultf(awa.ErrStopping, "the agent is starting or stopping: try again")
 	}
-	r.updatePeer(from.UID, func(p *peer) { p.streamsFrom = from.Instance })
+	r.updatePeer(from.UID, func(p *peer) { p.raftInstance = from.Instance })
 	return nil
 }
 
-// follows reports whether a caller is the process whose log this agent is applying. That process knows the voters
+// isCurrentLeader reports whether a caller is the process whose log this agent is applying. That process knows the voters
 // that came from its log, even if it has not applied them yet.
-func (r *Replica) follows(from awa.Caller) bool {
+func (r *Replica) isCurrentLeader(from awa.Caller) bool {
 	leader, _, _ := r.raft.Leader()
-	return from.UID == leader && from.Instance != "" && from.Instance == r.peer(leader).streamsFrom
+	return from.UID == leader && from.Instance != "" && from.Instance == r.peer(leader).raftInstance
 }
 
 // RaftStream takes over a Raft stream.
@@ -290,9 +290,9 @@ func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
 // DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
 func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
 
-// addr returns the address of an agent by its uid, or "".
-func (r *Replica) addr(uid string) string {
-	return r.peer(uid).addr(r.listedAddr(uid), r.online(uid), time.Now())
+// addrOf returns the address of an agent by its uid, or "".
+func (r *Replica) addrOf(uid string) string {
+	return r.peer(uid).addr(r.listedAddr(uid), r.isOnline(uid), time.Now())
 }
 
 // seen returns the last sighting of an agent. ok is false if it is unlisted or unchecked.
@@ -303,15 +303,15 @@ func (r *Replica) seen(uid string) (seen Seen, ok bool) {
 	return Seen{}, false
 }
 
-// online reports whether another agent was online in the last sweep.
-func (r *Replica) online(uid string) bool {
+// isOnline reports whether another agent was online in the last sweep.
+func (r *Replica) isOnline(uid string) bool {
 	seen, _ := r.seen(uid)
 	return seen.Online
 }
 
-// offline reports whether another agent was checked and found not online. An unchecked agent is
+// isOffline reports whether another agent was checked and found not online. An unchecked agent is
 // neither online nor offline.
-func (r *Replica) offline(uid string) bool {
+func (r *Replica) isOffline(uid string) bool {
 	seen, ok := r.seen(uid)
 	return ok && !seen.Online
 }
@@ -332,8 +332,8 @@ func (r *Replica) otherAgents() []awa.Node {
 	return all
 }
 
-// name returns a node's name by its agent's uid, or the uid itself.
-func (r *Replica) name(uid string) string {
+// nameOf returns a node's name by its agent's uid, or the uid itself.
+func (r *Replica) nameOf(uid string) string {
 	if n, ok := r.list.Agent(uid); ok {
 		return n.Name
 	}

@@ -261,7 +261,7 @@ func TestLab_LongerListOutOfReach(t *testing.T) {
 		longer := Caller(n2.st, n2.addr, n2.cfg.Instance)
 		longer.State++
 		n2.stop()
-		n1.Heard(longer)
+		n1.RecordRequest(longer)
 		const why = "n1 accepts no changes until it has the newer node list of n2"
 		if _, _, err := n1.Edit(l.t.Context(), removalEdit(t), 0); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("an edit ends with %v", err)

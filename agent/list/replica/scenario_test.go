@@ -65,7 +65,7 @@ func TestLab_Ephemeral(t *testing.T) {
 		five := l.start("n5", "10.0.0.5:1", "", ephemeral, all[0].addr)
 		l.waitFor("both are on the list", func() bool { return len(all[0].st.Nodes()) == 5 })
 		l.waitFor("they were seen", func() bool {
-			return !slices.ContainsFunc(all, func(a *labAgent) bool { return !a.online(four.uid) || !a.online(five.uid) })
+			return !slices.ContainsFunc(all, func(a *labAgent) bool { return !a.isOnline(four.uid) || !a.isOnline(five.uid) })
 		})
 		four.stop()
 		five.stop()

@@ -13,36 +13,36 @@ import (
 // opened its data, or ended before it could log the file.
 const maxAgeToLog = time.Minute
 
-// savedFiles is what noteSaved found when it last looked.
+// savedFiles is what noteSetAsideFiles found when it last looked.
 type savedFiles struct {
 	all   []backup.SavedFile
 	agent string // the name of this agent; "" before the first look
 }
 
-// noteSaved logs each new file of backup.SetAside, and makes the newest one a condition until it is removed.
-func (r *Replica) noteSaved() {
-	before := r.knownFiles
-	r.knownFiles = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
-	if r.knownFiles.agent == before.agent && slices.Equal(r.knownFiles.all, before.all) {
+// noteSetAsideFiles logs each new file of backup.SetAside, and makes the newest one a condition until it is removed.
+func (r *Replica) noteSetAsideFiles() {
+	before := r.setAsideFiles
+	r.setAsideFiles = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
+	if r.setAsideFiles.agent == before.agent && slices.Equal(r.setAsideFiles.all, before.all) {
 		return
 	}
-	for _, file := range r.knownFiles.all {
+	for _, file := range r.setAsideFiles.all {
 		isFromLastRun := before.agent == "" && time.Since(file.At) > maxAgeToLog
 		if !isFromLastRun && !slices.Contains(before.all, file) {
-			r.logSaved(file.Path)
+			r.logSetAsideFile(file.Path)
 		}
 	}
 	var condition awa.Condition
-	if len(r.knownFiles.all) > 0 {
-		newest := r.knownFiles.all[len(r.knownFiles.all)-1]
-		condition = savedChanges(r.knownFiles.agent, backup.Describe(newest.Path, r.list.Nodes()), newest.Path)
+	if len(r.setAsideFiles.all) > 0 {
+		newest := r.setAsideFiles.all[len(r.setAsideFiles.all)-1]
+		condition = setAsideCondition(r.setAsideFiles.agent, backup.Describe(newest.Path, r.list.Nodes()), newest.Path)
 		condition.Since = newest.At.Unix()
 	}
-	r.swapCondition(&r.saved, condition)
+	r.swapCondition(&r.setAsideCondition, condition)
 }
 
-// logSaved logs a new file of saved changes.
-func (r *Replica) logSaved(path string) {
+// logSetAsideFile logs a new file of saved changes.
+func (r *Replica) logSetAsideFile(path string) {
 	saved, err := backup.ReadSaved(path)
 	if err != nil {
 		r.log.Warn("can't read a file of saved changes", "file", path, "error", err)
@@ -56,11 +56,11 @@ func (r *Replica) logSaved(path string) {
 func (r *Replica) SavedAt() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.saved.Since
+	return r.setAsideCondition.Since
 }
 
-// savedChanges is the condition of an agent that has saved the changes that what describes to a file.
-func savedChanges(name, what, path string) awa.Condition {
+// setAsideCondition is the condition of an agent that has saved the changes that what describes to a file.
+func setAsideCondition(name, what, path string) awa.Condition {
 	file := awa.ShellWord(path)
 	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,
 		fmt.Sprintf("run `sudo awa-agent changes --file %s` to see how to repeat them. Then run `sudo rm %[1]s`", file))

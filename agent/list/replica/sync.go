@@ -39,19 +39,19 @@ func (r *Replica) syncLoop(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-r.wakeSync:
-			r.syncAny(ctx, r.sources())
+			r.syncAny(ctx, r.syncSources())
 		}
 	}
 }
 
-// sources returns the addresses of agents that are ahead. The leader comes first, because no agent can
+// syncSources returns the addresses of agents that are ahead. The leader comes first, because no agent can
 // be ahead of it, or last if it is offline.
-func (r *Replica) sources() (all []string) {
+func (r *Replica) syncSources() (all []string) {
 	own := ownList(r.list)
 	leader := r.leaderAddr()
 	ahead := r.otherLists(func(l peerList) bool { return l.sameHistory(own) && l.State > own.State })
 	for _, l := range ahead[:min(len(ahead), maxSources)] {
-		all = append(all, cmp.Or(r.addr(l.uid), l.addr))
+		all = append(all, cmp.Or(r.addrOf(l.uid), l.addr))
 	}
 	if slices.Contains(all, "") { // a new agent of the first release, which states no address
 		all = append(all, r.cfg.Contacts...)
@@ -63,7 +63,7 @@ func (r *Replica) sources() (all []string) {
 	switch {
 	case leader == "":
 		return all
-	case r.offline(r.Leader()):
+	case r.isOffline(r.Leader()):
 		return append(all, leader)
 	}
 	return slices.Insert(all, 0, leader)
@@ -97,7 +97,7 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 // sync fetches changes from one agent and reports whether the remaining sources can be skipped.
 func (r *Replica) sync(ctx context.Context, addr string) bool {
 	before := r.list.State()
-	err := pull(ctx, r.cfg, addr)
+	err := pullChanges(ctx, r.cfg, addr)
 	if err == nil {
 		return r.list.State() > before || addr == r.leaderAddr()
 	}
@@ -108,8 +108,8 @@ func (r *Replica) sync(ctx context.Context, addr string) bool {
 	return false
 }
 
-// pull adds the changes that another agent has to the list, page by page, unless Raft writes the list.
-func pull(ctx context.Context, cfg Config, addr string) error {
+// pullChanges adds the changes that another agent has to the list, page by page, unless Raft writes the list.
+func pullChanges(ctx context.Context, cfg Config, addr string) error {
 	for {
 		since := cfg.List.Position()
 		pageCtx, cancel := context.WithTimeout(ctx, syncTimeout)
@@ -123,7 +123,7 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 			return awa.Faultf(awa.ErrOtherHistory, "the other agent has cluster %s and list %s instead of %s and %s",
 				got.Cluster, got.History, m.Cluster, m.History)
 		}
-		err = cfg.List.Apply(translated(cfg.List, got).Changes)
+		err = cfg.List.Apply(toCurrentFormat(cfg.List, got).Changes)
 		if errors.Is(err, awa.ErrGap) && cfg.List.Meta().Index > 0 { // Raft has just begun to write the list
 			return nil
 		}
@@ -139,8 +139,8 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 	}
 }
 
-// translated converts changes sent by a release without digests to the current format.
-func translated(list List, set awa.ChangeSet) awa.ChangeSet {
+// toCurrentFormat converts changes sent by a release without digests to the current format.
+func toCurrentFormat(list List, set awa.ChangeSet) awa.ChangeSet {
 	if set.Digest != (awa.Digest{}) {
 		return set
 	}

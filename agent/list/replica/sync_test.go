@@ -85,7 +85,7 @@ func TestSync_DiskFails(t *testing.T) {
 func TestLab_Push(t *testing.T) {
 	withLab(t, func(l *lab) {
 		voter, follower := l.startTwo()
-		l.waitFor("it is seen", func() bool { return voter.online(follower.uid) })
+		l.waitFor("it is seen", func() bool { return voter.isOnline(follower.uid) })
 		for i := range 20 {
 			voter.mustEdit(awa.Create, nodeJSON(i))
 		}
@@ -111,7 +111,7 @@ func TestMeet_ItselfIsNobody(t *testing.T) {
 			r.cfg.Contacts = []string{"own:1", other}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if err := r.Meet(ctx); err != nil || time.Since(began) != takes {
+			if err := r.PingContacts(ctx); err != nil || time.Since(began) != takes {
 				t.Errorf("with %s it tried for %v (%v)", other, time.Since(began), err)
 			}
 		})
@@ -149,7 +149,7 @@ func TestRegister_Behind(t *testing.T) {
 			self.State = state
 			net.pingAnswers[other] = self
 			began := time.Now()
-			if !r.upToDate(t.Context()) || time.Since(began) != takes {
+			if !r.isUpToDate(t.Context()) || time.Since(began) != takes {
 				t.Errorf("it waits %v for change %d", time.Since(began), state)
 			}
 		}
@@ -173,7 +173,7 @@ func TestJoin(t *testing.T) {
 			st := testlist.Open(t)
 			cfg := (&network{lists: map[string]awa.ChangeSet{"a:1": test.set}}).newReplica(t, st).cfg
 			cfg.Contacts = []string{"a:1", "b:1"}
-			joined, err := Join(t.Context(), cfg, syncTimeout, func([]Tried, time.Duration) bool { return false })
+			joined, err := Join(t.Context(), cfg, syncTimeout, func([]FailedContact, time.Duration) bool { return false })
 			if joined != test.joined || err != nil || st.State() != test.state {
 				t.Errorf("joined: %t (%v), at change %d", joined, err, st.State())
 			}
@@ -192,7 +192,7 @@ func TestOriginals(t *testing.T) {
 			all := append(testlist.Changes(t, 3), original)
 			testaid.NoError(t, consensus.BootstrapFrom(st, changeSetOf(all)))
 			r := net.newReplica(t, st)
-			r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
+			r.RecordAnswer("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			if err := r.Run(ctx); err != nil || !slices.Equal(net.pushed, want) {

@@ -11,7 +11,7 @@ import (
 func (u URL) Call(ctx context.Context, dial Dial) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()
-	got, err := realNetwork(dial).exchange(ctx, u, request{method: http.MethodGet, url: u.open(), follows: true})
+	got, err := realNetwork(dial).exchange(ctx, u, request{method: http.MethodGet, url: u.reveal(), follows: true})
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (u URL) host(proxyFor func(*http.Request) (*url.URL, error)) string {
 
 // endpoint returns the URL that a message or a call goes to, or nil if u is invalid.
 func (u URL) endpoint() *url.URL {
-	address := u.open()
+	address := u.reveal()
 	if u.service() != "smtp" && u.CheckHTTP() != nil {
 		requests, err := u.requests(Test("check"), new(ignoredParts))
 		if err != nil || len(requests) == 0 {

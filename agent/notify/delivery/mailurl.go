@@ -56,7 +56,7 @@ func (u URL) checkMail(ignored *ignoredParts) error {
 // eachRecipient splits an smtp URL into one URL per recipient, so that a refused address doesn't affect the others.
 // Ledgers are stored under the hash of each URL, so its text must not change between releases.
 func (u URL) eachRecipient() []URL {
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if err != nil {
 		return []URL{u}
 	}
@@ -132,7 +132,7 @@ func mailKey(key string) string {
 
 // mailSettings parses an smtp URL.
 func (u URL) mailSettings(ignored *ignoredParts) (mailSettings, error) {
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if err != nil {
 		return mailSettings{}, errors.New("it can't be parsed")
 	}

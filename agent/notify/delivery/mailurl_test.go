@@ -94,7 +94,7 @@ func TestURL_eachRecipient(t *testing.T) {
 	} {
 		var got []string
 		for _, one := range mailURL(t, server+query).eachRecipient() {
-			got = append(got, strings.TrimPrefix(one.open(), server))
+			got = append(got, strings.TrimPrefix(one.reveal(), server))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s is split into %q, want %q", query, got, want)

@@ -24,7 +24,7 @@ const asJSON = "template=json&messagekey=text"
 // WithService returns a pasted webhook of Slack, Discord or Teams in that service's form, so that both spellings are one
 // channel. It returns any other URL unchanged.
 func (u URL) WithService() URL {
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if err != nil || parsed.Scheme != "https" {
 		return u
 	}
@@ -44,7 +44,7 @@ func (u URL) WithService() URL {
 	case discordWebhook.MatchString(place):
 		return as(discordWebhook.ReplaceAllString(place, "discord://$2@$1") + query)
 	case teamsWebhook.MatchString(place):
-		return as("teams+" + u.open())
+		return as("teams+" + u.reveal())
 	}
 	return u
 }
@@ -52,13 +52,13 @@ func (u URL) WithService() URL {
 // noService returns the error for a plain web address. It continues a sentence whose subject is the URL.
 func (u URL) noService() error {
 	ending := "?" + asJSON
-	if strings.Contains(u.open(), "?") {
+	if strings.Contains(u.reveal(), "?") {
 		ending = "&" + asJSON
 	}
 	switch {
-	case strings.HasPrefix(u.open(), "https://ntfy."):
+	case strings.HasPrefix(u.reveal(), "https://ntfy."):
 		return errors.New("names no service: write ntfy:// in place of https://")
-	case jsonWebhook.MatchString(u.open()):
+	case jsonWebhook.MatchString(u.reveal()):
 		return fmt.Errorf("names no service: start it with generic+%s:// and end it with %s", u.service(), ending)
 	}
 	return fmt.Errorf("names no service: start it with generic+%s:// to send plain text, and for JSON also end it with %s",

@@ -20,8 +20,8 @@ func TestWithService(t *testing.T) {
 	} {
 		u, _ := ParseURL(c.pasted)
 		got := u.WithService()
-		if err := got.Check(); got.open() != cmp.Or(c.want, c.pasted) || (err == nil) != (c.want != "") {
-			t.Errorf("%s becomes %s (%v), want %q", c.pasted, got.open(), err, c.want)
+		if err := got.Check(); got.reveal() != cmp.Or(c.want, c.pasted) || (err == nil) != (c.want != "") {
+			t.Errorf("%s becomes %s (%v), want %q", c.pasted, got.reveal(), err, c.want)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func connect(ctx context.Context, dial Dial, addr string) error {
 
 // addresses returns the places of which one is the service, or nil if they are unknown or a proxy is set.
 func (u URL) addresses() []string {
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if !slices.Contains(hasHost, u.service()) { // a hosted service
 		parsed = u.endpoint()
 	}

@@ -34,7 +34,7 @@ func (u URL) hide(text string) string { return u.hideExcept(text, "") }
 // host. Parts shorter than 4 characters are removed only if they are the password.
 func (u URL) hideExcept(text, host string) string {
 	text = anyURL.ReplaceAllString(text, "…")
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if err != nil {
 		return "…"
 	}

@@ -119,7 +119,7 @@ func (u URL) unknownService() error {
 // requests reads the URL into m, and has the service build its requests.
 func (m message) requests(s service) ([]request, error) {
 	var err error
-	if m.url, err = url.Parse(m.secret.open()); err != nil {
+	if m.url, err = url.Parse(m.secret.reveal()); err != nil {
 		return nil, errors.New("it can't be read")
 	}
 	m.query = parseQuery(m.url, m.ignored)

@@ -86,8 +86,8 @@ func readablePairs(rawQuery string, ignored *ignoredParts) url.Values {
 	return query
 }
 
-// open returns the address with its secrets.
-func (u URL) open() string {
+// reveal returns the address with its secrets.
+func (u URL) reveal() string {
 	if u.secret == nil {
 		return ""
 	}
@@ -99,7 +99,7 @@ func (u URL) IsZero() bool { return u.secret == nil }
 
 // ID returns a hash of the address. It is the same on all agents and does not reveal the address.
 func (u URL) ID() string {
-	sum := sha256.Sum256([]byte("are-we-alive notify " + u.open()))
+	sum := sha256.Sum256([]byte("are-we-alive notify " + u.reveal()))
 	return hex.EncodeToString(sum[:16])
 }
 
@@ -109,7 +109,7 @@ func ScriptID(path string) string { return URL{secret: &path}.ID() }
 
 // scheme returns the scheme in lower case.
 func (u URL) scheme() string {
-	scheme, _, _ := strings.Cut(u.open(), "://")
+	scheme, _, _ := strings.Cut(u.reveal(), "://")
 	return strings.ToLower(scheme)
 }
 
@@ -127,7 +127,7 @@ func (u URL) CheckHTTP() error {
 	if u.IsZero() {
 		return nil
 	}
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	isHTTP := u.service() == "http" || u.service() == "https"
 	if err != nil || parsed.Host == "" || !isHTTP {
 		return errors.New("must be a URL that starts with https:// or http://")
@@ -153,7 +153,7 @@ func (u URL) Each() []URL {
 // split returns one URL for each item in the lists of these query keys. Their texts must not change, because ledgers are
 // stored under their IDs.
 func (u URL) split(keys []string) (all []URL) {
-	parsed, err := url.Parse(u.open())
+	parsed, err := url.Parse(u.reveal())
 	if err != nil {
 		return []URL{u}
 	}
@@ -183,7 +183,7 @@ func (u URL) String() string {
 	if u.IsZero() {
 		return ""
 	}
-	if parsed, err := url.Parse(u.open()); err == nil && slices.Contains(hasHost, u.service()) {
+	if parsed, err := url.Parse(u.reveal()); err == nil && slices.Contains(hasHost, u.service()) {
 		return awa.CleanText(u.service() + "://" + parsed.Host + "/…")
 	}
 	return awa.CleanText(u.service() + "://…")

@@ -49,7 +49,7 @@ func TestURL_Each(t *testing.T) {
 	} {
 		var got []string
 		for _, u := range mustParse(t, bot+query).Each() {
-			got = append(got, strings.TrimPrefix(u.open(), bot))
+			got = append(got, strings.TrimPrefix(u.reveal(), bot))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s is split into %q, want %q", query, got, want)

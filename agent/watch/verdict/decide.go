@@ -133,8 +133,10 @@ func (f facts) lacksAttempt() bool {
 	})
 }
 
-// isAway reports whether the node was not online at the last decision, and has not answered since.
-func (f facts) isAway() bool { return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed) }
+// wasNotOnline reports whether the node was not online at the last decision, and has not answered since.
+func (f facts) wasNotOnline() bool {
+	return f.isDown || (f.last.Verdict == awa.Unreachable && f.hasFailed)
+}
 
 func (f facts) believed() (d Decision) {
 	if e := f.round.Belief; e != nil {
@@ -156,7 +158,7 @@ func (f facts) answersNow() (d Decision) {
 	switch {
 	case f.answers(f.round):
 		return online(f.own)
-	case f.round.Own.IsAnswer() && !f.isAway():
+	case f.round.Own.IsAnswer() && !f.wasNotOnline():
 		return online(f.round.Own)
 	}
 	return d
@@ -171,7 +173,7 @@ func (f facts) isSelf() (d Decision) {
 }
 
 func (f facts) losesPackets() (d Decision) {
-	if own := f.round.Own; own != nil && own.Doubt == Loss && !f.isAway() {
+	if own := f.round.Own; own != nil && own.Doubt == Loss && !f.wasNotOnline() {
 		return online(f.answer)
 	}
 	return d
@@ -181,12 +183,12 @@ func (f facts) losesPackets() (d Decision) {
 // this one. Otherwise the node may have just died or returned, and one of the results is outdated.
 func (f facts) onlyOthersReach() (d Decision) {
 	failure := f.ownFailure()
-	if failure == nil || f.othersAnswer() == nil || f.round.IsSpare {
+	if failure == nil || f.othersAnswer() == nil || f.round.NeedNotReach {
 		return d
 	}
 	attemptBegan := failure.Ended.Add(-failure.Age - f.timing.ProbeTime)
 	failedAgain := !f.reachedAt.IsZero() && attemptBegan.After(f.reachedAt)
-	if !f.round.HasAgent && !failedAgain {
+	if !f.round.AcceptsPings && !failedAgain {
 		return d
 	}
 	return f.withOpinions(awa.Unreachable, failure)
@@ -194,7 +196,7 @@ func (f facts) onlyOthersReach() (d Decision) {
 
 // othersReach leaves out agents, because only their own answers show their health.
 func (f facts) othersReach() (d Decision) {
-	if answer := f.othersAnswer(); answer != nil && !f.round.HasAgent {
+	if answer := f.othersAnswer(); answer != nil && !f.round.AcceptsPings {
 		return f.withOpinions(awa.Online, answer)
 	}
 	return d
@@ -224,7 +226,7 @@ func (f facts) nobodyReaches() (d Decision) {
 	if basis == nil || f.othersAnswer() != nil || f.lacksAttempt() {
 		return d
 	}
-	if f.witness != nil && (!f.round.HasAgent || basis.Outcome == Silent) {
+	if f.witness != nil && (!f.round.AcceptsPings || basis.Outcome == Silent) {
 		basis = cmp.Or(opinionBy(f.opinions, f.witness.By), basis)
 	}
 	if f.round.HasLeft { // another server may have its address now
@@ -239,7 +241,7 @@ func (f facts) reportedMissing() (d Decision) {
 	wasJustPinged := f.own != nil && f.round.Began.Sub(f.own.Began) < outranksReports
 	switch {
 	case !report.IsMiss():
-	case f.isAway():
+	case f.wasNotOnline():
 		return f.last
 	case report.IsFailure() && !wasJustPinged:
 		return Decision{Verdict: awa.Offline, Basis: report, IsNew: true}
@@ -248,7 +250,7 @@ func (f facts) reportedMissing() (d Decision) {
 }
 
 func (f facts) reportedFine() (d Decision) {
-	wasJustAway := f.isAway() && f.round.Began.Sub(f.decidedAt) < outranksReports
+	wasJustAway := f.wasNotOnline() && f.round.Began.Sub(f.decidedAt) < outranksReports
 	if report := f.round.Report; report.IsAnswer() && !f.round.hasMiss() && !wasJustAway {
 		return Decision{Verdict: awa.Online, Basis: report, IsNew: report.Age == 0}
 	}
@@ -261,7 +263,7 @@ func (f facts) nobodyCanTry() (d Decision) {
 	case mayTryLater:
 	case f.round.cantPing():
 		return Decision{Verdict: awa.Unjudged, Basis: f.round.Own, IsNew: true}
-	case f.round.LacksWatcher:
+	case f.round.MayNotProbe:
 		return Decision{Verdict: awa.Unjudged, Basis: noWatcher, IsNew: true}
 	}
 	return d
@@ -269,7 +271,7 @@ func (f facts) nobodyCanTry() (d Decision) {
 
 func (f facts) wasAway() (d Decision) {
 	isOvertaken := f.decidedAt.After(f.round.Began) && f.round.has((*Evidence).IsCertain)
-	if isOvertaken || (f.isAway() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
+	if isOvertaken || (f.wasNotOnline() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
 		d = f.last
 		d.IsNew = false
 	}

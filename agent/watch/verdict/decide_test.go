@@ -73,7 +73,7 @@ func (s story) decision() (d Decision) {
 }
 
 func ofAgent(round Round) Round {
-	round.HasAgent = true
+	round.AcceptsPings = true
 	return round
 }
 
@@ -86,14 +86,14 @@ func stories() []story {
 	hasty := func() Round { return tried(doubted("", ShortWait)) }
 	assigned := func() Round { return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}} }
 	spare := func() Round {
-		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, IsSpare: true}
+		return Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}, NeedNotReach: true}
 	}
 	missed := func() Round { return Round{Report: silence("")} }
 	lostWitness := func() Round { return Round{Own: silence(""), AbsentWitness: "n3"} }
 	checkIn := func() Round {
 		return Round{Own: &Evidence{Outcome: Answered, Self: &awa.Self{Instance: "i1"}}, IsOutboundOnly: true}
 	}
-	noCheckIn := func() Round { return Round{Own: silence(""), IsOutboundOnly: true, IsSpare: true} }
+	noCheckIn := func() Round { return Round{Own: silence(""), IsOutboundOnly: true, NeedNotReach: true} }
 	belief := &Evidence{Outcome: Answered, By: "n2", Status: &awa.NodeStatus{Verdict: awa.Online}}
 	stopped := noCheckIn()
 	stopped.StoppedInstance = "i1"
@@ -118,10 +118,10 @@ func stories() []story {
 		{"can't ping a living node", awa.Online, OthersReach, []Round{tried(cantPing(), answer("n2"))}},
 		{"can't ping a dead node", awa.Offline, NobodyReaches, []Round{tried(cantPing(), silence("n2"))}},
 		{"nobody can ping", awa.Unjudged, NobodyCanTry, []Round{alive(), tried(cantPing(), noReply("n2"))}},
-		{"no watcher", awa.Unjudged, NobodyCanTry, []Round{alive(), {IsUndisputed: true, LacksWatcher: true}}},
-		{"it calls", awa.Unreachable, OnlyCalls, []Round{{Own: silence(""), Call: &Call{}, HasAgent: true}}},
+		{"no watcher", awa.Unjudged, NobodyCanTry, []Round{alive(), {IsUndisputed: true, MayNotProbe: true}}},
+		{"it calls", awa.Unreachable, OnlyCalls, []Round{{Own: silence(""), Call: &Call{}, AcceptsPings: true}}},
 		{"it calls, and a hasty check has asked nobody", awa.Offline, NobodyReaches,
-			[]Round{dead(), hasty(), {Own: silence(""), Call: &Call{}, HasAgent: true, ReusesOpinions: true}}},
+			[]Round{dead(), hasty(), {Own: silence(""), Call: &Call{}, AcceptsPings: true, ReusesOpinions: true}}},
 		{"a death", awa.Offline, NobodyReaches, []Round{alive(), dead()}},
 		{"a death without witnesses", awa.Offline, NobodyReaches, []Round{alive(), tried(silence(""), noReply("n2"))}},
 		{"overload, confirmed", awa.Offline, NobodyReaches, []Round{alive(), tried(doubted("", Overload), silence("n2"))}},

@@ -45,8 +45,8 @@ type Evidence struct {
 	Age time.Duration
 	// Reporters is how many agents are behind a report of a long list.
 	Reporters int
-	// IsHearsay is set if the agent that was asked has the result from another agent.
-	IsHearsay bool
+	// IsSecondhand is set if the agent that was asked has the result from another agent.
+	IsSecondhand bool
 	// Status is that agent's whole verdict; see Round.Belief.
 	Status *awa.NodeStatus
 

@@ -53,6 +53,6 @@ func (e *Evidence) describe(kind awa.EvidenceKind, now time.Time) awa.Evidence {
 	doubts := []string{ShortWait: "short_wait", Shortage: "shortage", Overload: "overload", Loss: "loss",
 		Unconfirmed: "unconfirmed"}
 	return awa.Evidence{Kind: kind, By: e.By, Outcome: outcomes[e.Outcome], Doubt: doubts[e.Doubt], Stage: e.Stage,
-		Symptom: e.Symptom, Error: e.Error, RTT: e.RTT, Reporters: e.Reporters, IsHearsay: e.IsHearsay,
+		Symptom: e.Symptom, Error: e.Error, RTT: e.RTT, Reporters: e.Reporters, IsHearsay: e.IsSecondhand,
 		Age: (now.Sub(e.Ended) + e.Age).Round(time.Millisecond)}
 }

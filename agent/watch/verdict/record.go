@@ -50,7 +50,7 @@ func (r *Record) Add(round *Round) {
 	case round.cantPing() && round.Own.replaces(r.own):
 		r.own = nil
 	}
-	if !r.answers(round) && (round.wasTried() || round.LacksWatcher) {
+	if !r.answers(round) && (round.wasTried() || round.MayNotProbe) {
 		r.addOpinions(round)
 	}
 	if round.IsOutboundOnly {

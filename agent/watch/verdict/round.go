@@ -26,18 +26,18 @@ type Round struct {
 	// ReusesOpinions is set if nobody was asked because of Record.HasRecentOpinions.
 	ReusesOpinions bool
 	IsSelf         bool
-	// HasAgent is not set for a node that only some agents probe. They cache their results, so the ages differ.
-	HasAgent bool
-	// IsOutboundOnly is set for a node whose answers are check-ins. HasAgent is not set then.
+	// AcceptsPings is not set for a node that only some agents probe. They cache their results, so the ages differ.
+	AcceptsPings bool
+	// IsOutboundOnly is set for a node whose answers are check-ins. AcceptsPings is not set then.
 	IsOutboundOnly bool
 	// StoppedInstance is the process of such a node that has said goodbye, or "".
 	StoppedInstance string
 	// HasLeft is set if the node is temporary, and its agent has said that it leaves.
 	HasLeft bool
-	// IsSpare is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
-	IsSpare bool
-	// LacksWatcher is set if this agent may not probe the node, because it lacks the node's labels.
-	LacksWatcher bool
+	// NeedNotReach is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
+	NeedNotReach bool
+	// MayNotProbe is set if this agent may not probe the node, because it lacks the node's labels.
+	MayNotProbe bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
 	// AbsentWitness names the only agent that had a way to a node without an agent, if that agent is away.

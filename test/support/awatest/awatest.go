@@ -36,7 +36,7 @@ var Timing = replica.Timing{
 		Heartbeat: time.Second, Commit: 50 * time.Millisecond, Settle: 200 * time.Millisecond,
 		Replace: 2 * time.Second, Tick: 50 * time.Millisecond,
 	},
-	Move: 500 * time.Millisecond, Vacate: 3 * time.Second, Patience: 5 * time.Second,
+	MoveAfter: 500 * time.Millisecond, TakeOverAfter: 3 * time.Second, EditTimeout: 5 * time.Second,
 }
 
 // Watch is the time between two background sweeps.

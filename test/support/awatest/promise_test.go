@@ -59,7 +59,7 @@ func TestPromise_Partition(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := awatest.New(t, 5, awatest.Configure(func(_ int, cfg *daemon.Config) {
-				cfg.Timing.Patience = 2 * time.Second
+				cfg.Timing.EditTimeout = 2 * time.Second
 			}))
 			w := c.Write(1)
 			w.WaitProgress(20)

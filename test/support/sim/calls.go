@@ -65,7 +65,7 @@ func (c *call) do(ctx context.Context, serve func()) error {
 	own := p.state().node
 	err := c.exchange(ctx, func() {
 		if c.peer != nil {
-			c.peer.watcher.Called(awa.Caller{UID: own.UID, Addr: own.Addr(), IP: p.server.ip, Instance: p.instance, Loss: c.loss})
+			c.peer.watcher.RecordCall(awa.Caller{UID: own.UID, Addr: own.Addr(), IP: p.server.ip, Instance: p.instance, Loss: c.loss})
 		}
 		serve()
 	})
@@ -109,7 +109,7 @@ func (c *call) awaitPeer(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// StartPing implements watch.Starter.
+// StartPing implements watch.Pinger.
 func (p *process) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
 	go func() { done(p.ping(ctx, addr, fresh, awa.LossReport{}, func(bool) {})) }()
 }
@@ -268,7 +268,7 @@ func (p *process) fetchLedger(ctx context.Context, addr, channel string) (ledger
 		return nil, err
 	}
 	hasChannel := false
-	if err := c.do(ctx, func() { ledger, hasChannel = c.peer.dispatcher.Sent(channel) }); err != nil {
+	if err := c.do(ctx, func() { ledger, hasChannel = c.peer.dispatcher.EncodedLedger(channel) }); err != nil {
 		return nil, err
 	}
 	if !hasChannel {

@@ -58,7 +58,7 @@ func (w *World) Stop(name string, why awa.StopReason) {
 	}
 	for _, other := range w.agents() {
 		if other != s && !other.isOutboundOnly && m.mayAnswer(s, other) {
-			m.of(other).process.watcher.Goodbye(m.of(s).node.UID, m.of(s).process.instance, why)
+			m.of(other).process.watcher.RecordGoodbye(m.of(s).node.UID, m.of(s).process.instance, why)
 			w.observe(func(j *Judge) { j.goodbyes[route{s, other}] = goodbye{time.Now(), graceOf(why)} })
 		}
 	}

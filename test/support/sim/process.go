@@ -32,7 +32,7 @@ type process struct {
 	halt     func() // stops its loops, and waits for them
 
 	names      *api.Names
-	watcher    *watch.Watcher
+	watcher    *watch.Monitor
 	status     status.Source
 	dispatcher *notify.Dispatcher
 	recorder   *recorder   // nil without Options.Records
@@ -61,9 +61,9 @@ func (w *World) install(s *server) *process {
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
 	}
 	p.watcher = watch.New(watch.Config{
-		Listener: p, OutboundOnly: s.isOutboundOnly,
-		Pinger: p, Sampler: p, Prober: p, Agentless: probe.NewTable(p.life, probers),
-		Nodes: list{w}.Nodes, Self: p.self, Always: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
+		ContactClient: p, OutboundOnly: s.isOutboundOnly,
+		Pinger: p, Sampler: p, OpinionClient: p, Agentless: probe.NewTable(p.life, probers),
+		Nodes: list{w}.Nodes, Self: p.self, VoterUIDs: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
 		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending,
 		Await:  func(context.Context, uint64) error { return nil },
 		Heard:  func(awa.Node, awa.Self) {},
@@ -72,7 +72,7 @@ func (w *World) install(s *server) *process {
 		Events: p.onEvents,
 		Swept:  p.swept,
 	})
-	p.status = status.Source{Watcher: p.watcher, List: list{w}, Own: p.ownState, Clock: time.Now,
+	p.status = status.Source{Monitor: p.watcher, List: list{w}, Own: p.ownState, Clock: time.Now,
 		Acknowledged: func() replica.Acknowledged { return replica.Acknowledged{} }}
 	w.set(s, func(st *state) {
 		st.running = true
@@ -221,5 +221,5 @@ func (p *process) swept(result watch.Result) {
 		p.recorder.RecordEdits()
 		p.recorder.Swept(st, findings, p.watcher.Interval())
 	}
-	p.dispatcher.Swept(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
+	p.dispatcher.AddSweep(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
 }

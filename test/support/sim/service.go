@@ -192,7 +192,7 @@ func (r receiver) connect(ctx context.Context) error {
 	return errors.New("no answer")
 }
 
-func (r receiver) Tell(ctx context.Context, m notify.Message) error {
+func (r receiver) Deliver(ctx context.Context, m notify.Message) error {
 	a := Arrival{Message: m, from: r.from, Composed: time.Now()}
 	if err := r.connect(ctx); err != nil {
 		return err

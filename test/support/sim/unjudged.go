@@ -76,7 +76,7 @@ func (w *World) Events(agent, node string) []awa.Event {
 }
 
 func (p *process) onEvents(all []awa.Event) {
-	p.dispatcher.Add(all)
+	p.dispatcher.AddEvents(all)
 	if p.recorder != nil {
 		p.recorder.log.Add(all...)
 	}

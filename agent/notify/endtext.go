@@ -17,12 +17,12 @@ type end struct {
 	event   Event
 	// lasted is 0 unless an agent has watched the problem from start to end.
 	lasted time.Duration
-	// expected is set if the alarm was sent. isRoutine is set if no alarm was due, or another agent has reported it.
-	expected, isRoutine bool
+	// alarmWasSent is set if the alarm was sent. isRoutine is set if no alarm was due, or another agent has reported it.
+	alarmWasSent, isRoutine bool
 	// isStable is set if the problem kept coming back, and this agent has seen that stop.
 	isStable bool
-	// news is a finding that people get in place of the end, or nil.
-	news *diagnosis.Finding
+	// crash is a finding that people get in place of the end, or nil.
+	crash *diagnosis.Finding
 	// maintainedNode is the node whose maintenance ends the alarm, which may be either end of a path.
 	maintainedNode string
 }
@@ -32,11 +32,11 @@ type endKind int
 
 // The kinds, in the order in which they are told.
 const (
-	asNews     endKind = iota // see end.news
-	recovered                 // the problem of an alarm is over
-	wasProblem                // a problem is over whose alarm may not have arrived
-	ofNode                    // the words are about the node, whatever its problem was
-	scriptOnly                // only the script gets it
+	asCrash       endKind = iota // see end.news
+	asRecovery                   // the problem of an alarm is over
+	asPastProblem                // a problem is over whose alarm may not have arrived
+	asNodeState                  // the words are about the node, whatever its problem was
+	scriptOnly                   // only the script gets it
 )
 
 // kind returns how to tell an end. sender is this agent.
@@ -46,16 +46,16 @@ func (e end) kind(sender string) endKind {
 	cantSayMore := (isOwnView && f.Observer != sender) || (f.IsFlapping() && !e.isStable)
 	isEdit := e.event.Kind == awa.EventMaintenance || e.event.Kind == awa.EventRemoved
 	switch {
-	case e.news != nil:
-		return asNews
+	case e.crash != nil:
+		return asCrash
 	case f.Redundant, e.isRoutine, diagnosis.Cause(e.event.Code).Policy().Once:
 		return scriptOnly
 	case isEdit, f.Verdict != "" && cantSayMore:
-		return ofNode
-	case e.expected, f.Cause == diagnosis.CheckRemoved:
-		return recovered
+		return asNodeState
+	case e.alarmWasSent, f.Cause == diagnosis.CheckRemoved:
+		return asRecovery
 	}
-	return wasProblem
+	return asPastProblem
 }
 
 // restarted reports whether the node's agent is a new process, which shows that it was really away.
@@ -63,8 +63,8 @@ func (e end) restarted() bool {
 	return e.event.Kind == awa.EventRestarted || e.event.Kind == awa.EventRebooted
 }
 
-// ended returns the finding whose words fit the end. They claim no more than this agent knows.
-func (e end) ended() diagnosis.Finding {
+// findingForWording returns the finding whose words fit the end. They claim no more than this agent knows.
+func (e end) findingForWording() diagnosis.Finding {
 	f := e.finding
 	mayHaveRun := f.CutOff != "" && f.Verdict != "" && !e.restarted()
 	switch {
@@ -72,7 +72,7 @@ func (e end) ended() diagnosis.Finding {
 		f.Cause = diagnosis.Flapping
 	case e.isStable && f.Cause == diagnosis.CheckFails:
 		f.Cause = diagnosis.CheckFlapping
-	case mayHaveRun && e.expected:
+	case mayHaveRun && e.alarmWasSent:
 		f.Cause = diagnosis.Blocked // its end has the alarm's subject: the node is reachable again
 	case mayHaveRun:
 		f.Cause = diagnosis.Unreachable
@@ -88,8 +88,8 @@ func (e end) ended() diagnosis.Finding {
 	return f
 }
 
-// ending is one or more ends in words.
-type ending struct {
+// endText is one or more ends in words.
+type endText struct {
 	headline string
 	details  []string // the lines below the headline, if that is the title
 	line     string   // all in one line
@@ -97,30 +97,30 @@ type ending struct {
 }
 
 // endings returns the story's ends in words, with those that end alike merged.
-func (s story) endings() []ending {
+func (s content) endings() []endText {
 	byKind := map[endKind][]end{}
 	for _, e := range s.ends {
 		kind := e.kind(s.status.Agent)
 		byKind[kind] = append(byKind[kind], e)
 	}
-	return slices.Concat(s.newsEndings(byKind[asNews]), s.recoveries(byKind[recovered], recovered),
-		s.recoveries(byKind[wasProblem], wasProblem), nodesEndings(byKind[ofNode]))
+	return slices.Concat(s.crashEndings(byKind[asCrash]), s.recoveries(byKind[asRecovery], asRecovery),
+		s.recoveries(byKind[asPastProblem], asPastProblem), nodesEndings(byKind[asNodeState]))
 }
 
 // recoveries returns a sentence for each group of problems that end alike.
-func (s story) recoveries(ends []end, kind endKind) (all []ending) {
+func (s content) recoveries(ends []end, kind endKind) (all []endText) {
 	findings := make([]diagnosis.Finding, len(ends))
 	lasted := durations{}
 	for i, e := range ends {
-		findings[i] = e.ended()
+		findings[i] = e.findingForWording()
 		lasted.set(findings[i], e.lasted)
 	}
 	for _, f := range diagnosis.Group(findings, s.status.Nodes) {
 		text := f.EndHeadline(lasted.common(f))
-		if kind == wasProblem {
+		if kind == asPastProblem {
 			text = f.PastHeadline(lasted.common(f))
 		}
-		all = append(all, ending{headline: text, line: text, subjects: subjectsOf(f)})
+		all = append(all, endText{headline: text, line: text, subjects: subjectsOf(f)})
 	}
 	return all
 }
@@ -147,7 +147,7 @@ func (d durations) common(group diagnosis.Finding) time.Duration {
 	return (shortest + longest) / 2
 }
 
-// nodeWords returns what an end of the kind ofNode says about one node, and about several.
+// nodeWords returns what an end of the kind asNodeState says about one node, and about several.
 func (e end) nodeWords() [2]string {
 	switch {
 	case e.event.Kind == awa.EventMaintenance:
@@ -160,8 +160,8 @@ func (e end) nodeWords() [2]string {
 	return [2]string{"is online", "are online"}
 }
 
-// nodesEndings returns the sentences for the ends of the kind ofNode.
-func nodesEndings(ends []end) (all []ending) {
+// nodesEndings returns the sentences for the ends of the kind asNodeState.
+func nodesEndings(ends []end) (all []endText) {
 	names := map[[2]string][]string{}
 	for _, e := range ends {
 		names[e.nodeWords()] = append(names[e.nodeWords()], cmp.Or(e.maintainedNode, e.event.Node))
@@ -172,14 +172,14 @@ func nodesEndings(ends []end) (all []ending) {
 			group.Nodes = append(group.Nodes, awa.Node{Name: name})
 		}
 		text := group.Names() + " " + said[min(len(group.Nodes), 2)-1]
-		all = append(all, ending{headline: text, line: text, subjects: len(group.Nodes)})
+		all = append(all, endText{headline: text, line: text, subjects: len(group.Nodes)})
 	}
 	return all
 }
 
-// newsEndings returns the recoveries of crashed nodes whose crash is not an alarm in this message, as on a channel
+// crashEndings returns the recoveries of crashed nodes whose crash is not an alarm in this message, as on a channel
 // that gets no warnings.
-func (s story) newsEndings(ends []end) (all []ending) {
+func (s content) crashEndings(ends []end) (all []endText) {
 	isAlarm := map[string]bool{}
 	for _, f := range s.alarms {
 		if f.Cause == diagnosis.Crashed {
@@ -188,14 +188,14 @@ func (s story) newsEndings(ends []end) (all []ending) {
 	}
 	var untold []diagnosis.Finding
 	for _, e := range ends {
-		if !isAlarm[e.news.Name()] {
-			untold = append(untold, *e.news)
+		if !isAlarm[e.crash.Name()] {
+			untold = append(untold, *e.crash)
 		}
 	}
 	for _, f := range diagnosis.Group(untold, s.status.Nodes) {
 		f.Zone = s.zone()
 		details := append(s.details(f), f.Advice().String())
-		all = append(all, ending{headline: f.Headline(), details: details, line: f.Line(), subjects: len(f.Nodes)})
+		all = append(all, endText{headline: f.Headline(), details: details, line: f.Line(), subjects: len(f.Nodes)})
 	}
 	return all
 }

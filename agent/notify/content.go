@@ -12,8 +12,8 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// story is what a message has for people, before it is put into words.
-type story struct {
+// content is what a message has for people, before it is put into words.
+type content struct {
 	status   awa.ClusterStatus
 	now      time.Time
 	reminder bool
@@ -21,12 +21,12 @@ type story struct {
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
 	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
-	escalated map[subject]bool
-	warned    map[string]bool // see situation
-	incidents incidents
-	// stable is how long the alarms stay open after their problems, if one of those has come back.
-	stable  time.Duration
-	isDrill bool // so the nodes are healthy, and nobody is to silence them
+	escalated       map[subject]bool
+	warnedIncidents map[string]bool // see situation
+	incidents       incidents
+	// requiredStableTime is how long the alarms stay open after their problems, if one of those has come back.
+	requiredStableTime time.Duration
+	isDrill            bool // so the nodes are healthy, and nobody is to silence them
 }
 
 // Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
@@ -45,10 +45,10 @@ const (
 //	On web1, silence it with awa-agent node maintain db1 --until-online
 //	Still open: Disk of web2 is full.
 //	11 of 12 online.
-func (s story) text(resolved bool) delivery.Text {
+func (s content) text(resolved bool) delivery.Text {
 	problems := s.group(s.alarms)
 	open := s.group(s.open)
-	var ends []ending
+	var ends []endText
 	if resolved {
 		ends = s.endings()
 	}
@@ -73,16 +73,16 @@ func (s story) text(resolved bool) delivery.Text {
 	if len(open) > 0 {
 		rest = append(rest, "Still open: "+listFindings(open, openRoom)+".")
 	}
-	lines := s.describe(problems, delivery.MaxBody-countRoom-len(strings.Join(rest, "\n")))
+	lines := s.problemLines(problems, delivery.MaxBody-countRoom-len(strings.Join(rest, "\n")))
 	lines = slices.Concat(lines, rest, []string{s.onlineText()})
 	for i := range lines { // keep untrusted text from adding lines
 		lines[i] = awa.CleanText(lines[i])
 	}
-	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
+	return delivery.Text{Title: s.clusterPrefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
 }
 
 // consequences returns the lines about what follows from the alarms. isOne is set if they have one cause.
-func (s story) consequences(isOne bool) (lines []string) {
+func (s content) consequences(isOne bool) (lines []string) {
 	var explained []diagnosis.Finding
 	seen := map[subject]bool{}
 	for _, alarm := range s.alarms {
@@ -93,24 +93,25 @@ func (s story) consequences(isOne bool) (lines []string) {
 			}
 		}
 	}
-	var results []ending
+	var results []endText
 	for _, f := range s.group(explained) {
-		results = append(results, ending{line: f.Headline(), subjects: subjectsOf(f)})
+		results = append(results, endText{line: f.Headline(), subjects: subjectsOf(f)})
 	}
 	if len(results) > 0 {
 		lines = append(lines, "As a result: "+listEndings(results, openRoom*2/3)+".")
 	}
-	if s.stable > 0 && isOne {
-		lines = append(lines, "This has happened before, so the alarm ends only after "+awa.Ago(s.stable)+" without it.")
+	if s.requiredStableTime > 0 && isOne {
+		stable := awa.Ago(s.requiredStableTime)
+		lines = append(lines, "This has happened before, so the alarm ends only after "+stable+" without it.")
 	}
 	return lines
 }
 
 // zone returns the time zone of the story's times. Its reader may be in another one.
-func (s story) zone() string { return s.now.Format("MST") }
+func (s content) zone() string { return s.now.Format("MST") }
 
 // summary returns the story in one line. If it has nothing for people, the line names the script's events.
-func (s story) summary(events, open []Event) string {
+func (s content) summary(events, open []Event) string {
 	problems := s.group(s.alarms)
 	if s.reminder {
 		events = open
@@ -132,10 +133,10 @@ func (s story) summary(events, open []Event) string {
 	if s.reminder {
 		parts[0] = "Still open: " + parts[0]
 	}
-	return awa.CleanText(s.prefix() + strings.Join(parts, ". "))
+	return awa.CleanText(s.clusterPrefix() + strings.Join(parts, ". "))
 }
 
-func (s story) prefix() string {
+func (s content) clusterPrefix() string {
 	if s.status.ClusterName == "" {
 		return ""
 	}
@@ -143,7 +144,7 @@ func (s story) prefix() string {
 }
 
 // group merges findings as the first line of check_awa does. A group has a start only if that is true of all its nodes.
-func (s story) group(findings []diagnosis.Finding) []diagnosis.Finding {
+func (s content) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
 	ages := durations{}
 	for _, f := range findings {
@@ -159,7 +160,7 @@ func (s story) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	return groups
 }
 
-func (s story) headline(f diagnosis.Finding) string {
+func (s content) headline(f diagnosis.Finding) string {
 	switch {
 	case !s.reminder:
 		return f.Headline()
@@ -169,9 +170,9 @@ func (s story) headline(f diagnosis.Finding) string {
 	return f.StillHeadline() + " after " + awa.Ago(s.now.Sub(f.Since))
 }
 
-// describe returns the lines about problems, whose first is the title: the worst few that fit into room bytes, and a
+// problemLines returns the lines about problems, whose first is the title: the worst few that fit into room bytes, and a
 // count of the rest.
-func (s story) describe(problems []diagnosis.Finding, room int) (lines []string) {
+func (s content) problemLines(problems []diagnosis.Finding, room int) (lines []string) {
 	for i, f := range problems {
 		more := []string{words.Shorten(f.FullLine(), maxLine)}
 		if i == 0 {
@@ -194,7 +195,7 @@ func (s story) describe(problems []diagnosis.Finding, room int) (lines []string)
 }
 
 // details returns the lines below the headline of a problem, up to its advice.
-func (s story) details(f diagnosis.Finding) (lines []string) {
+func (s content) details(f diagnosis.Finding) (lines []string) {
 	why := words.Shorten(f.WhySentence(), maxLine)
 	if strings.EqualFold(f.Why(), f.Headline()) {
 		why = ""
@@ -236,17 +237,17 @@ func listFindings(findings []diagnosis.Finding, room int) string {
 	for i := range lines {
 		lines[i] = findings[i].Line()
 	}
-	text, shown := fit(lines, room)
+	text, shown := joinWithin(lines, room)
 	return withMore(text, countProblems(findings[shown:]))
 }
 
 // listEndings is like listFindings.
-func listEndings(ends []ending, room int) string {
+func listEndings(ends []endText, room int) string {
 	lines := make([]string, min(len(ends), words.Few))
 	for i := range lines {
 		lines[i] = ends[i].line
 	}
-	text, shown := fit(lines, room)
+	text, shown := joinWithin(lines, room)
 	leftOut := 0
 	for _, e := range ends[shown:] {
 		leftOut += e.subjects
@@ -254,8 +255,8 @@ func listEndings(ends []ending, room int) string {
 	return withMore(text, leftOut)
 }
 
-// fit joins the lines that fit into room bytes, at least a part of the first, and returns how many they are.
-func fit(lines []string, room int) (text string, shown int) {
+// joinWithin joins the lines that fit into room bytes, at least a part of the first, and returns how many they are.
+func joinWithin(lines []string, room int) (text string, shown int) {
 	text = words.Shorten(lines[0], room)
 	for shown = 1; shown < len(lines) && len(text+lines[shown]) < room; shown++ {
 		text += "; " + lines[shown]
@@ -270,8 +271,8 @@ func withMore(text string, leftOut int) string {
 	return text + "; " + words.More(leftOut)
 }
 
-// count returns how many of the nodes that are not under maintenance are online, and how many there are.
-func (s story) count() (online, nodes int) {
+// countOnline returns how many of the nodes that are not under maintenance are online, and how many there are.
+func (s content) countOnline() (online, nodes int) {
 	for i := range s.status.Nodes {
 		n := &s.status.Nodes[i]
 		if n.Node.InMaintenance(s.now) {
@@ -286,8 +287,8 @@ func (s story) count() (online, nodes int) {
 }
 
 // onlineText returns the last line of a message. It says "All" only if no node is left out, because that is an all-clear.
-func (s story) onlineText() string {
-	online, nodes := s.count()
+func (s content) onlineText() string {
+	online, nodes := s.countOnline()
 	maintained := len(s.status.Nodes) - nodes
 	switch {
 	case maintained > 0 && online == nodes:

@@ -16,18 +16,18 @@ import (
 // changes the voters as if the edit had been made. So an administrator can stop or reinstall the next
 // server as soon as the list shows the edit.
 
-// plan is what a pending edit does to an agent.
-type plan struct {
+// pendingListing is what a pending edit does to an agent.
+type pendingListing struct {
 	addr  string // where it will be listed, or "" if it will not be
 	until time.Time
 }
 
 const (
-	// planTTL is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
-	planTTL = 15 * time.Second
+	// pendingListingTTL is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
+	pendingListingTTL = 15 * time.Second
 	// removalTimeout is how long a removal waits for the voters. It must be below Timing.attemptTimeout.
 	removalTimeout = 2 * time.Second
-	// replacementTimeout is how long a replacement waits, which may need a snapshot. It must be below Timing.Patience.
+	// replacementTimeout is how long a replacement waits, which may need a snapshot. It must be below Timing.EditTimeout.
 	replacementTimeout = 5 * time.Second
 )
 
@@ -44,20 +44,20 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	}
 	isRemoval := e.Edit().Action == awa.Delete
 	isReplacement := e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid
-	until := time.Now().Add(planTTL)
+	until := time.Now().Add(pendingListingTTL)
 	var timeout time.Duration
 	switch {
 	case isRemoval && r.isVoter(old.UID) && len(r.list.Agents()) > 1:
 		timeout = removalTimeout
 	case isReplacement:
 		if !to.IsOutboundOnly() {
-			r.updatePeer(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
+			r.updatePeer(to.UID, func(p *peer) { p.pendingListing = pendingListing{addr: to.Addr(), until: until} })
 		}
 		timeout = replacementTimeout
 	default:
 		return nil
 	}
-	r.updatePeer(old.UID, func(p *peer) { p.plan = plan{addr: "", until: until} })
+	r.updatePeer(old.UID, func(p *peer) { p.pendingListing = pendingListing{addr: "", until: until} })
 	// Wait even if the client gives up, because the edit may still be made.
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -88,7 +88,7 @@ func (r *Replica) isVoter(uid string) bool { return slices.Contains(r.list.Meta(
 // countOnlineAgents returns how many current and possible voters are online and listed after the pending edits.
 func (r *Replica) countOnlineAgents() int {
 	online := 0
-	for _, a := range r.agents() {
+	for _, a := range r.voterCandidates() {
 		if a.Listed && a.Online {
 			online++
 		}
@@ -100,9 +100,9 @@ func (r *Replica) countOnlineAgents() int {
 // connections, which takes three round trips, and wait a second for that.
 const maxVoterRTT = 300 * time.Millisecond
 
-// agents describes all current and possible voters by uid, as they are after the pending edits. While the voters are
-// complete and all keep their votes, no other agent is a possible voter.
-func (r *Replica) agents() map[string]consensus.Agent {
+// voterCandidates describes all current and possible voters by uid, as they are after the pending edits. While the
+// voters are complete and all keep their votes, no other agent is a possible voter.
+func (r *Replica) voterCandidates() map[string]consensus.Agent {
 	var permanent []awa.Node
 	for _, uid := range r.list.Meta().Voters.UIDs {
 		if n, listed := r.list.Agent(uid); listed && n.Ephemeral == "" && !n.IsOutboundOnly() {
@@ -138,12 +138,12 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 			Listed: !n.IsOutboundOnly(), OutboundOnly: n.IsOutboundOnly()}
 	}
 	r.mu.Lock()
-	for uid, p := range r.peers.planned {
-		if !now.Before(p.plan.until) {
+	for uid, p := range r.peers.withPendingListing {
+		if !now.Before(p.pendingListing.until) {
 			continue
 		}
 		a := all[uid]
-		a.Listed = p.plan.addr != ""
+		a.Listed = p.pendingListing.addr != ""
 		if a.Listed {
 			a.Online = true
 			a.For = max(a.For, r.cfg.Timing.Settle)

@@ -24,17 +24,17 @@ func newStage() stage {
 		all = append(all, awa.Node{ID: id + 1, Name: name, UID: name})
 	}
 	all = append(all, awa.Node{ID: 4, Name: "p1"}.WithPing())
-	w := &Watcher{nodes: map[uint64]*node{}, cfg: Config{Nodes: func() []awa.Node { return all }, Watch: awa.DefaultWatch}}
-	s := &sweep{w: w, list: w.currentList("n1"), ours: awa.Self{Ping: true}, began: time.Now().Add(time.Hour)}
-	s.own = s.list.own
+	m := &Monitor{nodes: map[uint64]*node{}, cfg: Config{Nodes: func() []awa.Node { return all }, Watch: awa.DefaultWatch}}
+	s := &sweep{m: m, list: m.currentList("n1"), self: awa.Self{Ping: true}, began: time.Now().Add(time.Hour)}
+	s.ownEntry = s.list.own
 	for i := range s.list.nodes {
 		entry := &s.list.nodes[i]
-		s.tasks = append(s.tasks, task{entry: entry, node: w.track(entry), kind: entry.Kind()})
+		s.tasks = append(s.tasks, task{entry: entry, node: m.track(entry), kind: entry.Kind()})
 	}
 	return stage{s, &s.tasks[3]}
 }
 
-func (s stage) agent(name string) *task { return s.taskOf(s.list.named(name).ID) }
+func (s stage) agent(name string) *task { return s.taskOf(s.list.nodeNamed(name).ID) }
 
 // answerTo returns an answer that an agent has just got. "" is n1.
 func (s stage) answerTo(agent string) *verdict.Evidence {
@@ -62,7 +62,7 @@ func TestAbsentWitness(t *testing.T) {
 			s.reachedBy("n3")
 		}, ""},
 		"n2 has reached it": {func(s stage) { s.reachedBy("n2") }, ""},
-		"it has an agent":   {func(s stage) { s.device.HasAgent = true }, ""},
+		"it has an agent":   {func(s stage) { s.device.AcceptsPings = true }, ""},
 		"n2 can ask n3":     {stage.relay, ""},
 		"n2 has had no time to ask n3 since its return": {func(s stage) {
 			s.relay()
@@ -70,12 +70,12 @@ func TestAbsentWitness(t *testing.T) {
 		}, "n3"},
 		"n2 says that it has no word from n3": {func(s stage) {
 			s.relay()
-			s.device.asking.hearsay[0].isAway = true
+			s.device.inquiryState.witnessReports[0].witnessIsAway = true
 		}, "n3"},
 	} {
 		s := newStage()
 		s.agent("n3").Own = &verdict.Evidence{Outcome: verdict.Silent}
-		s.device.asked().hearsay = []hearsay{{Evidence: s.answerTo("n3"), isOnly: true}}
+		s.device.ensureInquiryState().witnessReports = []witnessReport{{Evidence: s.answerTo("n3"), isOnlyWitness: true}}
 		story.also(s)
 		if got := s.absentWitness(s.device); got != story.want {
 			t.Errorf("%s: the absent witness is %q, want %q", name, got, story.want)
@@ -122,11 +122,11 @@ func TestWitness_newerSweepCounts(t *testing.T) {
 
 func TestWitness_getsTimeForItsDistance(t *testing.T) {
 	s := newStage()
-	s.w.cfg.PingTimeout = time.Second
+	s.m.cfg.PingTimeout = time.Second
 	s.reachedBy("n3")
-	n3 := s.list.named("n3")
+	n3 := s.list.nodeNamed("n3")
 	q := inquiry{s: s.sweep, questions: []question{{s.device, []*awa.Node{n3}}}}
-	if got := q.requests(0)[n3].toNodes; got < time.Second {
+	if got := q.requests(0)[n3].nodesTravelTime; got < time.Second {
 		t.Errorf("n3 gets %v for a ping that takes a second", got)
 	}
 }

@@ -77,7 +77,7 @@ func TestLab_RemovedTooEarly(t *testing.T) {
 	withLab(t, func(l *lab) {
 		n1, n2 := l.startTwo()
 		n2.stop()
-		l.waitFor("n2 is missed", func() bool { return n1.offline(n2.uid) })
+		l.waitFor("n2 is missed", func() bool { return n1.isOffline(n2.uid) })
 		e, err := ownEdit(awa.Delete, awa.Node{}, map[string]any{"id": n1.node("n1").ID})
 		testaid.NoError(t, err)
 		_, _, err = n1.Edit(l.t.Context(), e, 0)

@@ -1,0 +1,75 @@
+package watch
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"are-we-alive/pkg/awa"
+)
+
+// nodeList is one version of the node list, with what a sweep of a few nodes needs to avoid reading all of it.
+type nodeList struct {
+	nodes          []awa.Node
+	uid            string                // of this agent
+	own            *awa.Node             // nil if this agent is not listed
+	pingableAgents []*awa.Node           // those that have registered, and accept connections
+	byKey          func() map[string]int // the indexes of the nodes, by awa.NameKey
+
+	outboundOnlyAgents []*awa.Node // the other agents
+	isOutboundOnly     bool        // this agent is outbound-only, or will be listed so
+	branches           sync.Map    // the results of branchAgentsOf, by From
+}
+
+// currentList returns the node list for the agent with a uid.
+func (m *Monitor) currentList(uid string) *nodeList {
+	nodes := m.cfg.Nodes()
+	l := m.list.Load()
+	if l != nil && l.uid == uid && len(nodes) > 0 && len(l.nodes) == len(nodes) && &l.nodes[0] == &nodes[0] {
+		return l
+	}
+	l = &nodeList{nodes: nodes, uid: uid, isOutboundOnly: m.cfg.OutboundOnly}
+	for i := range nodes {
+		if nodes[i].UID == "" {
+			continue
+		}
+		if nodes[i].IsOutboundOnly() {
+			l.outboundOnlyAgents = append(l.outboundOnlyAgents, &nodes[i])
+		} else {
+			l.pingableAgents = append(l.pingableAgents, &nodes[i])
+		}
+		if nodes[i].UID == uid {
+			l.own = &nodes[i]
+			l.isOutboundOnly = l.own.IsOutboundOnly()
+		}
+	}
+	l.byKey = sync.OnceValue(func() map[string]int {
+		all := make(map[string]int, len(nodes))
+		for i := range nodes {
+			all[nodes[i].Key()] = i
+		}
+		return all
+	})
+	m.list.Store(l)
+	return l
+}
+
+// nodeNamed returns the node with a name in any case, or nil.
+func (l *nodeList) nodeNamed(name string) *awa.Node {
+	if i, ok := l.byKey()[awa.NameKey(name)]; ok {
+		return &l.nodes[i]
+	}
+	return nil
+}
+
+// updateMaintenance copies the present maintenance into an entry of an earlier list.
+func (l *nodeList) updateMaintenance(entry *awa.Node) {
+	if i, ok := indexOf(l.nodes, entry.ID); ok {
+		entry.Maintenance = l.nodes[i].Maintenance
+		entry.Reason = l.nodes[i].Reason
+	}
+}
+
+func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
+	return slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
+}
