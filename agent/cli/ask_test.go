@@ -2,10 +2,15 @@ package cli
 
 import (
 	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
@@ -52,6 +57,72 @@ func TestAsk_namesCheckJSON(t *testing.T) {
 		err := askKeyless(t, conf.Client{Agents: agents, Local: true, Unconfigured: unconfigured})
 		if err == nil || strings.HasSuffix(err.Error(), awa.CheckConfigFile) != unconfigured {
 			t.Errorf("unconfigured is %v: %v", unconfigured, err)
+		}
+	}
+}
+
+func TestAsk_silentAgentGetsOnePing(t *testing.T) {
+	var pings atomic.Int64
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/ping" {
+			t.Errorf("the silent agent got %s %s, want only a ping", r.Method, r.URL)
+			return
+		}
+		pings.Add(1)
+		<-r.Context().Done()
+	}))
+	defer silent.Close()
+	defer silent.CloseClientConnections()
+	k := newListKeeper(t)
+	k.save("list", "[r7] n[01:40]")
+	for _, line := range []string{
+		importing + "list", "node maintain --label group=r7 --until-online", "node remove --label group=r7",
+	} {
+		k.run(line+" --agent "+silent.Listener.Addr().String(), "n40")
+	}
+	if got := pings.Load(); got > 3 {
+		t.Errorf("three commands pinged the silent agent %d times, want once each", got)
+	}
+}
+
+func TestEdit_needlessEditsShareTheList(t *testing.T) {
+	k := newListKeeper(t)
+	k.save("list", "[r7] n[01:40]")
+	k.run(importing + "list")
+	reads := func() int {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return k.reads
+	}
+	before := reads()
+	k.run("node maintain --label group=r7 --off", "n40 is already up to date")
+	if got := reads() - before; got > 2 {
+		t.Errorf("node maintain --off read the list %d times, want once from the agent and once from the leader", got)
+	}
+}
+
+// unhealthyAgent is an agent with some health codes, whose list doesn't grow.
+type unhealthyAgent struct {
+	*growingAgent
+	health []awa.HealthCode
+}
+
+func (a unhealthyAgent) Self() awa.Self {
+	return awa.Self{Cluster: "c", History: awa.History{Epoch: 1, ID: "ab"}, State: uint64(len(a.changes)), Health: a.health}
+}
+
+func TestReads_warnOfOldList(t *testing.T) {
+	list := &growingAgent{}
+	list.grow(3)
+	agents := []unhealthyAgent{{growingAgent: list}, {growingAgent: list, health: []awa.HealthCode{awa.OldList}}}
+	for warnings, agent := range agents {
+		addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
+		for _, command := range []string{"node list", "changes", "backup -"} {
+			args := append(strings.Fields(command), "--agent", addr, "--key-file", "")
+			code, out, errs := runCommand(t, t.TempDir(), args...)
+			if code != 0 || out == "" || strings.Count(errs, "OLD_LIST") != warnings {
+				t.Errorf("%s: exit code %d, want %d warnings in %q", command, code, warnings, errs)
+			}
 		}
 	}
 }

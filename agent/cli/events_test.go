@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 
+	"are-we-alive/agent/events"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
@@ -133,6 +137,186 @@ func TestEvents_order(t *testing.T) {
 		code := run(t.Context(), append([]string{"events", "--agent", addr}, more...), nil, out, errs)
 		if code != 0 || !regexp.MustCompile(`(?s)after1.*after2.*after3`).MatchString(out.String()) {
 			t.Errorf("exit code %d:\n%s%s", code, out, errs)
+		}
+	}
+}
+
+// noonIn returns noon of a day of 2026 in a zone.
+func noonIn(t *testing.T, zone string, month time.Month, day int) time.Time {
+	t.Helper()
+	location, err := time.LoadLocation(zone)
+	testaid.NoError(t, err)
+	return time.Date(2026, month, day, 12, 0, 0, 0, location)
+}
+
+func TestParseTime(t *testing.T) {
+	for zone, cases := range map[string]map[string]string{
+		"Europe/Berlin": {
+			"":                          "0001-01-01T00:00:00Z",
+			"90m":                       "2026-11-25T10:30:00+01:00",
+			"7d":                        "2026-11-18T12:00:00+01:00",
+			"2026-10-25":                "2026-10-25T00:00:00+02:00",
+			"2026-10-25 03:00":          "2026-10-25T03:00:00+01:00",
+			"2026-10-25T01:59:59":       "2026-10-25T01:59:59+02:00",
+			"2026-10-25T02:30+01:00":    "2026-10-25T02:30:00+01:00",
+			"2026-10-25T00:30:00.5Z":    "2026-10-25T02:30:00.5+02:00",
+			"2026-10-25 02:30":          "use 2026-10-25T02:30:00+02:00 or 2026-10-25T02:30:00+01:00",
+			"2026-03-29 02:30":          "does not exist, because the clocks go forward",
+			"2026-11-20T10:00:00-05:00": "2026-11-20T16:00:00+01:00",
+			"01/02/2026":                "is ambiguous: write year, month and day",
+			"1.2.26":                    "is ambiguous",
+			"2026-11-31":                "the calendar has no 2026-11-31",
+		},
+		"America/Havana": { // its clocks change at midnight
+			"2026-03-08": "2026-03-08T01:00:00-04:00",
+			"2026-11-01": "2026-11-01T00:00:00-04:00",
+		},
+		"America/Santiago": {"2026-04-05": "2026-04-05T00:00:00-04:00"}, // they go back from midnight to 23:00
+	} {
+		for text, want := range cases {
+			at, err := parseTime(text, noonIn(t, zone, time.November, 25))
+			got := at.Format(time.RFC3339Nano)
+			if err != nil {
+				got = err.Error()
+			}
+			if !strings.Contains(got, want) {
+				t.Errorf("%q in %s: got %s, want %s", text, zone, got, want)
+			}
+		}
+	}
+	for _, bad := range []string{"yesterday", "-24h", "24", "d", "-7d", "7.5d", "99999999d", "2026-11-01 25:00"} {
+		if at, err := parseTime(bad, time.Now()); err == nil || !strings.Contains(err.Error(), "is not a time: use 24h") {
+			t.Errorf("%q is %v, %v", bad, at, err)
+		}
+	}
+}
+
+func TestEventsCmd_period(t *testing.T) {
+	const untilNow = "until 2026-11-25 12:00:00 CET +01:00"
+	for _, c := range []struct{ since, until, want string }{
+		{"2026-10-01", "2026-11-01", "From 2026-10-01 00:00:00 CEST +02:00 until 2026-11-01 00:00:00 CET +01:00"},
+		{"2026-11-01", "2026-12-01", "From 2026-11-01 00:00:00 CET +01:00 " + untilNow},
+		{"24h", "", "From 2026-11-24 12:00:00 CET +01:00 " + untilNow},
+		{"", "2026-10-01", "From 2026-09-01 00:00:00 CEST +02:00 until"},
+		{"1d", "2d", "--until (2026-11-23 12:00:00 CET +01:00) must be later than --since (2026-11-24 12:00:00 CET +01:00)"},
+		{"2026-11-01", "2026-11-01", "must be later than --since"},
+		{"2026-12-01", "2027-01-01", "--since (2026-12-01 00:00:00 CET +01:00) must be in the past"},
+		{"0226-11-01", "", "starts before 1970"},
+		{"", "soon", `--until: "soon" is not a time`},
+	} {
+		cmd := eventsCmd{Since: c.since, Until: c.until, Availability: true}
+		period, err := cmd.period(noonIn(t, "Europe/Berlin", time.November, 25))
+		got := periodText(period)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("--since %q --until %q: got %s, want %s", c.since, c.until, got, c.want)
+		}
+	}
+}
+
+// randomEvents returns the events of nodes 1 to 3 in a period. Node 3 is removed at some time.
+func randomEvents(random *rand.Rand, from, to time.Time) (all []awa.Event) {
+	upTo := func(d time.Duration) time.Duration { return time.Duration(random.Int64N(int64(d))) }
+	removedAt := from.Add(upTo(to.Sub(from)))
+	nodes := uint64(3)
+	var away awa.Seconds
+	for at := from; at.Before(to); at = at.Add(upTo(3 * time.Hour)) {
+		away += awa.Seconds(upTo(time.Minute))
+		kinds := []awa.Event{
+			{Kind: awa.EventOnline, Verdict: awa.Online},
+			{Kind: awa.EventOffline, Verdict: awa.Offline},
+			{Kind: awa.EventOffline, Verdict: awa.Offline, StopReason: awa.StopReboot},
+			{Kind: awa.EventRebooted, Verdict: awa.Online, Crashed: true},
+			{Kind: awa.EventRestarted, Verdict: awa.Online, Away: away, Killed: &awa.Kill{}},
+			{Kind: awa.EventFlapping, Verdict: awa.Online, Away: away},
+			{Kind: awa.EventSettled, Verdict: awa.Online, Away: away},
+			{Kind: awa.EventMaintenance, Until: at.Add(upTo(5 * time.Hour))},
+			{Kind: awa.EventMaintenanceEnded},
+			{Kind: awa.EventWatching, Lasted: awa.Seconds(upTo(time.Hour))},
+		}
+		e := kinds[random.IntN(len(kinds))]
+		e.NodeID = 1 + random.Uint64N(nodes)
+		if nodes == 3 && at.After(removedAt) {
+			e = awa.Event{Kind: awa.EventRemoved, NodeID: 3}
+			nodes--
+		}
+		e.ID = uint64(len(all) + 1)
+		e.At = at
+		all = append(all, e)
+	}
+	return all
+}
+
+// figuresOf returns a node's figures by name. The report leaves out a removed node without recorded time.
+func figuresOf(all []events.PeriodUptime, id uint64, p events.Period) map[string]awa.Seconds {
+	u := events.PeriodUptime{Unrecorded: awa.Seconds(p.Until.Sub(p.Since))}
+	if i := slices.IndexFunc(all, func(u events.PeriodUptime) bool { return u.ID == id }); i >= 0 {
+		u = all[i]
+	}
+	const each = awa.Seconds(time.Second)
+	return map[string]awa.Seconds{"online": u.Online, "planned": u.Planned, "unplanned": u.Unplanned,
+		"maintenance": u.Maintenance, "unrecorded": u.Unrecorded,
+		"crashes": awa.Seconds(u.Crashes) * each, "kills": awa.Seconds(u.Kills) * each}
+}
+
+// Splitting a period in two preserves its totals, and the totals add up to its length. The period is five calendar
+// days with a daylight saving time change.
+func TestPeriod_adjacentPeriodsAddUp(t *testing.T) {
+	changes := []struct {
+		day   time.Time
+		hours float64 // of the five days
+	}{
+		{noonIn(t, "Europe/Berlin", time.March, 29), 119},
+		{noonIn(t, "Europe/Berlin", time.October, 25), 121},
+		{noonIn(t, "America/Havana", time.March, 8), 119},
+		{noonIn(t, "America/Havana", time.November, 1), 121},
+		{noonIn(t, "Australia/Lord_Howe", time.April, 5), 120.5},
+	}
+	current := []awa.NodeStatus{{Node: awa.Node{ID: 1}}, {Node: awa.Node{ID: 2}}}
+	seen := map[string]awa.Seconds{}
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		change := changes[random.IntN(len(changes))]
+		date := func(days int) string { return change.day.AddDate(0, 0, days).Format(time.DateOnly) }
+		now := change.day.AddDate(0, 0, 5)
+		all := randomEvents(random, change.day.AddDate(0, 0, -random.IntN(6)), now)
+		middle := []string{
+			date(random.IntN(4) - 1),
+			fmt.Sprintf("%s %02d:%02d", date(0), 3+random.IntN(21), random.IntN(60)),
+			fmt.Sprintf("%dm", 72*60+random.IntN(96*60)),
+			all[len(all)/2].At.Format(time.RFC3339Nano), // an event at the boundary counts once
+		}[random.IntN(4)]
+		if at, _ := parseTime(middle, now); at.After(change.day.AddDate(0, 0, 2)) {
+			middle = date(0)
+		}
+		for id := uint64(1); id <= 3; id++ {
+			figures := func(since, until string) map[string]awa.Seconds {
+				p, err := (&eventsCmd{Since: since, Until: until, Availability: true}).period(now)
+				testaid.NoError(t, err)
+				return figuresOf(p.Uptimes(all, current, now), id, p)
+			}
+			first := figures(date(-2), middle)
+			second := figures(middle, date(3))
+			whole := figures(date(-2), date(3))
+			for name, want := range whole {
+				seen[name] += want
+				// The downtime of a flapping node is divided in proportion, and so is rounded.
+				off := time.Duration(first[name] + second[name] - want).Abs()
+				if off > time.Microsecond || min(first[name], second[name]) < 0 {
+					t.Errorf("seed %d, node %d, %s: %d + %d is not %d", seed, id, name, first[name], second[name], want)
+				}
+			}
+			sum := whole["online"] + whole["planned"] + whole["unplanned"] + whole["maintenance"] + whole["unrecorded"]
+			if got := time.Duration(sum).Hours(); got != change.hours {
+				t.Errorf("seed %d, node %d: the times add up to %v h, want %v", seed, id, got, change.hours)
+			}
+		}
+	}
+	for name, sum := range seen {
+		if sum == 0 {
+			t.Errorf("no seed has %s", name)
 		}
 	}
 }

@@ -1,8 +1,17 @@
 package cli
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Without --tcp and --ping, node add says that the node needs an agent, with commands that work.
@@ -26,4 +35,87 @@ func TestNodeSet_showsLabels(t *testing.T) {
 	k.run("node set a1 --label role= --label site=", `\nIts labels: none\n$`)
 	k.run("node set a1 --label role=db -o json", "!Its labels")
 	k.run("node set a1 --name a2", "!Its labels")
+}
+
+func TestConfirmRemoval(t *testing.T) {
+	nodes := []awa.Node{{ID: 1, Name: "app1"}, {ID: 2, Name: "app2"}}
+	for answer, want := range map[string]bool{"y\n": true, "n\n": false, "\n": false, "": false} {
+		var out strings.Builder
+		err := confirmRemoval(streams{strings.NewReader(answer), &out, &out}, nodes)
+		if (err == nil) != want || !strings.Contains(out.String(), "app2") {
+			t.Errorf("confirmRemoval with %q = %v after %q, want the nodes shown, and consent: %t", answer, err, &out, want)
+		}
+	}
+}
+
+func TestNodeMaintain_end(t *testing.T) {
+	now := time.Date(2026, 11, 23, 20, 0, 0, 1, time.FixedZone("CET", 3600))
+	for name, c := range map[string]struct {
+		cmd       nodeMaintainCmd
+		end, text string
+	}{
+		"two hours": {nodeMaintainCmd{For: 2 * time.Hour}, "2026-11-23T21:00:01Z", ""},
+		"a second":  {nodeMaintainCmd{For: time.Second}, "2026-11-23T19:00:02Z", ""},
+		"a year":    {nodeMaintainCmd{For: maxMaintenance}, "2027-11-24T19:00:01Z", ""},
+		"off":       {nodeMaintainCmd{Off: true}, "", ""},
+		"neither":   {nodeMaintainCmd{}, "", "the duration is missing: give --for, such as --for 2h, --until-online, or --off"},
+		"both": {cmd: nodeMaintainCmd{For: time.Hour, Off: true}, text: "--for and --off can't be combined: use one " +
+			"of them"},
+		"below a second": {nodeMaintainCmd{For: time.Millisecond}, "", "--for must be 1s to 8784h, a year"},
+		"in the past":    {nodeMaintainCmd{For: -time.Hour}, "", "--for must be 1s to 8784h, a year"},
+		"for a lifetime": {nodeMaintainCmd{For: maxMaintenance + 1}, "", "--for must be 1s to 8784h, a year"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			end, err := c.cmd.end(now)
+			text := ""
+			if err != nil {
+				text = err.Error()
+			}
+			if end != c.end || text != c.text {
+				t.Errorf("%q, %q; want %q, %q", end, text, c.end, c.text)
+			}
+		})
+	}
+}
+
+// A maintenance ends by the agent's clock, even if that is years ahead of this machine's.
+func TestNodeMaintain_clock(t *testing.T) {
+	now := time.Now().AddDate(9, 0, 0)
+	var sent struct {
+		Data struct{ Maintenance time.Time }
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		const node = `{"id":1,"name":"n1","host":"h","port":"1","changed":5}`
+		switch {
+		case r.Method == http.MethodPost:
+			json.NewDecoder(r.Body).Decode(&sent)
+			w.WriteHeader(http.StatusConflict)
+			fmt.Fprint(w, `{"error":"enough","code":"no_majority"}`)
+		case r.URL.Path == "/ping":
+			fmt.Fprintf(w, `{"status":{"name":"n1","uid":"32453befd4d398a0673b78e2ff8e4663","version":"1","cluster":"c",`+
+				`"history":"1-ab","time_ms":%d}}`, now.UnixMilli())
+		default:
+			fmt.Fprint(w, `{"cluster":"c","history":"1-ab","state":6,"nodes":[`+node+`]}`)
+		}
+	}))
+	defer s.Close()
+	var out bytes.Buffer
+	run(t.Context(), []string{"node", "maintain", "n1", "--for", "2h", "--key-file=", "--agent", s.Listener.Addr().String()},
+		nil, &out, &out)
+	if got := sent.Data.Maintenance.Sub(now); got < 2*time.Hour || got > 2*time.Hour+time.Second {
+		t.Errorf("by the clock of the agent, the maintenance lasts for %v\n%s", got, &out)
+	}
+}
+
+func TestNodeMaintain_for(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"30m": 30 * time.Minute, "1h30m": 90 * time.Minute, "7d": 7 * 24 * time.Hour,
+		"7": 0, "1d12h": 0, "-1d": 0, "d": 0, "tomorrow": 0,
+	} {
+		parser := newParser()
+		_, err := parser.Parse([]string{"node", "maintain", "n1", "--for=" + text})
+		if got := parser.Model.Target.Interface().(cli).Node.Maintain.For; got != want || (err == nil) != (want > 0) {
+			t.Errorf("%q is %v, %v", text, got, err)
+		}
+	}
 }

@@ -1,19 +1,25 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -170,5 +176,120 @@ func TestNotify_triesHeartbeat(t *testing.T) {
 		if out := doctorOutput(t, "--notify"); !strings.Contains(out, c.want) || strings.Contains(out, "on_event") {
 			t.Errorf("doctor --notify prints %q, want %q and nothing about on_event", out, c.want)
 		}
+	}
+}
+
+func TestNotifyAdd(t *testing.T) {
+	var messages atomic.Int32
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/geheim" {
+			http.NotFound(w, r)
+			return
+		}
+		messages.Add(1)
+	}))
+	defer chat.Close()
+	url := "generic+" + chat.URL + "/geheim"
+	first, token := startCluster(t, "web1")
+	join := &joinCmd{Host: first.addr, Token: []string{token}}
+	second := newTestServer(t, "web2")
+	second.mustRun("", join)
+	path := first.dir + "/cluster_info.json"
+	testaid.NoError(t, os.Chmod(path, 0o644))
+	t.Setenv("AWA_KEY_FILE", first.dir+"/cluster.key")
+
+	want := func(verb, url, text string, changes bool) {
+		t.Helper()
+		var out strings.Builder
+		before, _ := os.ReadFile(path)
+		run(t.Context(), []string{"notify", verb, "-", "--config", path}, strings.NewReader(url+"\n"), &out, &out)
+		after, _ := os.ReadFile(path)
+		got := out.String()
+		if !strings.Contains(got, text) || strings.Contains(got, "geheim") || bytes.Equal(before, after) == changes {
+			t.Errorf("%s prints\n%swant %q. The file has\n%s", verb, got, text, after)
+		}
+	}
+	want("add", chat.URL+"/geheim", "the address names no service", false)
+	want("add", url+"2", "nothing was changed", false)
+	want("add", url, "lack this channel: web2\n", true)
+	want("add", url, "is already in", false)
+	if info, _ := os.Stat(path); info.Mode()&0o007 != 0 || messages.Load() != 1 {
+		t.Errorf("the file has the mode %v, and the chat got %d messages", info.Mode(), messages.Load())
+	}
+
+	_, err := first.start(t.Context(), true)
+	testaid.NoError(t, err)
+	first.mustRun("", &initCmd{})
+	if out := second.mustRun("", join); !strings.Contains(out, "lacks a notification channel of web1") {
+		t.Errorf("join prints\n%s", out)
+	}
+	want("remove", url, "No other server has this channel", true)
+	want("remove", url, "Nothing was removed", false)
+}
+
+// agentWithChannels is one of two agents, and has the given notification channels.
+type agentWithChannels struct {
+	staticAgent
+	channels []awa.Channel
+	other    awa.Node
+}
+
+func (n agentWithChannels) Self() awa.Self {
+	self := n.staticAgent.Self()
+	self.Name, self.Version = "web1", awa.Version
+	self.UID, self.Instance = awa.NewUID(), awa.NewUID()
+	self.Channels = n.channels
+	return self
+}
+
+func (n agentWithChannels) Nodes() (awa.NodeSet, error) {
+	self := n.staticAgent.Self()
+	return awa.NodeSet{Cluster: self.Cluster, History: self.History, State: 2, Nodes: []awa.Node{n.other}}, nil
+}
+
+func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer service.Close()
+	secretURL := "generic+" + service.URL + "/secret"
+	url, err := delivery.ParseURL(secretURL)
+	testaid.NoError(t, err)
+	shared := awa.Channel{ID: url.ID(), Others: 1}
+	script := awa.Channel{ID: delivery.ScriptID("/bin/true"), Others: 1}
+	serve := func(t *testing.T, agent agentWithChannels) string {
+		agent.staticAgent = staticAgent{&growingAgent{}}
+		return testaid.Serve(t, server.NewServer(server.Config{Log: slog.New(slog.DiscardHandler),
+			Secure: trust.PlainListener, Agent: agent}))
+	}
+	host, port, err := awa.ParseAddr(serve(t, agentWithChannels{}), awa.DefaultPort)
+	testaid.NoError(t, err)
+	web2 := awa.Node{ID: 2, Name: "web2", Host: host, Port: port, UID: awa.NewUID()}
+	for name, test := range map[string]struct {
+		channels []awa.Channel
+		code     int
+		want     string
+	}{
+		"the same channels": {[]awa.Channel{shared}, 0, `accepted "Test of notifications from web1"`},
+		"not reloaded":      {[]awa.Channel{script}, 1, "✗ The running agent of web1 doesn't have " + url.String()},
+		"one too many":      {[]awa.Channel{shared, script}, 1, "✗ The running agent of web1 has 1 notification channel"},
+		"only on web1":      {[]awa.Channel{{ID: url.ID()}}, 0, "! No other agent is known to have " + url.String()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("LC_ALL", "C.UTF-8")
+			addr := serve(t, agentWithChannels{channels: test.channels, other: web2})
+			dir := t.TempDir()
+			file := writeFile(t, dir, awa.ConfigName,
+				fmt.Sprintf(`{"my_name": "web1", "key_file": "", "listen": %q, "notify": %q}`, addr, secretURL), 0o600)
+			code, out, errs := runCommand(t, dir, "notify", "test", "--config", file)
+			text := strings.Join(strings.Fields(out+errs), " ")
+			if code != test.code || !strings.Contains(text, test.want) || strings.Contains(text, "secret") {
+				t.Errorf("exit code %d with %s, want %d with %s", code, text, test.code, test.want)
+			}
+			if strings.Contains(text, "! ") != strings.Contains(test.want, "! ") {
+				t.Errorf("it says %s, want %s", text, test.want)
+			}
+			if advisesReload := strings.Contains(text, "systemctl reload awa-agent"); advisesReload != (code == 1) {
+				t.Errorf("exit code %d with %s", code, text)
+			}
+		})
 	}
 }

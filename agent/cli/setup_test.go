@@ -7,15 +7,105 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/agent/admin/setup"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
+
+// Init sets up a first server. A second run changes nothing.
+func TestInit(t *testing.T) {
+	b := newTestServer(t, "web1")
+	line := "awa-agent join ADDR "
+	out := b.mustRun("", &initCmd{})
+	keys := readKeys(t, filepath.Join(b.dir, "cluster.key"))
+	end := "\n\nOn every other server, install the package and run as root:\n" + line + setup.Token(keys) +
+		"\n\ncheck_awa -o table -H ADDR -k DIR/cluster.key\n"
+	if want := "Wrote the cluster key: DIR/cluster.key\nAdded first to the configuration: DIR/cluster_info.json\n" +
+		"Started the service: awa-agent" + end; out != want || keys[0].Role() != awa.RoleMember {
+		t.Errorf("it prints\n%s\nwant\n%s", out, want)
+	}
+	if info, err := os.Stat(b.dir + "/cluster_info.json"); err != nil || info.Mode() != 0o640 {
+		t.Errorf("the configuration has the mode %v (%v)", info.Mode(), err)
+	}
+	if want, out := "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n"+
+		"The service is already running: awa-agent"+end, b.mustRun("", &initCmd{}); out != want {
+		t.Errorf("run twice, it prints\n%s\nwant\n%s", out, want)
+	}
+	if out := b.mustRun("", &initCmd{ShowJoin: true}); out != line+setup.Token(keys)+"\n" {
+		t.Errorf("--show-join prints %s", out)
+	}
+}
+
+// Without systemd, as in a container, init prints how to start the agent.
+func TestInit_bare(t *testing.T) {
+	b := newTestServer(t, "web1")
+	b.noSystemd, b.host = true, "web1"
+	writeFile(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	if _, err := b.run("", &initCmd{ShowJoin: true}); err == nil || err.Error() != "web1 has no cluster key yet: set it "+
+		"up with awa-agent init" {
+		t.Errorf("before that, --show-join says %v", err)
+	}
+	_, port, _ := net.SplitHostPort(b.addr)
+	out := b.mustRun("", &initCmd{MyHost: "web1.example"})
+	wants := []string{"Added my_host and first to the configuration: DIR/cluster_info.json\n" +
+		"systemd isn't running here, so start the agent yourself: awa-agent run --config DIR/cluster_info.json\n",
+		": awa-agent init --here\n",
+		"\nawa-agent join web1.example:" + port}
+	for _, want := range wants {
+		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {
+			t.Errorf("it prints\n%s\nwithout\n%s", out, want)
+		}
+	}
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	if want := `{"first": true, "my_host": "web1.example", "listen": "` + b.addr + `"}`; err != nil || string(text) != want {
+		t.Errorf("the configuration is %s, want %s (%v)", text, want, err)
+	}
+	b.user = true
+	if _, err := b.run("", &initCmd{}); err == nil || !strings.Contains(err.Error(), ": sudo awa-agent init\n") ||
+		!strings.HasSuffix(err.Error(), ": awa-agent init --here") {
+		t.Errorf("a normal user gets %v", err)
+	}
+	if _, err := b.run("", &initCmd{Web: ":8080"}); err == nil || strings.Count(err.Error(), " --web :8080") != 2 {
+		t.Errorf("with --web, a normal user gets %v", err)
+	}
+}
+
+// Without systemd, join doesn't suggest init --here, which would start a separate cluster.
+func TestJoin_withoutSystemd(t *testing.T) {
+	web1, token := startCluster(t, "web1")
+	web2 := newTestServer(t, "web2")
+	web2.noSystemd = true
+	out := web2.mustRun("", &joinCmd{Host: web1.addr, Token: []string{token}})
+	if !strings.Contains(out, "start the agent yourself") || strings.Contains(out, "--here") {
+		t.Errorf("it prints\n%s", out)
+	}
+}
+
+func TestInit_nameAndLabels(t *testing.T) {
+	b := newTestServer(t, "web1")
+	b.noSystemd, b.host = true, "web1"
+	writeFile(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	given := identityFlags{MyName: "shop", Label: map[string]string{"role": `a"b`}}
+	b.mustRun("", &initCmd{identityFlags: given})
+	b.mustRun("", &initCmd{identityFlags: given})
+	for _, other := range []identityFlags{{MyName: "db1"}, {MyName: "a b"}, {Label: map[string]string{"role": "db"}}} {
+		if _, err := b.run("", &initCmd{identityFlags: other}); err == nil {
+			t.Errorf("init%s succeeds, want a refusal", other.text())
+		}
+	}
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	if want := `"labels": {"role":"a\"b"}, "my_name": "shop"`; !strings.Contains(string(text), want) {
+		t.Errorf("the configuration is %s (%v), want %s in it", text, err, want)
+	}
+}
 
 // testServer is a server on loopback, whose service is an agent in this process.
 type testServer struct {
@@ -322,5 +412,98 @@ func TestJoin_oneDirection(t *testing.T) {
 				t.Errorf("it prints %q, want it to set the server up", out)
 			}
 		})
+	}
+}
+
+// wantPage checks that out names the page at addr, and that an agent serves it.
+func wantPage(t *testing.T, out, addr string) {
+	t.Helper()
+	want := "\nStatus page: http://" + addr + "/\nEvery user of this server can read it without a key"
+	if !strings.Contains(out, want) {
+		t.Errorf("it prints\n%s\nwithout\n%s", out, want)
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get("http://" + addr + "/metrics")
+	testaid.NoError(t, err)
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("the port answers %s", resp.Status)
+	}
+}
+
+func (b *testServer) config() string {
+	b.t.Helper()
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	testaid.NoError(b.t, err)
+	return string(text)
+}
+
+// With --web, init and join open the page on a new server, and open or move it on a server that is set up.
+func TestSetup_web(t *testing.T) {
+	testaid.Slow(t)
+	web1, token := startCluster(t, "web1")
+	first := testaid.FreeAddr(t)
+	wantPage(t, web1.mustRun("", &initCmd{Web: first}), first)
+	if out := web1.mustRun("", &initCmd{Web: first}); !strings.Contains(out, "The service is already running") {
+		t.Errorf("run twice, it prints\n%s", out)
+	}
+
+	before := web1.config()
+	moved := testaid.FreeAddr(t)
+	wantPage(t, web1.mustRun("", &initCmd{Web: moved}), moved)
+	if want := strings.Replace(before, first, moved, 1); web1.config() != want {
+		t.Errorf("the configuration is\n%s\nwant\n%s", web1.config(), want)
+	}
+
+	writeFile(t, web1.dir, "cluster_info.json", before, 0o640) // as if init had been interrupted before the restart
+	wantPage(t, web1.mustRun("", &initCmd{Web: first}), first)
+
+	web2 := newTestServer(t, "web2")
+	joined := testaid.FreeAddr(t)
+	wantPage(t, web2.mustRun("", &joinCmd{Host: web1.addr, Token: []string{token}, Web: joined}), joined)
+
+	web2.noSystemd = true
+	if out := web2.mustRun("", &initCmd{Web: testaid.FreeAddr(t)}); !strings.Contains(out, "restart the agent yourself") {
+		t.Errorf("without systemd, it prints\n%s", out)
+	}
+}
+
+// A page on all addresses gets the server's name, and a warning.
+func TestInit_webOnAllAddresses(t *testing.T) {
+	b := newTestServer(t, "web1")
+	b.noSystemd = true
+	b.host = "web1"
+	writeFile(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	_, port, _ := net.SplitHostPort(testaid.FreeAddr(t))
+	want := "Status page: http://web1:" + port + "/\nAnyone who reaches port " + port + " can read it without a key"
+	if out := b.mustRun("", &initCmd{Web: ":" + port}); !strings.Contains(out, want) {
+		t.Errorf("it prints\n%s\nwithout\n%s", out, want)
+	}
+}
+
+// An address that the agent couldn't open changes nothing.
+func TestInit_wrongWeb(t *testing.T) {
+	b := newTestServer(t, "web1")
+	before := b.config()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	testaid.NoError(t, err)
+	defer taken.Close()
+	for web, want := range map[string]string{
+		"8080":                "8080 is a port without an address",
+		"127.0.0.1:99999":     "99999",
+		"http://127.0.0.1/":   "--web: ",
+		"127.0.0.1:0":         "port 0 changes at every start",
+		"127.0.0.1:80":        "the service can't open a port below 1024",
+		"192.0.2.1":           "use an address of 127.0.0.1, or :25484 for all",
+		b.addr:                "is the agent's own port",
+		taken.Addr().String(): "another program uses port",
+	} {
+		_, err := b.run("", &initCmd{Web: web})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("--web %s: the error is %v, want %s", web, err, want)
+		}
+		if b.config() != before {
+			t.Fatalf("--web %s has written\n%s", web, b.config())
+		}
 	}
 }
