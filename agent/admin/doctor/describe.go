@@ -10,6 +10,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -138,4 +139,19 @@ func channelsOf(c daemon.Config) (all []Channel) {
 		all = append(all, Channel{ID: c.Heartbeat.ID(), Key: HeartbeatKey, Name: c.Heartbeat.String()})
 	}
 	return all
+}
+
+// capNetRaw is the bit of CAP_NET_RAW in a capability set; see capabilities(7).
+const capNetRaw = 1 << 13
+
+// initLacksNetRaw reports whether process 1 is known to lack CAP_NET_RAW, so that no service can get it.
+func initLacksNetRaw() bool {
+	status, _ := os.ReadFile("/proc/1/status") // empty on error
+	for line := range strings.Lines(string(status)) {
+		if value, ok := strings.CutPrefix(line, "CapBnd:"); ok {
+			set, err := strconv.ParseUint(strings.TrimSpace(value), 16, 64)
+			return err == nil && set&capNetRaw == 0
+		}
+	}
+	return false
 }
