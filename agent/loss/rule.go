@@ -32,7 +32,8 @@ type Path struct {
 type Verdict struct {
 	Measured bool
 	Percent  float64 // in the worse direction
-	// Link is when the node's link was first blamed, or zero if it isn't. SeenBy of its Of paths lose packets.
+	// Link is when the node's link was first blamed, or zero if it isn't. Of counts the node's paths. SeenBy counts
+	// those that lose packets.
 	Link       time.Time
 	SeenBy, Of int
 	// Suspects are the paths to the node that lose packets while neither end's link is blamed, the worst first.

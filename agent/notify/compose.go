@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// compose returns the message for a decision. changed are the records of its changes, and repeated those of the open
-// alarms that it names.
+// compose returns the message for a decision. changed has a ledger record for each subject that the message changes,
+// and repeated has one for each open alarm that the message mentions again.
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
 	st := content{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
@@ -46,7 +46,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			continue
 		}
 		o := s.view.observationOf(key)
-		_, tried := s.ledger.attempted[key] // people may have another state than r, so only a change can correct that
+		// People may have received an attempt that differs from r. Only a message about a change can correct that, not
+		// a reminder.
+		_, tried := s.ledger.attempted[key]
 		switch {
 		case r.isOneOff():
 		case st.reminder && r.hasState(o.state) && !tried && s.routesSelect(change{subject: key, observation: o}, r.Severity):
@@ -82,7 +84,8 @@ func eventsOf(records []record) []Event {
 	return events
 }
 
-// alarmOf returns the alarm that people have, or may have, for a subject. It is zero if there is none.
+// alarmOf returns the record of the open alarm about a subject, whether it was delivered or only attempted. It returns
+// the zero record if there is none.
 func (s situation) alarmOf(key subject) record {
 	if sent := s.ledger.sent[key]; sent.state() != fine {
 		return sent
@@ -93,18 +96,20 @@ func (s situation) alarmOf(key subject) record {
 	return record{}
 }
 
-// escalates reports whether an alarm must alert people although its incident is open. incident is its shared one, or "".
+// escalates reports whether an alarm must alert people again although its incident is already open, for example because
+// a warning has become critical. incident is the id of the alarm's shared incident, or "".
 func (s situation) escalates(c change, incident string) bool {
 	sent := s.ledger.sent[c.subject]
 	if sent.isAlarm() && (c.isOneOff() || c.stateRank() > sent.stateRank() || s.isNewOutage(c)) {
 		return true
 	}
-	returnsToOwn := sent.Incident != "" && incident == "" // which may still have a warning from before the cut
+	// The node's own incident may still be at the level of a warning from before the partition.
+	returnsToOwn := sent.Incident != "" && incident == ""
 	return c.event.Severity == awa.SeverityCritical && (s.wasWarning(c) || returnsToOwn)
 }
 
-// wasWarning reports whether people have, or may have, a warning about a subject. The ledger lacks what an agent has sent
-// just before it went away.
+// wasWarning reports whether the channel's last message about a subject was a warning, or may have been. The ledger
+// lacks a message that another agent sent just before that agent went offline.
 func (s situation) wasWarning(c change) bool {
 	sent, tried := s.ledger.sent[c.subject], s.ledger.attempted[c.subject]
 	mayBeReplaced := sent.isAlarm() && s.alarmMayBeEnded(c)
@@ -119,7 +124,7 @@ func (s situation) eventOf(c change) Event {
 		e = e.withWords(c.finding)
 	}
 	endsMaintenance := alarm.state() == maintained && c.state == fine
-	if alarm.isAlarm() || endsMaintenance { // it is the same problem
+	if alarm.isAlarm() || endsMaintenance { // keep the address and labels by which receivers know the alarm
 		e.Host = alarm.Host
 		e.Port = alarm.Port
 		e.Labels = alarm.Labels
@@ -128,7 +133,8 @@ func (s situation) eventOf(c change) Event {
 		}
 	}
 	endsOutage := alarm.state() != fine || e.Before != awa.Online
-	if c.state == fine && endsOutage && e.Kind != awa.EventSettled { // the watcher also counts the time that it missed
+	// Recompute the duration, because package watch also counts time in which this agent wasn't watching.
+	if c.state == fine && endsOutage && e.Kind != awa.EventSettled {
 		from, to := s.problemPeriod(c.observation, alarm)
 		e.Lasted = awa.Seconds(durationOf(from, to))
 		e.Away = 0
@@ -136,7 +142,7 @@ func (s situation) eventOf(c change) Event {
 	return e
 }
 
-// recordOf returns the record of a change that is sent with the event e.
+// recordOf returns the ledger record for a change that is sent with the event e.
 func (s situation) recordOf(c change, e Event) record {
 	r := record{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.nextStamp(c.subject, s.now)}
 	r.Occurrence = s.ledger.sent[c.subject].Occurrence
@@ -168,8 +174,8 @@ func (s situation) recordOf(c change, e Event) record {
 	return r
 }
 
-// repeatedRecord returns the record of an open alarm after a message that names it. It is newer than an end that another
-// agent may have sent meanwhile, because the receiver now takes the problem for open again.
+// repeatedRecord returns the new record of an open alarm that a message mentions again. It gets a new stamp, so that it
+// outranks a recovery that another agent may have sent meanwhile: the receiver now considers the problem open again.
 func (s situation) repeatedRecord(r record, reminder bool) record {
 	r.Stamp = s.ledger.nextStamp(r.subject(), s.now)
 	if s.isResponsible(r) {
@@ -181,9 +187,9 @@ func (s situation) repeatedRecord(r record, reminder bool) record {
 	return r
 }
 
-// problemPeriod returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
+// problemPeriod returns when the problem of an alarm began and ended. Each time is zero unless an agent saw it happen.
 func (s situation) problemPeriod(o observation, alarm record) (from, to time.Time) {
-	if alarm.Kind == "" { // there was none
+	if alarm.Kind == "" { // no alarm was sent
 		alarm.Verdict = o.worstFinding.Verdict
 		alarm.CutOff = o.worstFinding.CutOff
 	}
@@ -202,8 +208,9 @@ func (s situation) problemPeriod(o observation, alarm record) (from, to time.Tim
 	return watched.from, watched.to
 }
 
-// confirmsStart reports whether the start in an alarm is that of the present problem, which this process didn't see begin.
-// The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
+// confirmsStart reports whether the start time stored in an alarm applies to the present problem, which began before
+// this process started. Package watch must remember the same start time, and no other agent may have sent an unknown
+// message since the alarm.
 func (s situation) confirmsStart(o observation, alarm record) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worstFinding.Since).Abs() <= ledgerSyncTime
 	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm, s.now)
@@ -220,7 +227,7 @@ func durationOf(from, to time.Time) time.Duration {
 // findingOf returns the present finding of an open alarm, with the start that an agent watched.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
-	if o.isOneOff() { // the node's own agent has watched it
+	if o.isOneOff() { // the node's own agent knows when it happened
 		return f
 	}
 	if !alarm.hasState(o.state) {
@@ -235,7 +242,8 @@ func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	return f
 }
 
-// endOf returns the end of a problem for people. e is the script's event for it.
+// endOf returns what a message must tell people about a problem that has ended. e is the script's event for the same
+// change.
 func (s situation) endOf(c change, e Event) end {
 	alarm := s.alarmOf(c.subject)
 	result := end{finding: alarm.finding(), event: e, alarmWasSent: s.ledger.sent[c.subject].state() != fine}
@@ -263,8 +271,8 @@ func (s situation) endOf(c change, e Event) end {
 	return result
 }
 
-// finding returns as much of an alarm's finding as the words for its end need. The records of released versions have
-// no cause.
+// finding rebuilds enough of an alarm's finding to word its recovery message. Older releases stored no cause, so it
+// infers one for their records.
 func (r record) finding() diagnosis.Finding {
 	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
 		CutOff: r.CutOff, Redundant: r.Redundant}

@@ -12,24 +12,25 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// content is what a message has for people, before it is put into words.
+// content is what a message tells people, as data, before it is put into words.
 type content struct {
 	status   awa.ClusterStatus
 	now      time.Time
 	reminder bool
-	alarms   []diagnosis.Finding // the problems that are new or have changed, or those that a reminder is about
+	alarms   []diagnosis.Finding // new or changed problems, or in a reminder the open problems
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
 	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
 	escalated       map[subject]bool
-	warnedIncidents map[string]bool // see situation
+	warnedIncidents map[string]bool // see situation.warnedIncidents
 	incidents       incidents
-	// requiredStableTime is how long the alarms stay open after their problems, if one of those has come back.
+	// requiredStableTime is how long a recurring problem must stay away before its alarm ends. It is 0 if no alarm is
+	// recurring.
 	requiredStableTime time.Duration
-	isDrill            bool // so the nodes are healthy, and nobody is to silence them
+	isDrill            bool // the nodes are healthy, so the text must not advise silencing them
 }
 
-// Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
+// Limits on the parts of a text, in bytes. They ensure that the first problem and all counts fit into delivery.MaxBody.
 const (
 	maxLine   = 250
 	endsRoom  = 200
@@ -81,7 +82,8 @@ func (s content) text(resolved bool) delivery.Text {
 	return delivery.Text{Title: s.clusterPrefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
 }
 
-// consequences returns the lines about what follows from the alarms. isOne is set if they have one cause.
+// consequences returns the lines about other problems that the alarms cause, and about a delayed recovery. isOne is set
+// if all alarms have one cause.
 func (s content) consequences(isOne bool) (lines []string) {
 	var explained []diagnosis.Finding
 	seen := map[subject]bool{}
@@ -107,10 +109,11 @@ func (s content) consequences(isOne bool) (lines []string) {
 	return lines
 }
 
-// zone returns the time zone of the story's times. Its reader may be in another one.
+// zone returns the name of the time zone of the message's times, which the message must show because its reader may be
+// in another zone.
 func (s content) zone() string { return s.now.Format("MST") }
 
-// summary returns the story in one line. If it has nothing for people, the line names the script's events.
+// summary returns the message in one line. If the message has nothing for people, the line lists the script's events.
 func (s content) summary(events, open []Event) string {
 	problems := s.group(s.alarms)
 	if s.reminder {
@@ -143,7 +146,8 @@ func (s content) clusterPrefix() string {
 	return s.status.ClusterName + ": "
 }
 
-// group merges findings as the first line of check_awa does. A group has a start only if that is true of all its nodes.
+// group merges findings with the same cause, as the first line of check_awa does. A group keeps a start time only if
+// all its nodes failed at about that time.
 func (s content) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
 	ages := durations{}
@@ -170,8 +174,8 @@ func (s content) headline(f diagnosis.Finding) string {
 	return f.StillHeadline() + " after " + awa.Ago(s.now.Sub(f.Since))
 }
 
-// problemLines returns the lines about problems, whose first is the title: the worst few that fit into room bytes, and a
-// count of the rest.
+// problemLines returns the body lines about problems. The first problem is the message's title, so only its details are
+// added. The worst few problems that fit into room bytes follow, and then a count of the rest.
 func (s content) problemLines(problems []diagnosis.Finding, room int) (lines []string) {
 	for i, f := range problems {
 		more := []string{words.Shorten(f.FullLine(), maxLine)}
@@ -228,7 +232,7 @@ func countProblems(findings []diagnosis.Finding) (n int) {
 	return n
 }
 
-// subjectsOf counts the subjects of a group.
+// subjectsOf returns how many nodes or paths a merged finding is about, and at least 1.
 func subjectsOf(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Loss.Paths)) }
 
 // listFindings lists the findings that fit into about room bytes, and counts the problems of the rest.
@@ -241,7 +245,7 @@ func listFindings(findings []diagnosis.Finding, room int) string {
 	return withMore(text, countProblems(findings[shown:]))
 }
 
-// listEndings is like listFindings.
+// listEndings lists the recoveries that fit into about room bytes, and counts the subjects of the rest.
 func listEndings(ends []endText, room int) string {
 	lines := make([]string, min(len(ends), words.Few))
 	for i := range lines {
@@ -255,7 +259,8 @@ func listEndings(ends []endText, room int) string {
 	return withMore(text, leftOut)
 }
 
-// joinWithin joins the lines that fit into room bytes, at least a part of the first, and returns how many they are.
+// joinWithin joins as many lines as fit into room bytes, and returns their number. It always includes the first line,
+// shortened if necessary.
 func joinWithin(lines []string, room int) (text string, shown int) {
 	text = words.Shorten(lines[0], room)
 	for shown = 1; shown < len(lines) && len(text+lines[shown]) < room; shown++ {

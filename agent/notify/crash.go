@@ -14,7 +14,8 @@ func (c change) crashSubject() subject {
 	return subject{Cluster: c.Cluster, Code: awa.UnexpectedReboot, Name: c.Name}
 }
 
-// awaitsEndOfOutage reports whether news about a node waits, because people still take the node for dead or unstable.
+// awaitsEndOfOutage reports whether a one-off message about a node, such as its unexpected reboot, must wait because an
+// alarm that calls the node dead or unstable is still open.
 func (s situation) awaitsEndOfOutage(c change) bool {
 	n := s.view.Node(c.Name)
 	if n == nil {
@@ -24,7 +25,8 @@ func (s situation) awaitsEndOfOutage(c change) bool {
 	return outage.Severity == awa.SeverityCritical || outage.state() == flapping
 }
 
-// withCrashes adds the unexpected reboots of the nodes whose outages end, even if it is not this agent's turn.
+// withCrashes adds a node's unexpected reboot to the changes if they end that node's outage, so that one message has
+// both. It does so even if another agent would normally send the reboot.
 func (s situation) withCrashes(changes []change) []change {
 	isDue := map[subject]bool{}
 	for _, c := range changes {
@@ -43,7 +45,8 @@ func (s situation) withCrashes(changes []change) []change {
 	return all
 }
 
-// explainingCrash returns the finding about the unexpected reboot that explains the end of a node's problem, or nil.
+// explainingCrash returns the finding about an unexpected reboot that caused the outage which c ends, or nil if there
+// is no such reboot or it was already sent.
 func (s situation) explainingCrash(c change) *diagnosis.Finding {
 	crash := change{subject: c.crashSubject(), observation: s.view.observationOf(c.crashSubject())}
 	if c.Node == 0 || c.state != fine || !crash.isOneOff() {

@@ -9,25 +9,25 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// ledgerSyncTime is how long it can take to learn of another agent's message.
+// ledgerSyncTime is how long it can take this agent to learn that another agent has sent a message.
 const ledgerSyncTime = 15 * time.Second
 
-// situation is all that a decision depends on.
+// situation is the input of decide: everything that determines what one channel is sent next.
 type situation struct {
 	view    *view
 	ledger  ledger
 	team    team
 	options options
 	now     time.Time
-	// waiting is from the previous decision.
+	// waiting has the changes for which this agent is waiting its turn, as returned by the previous decision.
 	waiting map[subject]standbyWait
-	// warnedIncidents has the ids of the incidents for which this process may last have delivered a warning. The ledger
-	// doesn't show that if another agent sent at the same time.
+	// warnedIncidents has the ids of the incidents for which this process last delivered a warning, or may have. The
+	// ledger can lack such a warning if another agent sent a message at the same time.
 	warnedIncidents map[string]bool
-	// failedStates has the states that the last attempt failed to send, and retryAt is when the next attempt may begin.
+	// failedStates has the states that the last attempt failed to send. retryAt is when the next attempt may begin.
 	failedStates map[subject]state
 	retryAt      time.Time
-	// channelFailed is set if the channel has failed since the sweep began.
+	// channelFailed is set if an attempt on the channel has failed since the sweep began.
 	channelFailed bool
 }
 
@@ -35,8 +35,9 @@ type situation struct {
 type options struct {
 	after  time.Duration // how long a problem must last
 	repeat time.Duration // the time between reminders, 0 for none
-	routes Routes        // which alarms it gets
-	// noDeputies is set if an agent that fails can't ask others to deliver, so the next agent steps in.
+	routes Routes        // which alarms the channel gets
+	// noDeputies is set if an agent that fails to deliver can't ask other agents to deliver for it. The next agent in
+	// turn then sends the message itself.
 	noDeputies bool
 }
 
@@ -49,7 +50,7 @@ const (
 	mustRemind reason = "reminder"
 )
 
-// The reasons for none.
+// The reasons for sending no message.
 const (
 	upToDate    reason = "up to date"
 	unconfirmed reason = "a change has not lasted long enough"
@@ -61,7 +62,8 @@ const (
 // decision is the result of decide.
 type decision struct {
 	reason reason
-	// changes are the subjects to send, sorted. They are under one cluster name. leftOut counts those for the next message.
+	// changes are the subjects to send, sorted. They all belong to one cluster name. leftOut counts the changes that
+	// must wait for the next message.
 	changes []change
 	leftOut int
 	waiting map[subject]standbyWait
@@ -73,7 +75,7 @@ func (d decision) mustSend() bool { return d.reason == hasChanged || d.reason ==
 type change struct {
 	subject
 	observation
-	// maybeSent is set if people may have been told already.
+	// maybeSent is set if a failed attempt or another agent may have delivered this change already.
 	maybeSent bool
 }
 
@@ -139,7 +141,7 @@ func (s situation) dueChanges(changes []change, d *decision) (dueChanges []chang
 	return dueChanges
 }
 
-// subjects returns those that the view or the ledger has, in order.
+// subjects returns, in order, each subject that is being observed, has an open alarm, or has an undelivered attempt.
 func (s situation) subjects() []subject {
 	all := slices.Collect(maps.Keys(s.view.subjects))
 	all = slices.AppendSeq(all, maps.Keys(s.ledger.attempted))
@@ -152,7 +154,8 @@ func (s situation) subjects() []subject {
 	return slices.Compact(all)
 }
 
-// compare reports whether this agent has something to send about a subject.
+// compare compares a subject's present state with what the channel was last told. differs is true if this agent should
+// send the change c.
 func (s situation) compare(key subject) (c change, differs bool) {
 	c = change{subject: key, observation: s.view.observationOf(key)}
 	sent := s.ledger.sent[key]
@@ -169,7 +172,9 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case c.hasOccurrence():
 		isTask := !s.team.sendsOnlyOwnAlarms || s.wasLastSender(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
-	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent must step in
+	// The agent that sent an alarm also updates and ends it. This agent steps in only if that sender misses something
+	// worse.
+	case isOpen && s.team.hasRunningSender(sent):
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.isReminderOverdue(sent))
 		return c, stepsIn && c.state.isProblem() && !s.team.sendsOnlyOwnAlarms
@@ -187,10 +192,11 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	return c, s.team.onDuty() && s.isWorthSending(c)
 }
 
-// isUnsent reports whether the channel has not been sent the occurrence of a change.
+// isUnsent reports whether the channel has not been told yet about the one-off event of a change, such as a particular
+// crash.
 func (s situation) isUnsent(c change) bool {
 	sent := s.ledger.sent[c.subject]
-	if sent.Occurrence == nil { // released versions store only some
+	if sent.Occurrence == nil { // older releases don't store every occurrence
 		return !sent.isAlarm() || c.finding.Since.After(time.UnixMilli(sent.Stamp))
 	}
 	return c.finding.Occurrence.Follows(*sent.Occurrence)
@@ -202,8 +208,8 @@ func (s situation) othersMayHaveSent(c change) bool {
 	return s.team.leaderHasNoLedger || s.lostSenderMayHaveAlarmed(c) || (sent.state() != fine && s.team.leftWhileSending(sent))
 }
 
-// isRouted reports whether the channel gets a change of a subject that has no alarm there. For an end, the alarm that
-// another agent may have sent decides.
+// isRouted reports whether the channel's routes select a change whose subject has no open alarm. A recovery is routed
+// by the severity of the alarm that another agent may have sent.
 func (s situation) isRouted(c change) bool {
 	severity := c.event.Severity
 	if c.state == fine && s.lostSenderMayHaveAlarmed(c) {
@@ -212,8 +218,8 @@ func (s situation) isRouted(c change) bool {
 	return s.routesSelect(c, severity)
 }
 
-// routesSelect reports whether the channel's routes select a change at a severity: by its node, by the other end of its
-// path, or by a node whose problem it explains.
+// routesSelect reports whether the channel's routes select a change with the given severity. A route can match the
+// change's node, the other end of its path, or a node whose problem the change explains.
 func (s situation) routesSelect(c change, severity awa.Severity) bool {
 	routes := s.options.routes
 	isSelected := func(f diagnosis.Finding) bool {
@@ -225,28 +231,30 @@ func (s situation) routesSelect(c change, severity awa.Severity) bool {
 		return true
 	case n != nil:
 		return routes.Select(&n.Node, severity)
-	case c.Node != 0 && len(c.finding.Nodes) > 0: // it has left the list
+	case c.Node != 0 && len(c.finding.Nodes) > 0: // the node was removed from the list
 		return routes.Select(&c.finding.Nodes[0], severity)
 	}
 	return routes.Select(nil, severity)
 }
 
-// canJudge reports whether the view has anything to say against the ledger.
+// canJudge reports whether the latest sweep shows a subject's state reliably enough to correct the ledger. It doesn't
+// if the state is undecided, or if the ledger's record is newer than the sweep.
 func (s situation) canJudge(c change) bool {
-	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.channelFailed // it would arrive once it is untrue
+	// A message that this channel fails could only arrive after the channel works again.
+	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.channelFailed
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
 	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached
 	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOwnTrouble && !isOwnAbsence
 }
 
-// recordIsNewer reports whether this agent has learned a subject's record since the sweep began.
+// recordIsNewer reports whether this agent sent or fetched a subject's ledger record after the latest sweep began.
 func (s situation) recordIsNewer(key subject) bool {
 	return !s.ledger.sent[key].learnedAt.Before(s.view.SweptAt)
 }
 
-// lostSenderMayHaveAlarmed reports whether an agent that has gone away may have sent an alarm for the subject's latest
-// problem.
+// lostSenderMayHaveAlarmed reports whether another agent may have sent an alarm for the subject's latest problem, and
+// gone offline before this agent could learn of that alarm.
 func (s situation) lostSenderMayHaveAlarmed(c change) bool {
 	until := s.now
 	if !c.state.isProblem() {
@@ -255,20 +263,22 @@ func (s situation) lostSenderMayHaveAlarmed(c change) bool {
 	return c.problemStreak.sweeps > 0 && s.isUnrecorded(c) && s.team.senderLeftBetween(c.problemStreak.since, until, c.Name)
 }
 
-// alarmMayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has
-// ended.
+// alarmMayBeEnded reports whether the ledger's open alarm may belong to an earlier problem. Another agent may have sent
+// its recovery, and gone offline before this agent could learn of that.
 func (s situation) alarmMayBeEnded(c change) bool {
 	learnedBy := c.problemStreak.since.Add(ledgerSyncTime)
 	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
 }
 
-// isUnrecorded reports whether the subject's latest problem began after its record.
+// isUnrecorded reports whether the subject's latest problem began after this agent last updated the subject's ledger
+// record.
 func (s situation) isUnrecorded(c change) bool {
 	return s.ledger.sent[c.subject].learnedAt.Before(c.problemStreak.since)
 }
 
-// isWorthSending reports whether people want to hear of a subject that is neither a problem now nor has an alarm. Each agent
-// sees a different past, so only the one on duty asks.
+// isWorthSending reports whether to send a subject that has no problem now and no open alarm: it is flapping, it is
+// back from a reboot, or an offline agent may have raised an alarm about it. Each agent has seen a different past, so
+// only the agent on duty calls this.
 func (s situation) isWorthSending(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
@@ -277,8 +287,8 @@ func (s situation) isWorthSending(c change) bool {
 	return isRecent && (s.mayHaveOpenAlarm(c) || (c.hasPlannedReturn && s.isUnrecorded(c)))
 }
 
-// mayHaveOpenAlarm is like lostSenderMayHaveAlarmed for a problem that is over, which must have lasted long enough for
-// an alarm.
+// mayHaveOpenAlarm reports whether an agent that has since gone offline may have sent an alarm for a problem that is
+// now over. The problem must have lasted long enough for an alarm.
 func (s situation) mayHaveOpenAlarm(c change) bool {
 	hold := max(s.options.after, c.worstFinding.Cause.Policy().Hold)
 	if hold == 0 && c.worstFinding.IsOutage() {
@@ -288,7 +298,7 @@ func (s situation) mayHaveOpenAlarm(c change) bool {
 	return wasNearlyDue && s.lostSenderMayHaveAlarmed(c)
 }
 
-// wasLastSender reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
+// wasLastSender reports whether this agent sent the open alarm about a subject, or has an undelivered attempt about it.
 func (s situation) wasLastSender(key subject) bool {
 	_, tried := s.ledger.attempted[key]
 	sent := s.ledger.sent[key]
@@ -302,15 +312,17 @@ func (s situation) isResponsible(r record) bool {
 	return r.By == s.team.own || inherits
 }
 
-// listsAsOpen reports whether this agent lists an alarm as open. Another agent may have ended it without this one
-// knowing, so it must see the same, or be responsible for the alarm and not cut off. It never lists itself as away.
+// listsAsOpen reports whether this agent's messages list an alarm as still open. Another agent may have ended the alarm
+// without this agent knowing. So this agent must still see the problem, or be responsible for the alarm and not cut
+// off. It never lists its own node as offline.
 func (s situation) listsAsOpen(r record) bool {
 	isOwnAbsence := r.Verdict != "" && r.Node == s.view.Agent
 	inCharge := s.isResponsible(r) && !s.view.Partition.Exists() && !isOwnAbsence
 	return inCharge || r.hasState(s.view.observationOf(r.subject()).state)
 }
 
-// reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
+// reminderIsDue reports whether an open alarm that this agent is responsible for has gone a whole repeat interval
+// without a reminder. A mention in another message doesn't count as a reminder.
 func (s situation) reminderIsDue() bool {
 	if s.options.repeat == 0 || s.view.sweeps < minSweeps {
 		return false
@@ -329,13 +341,14 @@ func (s situation) reminderIsDue() bool {
 	return false
 }
 
-// isReminderOverdue reports whether an alarm's reminder is overdue. That happens when its sender no longer sees the problem.
+// isReminderOverdue reports whether the sender of an alarm has failed to repeat it in time. That happens when the
+// sender no longer sees the problem.
 func (s situation) isReminderOverdue(r record) bool {
 	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+ledgerSyncTime
 }
 
-// firstBatch returns the changes for one message, and counts the rest. A message has one cluster name, and the
-// problems under an old name end first. If there are too many, the worst go first.
+// firstBatch returns the changes that fit into one message, and counts the rest. A message has only one cluster name,
+// so after a rename, problems under the old name are ended first. If there are too many changes, the worst go first.
 func firstBatch(changes []change, clusterName string) (batch []change, leftOut int) {
 	if i := slices.IndexFunc(changes, func(c change) bool { return c.Cluster != clusterName }); i >= 0 {
 		oldName := changes[i].Cluster

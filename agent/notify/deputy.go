@@ -17,7 +17,8 @@ import (
 // agent that was slow to fail.
 
 const (
-	// maxDeputies is how many agents one attempt asks. The next attempt continues with the following agents.
+	// maxDeputies is how many other agents one attempt asks to deliver a message. The next attempt continues with the
+	// following agents.
 	maxDeputies = 5
 	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
 	askWithin = delivery.MaxSend + 3*time.Second
@@ -70,8 +71,9 @@ func textOf(n awa.Notice) delivery.Text {
 	return delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident, Escalates: n.Escalates}
 }
 
-// deputiesFor returns the other online agents, without those that are known to lack the notice's channel. It also
-// leaves out released agents for an incident, because they would open a new one for each text.
+// deputiesFor returns the online agents that can be asked to deliver a notice. It leaves out agents that are known to
+// lack the notice's channel. For an incident it also leaves out older releases, which would open a new incident for
+// each text.
 func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
@@ -84,20 +86,21 @@ func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
 	return all
 }
 
-// mayDeliver reports whether an agent's last answer, which may be nil, leaves open that it can send a notice.
+// mayDeliver reports whether an agent may be able to deliver a notice, judging by its last ping answer. If self is nil,
+// it returns true.
 func mayDeliver(self *awa.Self, notice awa.Notice) bool {
 	if self == nil {
 		return true
 	}
-	if self.Channels == nil { // released agents don't list their channels
+	if self.Channels == nil { // older releases don't list their channels
 		return notice.Incident == ""
 	}
 	_, has := channelOf(self, notice.To)
 	return has
 }
 
-// admitNotice counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
-// not configured, and reports whether the message is within the rate limit.
+// admitNotice counts a message that another agent asks this agent to deliver. It returns the sender for the URL with
+// the given id, or nil if that URL is not configured, and reports whether the message is within the rate limit.
 func (d *Dispatcher) admitNotice(id string) (send sender, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

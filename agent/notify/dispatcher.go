@@ -23,7 +23,7 @@ type Agent struct {
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
 	// Fetch returns what Dispatcher.EncodedLedger returns on the agent at addr.
 	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
-	// Clock is the clock of the sweeps.
+	// Clock must be the same clock that the sweeps use for their times.
 	Clock func() time.Time
 	Log   *slog.Logger
 }
@@ -32,24 +32,24 @@ type Agent struct {
 // It is safe for concurrent use.
 type Dispatcher struct {
 	agent            Agent
-	sweepSignal      chan struct{}   // holds a token when there was a sweep
-	nextDeputy       atomic.Uint32   // which of the other agents is asked first
+	sweepSignal      chan struct{}   // holds a token after a sweep, until Run handles it
+	nextDeputy       atomic.Uint32   // index of the agent that is asked first to deliver a message
 	deputyLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
 
-	trackerMu sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
+	trackerMu sync.Mutex // separate from mu, so that ping answers don't wait for the tracker
 	tracker   *tracker
 
 	mu            sync.Mutex
-	notifiers     []*notifier       // the script first; not modified
+	notifiers     []*notifier       // the script's notifier first; the slice is replaced, never modified
 	senders       map[string]sender // by the id of the URL
 	hasURLs       bool
 	heartbeat     delivery.URL
-	view          *view // the latest; nil before the first sweep
+	view          *view // the view after the latest sweep; nil before the first sweep
 	answers       answers
-	channelCounts map[string]int // see awa.Channel.Others, by id
+	channelCounts map[string]int // how many other agents have each channel, by id
 	lastBeat      time.Time      // when the last heartbeat was due
 	beatFails     beatFailures
-	notices       int // sent for other agents since noticesSince
+	notices       int // messages delivered for other agents since noticesSince
 	noticesSince  time.Time
 }
 
@@ -67,12 +67,12 @@ type Channel struct {
 	To     Receiver
 	After  time.Duration // how long a problem must last
 	Repeat time.Duration // the time between reminders, 0 for none
-	Routes Routes        // which alarms it gets
+	Routes Routes        // which alarms the channel gets
 	// IsScript is set for on_event, which no other agent can run in this agent's place.
 	IsScript bool
 }
 
-// releasedKey returns where released versions store the channel's open problems.
+// releasedKey returns the storage key under which older releases kept the channel's open problems.
 func (c Channel) releasedKey() string {
 	if c.IsScript {
 		return ""
@@ -108,7 +108,7 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	d.setHeartbeat(heartbeat)
 }
 
-// SetChannels is like Set for any Receivers. A channel that remains keeps its ledger.
+// SetChannels replaces all channels, like Set, but accepts any Receiver. A channel whose id remains keeps its ledger.
 func (d *Dispatcher) SetChannels(channels []Channel) {
 	var notifiers []*notifier
 	for _, c := range channels {
@@ -145,7 +145,7 @@ func (d *Dispatcher) latest() (*view, answers) {
 	return d.view, d.answers
 }
 
-// AddEvents records the watcher's events, which supply the details of later messages. It does not block.
+// AddEvents records the events of package watch, which supply the details of later messages. It does not block.
 func (d *Dispatcher) AddEvents(events []awa.Event) {
 	d.trackerMu.Lock()
 	defer d.trackerMu.Unlock()
@@ -198,7 +198,8 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 	if !heartbeat.IsZero() {
 		self.Channels = append(self.Channels, awa.Channel{ID: heartbeat.ID()})
 	}
-	self.Channels = self.Channels[:min(len(self.Channels), awa.MaxChannels)] // each agent serves any further ones itself
+	// Other agents don't learn of the channels beyond the limit, so each agent sends to those by itself.
+	self.Channels = self.Channels[:min(len(self.Channels), awa.MaxChannels)]
 	for i := range self.Channels {
 		self.Channels[i].Others = others[self.Channels[i].ID]
 	}
@@ -210,7 +211,8 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 // Trouble returns the error of the first channel that has failed for a while, or "".
 func (d *Dispatcher) Trouble() string { return cmp.Or(d.messageTrouble(), d.beatTrouble()) }
 
-// messageTrouble is like Trouble, without the heartbeat.
+// messageTrouble returns the error of the first channel that has failed for a while, or "". It ignores the heartbeat
+// URL.
 func (d *Dispatcher) messageTrouble() string {
 	for _, n := range d.allNotifiers() {
 		if _, why, _ := n.status(); why != "" {
@@ -220,7 +222,8 @@ func (d *Dispatcher) messageTrouble() string {
 	return ""
 }
 
-// EncodedLedger returns the JSON of what a channel was sent, for other agents that have it. ok is false for an unknown id.
+// EncodedLedger returns a channel's ledger as JSON, for other agents that have the channel. ok is false for an unknown
+// id.
 func (d *Dispatcher) EncodedLedger(id string) (ledger []byte, ok bool) {
 	n := d.notifier(id)
 	if n == nil {

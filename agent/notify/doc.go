@@ -22,7 +22,7 @@
 //
 // The leader is on duty for a channel that it has, and otherwise the online agent with the lowest id that has it. That
 // agent sends at once. Any other agent sends what it still sees unsent some 5 to 25 s later, so a problem that the agent
-// on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is away, by the agent on duty.
+// on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is offline, by the agent on duty.
 //
 // An outbound-only agent comes last, and nobody learns what it has sent. If no other agent with the channel runs, each such
 // agent therefore sends for itself.

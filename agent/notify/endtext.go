@@ -10,36 +10,37 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// end is the end of one subject's problem.
+// end describes a problem that has ended, with the facts that its recovery message needs.
 type end struct {
 	// finding is the problem that has ended.
 	finding diagnosis.Finding
 	event   Event
 	// lasted is 0 unless an agent has watched the problem from start to end.
 	lasted time.Duration
-	// alarmWasSent is set if the alarm was sent. isRoutine is set if no alarm was due, or another agent has reported it.
+	// alarmWasSent is set if people got an alarm about the problem. isRoutine is set if no alarm was due, or if another
+	// agent has already reported the problem.
 	alarmWasSent, isRoutine bool
-	// isStable is set if the problem kept coming back, and this agent has seen that stop.
+	// isStable is set if the problem kept coming back, and this agent has seen it stay away long enough.
 	isStable bool
-	// crash is a finding that people get in place of the end, or nil.
+	// crash is the unexpected reboot that people are told about instead of a plain recovery, or nil.
 	crash *diagnosis.Finding
 	// maintainedNode is the node whose maintenance ends the alarm, which may be either end of a path.
 	maintainedNode string
 }
 
-// endKind is the way in which people are told of an end.
+// endKind selects the wording for a problem that has ended.
 type endKind int
 
-// The kinds, in the order in which they are told.
+// The kinds of wording, in the order in which they appear in a message.
 const (
-	asCrash       endKind = iota // see end.news
+	asCrash       endKind = iota // the node has rebooted unexpectedly; see end.crash
 	asRecovery                   // the problem of an alarm is over
 	asPastProblem                // a problem is over whose alarm may not have arrived
-	asNodeState                  // the words are about the node, whatever its problem was
-	scriptOnly                   // only the script gets it
+	asNodeState                  // only the node's state is named, such as "is online"
+	scriptOnly                   // people are told nothing, and only the script gets an event
 )
 
-// kind returns how to tell an end. sender is this agent.
+// kind returns which wording the end of a problem gets. sender is this agent's name.
 func (e end) kind(sender string) endKind {
 	f := e.finding
 	isOwnView := f.CutOff != "" || f.Verdict == awa.Unreachable
@@ -58,12 +59,13 @@ func (e end) kind(sender string) endKind {
 	return asPastProblem
 }
 
-// restarted reports whether the node's agent is a new process, which shows that it was really away.
+// restarted reports whether the node's agent is a new process, which proves that the node was really down.
 func (e end) restarted() bool {
 	return e.event.Kind == awa.EventRestarted || e.event.Kind == awa.EventRebooted
 }
 
-// findingForWording returns the finding whose words fit the end. They claim no more than this agent knows.
+// findingForWording returns the finding from which the recovery message is worded. It weakens the cause so that the
+// message claims no more than this agent knows.
 func (e end) findingForWording() diagnosis.Finding {
 	f := e.finding
 	mayHaveRun := f.CutOff != "" && f.Verdict != "" && !e.restarted()
@@ -73,7 +75,7 @@ func (e end) findingForWording() diagnosis.Finding {
 	case e.isStable && f.Cause == diagnosis.CheckFails:
 		f.Cause = diagnosis.CheckFlapping
 	case mayHaveRun && e.alarmWasSent:
-		f.Cause = diagnosis.Blocked // its end has the alarm's subject: the node is reachable again
+		f.Cause = diagnosis.Blocked // worded as "reachable again", which matches the alarm
 	case mayHaveRun:
 		f.Cause = diagnosis.Unreachable
 	case f.Cause == diagnosis.CheckFlapping && !e.isStable:
@@ -88,15 +90,15 @@ func (e end) findingForWording() diagnosis.Finding {
 	return f
 }
 
-// endText is one or more ends in words.
+// endText is the wording for one or more problems that ended in the same way.
 type endText struct {
 	headline string
-	details  []string // the lines below the headline, if that is the title
-	line     string   // all in one line
+	details  []string // the lines below the headline, if the headline is the message's title
+	line     string   // the short form, for a list
 	subjects int
 }
 
-// endings returns the story's ends in words, with those that end alike merged.
+// endings returns the texts for the message's ended problems. Problems that ended in the same way share one text.
 func (s content) endings() []endText {
 	byKind := map[endKind][]end{}
 	for _, e := range s.ends {
@@ -125,14 +127,15 @@ func (s content) recoveries(ends []end, kind endKind) (all []endText) {
 	return all
 }
 
-// durations has how long the problems of single findings lasted, or 0 if that is unknown.
+// durations has how long each subject's problem lasted, or 0 if that is unknown.
 type durations map[subject]time.Duration
 
 func (d durations) set(f diagnosis.Finding, lasted time.Duration) {
 	d[subject{Code: f.Code, Name: f.Name()}] = lasted
 }
 
-// common returns a duration that describes a whole group, or 0 if one is unknown or they differ too much.
+// common returns one duration that is true of all nodes in a group of findings. It returns 0 if a node's duration is
+// unknown, or if the durations differ too much.
 func (d durations) common(group diagnosis.Finding) time.Duration {
 	shortest := d[subject{Code: group.Code, Name: group.Name()}]
 	longest := shortest
@@ -147,7 +150,7 @@ func (d durations) common(group diagnosis.Finding) time.Duration {
 	return (shortest + longest) / 2
 }
 
-// nodeWords returns what an end of the kind asNodeState says about one node, and about several.
+// nodeWords returns the predicate for an end of the kind asNodeState, such as "is online", in singular and plural.
 func (e end) nodeWords() [2]string {
 	switch {
 	case e.event.Kind == awa.EventMaintenance:
@@ -177,8 +180,8 @@ func nodesEndings(ends []end) (all []endText) {
 	return all
 }
 
-// crashEndings returns the recoveries of crashed nodes whose crash is not an alarm in this message, as on a channel
-// that gets no warnings.
+// crashEndings returns the texts for outages that ended with an unexpected reboot. It skips a node whose reboot is
+// already an alarm in this message. The texts are needed on a channel that gets no warnings.
 func (s content) crashEndings(ends []end) (all []endText) {
 	isAlarm := map[string]bool{}
 	for _, f := range s.alarms {

@@ -29,14 +29,15 @@ type Event struct {
 	Announced bool `json:"announced,omitempty"`
 }
 
-// renamed is the Why of the event that ends a problem under an old name.
+// renamed is the Why of the event that closes an alarm because its node or cluster has a new name.
 const renamed = "it was renamed"
 
-// alarmEvent returns the event that raises a finding. n is the status of its node, and last the watcher's latest event
-// about a node that is the subject. since is when the state was first seen.
+// alarmEvent returns the script's event that raises a finding. n is the status of the finding's node. last is the
+// latest event of package watch about that node, if the node itself is the subject. since is when the state was first
+// seen.
 func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	e := Event{Severity: f.Severity}
-	if f.Cause.Policy().Once { // a second one can follow without a sweep in between
+	if f.Cause.Policy().Once { // a second occurrence can follow without a sweep in between
 		since = f.Since
 	}
 	switch {
@@ -76,7 +77,8 @@ func (e Event) withWords(f diagnosis.Finding) Event {
 	return e
 }
 
-// nodeEvent returns an event for a node's present status: last, the watcher's latest event, if that still describes it.
+// nodeEvent returns the script's event for a node's present status. It reuses last, the latest event of package watch
+// about the node, if that still describes the status.
 func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	online := n.Verdict == awa.Online
 	isCurrent := last.Verdict == n.Verdict && !last.At.Before(n.Since)
@@ -98,14 +100,15 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	return e
 }
 
-// maintenanceEvent returns the event that closes the problem of e for the time of a maintenance.
+// maintenanceEvent returns the event that closes the alarm of e because its node is now under maintenance.
 func maintenanceEvent(e Event, at time.Time) Event {
 	e.Event = awa.Event{At: inMilliseconds(at), Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 	e.Severity = awa.SeverityOK
 	return e
 }
 
-// endEvent returns the event for a subject that is fine or gone. last is as in alarmEvent.
+// endEvent returns the script's event for a subject whose problem has ended, or that no longer exists. last is the
+// latest event of package watch about the subject's node.
 func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
 	e := Event{Severity: awa.SeverityOK, Peer: key.Peer,
 		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.Node, Code: key.Code, Node: key.Name}}

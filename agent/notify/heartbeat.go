@@ -13,11 +13,12 @@ import (
 // beatEvery is how often the agent on duty calls the heartbeat URL.
 const beatEvery = time.Minute
 
-// heartbeatFailureLimit is how many calls in a row must fail before that becomes a health code.
+// heartbeatFailureLimit is how many calls of the heartbeat URL must fail in a row before the agent reports a health
+// code.
 const heartbeatFailureLimit = 3
 
-// beatFailures are the calls that have failed in a row, while this agent was on duty. They don't make the channel
-// awa.ChannelFailing, because that stops the calls of all agents.
+// beatFailures counts the calls of the heartbeat URL that have failed in a row while this agent was on duty. They don't
+// mark the channel as awa.ChannelFailing, because that would stop the heartbeat on all agents.
 type beatFailures struct {
 	count int
 	last  error
@@ -49,7 +50,8 @@ func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	return url, due
 }
 
-// setHeartbeat sets the heartbeat URL. A new or failing one is called after the next sweep. The caller holds d.mu.
+// setHeartbeat sets the heartbeat URL. If the URL is new or was failing, it is called after the next sweep. The caller
+// holds d.mu.
 func (d *Dispatcher) setHeartbeat(url delivery.URL) {
 	isNew := url.ID() != d.heartbeat.ID()
 	if isNew || d.beatFails.count > 0 {
@@ -71,8 +73,8 @@ func (d *Dispatcher) beatTrouble() string {
 	return "heartbeat_url " + d.beatFails.last.Error()
 }
 
-// anyChannelFails reports whether an agent has messages that it fails to deliver. It may serve a channel that this agent
-// lacks.
+// anyChannelFails reports whether any online agent fails to deliver its messages. That agent may serve a channel that
+// this agent doesn't have.
 func anyChannelFails(v *view) bool {
 	fails := func(c awa.Channel) bool { return c.State == awa.ChannelFailing }
 	return slices.ContainsFunc(v.Nodes, func(n awa.NodeStatus) bool {
@@ -84,7 +86,7 @@ func anyChannelFails(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const successText = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx, d.agent.Dial)
-	isRefused := errors.Is(err, delivery.ErrUnknownCheck) // a released agent would take that answer for a success
+	isRefused := errors.Is(err, delivery.ErrUnknownCheck) // an older release would take that answer for a success
 	if err != nil && !isRefused && ctx.Err() == nil {
 		if d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText) == nil {
 			err = nil
@@ -100,7 +102,7 @@ func (d *Dispatcher) recordBeat(url delivery.URL, err error) (isFirst bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case url.ID() != d.heartbeat.ID(): // it was replaced during the call
+	case url.ID() != d.heartbeat.ID(): // the URL was replaced during the call
 	case err == nil:
 		d.beatFails = beatFailures{}
 	default:

@@ -14,13 +14,15 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// textPart is one text of a message. A service with incidents gets one for each incident, and other services one in all.
+// textPart is one text of a message. A service with incidents gets one text for each incident, and any other service
+// gets a single text.
 type textPart struct {
 	id   partID
 	text delivery.Text
 }
 
-// partID is the same for the texts that tell the same state of the same problem. It is zero for a whole message.
+// partID identifies a text across retries: it is equal for texts about the same state of the same incident. It is zero
+// for a text that is a whole message.
 type partID struct {
 	incident string
 	severity awa.Severity
@@ -69,7 +71,7 @@ func (s content) incidentParts(resolved bool) (parts []textPart) {
 	return parts
 }
 
-// warnedAfter returns situation.warned after an attempt to send the story.
+// warnedAfter returns the new value of situation.warnedIncidents after an attempt to send this content.
 func (s content) warnedAfter(wasDelivered bool) map[string]bool {
 	warned := map[string]bool{}
 	maps.Copy(warned, s.warnedIncidents)
@@ -107,7 +109,8 @@ func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
 	s.open = nil
 	text := s.text(false)
 	text.Incident = id
-	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) { // a warning about its agent doesn't lower it
+	// A shared incident stays critical, even if the agent whose id it has only gets a warning.
+	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) {
 		text.Severity = awa.SeverityCritical
 	}
 	turnsCritical := s.warnedIncidents[id] && text.Severity == awa.SeverityCritical
@@ -115,7 +118,8 @@ func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
 	return textPart{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }
 
-// closingPart returns the part that closes an incident, even if people would not be told of its ends.
+// closingPart returns the text that closes an incident. If none of the ends would be told to people, it uses a generic
+// title, because the incident must be closed anyway.
 func (s content) closingPart(id string, ends []end) textPart {
 	s.alarms = nil
 	s.ends = ends
@@ -139,7 +143,8 @@ func incidentOf(cluster string, key subject) string {
 	return "awa-" + hex.EncodeToString(sum[:16])
 }
 
-// sharedIncidents returns the id of the shared incident for those changes that have one.
+// sharedIncidents returns, for each alarm about a node behind a partition, the id of the incident that those alarms
+// share.
 func (s situation) sharedIncidents(changes []change) map[subject]string {
 	shared := map[subject]string{}
 	var missing []subject
@@ -163,7 +168,8 @@ func (s situation) sharedIncidents(changes []change) map[subject]string {
 	return shared
 }
 
-// incidents returns the shared incidents that the end of an alarm must close, or that an end has dealt with.
+// incidents returns the ids of the shared incidents that contain the record's subject. The recovery of an alarm must
+// close them.
 func (r record) incidents() []string {
 	if r.Incident == "" {
 		return r.AlsoIn
@@ -171,7 +177,7 @@ func (r record) incidents() []string {
 	return append([]string{r.Incident}, r.AlsoIn...)
 }
 
-// incidentsOf returns the shared incidents that the alarms about a subject have opened, or may have.
+// incidentsOf returns the ids of the shared incidents that a subject's delivered or attempted alarm is part of.
 func (s situation) incidentsOf(key subject) (ids []string) {
 	for _, r := range []record{s.ledger.sent[key], s.ledger.attempted[key]} {
 		if r.state() != fine {
@@ -188,9 +194,9 @@ func (r record) withOtherIncidents(ids []string) record {
 	return r
 }
 
-// withOrphanedIncidents returns the ledger after a merge, which may have replaced all alarms of an incident that the
-// sender of their ends didn't know of. One of them then counts as tried, so that its end is sent again and closes the
-// incident.
+// withOrphanedIncidents finds incidents that a merge of ledgers has left open for good: another agent has ended all
+// their alarms without knowing the incident. It marks one alarm of each as attempted, so that this agent sends its
+// recovery again and closes the incident. before is the ledger from before the merge.
 func (l ledger) withOrphanedIncidents(before ledger, now time.Time) ledger {
 	isKnown := map[string]bool{}
 	for key, r := range l.sent {
@@ -210,11 +216,11 @@ func (l ledger) withOrphanedIncidents(before ledger, now time.Time) ledger {
 	return l
 }
 
-// incidents is what a message does to the shared incidents.
+// incidents describes the state of the shared incidents after a message.
 type incidents struct {
-	shared   map[subject]string // the ids, for the alarms that remain open
+	shared   map[subject]string // the shared incident of each alarm that remains open
 	isOpen   map[string]bool    // includes single alarms, because a shared incident reuses an agent's id
-	hasGrown map[string]bool    // it was open, and has got more nodes
+	hasGrown map[string]bool    // the incident was already open, and the message adds nodes to it
 	ended    []string
 }
 

@@ -19,31 +19,33 @@ const (
 	// minPause and maxPause bound the backoff after failed attempts.
 	minPause = 10 * time.Second
 	maxPause = 5 * time.Minute
-	// failureWarnsAfter is how long a channel must fail before that becomes a health code.
+	// failureWarnsAfter is how long a channel must keep failing before the agent reports a health code.
 	failureWarnsAfter = 20 * time.Second
-	// stuckAfter is how long an attempt must be under way before that becomes a health code.
+	// stuckAfter is how long one delivery attempt may be under way before the agent reports a health code.
 	stuckAfter = 45 * time.Second
-	// maxSweepAge is how long after a sweep a message may describe it.
+	// maxSweepAge is how old a sweep's results may be when a message describes them.
 	maxSweepAge = 10 * time.Second
 	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
 	maxMessages = 3
 )
 
-// notifier serves one channel: it keeps its ledger, and sends what decide says. It is safe for concurrent use.
+// notifier serves one channel: it keeps the channel's ledger, and sends the messages that decide asks for. It is safe
+// for concurrent use.
 type notifier struct {
 	id    string
 	agent Agent
-	// latest returns the latest view, and the answers of the other agents up to then.
+	// latest returns the view after the latest sweep, and each other agent's last ping answer.
 	latest func() (*view, answers)
 
-	queued atomic.Bool // a call of send waits for running
+	queued atomic.Bool // a call of send is waiting for the running call to end
 
 	running         chan struct{} // holds a token during send, and guards the next fields
 	waiting         map[subject]standbyWait
-	warnedIncidents map[string]bool // see situation
+	warnedIncidents map[string]bool // see situation.warnedIncidents
 	mergedDigests   map[string]bool // the digests of other agents' ledgers that were merged
 	reach           reachCheck
-	// isLedgerConfirmed is set once a teammate has had the same ledger as this process.
+	// isLedgerConfirmed is set once another agent with the channel has had the same ledger as this process, so that no
+	// message from before this agent's start is missing.
 	isLedgerConfirmed bool
 	// maybeRepeated has the open alarms that this agent may have raised again without the other agents' knowledge.
 	// That happens if a failed attempt was delivered after all, or if this agent is outbound-only.
@@ -53,17 +55,18 @@ type notifier struct {
 	destination  Receiver
 	options      options
 	ledger       ledger
-	digest       string       // of ledger
+	digest       string       // the hash of ledger
 	sendingSince time.Time    // when the attempt under way began; zero if there is none
-	unusable     channelError // by Receiver.Check
-	failing      channelError // by Receiver.Deliver
+	unusable     channelError // the last error of Receiver.Check
+	failing      channelError // the last error of Receiver.Deliver
 	failedAt     time.Time
-	failedStates map[subject]state // see situation
+	failedStates map[subject]state // see situation.failedStates
 	retryAt      time.Time
-	pause        time.Duration // after the next failure
+	pause        time.Duration // the backoff to apply after the next failure
 }
 
-// channelError is an error, and since when there has been one. It is zero while all is well.
+// channelError is a channel's current error, and since when the channel has been failing. It is zero while the channel
+// works.
 type channelError struct {
 	since time.Time
 	text  string
@@ -71,13 +74,13 @@ type channelError struct {
 
 // reachCheck is the result of Receiver.Reach while this agent may be cut off.
 type reachCheck struct {
-	began   time.Time // the first failed attempt
+	began   time.Time // when the first failed attempt began
 	err     error
-	reached time.Time // sweeps that begin after this can be described
+	reached time.Time // messages may describe the sweeps that begin after this time
 }
 
-// newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
-// the channel's open problems.
+// newNotifier returns the notifier of a channel. Call configure before send. releasedKey is the storage key under which
+// older releases kept the channel's open problems.
 func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
 	n := &notifier{id: id, agent: agent, latest: latest, running: make(chan struct{}, 1)}
 	if err := n.loadLedger(releasedKey); err != nil {
@@ -106,7 +109,8 @@ func (n *notifier) resetBackoff() {
 	n.pause = minPause
 }
 
-// recordTrouble records the result of a check or an attempt that began at a time. The caller holds n.mu.
+// recordTrouble stores err in t, or clears t if err is nil, and logs a new error. began is when the failed check or
+// attempt began. The caller holds n.mu.
 func (n *notifier) recordTrouble(t *channelError, err error, began time.Time) {
 	if err == nil {
 		*t = channelError{}
@@ -125,7 +129,8 @@ func (n *notifier) recordTrouble(t *channelError, err error, began time.Time) {
 	t.text = text
 }
 
-// status returns the channel for ping answers. why is its error once that has lasted failureWarnsAfter, and otherwise "".
+// status returns the channel's state for ping answers, and reports whether the channel works. why is the channel's
+// error once it has lasted failureWarnsAfter, and otherwise "".
 func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -152,8 +157,9 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	return c, why, problem.text == ""
 }
 
-// send sends the messages that are due. Call it after each sweep. It waits for a call that is running, unless another
-// call already waits and so will see the same sweep. Ending ctx cancels the attempt.
+// send sends the messages that are due. Call it after each sweep. If a call is running, send waits for it. If another
+// call is already waiting, send returns at once, because that call will see the same sweep. Ending ctx cancels the
+// attempt.
 func (n *notifier) send(ctx context.Context) {
 	alreadyQueued := n.queued.Swap(true)
 	if alreadyQueued {
@@ -189,13 +195,13 @@ func (n *notifier) isUsable() bool {
 	return err == nil
 }
 
-// checkReachIfCutOff finds out whether the receiver can be reached while this agent may be cut off. A message
-// itself would wait for the network, and arrive at the moment at which it becomes untrue.
+// checkReachIfCutOff tests the connection to the receiver while this agent may be cut off from the network. Sending a
+// message instead would wait for the network, and the message would arrive just when it is no longer true.
 func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
 	case !v.Partition.Exists():
-		if n.reach != (reachCheck{}) { // the outage explains the channel's trouble
+		if n.reach != (reachCheck{}) { // the partition explains the channel's errors, so clear them
 			n.noteIdle(upToDate)
 		}
 		n.reach = reachCheck{}
@@ -216,7 +222,9 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	unreached := s.view.Partition.Exists() && n.reach.err != nil // the attempt fails without a message, however old the view is
+	// If the receiver can't be reached, the attempt fails without sending anything, so the age of the view doesn't
+	// matter.
+	unreached := s.view.Partition.Exists() && n.reach.err != nil
 	if !unreached && !n.isViewCurrent(s.view, s.now) {
 		return false
 	}
@@ -244,7 +252,8 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	if !unreached && (err != nil || s.team.isOutboundOnly) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
 	}
-	// A new stamp would hide the end that the alarm's sender has sent. Only a reminder must be recorded, or it stays due.
+	// An outbound-only agent doesn't restamp other agents' alarms, because a new stamp would hide a recovery that their
+	// sender has sent. A reminder must still be recorded, or it would stay due.
 	if s.team.isOutboundOnly && d.reason != mustRemind {
 		repeated = slices.DeleteFunc(repeated, func(r record) bool { return r.By != s.team.own })
 	}
@@ -266,7 +275,8 @@ func (n *notifier) recordMaybeRepeated(records []record) {
 	}
 }
 
-// reopenMaybeRepeated makes this agent end the alarms again that it may have named after another agent had ended them.
+// reopenMaybeRepeated handles alarms that this agent may have listed as open after another agent had sent their
+// recovery. It marks them as attempted, so that this agent sends the recovery again.
 func (n *notifier) reopenMaybeRepeated() {
 	n.mu.Lock()
 	sent := n.ledger.sent
@@ -286,8 +296,8 @@ func (n *notifier) reopenMaybeRepeated() {
 	}
 }
 
-// isViewCurrent reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
-// have been reached before that sweep, or the network may have returned since.
+// isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
+// have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep.
 func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
 	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
 	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
@@ -312,7 +322,8 @@ func (n *notifier) situation() situation {
 	}
 }
 
-// noteIdle ends the channel's trouble if nothing is left for this agent to send, because another agent has sent it.
+// noteIdle clears the channel's error and backoff if this agent has nothing left to send, for example because another
+// agent has sent it.
 func (n *notifier) noteIdle(why reason) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -327,7 +338,7 @@ func (n *notifier) noteIdle(why reason) {
 	}
 }
 
-// beginAttempt stores an attempt.
+// beginAttempt stores the records of a message as attempted, before the message is sent.
 func (n *notifier) beginAttempt(changed []record) {
 	n.setSending(n.agent.Clock())
 	if len(changed) > 0 {
@@ -341,7 +352,8 @@ func (n *notifier) setSending(since time.Time) {
 	n.sendingSince = since
 }
 
-// finishAttempt records the result of an attempt that began at a time.
+// finishAttempt records whether a delivery succeeded, and after a failure sets the time of the retry. began is when the
+// attempt began.
 func (n *notifier) finishAttempt(d decision, err error, began time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -380,14 +392,15 @@ type Memory interface {
 const ledgerKey = "ledger "
 
 const (
-	// maxFetches is how many ledgers an agent fetches after a sweep. Agents pass on what they have fetched.
+	// maxFetches is how many other agents' ledgers this agent fetches after a sweep. A few are enough, because each
+	// ledger includes what its agent has fetched.
 	maxFetches = 3
-	// fetchWithin is how long a fetch may delay a message.
+	// fetchWithin is the timeout for fetching another agent's ledger, during which messages wait.
 	fetchWithin = 2 * time.Second
 )
 
-// loadLedger reads the stored ledger. If there is none, it converts what a released version stored, and empties that,
-// so that it is converted only once.
+// loadLedger reads the channel's stored ledger. If an older release has stored open problems under releasedKey, it
+// converts them instead, and empties that key so that they are converted only once.
 func (n *notifier) loadLedger(releasedKey string) error {
 	store := n.agent.Store
 	released, err := store.Notified(releasedKey)
@@ -428,7 +441,8 @@ func (n *notifier) currentLedger() ledger {
 // exportLedger returns the ledger for another agent.
 func (n *notifier) exportLedger() []byte { return ledger{sent: n.currentLedger().sent}.encode() }
 
-// fetchLedgers merges the ledgers of the teammates whose ping answers show one that this agent has not seen.
+// fetchLedgers fetches and merges the ledgers of other agents with the channel. It skips an agent whose ping answer has
+// the digest of a ledger that is already merged.
 func (n *notifier) fetchLedgers(ctx context.Context) {
 	s := n.situation()
 	if s.team.sendsOnlyOwnAlarms && !slices.ContainsFunc(s.subjects(), s.wasLastSender) {

@@ -17,7 +17,7 @@ func compareSubjects(a, b subject) int {
 		strings.Compare(a.Peer, b.Peer))
 }
 
-// state is what a message says about a subject. A second message with the same state is not needed.
+// state is the condition of a subject as a message tells it. A subject gets a new message only if its state changes.
 type state string
 
 // The states other than a verdict or the state of a local check.
@@ -28,33 +28,36 @@ const (
 	blocked    state = "blocked" // a node is offline, but its agent runs
 	silent     state = "silent"  // a node is offline, and nothing comes from its server
 	maintained state = "maintenance"
-	// undecided is never sent: the sweep can't show the state, another finding explains it, or its grace lasts.
+	// undecided is never sent. It means that the sweep can't show the state, that another finding explains the problem,
+	// or that a grace period is running.
 	undecided state = "undecided"
 )
 
-// isProblem reports whether the subject is wrong right now. The zero state, of a subject never seen before, is not.
+// isProblem reports whether the state is a problem that exists right now. The zero state, of a subject that was never
+// seen, is not a problem.
 func (s state) isProblem() bool {
 	return !slices.Contains([]state{"", fine, flapping, maintained, undecided}, s)
 }
 
-// observation is a subject's state in a sweep, with as much of its past as messages need.
+// observation is a subject's state in the latest sweep, with as much of its history as messages need.
 type observation struct {
 	state state
-	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
+	// finding is the subject's present finding, or else its last finding. It is zero if this agent has never seen one.
 	finding diagnosis.Finding
-	// worstFinding is the most severe finding of the latest problem.
+	// worstFinding is the most severe finding of the subject's latest problem.
 	worstFinding diagnosis.Finding
 	// event describes the state for the script.
 	event Event
 
-	stateStreak   streak // of the state
-	problemStreak streak // of states that are problems, whichever; kept after its end
-	// criticalStreak is the latest part of problem in which the finding was critical.
+	stateStreak   streak // the sweeps in a row with the present state
+	problemStreak streak // the sweeps in a row with any problem; kept after the problem ends
+	// criticalStreak is the latest part of problemStreak in which the finding was critical.
 	criticalStreak streak
-	// findingSpan is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
-	// the node. Announced reboots and maintenance count.
+	// findingSpan is the latest period in which the subject had a finding other than flapping. deadSpan is the latest
+	// part of that period in which no agent reached the node. Both include announced reboots and maintenance.
 	findingSpan, deadSpan span
-	// interrupted is the state, with its streak, from before the sweeps that can't show the subject.
+	// interrupted saves the state and its streak while sweeps can't show the subject, so that the streak continues
+	// afterward.
 	interrupted struct {
 		state  state
 		streak streak
@@ -63,21 +66,23 @@ type observation struct {
 	flapsSince time.Time
 	// wasExplained is set if another finding has explained the latest problem for a while.
 	wasExplained bool
-	// hasPlannedReturn is set if scripts hear that a node is fine even without an alarm: it has rebooted, or was under a
-	// maintenance that lasts until it is online.
+	// hasPlannedReturn is set if the node is back from a reboot, or from a maintenance that lasted until it was online.
+	// The script is told of that even though there was no alarm.
 	hasPlannedReturn bool
 }
 
-// isOneOff reports whether the subject has a finding that is sent once.
+// isOneOff reports whether the subject's finding is a one-off event, such as a crash, which gets one message and no
+// recovery.
 func (o observation) isOneOff() bool { return o.state == raised && o.finding.Cause.Policy().Once }
 
-// hasOccurrence reports whether the subject has a finding with an occurrence.
+// hasOccurrence reports whether the subject's finding identifies a particular event, such as one crash, so that a
+// second event can be told apart from it.
 func (o observation) hasOccurrence() bool {
 	return o.state == raised && o.finding.Occurrence != diagnosis.Occurrence{}
 }
 
-// mayBeBack reports whether a node may have returned during a sweep: between this agent's ping and the second opinions,
-// or too late in the ping to reply.
+// mayBeBack reports whether a node that has just begun to look unreachable or hung may in fact have returned during the
+// sweep: after this agent's ping but before the second opinions, or too late to answer the ping.
 func (o observation) mayBeBack() bool {
 	return (o.state == state(awa.Unreachable) || o.finding.Cause == diagnosis.Hung) && o.stateStreak.sweeps < minSweeps
 }
@@ -87,15 +92,15 @@ func (o observation) stableFor(v *view) time.Duration {
 	return v.Now.Sub(diagnosis.Earlier(o.stateStreak.since, o.findingSpan.to))
 }
 
-// streak is a number of sweeps in a row.
+// streak is a series of consecutive sweeps in which something was true of a subject.
 type streak struct {
-	began, since time.Time // when the first one began and ended
+	began, since time.Time // when the first sweep began, and when it ended
 	sweeps       int
 }
 
 func (s streak) lasted(v *view) time.Duration { return v.SweptAt.Sub(s.began) }
 
-// span is a period of time, as far as this agent watched it.
+// span is a period in which a subject had a problem, as far as this agent saw it.
 type span struct {
 	active bool
 	// from and to are zero if this agent didn't see the start, or hasn't seen the end.
@@ -106,7 +111,8 @@ type span struct {
 	hasGap bool
 }
 
-// next returns the span after a sweep. watched is set if this agent knew the subject's state in the sweep before.
+// next returns the span after a sweep. active is set if the sweep shows the problem, and inDoubt if this agent may be
+// cut off. watched is set if this agent knew the subject's state in the previous sweep.
 func (s span) next(active, inDoubt, watched bool, at time.Time) span {
 	switch {
 	case active && !s.active && watched:
@@ -146,8 +152,8 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 	return cmp.Or(state(verdict), state(check), raised)
 }
 
-// next returns the observation in a new view. f is nil without a finding. watched is set if this agent
-// knew the subject's state in the sweep before.
+// next returns the observation after the sweep of v, in which the subject has the state s and the finding f, which may
+// be nil. watched is set if this agent knew the subject's state in the previous sweep.
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, v *view) observation {
 	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
 		o.state = o.interrupted.state

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// askNextAfter is how long an inquiry waits for one agent before it also asks the next.
+	// askNextAfter is how long an inquiry waits for one agent's opinion before it also asks the next agent.
 	askNextAfter = 300 * time.Millisecond
-	// minOpinionTime is the least time in which even a neighbor can be expected to ping a node and reply.
+	// minOpinionTime is the least time in which an agent on the same network can ping a node and send its opinion.
 	minOpinionTime = 20 * time.Millisecond
 )
 
@@ -25,23 +25,26 @@ type OpinionClient interface {
 	Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error)
 }
 
-// inquiryState is what a task keeps of its questions, apart from the opinions.
+// inquiryState is what a task has learned by asking other agents about its node, apart from their opinions.
 type inquiryState struct {
-	chosen []*awa.Node // the agents that have been put into a queue
-	// witnessReports has the agents that others have named as reaching the node.
+	// chosen has the agents that this sweep has already picked to ask about the node.
+	chosen []*awa.Node
+	// witnessReports has the agents that other agents have named as reaching the node.
 	witnessReports []witnessReport
-	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
+	// goodbye is the node's newest stop announcement that any asked agent has received. This agent may have missed the
+	// announcement because it was rebooting too.
 	goodbye *awa.Goodbye
 }
 
-// witnessReport is a second-hand report that an agent reaches a node. See awa.Opinion for the flags.
+// witnessReport is one agent's report that another agent, the witness, reaches a node. The two flags are awa.Opinion's
+// WitnessIsOnly and WitnessIsAway.
 type witnessReport struct {
 	*verdict.Evidence
 	isOnlyWitness, witnessIsAway bool
 }
 
-// question has the agents to ask about a node. For a node without an agent they take turns until one reaches it,
-// because each of them may probe it. Otherwise all are asked at once.
+// question has the agents to ask about a node. If the node accepts pings, all agents are asked at once. Otherwise they
+// are asked one after the other until one reaches the node, because each question can cause a probe.
 type question struct {
 	*task
 	queue []*awa.Node
@@ -62,19 +65,21 @@ func (t *task) isReached() bool {
 	return t.Own.IsAnswer() || slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsAnswer)
 }
 
-// inquiry asks other agents about nodes that have the same time for it.
+// inquiry asks other agents for their opinions on a group of nodes that share one deadline.
 type inquiry struct {
 	s         *sweep
 	questions []question
 	isHurried bool
-	// deadline is when a neighbor must have replied. Distance adds to it, as far as the caller's time allows.
+	// deadline is when a nearby agent must have replied. A distant agent gets more time, as far as the sweep's deadline
+	// allows.
 	deadline        time.Time
-	replied         chan struct{} // gets a value for each request that ends
+	replied         chan struct{} // gets a value whenever a request ends
 	pendingRequests int
 }
 
-// ask starts to ask about each node that needs it the agents that choose returns, unless they have been chosen before.
-// Hurried nodes get hurriedFor, and the others get until ends. s.inquiries counts until it is done.
+// ask starts asking other agents about each node whose verdict is still open. choose returns the agents for a node, and
+// no agent is asked twice about the same node. Questions about hurried nodes end after hurriedFor, and the other
+// questions at the time that ends returns. Wait for s.inquiries to get the results.
 func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, hurriedFor time.Duration) {
 	patient := &inquiry{s: s}
 	hurried := &inquiry{s: s, isHurried: true, deadline: time.Now().Add(hurriedFor)}
@@ -107,18 +112,18 @@ func (t *task) needsOpinions() bool {
 	switch {
 	case t.isSkipped, t.branchAgents != nil, t.isReached():
 		return false
-	case t.Own == nil: // its ping is still under way, or this agent sends none
+	case t.Own == nil: // this agent's ping is still under way, or it sends none
 		return !t.AcceptsPings
 	case t.IsSelf:
 		return t.Own.Outcome == verdict.WrongAgent
-	case t.IsOutboundOnly: // also if it is too early for this agent to say
+	case t.IsOutboundOnly: // even if this agent has not run long enough to expect a check-in
 		return true
 	}
 	isFollowedUp := t.AcceptsPings && t.Own.Doubt == verdict.Loss
 	return !isFollowedUp && (t.Own.IsMiss() || t.Own.Symptom == awa.CauseCantPing)
 }
 
-// enqueue returns those of the agents that have not been chosen for the task before.
+// enqueue marks agents as chosen for the task, and returns only the agents that had not been chosen before.
 func (t *task) enqueue(agents []*awa.Node) (queue []*awa.Node) {
 	for _, agent := range agents {
 		if asked := t.ensureInquiryState(); !slices.Contains(asked.chosen, agent) {
@@ -136,7 +141,7 @@ func (t *task) ensureInquiryState() *inquiryState {
 	return t.inquiryState
 }
 
-// run makes the requests, and returns when all have ended.
+// run sends the inquiry's requests to the other agents, and returns when all requests have ended.
 func (q *inquiry) run() {
 	ctx, cancel := context.WithCancel(q.s.ctx)
 	q.replied = make(chan struct{})
@@ -164,7 +169,7 @@ func (q *inquiry) run() {
 	}
 }
 
-// await waits until no reply could matter any more, or until timeout fires.
+// await waits until all requests have ended, further opinions can't change any verdict, or timeout fires.
 func (q *inquiry) await(timeout <-chan time.Time) {
 	pinged := q.s.pingsDone
 	for q.pendingRequests > 0 && !q.isSettled() {
@@ -179,8 +184,9 @@ func (q *inquiry) await(timeout <-chan time.Time) {
 	}
 }
 
-// isSettled reports whether this agent or a watcher has reached each node. A spare's opinion is not enough, because the
-// spare must be relieved as soon as a watcher reaches the node.
+// isSettled reports whether each node of the inquiry has answered this agent or one of the node's watchers. An answer
+// to a spare agent is not enough: the spare must stop probing as soon as a watcher reaches the node, so the inquiry
+// waits for the watchers.
 func (q *inquiry) isSettled() bool {
 	q.s.m.mu.Lock()
 	defer q.s.m.mu.Unlock()
@@ -193,12 +199,13 @@ func (q *inquiry) isSettled() bool {
 type request struct {
 	agent *awa.Node
 	tasks []*task
-	// agentRTT is the round trip to the agent, and nodesTravelTime a guess at how long its slowest ping travels.
+	// agentRTT is the round trip to the asked agent. nodesTravelTime estimates how long that agent's slowest ping
+	// spends on the network.
 	agentRTT, nodesTravelTime time.Duration
-	mayBeFar                  bool // the agent has not answered yet
+	mayBeFar                  bool // the agent has never answered, so its distance is unknown
 }
 
-// requests returns the requests of a turn.
+// requests returns one request for each agent whose turn it is, with all nodes that the agent is asked about.
 func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 	m := q.s.m
 	m.mu.Lock()
@@ -220,8 +227,9 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 	return all
 }
 
-// budget returns how long to wait for a reply, and how much of that the other agent gets for its pings. It uses that time
-// up if one node is silent, and the reply must still arrive for the other nodes.
+// budget returns how long to wait for the reply to a request, and how much of that time the asked agent gets for its
+// pings. The asked agent needs all its time if one node is silent, so the rest must be enough for the reply to travel
+// back.
 func (q *inquiry) budget(r *request) (wait, within time.Duration) {
 	travel := verdict.SetUpTrips * r.agentRTT
 	ends := q.deadline
@@ -236,7 +244,8 @@ func (q *inquiry) budget(r *request) (wait, within time.Duration) {
 	return wait, wait - wait/marginShare - travel
 }
 
-// send makes a request, and adds an opinion to each of its tasks.
+// send asks one agent, and adds its opinion to each task of the request. If the agent gives no opinion on a node, the
+// task gets evidence that says so.
 func (q *inquiry) send(ctx context.Context, r *request) {
 	s := q.s
 	wait, within := q.budget(r)
@@ -281,7 +290,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 	}
 }
 
-// opinionsOf asks an agent, which may be this one.
+// opinionsOf returns an agent's opinions on the nodes of a request. If that agent is this agent, it probes the nodes
+// itself.
 func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration) ([]awa.Opinion, error) {
 	ids := make([]uint64, len(r.tasks))
 	for i, t := range r.tasks {
@@ -299,7 +309,7 @@ func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration
 	return opinions, nil
 }
 
-// addOpinion adds what an agent has said to a task. The caller holds m.mu.
+// addOpinion adds an agent's opinion to a task. The opinions of the node's watchers come first. The caller holds m.mu.
 func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
 	e.IsSecondhand = !t.AcceptsPings && !agent.HasLabels(t.entry.From())
 	switch {
@@ -313,8 +323,8 @@ func (s *sweep) addOpinion(t *task, agent *awa.Node, e *verdict.Evidence) {
 	}
 }
 
-// addWitnessReports takes the opinions' word that a witness reaches the node, if only other agents reach that witness.
-// No agent passes hearsay on. The caller holds m.mu.
+// addWitnessReports counts a second-hand report that a witness reaches the node as an opinion, if this agent can't ask
+// that witness but other agents can. Agents never pass such reports on. The caller holds m.mu.
 func (s *sweep) addWitnessReports(t *task) {
 	if t.inquiryState == nil {
 		return
@@ -330,7 +340,8 @@ func (s *sweep) addWitnessReports(t *task) {
 	}
 }
 
-// noteOpinion keeps what an opinion says besides its result e. It arrived at the time now.
+// noteOpinion records the witness and the goodbye that an opinion mentions. e is the evidence made from the opinion,
+// and now is when the opinion arrived.
 func (a *inquiryState) noteOpinion(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
 	if o.Witness != "" && o.Witness != e.By {
 		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsSecondhand: true, Began: e.Began, Ended: e.Ended}

@@ -11,10 +11,11 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// A branch's device is a node without an agent whose From only outbound-only agents match. They probe it, and their
-// check-ins carry the results, which count as their opinions. Nobody is asked about it.
+// A branch's device is a node without an agent whose From labels match only outbound-only agents. Those agents probe
+// the device, and their check-ins carry the results, which count as their opinions. No agent is asked about such a
+// device.
 
-// These keep a check-in within the size of a ping answer.
+// maxDevices and maxDeviceError limit the device results in a check-in, so that it is no larger than a ping answer.
 const (
 	maxDevices     = 250
 	maxDeviceError = 80 // bytes
@@ -63,7 +64,8 @@ func (s *sweep) canReportDevice(agent *awa.Self, t *task) bool {
 	return agent.Knows(awa.KindReported) && s.canJudge(agent, t.kind)
 }
 
-// deviceResults returns the value of awa.Self.Devices.
+// deviceResults returns this agent's latest probe results for the devices of its branch, which it sends with its
+// check-ins.
 func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,8 +86,8 @@ func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
 	return all
 }
 
-// addBranchOpinions adds the results for a branch's device from the check-ins of online agents. Their verdicts must
-// be decided first. The caller holds m.mu.
+// addBranchOpinions adds the probe results for a branch's device to its task. They come from the check-ins of the
+// branch's online agents, so the verdicts on those agents must be decided first. The caller holds m.mu.
 func (s *sweep) addBranchOpinions(t *task) {
 	var pending []*verdict.Evidence
 	for _, agent := range t.branchAgents {

@@ -16,7 +16,7 @@ const (
 	maxLoadSampleAge = 20 * time.Millisecond
 )
 
-// processLoad is the load of this process.
+// processLoad tracks whether this process has more work than its processors can do.
 var processLoad = loadMeter{queued: isRunQueueLong}
 
 // loadMeter tracks whether there are more runnable goroutines than the processors can serve.
@@ -24,7 +24,7 @@ type loadMeter struct {
 	queued func() bool
 
 	mu        sync.Mutex
-	sampledAt time.Time // of the last sample
+	sampledAt time.Time // when the scheduler was last sampled
 	since     time.Time // start of the overload; zero if the last sample showed none
 }
 

@@ -12,8 +12,8 @@ import (
 // edit they arrive within milliseconds.
 const minAwait = 300 * time.Millisecond
 
-// lag returns how far our list is behind the newest list of our history that any node reported. Unlike
-// newestState, it trusts a single agent, because the other agents may lack the same change.
+// lag returns how many changes this agent's list lacks, compared with the newest list that any agent reported in this
+// sweep. Unlike newestState, it trusts a single agent, because the other agents may lack the same change.
 func (s *sweep) lag() (lag diagnosis.Lag) {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -56,7 +56,7 @@ func (m *Monitor) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
 	return changed, diagnosis.Lag{}
 }
 
-// listWaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.
+// listWaitTime returns how long a sweep with the deadline due waits for a newer node list: a third of the time left.
 func (m *Monitor) listWaitTime(due time.Time) time.Duration {
 	if due.IsZero() {
 		return m.cfg.PingTimeout

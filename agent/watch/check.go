@@ -12,13 +12,14 @@ import (
 // A check is a sweep that a caller waits for.
 
 const (
-	// maxSweepTimeouts is how many ping timeouts a sweep of the longest list takes at most.
+	// maxSweepTimeouts is the longest duration of a sweep, counted in ping timeouts. A caller's time limit above that
+	// counts as no limit.
 	maxSweepTimeouts = 10
 	// maxTimedChecks limits the concurrent checks of all nodes for callers with different time limits.
 	maxTimedChecks = 8
 	// maxNamedChecks limits the concurrent checks of some nodes.
 	maxNamedChecks = 256
-	// sampleSize is how many agents stand for the rest of the list in a check of some nodes.
+	// sampleSize is how many other agents a check of named nodes considers, in place of the whole list.
 	sampleSize = 12
 	// answerTimePerNode is how long it takes to record, encode and send the status of one node on a busy server.
 	answerTimePerNode = 60 * time.Microsecond
@@ -39,8 +40,8 @@ func (m *Monitor) SweepShared(state uint64, within time.Duration) Result {
 	return result
 }
 
-// SweepNamed is like SweepShared for the named nodes, whose statuses also say why. It ignores case and unlisted names.
-// The result can have a few more nodes.
+// SweepNamed is like SweepShared, but checks only the named nodes, and adds the reason for each verdict. It ignores
+// case and unlisted names. The result can have a few more nodes.
 //
 // Its work doesn't grow with the list, or with the load: it asks a sample of the agents of Run's last sweep, and while
 // maxNamedChecks such checks are running, further callers get what is known without a ping.
@@ -66,7 +67,8 @@ func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration)
 	if !result.isUnconfirmed || (within > 0 && left < m.cfg.PingTimeout) {
 		return result
 	}
-	// No agent has replied, so this one may be cut off. Pings of the sample show that, or whom else to ask.
+	// No other agent has replied, so this agent may be cut off. Pinging the sample either confirms that, or finds
+	// agents to ask.
 	for _, st := range last.sample {
 		sc.ids = append(sc.ids, st.Node.ID)
 	}
@@ -76,8 +78,8 @@ func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration)
 	return result
 }
 
-// witnessesOf returns the ids of the other agents whose opinions keep the named nodes alive. A check pings them too, because
-// an agent's opinion is dropped when it goes offline.
+// witnessesOf returns the ids of the agents whose opinions currently show that the named nodes are alive. A check pings
+// those agents too, because an agent's opinion must be dropped when that agent goes offline.
 func (m *Monitor) witnessesOf(names []string) (ids []uint64) {
 	l := m.list.Load()
 	m.mu.Lock()
@@ -103,8 +105,8 @@ func (m *Monitor) witnessesOf(names []string) (ids []uint64) {
 	return ids
 }
 
-// sampleOf returns the statuses that stand for a whole sweep: those of this agent and of a few others that have answered,
-// filled up with other agents and a few online nodes.
+// sampleOf picks a few statuses from a whole sweep, for later checks of named nodes. It takes this agent and other
+// agents that answered. If those are too few, it adds agents that didn't answer, and then online nodes.
 func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 	var chosen []int
 	fill := func(size int, matches func(*awa.NodeStatus) bool) {
@@ -127,8 +129,8 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 	return sample
 }
 
-// joinSweep returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
-// place in the semaphore slots. ok is false if there is none.
+// joinSweep returns the result of the running sweep with this key and time limit, or starts such a sweep. A new sweep
+// needs a free slot in the semaphore slots. ok is false if all slots are taken.
 func (m *Monitor) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
 	v, _, _ := m.runningChecks.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
 		select {
@@ -157,8 +159,8 @@ func (m *Monitor) roundTimeLimit(within time.Duration) time.Duration {
 	return max(within.Truncate(step), min(within, step))
 }
 
-// encodingTime returns how much of a caller's time limit a sweep leaves for the answer. That of a short list fits into
-// the caller's own margin.
+// encodingTime returns how much of a caller's time limit a sweep reserves for encoding and sending its result. It is 0
+// for a short list, whose result fits into the caller's own safety margin.
 func (m *Monitor) encodingTime(sc scope, within time.Duration) time.Duration {
 	nodes := len(m.cfg.Nodes())
 	if !sc.isWhole() || nodes <= awa.WatchAllMost {

@@ -13,15 +13,16 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// An outbound-only agent can't be pinged, so it sends its ping answer by itself: it checks in (outbound.go). This file is
-// the receiving side. Looking at the last check-in takes the place of a probe, and agents ask each other about it as about
-// a node without an agent.
+// An outbound-only agent can't be pinged, so it sends its ping answer without being asked: it checks in (outbound.go).
+// This file is the receiving side. An agent reads the last check-in in place of a ping. If there is none, it asks other
+// agents, as it does for a node without an agent.
 
 const (
-	// checkInEvery is how long a check-in waits for its answer, after which the next one comes. So one is nearly always
-	// waiting, and a stopping agent can answer it with its goodbye.
+	// checkInEvery is how long the receiver holds a check-in before it replies. The sender then checks in again at
+	// once. A request is thus nearly always open, and a stopping receiver can use it to deliver its goodbye.
 	checkInEvery = 5 * time.Second
-	// checkInTimeout is how long an agent waits for that answer, and so how long a check-in can be under way.
+	// checkInTimeout is how long an outbound-only agent waits for the reply to a check-in. It also bounds how long a
+	// check-in can be in transit.
 	checkInTimeout = checkInEvery + 3*time.Second
 	// checkInPoll is the polling interval while waiting for a check-in.
 	checkInPoll = 50 * time.Millisecond
@@ -31,17 +32,18 @@ const (
 type checkInLog struct {
 	mu      sync.Mutex
 	last    map[string]checkIn // by uid
-	goodbye *awa.Goodbye       // this agent's, or nil
-	ended   chan struct{}      // closed when no check-in may wait any more
+	goodbye *awa.Goodbye       // set once this agent is stopping
+	ended   chan struct{}      // closed when this agent stops holding check-ins
 }
 
 // checkIn is the last check-in of an agent.
 type checkIn struct {
-	self       *awa.Self
-	at         time.Time
-	copyAt     time.Time // when a copy or a namesake of the agent last checked in
-	hasStopped bool      // its process has said goodbye since
-	gotGoodbye bool      // it was answered with this agent's goodbye
+	self *awa.Self
+	at   time.Time
+	// copyAt is when another server with the sender's uid or name last checked in.
+	copyAt     time.Time
+	hasStopped bool // the sender has said goodbye since this check-in
+	gotGoodbye bool // the sender has received this agent's goodbye
 }
 
 // CheckIn records the check-in of an outbound-only agent, and returns when the next one is due. If this agent is
@@ -83,8 +85,9 @@ func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 	l.last[self.UID] = c
 }
 
-// noteNamesake notes the check-in of an agent that has the name of a node, if the node's own agent has checked in since the
-// previous one. node may be nil.
+// noteNamesake detects two outbound-only agents with one name. uid is the agent that is checking in, and node is the
+// listed node with its name, or nil. If the node's own agent has checked in since uid's previous check-in, both are
+// running.
 func (l *checkInLog) noteNamesake(uid string, node *awa.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +101,8 @@ func (l *checkInLog) noteNamesake(uid string, node *awa.Node) {
 	}
 }
 
-// answer returns the check-in's ping answer, with the health code of a copy if one runs. Nobody can ask that copy.
+// answer returns the ping answer that the check-in carried. If a duplicate of the sender is running, it adds the health
+// code awa.Duplicate, because no agent can ask an outbound-only duplicate directly.
 func (c checkIn) answer() *awa.Self {
 	if time.Since(c.copyAt) > verdict.CheckInLasts {
 		return c.self
@@ -108,7 +112,8 @@ func (c checkIn) answer() *awa.Self {
 	return &self
 }
 
-// isActive reports whether the next check-in of the same process can be expected.
+// isActive reports whether the sender of the check-in is probably still running, so that its next check-in can be
+// expected.
 func (c checkIn) isActive() bool { return !c.hasStopped && time.Since(c.at) < 2*checkInEvery }
 
 // noteGoodbye records that a process of another agent is stopping.
@@ -136,8 +141,8 @@ func (l *checkInLog) prune() {
 	maps.DeleteFunc(l.last, func(_ string, c checkIn) bool { return time.Since(c.at) > verdict.CheckInLasts })
 }
 
-// EndCheckIns answers all check-ins from now on at once, with a goodbye unless that is nil. It returns when each
-// outbound-only agent has got the goodbye, or when ctx ends. Call it once, when this agent stops.
+// EndCheckIns replies to all open and future check-ins immediately, with goodbye unless that is nil. It returns when
+// each outbound-only agent has received the goodbye, or when ctx ends. Call it once, when this agent stops.
 func (m *Monitor) EndCheckIns(ctx context.Context, goodbye *awa.Goodbye) {
 	l := &m.checkIns
 	l.mu.Lock()
@@ -174,8 +179,9 @@ func (p *ping) startCheckInLookup() {
 	}()
 }
 
-// lookForCheckIn returns this agent's evidence about an outbound-only node. Silence proves nothing until the node has had
-// the time to find this process after its start or a pause, so a watcher waits for the first check-in.
+// lookForCheckIn returns this agent's evidence about an outbound-only node. After this agent has started or resumed,
+// the node needs time to connect, so a missing check-in proves nothing at first. During that time, a watcher of the
+// node waits for the first check-in.
 func (s *sweep) lookForCheckIn(ctx context.Context, t *task) verdict.Evidence {
 	if t.IsSelf {
 		return verdict.Evidence{Outcome: verdict.Answered, Self: &s.self}
@@ -214,8 +220,8 @@ func (m *Monitor) noteResume() {
 	}
 }
 
-// addSkew sets the skew of evidence that has just arrived, if it is a check-in. The check-in's transit time is unknown,
-// so it ignores a small difference.
+// addSkew sets the clock skew in evidence that comes from a check-in. The check-in's transit time is unknown, so a skew
+// below checkInTimeout counts as 0.
 func (s *sweep) addSkew(e *verdict.Evidence) {
 	if e.Self == nil {
 		return
@@ -226,7 +232,7 @@ func (s *sweep) addSkew(e *verdict.Evidence) {
 	}
 }
 
-// stoppedInstance returns verdict.Round.StoppedInstance. The caller holds m.mu.
+// stoppedInstance returns the instance id of the node's process that has said goodbye, or "". The caller holds m.mu.
 func (t *task) stoppedInstance() string {
 	if goodbye := cmp.Or(t.node.Goodbye, t.othersGoodbye()); goodbye != nil {
 		return goodbye.Instance
@@ -234,8 +240,8 @@ func (t *task) stoppedInstance() string {
 	return ""
 }
 
-// hasLiveContact reports whether an agent answers to which an outbound-only node had a way, by its last check-in. The caller
-// holds m.mu.
+// hasLiveContact reports whether an outbound-only node still has a running agent to check in with. last is the node's
+// last check-in, which lists the agents that it couldn't reach. The caller holds m.mu.
 func (s *sweep) hasLiveContact(last *awa.Self) bool {
 	return slices.ContainsFunc(s.list.pingableAgents, func(agent *awa.Node) bool {
 		_, answers := s.lastAnswerOf(agent)

@@ -9,26 +9,27 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The sweep of an outbound-only agent. Its contacts are the agents that answer its pings. While one does, it takes that
-// contact's verdict on every node that it doesn't reach itself. While none does, it judges only its contacts and its own
-// devices, and all other nodes are not checked.
+// The sweep of an outbound-only agent. Its contacts are the agents that answer its pings. While a contact answers, the
+// agent adopts that contact's verdict on every node that it doesn't reach itself. While no contact answers, it judges
+// only its contacts and its own devices, and all other nodes are not checked.
 //
-// An agent that only a contact reaches has that contact as its OnlyWitness, which survives a restart.
+// If only a contact reaches another agent, the contact is stored as that agent's OnlyWitness, which survives a restart.
 
 const (
-	// The pause between two pings of an agent that has never answered doubles up to maxRetryPause, or up to
-	// maxRetryPauseIsolated while no contact answers.
+	// An outbound-only agent pings an agent that has never answered it less and less often. The pause doubles up to
+	// maxRetryPause, or up to maxRetryPauseIsolated while no contact answers.
 	maxRetryPause         = 5 * time.Minute
 	maxRetryPauseIsolated = 30 * time.Second
 	// contactLag is how long a contact may still call a dead agent online, if its packets were getting lost before.
 	contactLag = 30 * time.Second
-	// contactPoll is how often a sweep looks whether a contact has answered.
+	// contactPoll is how often the sweep of an outbound-only agent checks whether a contact has answered.
 	contactPoll = 5 * time.Millisecond
-	// maxNames is how many names fit into the request for a status.
+	// maxNames is the most node names in a status request to a contact. For more nodes, the agent requests all.
 	maxNames = 50
 )
 
-// pingsPossibleContact reports whether the sweep pings an agent. The caller holds m.mu.
+// pingsPossibleContact reports whether this outbound-only agent pings another agent in this sweep. It rarely pings an
+// agent that so far only its contacts have reached. The caller holds m.mu.
 func (s *sweep) pingsPossibleContact(t *task) bool {
 	n := t.node
 	if !slices.Contains(s.list.possibleContacts(), t.entry) {
@@ -60,7 +61,8 @@ func (m *Monitor) contactsToAsk(l *nodeList) []uint64 {
 	return all[:min(len(all), agentsAsked)]
 }
 
-// runOutboundOnly is run for an outbound-only agent.
+// runOutboundOnly replaces run on an outbound-only agent. It pings the agent's contacts and devices, and takes the
+// verdicts on all other nodes from one contact.
 func (s *sweep) runOutboundOnly() {
 	s.pingAll(s.plan())
 	go s.awaitPings()
@@ -84,7 +86,8 @@ func (s *sweep) runOutboundOnly() {
 	}
 }
 
-// awaitContact returns the contact to believe, or nil if none answers. It waits only briefly for the slower ones.
+// awaitContact returns the contact whose verdicts this outbound-only agent adopts, or nil if no contact answers. Once
+// one contact has answered, it waits only briefly for slower contacts.
 func (s *sweep) awaitContact() *awa.Node {
 	for wait := askNextAfter; ; wait = contactPoll {
 		select {
@@ -98,7 +101,8 @@ func (s *sweep) awaitContact() *awa.Node {
 	}
 }
 
-// bestContact returns the first of the answering contacts that miss the fewest nodes, or nil.
+// bestContact returns the contact that reaches the most nodes, among the contacts that have answered in this sweep. It
+// returns nil if none has.
 func (s *sweep) bestContact() *awa.Node {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -112,7 +116,8 @@ func (s *sweep) bestContact() *awa.Node {
 	return best.entry
 }
 
-// lostContact returns a contact that is away, preferably one that has said goodbye, or nil. The caller holds m.mu.
+// lostContact returns a contact that has stopped answering, or nil. It prefers a contact that has said goodbye. The
+// caller holds m.mu.
 func (s *sweep) lostContact() (lost *awa.Node) {
 	for t := range s.eachTask {
 		isAway := t.Own.IsFailure() || (t.Own.IsMiss() && t.node.evidence.IsDown())
@@ -156,17 +161,18 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	return all
 }
 
-// isContactStale reports whether a contact's last background sweep is too old to believe, as after a pause of its process.
+// isContactStale reports whether a contact's last background sweep is too old to rely on, for example because the
+// contact's process was paused.
 func (s *sweep) isContactStale(status awa.ClusterStatus, contact *awa.Node) bool {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	self := s.taskOf(contact.ID).answer() // its clock may differ from this agent's
+	self := s.taskOf(contact.ID).answer() // the contact's clock may differ from this agent's
 	longest := 3 * max(s.m.cfg.Watch, awa.DefaultWatch)
 	return self != nil && len(status.Nodes) > 0 && time.UnixMilli(self.TimeMS).Sub(status.SweptAt) > longest
 }
 
-// adoptContactVerdict takes a contact's verdict. If that is nil, the last one stands in while it is fresh. The caller
-// holds m.mu.
+// adoptContactVerdict makes a contact's verdict this outbound-only agent's own. If the contact gave none (theirs is
+// nil), its previous verdict is used for as long as that is fresh. The caller holds m.mu.
 func (s *sweep) adoptContactVerdict(t *task, theirs *verdict.Evidence) {
 	last, decidedAt := t.node.evidence.Last()
 	isOwnDevice := t.isProbedHere && !t.AcceptsPings

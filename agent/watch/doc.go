@@ -23,8 +23,8 @@
 // # Outbound-only agents
 //
 // Such an agent checks in with the others (outbound.go), who look at its last check-in in place of a ping (checkins.go).
-// It believes the agents that it reaches (contacts.go). Nobody asks it, so its check-ins carry its results for the devices
-// of its branch (branch.go).
+// It adopts the verdicts of the agents that it reaches (contacts.go). Nobody can ask it, so its check-ins carry its
+// results for the devices of its branch (branch.go).
 //
 // # Packet loss
 //

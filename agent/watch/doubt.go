@@ -9,25 +9,28 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Silence can be this agent's fault or the network's. Only this file says so in the evidence, before it is judged.
+// A node's silence can be the fault of this agent or of the network. The functions in this file mark such evidence with
+// a doubt before it is judged.
 
 const (
-	// maxStalledHandshakes is how many agents may accept a connection and not answer, before this agent suspects its
-	// own handshakes.
+	// maxStalledHandshakes is how many agents may accept a connection and then not answer in one check. With more, this
+	// agent assumes that it is too busy for its TLS handshakes.
 	maxStalledHandshakes = 32
-	// overloadLasts is how long after a crowded check background sweeps expect that another one competes with them.
+	// overloadLasts is how long after an overloaded check the background sweeps distrust their own timeouts, because
+	// another such check is likely to be running.
 	overloadLasts = 5 * time.Second
 )
 
-// The evidence of the pings that have no result: one for which there was no time, and one whose repeats are under way.
+// notStarted is the evidence of a ping for which there was no time. notAnsweredYet is the evidence of a ping whose
+// retries are still under way.
 var (
 	notStarted     = &verdict.Evidence{Doubt: verdict.ShortWait}
 	notAnsweredYet = &verdict.Evidence{Outcome: verdict.Silent, Doubt: verdict.ShortWait, Stage: awa.StageConnect,
 		Symptom: awa.CauseNoAnswer, Error: "no answer yet"}
 )
 
-// doubtWait marks the silence of a ping whose connection was still being set up, or that was cut short and had too little
-// time for the node's distance. The caller holds m.mu.
+// doubtWait marks a ping's silence as inconclusive if the ping had too little time: its connection was still being set
+// up, or its timeout was shortened below what the node's distance needs. The caller holds m.mu.
 func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 	if a.wasProgressing {
 		e.Doubt = verdict.ShortWait
@@ -49,7 +52,8 @@ func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 	}
 }
 
-// doubtOfNoReply returns the doubt of the opinions that a request doesn't bring. It had the time wait, and ended with err.
+// doubtOfNoReply returns why it proves nothing that an asked agent gave no opinion, or verdict.NoDoubt if the agent had
+// a fair chance. wait is the time that the request had, and err is its error.
 func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verdict.Doubt {
 	needed := minOpinionTime + verdict.SetUpTrips*r.agentRTT + r.nodesTravelTime
 	isTooFar := wait < needed || (r.mayBeFar && !q.s.scope.deadline.IsZero())
@@ -62,8 +66,9 @@ func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verd
 	return verdict.NoDoubt
 }
 
-// doubtOmission marks the opinion that an agent had no time for, if it may be the only one to reach a node without an
-// agent, or if it has just started and still waits for a check-in that it used to get. The caller holds m.mu.
+// doubtOmission marks a missing opinion as "had no time", which postpones an offline verdict. It does so if the asked
+// agent may be the only one that reaches a node without an agent. It also does so if the asked agent received an
+// outbound-only node's check-ins before, and has just restarted. The caller holds m.mu.
 func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
 	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
 	if awaitsCheckIn || (!t.AcceptsPings && !s.hasWitness(t)) {
@@ -71,14 +76,15 @@ func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
 	}
 }
 
-// doubtReport marks the reports of a long list that miss a node, unless they can be believed.
+// doubtReport marks other agents' reports that the task's node is missing as unconfirmed, unless isBelieved is set.
 func (t *task) doubtReport(isBelieved bool) {
 	if !isBelieved {
 		t.Report.Doubt = verdict.Unconfirmed
 	}
 }
 
-// doubtUnconfirmed marks the failure of an outbound-only agent whose contact has given no verdict in time.
+// doubtUnconfirmed marks this outbound-only agent's failed ping as inconclusive. It is called if the agent's contact
+// has given no verdict on the node in time.
 func (t *task) doubtUnconfirmed() {
 	if t.Own.IsFailure() {
 		t.Own = new(*t.Own)
@@ -86,8 +92,8 @@ func (t *task) doubtUnconfirmed() {
 	}
 }
 
-// doubtOpinion is like doubtWait for the silence of an agent that got a time for its ping. Released agents don't allow for
-// the distance themselves.
+// doubtOpinion marks another agent's report of silence as inconclusive if within, the time that the agent had for its
+// ping, was too short for the node's distance. Older releases don't take the distance into account themselves.
 func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {
 	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTimeout(t) {
 		return
@@ -107,8 +113,8 @@ func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
 	}
 }
 
-// doubtLossWithoutOpinions marks the silence of a node that loses this agent's few pings, if the other watchers'
-// opinions got lost too. The caller holds m.mu.
+// doubtLossWithoutOpinions blames packet loss for a node's silence if the node is known to lose this agent's pings, and
+// the opinions of the other watchers got lost too. The caller holds m.mu.
 func (t *task) doubtLossWithoutOpinions() {
 	lacksOpinions := len(t.Opinions) > 0 && !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain)
 	if t.node.losesPings && lacksOpinions && t.Own.MayBeLoss() && t.node.evidence.Answer() != nil {
@@ -135,8 +141,8 @@ func losesFrom(loss *awa.Loss, agent string) bool {
 	return loss.Link != nil || slices.ContainsFunc(loss.Paths, func(p awa.LossyPath) bool { return p.From == agent })
 }
 
-// doubtLoad marks the silences that a check's load can explain. It applies to the check, and to the share sweeps beside
-// it. wasLate is set if this process missed its timers.
+// doubtLoad marks the timeouts that an overload of this agent can explain. It applies to a check with a deadline, and
+// to share sweeps that run at the same time as such a check. wasLate is set if this process missed its timers.
 func (s *sweep) doubtLoad(wasLate bool) {
 	if len(s.tasks) <= firstPermits && !wasLate {
 		return
@@ -165,7 +171,7 @@ func (s *sweep) doubtLoad(wasLate bool) {
 }
 
 // isOverloaded reports whether a check had more pings to make than this server could manage. For a background sweep, it
-// reports whether a recent check had.
+// reports whether that was true of a recent check.
 func (s *sweep) isOverloaded() bool {
 	if s.scope.background {
 		return time.Since(s.m.overloadedAt) < overloadLasts
@@ -177,7 +183,8 @@ func (s *sweep) isOverloaded() bool {
 	return isCrowded
 }
 
-// isMassOutage reports whether more nodes have fallen silent than have answered. Earlier answers then mean nothing.
+// isMassOutage reports whether more nodes have fallen silent in this sweep than have answered. In that case, a node's
+// earlier answer is no sign that it is still online.
 func (s *sweep) isMassOutage() bool {
 	balance := 0
 	for t := range s.eachTask {

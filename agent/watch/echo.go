@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// echoSilentAgents starts to send ICMP echo to the servers of the agents that were silent. That tells a firewall or a hung
-// server from one that is off. s.inquiries counts until it is done.
+// echoSilentAgents starts an ICMP echo request to the server of each agent that was silent. A reply shows that the
+// server is not off, but firewalled or hung. Wait for s.inquiries to get the results.
 func (s *sweep) echoSilentAgents() {
 	ping := s.m.cfg.Agentless[awa.KindPing]
 	for t := range s.eachTask {

@@ -11,9 +11,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What a ping has found, as evidence.
+// This file turns the result of a ping into evidence.
 
-// recordAttempt records the attempt that decides the ping of an agent.
+// recordAttempt turns the deciding attempt of a ping to an agent into evidence.
 func (p *ping) recordAttempt(a attempt) {
 	if a.err != nil {
 		p.recordMiss(verdict.OfError(a.err), a)
@@ -28,7 +28,8 @@ func (p *ping) recordAttempt(a attempt) {
 			s.suspects.add(a.self)
 		}
 	}
-	// A restored server has another uid. It calls the other agents, but can't call an outbound-only one.
+	// A restored server has another uid, so its answer is a mismatch. It announces itself by calling the other agents,
+	// but it can't call an outbound-only agent, which must therefore learn of it from this answer.
 	mayBeRestored := s.list.isOutboundOnly && a.self.Cluster == s.self.Cluster
 	if e.IsAnswer() || mayBeRestored {
 		s.m.cfg.Heard(*t.entry, *a.self)
@@ -36,10 +37,10 @@ func (p *ping) recordAttempt(a attempt) {
 	p.record(&e, a)
 }
 
-// recordProbe records the result of a prober.
+// recordProbe turns the result of a TCP or ICMP probe into evidence.
 func (p *ping) recordProbe(r probe.Result) {
 	s, t := p.s, p.t
-	if r.Err != nil && s.m.cfg.AwaitsLookup(t.entry.Host) { // so nothing was sent
+	if r.Err != nil && s.m.cfg.AwaitsLookup(t.entry.Host) { // the name has no address yet, so nothing was sent
 		r = probe.Result{Err: probe.ErrNotYet}
 	}
 	if r.InDoubt && !s.doubtsRefusal(t) {
@@ -58,8 +59,9 @@ func (p *ping) recordProbe(r probe.Result) {
 	p.record(&e, a)
 }
 
-// doubtsRefusal reports whether this agent may take the first refusal of a port for a rate limit. Only one that has just
-// reached the node may, because otherwise its last success can be from before the outage.
+// doubtsRefusal reports whether this agent may treat a port's first refused connection as a rate limit instead of a
+// failure. Only an agent that has just reached the node may do so, because any other agent's last success can be from
+// before an outage.
 func (s *sweep) doubtsRefusal(t *task) bool {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -95,7 +97,7 @@ func (p *ping) recordMiss(e verdict.Evidence, a attempt) {
 		e = *notStarted
 	case p.s.isCanceledAt(a.end) && a.end.Sub(p.began) < p.timeout: // the caller gave up
 		e = *notStarted
-	case a.timedOut: // whichever error ended it
+	case a.timedOut: // a timeout counts as silence, whichever error ended the attempt
 		e.Outcome = verdict.Silent
 		a.wasShortened = wasShortened
 		if _, namesServer := errors.AsType[*awa.NameServerError](a.err); !namesServer {
@@ -109,7 +111,7 @@ func (p *ping) recordMiss(e verdict.Evidence, a attempt) {
 	p.record(&e, a)
 }
 
-// record sets the evidence of the ping's task.
+// record stores e as this agent's evidence for the ping's node, adds any doubts, and schedules follow-up pings.
 func (p *ping) record(e *verdict.Evidence, a attempt) {
 	s, t := p.s, p.t
 	e.Began, e.Ended = p.began, a.end

@@ -19,8 +19,8 @@ func skewOf(self awa.Self, at time.Time, rtt time.Duration) (skew, maxError time
 	return theirs.Sub(at.Round(0).Add(-rtt / 2)), rtt/2 + half
 }
 
-// setBehind sets how many changes each online node lacks, relative to the newestState of all. It skips nodes of
-// another history, whose changes are not comparable.
+// setBehind sets how many changes each online node's list lacks, compared with the newest list in all (see
+// newestState). It skips agents with another history, whose changes are not comparable.
 func setBehind(nodes, all []awa.NodeStatus, ours awa.Self) {
 	var states []uint64
 	for i := range all {

@@ -13,26 +13,29 @@ import (
 // With 50 % loss each way, only one ping in five gets through once the connection is lost. So a silent node is followed
 // up with more pings between the sweeps, until it answers.
 const (
-	// followUpEvery is the time between two rounds of follow-ups. Some fifty rounds fit into what is left of the grace.
+	// followUpEvery is the time between two rounds of extra pings to silent nodes. About fifty rounds fit into the time
+	// for which packet loss excuses a silence.
 	followUpEvery = 250 * time.Millisecond
-	// lossSearchTime is how long a node without late answers is followed up when a silence begins, and when it ends. That
-	// changes no verdict, but finds the signs of a loss that has just begun.
+	// lossSearchTime is how long a node gets extra pings after it falls silent, and after it answers again. These pings
+	// change no verdict, but they detect packet loss that has just begun.
 	lossSearchTime = 3 * time.Second
-	// maxFollowUps limits the pings of a round, which also takes at most one in followUpShare of Config.MaxOpen.
+	// maxFollowUps limits the extra pings of one round. A round also uses at most 1/followUpShare of Config.MaxOpen.
 	maxFollowUps  = 32
 	followUpShare = 32
 )
 
-// mayFollowUp reports whether a node has another agent that has answered before. The caller holds m.mu.
+// mayFollowUp reports whether a node can get extra pings between sweeps: it must be another agent, and must have
+// answered before. The caller holds m.mu.
 func (t *task) mayFollowUp() bool {
 	return !t.IsSelf && t.AcceptsPings && t.node.evidence.Answer() != nil
 }
 
-// planFollowUps starts or ends the follow-ups of a node after a ping. wasSilent is set if the ping before got no answer,
-// and decides if a verdict depends on this one. The caller holds m.mu.
+// planFollowUps starts or ends the extra pings to a node, given the evidence e of its latest ping. wasSilent is set if
+// the previous ping got no answer, and decides is set if a verdict depends on the latest ping. The caller holds m.mu.
 func (m *Monitor) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides bool) {
 	n := t.node
-	// A hung agent would have to accept the connections.
+	// Only a silent server is followed up. A hung agent's server would accept every extra connection, and they would
+	// pile up.
 	fallsSilent := decides && e.IsFailure() && e.Symptom == awa.CauseNoAnswer && !n.evidence.HasFailed()
 	switch {
 	case !t.mayFollowUp():
@@ -45,7 +48,7 @@ func (m *Monitor) planFollowUps(t *task, e *verdict.Evidence, wasSilent, decides
 	}
 }
 
-// followUp has a node pinged until the given time, unless an answer ends that sooner. The caller holds m.mu.
+// followUp schedules extra pings to a node until the given time. An answer can end them sooner. The caller holds m.mu.
 func (m *Monitor) followUp(n *node, until time.Time) {
 	n.followUntil = until
 	select {
@@ -54,7 +57,8 @@ func (m *Monitor) followUp(n *node, until time.Time) {
 	}
 }
 
-// keepFollowingUp makes the follow-ups until ctx ends. Rounds overlap, because a ping takes longer than followUpEvery.
+// keepFollowingUp sends the extra pings to silent nodes until ctx ends. Rounds overlap, because a ping can take longer
+// than followUpEvery.
 func (m *Monitor) keepFollowingUp(ctx context.Context) {
 	var rounds sync.WaitGroup
 	defer rounds.Wait()
@@ -77,7 +81,8 @@ func (m *Monitor) keepFollowingUp(ctx context.Context) {
 	}
 }
 
-// dueFollowUps returns the ids of the nodes for one round. If there are too many, the map's order picks them at random.
+// dueFollowUps returns the ids of the nodes that get an extra ping in the next round. If too many are due, the map's
+// iteration order picks some at random.
 func (m *Monitor) dueFollowUps() (ids []uint64) {
 	most := min(maxFollowUps, max(1, m.cfg.MaxOpen/followUpShare))
 	now := time.Now()
@@ -91,7 +96,7 @@ func (m *Monitor) dueFollowUps() (ids []uint64) {
 	return ids
 }
 
-// pingAgain pings nodes only to add to their records.
+// pingAgain pings nodes and records their answers, but decides no verdicts.
 func (m *Monitor) pingAgain(ctx context.Context, ids []uint64) {
 	s := newSweep(ctx, m, scope{isPart: true, ids: ids, onlyObserves: true})
 	s.pingAll(slices.Collect(s.eachTask))

@@ -7,8 +7,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// HostNames returns the host names of the nodes, with true for those whose servers may have moved: a node without an
-// agent that is not online, or an agent that calls but doesn't answer, or in whose place something else answers.
+// HostNames returns the host names in the node list. A name's value is true if its server may have a new address: a
+// node without an agent is not online, an agent calls but doesn't answer, or something else answers in the agent's
+// place.
 func (m *Monitor) HostNames() map[string]bool {
 	mayHaveMoved := map[string]bool{}
 	for _, n := range m.cfg.Nodes() {
@@ -27,8 +28,8 @@ func (m *Monitor) HostNames() map[string]bool {
 	return mayHaveMoved
 }
 
-// awaitsLookup reports whether a node without a result waits for the first lookup of its name. The watchers of a port
-// don't say why they have none, but nothing else delays its first probe.
+// awaitsLookup reports whether a node has no result because its host name has not been looked up yet. For a new TCP
+// node that is assumed, because nothing else delays its first probe.
 func (s *sweep) awaitsLookup(t *task) bool {
 	if t.IsOutboundOnly {
 		return false

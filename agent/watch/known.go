@@ -9,10 +9,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What a check knows of the nodes for which it has no time. The caller of each function here holds m.mu.
+// This file lets a check judge the nodes that it has no time to ping, from the results of the background sweeps. The
+// caller of each function here holds m.mu.
 
-// addBackgroundResults says in each such task whether an earlier answer is undisputed. If there is none, and the node
-// is in the shares of two agents that have had time to ping it, it adds their reports.
+// addBackgroundResults adds evidence for the nodes that a check had no time to ping. If such a node has answered
+// recently and no agent misses it, the task is marked as undisputed. Without a recent answer, the task gets a report
+// that the node is online, provided that two agents have the node in their shares and don't miss it.
 func (s *sweep) addBackgroundResults() {
 	if !s.scope.isCheck {
 		return
@@ -47,21 +49,22 @@ func (s *sweep) freshAnswer(n *node) *verdict.Evidence {
 	return n.evidence.FreshAnswer(s.began, s.m.timing)
 }
 
-// recentReports is what the fresh answers of other agents say about the nodes.
+// recentReports sums up which nodes other agents have reported as missing or ailing in their recent ping answers.
 type recentReports struct {
 	missed       map[uint64]bool // the ids in any Self.NotOnline
 	ailing       map[uint64]bool // the ids in any Self.Ailing
 	reporters    []reporter      // the newest first
-	settledState uint64          // see listAge
+	settledState uint64          // see listAge.settledState
 }
 
-// reporter is an agent that would have named any node of its share that is away or ailing.
+// reporter is an agent whose ping answer lists every node of its share that is not online or has a problem. A node of
+// that share that it doesn't list is therefore fine.
 type reporter struct {
 	share   awa.WatchShare
-	sweptAt time.Time // when it pinged its share, at the earliest
+	sweptAt time.Time // the earliest time at which the agent may have pinged its share
 }
 
-// recentReports collects the reports.
+// recentReports collects the reports from the recent ping answers of other agents.
 func (s *sweep) recentReports() *recentReports {
 	m := s.m
 	all := &recentReports{missed: map[uint64]bool{}, ailing: map[uint64]bool{}, settledState: m.listAge.settledState}
@@ -82,7 +85,8 @@ func (s *sweep) recentReports() *recentReports {
 	return all
 }
 
-// freshAnswers yields the fresh answers of the other agents that have our history, with their times.
+// freshAnswers yields the recent ping answers of the other agents that share this agent's list history, each with the
+// time of its ping.
 func (s *sweep) freshAnswers(yield func(*awa.Self, time.Time) bool) {
 	goesOn := func(n *node) bool {
 		e := s.freshAnswer(n)
@@ -100,8 +104,9 @@ func (s *sweep) freshAnswers(yield func(*awa.Self, time.Time) bool) {
 	}
 }
 
-// reportsAllProblems reports whether an answer names every node of the agent's share that is away or ailing. Released agents
-// know neither crashes nor packet loss.
+// reportsAllProblems reports whether a ping answer lists every node of the agent's share that is not online or has a
+// problem. That is false if a list was truncated, or if the agent is an older release, which knows neither crashes nor
+// packet loss.
 func reportsAllProblems(self *awa.Self) bool {
 	isCut := len(self.NotOnline()) >= awa.MaxSees || len(self.Ailing) >= awa.MaxSees
 	return self.NotOnline() != nil && self.Ping && !isCut
@@ -125,12 +130,16 @@ func (r *recentReports) coverage(n *awa.Node) (age time.Duration, isCovered bool
 	return 0, false
 }
 
-// settleSweeps is how many intervals of the background sweeps other agents need to get a change and ping its node.
+// settleSweeps is how many sweep intervals other agents need to receive a change of the node list and to ping the
+// changed node.
 const settleSweeps = 3
 
-// listAge tells the nodes that other agents have had time to ping from those that were just added or changed.
+// listAge remembers which state the node list had a few sweeps ago. Other agents may not have pinged a node yet that
+// was added or changed after that state.
 type listAge struct {
-	settledState uint64 // a state that the list had settleSweeps ago or earlier, or else at the start
+	// settledState is the list's state at least settleSweeps intervals ago. Until the agent has run that long, it is
+	// the state at the start.
+	settledState uint64
 	next         uint64 // the state at nextAt
 	nextAt       time.Time
 }

@@ -8,20 +8,22 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// nodeList is one version of the node list, with what a sweep of a few nodes needs to avoid reading all of it.
+// nodeList is one version of the node list. It has indexes, so that a sweep of a few nodes need not read the whole
+// list.
 type nodeList struct {
 	nodes          []awa.Node
-	uid            string                // of this agent
+	uid            string                // this agent's uid
 	own            *awa.Node             // nil if this agent is not listed
-	pingableAgents []*awa.Node           // those that have registered, and accept connections
+	pingableAgents []*awa.Node           // the registered agents that accept connections
 	byKey          func() map[string]int // the indexes of the nodes, by awa.NameKey
 
-	outboundOnlyAgents []*awa.Node // the other agents
-	isOutboundOnly     bool        // this agent is outbound-only, or will be listed so
-	branches           sync.Map    // the results of branchAgentsOf, by From
+	outboundOnlyAgents []*awa.Node // the agents that accept no connections
+	isOutboundOnly     bool        // this agent is outbound-only, or is about to be listed so
+	branches           sync.Map    // caches branchAgentsOf, by the node's From labels
 }
 
-// currentList returns the node list for the agent with a uid.
+// currentList returns the current node list with its indexes, which it rebuilds only after a change. uid is this
+// agent's uid.
 func (m *Monitor) currentList(uid string) *nodeList {
 	nodes := m.cfg.Nodes()
 	l := m.list.Load()
@@ -54,7 +56,7 @@ func (m *Monitor) currentList(uid string) *nodeList {
 	return l
 }
 
-// nodeNamed returns the node with a name in any case, or nil.
+// nodeNamed returns the node with a name, ignoring case, or nil.
 func (l *nodeList) nodeNamed(name string) *awa.Node {
 	if i, ok := l.byKey()[awa.NameKey(name)]; ok {
 		return &l.nodes[i]
@@ -62,7 +64,8 @@ func (l *nodeList) nodeNamed(name string) *awa.Node {
 	return nil
 }
 
-// updateMaintenance copies the present maintenance into an entry of an earlier list.
+// updateMaintenance copies a node's maintenance from this list into entry, which comes from an older version of the
+// list.
 func (l *nodeList) updateMaintenance(entry *awa.Node) {
 	if i, ok := indexOf(l.nodes, entry.ID); ok {
 		entry.Maintenance = l.nodes[i].Maintenance

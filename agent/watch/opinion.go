@@ -9,9 +9,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
-// means Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain
-// result are omitted.
+// Probe pings nodes on behalf of another agent that got no answer from them. It returns within q.Within (0 means
+// Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain result
+// are omitted.
 func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 	ends := time.Now().Add(cmp.Or(q.Within, m.cfg.PingTimeout))
 	wait, cancel := context.WithDeadline(ctx, ends)
@@ -37,8 +37,9 @@ func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 	return all
 }
 
-// planOpinions returns the tasks whose nodes this agent must probe to have an opinion. The others get what it passes on:
-// its own recent failure at a port, because all agents ask in every sweep, or else a watcher's opinion.
+// planOpinions returns the tasks whose nodes this agent must probe before it can give an opinion. For the other tasks
+// it reuses a recent result. That is its own failure at a port, because all agents ask about a dead port in every
+// sweep, or a watcher's opinion on a node that this agent may not probe.
 func (s *sweep) planOpinions() []*task {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -61,8 +62,8 @@ func (s *sweep) planOpinions() []*task {
 	})
 }
 
-// opinion returns the evidence for the agent that asks, or nil. That agent has its own grace for loss, unless it relies on
-// this one for a node without an agent.
+// opinion returns the evidence to send to the agent that asked about the task's node, or nil if there is none. If
+// packet loss can explain this agent's failure, it returns the node's last answer instead.
 func (t *task) opinion() *verdict.Evidence {
 	switch {
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:
@@ -73,7 +74,8 @@ func (t *task) opinion() *verdict.Evidence {
 	return t.Own
 }
 
-// opinionFrom returns evidence for another agent, with the witness or the goodbye that goes with it. The caller holds m.mu.
+// opinionFrom converts evidence into an opinion for another agent. To a failure it adds the agent that reached the node
+// last, and the node's goodbye. The caller holds m.mu.
 func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o := e.Opinion(t.entry.ID)
 	o.Age += max(0, s.began.Sub(e.Ended))

@@ -45,8 +45,8 @@ func (q *suspects) next() (id uint64, ok bool) {
 	return id, true
 }
 
-// inPingOrder yields tasks in the order in which to start their pings. If time may run out, those come first for which
-// no recent result shows them online. That includes the suspects that the sweep's own answers name meanwhile.
+// inPingOrder yields tasks in the order in which to start their pings. If time may run out, nodes without a recent
+// answer come first. So do the nodes that other agents report as missing or ailing while the sweep runs.
 func (s *sweep) inPingOrder(tasks []*task) iter.Seq[*task] {
 	if s.suspects == nil {
 		return slices.Values(tasks)
@@ -68,8 +68,9 @@ func (s *sweep) inPingOrder(tasks []*task) iter.Seq[*task] {
 	}
 }
 
-// byUrgency returns first the nodes that were away or have changed, and then the others by the time of their last
-// answer. So a node that never answered this process comes early, and each check connects to other nodes than the last.
+// byUrgency sorts tasks for a check that may run out of time. Nodes that were not online or have changed come first,
+// then the rest by the time of their last ping, oldest first. A node that was never pinged thus comes early, and
+// successive checks connect to different nodes.
 func (s *sweep) byUrgency(tasks []*task) []*task {
 	var urgent []*task
 	others := make([]*task, 0, len(tasks))
@@ -92,8 +93,8 @@ func (s *sweep) byUrgency(tasks []*task) []*task {
 	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
 }
 
-// coverFirst moves a few agents to the front whose shares cover all the other nodes: some 700 of 10,000. Their answers
-// are enough for a verdict on all.
+// coverFirst moves a few agents to the front, whose shares together cover all other nodes: about 700 of 10,000. Their
+// answers report any missing node, and so are enough for a verdict on all nodes.
 func (s *sweep) coverFirst(tasks []*task) []*task {
 	var first, rest []*task
 	planned := recentReports{settledState: s.self.State}

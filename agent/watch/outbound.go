@@ -10,11 +10,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An outbound-only agent checks in with each agent that it may reach, in place of that agent's pings. In a long
-// list it keeps to the first awa.WatchAllMost. The pace doesn't depend on Config.Watch, which can differ between agents.
+// An outbound-only agent checks in with each agent that it can reach, in place of that agent's pings. In a long list it
+// checks in only with the first awa.WatchAllMost agents. The pace doesn't depend on Config.Watch, which can differ
+// between agents.
 
-// checkInRetryPause is the pause after a failed check-in with one of the first agents, whom the others ask first. An
-// agent that has restarted waits for the next one.
+// checkInRetryPause is the pause after a failed check-in with one of the first agents of the list. It is short because
+// all other agents ask those agents about this node, and one that has restarted has no opinion until the next check-in.
 const checkInRetryPause = time.Second
 
 // ContactClient makes the calls of an outbound-only agent. It must be safe for concurrent use.
@@ -22,7 +23,8 @@ type ContactClient interface {
 	// CheckIn passes self to Monitor.CheckIn of the agent at addr, a host:port, and returns its result. If fresh is set,
 	// it must open a new connection. It returns soon after ctx ends.
 	CheckIn(ctx context.Context, addr string, self awa.Self, fresh bool) (*awa.Goodbye, error)
-	// ClusterStatus returns that agent's status of the named nodes, or of all, from its last background sweep if cached is set.
+	// ClusterStatus returns the status of the named nodes, or of all nodes, as the agent at addr sees them. If cached
+	// is set, that agent answers from its last background sweep.
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 }
 
@@ -51,17 +53,17 @@ func (m *Monitor) mustCheckIn(uid string) bool {
 	return m.cfg.OutboundOnly || m.currentList(uid).isOutboundOnly
 }
 
-// possibleContacts returns the agents that can be contacts.
+// possibleContacts returns the agents that an outbound-only agent tries to check in with.
 func (l *nodeList) possibleContacts() []*awa.Node {
 	return l.pingableAgents[:min(len(l.pingableAgents), awa.WatchAllMost)]
 }
 
-// contacts returns the agents with which the agent with a uid checks in.
+// contacts returns the agents that this outbound-only agent checks in with. uid is this agent's uid.
 func (m *Monitor) contacts(uid string) []*awa.Node {
 	return slices.DeleteFunc(slices.Clone(m.currentList(uid).possibleContacts()), m.isNeverReached)
 }
 
-// isNeverReached reports whether an agent is known to run, and has never answered this process.
+// isNeverReached reports whether a contact has seen an agent running, but that agent has never answered this process.
 func (m *Monitor) isNeverReached(agent *awa.Node) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -97,7 +99,7 @@ func (m *Monitor) checkInWith(ctx context.Context, uid string, agent awa.Node, i
 	}
 }
 
-// pause waits for a time, and reports whether ctx has outlasted it.
+// pause waits for d. It returns false if ctx has ended.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):

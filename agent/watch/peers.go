@@ -9,16 +9,17 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Whom to ask about a node with an agent. The caller of each function here holds m.mu.
+// This file chooses the agents to ask about a node that accepts pings. The caller of each function here holds m.mu.
 
 const (
 	// agentsAsked is how many other agents are asked for a second opinion.
 	agentsAsked = 3
-	// maxAsked is how many a sweep asks in all, if the failed nodes have different witnesses.
+	// maxAsked limits how many agents one sweep asks in total. It matters if many nodes fail and a different agent last
+	// reached each of them.
 	maxAsked = 16
 )
 
-// peer is another agent that answers, and has our history.
+// peer is another agent that answers pings and has the same history of the node list as this agent.
 type peer struct {
 	entry *awa.Node
 	self  *awa.Self
@@ -29,7 +30,7 @@ func (p peer) misses(t *task) bool {
 	return found
 }
 
-// peerChoices is what a sweep has worked out about whom to ask. It is only valid until more pings have ended.
+// peerChoices caches which agents a sweep can ask. The cache must be cleared after more pings have ended.
 type peerChoices struct {
 	peers   []peer
 	isAsked map[*awa.Node]bool
@@ -38,10 +39,11 @@ type peerChoices struct {
 
 func (s *sweep) forgetChoices() { s.choices = peerChoices{} }
 
-// answer returns what the node's agent has said in this sweep, or what stands in for that, or nil.
+// answer returns the ping answer of the node's agent in this sweep, or nil. If packet loss excuses the agent's silence,
+// it returns the agent's previous answer.
 func (t *task) answer() *awa.Self {
 	switch {
-	case t.IsOutboundOnly: // nobody can ask it
+	case t.IsOutboundOnly: // it accepts no requests
 	case t.Own.IsAnswer():
 		return t.Own.Self
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:
@@ -50,12 +52,13 @@ func (t *task) answer() *awa.Self {
 	return nil
 }
 
-// isPeer reports whether an answer, which may be nil, is from a peer.
+// isPeer reports whether a ping answer, which may be nil, is from another agent with the same cluster and list history.
 func (s *sweep) isPeer(self *awa.Self) bool {
 	return self != nil && self.UID != s.self.UID && s.canJudge(self, awa.KindAgent)
 }
 
-// eachPeer yields the peers of this sweep, and those outside its scope that have answered before.
+// eachPeer yields the other agents that answered in this sweep. For a sweep of some nodes, it also yields the agents
+// outside the sweep that answered earlier.
 func (s *sweep) eachPeer(yield func(peer) bool) {
 	for t := range s.eachTask {
 		if self := t.answer(); s.isPeer(self) && !yield(peer{t.entry, self}) {
@@ -72,7 +75,8 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	}
 }
 
-// sortedPeers returns the peers. Those that miss the fewest of the nodes in question come first, and ties are random.
+// sortedPeers returns the agents that this sweep can ask. Agents that miss the fewest of the unanswered nodes come
+// first, and ties are broken at random.
 func (s *sweep) sortedPeers() []peer {
 	if s.choices.isAsked != nil {
 		return s.choices.peers
@@ -93,9 +97,9 @@ func (s *sweep) sortedPeers() []peer {
 	return all
 }
 
-// choosePeers returns the first peers, and the node's witness. So a node is offline only if the agent that last reached
-// it doesn't any more. A background sweep asks nobody if it has recent opinions or credible reports,
-// which say nothing new about an unreachable node.
+// choosePeers returns the agents to ask about a node: the best few peers, and the agent that reached the node last. A
+// node is thus offline only if that agent fails too. A background sweep asks nobody if it has recent opinions, or if
+// credible reports already miss a node that was not merely unreachable.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
 	s.withdrawOpinions(t)
@@ -120,8 +124,9 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	return chosen
 }
 
-// likelyWitness returns the agent that reached a node when it was last asked, or else a peer that doesn't miss it. For
-// a node of which nothing is known, it can also be an agent for which a check had too little time. It may be nil.
+// likelyWitness returns the agent that is most likely to reach a node, or nil. That is the agent that reached the node
+// last, or else a peer that doesn't report it as missing. For a node without any verdict, it can also be an agent that
+// this check had no time to ping.
 func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
 		return s.list.nodeNamed(last.By)
@@ -144,7 +149,8 @@ func (s *sweep) withdrawOpinions(t *task) {
 	t.node.evidence.Withdraw(func(e *verdict.Evidence) bool { return !e.Began.After(s.began) && s.isWithdrawn(t, e) })
 }
 
-// isWithdrawn reports whether the agent of an earlier opinion has gone away, or had reached the node and now misses it.
+// isWithdrawn reports whether another agent's earlier opinion e no longer counts. That is so if the agent has stopped
+// answering, or if it had reached the node and now reports it as missing.
 func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 	agent := s.list.nodeNamed(e.By)
 	if agent == nil {
@@ -154,8 +160,8 @@ func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.misses(t))
 }
 
-// lastAnswerOf reports whether an agent answers this one, by the latest sweep that has pinged it. One that has never
-// been pinged does. self is its last answer, or nil.
+// lastAnswerOf returns an agent's last ping answer, or nil, and reports whether the agent answered in the latest sweep
+// that pinged it. An agent that was never pinged counts as answering.
 func (s *sweep) lastAnswerOf(agent *awa.Node) (self *awa.Self, answers bool) {
 	n := s.m.nodeOf(agent)
 	switch {
@@ -174,7 +180,8 @@ func (s *sweep) lastAnswerOf(agent *awa.Node) (self *awa.Self, answers bool) {
 	return self, !n.isNotOnline()
 }
 
-// canJudge reports whether an agent has our list, and can probe a kind of node.
+// canJudge reports whether an agent's opinion on a kind of node is usable: the agent must have this agent's cluster and
+// list history, and must be able to probe that kind.
 func (s *sweep) canJudge(agent *awa.Self, kind awa.NodeKind) bool {
 	if agent.Cluster != s.self.Cluster || agent.History != s.self.History {
 		return false

@@ -13,7 +13,7 @@ import (
 const (
 	// permitTime is how long a ping may hold a permit without an answer.
 	permitTime = 50 * time.Millisecond
-	// firstPermits is how many pings a sweep begins with.
+	// firstPermits is how many pings a sweep starts at once, before any of them has ended.
 	firstPermits = 32
 )
 
@@ -21,7 +21,7 @@ const (
 // their number doubles with each round trip.
 // It adds none while this process is busy, because that would only delay all pings.
 //
-// A permit's value is how long its ping may hold it.
+// Each returned permit says how long the next ping may hold it.
 func (s *sweep) pingAll(tasks []*task) {
 	started := 0
 	defer func() { s.noteUnstarted(tasks, started) }()
@@ -67,7 +67,8 @@ func (s *sweep) pingAll(tasks []*task) {
 	}
 }
 
-// noteUnstarted sets the evidence notStarted in those of the tasks whose pings have not started.
+// noteUnstarted gives the evidence notStarted to each task whose ping was not started. started is the number of started
+// pings.
 func (s *sweep) noteUnstarted(tasks []*task, started int) {
 	if started == len(tasks) {
 		return
@@ -84,7 +85,7 @@ func (s *sweep) noteUnstarted(tasks []*task, started int) {
 
 // acquirePingSlot waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
 func (m *Monitor) acquirePingSlot(ctx context.Context) bool {
-	if ctx.Err() != nil { // otherwise select may choose either
+	if ctx.Err() != nil { // otherwise select could pick a free slot although ctx has ended
 		return false
 	}
 	select {

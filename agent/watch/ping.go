@@ -18,25 +18,25 @@ type ping struct {
 	s          *sweep
 	t          *task
 	began      time.Time
-	timeout    time.Duration   // how long it may take
+	timeout    time.Duration   // how long the ping may take
 	ctx        context.Context // ends at the timeout or at the first answer
 	cancel     context.CancelFunc
-	permitTime time.Duration            // how long it may hold the permit
+	permitTime time.Duration            // how long the ping may hold its permit
 	release    func(next time.Duration) // returns the permit
 	running    *sync.WaitGroup
 
-	mu              sync.Mutex // guards what follows
+	mu              sync.Mutex // guards the fields below
 	timer           *time.Timer
-	holdsPermit     bool       // it still holds the permit
+	holdsPermit     bool       // the ping has not returned its permit yet
 	startedAttempts int        // attempts started, at most two
 	endedAttempts   int        // attempts finished
 	parallel        bool       // the second attempt started while the first was running
-	attempts        [2]attempt // their results
+	attempts        [2]attempt // the results of the finished attempts
 }
 
-// startPing starts the ping of a task. When the ping ends, it gives the task its evidence. Before that it calls
-// release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
-// ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
+// startPing starts the ping of a task, which gets its evidence when the ping ends. The ping calls release once, after
+// hold or when it ends, and passes the hold time for the next ping. While this process is busy, the ping keeps its
+// permit and starts no parallel attempt, because the answer may only be waiting for a processor.
 func (s *sweep) startPing(t *task, hold time.Duration, release func(next time.Duration)) {
 	p := &ping{s: s, t: t, began: time.Now(), timeout: s.fullTimeout(t), permitTime: hold, holdsPermit: true, release: release,
 		running: &s.otherPings}
@@ -101,7 +101,7 @@ func (p *ping) onTimer() {
 		return // the ping has ended
 	}
 	if !p.holdsPermit && !mayRetry {
-		return // it can only wait for its answer
+		return // the ping can only wait for its answer
 	}
 	isBusy := m.cfg.Busy()
 	p.t.wasBusy = isBusy && mayRetry
@@ -149,7 +149,7 @@ func (p *ping) endAttempt(n int, a attempt) {
 	p.finish()
 }
 
-// finish frees what the ping holds; the caller holds mu.
+// finish returns the ping's permit and slot, and marks the ping as done. The caller holds mu.
 func (p *ping) finish() {
 	p.cancel()
 	p.timer.Stop()
@@ -186,12 +186,13 @@ func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt 
 	return a
 }
 
-// slowAnswer is the time from which an answer suggests a distant agent.
+// slowAnswer is the answer time above which an agent is assumed to be far away.
 const slowAnswer = awa.DefaultPingTimeout / 2
 
-// awaitOvertime returns the result of an attempt to ping an agent. If the attempt is in overtime, it waits for the
-// result, because otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping
-// timeout for each round trip at most, never beyond the sweep's deadline, and not for a hurried node.
+// awaitOvertime returns the result of an attempt to ping an agent. If the ping timed out while its new connection was
+// making progress (awa.Overtime), it keeps waiting. Otherwise a distant agent would look offline whenever it needs a
+// new connection. It waits at most one ping timeout for each round trip, never beyond the sweep's deadline, and not for
+// a hurried node.
 func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt {
 	pending, inOvertime := errors.AsType[awa.Overtime](err)
 	if !inOvertime {
@@ -224,22 +225,23 @@ func (n *node) mayBeDistant() bool {
 
 // attempt is the result of one attempt at a ping.
 type attempt struct {
-	self *awa.Self // who answered; nil when nobody did
+	self *awa.Self // the answer, or nil if the attempt failed
 	rtt  time.Duration
 	end  time.Time
-	at   time.Time // end, by Config.Clock
+	// at is the same moment as end, read from Config.Clock.
+	at time.Time
 
-	err          error // nil when it was answered; otherwise:
+	err          error // nil if the attempt was answered; the next fields describe a failure
 	stage        awa.Stage
-	timedOut     bool // it ended because the ping timed out
+	timedOut     bool // the attempt ended because the ping timed out
 	wasShortened bool // the ping had less than its full time
-	// wasProgressing is set if its new connection was still making progress, and the sweep could not wait for it.
+	// wasProgressing is set if the attempt's new connection was still being set up when the sweep stopped waiting.
 	wasProgressing bool
 }
 
-// decidingAttempt returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
-// wins, because one unanswered attempt proves nothing. Otherwise the second attempt wins, because the first may have
-// used a dead connection, unless it only hung on its way to the stage that the first reached.
+// decidingAttempt returns the attempt whose result counts for a ping: an answer, or else a conclusive failure. Without
+// either, a lack of resources wins, because one unanswered attempt proves nothing. Otherwise the second attempt wins,
+// because the first may have used a dead connection. The first attempt wins only if it got further than the second.
 func decidingAttempt(first, second attempt) attempt {
 	switch {
 	case first.err == nil:
@@ -260,7 +262,7 @@ func decidingAttempt(first, second attempt) attempt {
 	return second
 }
 
-// isConclusive reports whether a failure is conclusive.
+// isConclusive reports whether an attempt failed in a way that a retry would not change, such as a refused connection.
 func (a attempt) isConclusive() bool {
 	if code, ok := errors.AsType[awa.Code](a.err); ok {
 		return code != awa.ErrShortage

@@ -15,37 +15,39 @@ import (
 const (
 	// connectTime is long enough for the kernel to retransmit a lost SYN.
 	connectTime = 3 * time.Second
-	// hurriedPingTimeout is enough for a second attempt, and for a new connection to another continent. With
-	// hurriedOpinionTimeout for the second opinions that follow, it stays below a second.
+	// hurriedPingTimeout is how long a check pings a node that is known to be down or under maintenance. It allows a
+	// second attempt, or a new connection to another continent. hurriedOpinionTimeout is the time for the second
+	// opinions that follow. Together they stay below a second.
 	hurriedPingTimeout    = 600 * time.Millisecond
 	hurriedOpinionTimeout = 330 * time.Millisecond
 
-	// probesPerSecond is how many online nodes without an agent the background sweeps deal with, on average.
+	// probesPerSecond limits how many online nodes without an agent the background sweeps check, on average.
 	probesPerSecond = 200
-	// skipTimePerAgent limits all non-voters together to two questions a second per node, so that a large cluster doesn't
-	// flood its watchers.
+	// skipTimePerAgent, times the number of agents, is how long a non-voter skips an online node without an agent. All
+	// non-voters together thus ask twice a second about each node, so that a large cluster doesn't flood the node's
+	// watchers.
 	skipTimePerAgent = 500 * time.Millisecond
-	// maxSkipTime caps the resulting pause between one agent's pings.
+	// maxSkipTime is the longest time for which a non-voter skips an online node without an agent.
 	maxSkipTime = time.Minute
 )
 
-// task is a sweep's work on one node. Once the pings have begun, Monitor.mu guards what changes in it.
+// task is a sweep's work on one node. After the pings have started, Monitor.mu guards its changing fields.
 type task struct {
 	verdict.Round
 	entry        *awa.Node
 	node         *node
 	kind         awa.NodeKind
-	branchAgents []*awa.Node // see list.branchAgentsOf
+	branchAgents []*awa.Node // the outbound-only agents that probe the node, or nil
 
 	isProbedHere bool // this agent pings the node itself
-	isSkipped    bool // the sweep leaves the node alone, and shows its last status
+	isSkipped    bool // the sweep doesn't check the node, and shows its last status
 	isHurried    bool // the sweep doesn't wait long for the node
-	inShare      bool // see share.go
-	isStale      bool // its entry has changed during the sweep, so the result isn't recorded
-	hasStarted   bool // its ping
+	inShare      bool // the node is in this agent's share of a long list
+	isStale      bool // the node's entry changed during the sweep, so the result is dropped
+	hasStarted   bool // the node's ping has started
 	wasBusy      bool // this process was still overloaded when the ping ended
 
-	endedAt      time.Time     // of its ping, by Config.Clock
+	endedAt      time.Time     // when the node's ping ended, by Config.Clock
 	inquiryState *inquiryState // nil until other agents are asked
 }
 
@@ -115,7 +117,8 @@ func (s *sweep) shouldHurry(t *task, now time.Time) bool {
 	if !s.scope.isCheck || s.m.sweepDeadline.IsZero() || t.IsSelf {
 		return false
 	}
-	if t.AcceptsPings && t.maxRoundTrips()*t.node.roundTrip() > hurriedPingTimeout { // its return could not be seen
+	// a short ping could not show that the node is back
+	if t.AcceptsPings && t.maxRoundTrips()*t.node.roundTrip() > hurriedPingTimeout {
 		return false
 	}
 	_, decidedAt := t.node.evidence.Last()
@@ -123,9 +126,9 @@ func (s *sweep) shouldHurry(t *task, now time.Time) bool {
 	return isKnownDown || (t.entry.Maintenance != "" && t.entry.InMaintenance(now))
 }
 
-// planSkips lets a background sweep skip online nodes without an agent. Shares don't apply to those, because a few agents
-// can't cover many of them. It skips none that another agent misses, and none that have a pace of their own: those that
-// it pings, and those that check-ins report. Voters skip fewer, to notify sooner.
+// planSkips lets a background sweep skip nodes without an agent that were online recently. It never skips a node that
+// another agent misses. It also skips none whose results arrive at their own pace: outbound-only nodes, a branch's
+// devices, and nodes that this agent watches by ICMP. Voters skip nodes for a shorter time, so that they notify sooner.
 func (s *sweep) planSkips(isVoter bool) {
 	m := s.m
 	agentless := len(s.tasks) - s.pingableCount
@@ -163,7 +166,7 @@ func probeTime(pingTimeout time.Duration) time.Duration {
 	return max(pingTimeout, min(3*pingTimeout, connectTime))
 }
 
-// fullTimeout returns how long the ping of a node takes if nobody is in a hurry.
+// fullTimeout returns the timeout for the ping of a node, unless the node is hurried or the sweep's deadline is near.
 func (s *sweep) fullTimeout(t *task) time.Duration {
 	if t.AcceptsPings {
 		return s.m.cfg.PingTimeout
@@ -179,7 +182,8 @@ func (t *task) maxRoundTrips() time.Duration {
 	return 1
 }
 
-// minConclusiveWait returns how long a shortened ping must wait until its silence counts, given how long its packets travel.
+// minConclusiveWait returns how long a shortened ping must have waited before its silence counts as a failure. travel
+// is the time that its packets spend on the network.
 func (s *sweep) minConclusiveWait(travel time.Duration) time.Duration {
 	return s.m.cfg.PingTimeout/4 + travel
 }

@@ -63,5 +63,5 @@ func (p *pulse) observe(now time.Time) {
 	p.last = now
 }
 
-// pauseThreshold returns the timer delay from which a failed ping may be this process's own fault.
+// pauseThreshold returns how late this process's timers must be before a failed ping may be its own fault.
 func (m *Monitor) pauseThreshold() time.Duration { return m.cfg.PingTimeout / 5 }

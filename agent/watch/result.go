@@ -49,8 +49,8 @@ func majorityTime(sweep Result) time.Time {
 	return sweep.At.Add(min(max(0, lowerMedian), upperMedian))
 }
 
-// WithEdits returns the result with the entries of list, if the sweep used a list from before a state. It pings nothing,
-// so unchecked has the nodes that were added or have moved since the sweep. list must be sorted by id.
+// WithEdits returns the result with the current entries of list, if the sweep used a list older than state. It pings
+// nothing, so it returns the nodes that were added or moved since the sweep as unchecked. list must be sorted by id.
 func (r Result) WithEdits(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
 	if r.state >= state {
 		return r, nil
@@ -73,7 +73,8 @@ func (r Result) WithEdits(list []awa.Node, state uint64) (edited Result, uncheck
 	return r, unchecked
 }
 
-// isSameTarget reports whether two entries are of one node, and are pinged alike.
+// isSameTarget reports whether two entries describe the same node, with the same address and the same way of probing
+// it.
 func isSameTarget(a, b awa.Node) bool {
 	isSamePlace := a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
 	isSameKind := a.Kind() == b.Kind() && a.IsOutboundOnly() == b.IsOutboundOnly()

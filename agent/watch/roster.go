@@ -8,21 +8,23 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Who probes a node without an agent, and whom to ask about it. The caller of each function here holds m.mu.
+// This file decides which agents probe a node without an agent, and which agents to ask about it. The caller of each
+// function here holds m.mu.
 
-// roster has the agents that may probe a node without an agent, in the order of the node list. All agents that see the same
-// agents online have the same roster, so they need not agree on it.
+// roster has the agents that may probe a node without an agent, in the order of the node list. Agents that see the same
+// agents online compute the same roster, so they need no protocol to agree on it.
 type roster struct {
 	// watchers probe the node all the time. They are the first probe.Watchers agents, without those that this agent
 	// can't ask.
 	watchers []*awa.Node
-	// spares are the others. They probe it only when they are asked.
+	// spares are the remaining agents. They probe the node only when another agent asks them.
 	spares []*awa.Node
-	// relayed names the agents that only others can ask.
+	// relayed has the names of the agents that this agent can't reach, although other agents can.
 	relayed []string
-	// relays reach those agents. They are set only if this agent can ask no watcher.
+	// relays are agents that reach the agents in relayed, and pass on their results. It is empty unless this agent
+	// reaches no watcher.
 	relays []*awa.Node
-	// maxWatchers is how many watchers there are while all agents answer.
+	// maxWatchers is how many watchers the node has while all agents answer.
 	maxWatchers int
 }
 
@@ -45,8 +47,8 @@ func (s *sweep) rosterOf(t *task) *roster {
 
 // newRoster returns the roster for a kind of node that is watched from these labels.
 //
-// A watcher that only this agent can't reach keeps its place, or there would be one too many. Released agents probe
-// ports without a limit, so they are only spares.
+// A watcher that only this agent can't reach keeps its place, because otherwise the node would get an extra watcher.
+// Older releases probe ports without a rate limit, so their agents are only spares.
 func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var r roster
 	var released []*awa.Node
@@ -101,7 +103,7 @@ func (s *sweep) eachAgent(yield func(*awa.Node) bool) {
 	}
 }
 
-// relayFor returns an agent that reaches another agent, which doesn't answer this one, or nil.
+// relayFor returns a third agent that reaches an agent which this agent can't reach, or nil.
 func (s *sweep) relayFor(agent *awa.Node) *awa.Node {
 	last, _ := s.m.nodeOf(agent).evidence.Last()
 	opinions := last.Opinions
@@ -114,7 +116,8 @@ func (s *sweep) relayFor(agent *awa.Node) *awa.Node {
 	return nil
 }
 
-// isProber reports whether this agent probes a node in every sweep. One that can't ping keeps trying, to say why not.
+// isProber reports whether this agent probes a node itself in every sweep. An agent that is not allowed to send ICMP
+// still tries, so that it can show the error.
 func (s *sweep) isProber(t *task) bool {
 	switch {
 	case t.IsSelf:
@@ -129,7 +132,7 @@ func (s *sweep) isProber(t *task) bool {
 	return s.isWatcher(t, s.ownEntry.Name)
 }
 
-// probeCallFor returns what to ask the prober of a node.
+// probeCallFor returns the arguments for package probe to probe the task's node.
 func (s *sweep) probeCallFor(t *task) probe.Call {
 	if t.branchAgents != nil {
 		return probe.Call{Node: *t.entry, IsLive: !s.scope.background, Senders: min(len(t.branchAgents), probe.Watchers)}
@@ -147,7 +150,8 @@ func (s *sweep) watcherReaches(t *task) bool {
 	return slices.ContainsFunc(t.Opinions, func(e *verdict.Evidence) bool { return e.IsAnswer() && s.isWatcher(t, e.By) })
 }
 
-// askableAgent returns the named agent if it can be asked to probe a node, or else nil.
+// askableAgent returns the agent with the given name if it answers, and is able and allowed to probe the task's node.
+// Otherwise it returns nil.
 func (s *sweep) askableAgent(t *task, name string) *awa.Node {
 	agent := s.ownEntry
 	if name != s.ownEntry.Name {
@@ -166,7 +170,7 @@ func (s *sweep) askableAgent(t *task, name string) *awa.Node {
 func (s *sweep) witnessOf(t *task) string {
 	last := t.node.evidence.Witness()
 	switch {
-	case last == nil: // since this agent's start
+	case last == nil: // no agent has reached the node since this agent started
 		return t.node.OnlyWitness
 	case last.IsSecondhand:
 		return ""
@@ -176,12 +180,13 @@ func (s *sweep) witnessOf(t *task) string {
 	return last.By
 }
 
-// isWitness reports whether this agent was the last to reach a node, lately, and hasn't failed since.
+// isWitness reports whether this agent was the last to reach a node, and has not failed to reach it since.
 func (s *sweep) isWitness(t *task) bool {
 	return s.witnessOf(t) == s.ownEntry.Name && t.node.evidence.Own().IsAnswer() && t.node.portFailure == nil
 }
 
-// chooseWatchers returns a node's watchers, its witness, and more agents, without this one if it probes anyway.
+// chooseWatchers returns the agents to ask about a node: its watchers, the agent that reached it last, and the agents
+// in more. It leaves out this agent if that probes the node anyway.
 func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 	r := s.rosterOf(t)
 	witness := s.askableAgent(t, s.witnessOf(t))
@@ -193,7 +198,8 @@ func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 	return slices.DeleteFunc(all, func(agent *awa.Node) bool { return agent == nil || (agent == s.ownEntry && t.isProbedHere) })
 }
 
-// chooseFirstWave returns whom to ask while this agent pings: nobody if it expects to reach the node itself.
+// chooseFirstWave returns the agents to ask about a node while this agent's own pings are still running. It returns
+// none if this agent expects to reach the node itself.
 func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 	switch {
 	case t.AcceptsPings, t.IsSelf, t.isProbedHere && s.isWitness(t):
@@ -204,7 +210,8 @@ func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 	return s.chooseWatchers(t)
 }
 
-// chooseThirdWave returns whom to ask when the watchers have failed: the witnesses that they name, and spares.
+// chooseThirdWave returns the agents to ask after a node's watchers have failed to reach it: the agents that the
+// watchers name as reaching it, and the spares.
 func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
 	if t.AcceptsPings || t.isHurried || t.awaitsEchoResult() {
 		return nil
@@ -223,7 +230,8 @@ func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
 	return s.chooseWatchers(t, more...)
 }
 
-// awaitsEchoResult reports whether no agent has a result for a node that is watched by ping, and one is still at it.
+// awaitsEchoResult reports whether no agent has a result yet for a node that is watched by ICMP, while some agent is
+// still trying.
 func (t *task) awaitsEchoResult() bool {
 	all := append([]*verdict.Evidence{t.Own}, t.Opinions...)
 	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }

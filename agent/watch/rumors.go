@@ -57,19 +57,21 @@ func showsProblem(self *awa.Self) bool {
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.
 type Rumors struct {
-	Sees   []uint64  // see awa.Self
-	Ailing []uint64  // likewise
-	Hears  awa.IDSet // likewise
+	Sees   []uint64  // the nodes that this agent misses
+	Ailing []uint64  // the nodes that answer with a problem
+	Hears  awa.IDSet // the nodes that other agents miss
 }
 
-// Rumors returns Run's latest findings, or the zero Rumors until its first sweep ends.
+// Rumors returns what this agent's background sweeps have to report about other nodes. It returns the zero Rumors until
+// the first sweep ends.
 func (m *Monitor) Rumors() Rumors {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.rumors
 }
 
-// publishRumors adds the results of a sweep's first pings to the rumors. Recovered nodes are removed when the sweep ends.
+// publishRumors adds the nodes that missed a sweep's first pings to this agent's ping answers, before the sweep ends.
+// Recovered nodes are removed only when the sweep ends.
 func (m *Monitor) publishRumors(missing []uint64, hears awa.IDSet) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,7 +89,8 @@ func union(a, b []uint64) []uint64 {
 	return all[:min(len(all), awa.MaxSees)]
 }
 
-// NotReached returns Run's latest finding on whether other agents can reach this agent.
+// NotReached returns whether other agents failed to reach this agent, as of the last background sweep. It is zero if
+// they reach it.
 func (m *Monitor) NotReached() diagnosis.NotReached {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -155,7 +158,8 @@ func (m *Monitor) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	return found
 }
 
-// askAboutSelf returns the certain opinions of some agents on this agent's node.
+// askAboutSelf asks some agents to ping this agent, whose node has the given id. It returns only their conclusive
+// results.
 func (m *Monitor) askAboutSelf(ctx context.Context, id uint64, agents []*awa.Node) []*verdict.Evidence {
 	s := newSweep(ctx, m, scope{isPart: true, ids: []uint64{id}, onlyObserves: true})
 	t := s.taskOf(id)

@@ -16,18 +16,19 @@ type scope struct {
 	isCheck bool
 	// onlyObserves is set if the sweep decides no verdicts.
 	onlyObserves bool
-	// isPart limits the sweep to the nodes with these ids or names. before has earlier statuses that stand for the rest.
+	// isPart limits the sweep to the nodes in ids and names. otherStatuses has earlier statuses of some nodes outside
+	// the sweep, which are used to choose agents to ask.
 	isPart        bool
 	ids           []uint64
 	names         []string
 	otherStatuses []awa.NodeStatus
-	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
+	// deadline, if not zero, is when the sweep must end. Pings are shortened or skipped to meet it.
 	deadline time.Time
 }
 
 func (sc *scope) isWhole() bool { return !sc.isPart }
 
-// idsIn returns the sorted ids of the part of a list that is in the scope.
+// idsIn returns the sorted ids of the nodes of l that a partial sweep checks.
 func (sc *scope) idsIn(l *nodeList) []uint64 {
 	ids := slices.Clone(sc.ids)
 	for _, name := range sc.names {

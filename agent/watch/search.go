@@ -8,22 +8,26 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The search for an agent that reaches a node whose watchers don't. The caller of each function here holds m.mu.
+// If a node's watchers don't reach it, a search looks for another agent that does. The caller of each function here
+// holds m.mu.
 //
 // If no agent is known to reach the node, all spares try once before it is offline. From then on they probe it in
 // rotation, 10 or 35 s apart.
 
 const (
-	// maxSparesInLongList bounds a search above awa.WatchAllMost agents, each of which would otherwise ask all others.
+	// maxSparesInLongList is how many spares a search asks in a list of more than awa.WatchAllMost agents. Without a
+	// limit, each agent would ask all others.
 	maxSparesInLongList = 8
-	// silentNodeSpareInterval is the time between two spares' attempts on a silent node. The watchers leave three pings
-	// in 30 s.
+	// silentNodeSpareInterval is the time between the attempts of two spare agents on a silent node. That uses the
+	// three pings in 30 s that the watchers leave of the rate limit.
 	silentNodeSpareInterval = 10 * time.Second
-	// liveServerSpareInterval is that time for a server that is up, and so may count the attempts.
+	// liveServerSpareInterval is the time between the attempts of two spare agents on a node whose server is up. It is
+	// long because the server may count connections and ban the agents.
 	liveServerSpareInterval = 35 * time.Second
 	// firstSearchLasts is how long the first verdict on a node waits for the opinions of overloaded agents.
 	firstSearchLasts = 15 * time.Second
-	// returnNoticedWithin is how long a watcher that has a way to a node can still miss it after its return.
+	// returnNoticedWithin is how long after a node's return a watcher may still report it as missing, although its path
+	// to the node works.
 	returnNoticedWithin = time.Minute
 )
 
@@ -45,25 +49,26 @@ func (s *sweep) hasWitness(t *task) bool {
 	return n == nil || n.Goodbye == nil
 }
 
-// wasUnreached reports whether the last decision found no agent that reaches a node.
+// wasUnreached reports whether no agent reached the node at its last verdict.
 func (t *task) wasUnreached() bool {
 	last, _ := t.node.evidence.Last()
 	return t.node.evidence.IsDown() || last.Rule == verdict.WitnessAway
 }
 
-// needsSearch reports whether all spares must try a node that the watchers don't reach. A restart of this agent doesn't
-// repeat the search.
+// needsSearch reports whether all spare agents must try a node that its watchers don't reach. A restart of this agent
+// doesn't repeat the search for a node that was already offline.
 func (s *sweep) needsSearch(t *task) bool {
 	return !s.hasWitness(t) && !t.wasUnreached() && !t.node.wasOfflineBeforeRestart()
 }
 
-// isFirstSearch reports whether a node is new, so that any agent that doesn't reply may be the only one to reach it.
+// isFirstSearch reports whether a node without an agent was just added and has no verdict. Any agent that has not given
+// its opinion yet may then be the only one that reaches the node.
 func (s *sweep) isFirstSearch(t *task) bool {
 	return t.kind != awa.KindAgent && t.node.Verdict == "" && s.began.Sub(t.node.trackedAt) < firstSearchLasts
 }
 
-// spareInTurn returns the spare whose turn it is at a lost node, or nil. The clock decides, so that all agents ask the
-// same one, which probes once for all of them.
+// spareInTurn returns the spare agent whose turn it is to probe a node that no agent reaches, or nil. The wall clock
+// picks the spare, so that all agents ask the same spare and it probes once for all of them.
 func (s *sweep) spareInTurn(t *task) *awa.Node {
 	spares := s.rosterOf(t).spares
 	if len(spares) == 0 {
@@ -82,8 +87,8 @@ func showsServerIsUp(e *verdict.Evidence) bool {
 	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
 }
 
-// noteOnlyWitness records, after a decision that a node is alive, whether all other watchers miss it. While they disagree,
-// as when one has just taken its place, an earlier finding stays.
+// noteOnlyWitness records whether only one agent reaches a node that was just found alive, while all other watchers
+// miss it. If the other watchers disagree, for example because one of them is new, the previous record stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	isSearched := !t.AcceptsPings && !t.IsOutboundOnly && t.branchAgents == nil
 	if !isSearched || d.Verdict == awa.Unjudged {
@@ -111,16 +116,17 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	}
 }
 
-// witnessAnswerIsOld reports whether the witness's answer is from before the other watchers began to miss a node. That means
-// nothing for a node that is new to this agent, because they may never have reached it.
+// witnessAnswerIsOld reports whether the node's last answer to any agent is from before the other watchers began to
+// miss it. The node may then have just died. It is false for a new node, which the other watchers may never have
+// reached.
 func (s *sweep) witnessAnswerIsOld(t *task) bool {
 	answer := t.node.evidence.Witness()
 	isNew := t.node.evidence.Answer() == nil && s.began.Sub(t.node.trackedAt) < returnNoticedWithin
 	return !isNew && (answer == nil || !answer.Ended.Add(-answer.Age).After(t.node.otherWatcherReachedAt))
 }
 
-// absentWitness returns verdict.Round.AbsentWitness. An agent that has not reached the node itself takes the word of the
-// others.
+// absentWitness returns the name of the only agent that could reach the task's node, if that agent is now offline.
+// Otherwise it returns "". If this agent has never reached the node itself, it relies on what other agents report.
 func (s *sweep) absentWitness(t *task) string {
 	if t.AcceptsPings {
 		return ""
@@ -154,8 +160,8 @@ func (s *sweep) isGone(name string) bool {
 	return !answers && !s.isRelayed(agent)
 }
 
-// isRelayed reports whether other agents reach an agent that doesn't answer this one, and have had time to ask it. Just
-// after its return, they still name it for what it had reached before.
+// isRelayed reports whether this agent can't reach an agent, but other agents can and so pass on its results. It is
+// false just after that agent was offline, because the other agents still report its results from before.
 func (s *sweep) isRelayed(agent *awa.Node) bool {
 	return s.relayFor(agent) != nil && s.began.Sub(s.m.nodeOf(agent).offlineAt) > s.m.cfg.Watch+verdict.PassedOnFor
 }

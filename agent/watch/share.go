@@ -14,7 +14,7 @@ import (
 const (
 	// shareSweeps is the number of share sweeps per Config.Watch.
 	shareSweeps = 2
-	// extraPings limits a share sweep's pings of nodes that were away or are reported missing. If they push the
+	// extraPings limits a share sweep's pings of nodes that were not online or are reported missing. If they push the
 	// rate above 50 pings a second, the next sweep is delayed.
 	extraPings = 40
 )
@@ -25,18 +25,19 @@ const (
 	minReporters = 2
 	// minAnswers is how many agents must answer before a node that none reports missing counts as online.
 	minAnswers = 20
-	// minConfirmations is how many reported nodes must fail this agent's own ping, plus as many for each that answers.
+	// minConfirmations is how many of the nodes that are reported missing must also fail this agent's own ping, before
+	// it accepts the reports about the rest. Each reported node that answers requires that many failures more.
 	minConfirmations = 10
 )
 
-// isShare reports whether the sweep leaves nodes to other agents.
+// isShare reports whether this is a background sweep of a long list, which pings only this agent's share of the nodes.
 func (s *sweep) isShare() bool {
 	return s.scope.background && s.scope.isWhole() && s.pingableCount > awa.WatchAllMost && !s.list.isOutboundOnly
 }
 
-// planShare limits the first pings to this agent's share and the agents with the uids in always. Those of them that were
-// away are pinged later, so that they don't delay news about the others, and each gets a random substitute for its
-// reports. The caller holds m.mu.
+// planShare limits a sweep's first pings to this agent's share, and to the agents whose uids are in always. Nodes of
+// the share that were not online are pinged later, so that their timeouts don't delay the other results. For each of
+// them, a random online agent is pinged instead, to get as many reports as usual. The caller holds m.mu.
 func (s *sweep) planShare(always []string) {
 	s.m.shareStartState = cmp.Or(s.m.shareStartState, s.self.State)
 	share := awa.WatchShareOf(s.self.UID, s.pingableCount)
@@ -62,8 +63,8 @@ func (s *sweep) planShare(always []string) {
 	}
 }
 
-// followReports pings the nodes that were away, or that the answers so far report as missing or ailing. It then gives
-// the reports to the tasks as evidence.
+// followReports makes a share sweep's second round of pings: to the nodes that were not online, and to the nodes that
+// the first round's answers report as missing or ailing. It then adds the reports to the tasks as evidence.
 func (s *sweep) followReports(p *pulse) {
 	m := s.m
 	mayBeOwnFault := p.lateness() >= m.pauseThreshold() || s.shortage() != nil || s.ctx.Err() != nil
@@ -79,7 +80,7 @@ func (s *sweep) followReports(p *pulse) {
 	}
 	m.mu.Unlock()
 	if !mayBeOwnFault {
-		m.publishRumors(failed, s.secondhandMissing()) // now, because the rest takes longer than a ping
+		m.publishRumors(failed, s.secondhandMissing()) // early, because the rest of the sweep takes longer than a ping
 	}
 	s.pingAll(extra)
 	s.agentPings.Wait()
@@ -89,7 +90,8 @@ func (s *sweep) followReports(p *pulse) {
 	s.addReports()
 }
 
-// addReports gives each agent's task what the reports say. The caller holds m.mu.
+// addReports turns what other agents report about each agent into evidence for that agent's task. The caller holds
+// m.mu.
 func (s *sweep) addReports() {
 	now := time.Now()
 	areConfirmed := s.confirmsReports()
@@ -111,7 +113,8 @@ func (s *sweep) isNewNode(t *task) bool {
 	return t.node.Verdict == "" && t.entry.Changed > s.m.shareStartState
 }
 
-// report counts the answering agents that list a node in Sees, Hears and Ailing of their awa.Self.
+// report counts, for one node, the agents whose ping answers say that they miss it, that they heard it is missing, or
+// that it has a problem.
 type report struct{ missedBy, secondhandBy, ailingBy int }
 
 // reporters returns the larger of the two counts of agents that report the node missing.
@@ -158,8 +161,8 @@ func (s *sweep) forEachID(ids iter.Seq[uint64], f func(i int)) {
 	}
 }
 
-// secondhandMissing returns the nodes that enough agents can't reach themselves, if there are more than extraPings.
-// With fewer, it is faster for each agent to ping them.
+// secondhandMissing returns the nodes that at least minReporters other agents can't reach, for this agent to pass on.
+// It returns nil if there are at most extraPings such nodes, because it is then faster for each agent to ping them.
 func (s *sweep) secondhandMissing() awa.IDSet {
 	var ids []uint64
 	for i, r := range s.peerReports.byNode {
@@ -177,15 +180,16 @@ func (s *sweep) secondhandMissing() awa.IDSet {
 const (
 	missedByMany = iota
 	missedByOne
-	tooFewReports    // too few reports, or the node is new
-	downInShare      // it was away and is in the share, or only others reach it, so that no report shows its death
-	downOutsideShare // it was away and is outside the share, or is ailing
+	tooFewReports // too few reports, or the node is new
+	// downInShare is a node of the share that was not online, or an unreachable node, whose death no report would show.
+	downInShare
+	downOutsideShare // not online and outside the share, or ailing
 	pingReasonCount  // the number of reasons
 )
 
-// extraTasks returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
-// quarter of the pings is reserved for nodes that were away. If more nodes are missedByMany than it can ping, it
-// takes just enough of them to confirm the reports (see confirmsReports), then the nodes with too few reporters.
+// extraTasks returns at most extraPings more nodes for a share sweep to ping, ordered by reason, then by the age of
+// their last ping. A quarter of the pings is reserved for nodes that were not online. If too many nodes are reported
+// missing to ping them all, it takes just enough of them to confirm the reports (see confirmsReports).
 func (s *sweep) extraTasks() []*task {
 	var nodes [pingReasonCount][]*task
 	for i, r := range s.peerReports.byNode {

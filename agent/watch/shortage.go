@@ -28,7 +28,7 @@ func (s *sweep) shortage() error {
 	return nil
 }
 
-// mustStopPinging reports whether the sweep must begin no further pings.
+// mustStopPinging reports whether a low open-file limit has made the sweep so slow that it must start no more pings.
 func (s *sweep) mustStopPinging() bool {
 	return len(s.tasks) > starvedSweepTimeouts*s.m.cfg.MaxOpen && time.Since(s.began) > starvedSweepTimeouts*s.m.cfg.PingTimeout
 }

@@ -12,24 +12,25 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// sweep collects evidence about each node of a scope once, and then has it judged.
+// sweep is one round of checking the nodes of a scope: it collects evidence about each node, and then decides the
+// verdicts.
 type sweep struct {
 	m                 *Monitor
 	ctx               context.Context
 	scope             scope
-	began             time.Time // before the list was read
-	ended             time.Time // when all evidence was in
+	began             time.Time // when the sweep began, before it read the node list
+	ended             time.Time // when the sweep had all its evidence
 	pingStartDeadline time.Time // if not zero, no ping starts after this
 	deadline          time.Time // if not zero, the deadline of every ping
 	self              awa.Self
 	list              *nodeList
-	ownEntry          *awa.Node // this agent's entry; it has only a name and a uid if there is none
+	ownEntry          *awa.Node // this agent's entry; only name and uid if it is unlisted
 
 	tasks         []task           // by node id
 	statuses      []awa.NodeStatus // for each task, once the sweep is concluded
-	pingableCount int              // how many tasks are for nodes that are meant to have an agent that others ping
+	pingableCount int              // how many of the sweep's nodes should accept pings
 	suspects      *suspects        // nil if the order of the pings doesn't matter
-	peerReports   reports          // only in a share sweep
+	peerReports   reports          // what other agents report; only set in a share sweep
 	choices       peerChoices      // Monitor.mu guards it
 
 	agentPings, otherPings sync.WaitGroup
@@ -44,7 +45,7 @@ type sweep struct {
 
 func newSweep(ctx context.Context, m *Monitor, sc scope) *sweep {
 	s := &sweep{m: m, ctx: ctx, scope: sc, began: time.Now(), self: m.cfg.Self(), pingsDone: make(chan struct{})}
-	s.list = m.currentList(s.self.UID) // after Self, so that no node of that state is missing
+	s.list = m.currentList(s.self.UID) // after Self, so that the list is at least as new as s.self.State
 	s.ownEntry = s.list.own
 	if s.ownEntry == nil {
 		s.ownEntry = &awa.Node{Name: s.self.Name, UID: s.self.UID}
@@ -88,8 +89,8 @@ func (m *Monitor) sweepAndRecord(ctx context.Context, sc scope) Result {
 	return result
 }
 
-// collectEvidence returns a sweep that has all its evidence. It begins again once if a pause of this process may have caused
-// failures, and there is time for that.
+// collectEvidence runs a sweep until it has all its evidence. If this process was paused and that may have caused
+// failures, it repeats the sweep once, provided there is time.
 func (m *Monitor) collectEvidence(ctx context.Context, sc scope) *sweep {
 	for isRepeat := false; ; isRepeat = true {
 		s := newSweep(ctx, m, sc)
@@ -149,7 +150,8 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	s.ask(s.chooseSecondWave, s.endOfSecondWave, hurriedOpinionTimeout)
 	s.inquiries.Wait()
 	if s.pingableCount < len(s.tasks) {
-		s.ask(s.chooseThirdWave, func(*task) time.Time { return time.Now().Add(2 * timeout) }, 0) // the last gets half
+		// the last agent in turn gets one timeout
+		s.ask(s.chooseThirdWave, func(*task) time.Time { return time.Now().Add(2 * timeout) }, 0)
 	}
 }
 
@@ -167,7 +169,8 @@ func (s *sweep) chooseSecondWave(t *task) []*awa.Node {
 	return s.choosePeers(t)
 }
 
-// endOfFirstWave leaves the watchers the time for a whole probe.
+// endOfFirstWave returns the deadline for the questions that a sweep asks while its own pings run. It leaves the
+// watchers enough time for a whole probe.
 func (s *sweep) endOfFirstWave(*task) time.Time {
 	ends := s.began.Add(s.m.timing.ProbeTime * 9 / 8)
 	if !s.deadline.IsZero() && s.deadline.Before(ends) {
@@ -176,8 +179,9 @@ func (s *sweep) endOfFirstWave(*task) time.Time {
 	return ends
 }
 
-// endOfSecondWave keeps a sweep of agents within 2.2 ping timeouts, and others within their own probes. It leaves at
-// least half a timeout, which is enough for a second attempt.
+// endOfSecondWave returns the deadline for the questions about a node that has not answered. That is 2.2 ping timeouts
+// after the sweep began, or the full probe time of a node without an agent. It always leaves half a timeout, which is
+// enough for a second attempt.
 func (s *sweep) endOfSecondWave(t *task) time.Time {
 	timeout := s.m.cfg.PingTimeout
 	return diagnosis.Later(s.began.Add(max(timeout*22/10, s.fullTimeout(t))), time.Now().Add(timeout/2))
@@ -192,7 +196,7 @@ func (s *sweep) eachTask(yield func(*task) bool) {
 	}
 }
 
-// tasksWhere returns the tasks that match.
+// tasksWhere returns the sweep's tasks for which matches is true.
 func (s *sweep) tasksWhere(matches func(*task) bool) (all []*task) {
 	for t := range s.eachTask {
 		if matches(t) {

@@ -27,12 +27,12 @@ const (
 
 // Limits that are not configurable.
 const (
-	// pingsPerSecond limits the rate of background pings, averaged over a sweep and the pause after it. A sweep
-	// still pings all nodes at once: a thousand warm pings are 25 ms of work, and spreading them over the interval
-	// would detect a dead node one interval later.
+	// pingsPerSecond limits the rate of background pings, averaged over a sweep and the pause after it. A sweep still
+	// pings all nodes at once: a thousand pings on open connections are 25 ms of work, and spreading them over the
+	// interval would detect a dead node one interval later.
 	pingsPerSecond = 50
-	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
-	// packets sooner and costs a second connection to every node that is slower than this.
+	// retryAfter is how long a ping waits for an answer before it starts a second attempt in parallel. A lower value
+	// recovers from a lost packet sooner, but costs a second connection to every node that is slower than that.
 	retryAfter = 300 * time.Millisecond
 	// maxProbes limits the concurrent sweeps of Probe. In a search, all agents of a short list can ask at once.
 	maxProbes = 256
@@ -65,15 +65,17 @@ type Config struct {
 	// Await blocks until the node list reaches state, or returns an error when ctx ends. A sweep calls it if
 	// another agent has a newer list.
 	Await func(ctx context.Context, state uint64) error
-	// Heard is called for each answer from a node's own agent, including this agent. An outbound-only agent also calls it
-	// for other agents of its cluster. It is called concurrently and must be quick, because the sweep waits for it.
+	// Heard is called with each ping answer from a node's own agent, including this agent. On an outbound-only agent,
+	// it also gets answers from another agent of the cluster at the node's address. It is called concurrently and must
+	// be quick, because the sweep waits for it.
 	Heard func(awa.Node, awa.Self)
 	// OpinionClient asks other agents for second opinions.
 	OpinionClient OpinionClient
-	// OutboundOnly makes this agent check in, even before the list says so. ContactClient is only needed for that.
+	// OutboundOnly makes this agent check in with other agents, even before the node list marks it as outbound-only.
+	// ContactClient is only needed by such an agent.
 	OutboundOnly  bool
 	ContactClient ContactClient
-	// VoterUIDs returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
+	// VoterUIDs returns the uids of the voters, which edits depend on. Background sweeps of a long list ping them in
 	// addition to the share.
 	VoterUIDs func() []string
 	// Memory stores each node's status time across restarts. Only Run writes to it.
@@ -137,10 +139,10 @@ type Monitor struct {
 	lastResult   Result
 	rumors       Rumors
 	notReachedBy diagnosis.NotReached
-	// shareStartState is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
-	// not have pinged nodes added after that.
+	// shareStartState is the node list's state at the last background sweep of all nodes, or else at the first share
+	// sweep. Other agents may not have pinged a node yet that was added after that state.
 	shareStartState uint64
-	overloadedAt    time.Time // when a check was last crowded, see sweep.isOverloaded
+	overloadedAt    time.Time // when a check last overloaded this agent
 	resumedAt       time.Time // see noteResume
 	listAge         listAge
 	sweepDeadline   time.Time // when the background sweep should end; zero if Run is not running
@@ -185,7 +187,7 @@ func New(cfg Config) *Monitor {
 
 // Result is what one sweep saw.
 type Result struct {
-	At    time.Time // when it began
+	At    time.Time // when the sweep began
 	Took  time.Duration
 	Nodes []awa.NodeStatus // by node id; must not be modified
 	// Pinged is how many agents this agent pinged itself.
@@ -204,10 +206,10 @@ type Result struct {
 
 	missingIDs []uint64 // see sweep.missing
 	isShare    bool     // see sweep.isShare
-	state      uint64   // of the list
+	state      uint64   // the state of the node list that the sweep used
 
-	sample        []awa.NodeStatus // of a background sweep; see sampleOf
-	isUnconfirmed bool             // a node has failed, and no agent has replied
+	sample        []awa.NodeStatus // a few statuses of a background sweep; see sampleOf
+	isUnconfirmed bool             // a node has failed, and no other agent has given an opinion
 }
 
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.

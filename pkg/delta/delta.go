@@ -38,7 +38,7 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
-// New returns a stream over conn, whose other end must be one too. It is safe for concurrent use.
+// New returns a stream over conn. The peer must wrap its end with New too. The stream is safe for concurrent use.
 func New(conn io.ReadWriter) io.ReadWriter {
 	return &struct {
 		reader

@@ -20,7 +20,7 @@ const (
 	lossPatience = 15 * time.Minute
 )
 
-// hasPassed reports whether one of the times above has passed since a moment.
+// hasPassed reports whether d, scaled to the sweep interval, has passed since a time.
 func (s *Survey) hasPassed(d time.Duration, since time.Time) bool {
 	return s.Now.Sub(since) >= d/awa.DefaultWatch*s.Interval
 }

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// ErrOutboundFirst means that the first server of a cluster was to be outbound-only.
+// ErrOutboundFirst is returned by init --outbound-only, because the first server of a cluster must accept connections.
 var ErrOutboundFirst = errors.New("the first server can't be outbound-only, because the others must connect to it: " +
 	"run awa-agent init on a server that they reach, and awa-agent join --outbound-only here")
 

@@ -13,19 +13,19 @@ import (
 
 // Acknowledged describes the edits that this process has acknowledged to clients.
 type Acknowledged struct {
-	// Edits counts them. An answer that was prepared at a lower count may lack one.
+	// Edits counts the acknowledged edits. A response that was prepared while the count was lower may lack one of them.
 	Edits uint64
-	// State is the id of the newest one. It is at most the list's state, unless Missing is set.
+	// State is the id of the newest acknowledged edit. It is at most the list's state, unless Missing is set.
 	State uint64
-	// Missing is an awa.OldList condition while the list lacks one of them, and otherwise zero.
+	// Missing is an awa.OldList condition while the local list lacks an acknowledged edit, and otherwise zero.
 	Missing awa.Condition
 }
 
-// acknowledgements is the record behind Acknowledged.
+// acknowledgements tracks the edits that this process has acknowledged to clients.
 type acknowledgements struct {
 	mu      sync.Mutex
 	edits   uint64
-	newest  uint64      // the highest id
+	newest  uint64      // the highest id of an acknowledged edit
 	missing missingEdit // the acknowledged edit with the highest id that the list lacks; zero if there is none
 }
 
@@ -37,12 +37,12 @@ type missingEdit struct {
 	history awa.History
 	// at is when the latest edit that the list lacked was acknowledged.
 	at time.Time
-	// caughtUpSince is since when the leader has had no change that this agent lacks, or zero.
+	// caughtUpSince is since when this agent has had all of the leader's changes, or zero.
 	caughtUpSince time.Time
 }
 
-// Acknowledged returns what a read at this agent must show. Call it before the read: if the edit arrives in between,
-// the read then has it.
+// Acknowledged returns the edits that a read of this agent's list must include. Call it before the read, so that an
+// edit that arrives in between is part of the read.
 func (r *Replica) Acknowledged() Acknowledged {
 	acks := &r.acks
 	acks.mu.Lock()
@@ -81,16 +81,16 @@ func (r *Replica) acknowledge(id uint64, key string) {
 	acks.missing = awaited
 }
 
-// hasChange reports whether the list has the change with an id and a key. A list that has diverged has another change
-// with that id.
+// hasChange reports whether the list has the change with the given id and idempotency key. The key matters because a
+// diverged list has a different change with the same id.
 func (r *Replica) hasChange(id uint64, key string) bool {
 	changes, err := r.list.Changes(id-1, 1)
 	return err == nil && len(changes) == 1 && changes[0].Key == key
 }
 
-// isStillPending reports whether the list lacks an edit and can still get it. It can't after a switch to another history,
-// or if the voters have lost the edit. A new or deposed leader can lack it for a moment, so the edit counts as lost
-// only after the leader has had nothing new for Timing.EditTimeout.
+// isStillPending reports whether the list lacks an acknowledged edit and can still receive it. It can't after a switch
+// to another history, or if the voters have lost the edit. A new or deposed leader can lack the edit for a moment, so
+// the edit counts as lost only after the leader has had nothing new for Timing.EditTimeout.
 func (r *Replica) isStillPending(edit *missingEdit) bool {
 	if !r.isOwnHistory(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
 		return false

@@ -15,7 +15,7 @@ import (
 // maxInFlight bounds how many agents are asked at a time.
 const maxInFlight = 64
 
-// dial implements consensus.Config.Dial.
+// dial opens a Raft stream to the agent with a uid. It implements consensus.Config.Dial.
 func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
 	addr := r.addrOf(uid)
 	if addr == "" {
@@ -24,7 +24,8 @@ func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
 	return r.cfg.Peers.DialRaft(ctx, addr, uid)
 }
 
-// pingAgents implements consensus.Config.Ask, within a second at most.
+// pingAgents pings the agents with the given uids for at most a second, and returns the answers of the agents that have
+// this agent's history. It implements consensus.Config.Ask.
 func (r *Replica) pingAgents(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	answers := r.pingAgentsOfAnyHistory(ctx, fresh, uids...)
 	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.isOwnHistory(self.Cluster, self.History) })

@@ -13,21 +13,22 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Nobody leads while it can hear of something newer. A server that was restored from a snapshot, with or without its
-// memory, does not know that. But every ping answer and every request describes its sender's list and voters, so a
-// leader decides nothing while any agent, listed or not, has
+// A leader must not decide edits while another agent has newer data. A server that was restored from a snapshot, with
+// or without its memory, does not know that its data is old. But every ping answer and every request describes its
+// sender's list and voters, so a leader decides nothing while any agent, listed or not, has
 //
 //   - a longer list: it takes the missing changes (catchUp), unless they conflict with its own;
 //   - newer voters: it stores them (learnVoters), and Raft then follows them;
 //   - a later history: it switches to it (followHistory), unless that history must give way.
 //
-// Before its first decision, a leader pings the listed agents that it hasn't heard from. One that was restored with its
-// memory, or whose list names no other agent, learns of newer data from the first call or sweep.
+// Before its first decision, a leader pings the listed agents that it hasn't heard from. A leader that was restored
+// with its memory, or whose list names no other agent, learns of newer data from the first call or sweep.
 //
-// What came from the leader's own log is never news to it, although other agents often apply it first (see news).
+// Other agents often apply the leader's own log before the leader does. Their lists don't count as newer for that
+// reason (see foreignNewerLists).
 
-// isNewerThan reports whether a list of the same cluster has something that own lacks. A list without a digest, from the
-// first release, can't be compared.
+// isNewerThan reports whether l has changes, voters or a history that own lacks. It is false for a list of another
+// cluster, and for a list from the first release, which has no digest to compare.
 func (l peerList) isNewerThan(own peerList) bool {
 	switch {
 	case l.cluster != own.cluster, l.Digest == awa.Digest{}:
@@ -38,8 +39,8 @@ func (l peerList) isNewerThan(own peerList) bool {
 	return l.State > own.State || l.voters.After(own.voters)
 }
 
-// noteList records the list of another agent, and acts at once if it is newer than ours. It never blocks.
-// more changes the rest of the agent's record, which spares each ping a second update.
+// noteList records another agent's list, and triggers a sync or a catch-up if that list is newer than ours. It never
+// blocks. more is called to change the rest of that agent's record under the same lock.
 func (r *Replica) noteList(l peerList, more func(*peer)) {
 	own := ownList(r.list)
 	newer := l.isNewerThan(own)
@@ -59,7 +60,8 @@ func (r *Replica) noteList(l peerList, more func(*peer)) {
 	r.syncIfBehind(l)
 }
 
-// newerLists returns the lists that are newer than ours and need not give way, the most recently heard first.
+// newerLists returns the lists of other agents that are newer than ours, the most recently heard first. It leaves out
+// lists of a rejected history, and longer lists that conflict with ours.
 func (r *Replica) newerLists() []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
@@ -78,9 +80,9 @@ func (r *Replica) newerLists() []peerList {
 	})
 }
 
-// foreignNewerLists returns the newer lists that did not come from this leader's own log. If it has heard of any, it
-// first applies its whole log, which fails unless it still leads. Lists that it hears of meanwhile may come from later
-// entries, and are left to the next call.
+// foreignNewerLists returns the newer lists whose changes did not come from this leader's own log. To rule those out,
+// it first applies the whole log, which fails if this agent no longer leads. Lists that it hears of meanwhile may come
+// from later log entries, and are left to the next call.
 func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
 	heard := r.newerLists()
 	if len(heard) == 0 {
@@ -93,7 +95,8 @@ func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
 	return slices.DeleteFunc(heard, func(l peerList) bool { return !l.isNewerThan(own) }), nil
 }
 
-// refuseIfOutdated returns an error that matches awa.ErrNoMajority while another agent has news for this leader.
+// refuseIfOutdated returns an error that matches awa.ErrNoMajority while another agent has a newer list than this
+// leader.
 func (r *Replica) refuseIfOutdated(ctx context.Context) error {
 	news, err := r.foreignNewerLists(ctx)
 	if len(news) == 0 {
@@ -106,7 +109,7 @@ func (r *Replica) refuseIfOutdated(ctx context.Context) error {
 func (r *Replica) learnVoters(ctx context.Context) error {
 	own := ownList(r.list)
 	newest := r.newestVoters()
-	for _, l := range r.newerLists() { // a request has only the mark of its voters
+	for _, l := range r.newerLists() { // a request has only a summary of the voters, not their uids
 		if !l.sameHistory(own) || !l.voters.After(newest.Mark()) {
 			continue
 		}
@@ -133,7 +136,8 @@ func (r *Replica) newestVoters() awa.VoterSet {
 	return r.peers.newestVoters(m.History, m.Voters)
 }
 
-// pingOwner pings the agent that has a list, where it was heard and where it is listed, and records the answer.
+// pingOwner pings the agent that has the list l, both at the address where it was last heard and at its listed address.
+// It records and returns the answer.
 func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) {
 	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addrOf(l.uid), l.addr)}))
 	i := slices.IndexFunc(answers, func(a pingResult) bool { return a.UID == l.uid })
@@ -143,7 +147,8 @@ func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) 
 	return answers[i], true
 }
 
-// catchUp makes a leader take the changes that another agent has. While that fails, this agent has OLD_LIST.
+// catchUp makes this leader fetch the changes that another agent has and it lacks. While that fails, this agent has the
+// health code OLD_LIST.
 func (r *Replica) catchUp(ctx context.Context) {
 	behind := r.tryCatchUp(ctx)
 	before := r.swapCondition(&r.oldListCondition, behind)
@@ -167,7 +172,7 @@ func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
 	return awa.Condition{}
 }
 
-// takeChanges fetches the changes by which another agent's list continues the leader's, and has the voters adopt them.
+// takeChanges fetches the changes that the list l has beyond this leader's list, and makes the voters adopt them.
 func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	from, answered := r.pingOwner(ctx, l)
 	if !answered {
@@ -179,7 +184,7 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 		return nil // nothing to take, or this agent is about to stop leading
 	}
 	changes, err := r.changesAfter(ctx, from.addr, own.Position)
-	if errors.Is(err, awa.ErrDiverged) { // the other agent must follow
+	if errors.Is(err, awa.ErrDiverged) { // the lists conflict, and the leader's list wins
 		r.updatePeer(l.uid, func(p *peer) { p.conflictingPosition = theirs.Position })
 		return nil
 	}
@@ -218,14 +223,15 @@ func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position
 	}
 }
 
-// An agent whose network has just come up has not heard of anything yet. So before a leader decides, it pings the agents
-// that have neither answered nor called this process: once for each term, because it needed the network to be elected. A
-// sole voter needs no network for that, and asks again before later edits.
+// An agent whose network has just come up has not heard from any other agent yet. So before a leader decides an edit,
+// it pings the agents that have neither answered nor called this process. Once for each term is enough, because the
+// leader needed the network to be elected. A sole voter needs no network to be elected, so it pings them again before
+// later edits.
 
-// unheardRoundTTL is how long a sole voter trusts that those agents are still silent.
+// unheardRoundTTL is how long a sole voter waits before it again pings the agents that it has never heard from.
 const unheardRoundTTL = time.Second
 
-// unheardRound is the last round of pingUnheardAgents.
+// unheardRound records when this leader last pinged the agents that it has never heard from.
 type unheardRound struct {
 	mu    sync.Mutex // held during a round
 	term  uint64     // 0 if the round no longer counts
@@ -249,7 +255,8 @@ func (r *Replica) pingUnheardAgents(ctx context.Context) {
 	r.unheardRound.ended = time.Now()
 }
 
-// resetUnheardRound makes the next pingUnheardAgents ask, because the list may have agents that it has not asked yet.
+// resetUnheardRound makes the next pingUnheardAgents ping again, because the list may now have agents that were not
+// pinged.
 func (r *Replica) resetUnheardRound() {
 	r.unheardRound.mu.Lock()
 	defer r.unheardRound.mu.Unlock()

@@ -13,14 +13,15 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An agent that has found another process with its uid at its listed address is a copy, and remembers that. Otherwise
-// it would take the node when the original dies, as a server with a new address does, and so hide that death.
-// The mark ends when other agents find this process at the listed address, or with Config.TakeOver.
+// An agent that has found another process with its uid at its listed address is a copy, and marks its data directory.
+// Without the mark it would take over the node when the original dies, as a server with a new address does, and so hide
+// that death. The mark is removed when other agents find this process at the listed address, or with Config.TakeOver.
 
 // copyMarkFile is an empty file in the data directory of a copy.
 const copyMarkFile = "is-copy"
 
-// IsCopy reports whether this agent has run beside the agent whose data it has. A copy doesn't speak for the node.
+// IsCopy reports whether this agent runs on a copy of another agent's data, and has seen that other agent running.
+// Other agents must not take a copy's requests as a sign that the node is alive.
 func (r *Replica) IsCopy() bool { return r.hasCopyMark.Load() }
 
 func (r *Replica) loadCopyMark() {
@@ -31,8 +32,9 @@ func (r *Replica) loadCopyMark() {
 	}
 }
 
-// updateCopyMark sets or clears the mark from the probes of this agent's listed address. Its own ping clears it only if
-// there is no other agent, because a copy's /etc/hosts may give the original's name to the copy.
+// updateCopyMark sets or clears the copy mark, given who answered at this agent's listed address. This agent's own ping
+// clears the mark only if the list has no other agent, because a copy's /etc/hosts may resolve the original's name to
+// the copy.
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
 	isAlone := len(r.list.Agents()) == 1
@@ -62,8 +64,8 @@ func (r *Replica) setCopyMark(isCopy bool) {
 	}
 }
 
-// namesakeFile has the uid of an agent with this agent's name that was running beside it. So this is another server, and
-// not that one after a reinstallation.
+// namesakeFile stores the uid of another agent with this agent's name that was seen running at the same time. The file
+// proves that this agent is on a different server, and is not a reinstallation of that agent.
 const namesakeFile = "namesake-of"
 
 func (r *Replica) isNamesake(entry awa.Node) bool {
@@ -82,14 +84,14 @@ func (r *Replica) noteNamesake(entry awa.Node) {
 }
 
 // A clone that boots while its original is off looks like a server with a new name and address, and takes the node.
-// When the original returns, other agents give the node back to it. It can't ask for that itself: if it is a voter,
-// the clone gets its changes.
+// When the original returns, other agents give the node back to it. The original can't request that itself: if it is a
+// voter, Raft's messages for it go to the clone.
 
-// byOriginalsReturn is the author of that edit.
+// byOriginalsReturn is the author that the change history shows when a node is given back from a clone to its original.
 const byOriginalsReturn = "the return of the original"
 
-// returnNodeToOriginal lists a node at addr, where a second process with its uid runs, if a server with another name
-// has moved the node away from there.
+// returnNodeToOriginal moves node n back to addr, where the original agent runs again. It does so only if a clone with
+// a different host name had moved the node away from addr.
 func (r *Replica) returnNodeToOriginal(ctx context.Context, n awa.Node, addr string) {
 	if _, holder := r.whoAnswers(ctx, n); !slices.Contains(holder.Health, awa.OtherName) {
 		return
@@ -98,7 +100,7 @@ func (r *Replica) returnNodeToOriginal(ctx context.Context, n awa.Node, addr str
 	if from != addr || by == byOriginalsReturn {
 		return
 	}
-	host, port, _ := net.SplitHostPort(addr) // it was on the list
+	host, port, _ := net.SplitHostPort(addr) // addr was on the list, so it is valid
 	fields := map[string]any{"id": n.ID, "name": n.Name, "host": host, "port": port, "by": byOriginalsReturn}
 	r.editNode(ctx, n, "gave a node back to its original, which a clone had replaced", awa.Update, fields)
 }

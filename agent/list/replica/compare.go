@@ -36,8 +36,8 @@ func (r *Replica) compareLists(l peerList) awa.HealthCode {
 	return ""
 }
 
-// otherLists returns the lists that other agents have had recently, that are not exactly ours, and that match, newest
-// first. matches gets each version once, and may read the disk.
+// otherLists returns the recently seen lists of other agents that differ from ours and for which matches is true,
+// newest first. matches is called once for each version of the list, without the lock, so it may read the disk.
 func (r *Replica) otherLists(matches func(version peerList) bool) []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
@@ -49,7 +49,8 @@ func (r *Replica) otherLists(matches func(version peerList) bool) []peerList {
 	return r.peers.lists(versions, time.Now())
 }
 
-// otherListOf returns the list that an agent has had recently, and reports whether there is one that is not exactly ours.
+// otherListOf returns the list that the agent with a uid last reported. ok is true if that report is recent and the
+// list differs from ours.
 func (r *Replica) otherListOf(uid string) (peerList, bool) {
 	own := ownList(r.list)
 	l := r.peer(uid).list

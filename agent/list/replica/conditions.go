@@ -27,7 +27,8 @@ func (r *Replica) notRegisteredCondition(err error) awa.Condition {
 		"if this lasts, run `journalctl -u awa-agent -e`")
 }
 
-// removedCondition is the condition of an agent whose node somebody has removed. by and at may be "".
+// removedCondition is the condition of an agent whose node was removed from the list. by is who removed it and at is
+// when. Either may be "".
 func removedCondition(want awa.Node, by, at string) awa.Condition {
 	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
 		cmp.Or(at, "an unknown time"))
@@ -59,7 +60,8 @@ func otherAddressText(entry, want awa.Node) string {
 	return fmt.Sprintf("the list has %s at %s, but it is at %s", entry.Name, entry.Addr(), want.Addr())
 }
 
-// awaitsTakeOverCondition is the condition of this agent while it may not replace a silent node that has its name.
+// awaitsTakeOverCondition is the condition of a newly installed agent whose name still belongs to an offline node,
+// until it may take that node over.
 func (r *Replica) awaitsTakeOverCondition(entry awa.Node) awa.Condition {
 	detail := fmt.Sprintf("a newly installed agent is named %s, but that node still belongs to an agent that is offline",
 		entry.Name)
@@ -68,13 +70,15 @@ func (r *Replica) awaitsTakeOverCondition(entry awa.Node) awa.Condition {
 	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
 }
 
-// duplicateNameCondition is the condition of two agents with one name: that of node n, and the one at another address.
+// duplicateNameCondition is the condition of two running agents with one name: the agent of node n, and an agent at the
+// address other.
 func duplicateNameCondition(n awa.Node, other string) awa.Condition {
 	return awa.NewCondition(awa.Duplicate, n.Name, twoClaimsText(n, other),
 		"stop one, give the second another my_name and my_host, or start it with --take-over")
 }
 
-// duplicateUIDCondition is the condition of two agents with one uid: that of node n, and the one at another address.
+// duplicateUIDCondition is the condition of two running agents with one uid: the agent of node n, and an agent at the
+// address other.
 func duplicateUIDCondition(n awa.Node, other string) awa.Condition {
 	return awa.NewCondition(awa.Duplicate, n.Name, twoClaimsText(n, other)+", and one runs on a copied data directory",
 		"stop the agent at "+other+", empty its data directory, delete first and my_host from its configuration, and "+
@@ -90,8 +94,8 @@ func twoClaimsText(n awa.Node, other string) string {
 	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s", n.Name, n.Addr(), other)
 }
 
-// unlistedCondition is the condition of an agent that has the cluster key but is not on the list. name is what it calls
-// itself, and may be anything. namesake is the node with that name, if any.
+// unlistedCondition is the condition of an agent at the address at that has the cluster key but is not on the list.
+// name is the name that the agent claims, which may be invalid. namesake is the listed node with that name, or zero.
 func (r *Replica) unlistedCondition(name, at string, namesake awa.Node) awa.Condition {
 	const notListed = " has the cluster key but is not on the list"
 	var detail, do string
@@ -103,7 +107,7 @@ func (r *Replica) unlistedCondition(name, at string, namesake awa.Node) awa.Cond
 	case namesake.UID != "":
 		detail = fmt.Sprintf("the new agent at %s can't be %s: the server at %s has that name", at, name, namesake.Addr())
 		do = "if it replaces that server, run awa-agent join there again with --take-over. Otherwise give it another my_name"
-	case namesake.Name != "": // its node was added before
+	case namesake.Name != "": // an administrator has added the node, and the agent has yet to register
 		detail = who + " has not registered as node " + namesake.Name + " yet"
 		do = "see why in the log of " + name
 	case awa.CheckName(name) != nil:
@@ -158,8 +162,8 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 	return "choose a list: stop the agents with the other list, empty their data directories and let them join"
 }
 
-// outdatedLeaderCondition is the condition of a leader while another agent has a newer list. err is why it can't take
-// that list, or nil.
+// outdatedLeaderCondition is the condition of this leader while another agent has a newer list. err is why the leader
+// can't fetch that list, or nil.
 func (r *Replica) outdatedLeaderCondition(newer peerList, err error) awa.Condition {
 	name := r.ownName()
 	other := "the agent at " + newer.addr
@@ -187,7 +191,8 @@ func (r *Replica) switchingCondition(code awa.HealthCode, format string, args ..
 	return awa.NewCondition(code, name, fmt.Sprintf(format, args...), "wait: "+name+" switches automatically")
 }
 
-// switchFailedCondition is the condition of this agent after the switch that why describes has failed.
+// switchFailedCondition is the condition of this agent after it has failed to switch to another list. why is the reason
+// for the switch.
 func switchFailedCondition(why awa.Condition, err error) awa.Condition {
 	return awa.NewCondition(why.Code, why.Agent, fmt.Sprintf("%s, and the switch failed: %v", why.Detail, err),
 		"if this lasts, run `journalctl -u awa-agent -e`")
@@ -199,6 +204,6 @@ func (r *Replica) damagedCondition(err error) awa.Condition {
 	c := awa.NewCondition(awa.DataDamaged, name, fmt.Sprintf("the node list of %s in %s is damaged", name, r.cfg.Dir),
 		"stop the agent, move its data directory away and start it with join. If no other agent has the list, "+
 			"restore a backup")
-	c.Text = err.Error() // which also says what is wrong with the file
+	c.Text = err.Error() // the error also says what is wrong with the file
 	return c
 }

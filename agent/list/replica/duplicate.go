@@ -20,7 +20,7 @@ import (
 type mismatchedCaller struct {
 	from        awa.Caller
 	first, last time.Time
-	condition   awa.Condition // zero while nothing is known
+	condition   awa.Condition // zero until verifyCaller has found a problem
 }
 
 func (r *Replica) callers() []mismatchedCaller {
@@ -33,7 +33,7 @@ func (r *Replica) callers() []mismatchedCaller {
 func (r *Replica) watchCallers(ctx context.Context) error {
 	for backoff.Wait(ctx, r.raft.Metronome.Next(5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
-		if r.isOutboundOnly(r.uid) { // it has no callers
+		if r.isOutboundOnly(r.uid) { // no agent calls an outbound-only agent
 			r.seekAgents(ctx)
 		}
 		r.mu.Lock()
@@ -70,13 +70,15 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 	all.Wait()
 }
 
-// isListed reports whether a key of the peerTable is the uid of a node, or the address of a node that has no uid yet.
+// isListed reports whether a key of the peer table belongs to a listed node. The key is a uid, or an address for a node
+// whose agent has not registered.
 func (r *Replica) isListed(key string) bool {
 	_, listed := r.list.Agent(key)
 	return listed || r.list.HasUnregistered(key)
 }
 
-// verifyCaller pings a caller, and the node that it claims to be.
+// verifyCaller pings a caller whose requests don't match the list, and the node that it claims to be. It returns the
+// problem that it finds, such as two agents with one uid, or the zero Condition.
 func (r *Replica) verifyCaller(ctx context.Context, k mismatchedCaller) awa.Condition {
 	self, at, reached := r.pingCaller(ctx, k.from)
 	if reached {
@@ -88,7 +90,7 @@ func (r *Replica) verifyCaller(ctx context.Context, k mismatchedCaller) awa.Cond
 		return r.verifyUnlisted(ctx, k, self, at, reached)
 	case !reached: // the node or the caller has moved
 		return awa.Condition{}
-	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
+	case k.from.UID == r.uid && at == node.Addr(): // the caller has the listed address, so this agent is the copy
 		return r.ownCopyCondition(node)
 	case r.areTwoProcesses(ctx, node, k.from):
 		r.returnNodeToOriginal(ctx, node, k.from.Addr)
@@ -97,7 +99,8 @@ func (r *Replica) verifyCaller(ctx context.Context, k mismatchedCaller) awa.Cond
 	return awa.Condition{}
 }
 
-// verifyUnlisted is verify for a caller whose uid is not on the list. self, at and reached come from pingCaller.
+// verifyUnlisted returns the problem with a caller whose uid is not on the list, or the zero Condition. self, at and
+// reached are the results of pingCaller.
 func (r *Replica) verifyUnlisted(ctx context.Context, k mismatchedCaller, self awa.Self, at string,
 	reached bool) awa.Condition {
 	theirs := peerList{
@@ -165,9 +168,9 @@ func (r *Replica) stopVotingIfCopy(ctx context.Context) error {
 	return nil
 }
 
-// updateVoteBlock stops Raft if another agent uses this agent's uid. It restarts Raft only when that
-// agent is gone and the list has this agent's address, because during a partition the other agent may
-// just be unreachable. A sole voter does not wait for its address, because it can't edit the list before it leads.
+// updateVoteBlock stops Raft if another agent uses this agent's uid. It restarts Raft only when that agent is gone and
+// the list has this agent's address, because during a partition the other agent may just be unreachable. A sole voter
+// does not wait for its address to be listed, because it can't edit the list before it leads.
 func (r *Replica) updateVoteBlock() error {
 	copied := r.isVoteBlocked.Load()
 	held := r.raft.Held()
@@ -187,8 +190,8 @@ func (r *Replica) updateVoteBlock() error {
 }
 
 // mustNotVote reports whether this agent is a copy, or another process with the same uid answers at its listed address.
-// If the address leads to this process for some agents, the process that more agents reach is the original. In a
-// tie neither is, so that the two can't both vote. timeout limits each round of requests.
+// If some agents reach this process there and others reach the other process, the process that more agents reach is the
+// original. In a tie neither may vote. timeout limits each round of requests.
 func (r *Replica) mustNotVote(ctx context.Context, timeout time.Duration) bool {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok {

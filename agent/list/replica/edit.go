@@ -32,7 +32,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		id, node, err := r.editOnce(ctx, deadlineCtx, e, hops)
 		switch {
 		case err == nil:
-			if hops == 0 || r.Leader() != "" { // a relay without a leader would only waste time
+			if hops == 0 || r.Leader() != "" { // a forwarding agent that knows no leader would wait in vain
 				r.awaitState(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
 			}
 			if hops == 0 {
@@ -76,7 +76,8 @@ func (r *Replica) whyUndecided() string {
 	return r.cfg.WhyNoLeader()
 }
 
-// editOnce decides an edit if this agent leads. Otherwise it forwards the edit until deadlineCtx ends.
+// editOnce makes one attempt at an edit. If this agent leads, it proposes the edit to the voters. Otherwise it forwards
+// the edit to other agents until deadlineCtx ends.
 func (r *Replica) editOnce(ctx, deadlineCtx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	switch {
 	case r.IsLeader():

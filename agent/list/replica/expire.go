@@ -50,7 +50,7 @@ func (r *Replica) expireLoop(ctx context.Context) error {
 	}
 }
 
-// expireRound is the time between two rounds.
+// expireRound returns the time between two rounds of removing expired temporary nodes.
 func expireRound(nodes []awa.Node) time.Duration {
 	round := maxExpireRound
 	for _, n := range nodes {
@@ -102,16 +102,16 @@ func (r *Replica) majorityConfirmsExpiry(ctx context.Context, n awa.Node) bool {
 }
 
 const (
-	// minOnline is how long a node must be online to count as back.
+	// minOnline is how long a node must be online before a maintenance that lasts until its return ends.
 	minOnline = 10 * time.Second
 	// maxOnlineInMaintenance is how long a node may stay online under a maintenance that lasts until it is back.
 	// The limit keeps a forgotten maintenance from hiding an outage.
 	maxOnlineInMaintenance = time.Hour
 )
 
-// ReturnedNodes returns the nodes whose maintenance lasts until they are back, and that are back. seen is Config.Seen.
-// began is when this agent started watching. If that was after the maintenance started, it knows that a node
-// was away only if it saw the node come back.
+// ReturnedNodes returns the nodes that are under a maintenance until they are back, and that are back now. seen is
+// Config.Seen, and began is when this agent started watching. A node that has been online ever since began doesn't
+// count as back, because this agent doesn't know whether it was down at all.
 func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began time.Time) (all []awa.Node) {
 	for _, n := range nodes {
 		from, ok := n.UntilOnline()
@@ -133,7 +133,8 @@ func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began tim
 	return all
 }
 
-// editNode edits a node, unless its entry has changed since n was read, and logs done.
+// editNode submits an edit of node n, which is refused if the entry has changed since n was read. On success it logs
+// the message done.
 func (r *Replica) editNode(ctx context.Context, n awa.Node, done string, action awa.Action, fields map[string]any) {
 	e, err := ownEdit(action, n, fields)
 	if err == nil {

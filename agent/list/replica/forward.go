@@ -31,7 +31,8 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 		id, node, err := r.cfg.Peers.Edit(attempt, addr, e.Edit(), hops+1)
 		cancel()
 		switch {
-		case err == nil && id > 0: // the leader pushes nothing to an agent that it takes for offline
+		// Fetch the change, because the leader pushes nothing to an agent that it considers offline.
+		case err == nil && id > 0:
 			theirs := ownList(r.list)
 			theirs.Position = awa.Position{State: id}
 			theirs.uid = ""
@@ -48,7 +49,7 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 	return 0, awa.Node{}, failed
 }
 
-// isReplaced reports whether a leader is known, and is not the agent with the uid leader.
+// isReplaced reports whether the agent with the uid leader has been replaced by another known leader.
 func (r *Replica) isReplaced(leader string) bool {
 	current := r.Leader()
 	return current != leader && current != ""
@@ -63,7 +64,8 @@ func (r *Replica) awaitOtherLeader(ctx context.Context, leader, addr string) {
 	}
 }
 
-// errorAfterAttempt returns an edit's error after one more failed attempt. An unknown outcome stays unknown.
+// errorAfterAttempt returns an edit's overall error, given its error so far (before) and the error of one more failed
+// attempt. Once any attempt may have succeeded, the outcome stays unknown.
 func errorAfterAttempt(before, failed error) error {
 	pingErr, unreached := errors.AsType[*awa.PingError](failed)
 	switch {

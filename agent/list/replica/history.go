@@ -15,19 +15,22 @@ import (
 //   - A reinstalled agent assumes that it had the only vote (see takeLostVote). If there were newer voters, it
 //     overlooked them.
 //
-// Both are facts about the past, and both sides ask the same agents for them. So the agents of the earlier history
-// stay, and those of the later one switch once, as soon as the earlier history has a leader.
+// Both are facts about the past, and both sides ask the same agents about them, so they reach the same conclusion. The
+// agents of the earlier history stay. The agents of the later history switch back once, as soon as the earlier history
+// has a leader.
 
-// historyChoice is what an agent does about a later history.
+// historyChoice says whether an agent switches to a later history of the node list, such as one that awa-agent recover
+// has started.
 type historyChoice int
 
 const (
 	followLater historyChoice = iota
 	rejectLater
-	undecided // it will know in a few seconds, and decides no edits until then
+	undecided // the agent will know in a few seconds, and decides no edits until then
 )
 
-// followHistory asks an agent of each other history, and switches to its list if there is a reason.
+// followHistory pings one agent of each other history in others, and switches to that agent's list if its history wins.
+// tried is true if it attempted a switch.
 func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
 	own := ownList(r.list)
 	asked := map[awa.History]bool{}
@@ -72,8 +75,9 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 	return false, nil
 }
 
-// mayFollow reports whether a list is of a later history, of an earlier one while ours may have to give way, or of
-// another cluster while this agent is alone.
+// mayFollow reports whether this agent might have to switch to the list l. That is possible if l has a later history,
+// if l has an earlier history and ours may rest on a wrong assumption, or if l is of another cluster and this agent is
+// alone on its list.
 func (r *Replica) mayFollow(l peerList) bool {
 	own := ownList(r.list)
 	if l.cluster != own.cluster {
@@ -85,8 +89,8 @@ func (r *Replica) mayFollow(l peerList) bool {
 	return isLater || earlierMayWin
 }
 
-// pingHistory pings the agent that has a list of another history. It reports false, with the zero Self, unless the
-// answer has that history and a digest, which the first release lacks.
+// pingHistory pings the agent that has l, a list of another history. It returns false unless the answer still has that
+// history, and has a digest, which the first release lacks.
 func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) {
 	if l.addr == "" {
 		return awa.Self{}, false
@@ -95,15 +99,15 @@ func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) 
 	if err != nil {
 		return awa.Self{}, false
 	}
-	if !listFromAnswer(self, l.addr).sameHistory(l) { // it has switched since
+	if !listFromAnswer(self, l.addr).sameHistory(l) { // the agent has switched to another history since
 		r.RecordAnswer(l.addr, self)
 		return awa.Self{}, false
 	}
 	return self, self.Digest != awa.Digest{}
 }
 
-// isStillFetching reports whether an agent of another history lacks changes that both histories share, and that we have.
-// A switch through that agent would set them aside without need.
+// isStillFetching reports whether an agent of another history still lacks changes that both histories share. If this
+// agent switched to that agent's list now, it would needlessly drop those changes and save them to a file.
 func (r *Replica) isStillFetching(other awa.Self) bool {
 	m := r.list.Meta()
 	fork := m.Fork
@@ -133,7 +137,8 @@ func (r *Replica) reasonToChangeCluster(ctx context.Context, to awa.Self, addr s
 		r.ownName(), to.Name, addr, to.Cluster)
 }
 
-// chooseHistory decides what to do about a later history. member is the answer of one of its agents, or zero.
+// chooseHistory decides whether this agent switches to a later history of the list. member is the ping answer of an
+// agent with that history, or zero if none answered.
 func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member awa.Self) historyChoice {
 	m := r.list.Meta()
 	if later.Overlooked(m.History, m.Voters.Mark()) {
@@ -142,7 +147,7 @@ func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member a
 	if !later.IsDoubtful() {
 		return followLater
 	}
-	if member.UID != "" && member.Leader == "" { // its founder may have switched back
+	if member.UID != "" && member.Leader == "" { // the agent that started that history may have switched back
 		return rejectLater
 	}
 	voters := r.newestVoters().UIDs
@@ -164,12 +169,14 @@ func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member a
 	return followLater
 }
 
-// reasonToRevertHistory returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
+// reasonToRevertHistory returns why this agent must switch back to the earlier history of the agent at addr, whose ping
+// answer is to. It returns the zero Condition if this agent keeps its history.
 func (r *Replica) reasonToRevertHistory(ctx context.Context, to awa.Self, addr string) awa.Condition {
 	m := r.list.Meta()
 	voters := to.VoterSet()
 	earlierHasLeader := to.Leader != ""
-	// Our history is abandoned if it has no leader, and one of its voters has gone back or the earlier one works.
+	// Our history is abandoned if it has no leader, and either the earlier history has a leader or one of our voters
+	// has switched back to it.
 	leaderless := r.Leaderless() > diagnosis.MaxElectionTime
 	earlierIsInUse := earlierHasLeader || slices.Contains(m.Voters.UIDs, to.UID)
 	abandoned := leaderless && earlierIsInUse
@@ -186,7 +193,8 @@ func (r *Replica) reasonToRevertHistory(ctx context.Context, to awa.Self, addr s
 	return awa.Condition{}
 }
 
-// recoveryWasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
+// recoveryWasNeedless reports whether the voters of an earlier history still had a leader when a recovery started our
+// history. to is the ping answer of an agent with the earlier history.
 func (r *Replica) recoveryWasNeedless(ctx context.Context, to awa.Self) bool {
 	ours := r.list.Meta().History
 	voters := to.VoterSet().UIDs
@@ -197,8 +205,9 @@ func (r *Replica) recoveryWasNeedless(ctx context.Context, to awa.Self) bool {
 	return slices.Contains(r.askVoters(ctx, without(voters, to.UID), to.History, ours, 0), hadLeader)
 }
 
-// askVoters returns the evidence of each voter of the earlier history that answers. One that has left that history
-// remembers no leader. ahead is how far the later history's clock is ahead of ours.
+// askVoters asks the voters of the earlier history whether they had a leader when the later history began, and returns
+// one result for each voter that answers. A voter that has left the earlier history counts as having had no leader.
+// ahead is how far the later history's clock is ahead of ours.
 func (r *Replica) askVoters(ctx context.Context, uids []string, earlier, later awa.History,
 	ahead time.Duration) []leaderEvidence {
 	return askAll(uids, func(uid string) (leaderEvidence, bool) {

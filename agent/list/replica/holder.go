@@ -18,26 +18,28 @@ import (
 // An "unreachable" verdict does not say which process its witnesses reached, so they are asked too.
 
 const (
-	// maxAgentsAsked is how many other agents are asked at a time.
+	// maxAgentsAsked is how many other agents are asked at a time, for example about who answers at a node's address.
 	maxAgentsAsked = 5
-	// statusTimeout is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
-	// repeated if the agent was paused during it.
+	// statusTimeout is how long another agent may take to answer a status request. A sweep with a dead node takes up to
+	// 2.2 s, and is repeated if the agent was paused during it.
 	statusTimeout = 5 * time.Second
-	// maxSightingAge is how old a sighting in an answer can be, because a request may join a running sweep.
+	// maxSightingAge is how old the ping result in another agent's status can be, because a status request may join a
+	// sweep that is already running.
 	maxSightingAge = 3 * time.Second
 )
 
 // probeResult is what one agent found at an entry's address.
 type probeResult struct {
 	ownPing        bool // the result is from this agent's own ping
-	holderAnswered bool // the holder answered, and is not this process
-	isFresh        bool // it did so for this probe, not earlier
+	holderAnswered bool // the entry's agent answered, and is not this process
+	isFresh        bool // the entry's agent answered during this probe, not earlier
 	reachedUs      bool // this process answered at the address
-	// unidentified is set if only that agent's witnesses reached a process, which may be this one.
+	// unidentified is set if the asked agent only knows that other agents reached some process at the address. That
+	// process may be this one.
 	unidentified bool
-	// silentFor is how long the holder has been silent.
+	// silentFor is how long the entry's agent has been silent.
 	silentFor time.Duration
-	// hasLeft is set if the holder was temporary and announced its shutdown.
+	// hasLeft is set if the entry is a temporary node whose agent has announced its shutdown.
 	hasLeft bool
 }
 
@@ -73,8 +75,9 @@ func (r *registrar) claimBlocked(entry awa.Node, results []probeResult) awa.Cond
 	return r.takeOverBlocked(entry, results)
 }
 
-// moveBlocked is claimBlocked for this agent's own entry at another address. One agent that reaches this
-// process at the old address is enough, because the others may never be able to reach that address.
+// moveBlocked returns why this agent must not move its own entry to a new address yet, or the zero Condition. The move
+// is allowed as soon as one agent reaches this process at the old address, because the other agents may never be able
+// to reach that address.
 func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	r.updateCopyMark(results)
 	seen := tallyOf(results)
@@ -89,7 +92,8 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 	return r.awaitsMoveCondition(entry)
 }
 
-// takeOverBlocked is claimBlocked for an entry with this agent's name and another uid, or none.
+// takeOverBlocked returns why this agent must not take over an entry yet that has its name but not its uid, or the zero
+// Condition.
 func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
 	mostReachUs := 2*seen.reachedUs > len(results)
@@ -114,8 +118,8 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	return r.awaitsTakeOverCondition(entry)
 }
 
-// majorityConfirmsSilence reports whether most results show that the holder has been silent for at least d,
-// or has left.
+// majorityConfirmsSilence reports whether most results show that the entry's agent has been silent for at least d, or
+// has left the cluster.
 func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Duration) bool {
 	missing := 0
 	for _, p := range results {
@@ -127,9 +131,9 @@ func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Durati
 	return 2*missing > len(results)
 }
 
-// probeHolder finds out who answers at an entry's address. timeout limits each round of requests. Just
-// after a start, other agents may have seen this server's previous process, so it asks them again once
-// those sightings have expired.
+// probeHolder finds out who answers at an entry's address. timeout limits each round of requests. Just after this
+// agent's start, other agents may report this server's previous process, so it asks them again once those results have
+// expired.
 func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	expired := r.started.Add(maxSightingAge)
 	mayBeStale := time.Now().Before(expired)
@@ -144,8 +148,8 @@ func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.
 	return r.probeOnce(ctx, entry, timeout)
 }
 
-// probeOnce asks agents to ping the holder of an entry. This agent's own result counts only if the
-// holder answers it or no other agent does.
+// probeOnce pings the agent of an entry, and asks other agents to do so too. This agent's own result counts only if the
+// entry's agent answers it, or if no other agent gives a result.
 func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	others := make(chan []probeResult, 1)
 	go func() { others <- r.probeFromOthersWithin(ctx, entry, timeout) }()
@@ -157,7 +161,7 @@ func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, timeout time.Du
 	return []probeResult{own}
 }
 
-// probeFromHere pings the holder. It tries twice, so that a lost packet can't make a living agent look dead.
+// probeFromHere pings the agent of an entry. It tries twice, so that a lost packet can't make a living agent look dead.
 func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout time.Duration) probeResult {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -168,8 +172,8 @@ func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout tim
 	return probeResult{ownPing: true, reachedUs: who == thisProcess, holderAnswered: who == listedAgent, isFresh: true}
 }
 
-// probeFromOthers asks a few other agents to ping the holder, preferring those that are online. If one of
-// them only knows witnesses, it asks the witnesses too.
+// probeFromOthers asks a few other agents, preferably online ones, to ping the agent of an entry. If an asked agent
+// fails but names third agents that reach the entry, those are asked too.
 func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeResult {
 	return r.probeFromOthersWithin(ctx, entry, statusTimeout)
 }
@@ -195,8 +199,8 @@ func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, tim
 	return append(results, more...)
 }
 
-// probeFrom asks agents concurrently to ping the holder. It returns the results of those that answer, and
-// the names of the witnesses of unidentified results.
+// probeFrom asks agents concurrently to ping the agent of an entry, and returns their results. witnesses names the
+// third agents that they report as reaching some process at the entry's address.
 func (r *Replica) probeFrom(ctx context.Context, agents []awa.Node, entry awa.Node,
 	timeout time.Duration) (results []probeResult, witnesses []string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -256,8 +260,8 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	case witnessed:
 		p.unidentified = true
 	case n.Verdict == awa.Unreachable:
-		// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
-	case n.Verdict == awa.Offline, otherAgentAnswers: // the holder is not there
+		// No agent reaches the entry's agent. Only its requests were seen, and they may come from this agent.
+	case n.Verdict == awa.Offline, otherAgentAnswers: // the entry's agent is not at the address
 		p.hasLeft = n.HasLeft()
 		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
 			p.silentFor = max(0, st.SweptAt.Sub(n.Since))
@@ -266,7 +270,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	return p, true
 }
 
-// occupant is who answers at the address of a node.
+// occupant says which process answers at a node's address.
 type occupant int
 
 const (

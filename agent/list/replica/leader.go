@@ -39,9 +39,9 @@ func (r *Replica) Voters() []string {
 	return m.Voters.UIDs
 }
 
-// leaderClaim returns the answer of the newest agent that says it leads, unless this agent knows newer voters.
-// An offline agent counts only while one of its voters that is not offline still names it. Without such a
-// claim, it returns the newest of all, if any, and false.
+// leaderClaim returns the ping answer of the agent that most credibly claims to lead: the claim with the newest voters,
+// unless this agent knows newer voters. An offline agent's claim is backed only while one of its voters is not offline
+// and still names it as leader. If no claim is backed, it returns the newest claim, if any, and false.
 func (r *Replica) leaderClaim() (c answer, backed bool) {
 	r.mu.Lock()
 	all := r.peers.leaderClaims()
@@ -82,7 +82,7 @@ func (r *Replica) Leaderless() time.Duration {
 	return time.Since(r.leaderKnownUntil)
 }
 
-// noteLeader notes that a leader is known.
+// noteLeader records that a leader is known now, for Leaderless and leaderKnownFor.
 func (r *Replica) noteLeader() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,14 +21,14 @@ import (
 // failure loses about the last half minute; the recovered history then wins, as if the voter had died earlier.
 
 const (
-	// leaderPeriodsFile is the record in the data directory: storedLeaderPeriods in JSON, padded with spaces to
-	// leaderPeriodsFileSize.
+	// leaderPeriodsFile is the file in the data directory that stores when this voter knew a leader. It has
+	// storedLeaderPeriods as JSON, padded with spaces to leaderPeriodsFileSize.
 	leaderPeriodsFile = "led.json"
 	// leaderPeriodsFileSize is one disk sector, so that overwriting the file can't tear it.
 	leaderPeriodsFileSize = 512
 	// staleLeaderMargin is how long a voter can still follow a leader that has lost its majority.
 	staleLeaderMargin = 4 * time.Second
-	// maxElectionGap is the longest election that does not end a period.
+	// maxElectionGap is the longest time without a leader that still counts as part of one period with a leader.
 	maxElectionGap = 5 * time.Second
 )
 
@@ -46,11 +46,12 @@ type leaderPeriodLog struct {
 	mu      sync.Mutex
 	history awa.History
 	ended   []leaderPeriod // the oldest first
-	// from and until are the period that may still go on, or zero.
+	// from and until are the start and the latest moment of the current period, or zero if there is none.
 	from, until time.Time
 }
 
-// note records whether a leader of a history is known now.
+// note records whether this agent knows a leader of the history h at the time now. A new history discards the earlier
+// periods.
 func (l *leaderPeriodLog) note(h awa.History, led bool, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,8 +73,8 @@ func (l *leaderPeriodLog) note(h awa.History, led bool, now time.Time) {
 	l.until = now
 }
 
-// periods returns all periods, with margin taken off the end of the current one. If there are too many, it closes the
-// shortest gap. The caller holds mu.
+// periods returns all periods with a leader, with margin taken off the end of the current period. If there are more
+// than awa.MaxPeriods, it merges the periods with the shortest gaps between them. The caller holds mu.
 func (l *leaderPeriodLog) periods(margin time.Duration) []leaderPeriod {
 	all := slices.Clone(l.ended)
 	if !l.from.IsZero() {
@@ -94,7 +95,8 @@ func (l *leaderPeriodLog) periods(margin time.Duration) []leaderPeriod {
 	return all
 }
 
-// report returns the periods of a history for a ping answer.
+// report returns the periods in which this agent knew a leader of the history h, for a ping answer. Their times are in
+// milliseconds before now.
 func (l *leaderPeriodLog) report(h awa.History, now time.Time) (all []awa.Period) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,8 +109,8 @@ func (l *leaderPeriodLog) report(h awa.History, now time.Time) (all []awa.Period
 	return all
 }
 
-// encode returns the content of leaderPeriodsFile, or nil if there is no period. If the agent dies while it is led, its last
-// seconds count.
+// encode returns the content of leaderPeriodsFile, or nil if there is no period. led is set if a leader is known now.
+// The current period is then stored in full, so that its last seconds count if the agent dies.
 func (l *leaderPeriodLog) encode(led bool) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +140,8 @@ func (l *leaderPeriodLog) load(dir string) {
 	l.ended = stored.Periods
 }
 
-// recordLeaderPeriods keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
+// recordLeaderPeriods notes at each tick whether a leader is known, and writes that to disk, until ctx ends. It has a
+// goroutine of its own, because a write can hang.
 func (r *Replica) recordLeaderPeriods(ctx context.Context) error {
 	var written []byte
 	for backoff.Wait(ctx, r.untilTick()) == nil {
@@ -168,17 +171,17 @@ func overwrite(path string, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// leaderEvidence is what a voter of a history reports about the moment at which a recovery began a later one.
+// leaderEvidence says whether a voter knew a leader at the moment when awa-agent recover started a new history.
 type leaderEvidence int
 
 const (
 	hadNoLeader    leaderEvidence = iota
-	tooEarlyToTell                // a period that began before that moment may still go on
+	tooEarlyToTell                // the voter's current period with a leader may yet cover that moment
 	hadLeader
 )
 
-// evidenceFrom evaluates the answer of a voter of the earlier history. now is when it answered, by a clock of the later
-// history, so that the clocks of the two sides need not agree.
+// evidenceFrom reads from a voter's ping answer whether the voter knew a leader when the history later began. now is
+// the time of the answer by a clock of the later history, so that the clocks of the two sides need not agree.
 func evidenceFrom(voter awa.Self, later awa.History, now time.Time) leaderEvidence {
 	isReleased := len(voter.LedDuring) == 0
 	if isReleased && later.GivesWay(time.Duration(voter.Led)*time.Second, now) {
@@ -191,7 +194,7 @@ func evidenceFrom(voter awa.Self, later awa.History, now time.Time) leaderEviden
 	found := hadNoLeader
 	for _, p := range voter.LedDuring {
 		switch {
-		case p.From < from: // it began later
+		case p.From < from: // the period began after the later history
 			continue
 		case p.To <= to:
 			return hadLeader

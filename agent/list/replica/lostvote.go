@@ -40,8 +40,8 @@ import (
 // All agents that answer may have missed that the voters have changed since. So the new history gives way if
 // newer voters return and elect a leader (see history.go).
 
-// lostVoteDelay is longer than the background sweep interval. By then, an agent that is missing from a stale
-// list has sent a request, which triggers a sync.
+// lostVoteDelay is how long the sole vote must look lost before this agent takes it. It is longer than the sweep
+// interval, so that any agent that is missing from a stale list has sent a request by then, which triggers a sync.
 const lostVoteDelay = 6 * time.Second
 
 // takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
@@ -104,8 +104,8 @@ func (r *Replica) isSoleVoteLost(ctx context.Context, predecessor awa.Node) bool
 	return len(probed) > 0 && allReachUs
 }
 
-// mayVote reports whether an agent may be a voter or has a longer list. A log alone does not count if
-// the agent reports a voter set without itself, as an enlisted agent does.
+// mayVote reports whether the agent of a ping answer may be a voter, or has a longer list than ours. An agent that has
+// a Raft log but reports voters without itself is not a voter.
 func (r *Replica) mayVote(self awa.Self) bool {
 	votes := self.LogIndex > 0
 	if self.Voters != nil {
@@ -114,9 +114,10 @@ func (r *Replica) mayVote(self awa.Self) bool {
 	return votes || self.State > r.list.State()
 }
 
-// takeRolledBackVotes makes this agent the sole voter if all voters were restored from snapshots that are older than
-// their votes. They have heard of those votes from another agent, but none has the log to be elected. All of them
-// must answer, so the one with the lowest uid can act alone. It then takes the longest list, like any leader.
+// takeRolledBackVotes makes this agent the sole voter if all voters were restored from snapshots taken before they
+// became voters. They know from another agent that they are voters, but none has the Raft log to win an election. All
+// voters must answer, so that the voter with the lowest uid can act alone. It then fetches the longest list, like any
+// leader.
 func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
 	if !r.votersRolledBack(ctx) {
 		r.rolledBackAt = time.Time{}
@@ -130,8 +131,8 @@ func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
 	return r.raft.BecomeSoleVoter()
 }
 
-// votersRolledBack reports whether this agent is the first of the voters, and none of them has a log that reaches its
-// vote.
+// votersRolledBack reports whether this agent is the voter with the lowest uid, and no voter's Raft log reaches the
+// entry that made it a voter.
 func (r *Replica) votersRolledBack(ctx context.Context) bool {
 	voters := r.list.Meta().Voters
 	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid

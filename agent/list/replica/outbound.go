@@ -19,8 +19,8 @@ func (r *Replica) isOutboundOnly(uid string) bool {
 	return n.IsOutboundOnly()
 }
 
-// contactAnswerWithLeader returns the last answer of an online agent that knows a leader, if this agent is
-// outbound-only and so need not reach that leader. Otherwise it is zero.
+// contactAnswerWithLeader returns the last ping answer of an online agent that knows a leader. An outbound-only agent
+// relies on that answer, because it may not reach the leader itself. On any other agent, it returns the zero answer.
 func (r *Replica) contactAnswerWithLeader() answer {
 	if !r.cfg.Node().IsOutboundOnly() {
 		return answer{}
@@ -33,7 +33,8 @@ func (r *Replica) contactAnswerWithLeader() answer {
 	return answer{}
 }
 
-// RefuseOutboundOnly returns an error if a status has running agents that would take an outbound-only node for dead.
+// RefuseOutboundOnly returns an error if the cluster has running agents of an older release, which would report an
+// outbound-only node as offline.
 func RefuseOutboundOnly(st awa.ClusterStatus) error {
 	var older []string
 	for _, n := range st.Nodes {
@@ -76,8 +77,8 @@ func (r *Replica) outboundBlocked(ctx context.Context) awa.Condition {
 	return awa.Condition{}
 }
 
-// seekAgents pings the contacts, and the addresses at which agents last answered, while this outbound-only agent reaches no
-// agent. Its list may have a wrong address, and nobody can bring it the correction.
+// seekAgents pings the contacts, and the addresses at which agents last answered, while this outbound-only agent
+// reaches no agent. Its list may have outdated addresses, and no other agent can connect to it to correct them.
 func (r *Replica) seekAgents(ctx context.Context) {
 	agents := r.otherAgents()
 	if slices.ContainsFunc(agents, func(n awa.Node) bool { return r.isOnline(n.UID) }) {
@@ -92,8 +93,8 @@ func (r *Replica) seekAgents(ctx context.Context) {
 	r.pingAll(ctx, addrs)
 }
 
-// copyNoticedWithin is how long after its start an outbound-only agent asks whether another process reports for its node.
-// The others can't tell it, and they ignore it while that process runs.
+// copyNoticedWithin is how long after its start an outbound-only agent keeps asking whether another process checks in
+// for its node. It must ask, because other agents can't call it, and they ignore its check-ins while that process runs.
 const copyNoticedWithin = time.Minute
 
 func (r *Replica) mayBeUnnoticedCopy() bool {

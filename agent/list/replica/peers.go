@@ -11,23 +11,24 @@ import (
 
 // peer is this agent's record of another agent. The zero value means an unknown agent.
 type peer struct {
-	list   peerList // according to its last answer or request
-	answer answer   // its last answer to a ping
-	// conflictingPosition is the position of a longer list of this agent that does not continue ours.
+	list   peerList // the agent's list, according to its last answer or request
+	answer answer   // the agent's last answer to a ping
+	// conflictingPosition is where that agent's list ended when it was found to be longer than ours but in conflict
+	// with it.
 	conflictingPosition awa.Position
-	// lastRequest is the time of the last request from the process that matches its node.
+	// lastRequest is when that agent last sent a request from its listed address.
 	lastRequest time.Time
-	// otherAddr is the address at which it was seen, if that differs from its listed address.
+	// otherAddr is the address at which that agent was seen, if that differs from its listed address.
 	otherAddr      string
-	callers        map[string]mismatchedCaller // by instance: processes with its uid that don't match the list
-	pendingListing pendingListing              // what a pending edit does to it
-	diskFailedAt   time.Time                   // since when it has reported an unusable disk
-	nextPush       uint64                      // the next change to push to it, or 0
-	pushing        bool                        // a push to it is under way
+	callers        map[string]mismatchedCaller // processes with the agent's uid that don't match the list, by instance
+	pendingListing pendingListing              // how a pending edit will list the agent
+	diskFailedAt   time.Time                   // since when the agent has reported an unusable disk
+	nextPush       uint64                      // the id of the next change to push to the agent, or 0
+	pushing        bool                        // a push to the agent is under way
 	raftInstance   string                      // the instance whose Raft stream was accepted last
-	isRubyProgram  bool                        // it has answered like the original program
+	isRubyProgram  bool                        // the server runs the original Ruby program
 	updated        time.Time                   // when this record was last written
-	indexed        indexKeys                   // where the indexes of the peerTable have it
+	indexed        indexKeys                   // the keys under which the peerTable has indexed this record
 }
 
 // peerList is the list that an agent had at some time.
@@ -35,13 +36,14 @@ type peerList struct {
 	awa.Position
 	cluster string
 	history awa.History
-	voters  awa.VoterMark // zero if it did not say
+	voters  awa.VoterMark // zero if the agent did not report its voters
 	uid     string
 	addr    string // "" if it is unknown
 	at      time.Time
 }
 
-// answer is the relevant part of a ping answer. leader and voters are set only for agents of our history.
+// answer is the part of another agent's ping answer that replication needs. leader and voters are set only if that
+// agent has our history.
 type answer struct {
 	at             time.Time
 	addr, instance string
@@ -51,7 +53,7 @@ type answer struct {
 }
 
 const (
-	// peerTTL is how long a list or a caller counts after it was last seen.
+	// peerTTL is how long another agent's reported list, or a mismatched caller, is remembered after it was last seen.
 	peerTTL = 30 * time.Second
 	// recentRequest is how long after its last request an agent counts as running.
 	recentRequest = peerTTL / 2
@@ -90,8 +92,9 @@ func (l peerList) sameHistory(other peerList) bool {
 	return l.cluster == other.cluster && l.history == other.history
 }
 
-// callerAddr returns the address stated by a recent caller that does not match the list, or "". This is
-// how a voter is reached after its removal from the list: taking its vote away may need that vote.
+// callerAddr returns the address from which the agent has recently called although it doesn't match the list, or "".
+// The leader uses it to reach a voter that was removed from the list, because taking that voter's vote away may need
+// its own vote.
 func (p peer) callerAddr(now time.Time) string {
 	for _, k := range p.callers {
 		if now.Sub(k.last) < recentRequest {
@@ -114,14 +117,16 @@ func (p peer) addr(listed string, online bool, now time.Time) string {
 	return cmp.Or(listed, p.callerAddr(now))
 }
 
-// Caller returns the identity that the agent at addr sends with its requests.
+// Caller returns the identity that this agent sends with its requests. l is its list, addr its address and instance the
+// id of its process.
 func Caller(l List, addr, instance string) awa.Caller {
 	own := ownList(l)
 	return awa.Caller{UID: own.uid, Instance: instance, Cluster: own.cluster, History: own.history, Addr: addr,
 		State: own.State, Digest: own.Digest, Voters: own.voters}
 }
 
-// ownList describes this agent's list.
+// ownList returns the position, history and voters of this agent's list, in the form in which other agents' lists are
+// recorded.
 func ownList(l List) peerList {
 	m := l.Meta()
 	own := peerList{uid: m.UID, cluster: m.Cluster, history: m.History, voters: m.Voters.Mark()}
@@ -156,7 +161,7 @@ func (r *Replica) RecordAnswer(addr string, self awa.Self) {
 	theirs := listFromAnswer(self, addr)
 	sameHistory := r.isOwnHistory(self.Cluster, self.History)
 	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}
-	if sameHistory { // also if it is unlisted, because our list may be old
+	if sameHistory { // even if the agent is unlisted, because our list may be old
 		a.leader = self.Leader
 		a.voters = self.VoterSet()
 	}
@@ -207,7 +212,7 @@ func (r *Replica) RecordRequest(from awa.Caller) {
 		if moved {
 			p.otherAddr = from.Addr
 		}
-		if !hasUsableAddr || from.Instance == "" { // the first release has none
+		if !hasUsableAddr || from.Instance == "" { // the first release sends no instance id
 			return
 		}
 		mayBeSameProcess := p.answer.at.IsZero() || p.answer.instance == from.Instance

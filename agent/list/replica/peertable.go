@@ -12,18 +12,18 @@ import (
 // peerTable has the records of other agents. It is only in memory; pings refill it. Its methods read no other
 // state, not even the clock.
 //
-// One check fills the table with all agents, and each ping and edit consults it. So every question has an index,
-// and only prune and updateAll visit all records. Records must be changed through update, which keeps the indexes.
+// One check fills the table with all agents, and each ping and edit consults it. Every query therefore has an index,
+// and only prune and updateAll visit all records. Records must be changed through update, which maintains the indexes.
 type peerTable struct {
 	all peerSet
 
-	leading            peerSet               // they say that they lead
-	calling            peerSet               // they have callers
-	withPendingListing peerSet               // they have a plan
-	rubyPrograms       peerSet               // they run the original program
-	byVersion          peerGroups[peerList]  // by the version of their list, while it is recent
-	byVoters           peerGroups[votersKey] // by the voters in their answer
-	byAddr             map[string]*peer      // the last one that answered at an address, until it answers elsewhere
+	leading            peerSet               // agents that claim to lead
+	calling            peerSet               // agents with requests that don't match the list
+	withPendingListing peerSet               // agents that a pending edit adds or removes
+	rubyPrograms       peerSet               // servers that run the original Ruby program
+	byVersion          peerGroups[peerList]  // agents by the version of their list, while that is recent
+	byVoters           peerGroups[votersKey] // agents by the voters in their last answer
+	byAddr             map[string]*peer      // the agent that last answered at each address
 }
 
 // peerSet maps a uid, or an address if the uid is unknown, to its peer.
@@ -74,7 +74,8 @@ func (t *peerTable) update(uid string, now time.Time, change func(*peer)) {
 	}
 }
 
-// updateAll changes all records, without counting that as news of their agents.
+// updateAll applies change to all records. Unlike update, it doesn't mark them as recently updated, so they still
+// expire.
 func (t *peerTable) updateAll(now time.Time, change func(*peer)) {
 	for uid, p := range t.all {
 		change(p)
@@ -140,8 +141,8 @@ func (g peerGroups[K]) move(uid string, p *peer, from, to K) {
 	g[to][uid] = p
 }
 
-// prune forgets callers that have fallen silent, and silent agents that are not on the list. Voters stay: they may be
-// newer than this agent's list.
+// prune forgets callers that have fallen silent, and silent agents that are not on the list. It keeps the newest voters
+// even if they are unlisted, because this agent's list may be too old to have them.
 func (t *peerTable) prune(now time.Time, listed func(uid string) bool) {
 	var newest awa.VoterSet
 	for key, group := range t.byVoters {

@@ -37,12 +37,13 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 		c.ID, next-1)
 }
 
-// arrivalTimeout is how long Push waits for the change to arrive from the leader. It must be below push's timeout.
+// arrivalTimeout is how long Push waits for the announced change to arrive from the leader. It must be below the
+// timeout of the sender's request (see push).
 const arrivalTimeout = 400 * time.Millisecond
 
 const (
-	// pushPause is the pause after a round of pushes, for each agent beyond unpacedAgents. A round takes time for each
-	// agent, so in a large cluster one round must serve many changes.
+	// pushPause is the leader's pause after a round of pushes, for each agent beyond unpacedAgents. A round takes
+	// longer with each agent, so in a large cluster the pause lets one round cover many changes.
 	pushPause     = 200 * time.Microsecond
 	unpacedAgents = 250
 )
@@ -68,7 +69,8 @@ func (r *Replica) pushLoop(ctx context.Context) error {
 		}
 		agents := r.list.Agents()
 		for _, n := range agents {
-			if n.UID != r.uid && !r.isOffline(n.UID) && !n.IsOutboundOnly() { // those ask after their next ping
+			// outbound-only agents fetch after their next ping
+			if n.UID != r.uid && !r.isOffline(n.UID) && !n.IsOutboundOnly() {
 				r.startPush(ctx, &pushes, n.UID, n.Addr(), state)
 			}
 		}
@@ -108,7 +110,7 @@ func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, ad
 	}
 }
 
-// hasChangeToPush reports whether a list with this state has the next change to push to p.
+// hasChangeToPush reports whether a list with the given state has a change that must still be pushed to p.
 func (p peer) hasChangeToPush(state uint64) bool { return p.nextPush > 0 && p.nextPush <= state }
 
 // pushDue pushes to one server until no change is due or a push fails.

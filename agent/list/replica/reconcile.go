@@ -57,7 +57,8 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 	if !stillLeads || !r.isOwnHistory(self.Cluster, self.History) {
 		return false, nil
 	}
-	if r.newestVoters().Mark().After(self.VoterSet().Mark()) { // that leader must follow
+	// that leader has outdated voters, and must step down itself
+	if r.newestVoters().Mark().After(self.VoterSet().Mark()) {
 		return false, nil
 	}
 	if r.Compare(self) != awa.Diverged { // if the leader is ahead, only it can compare the digests
@@ -81,9 +82,9 @@ func hasOnlyAgent(nodes []awa.Node, uid string) bool {
 	return len(nodes) == 1 && nodes[0].UID == uid
 }
 
-// rebase switches to another agent's list. It saves the changes after the common prefix to a file and
-// drops them. If either list is replaced meanwhile or the file can't be written, it drops nothing and
-// pauses; the next reconcile retries. Until then, why is a condition of this agent.
+// rebase switches to the list of the agent at addr. It saves this agent's changes after the common prefix to a file,
+// and drops them. If either list is replaced meanwhile, or the file can't be written, it drops nothing and pauses, and
+// the next reconcile retries. This agent reports the condition why until the switch succeeds.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
 	r.swapCondition(&r.conflictCondition, why)
 	compared := r.list.Position()
@@ -127,7 +128,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	r.heardNewer = true
 	r.mu.Unlock()
 	r.resetUnheardRound()
-	r.RecordAnswer(addr, to) // it may be ahead
+	r.RecordAnswer(addr, to) // that agent may have more changes to fetch
 	return nil
 }
 
@@ -140,7 +141,8 @@ func (r *Replica) hasPrefix(earlier awa.Position) bool {
 	return found && digest == earlier.Digest
 }
 
-// switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
+// switchTo truncates the list to the state at, and gives it the cluster, history and voters of the agent whose ping
+// answer is to. Raft must be stopped.
 func (r *Replica) switchTo(at uint64, to awa.Self, why string) error {
 	m := awa.Meta{Cluster: to.Cluster, History: to.History, Voters: to.VoterSet()}
 	if to.Fork != nil {

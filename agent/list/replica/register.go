@@ -27,7 +27,7 @@ type registrar struct {
 	*Replica
 	rejoin, takeOver bool      // see Config; cleared once this agent is registered
 	silentAddr       string    // the address of the entry that this agent waits for
-	silentSince      time.Time // since when no agent has reached its holder
+	silentSince      time.Time // since when no agent has reached that entry's agent
 }
 
 // StayRegistered registers this agent with the host and port of Config.Node, and with its name unless
@@ -93,9 +93,9 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	if _, listed := r.list.Agent(r.uid); listed {
 		return false, nil
 	}
-	if len(r.newerLists()) > 0 { // they may have this agent
+	if len(r.newerLists()) > 0 { // a newer list may have this agent
 		r.setUnregistered(awa.Condition{})
-	} else { // replaces any earlier reason
+	} else { // this error replaces any earlier reason
 		r.setUnregistered(r.notRegisteredCondition(err))
 	}
 	return false, nil
@@ -110,9 +110,9 @@ func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
 }
 
 const (
-	// entryPoll is how often a registered agent checks its entry.
+	// entryPoll is how often a registered agent checks that its entry in the list is unchanged.
 	entryPoll = time.Second
-	// elsewherePoll is how often it pings its listed address if that differs from its own address.
+	// elsewherePoll is how often an agent pings its own listed address if that differs from its configured address.
 	elsewherePoll = 5 * time.Second
 )
 
@@ -172,8 +172,8 @@ func isNameOf(entry, want awa.Node) bool {
 	return entry.Key() == want.Key() || alias.Match(entry.Name, want.Name)
 }
 
-// hostNameChangeCondition returns a condition if the list still has this server's previous name. It ignores a
-// node that was renamed by hand.
+// hostNameChangeCondition returns a condition if the server's host name has changed and the list still has the previous
+// name. It returns the zero Condition if an administrator has renamed the node.
 func (r *Replica) hostNameChangeCondition(want awa.Node) (awa.Condition, error) {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok || isNameOf(entry, want) {
@@ -216,14 +216,14 @@ func (r *Replica) setUnregistered(why awa.Condition) {
 }
 
 const (
-	// upToDateSample is how many agents isUpToDate asks.
+	// upToDateSample is how many other agents isUpToDate pings to see whether they have a longer list.
 	upToDateSample = 3
 	// catchUpTimeout is how long register and isUpToDate wait for missing changes.
 	catchUpTimeout = 10 * time.Second
 )
 
-// isUpToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
-// it registered a new address may lack that edit, and must not trust its old entry.
+// isUpToDate pings a few agents and reports whether none has a longer list. An agent that was stopped just after it
+// registered a new address may lack that edit, and must not trust its old entry.
 func (r *Replica) isUpToDate(ctx context.Context) bool {
 	var addrs []string
 	for _, n := range r.otherAgents() {
@@ -235,7 +235,7 @@ func (r *Replica) isUpToDate(ctx context.Context) bool {
 	if !slices.ContainsFunc(answers, isAhead) {
 		return true
 	}
-	r.awaitState(ctx, state+1, catchUpTimeout) // not their state, which could be wrong
+	r.awaitState(ctx, state+1, catchUpTimeout) // wait for one change only, because the reported state could be wrong
 	return r.list.State() == state
 }
 
@@ -318,7 +318,7 @@ func indexByName(ctx context.Context, nodes []awa.Node, want awa.Node) int {
 	})
 }
 
-// newClusterName is the name to give to the cluster, "" for none.
+// newClusterName returns the configured cluster name if the cluster has no name yet, and otherwise "".
 func (r *Replica) newClusterName() string {
 	if r.list.ClusterName() != "" {
 		return ""
@@ -398,7 +398,8 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 	return &e, err
 }
 
-// ownEdit returns an edit by this agent, which is refused if the node has changed since n was read.
+// ownEdit returns an edit of node n that this agent makes on its own. The voters refuse it if the node has changed
+// since n was read.
 func ownEdit(a awa.Action, n awa.Node, fields map[string]any) (awa.ParsedEdit, error) {
 	b, err := json.Marshal(fields)
 	if err != nil {

@@ -8,11 +8,13 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// A snapshot of a whole server also brings back its old program. A released version does not say since when its voters
-// are the same, and a sole voter raises their index by itself, so its voters can look newer than they are.
+// Restoring a snapshot of a whole server also brings back its old program. An older release does not report since when
+// its set of voters has been unchanged, and a sole voter raises the index of that set by itself. The voters of such an
+// agent can therefore look newer than they are.
 
-// isFalseSoleVoter reports whether an answer is from a released agent that claims the only vote although several
-// voters have a leader. The claim is true if that same process led them and took their votes away.
+// isFalseSoleVoter reports whether a ping answer is from an older release that claims to be the only voter, although
+// several voters have a leader. The claim is accepted if the same process was that leader, because it may have taken
+// the other votes away.
 func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	voters := self.VoterSet()
 	isReleased := voters.Since == 0
@@ -25,8 +27,8 @@ func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	return !hasLed && r.Leaderless() <= diagnosis.MaxElectionTime
 }
 
-// hasOlderVoters reports whether the voters of a calling agent are older than ours. A released version does not send
-// them, so it is pinged, and gets the benefit of the doubt if it does not answer.
+// hasOlderVoters reports whether a calling agent knows only an older set of voters than this agent. An older release
+// doesn't send its voters with a request, so it is pinged. If it doesn't answer, the result is false.
 func (r *Replica) hasOlderVoters(from awa.Caller) bool {
 	if from.Voters != (awa.VoterMark{}) {
 		return r.list.Meta().Voters.Mark().After(from.Voters)

@@ -23,7 +23,8 @@ import (
 // other than an *awa.Fault means that the disk failed and nothing was done.
 type List interface {
 	consensus.List
-	// Nodes and Agents, the nodes with a uid, take time in proportion to their result after it has changed.
+	// Nodes returns all nodes, and Agents returns the nodes that have a uid. The first call after a change takes time
+	// in proportion to the result.
 	Nodes() []awa.Node
 	Agents() []awa.Node
 	Len() int
@@ -50,7 +51,7 @@ type Peers interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 	// Sync fails with awa.ErrDiverged if the remote list has another digest at that state.
 	Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
-	// Fetch is like Sync, but works across clusters and histories, and so does NodesOf.
+	// Fetch is like Sync, but also works if the other agent has another cluster or history. So does NodesOf.
 	Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
 	NodesOf(ctx context.Context, addr string) (awa.NodeSet, error)
 	Push(ctx context.Context, addr string, c awa.Change) error
@@ -64,22 +65,23 @@ type Seen struct {
 	Online bool
 	// OnlyOthersReach is set if it answers other agents but not this agent.
 	OnlyOthersReach bool
-	RTT             time.Duration // of its last answer
-	For             time.Duration // how long it has been online or offline
-	AliveFor        time.Duration // how long any agent has been reaching it
+	RTT             time.Duration // how long the agent's last answer took
+	For             time.Duration // how long the agent has been online, or not online
+	AliveFor        time.Duration // how long the agent has been reached by at least one agent
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory, for set-aside changes, the files of leaderperiods.go and clone.go, and a release's Raft
-	// snapshots.
+	// Dir is the data directory. It has the files of conflicting changes, the leader periods, the marks of clone.go,
+	// and the Raft snapshots of older releases.
 	Dir string
 	// Node returns this agent's node as configured. Only its host can change.
 	Node func() awa.Node
-	// AdoptHost can make Node return the host of a node that this agent takes over from an earlier agent. KeepHost can do
-	// that for this agent's own node, at whose host it has just been reached, and reports whether it did. Both may be nil.
+	// AdoptHost is called with the listed host of a node that this agent takes over from an earlier agent, and may make
+	// Node return that host. KeepHost is called if this agent was just reached at its own node's listed host. It may
+	// make Node return that host, and reports whether it did. Both may be nil.
 	AdoptHost func(listed string)
 	KeepHost  func(ctx context.Context, listed awa.Node) bool
 	// Instance identifies this process in its ping answers.
@@ -92,8 +94,8 @@ type Config struct {
 	Contacts []string
 	// ClusterName is the name to give the cluster if it has none. "" leaves it unnamed.
 	ClusterName string
-	// Rejoin lets this agent register although it was removed from the list. TakeOver lets it register
-	// although another agent has its entry. Each applies once.
+	// Rejoin lets this agent register although it was removed from the list. TakeOver lets it register although another
+	// agent has its entry. Each applies only to the first registration.
 	Rejoin, TakeOver bool
 	Timing           Timing
 	Log              *slog.Logger
@@ -102,14 +104,14 @@ type Config struct {
 // Timing sets a Replica's timeouts. Zero fields mean the default.
 type Timing struct {
 	consensus.Timing
-	// MoveAfter is how long this agent's listed address must be silent before it registers a new address, 30 s.
+	// MoveAfter is how long this agent's listed address must be silent before it registers a new address, 30 s by
+	// default.
 	MoveAfter time.Duration
-	// TakeOverAfter is how long an agent must be offline before an agent with the same name and another uid
-	// takes over its entry, 5 min.
+	// TakeOverAfter is how long an agent must be offline before an agent with the same name and another uid takes over
+	// its entry, 5 min by default.
 	TakeOverAfter time.Duration
-	// EditTimeout is how long an edit waits for a leader before it is refused,
-	// 8 s by default. It must be longer than an election takes, which is up to
-	// about three times Heartbeat after a leader was killed.
+	// EditTimeout is how long an edit waits for a leader before it is refused, 8 s by default. It must be longer than
+	// an election, which takes up to about three times Heartbeat after a leader was killed.
 	EditTimeout time.Duration
 }
 
@@ -139,23 +141,26 @@ type Replica struct {
 
 	wakeManager   chan struct{} // capacity 1: check the voters now
 	wakeSync      chan struct{} // capacity 1: another agent is ahead
-	isVoteBlocked atomic.Bool   // the last result of mustNotVote
-	hasCopyMark   atomic.Bool   // see clone.go
-	// Since when the conditions of takeLostVote and takeRolledBackVotes hold. Only manage uses them.
+	isVoteBlocked atomic.Bool   // another process has this agent's uid; see mustNotVote
+	hasCopyMark   atomic.Bool   // the data directory is marked as a copy; see clone.go
+	// voteLostAt and rolledBackAt are since when the conditions of takeLostVote and takeRolledBackVotes have been true.
+	// Only manageRaft uses them.
 	voteLostAt, rolledBackAt time.Time
 
 	mu                    sync.Mutex
 	peers                 *peerTable
-	conflictCondition     awa.Condition // why this agent's list is not the right one
+	conflictCondition     awa.Condition // why this agent must switch to another list
 	registrationCondition awa.Condition // why this agent is not registered as configured
 	oldListCondition      awa.Condition // why this leader can't take a newer list
 	setAsideCondition     awa.Condition // the newest file of changes that were set aside
-	// From leaderKnownSince to leaderKnownUntil this agent has known a leader of its history, ignoring short gaps for
+	// This agent has known a leader of its history from leaderKnownSince to leaderKnownUntil, ignoring short gaps for
 	// elections. New sets both to the current time.
 	leaderKnownSince, leaderKnownUntil time.Time
-	// heardNewer is set if peers may have a newer list, so that most edits need not look.
+	// heardNewer is set if another agent may have a newer list. While it is false, an edit need not search the peer
+	// table.
 	heardNewer bool
-	// rejectedHistories has the later histories that must give way to ours, as of the last followHistory.
+	// rejectedHistories has the later histories of the list that this agent won't switch to, because their agents must
+	// switch back. followHistory updates it.
 	rejectedHistories map[awa.History]bool
 
 	unheardRound  unheardRound
@@ -215,7 +220,8 @@ func (r *Replica) Run(ctx context.Context) error {
 	return err
 }
 
-// start starts Raft, once it is clear that this agent's data is not a copy.
+// start starts Raft. It first checks whether another agent runs with a copy of this agent's data, in which case this
+// agent must not vote.
 func (r *Replica) start(ctx context.Context) error {
 	if err := consensus.Upgrade(r.list, r.cfg.Dir); err != nil {
 		return fmt.Errorf("upgrade Raft's data in %s: %w", r.cfg.Dir, err)
@@ -252,7 +258,7 @@ func (r *Replica) Describe(self *awa.Self) {
 	self.Led = uint64(r.leaderKnownFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
-		v.Since = v.Mark().Since // 0 would mean a released version
+		v.Since = v.Mark().Since // other agents would take 0 for an older release
 		if r.IsLeader() {
 			_, v.Term, _ = r.raft.Leader()
 		}
@@ -277,14 +283,14 @@ func (r *Replica) AcceptRaft(from awa.Caller) error {
 	return nil
 }
 
-// isCurrentLeader reports whether a caller is the process whose log this agent is applying. That process knows the voters
-// that came from its log, even if it has not applied them yet.
+// isCurrentLeader reports whether a caller is the leader process whose Raft log this agent is applying. Such a caller's
+// voters are never outdated, even if it has not applied the latest change of voters from its own log yet.
 func (r *Replica) isCurrentLeader(from awa.Caller) bool {
 	leader, _, _ := r.raft.Leader()
 	return from.UID == leader && from.Instance != "" && from.Instance == r.peer(leader).raftInstance
 }
 
-// RaftStream takes over a Raft stream.
+// RaftStream hands an incoming connection to Raft, which then owns it.
 func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
 
 // DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
@@ -295,7 +301,8 @@ func (r *Replica) addrOf(uid string) string {
 	return r.peer(uid).addr(r.listedAddr(uid), r.isOnline(uid), time.Now())
 }
 
-// seen returns the last sighting of an agent. ok is false if it is unlisted or unchecked.
+// seen returns how an agent looked in the last sweeps. ok is false if the agent is not on the list or has not been
+// checked yet.
 func (r *Replica) seen(uid string) (seen Seen, ok bool) {
 	if n, listed := r.list.Agent(uid); listed {
 		return r.cfg.Seen(n)

@@ -9,17 +9,18 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxAgeToLog is the age up to which a file is logged when the agent starts. The agent may have written it while it
-// opened its data, or ended before it could log the file.
+// maxAgeToLog is the age up to which a file of conflicting changes is logged when the agent starts. The agent may have
+// written the file while it opened its data, or may have stopped before it could log the file.
 const maxAgeToLog = time.Minute
 
-// savedFiles is what noteSetAsideFiles found when it last looked.
+// savedFiles has the files of conflicting changes that noteSetAsideFiles found last.
 type savedFiles struct {
 	all   []backup.SavedFile
 	agent string // the name of this agent; "" before the first look
 }
 
-// noteSetAsideFiles logs each new file of backup.SetAside, and makes the newest one a condition until it is removed.
+// noteSetAsideFiles logs each new file of conflicting changes in the data directory. The newest file is reported as a
+// health code until an administrator removes it.
 func (r *Replica) noteSetAsideFiles() {
 	before := r.setAsideFiles
 	r.setAsideFiles = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
@@ -59,7 +60,8 @@ func (r *Replica) SavedAt() int64 {
 	return r.setAsideCondition.Since
 }
 
-// setAsideCondition is the condition of an agent that has saved the changes that what describes to a file.
+// setAsideCondition is the condition of an agent that has saved conflicting changes to the file at path. what describes
+// the changes.
 func setAsideCondition(name, what, path string) awa.Condition {
 	file := awa.ShellWord(path)
 	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,

@@ -21,11 +21,12 @@ const (
 	syncTimeout = 10 * time.Second
 	// hedgeDelay is how long to wait for one agent before also asking the next.
 	hedgeDelay = 2 * time.Second
-	// maxSources is how many agents are asked beside the leader.
+	// maxSources is how many agents other than the leader a sync asks for changes.
 	maxSources = 16
 )
 
-// syncIfBehind starts a sync if a list is ahead of ours and Raft does not write ours. It never blocks.
+// syncIfBehind starts fetching changes if another agent's list l is longer than ours. It does nothing on an agent whose
+// list Raft writes. It never blocks.
 func (r *Replica) syncIfBehind(l peerList) {
 	if l.State > r.list.State() && r.isOwnHistory(l.cluster, l.history) && r.list.Meta().Index == 0 {
 		wake(r.wakeSync)
@@ -101,7 +102,8 @@ func (r *Replica) sync(ctx context.Context, addr string) bool {
 	if err == nil {
 		return r.list.State() > before || addr == r.leaderAddr()
 	}
-	isLoggedElsewhere := errors.Is(err, awa.ErrDiverged) || r.raft.Disk.Failed(err) // by reconcile, or by the disk
+	// reconcile and the disk log these errors themselves
+	isLoggedElsewhere := errors.Is(err, awa.ErrDiverged) || r.raft.Disk.Failed(err)
 	if !isLoggedElsewhere && ctx.Err() == nil {
 		r.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)
 	}

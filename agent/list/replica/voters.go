@@ -12,22 +12,25 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// Before the leader decides an edit that removes an agent, or replaces it with a reinstalled one, it
-// changes the voters as if the edit had been made. So an administrator can stop or reinstall the next
-// server as soon as the list shows the edit.
+// Before the leader decides an edit that removes an agent, or replaces it with a reinstalled agent, it changes the
+// voters as if the edit had been made. An administrator can thus stop or reinstall the next server as soon as the list
+// shows the edit.
 
-// pendingListing is what a pending edit does to an agent.
+// pendingListing says how an agent will be listed after an edit that the leader is about to decide.
 type pendingListing struct {
-	addr  string // where it will be listed, or "" if it will not be
+	addr  string // the agent's new address, or "" if the edit removes it
 	until time.Time
 }
 
 const (
-	// pendingListingTTL is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
+	// pendingListingTTL is how long the choice of voters takes a pending edit into account. By then, the sweeps have
+	// seen a new agent for Timing.Settle.
 	pendingListingTTL = 15 * time.Second
-	// removalTimeout is how long a removal waits for the voters. It must be below Timing.attemptTimeout.
+	// removalTimeout is how long the removal of a voter waits until its vote has moved. It must be below
+	// Timing.attemptTimeout.
 	removalTimeout = 2 * time.Second
-	// replacementTimeout is how long a replacement waits, which may need a snapshot. It must be below Timing.EditTimeout.
+	// replacementTimeout is how long the replacement of an agent waits for the change of voters, which may need a
+	// snapshot. It must be below Timing.EditTimeout.
 	replacementTimeout = 5 * time.Second
 )
 
@@ -39,7 +42,7 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	if old.UID == "" {
 		return nil
 	}
-	if expected := e.Edit().IfChanged; expected != 0 && expected != old.Changed { // it will be refused
+	if expected := e.Edit().IfChanged; expected != 0 && expected != old.Changed { // the edit will be refused
 		return nil
 	}
 	isRemoval := e.Edit().Action == awa.Delete
@@ -100,8 +103,9 @@ func (r *Replica) countOnlineAgents() int {
 // connections, which takes three round trips, and wait a second for that.
 const maxVoterRTT = 300 * time.Millisecond
 
-// voterCandidates describes all current and possible voters by uid, as they are after the pending edits. While the
-// voters are complete and all keep their votes, no other agent is a possible voter.
+// voterCandidates describes the current voters and the agents that could become voters, by uid, as they will be after
+// the pending edits. If the set of voters is full and all are healthy, it returns only the voters, which avoids reading
+// the whole list.
 func (r *Replica) voterCandidates() map[string]consensus.Agent {
 	var permanent []awa.Node
 	for _, uid := range r.list.Meta().Voters.UIDs {
@@ -128,7 +132,8 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 	}
 	for _, n := range nodes {
 		seen, _ := r.cfg.Seen(n)
-		if since := r.peer(n.UID).diskFailedAt; seen.Online && !since.IsZero() { // it can't store log entries
+		// an agent that can't store log entries counts as offline
+		if since := r.peer(n.UID).diskFailedAt; seen.Online && !since.IsZero() {
 			seen = Seen{For: now.Sub(since)}
 		}
 		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {

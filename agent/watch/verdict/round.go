@@ -14,7 +14,8 @@ type Round struct {
 	Own *Evidence
 	// Opinions has one entry for each agent that was asked, those that probe the node all the time first.
 	Opinions []*Evidence
-	// Belief is what an outbound-only agent takes in place of its own attempt, or nil. It has a Status.
+	// Belief is a contact's verdict, which an outbound-only agent uses in place of its own attempt. It has a Status, or
+	// is nil.
 	Belief *Evidence
 	// Report sums up what the ping answers of a long list say of the node, or is nil.
 	Report *Evidence
@@ -26,11 +27,12 @@ type Round struct {
 	// ReusesOpinions is set if nobody was asked because of Record.HasRecentOpinions.
 	ReusesOpinions bool
 	IsSelf         bool
-	// AcceptsPings is not set for a node that only some agents probe. They cache their results, so the ages differ.
+	// AcceptsPings is set for an ordinary agent, which every agent pings in each sweep. Other nodes are probed only by
+	// some agents, which cache their results, so the results differ in age.
 	AcceptsPings bool
 	// IsOutboundOnly is set for a node whose answers are check-ins. AcceptsPings is not set then.
 	IsOutboundOnly bool
-	// StoppedInstance is the process of such a node that has said goodbye, or "".
+	// StoppedInstance is the instance id of an outbound-only node's process that has said goodbye, or "".
 	StoppedInstance string
 	// HasLeft is set if the node is temporary, and its agent has said that it leaves.
 	HasLeft bool
@@ -40,7 +42,7 @@ type Round struct {
 	MayNotProbe bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
-	// AbsentWitness names the only agent that had a way to a node without an agent, if that agent is away.
+	// AbsentWitness names the only agent that could reach a node without an agent, if that agent is now offline.
 	AbsentWitness string
 	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of
 	// another agent, and no outage that has just begun.
