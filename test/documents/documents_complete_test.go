@@ -15,24 +15,24 @@ import (
 )
 
 // TestDocuments_noCommitHashes keeps commit hashes, which mean nothing to a user, out of the documents and man pages.
-// Only one section of docs/reference/upgrades.md names the builds that have no version.
+// Only the developers' table of released builds names them.
 func TestDocuments_noCommitHashes(t *testing.T) {
 	t.Parallel()
 	// Git abbreviates a hash to 7 to 12 digits. The ids in examples are longer.
 	hash := regexp.MustCompile(`\b(?:[0-9a-f]{7,12}|[0-9a-f]{40})\b`)
-	upgradeSection := regexp.MustCompile(`(?s)\n## Upgrade from a development build\n.*?\n## `)
+	releasedBuilds := regexp.MustCompile(`(?s)\n## Released builds\n.*?\n## `)
 	codeBlock := regexp.MustCompile("(?s)```.*?```|\\.Bd -literal.*?\\.Ed")
 	for _, file := range rig.Tracked(t) {
 		if path.Ext(file) != ".md" && path.Dir(file) != "packaging/man" {
 			continue
 		}
 		text := codeBlock.ReplaceAllString(rig.FileText(t, "../../"+file), "")
-		if file == "docs/reference/upgrades.md" {
-			text = upgradeSection.ReplaceAllString(text, "")
+		if file == "docs/dev/releases.md" {
+			text = releasedBuilds.ReplaceAllString(text, "")
 		}
 		for _, word := range hash.FindAllString(text, -1) {
 			if strings.ContainsAny(word, "abcdef") { // not a number
-				t.Errorf("%s names the commit %s: move the fact to the upgrade steps of docs/reference/upgrades.md", file, word)
+				t.Errorf("%s names the commit %s: name a sign that the user can see, as docs/reference/upgrades.md does", file, word)
 			}
 		}
 	}

@@ -5,10 +5,11 @@ package upgrade
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/upgrade/releases"
 )
@@ -51,9 +52,13 @@ func TestReleased(t *testing.T) {
 	}
 }
 
-func TestReleased_asInTheManual(t *testing.T) {
-	manual := readFile(t, "../../docs/reference/upgrades.md")
-	if want := "the commits " + awa.Series(releases.All(), "and") + ", oldest first"; !strings.Contains(manual, want) {
-		t.Errorf("upgrades.md lacks %q", want)
+func TestReleased_documented(t *testing.T) {
+	var documented []string
+	row := regexp.MustCompile(`(?m)^\| ([0-9a-f]{7,}) \|`)
+	for _, found := range row.FindAllStringSubmatch(readFile(t, "../../docs/dev/releases.md"), -1) {
+		documented = append(documented, found[1])
+	}
+	if !slices.Equal(documented, releases.All()) {
+		t.Errorf("docs/dev/releases.md lists %v, want %v", documented, releases.All())
 	}
 }
