@@ -12,6 +12,7 @@ func All() []string {
 		"ed740e50", // awa.db in format 3
 		"a4934b3e", // awa.db in format 3
 		"c1abc7e2", // awa.db in format 3
+		"ebf3cfec", // awa.db in format 3
 	}
 }
 
