@@ -3,7 +3,7 @@
 // into bin:
 //
 //	go run ./test/bench              everything, about an hour
-//	go run ./test/bench -only scale  the default settings and long lists, beside the release c1abc7e2
+//	go run ./test/bench -only scale  the default settings and long lists, beside the last release
 //	go run ./test/bench -only warm   one part
 //
 // It runs in namespaces of its own, so it needs root or user namespaces.
