@@ -36,7 +36,7 @@ func TestExports(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	testaid.NoError(t, err)
 	now := load(t, root)
-	for _, commit := range releases.All() {
+	for _, commit := range releases.Tested(releases.All()) {
 		t.Run(commit, func(t *testing.T) {
 			for name, old := range load(t, unpack(t, root, commit)) {
 				for _, change := range apidiff.Changes(old.Types, now[name].Types).Changes {

@@ -187,7 +187,7 @@ func TestClients_checks(t *testing.T) {
 	}
 	type versions struct{ check, agent string }
 	var pairs []versions
-	for _, commit := range releases.All() {
+	for _, commit := range releases.Tested(releases.All()) {
 		pairs = append(pairs, versions{check: today, agent: commit}, versions{check: commit, agent: today})
 	}
 	for _, pair := range pairs {

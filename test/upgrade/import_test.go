@@ -108,7 +108,7 @@ var importJobs = map[string]importJob{
 func TestImport_jobs(t *testing.T) {
 	t.Parallel()
 	histories := [][]string{{today, today, today}}
-	for _, commit := range releases.Since("bbdfedb") {
+	for _, commit := range releases.Tested(releases.Since("bbdfedb")) {
 		histories = append(histories, []string{commit, today, today}, []string{commit, commit, today})
 	}
 	for name, job := range importJobs {

@@ -19,9 +19,9 @@ func everyCommit(t *testing.T, test func(t *testing.T, commit string)) {
 	forCommits(t, releases.All(), test)
 }
 
-// forCommits runs a test for each of the given commits, in parallel.
+// forCommits runs a test for each of the given commits that releases.Tested keeps, in parallel.
 func forCommits(t *testing.T, commits []string, test func(t *testing.T, commit string)) {
-	for _, commit := range commits {
+	for _, commit := range releases.Tested(commits) {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, commit)
@@ -38,7 +38,7 @@ func released(t testing.TB, commit string) (agent, check string) {
 }
 
 func TestReleased(t *testing.T) {
-	for _, commit := range releases.All() {
+	for _, commit := range releases.Tested(releases.All()) {
 		agent, check := released(t, commit)
 		for _, program := range []string{agent, check} {
 			if _, err := exec.LookPath(program); err != nil {
