@@ -19,7 +19,7 @@ GOFLAGS += -buildvcs=false
 endif
 
 GO_TARGETS = demo test test-all lint race slow-race manual package bench system-test package-test site-test hostile-test \
-	upgrade-test fault-test chaos-test quiet-test loss-test timing-test simulation release-test release fuzz
+	upgrade-test fault-test chaos-test quiet-test loss-test timing-test simulation release-test vulncheck release fuzz
 NEED_GO = GO='$(GO)' packaging/need-go.sh
 
 .PHONY: help need-go build install uninstall clean $(GO_TARGETS)
@@ -184,6 +184,10 @@ release-test:
 	GOOS=freebsd $(GO) build ./agent ./check
 	$(MAKE) -k race slow-race timing-test upgrade-test hostile-test package-test site-test system-test simulation \
 		fault-test quiet-test loss-test chaos-test DIRS=./... CHAOS=30m
+
+# Fails if the programs call code with a known vulnerability, in a library or in the installed Go. Needs the Internet.
+vulncheck:
+	packaging/go-tool.sh golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./agent ./check
 
 # The packages, a tarball for each of TARBALL_TARGETS, SHA256SUMS and the SBOMs, in dist/.
 release:

@@ -24,6 +24,7 @@ jobs:
           go-version: ${{ steps.go.outputs.version }}
           check-latest: true
           cache: false
+      - run: make vulncheck
       - run: make release
         env:
           PACKAGE_MAINTAINER: ${{ vars.PACKAGE_MAINTAINER }}
