@@ -90,6 +90,8 @@ type Config struct {
 	EndedFile string
 	// StopReason is called at shutdown to learn the reason. nil means awa.StopSignal.
 	StopReason func() awa.StopReason
+	// OnListSize gets the number of nodes on the list, first in Open and then after changes. It can be nil.
+	OnListSize func(nodes int)
 	Log        *slog.Logger
 	// Listener and Dial are the network; nil means TCP. A Listener takes the
 	// place of Listen.

@@ -115,6 +115,10 @@ func Open(cfg Config) (*Daemon, error) {
 	if cfg.Clock == nil {
 		cfg.Clock = time.Now
 	}
+	if cfg.OnListSize == nil {
+		cfg.OnListSize = func(int) {}
+	}
+	cfg.OnListSize(st.Len()) // can raise GOMAXPROCS, which the servers read once, in wire
 	now := time.Now()
 	d := &Daemon{
 		cfg: cfg, log: cfg.Log,

@@ -137,6 +137,7 @@ func (d *Daemon) followList(ctx context.Context) error {
 			ready()
 		}
 		d.recorder.RecordEdits()
+		d.cfg.OnListSize(d.store.Len())
 		if err := d.store.Wait(ctx, state+1); err != nil {
 			return err
 		}

@@ -36,7 +36,8 @@ type Service struct {
 	// context ends.
 	OnServing func()
 
-	noKey bool // no key file was found at the default path
+	noKey      bool            // no key file was found at the default path
+	onListSize func(nodes int) // see limitProcessors
 }
 
 // ConfigError marks a mistake in the configuration, which a restart can't fix.
@@ -50,6 +51,7 @@ func (c *Service) Run(ctx context.Context) error {
 	if err := c.Fatal(); err != nil {
 		return ConfigError{err}
 	}
+	c.onListSize = limitProcessors()
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
 	if conf.IsHere(c.File.Path) {
@@ -139,6 +141,7 @@ func (c *Service) open(ctx context.Context, log *slog.Logger) (*daemon.Daemon, e
 	cfg.BootID = os.Getenv(envBootID)
 	cfg.EndedFile = os.Getenv(envEnded)
 	cfg.StopReason = func() awa.StopReason { return stopReason(began) }
+	cfg.OnListSize = c.onListSize
 	if err := c.Check(cfg); err != nil {
 		return nil, ConfigError{err}
 	}
