@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// compose returns the message for a decision. changed has a ledger record for each subject that the message changes,
-// and repeated has one for each open alarm that the message mentions again.
+// compose builds the message that d calls for. changed has a ledger record for each subject whose new state the message
+// tells, and repeated has one for each open alarm that the message mentions again.
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
 	st := content{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
@@ -46,8 +46,8 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			continue
 		}
 		o := s.view.observationOf(key)
-		// People may have received an attempt that differs from r. Only a message about a change can correct that, not
-		// a reminder.
+		// A failed attempt may have told people a different state than r. Only a message about a change can correct
+		// that, not a reminder.
 		_, tried := s.ledger.attempted[key]
 		switch {
 		case r.isOneOff():
@@ -103,7 +103,8 @@ func (s situation) escalates(c change, incident string) bool {
 	if sent.isAlarm() && (c.isOneOff() || c.stateRank() > sent.stateRank() || s.isNewOutage(c)) {
 		return true
 	}
-	// The node's own incident may still be at the level of a warning from before the partition.
+	// An alarm that moves from a partition's shared incident to the node's own incident escalates, because that
+	// incident may still be at warning level.
 	returnsToOwn := sent.Incident != "" && incident == ""
 	return c.event.Severity == awa.SeverityCritical && (s.wasWarning(c) || returnsToOwn)
 }
@@ -153,7 +154,8 @@ func (s situation) recordOf(c change, e Event) record {
 		}
 		r.Occurrence = &next
 	}
-	if c.state == fine { // an end only needs its subject
+	// The record of a recovery only needs the fields that identify its subject.
+	if c.state == fine {
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 		r.Event = Event{Event: bare, Peer: e.Peer, Severity: e.Severity}
 		r.EndsAlarm = s.ledger.sent[c.subject].isAlarm()
@@ -224,7 +226,8 @@ func durationOf(from, to time.Time) time.Duration {
 	return max(0, to.Sub(from))
 }
 
-// findingOf returns the present finding of an open alarm, with the start that an agent watched.
+// findingOf returns the present finding of an open alarm. Except for a one-off event, its Since is when an agent saw
+// the problem begin, or zero if that is unknown.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
 	if o.isOneOff() { // the node's own agent knows when it happened
@@ -261,7 +264,8 @@ func (s situation) endOf(c change, e Event) end {
 	result.isRoutine = hasRebooted || (wasCutOff && s.wasOwnNodeReportedSince(alarm.At))
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= minStableTime)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
-	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil { // people must not read that it is checked again
+	// The unchecked node is no longer on the list, so report it as removed instead of as checked again.
+	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil {
 		result.event.Kind = awa.EventRemoved
 		if s.view.hasNodeID(alarm.NodeID) {
 			result.event.Why = renamed

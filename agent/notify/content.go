@@ -20,22 +20,24 @@ type content struct {
 	alarms   []diagnosis.Finding // new or changed problems, or in a reminder the open problems
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
-	// escalated has the alarms that must alert people again; see delivery.Text.Escalates.
+	// escalated has the alarms that must alert people again although their incident is already open.
 	escalated       map[subject]bool
 	warnedIncidents map[string]bool // see situation.warnedIncidents
 	incidents       incidents
 	// requiredStableTime is how long a recurring problem must stay away before its alarm ends. It is 0 if no alarm is
 	// recurring.
 	requiredStableTime time.Duration
-	isDrill            bool // the nodes are healthy, so the text must not advise silencing them
+	// isDrill is set for a simulated outage, whose text must not advise silencing the node.
+	isDrill bool
 }
 
 // Limits on the parts of a text, in bytes. They ensure that the first problem and all counts fit into delivery.MaxBody.
 const (
-	maxLine   = 250
-	endsRoom  = 200
-	openRoom  = 200
-	countRoom = 155 // for what is left out, and how many nodes are online
+	maxLine  = 250
+	endsRoom = 200
+	openRoom = 200
+	// countRoom is reserved for the count of omitted problems and the count of online nodes.
+	countRoom = 155
 )
 
 // text returns the notification. It includes ends only if resolved is set, and is zero if nothing remains to be said.
@@ -152,7 +154,8 @@ func (s content) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
 	ages := durations{}
 	for _, f := range findings {
-		ages.set(f, durationOf(f.Since, s.now.Add(time.Millisecond))) // never 0 if it is known
+		// Add a millisecond, so that a known age is never 0, which means unknown.
+		ages.set(f, durationOf(f.Since, s.now.Add(time.Millisecond)))
 	}
 	groups := diagnosis.Group(findings, s.status.Nodes)
 	for i, f := range groups {
@@ -224,7 +227,7 @@ func (s content) details(f diagnosis.Finding) (lines []string) {
 	return lines
 }
 
-// countProblems counts the subjects of findings.
+// countProblems returns how many nodes or paths the findings are about in total.
 func countProblems(findings []diagnosis.Finding) (n int) {
 	for _, f := range findings {
 		n += subjectsOf(f)

@@ -7,7 +7,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// An unexpected reboot is reported in the recovery message, instead of "is back".
+// If a node's outage ends with an unexpected reboot, the recovery message reports the reboot instead of saying that the
+// node is back.
 
 // crashSubject returns the subject of the unexpected reboots of a change's node.
 func (c change) crashSubject() subject {

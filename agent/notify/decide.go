@@ -19,7 +19,8 @@ type situation struct {
 	team    team
 	options options
 	now     time.Time
-	// waiting has the changes for which this agent is waiting its turn, as returned by the previous decision.
+	// waiting has the changes that this agent holds back so that other agents can send them first. It comes from the
+	// previous decision.
 	waiting map[subject]standbyWait
 	// warnedIncidents has the ids of the incidents for which this process last delivered a warning, or may have. The
 	// ledger can lack such a warning if another agent sent a message at the same time.
@@ -41,7 +42,7 @@ type options struct {
 	noDeputies bool
 }
 
-// reason is why a channel gets a message now, or doesn't.
+// reason says why a message is sent to a channel now, or why none is.
 type reason string
 
 // The reasons for a message.
@@ -59,7 +60,7 @@ const (
 	retryPause  reason = "pause after a failure"
 )
 
-// decision is the result of decide.
+// decision says whether to send a message to a channel now, and which changes it contains.
 type decision struct {
 	reason reason
 	// changes are the subjects to send, sorted. They all belong to one cluster name. leftOut counts the changes that
@@ -107,7 +108,8 @@ func decide(s situation) decision {
 	return d
 }
 
-// dueChanges returns the changes that this agent must send now. It notes in d why the others wait.
+// dueChanges returns the changes that this agent must send now. For the other changes, it sets d.reason to why they
+// wait, and records in d.waiting any wait for another agent.
 func (s situation) dueChanges(changes []change, d *decision) (dueChanges []change) {
 	var pending []change
 	causes := map[diagnosis.Cause]bool{}
@@ -172,8 +174,8 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case c.hasOccurrence():
 		isTask := !s.team.sendsOnlyOwnAlarms || s.wasLastSender(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
-	// The agent that sent an alarm also updates and ends it. This agent steps in only if that sender misses something
-	// worse.
+	// The agent that sent an alarm also updates and ends it. While that agent runs, this agent sends only what it seems
+	// to overlook: a worse state, a new outage, or a change when its reminder is overdue.
 	case isOpen && s.team.hasRunningSender(sent):
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.isReminderOverdue(sent))
@@ -196,7 +198,8 @@ func (s situation) compare(key subject) (c change, differs bool) {
 // crash.
 func (s situation) isUnsent(c change) bool {
 	sent := s.ledger.sent[c.subject]
-	if sent.Occurrence == nil { // older releases don't store every occurrence
+	// Older releases don't always record which one-off event they sent, so compare the times instead.
+	if sent.Occurrence == nil {
 		return !sent.isAlarm() || c.finding.Since.After(time.UnixMilli(sent.Stamp))
 	}
 	return c.finding.Occurrence.Follows(*sent.Occurrence)
@@ -240,7 +243,8 @@ func (s situation) routesSelect(c change, severity awa.Severity) bool {
 // canJudge reports whether the latest sweep shows a subject's state reliably enough to correct the ledger. It doesn't
 // if the state is undecided, or if the ledger's record is newer than the sweep.
 func (s situation) canJudge(c change) bool {
-	// A message that this channel fails could only arrive after the channel works again.
+	// Don't report this agent's own delivery failure on the failing channel: the message could only arrive after the
+	// failure is over.
 	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.channelFailed
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
@@ -263,8 +267,8 @@ func (s situation) lostSenderMayHaveAlarmed(c change) bool {
 	return c.problemStreak.sweeps > 0 && s.isUnrecorded(c) && s.team.senderLeftBetween(c.problemStreak.since, until, c.Name)
 }
 
-// alarmMayBeEnded reports whether the ledger's open alarm may belong to an earlier problem. Another agent may have sent
-// its recovery, and gone offline before this agent could learn of that.
+// alarmMayBeEnded reports whether another agent may have sent the recovery of the subject's open alarm, and gone
+// offline before this agent learned of that. The present problem then needs a new alarm.
 func (s situation) alarmMayBeEnded(c change) bool {
 	learnedBy := c.problemStreak.since.Add(ledgerSyncTime)
 	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
@@ -347,8 +351,9 @@ func (s situation) isReminderOverdue(r record) bool {
 	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+ledgerSyncTime
 }
 
-// firstBatch returns the changes that fit into one message, and counts the rest. A message has only one cluster name,
-// so after a rename, problems under the old name are ended first. If there are too many changes, the worst go first.
+// firstBatch returns the changes that fit into one message, and how many exceed the limit of MaxEvents. A message has
+// only one cluster name, so after a rename, problems under the old name are ended first. If there are too many changes,
+// the worst go first.
 func firstBatch(changes []change, clusterName string) (batch []change, leftOut int) {
 	if i := slices.IndexFunc(changes, func(c change) bool { return c.Cluster != clusterName }); i >= 0 {
 		oldName := changes[i].Cluster

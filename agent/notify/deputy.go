@@ -49,7 +49,9 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 			return nil
 		}
 		d.agent.Log.Debug("another agent can't send the notification", "agent", n.Name, "error", err)
-		if errors.Is(err, awa.ErrServiceBusy) { // that agent knows when the pause ends
+		// The service has asked for a pause. Stop asking, and start with the same agent next time, because it knows
+		// when the pause ends.
+		if errors.Is(err, awa.ErrServiceBusy) {
 			break
 		}
 		d.nextDeputy.Add(1)
@@ -66,7 +68,7 @@ func noticeOf(id string, text delivery.Text) awa.Notice {
 		Incident: text.Incident, Escalates: text.Escalates}
 }
 
-// textOf reverses noticeOf.
+// textOf returns the text that another agent's notice asks this agent to deliver.
 func textOf(n awa.Notice) delivery.Text {
 	return delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident, Escalates: n.Escalates}
 }

@@ -19,9 +19,9 @@ type Agent struct {
 	UID   string
 	Store Memory
 	Dial  delivery.Dial
-	// Ask asks the agent at addr to send a notice.
+	// Ask asks the agent at addr to deliver a notification for this agent.
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
-	// Fetch returns what Dispatcher.EncodedLedger returns on the agent at addr.
+	// Fetch returns the ledger that the agent at addr has for the channel with the given id, as JSON.
 	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
 	// Clock must be the same clock that the sweeps use for their times.
 	Clock func() time.Time
@@ -32,7 +32,7 @@ type Agent struct {
 // It is safe for concurrent use.
 type Dispatcher struct {
 	agent            Agent
-	sweepSignal      chan struct{}   // holds a token after a sweep, until Run handles it
+	sweepSignal      chan struct{}   // wakes Run after a sweep
 	nextDeputy       atomic.Uint32   // index of the agent that is asked first to deliver a message
 	deputyLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
 
@@ -108,7 +108,7 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	d.setHeartbeat(heartbeat)
 }
 
-// SetChannels replaces all channels, like Set, but accepts any Receiver. A channel whose id remains keeps its ledger.
+// SetChannels replaces all channels with the given ones. A channel whose id remains keeps its ledger.
 func (d *Dispatcher) SetChannels(channels []Channel) {
 	var notifiers []*notifier
 	for _, c := range channels {

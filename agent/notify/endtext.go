@@ -15,7 +15,7 @@ type end struct {
 	// finding is the problem that has ended.
 	finding diagnosis.Finding
 	event   Event
-	// lasted is 0 unless an agent has watched the problem from start to end.
+	// lasted is the duration of the problem, or 0 unless an agent has seen both its start and its end.
 	lasted time.Duration
 	// alarmWasSent is set if people got an alarm about the problem. isRoutine is set if no alarm was due, or if another
 	// agent has already reported the problem.
@@ -33,7 +33,7 @@ type endKind int
 
 // The kinds of wording, in the order in which they appear in a message.
 const (
-	asCrash       endKind = iota // the node has rebooted unexpectedly; see end.crash
+	asCrash       endKind = iota // the message reports an unexpected reboot instead of a recovery
 	asRecovery                   // the problem of an alarm is over
 	asPastProblem                // a problem is over whose alarm may not have arrived
 	asNodeState                  // only the node's state is named, such as "is online"
@@ -81,7 +81,8 @@ func (e end) findingForWording() diagnosis.Finding {
 	case f.Cause == diagnosis.CheckFlapping && !e.isStable:
 		f.Cause = diagnosis.CheckFails
 	case f.Verdict == awa.Offline && f.Cause != diagnosis.Blocked && f.Cause != diagnosis.Moved:
-		f.Cause = diagnosis.NoAnswer // these causes end alike, so they share a sentence
+		// Use one cause for these outages, so that their recoveries are grouped into one sentence.
+		f.Cause = diagnosis.NoAnswer
 		f.CutOff = ""
 	}
 	f.Severity = ""
@@ -109,7 +110,8 @@ func (s content) endings() []endText {
 		s.recoveries(byKind[asPastProblem], asPastProblem), nodesEndings(byKind[asNodeState]))
 }
 
-// recoveries returns a sentence for each group of problems that end alike.
+// recoveries groups ended problems by cause, and returns one sentence for each group. kind is asRecovery or
+// asPastProblem.
 func (s content) recoveries(ends []end, kind endKind) (all []endText) {
 	findings := make([]diagnosis.Finding, len(ends))
 	lasted := durations{}
@@ -150,7 +152,8 @@ func (d durations) common(group diagnosis.Finding) time.Duration {
 	return (shortest + longest) / 2
 }
 
-// nodeWords returns the predicate for an end of the kind asNodeState, such as "is online", in singular and plural.
+// nodeWords returns the phrase that follows a node's name to tell its new state, such as "is online", in singular and
+// plural.
 func (e end) nodeWords() [2]string {
 	switch {
 	case e.event.Kind == awa.EventMaintenance:
@@ -163,7 +166,8 @@ func (e end) nodeWords() [2]string {
 	return [2]string{"is online", "are online"}
 }
 
-// nodesEndings returns the sentences for the ends of the kind asNodeState.
+// nodesEndings returns sentences that only name the new state of nodes, such as "db1 is online". Nodes with the same
+// state share a sentence.
 func nodesEndings(ends []end) (all []endText) {
 	names := map[[2]string][]string{}
 	for _, e := range ends {

@@ -21,7 +21,8 @@ type Event struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Severity is critical, warning or ok. The end of a problem is ok.
 	Severity awa.Severity `json:"severity"`
-	// Headline and Advice are the words of check_awa for a problem. On is the server on which to follow the advice.
+	// Headline and Advice describe the problem and what to do, as check_awa prints them. On is the server on which to
+	// follow the advice.
 	Headline string `json:"headline,omitempty"`
 	Advice   string `json:"advice,omitempty"`
 	On       string `json:"on,omitempty"`
@@ -37,7 +38,8 @@ const renamed = "it was renamed"
 // seen.
 func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	e := Event{Severity: f.Severity}
-	if f.Cause.Policy().Once { // a second occurrence can follow without a sweep in between
+	// Use the event's own time, because a second one-off event can follow without a sweep in between.
+	if f.Cause.Policy().Once {
 		since = f.Since
 	}
 	switch {
@@ -134,5 +136,5 @@ func (v *view) hasNodeID(id uint64) bool {
 	return found
 }
 
-// inMilliseconds returns a time with the precision and zone of a message.
+// inMilliseconds returns t in UTC, truncated to milliseconds.
 func inMilliseconds(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }

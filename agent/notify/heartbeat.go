@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// beatEvery is how often the agent on duty calls the heartbeat URL.
+// beatEvery is how often the heartbeat URL is called, by the one agent whose turn comes first.
 const beatEvery = time.Minute
 
 // heartbeatFailureLimit is how many calls of the heartbeat URL must fail in a row before the agent reports a health
@@ -24,8 +24,8 @@ type beatFailures struct {
 	last  error
 }
 
-// An external monitor raises an alarm when the calls stop: if no agent is on duty, sweeps hang, or notifications
-// fail.
+// An external monitor raises an alarm when the calls of the heartbeat URL stop. They stop if no agent is responsible
+// for them, if sweeps hang, or if notifications fail.
 
 // beatDue returns the heartbeat URL, and reports whether to call it now.
 func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
@@ -86,7 +86,9 @@ func anyChannelFails(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const successText = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx, d.agent.Dial)
-	isRefused := errors.Is(err, delivery.ErrUnknownCheck) // an older release would take that answer for a success
+	// If the monitor doesn't know the URL, don't ask other agents, because an older release would take that answer for
+	// a success.
+	isRefused := errors.Is(err, delivery.ErrUnknownCheck)
 	if err != nil && !isRefused && ctx.Err() == nil {
 		if d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText) == nil {
 			err = nil

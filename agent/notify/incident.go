@@ -71,7 +71,8 @@ func (s content) incidentParts(resolved bool) (parts []textPart) {
 	return parts
 }
 
-// warnedAfter returns the new value of situation.warnedIncidents after an attempt to send this content.
+// warnedAfter returns the ids of the incidents whose last text may have been a warning, after an attempt to send this
+// content.
 func (s content) warnedAfter(wasDelivered bool) map[string]bool {
 	warned := map[string]bool{}
 	maps.Copy(warned, s.warnedIncidents)
@@ -102,14 +103,16 @@ func (s content) alarmsByIncident() (ids []string, alarms map[string][]diagnosis
 	return ids, alarms
 }
 
-// openingPart returns the part that opens or repeats the incident of some alarms.
+// openingPart returns the text that opens the incident id, or repeats it if it is open. alarms are the problems in that
+// incident.
 func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
 	s.alarms = alarms
 	s.ends = nil
 	s.open = nil
 	text := s.text(false)
 	text.Incident = id
-	// A shared incident stays critical, even if the agent whose id it has only gets a warning.
+	// An incident that the nodes behind a partition share is always critical. It reuses the incident id of one agent's
+	// node, whose own alarm may be only a warning.
 	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) {
 		text.Severity = awa.SeverityCritical
 	}
@@ -218,13 +221,17 @@ func (l ledger) withOrphanedIncidents(before ledger, now time.Time) ledger {
 
 // incidents describes the state of the shared incidents after a message.
 type incidents struct {
-	shared   map[subject]string // the shared incident of each alarm that remains open
-	isOpen   map[string]bool    // includes single alarms, because a shared incident reuses an agent's id
-	hasGrown map[string]bool    // the incident was already open, and the message adds nodes to it
+	shared map[subject]string // the shared incident of each alarm that remains open
+	// isOpen has the ids of all incidents that remain open. It includes those of single alarms, because a shared
+	// incident reuses the id of an agent's own incident.
+	isOpen map[string]bool
+	// hasGrown has the ids of the incidents that were already open, and to which the message adds nodes.
+	hasGrown map[string]bool
 	ended    []string
 }
 
-// incidentsAfter returns the incidents after a message with the changed records.
+// incidentsAfter returns which incidents are open, have grown or have ended once a message with the changed records is
+// sent.
 func (s situation) incidentsAfter(changed []record) incidents {
 	all := incidents{shared: map[subject]string{}, isOpen: map[string]bool{}, hasGrown: map[string]bool{}}
 	wasOpen := map[string]bool{}

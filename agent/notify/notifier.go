@@ -25,7 +25,7 @@ const (
 	stuckAfter = 45 * time.Second
 	// maxSweepAge is how old a sweep's results may be when a message describes them.
 	maxSweepAge = 10 * time.Second
-	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
+	// maxMessages limits how many messages a channel is sent after one sweep. Further messages wait for the next sweep.
 	maxMessages = 3
 )
 
@@ -39,7 +39,8 @@ type notifier struct {
 
 	queued atomic.Bool // a call of send is waiting for the running call to end
 
-	running         chan struct{} // holds a token during send, and guards the next fields
+	// running is a lock that send holds. It guards the fields from here to mu.
+	running         chan struct{}
 	waiting         map[subject]standbyWait
 	warnedIncidents map[string]bool // see situation.warnedIncidents
 	mergedDigests   map[string]bool // the digests of other agents' ledgers that were merged
@@ -60,7 +61,7 @@ type notifier struct {
 	unusable     channelError // the last error of Receiver.Check
 	failing      channelError // the last error of Receiver.Deliver
 	failedAt     time.Time
-	failedStates map[subject]state // see situation.failedStates
+	failedStates map[subject]state // the states that the last attempt failed to send, by subject
 	retryAt      time.Time
 	pause        time.Duration // the backoff to apply after the next failure
 }
@@ -72,11 +73,14 @@ type channelError struct {
 	text  string
 }
 
-// reachCheck is the result of Receiver.Reach while this agent may be cut off.
+// reachCheck is the result of testing the connection to the channel's receiver while this agent may be cut off from the
+// network.
 type reachCheck struct {
-	began   time.Time // when the first failed attempt began
-	err     error
-	reached time.Time // messages may describe the sweeps that begin after this time
+	began time.Time // when the first failed attempt began
+	err   error
+	// reached is zero until the receiver was reached. Messages may then only describe sweeps that began after this
+	// time.
+	reached time.Time
 }
 
 // newNotifier returns the notifier of a channel. Call configure before send. releasedKey is the storage key under which
@@ -210,7 +214,8 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 		err := n.receiver().Reach(ctx)
 		switch {
 		case err == nil && (n.reach.err != nil || n.agent.Clock().Sub(began) > lateConnection):
-			n.reach = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())} // the nodes may be about to return too
+			// The network has just returned. Delay messages, because the silent nodes may be about to answer again too.
+			n.reach = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())}
 		case err == nil:
 			n.reach = reachCheck{reached: n.agent.Clock()}
 		case n.reach.err == nil:
@@ -237,7 +242,8 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
 	n.beginAttempt(changed)
-	defer n.setSending(time.Time{}) // last, so that other agents see either the attempt or the new ledger
+	// Clear the sending state last, so that other agents always see either the attempt under way or the updated ledger.
+	defer n.setSending(time.Time{})
 	began := n.reach.began
 	err := n.reach.err
 	if !unreached {
@@ -267,7 +273,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	return err == nil
 }
 
-// recordMaybeRepeated adds the open alarms that a message has named to maybeRepeated.
+// recordMaybeRepeated remembers the open alarms that a message may have repeated without the other agents' knowledge.
 func (n *notifier) recordMaybeRepeated(records []record) {
 	n.maybeRepeated = cloneRecords(n.maybeRepeated)
 	for _, r := range records {
@@ -388,7 +394,7 @@ type Memory interface {
 	SaveNotified(key string, b []byte) error
 }
 
-// ledgerKey precedes a channel's id in the key of its ledger.
+// ledgerKey is the prefix of the storage key of a channel's ledger. The channel's id follows it.
 const ledgerKey = "ledger "
 
 const (

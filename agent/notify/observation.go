@@ -123,7 +123,8 @@ func (s span) next(active, inDoubt, watched bool, at time.Time) span {
 		s.to = at
 	}
 	s.active = active
-	if active && inDoubt && at.Sub(s.from) > allProbedWithin { // until then, the doubt may rest on old results
+	// Wait until all nodes were probed again, because before that, old results can make this agent look cut off.
+	if active && inDoubt && at.Sub(s.from) > allProbedWithin {
 		s.cutOff = true
 	}
 	return s
@@ -155,7 +156,8 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 // next returns the observation after the sweep of v, in which the subject has the state s and the finding f, which may
 // be nil. watched is set if this agent knew the subject's state in the previous sweep.
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, v *view) observation {
-	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
+	// Continue the earlier streak, because its state may have lasted while the sweeps couldn't show it.
+	if o.interrupted.state != "" && o.state == undecided {
 		o.state = o.interrupted.state
 		o.stateStreak = o.interrupted.streak
 	}

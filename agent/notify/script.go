@@ -21,7 +21,7 @@ const ScriptTimeout = 30 * time.Second
 type Script struct {
 	Path string
 	Log  *slog.Logger
-	// Print receives each line of the program's output. nil means Log.
+	// Print receives each line of the script's output. If it is nil, the lines go to Log.
 	Print func(line string)
 	// Timeout is how long a run may last. 0 means ScriptTimeout.
 	Timeout time.Duration
@@ -29,7 +29,7 @@ type Script struct {
 	User *syscall.Credential
 }
 
-// Check implements Receiver, see command.CheckAs.
+// Check implements Receiver. It returns an error if the script can't or must not be run as its user.
 func (p Script) Check() error {
 	if p.User != nil {
 		return command.CheckAs(p.Path, int(p.User.Uid))

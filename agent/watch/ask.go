@@ -36,8 +36,8 @@ type inquiryState struct {
 	goodbye *awa.Goodbye
 }
 
-// witnessReport is one agent's report that another agent, the witness, reaches a node. The two flags are awa.Opinion's
-// WitnessIsOnly and WitnessIsAway.
+// witnessReport is one agent's report that another agent, the witness, reaches a node. isOnlyWitness is set if no other
+// agent reaches the node, and witnessIsAway if the witness is offline or the report is old.
 type witnessReport struct {
 	*verdict.Evidence
 	isOnlyWitness, witnessIsAway bool
@@ -78,8 +78,8 @@ type inquiry struct {
 }
 
 // ask starts asking other agents about each node whose verdict is still open. choose returns the agents for a node, and
-// no agent is asked twice about the same node. Questions about hurried nodes end after hurriedFor, and the other
-// questions at the time that ends returns. Wait for s.inquiries to get the results.
+// no agent is asked twice about the same node. ends returns the deadline for a node, but nodes that the sweep waits
+// only briefly for get hurriedFor. Wait for s.inquiries to get the results.
 func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, hurriedFor time.Duration) {
 	patient := &inquiry{s: s}
 	hurried := &inquiry{s: s, isHurried: true, deadline: time.Now().Add(hurriedFor)}
@@ -116,7 +116,8 @@ func (t *task) needsOpinions() bool {
 		return !t.AcceptsPings
 	case t.IsSelf:
 		return t.Own.Outcome == verdict.WrongAgent
-	case t.IsOutboundOnly: // even if this agent has not run long enough to expect a check-in
+	// Ask about an outbound-only node even if this agent has not run long enough to expect its check-in.
+	case t.IsOutboundOnly:
 		return true
 	}
 	isFollowedUp := t.AcceptsPings && t.Own.Doubt == verdict.Loss
@@ -237,7 +238,8 @@ func (q *inquiry) budget(r *request) (wait, within time.Duration) {
 		ends = ends.Add(travel + r.nodesTravelTime)
 	}
 	wait = time.Until(q.s.scope.capByDeadline(ends))
-	if wait-travel < q.s.minConclusiveWait(r.nodesTravelTime) { // count on the connection that the ping has left open
+	// There is no time to set up a new connection, so assume that the earlier ping has left one open.
+	if wait-travel < q.s.minConclusiveWait(r.nodesTravelTime) {
 		travel = r.agentRTT
 	}
 	const marginShare = 12
@@ -284,7 +286,8 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			s.doubtOmission(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)
-		if err != nil && r.mayBeFar && !t.AcceptsPings { // the next wave may ask again, and knows the distance
+		// The agent may have been too far away for this request. Let the sweep's next round of questions ask it again.
+		if err != nil && r.mayBeFar && !t.AcceptsPings {
 			t.inquiryState.chosen = slices.DeleteFunc(t.inquiryState.chosen, func(agent *awa.Node) bool { return agent == r.agent })
 		}
 	}

@@ -21,7 +21,8 @@ const (
 	maxDeviceError = 80 // bytes
 )
 
-// branchAgentsOf returns the agents that may probe a node if it is a branch's device, and otherwise nil.
+// branchAgentsOf returns the outbound-only agents that may probe a node without an agent, if the node's From labels
+// match no other agent. Otherwise it returns nil.
 func (l *nodeList) branchAgentsOf(entry *awa.Node) []*awa.Node {
 	if len(l.outboundOnlyAgents) == 0 || entry.Extra[awa.KeyFrom] == nil || entry.Kind() == awa.KindAgent {
 		return nil
@@ -44,8 +45,8 @@ func (l *nodeList) branchAgentsOf(entry *awa.Node) []*awa.Node {
 	return branch
 }
 
-// probesForBranch reports whether this agent is one of the first probe.Watchers of a device's branch that are able to probe
-// it. The caller holds m.mu.
+// probesForBranch reports whether this outbound-only agent must probe a node that only outbound-only agents may probe.
+// The first probe.Watchers agents that are able to do so probe it. The caller holds m.mu.
 func (s *sweep) probesForBranch(t *task) bool {
 	ahead := 0
 	for _, agent := range t.branchAgents {
@@ -64,8 +65,8 @@ func (s *sweep) canReportDevice(agent *awa.Self, t *task) bool {
 	return agent.Knows(awa.KindReported) && s.canJudge(agent, t.kind)
 }
 
-// deviceResults returns this agent's latest probe results for the devices of its branch, which it sends with its
-// check-ins.
+// deviceResults returns this outbound-only agent's latest results for the nodes without an agent that it probes. It
+// sends them with its check-ins.
 func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -86,8 +87,8 @@ func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
 	return all
 }
 
-// addBranchOpinions adds the probe results for a branch's device to its task. They come from the check-ins of the
-// branch's online agents, so the verdicts on those agents must be decided first. The caller holds m.mu.
+// addBranchOpinions adds the probe results for a node that only outbound-only agents probe to its task. The results
+// come from those agents' check-ins, so the verdicts on the agents must be decided first. The caller holds m.mu.
 func (s *sweep) addBranchOpinions(t *task) {
 	var pending []*verdict.Evidence
 	for _, agent := range t.branchAgents {
@@ -108,7 +109,8 @@ func (s *sweep) addBranchOpinions(t *task) {
 	if len(t.Opinions) == 0 {
 		t.Opinions = pending
 	}
-	t.node.evidence.Withdraw(func(*verdict.Evidence) bool { return true }) // each check-in has all results
+	// Drop all earlier opinions, because each check-in has all of its agent's current results.
+	t.node.evidence.Withdraw(func(*verdict.Evidence) bool { return true })
 }
 
 // deviceResultIn returns the result for a device in an agent's check-in, or nil. checkIn may be nil too.

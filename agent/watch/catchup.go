@@ -13,7 +13,7 @@ import (
 const minAwait = 300 * time.Millisecond
 
 // lag returns how many changes this agent's list lacks, compared with the newest list that any agent reported in this
-// sweep. Unlike newestState, it trusts a single agent, because the other agents may lack the same change.
+// sweep. One agent's report is enough, because the other agents may lack the same change.
 func (s *sweep) lag() (lag diagnosis.Lag) {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -48,7 +48,7 @@ func (m *Monitor) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
 		if t := s.taskOf(n.ID); t != nil {
 			t.isStale = true
 		}
-		if s.isShare() && len(changed) == extraPings { // the next sweep pings the rest
+		if s.isShare() && len(changed) == extraPings { // the next sweep pings the other changed nodes
 			break
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	maxSweepTimeouts = 10
 	// maxTimedChecks limits the concurrent checks of all nodes for callers with different time limits.
 	maxTimedChecks = 8
-	// maxNamedChecks limits the concurrent checks of some nodes.
+	// maxNamedChecks limits how many checks of named nodes run concurrently.
 	maxNamedChecks = 256
 	// sampleSize is how many other agents a check of named nodes considers, in place of the whole list.
 	sampleSize = 12
@@ -25,10 +25,11 @@ const (
 	answerTimePerNode = 60 * time.Microsecond
 )
 
-// SweepShared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
-// current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
-// caller's time limit, or 0 for none. Nodes that can't be pinged in time have what the background sweeps know, or
-// else are awa.Unjudged. While maxTimedChecks sweeps with a limit are running, further callers get a sweep without a limit.
+// SweepShared pings all nodes and returns their statuses. Concurrent callers share one sweep, so it can serve
+// thousands. state is the list's current state, so that a caller who just edited the list does not get a sweep of the
+// old list. within is the caller's time limit, or 0 for none. Nodes that can't be pinged in time get their status from
+// the background sweeps, or else are awa.Unjudged. While maxTimedChecks sweeps with a limit are running, further
+// callers get a sweep without a limit.
 func (m *Monitor) SweepShared(state uint64, within time.Duration) Result {
 	within = m.roundTimeLimit(within)
 	if within > 0 {
@@ -43,8 +44,8 @@ func (m *Monitor) SweepShared(state uint64, within time.Duration) Result {
 // SweepNamed is like SweepShared, but checks only the named nodes, and adds the reason for each verdict. It ignores
 // case and unlisted names. The result can have a few more nodes.
 //
-// Its work doesn't grow with the list, or with the load: it asks a sample of the agents of Run's last sweep, and while
-// maxNamedChecks such checks are running, further callers get what is known without a ping.
+// The work of SweepNamed doesn't grow with the list or the load. It asks only a sample of the agents, and while
+// maxNamedChecks such checks are running, further callers get the known statuses without a ping.
 func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration) Result {
 	began := time.Now()
 	within = m.roundTimeLimit(within)

@@ -13,13 +13,13 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// An outbound-only agent can't be pinged, so it sends its ping answer without being asked: it checks in (outbound.go).
-// This file is the receiving side. An agent reads the last check-in in place of a ping. If there is none, it asks other
-// agents, as it does for a node without an agent.
+// An outbound-only agent can't be pinged, so it sends its ping answer without being asked, which is called a check-in.
+// This file is the receiving side. An agent reads the last check-in instead of pinging. If there is none, it asks other
+// agents.
 
 const (
-	// checkInEvery is how long the receiver holds a check-in before it replies. The sender then checks in again at
-	// once. A request is thus nearly always open, and a stopping receiver can use it to deliver its goodbye.
+	// checkInEvery is how long an agent delays its reply to a check-in. The sender then checks in again at once. A
+	// request is thus nearly always open, and a stopping agent can use it to deliver its goodbye.
 	checkInEvery = 5 * time.Second
 	// checkInTimeout is how long an outbound-only agent waits for the reply to a check-in. It also bounds how long a
 	// check-in can be in transit.
@@ -33,7 +33,7 @@ type checkInLog struct {
 	mu      sync.Mutex
 	last    map[string]checkIn // by uid
 	goodbye *awa.Goodbye       // set once this agent is stopping
-	ended   chan struct{}      // closed when this agent stops holding check-ins
+	ended   chan struct{}      // closed when this agent stops delaying its replies to check-ins
 }
 
 // checkIn is the last check-in of an agent.
@@ -46,7 +46,7 @@ type checkIn struct {
 	gotGoodbye bool // the sender has received this agent's goodbye
 }
 
-// CheckIn records the check-in of an outbound-only agent, and returns when the next one is due. If this agent is
+// CheckIn records the check-in of an outbound-only agent, and blocks until the next check-in is due. If this agent is
 // stopping, it returns its goodbye at once.
 func (m *Monitor) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	l := &m.checkIns

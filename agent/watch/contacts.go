@@ -9,9 +9,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The sweep of an outbound-only agent. Its contacts are the agents that answer its pings. While a contact answers, the
-// agent adopts that contact's verdict on every node that it doesn't reach itself. While no contact answers, it judges
-// only its contacts and its own devices, and all other nodes are not checked.
+// This file has the sweep of an outbound-only agent. Its contacts are the agents that answer its pings. While a contact
+// answers, the agent adopts that contact's verdict on every node that it doesn't reach itself. While no contact
+// answers, it judges only its contacts and the nodes that it probes itself.
 //
 // If only a contact reaches another agent, the contact is stored as that agent's OnlyWitness, which survives a restart.
 
@@ -20,7 +20,8 @@ const (
 	// maxRetryPause, or up to maxRetryPauseIsolated while no contact answers.
 	maxRetryPause         = 5 * time.Minute
 	maxRetryPauseIsolated = 30 * time.Second
-	// contactLag is how long a contact may still call a dead agent online, if its packets were getting lost before.
+	// contactLag is how long after an agent's death a contact may still report it as online, because packet loss can
+	// explain the silence.
 	contactLag = 30 * time.Second
 	// contactPoll is how often the sweep of an outbound-only agent checks whether a contact has answered.
 	contactPoll = 5 * time.Millisecond
@@ -61,8 +62,8 @@ func (m *Monitor) contactsToAsk(l *nodeList) []uint64 {
 	return all[:min(len(all), agentsAsked)]
 }
 
-// runOutboundOnly replaces run on an outbound-only agent. It pings the agent's contacts and devices, and takes the
-// verdicts on all other nodes from one contact.
+// runOutboundOnly collects the evidence of a sweep on an outbound-only agent. It pings the agent's contacts and the
+// nodes that it probes itself, and takes the verdicts on all other nodes from one contact.
 func (s *sweep) runOutboundOnly() {
 	s.pingAll(s.plan())
 	go s.awaitPings()
@@ -147,7 +148,8 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 	began := time.Now()
 	ctx, cancel := context.WithDeadline(s.ctx, s.scope.capByDeadline(began.Add(s.m.timing.ProbeTime+s.m.cfg.PingTimeout)))
 	defer cancel()
-	status, _ := s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), s.scope.background, names...) // on error, it is empty
+	// The error is ignored, because status is then empty.
+	status, _ := s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), s.scope.background, names...)
 	if s.scope.background && s.isContactStale(status, contact) {
 		status, _ = s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), false, names...)
 	}

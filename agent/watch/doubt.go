@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A node's silence can be the fault of this agent or of the network. The functions in this file mark such evidence with
-// a doubt before it is judged.
+// A node's silence can be the fault of this agent or of the network. The functions in this file flag such results as
+// inconclusive, by setting their Doubt, before a verdict is decided.
 
 const (
 	// maxStalledHandshakes is how many agents may accept a connection and then not answer in one check. With more, this
@@ -42,7 +42,8 @@ func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 	roundTrip, isKnown := t.node.evidence.RoundTrip()
 	enough := s.minConclusiveWait(t.maxRoundTrips() * roundTrip)
 	if !isKnown && s.scope.isCheck {
-		enough = s.m.cfg.PingTimeout * 3 / 4 // longer than any round trip
+		// The node's distance is unknown, so require a wait that is longer than any round trip.
+		enough = s.m.cfg.PingTimeout * 3 / 4
 	}
 	if t.isHurried || waited < enough {
 		e.Doubt = verdict.ShortWait
@@ -66,9 +67,9 @@ func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verd
 	return verdict.NoDoubt
 }
 
-// doubtOmission marks a missing opinion as "had no time", which postpones an offline verdict. It does so if the asked
-// agent may be the only one that reaches a node without an agent. It also does so if the asked agent received an
-// outbound-only node's check-ins before, and has just restarted. The caller holds m.mu.
+// doubtOmission flags an asked agent's missing opinion as caused by a lack of time, which postpones an offline verdict.
+// It does so if that agent may be the only one that reaches a node without an agent, or if it was the last to get an
+// outbound-only node's check-ins. The caller holds m.mu.
 func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
 	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
 	if awaitsCheckIn || (!t.AcceptsPings && !s.hasWitness(t)) {
@@ -76,15 +77,16 @@ func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
 	}
 }
 
-// doubtReport marks other agents' reports that the task's node is missing as unconfirmed, unless isBelieved is set.
+// doubtReport flags other agents' reports that they can't reach the task's node as unconfirmed, unless isBelieved is
+// set.
 func (t *task) doubtReport(isBelieved bool) {
 	if !isBelieved {
 		t.Report.Doubt = verdict.Unconfirmed
 	}
 }
 
-// doubtUnconfirmed marks this outbound-only agent's failed ping as inconclusive. It is called if the agent's contact
-// has given no verdict on the node in time.
+// doubtUnconfirmed flags this outbound-only agent's failed ping of the task's node as inconclusive. Call it if the
+// agent's contact has given no verdict on the node in time.
 func (t *task) doubtUnconfirmed() {
 	if t.Own.IsFailure() {
 		t.Own = new(*t.Own)
@@ -106,7 +108,7 @@ func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration)
 	}
 }
 
-// doubtLoss marks a silence that packet loss can explain. The caller holds m.mu.
+// doubtLoss flags the unanswered ping e as inconclusive if packet loss can explain it. The caller holds m.mu.
 func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
 	if t.node.evidence.Excuses(e) && t.node.Goodbye == nil && s.showsLoss(t) {
 		e.Doubt = verdict.Loss
@@ -133,7 +135,8 @@ func (s *sweep) showsLoss(t *task) bool {
 	return isMeasured || t.node.evidence.AnswersLate()
 }
 
-// losesFrom reports whether a node with this loss is known to lose packets from the named agent.
+// losesFrom reports whether a node's measurements, loss, show packet loss on its own link or on the path from the named
+// agent. loss may be nil.
 func losesFrom(loss *awa.Loss, agent string) bool {
 	if loss == nil {
 		return false
@@ -141,8 +144,9 @@ func losesFrom(loss *awa.Loss, agent string) bool {
 	return loss.Link != nil || slices.ContainsFunc(loss.Paths, func(p awa.LossyPath) bool { return p.From == agent })
 }
 
-// doubtLoad marks the timeouts that an overload of this agent can explain. It applies to a check with a deadline, and
-// to share sweeps that run at the same time as such a check. wasLate is set if this process missed its timers.
+// doubtLoad flags ping timeouts as inconclusive if an overload of this agent can explain them. It applies to a check
+// with a deadline, and to background sweeps of a long list that run during such a check. wasLate is set if this process
+// missed its timers.
 func (s *sweep) doubtLoad(wasLate bool) {
 	if len(s.tasks) <= firstPermits && !wasLate {
 		return
@@ -164,7 +168,8 @@ func (s *sweep) doubtLoad(wasLate bool) {
 			t.Own = new(*t.Own)
 			t.Own.Doubt = verdict.Overload
 		}
-		if t.Own.Doubt == verdict.Overload && t.Own.Stage == awa.StageTLS { // its server did answer
+		// The node's server accepted the connection, so the timeout doesn't count as silence.
+		if t.Own.Doubt == verdict.Overload && t.Own.Stage == awa.StageTLS {
 			t.Own.Outcome = verdict.NotTried
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // This file turns the result of a ping into evidence.
 
-// recordAttempt turns the deciding attempt of a ping to an agent into evidence.
+// recordAttempt stores the result of a ping to an agent as evidence. a is the attempt whose result counts.
 func (p *ping) recordAttempt(a attempt) {
 	if a.err != nil {
 		p.recordMiss(verdict.OfError(a.err), a)
@@ -49,7 +49,8 @@ func (p *ping) recordProbe(r probe.Result) {
 	if t.kind == awa.KindPing {
 		s.noteLoss(t, r)
 	}
-	r.IsOverdue = r.IsOverdue && !s.scope.background // the next sweep gets the result of the repeats
+	// A background sweep ignores that the probe is still being retried, because the next sweep gets that result.
+	r.IsOverdue = r.IsOverdue && !s.scope.background
 	a := attempt{err: r.Err, end: time.Now(), at: s.m.cfg.Clock(), timedOut: awa.IsTimeout(r.Err)}
 	e := evidenceOf(r)
 	if r.Err != nil {

@@ -30,7 +30,8 @@ func setBehind(nodes, all []awa.NodeStatus, ours awa.Self) {
 	}
 	newest := newestState(ours.State, states)
 	for i := range nodes {
-		if st := &nodes[i]; sameHistory(st, &ours) && st.Age == 0 { // an old answer lacks the changes since
+		// Skip old ping answers, because the agent may have received more changes since.
+		if st := &nodes[i]; sameHistory(st, &ours) && st.Age == 0 {
 			state := st.Self.State
 			if st.Self.UID == ours.UID {
 				state = max(state, ours.State) // our list may have advanced since we pinged ourselves

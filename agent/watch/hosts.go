@@ -8,8 +8,8 @@ import (
 )
 
 // HostNames returns the host names in the node list. A name's value is true if its server may have a new address: a
-// node without an agent is not online, an agent calls but doesn't answer, or something else answers in the agent's
-// place.
+// node without an agent is not online, an agent sends requests but doesn't answer pings, or the wrong agent answers at
+// the address.
 func (m *Monitor) HostNames() map[string]bool {
 	mayHaveMoved := map[string]bool{}
 	for _, n := range m.cfg.Nodes() {

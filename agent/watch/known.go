@@ -13,8 +13,8 @@ import (
 // caller of each function here holds m.mu.
 
 // addBackgroundResults adds evidence for the nodes that a check had no time to ping. If such a node has answered
-// recently and no agent misses it, the task is marked as undisputed. Without a recent answer, the task gets a report
-// that the node is online, provided that two agents have the node in their shares and don't miss it.
+// recently and no agent reports it as not online, its task gets IsUndisputed. Without a recent answer, the task gets a
+// report that the node is online, provided that two agents ping it in the background and report no problem.
 func (s *sweep) addBackgroundResults() {
 	if !s.scope.isCheck {
 		return
@@ -49,12 +49,14 @@ func (s *sweep) freshAnswer(n *node) *verdict.Evidence {
 	return n.evidence.FreshAnswer(s.began, s.m.timing)
 }
 
-// recentReports sums up which nodes other agents have reported as missing or ailing in their recent ping answers.
+// recentReports sums up which nodes other agents have listed as not online, or as online with a problem, in their
+// recent ping answers.
 type recentReports struct {
-	missed       map[uint64]bool // the ids in any Self.NotOnline
-	ailing       map[uint64]bool // the ids in any Self.Ailing
-	reporters    []reporter      // the newest first
-	settledState uint64          // see listAge.settledState
+	missed    map[uint64]bool // the ids of the nodes that some agent lists as not online
+	ailing    map[uint64]bool // the ids of the nodes that some agent lists as having a problem
+	reporters []reporter      // the newest first
+	// settledState is the list's state a few sweeps ago. Other agents may not have pinged the nodes that changed later.
+	settledState uint64
 }
 
 // reporter is an agent whose ping answer lists every node of its share that is not online or has a problem. A node of
@@ -112,7 +114,8 @@ func reportsAllProblems(self *awa.Self) bool {
 	return self.NotOnline() != nil && self.Ping && !isCut
 }
 
-// coverage reports whether n is in the shares of minReporters agents, and returns the age of their results.
+// coverage reports whether at least minReporters of the reporting agents ping n in their background sweeps, and returns
+// the age of their results.
 func (r *recentReports) coverage(n *awa.Node) (age time.Duration, isCovered bool) {
 	if n.Changed > r.settledState {
 		return 0, false

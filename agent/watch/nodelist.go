@@ -19,7 +19,8 @@ type nodeList struct {
 
 	outboundOnlyAgents []*awa.Node // the agents that accept no connections
 	isOutboundOnly     bool        // this agent is outbound-only, or is about to be listed so
-	branches           sync.Map    // caches branchAgentsOf, by the node's From labels
+	// branches caches the outbound-only agents that may probe a node, by the node's From labels.
+	branches sync.Map
 }
 
 // currentList returns the current node list with its indexes, which it rebuilds only after a change. uid is this

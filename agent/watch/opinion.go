@@ -37,9 +37,9 @@ func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 	return all
 }
 
-// planOpinions returns the tasks whose nodes this agent must probe before it can give an opinion. For the other tasks
-// it reuses a recent result. That is its own failure at a port, because all agents ask about a dead port in every
-// sweep, or a watcher's opinion on a node that this agent may not probe.
+// planOpinions returns the tasks whose nodes this agent must probe before it can give an opinion. The other tasks get a
+// recent result instead: this agent's last failed probe of a TCP port, or a watcher's opinion on a node that this agent
+// may not probe.
 func (s *sweep) planOpinions() []*task {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -82,7 +82,8 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	if e.IsAnswer() {
 		if t.IsOutboundOnly {
 			o.Self = e.Self
-			o.Age = e.Age + time.Since(e.Ended) // other nodes may have delayed the reply
+			// Include the time since the lookup, because the pings of other nodes may have delayed this reply.
+			o.Age = e.Age + time.Since(e.Ended)
 		}
 		return o
 	}

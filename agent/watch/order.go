@@ -9,14 +9,15 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// suspects are the nodes that other agents report as missing or ailing. It is safe for concurrent use.
+// suspects is a queue of the nodes that other agents report as not online or as having a problem, which a check pings
+// first. It is safe for concurrent use.
 type suspects struct {
 	mu      sync.Mutex
 	named   map[uint64]bool
 	waiting []uint64 // the ids that next has not returned yet
 }
 
-// add adds the nodes that an answer names.
+// add queues the nodes that a ping answer lists as not online or as having a problem, unless they were queued before.
 func (q *suspects) add(self *awa.Self) {
 	if len(self.NotOnline())+len(self.Ailing) == 0 {
 		return
@@ -33,7 +34,7 @@ func (q *suspects) add(self *awa.Self) {
 	}
 }
 
-// next returns each suspect once. ok is false if none is waiting.
+// next removes and returns the id of the next queued node. ok is false if the queue is empty.
 func (q *suspects) next() (id uint64, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -46,7 +47,7 @@ func (q *suspects) next() (id uint64, ok bool) {
 }
 
 // inPingOrder yields tasks in the order in which to start their pings. If time may run out, nodes without a recent
-// answer come first. So do the nodes that other agents report as missing or ailing while the sweep runs.
+// answer come first, as do nodes that other agents report as not online or as having a problem.
 func (s *sweep) inPingOrder(tasks []*task) iter.Seq[*task] {
 	if s.suspects == nil {
 		return slices.Values(tasks)
@@ -93,8 +94,8 @@ func (s *sweep) byUrgency(tasks []*task) []*task {
 	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
 }
 
-// coverFirst moves a few agents to the front, whose shares together cover all other nodes: about 700 of 10,000. Their
-// answers report any missing node, and so are enough for a verdict on all nodes.
+// coverFirst reorders tasks to start with a few agents whose background sweeps together ping all other nodes: about 700
+// of 10,000. Their answers list any node that is not online, and so are enough for a verdict on all nodes.
 func (s *sweep) coverFirst(tasks []*task) []*task {
 	var first, rest []*task
 	planned := recentReports{settledState: s.self.State}

@@ -10,9 +10,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An outbound-only agent checks in with each agent that it can reach, in place of that agent's pings. In a long list it
-// checks in only with the first awa.WatchAllMost agents. The pace doesn't depend on Config.Watch, which can differ
-// between agents.
+// An outbound-only agent can't be pinged, so it sends its ping answer to each agent that it can reach, which is called
+// a check-in. In a long list it checks in only with the first awa.WatchAllMost agents. The pace doesn't depend on
+// Config.Watch, which can differ between agents.
 
 // checkInRetryPause is the pause after a failed check-in with one of the first agents of the list. It is short because
 // all other agents ask those agents about this node, and one that has restarted has no opinion until the next check-in.

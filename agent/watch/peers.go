@@ -43,7 +43,7 @@ func (s *sweep) forgetChoices() { s.choices = peerChoices{} }
 // it returns the agent's previous answer.
 func (t *task) answer() *awa.Self {
 	switch {
-	case t.IsOutboundOnly: // it accepts no requests
+	case t.IsOutboundOnly: // an outbound-only agent can't be asked for opinions
 	case t.Own.IsAnswer():
 		return t.Own.Self
 	case t.Own != nil && t.Own.Doubt == verdict.Loss:
@@ -75,8 +75,8 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	}
 }
 
-// sortedPeers returns the agents that this sweep can ask. Agents that miss the fewest of the unanswered nodes come
-// first, and ties are broken at random.
+// sortedPeers returns the agents that this sweep can ask for opinions. Agents come first if they report the fewest of
+// this sweep's unanswered nodes as not online. Ties are broken at random.
 func (s *sweep) sortedPeers() []peer {
 	if s.choices.isAsked != nil {
 		return s.choices.peers
@@ -97,9 +97,9 @@ func (s *sweep) sortedPeers() []peer {
 	return all
 }
 
-// choosePeers returns the agents to ask about a node: the best few peers, and the agent that reached the node last. A
-// node is thus offline only if that agent fails too. A background sweep asks nobody if it has recent opinions, or if
-// credible reports already miss a node that was not merely unreachable.
+// choosePeers returns the agents to ask about a node: the best few peers, and the agent that reached the node last, so
+// that a node is offline only if that agent fails too. A background sweep asks nobody if it has recent opinions. It
+// also asks nobody if enough agents already report the node as not online, unless its verdict was awa.Unreachable.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
 	s.withdrawOpinions(t)

@@ -21,7 +21,7 @@ const (
 // their number doubles with each round trip.
 // It adds none while this process is busy, because that would only delay all pings.
 //
-// Each returned permit says how long the next ping may hold it.
+// A ping that returns its permit also says how long the next ping may hold it.
 func (s *sweep) pingAll(tasks []*task) {
 	started := 0
 	defer func() { s.noteUnstarted(tasks, started) }()

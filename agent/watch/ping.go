@@ -117,7 +117,8 @@ func (p *ping) onTimer() {
 		case m.secondAttemptSlots <- struct{}{}:
 			p.parallel = true
 			p.startAttempt()
-		default: // thousands of nodes are silent
+		// All slots for second attempts are taken, so try again later.
+		default:
 			p.timer.Reset(permitTime)
 		}
 	}
@@ -174,7 +175,9 @@ func (p *ping) shouldRetry(first attempt) bool {
 
 // attemptResult returns the result of an attempt that has just ended.
 func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt {
-	at := p.s.m.cfg.Clock() // first, so that a pause between the two readings widens the error of the skew
+	// Read Config.Clock before time.Now, so that a pause between the two readings widens the error bound of the clock
+	// skew.
+	at := p.s.m.cfg.Clock()
 	end := time.Now()
 	a := attempt{err: err, end: end, at: at, rtt: end.Sub(start)}
 	if err == nil {
@@ -215,8 +218,8 @@ func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt 
 	return a
 }
 
-// mayBeDistant reports whether distance can explain a timeout; see awa.NodeStatus. One ping can't tell a very
-// distant agent from a dead one, so the earlier answers decide.
+// mayBeDistant reports whether a long distance to the node's agent can explain a timeout: the agent has never answered,
+// or its last answer was slow.
 func (n *node) mayBeDistant() bool {
 	hasAgent := n.UID != ""
 	neverAnswered := n.Instance == "" && n.LastAnswer() == nil

@@ -9,11 +9,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The plan says which nodes a sweep pings, and for how long. share.go adds to it for a long list, order.go orders the
-// pings of a check, and peers.go and roster.go choose whom to ask.
+// This file decides which nodes a sweep pings, and how long it waits for each.
 
 const (
-	// connectTime is long enough for the kernel to retransmit a lost SYN.
+	// connectTime is a time for opening a TCP connection that is long enough for the kernel to retransmit a lost SYN.
 	connectTime = 3 * time.Second
 	// hurriedPingTimeout is how long a check pings a node that is known to be down or under maintenance. It allows a
 	// second attempt, or a new connection to another continent. hurriedOpinionTimeout is the time for the second
@@ -127,8 +126,8 @@ func (s *sweep) shouldHurry(t *task, now time.Time) bool {
 }
 
 // planSkips lets a background sweep skip nodes without an agent that were online recently. It never skips a node that
-// another agent misses. It also skips none whose results arrive at their own pace: outbound-only nodes, a branch's
-// devices, and nodes that this agent watches by ICMP. Voters skip nodes for a shorter time, so that they notify sooner.
+// another agent reports as not online, an outbound-only node, a node that only outbound-only agents probe, or a node
+// that this agent watches by ICMP. Voters skip nodes for a shorter time, so that they notify sooner.
 func (s *sweep) planSkips(isVoter bool) {
 	m := s.m
 	agentless := len(s.tasks) - s.pingableCount
@@ -148,7 +147,7 @@ func (s *sweep) planSkips(isVoter bool) {
 	}
 }
 
-// missedByAny returns the ids of the nodes that any of the answering agents missed.
+// missedByAny returns the ids of the nodes that any agent's ping answer in nodes lists as not online.
 func missedByAny(nodes []awa.NodeStatus) map[uint64]bool {
 	missed := map[uint64]bool{}
 	for i := range nodes {

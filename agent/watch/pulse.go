@@ -13,15 +13,15 @@ type pulse struct {
 	timer *time.Timer
 
 	mu      sync.Mutex
-	last    time.Time     // the last beat
-	late    time.Duration // the longest delay of a beat
+	last    time.Time     // when the process was last seen running
+	late    time.Duration // the longest time by which the timer has fired late
 	stopped bool
 }
 
-// beatsPerTimeout is the number of beats per ping timeout.
+// beatsPerTimeout is how often, within one ping timeout, a pulse's timer fires to check that this process is running.
 const beatsPerTimeout = 20
 
-// startPulse starts a pulse. The caller must stop it.
+// startPulse starts a timer that detects pauses of this process. The caller must stop it.
 func (m *Monitor) startPulse() *pulse {
 	p := &pulse{now: m.cfg.Clock, every: m.cfg.PingTimeout / beatsPerTimeout, last: m.cfg.Clock()}
 	p.mu.Lock()
@@ -39,7 +39,7 @@ func (p *pulse) beat() {
 	}
 }
 
-// lateness returns the longest delay of a beat so far.
+// lateness returns the longest pause of this process that the pulse has detected so far.
 func (p *pulse) lateness() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -47,8 +47,8 @@ func (s *sweep) rosterOf(t *task) *roster {
 
 // newRoster returns the roster for a kind of node that is watched from these labels.
 //
-// A watcher that only this agent can't reach keeps its place, because otherwise the node would get an extra watcher.
-// Older releases probe ports without a rate limit, so their agents are only spares.
+// A watcher that only this agent can't reach still counts as a watcher, because otherwise the node would get an extra
+// one. Older releases probe ports without a rate limit, so their agents are only spares.
 func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var r roster
 	var released []*awa.Node
@@ -190,7 +190,8 @@ func (s *sweep) isWitness(t *task) bool {
 func (s *sweep) chooseWatchers(t *task, more ...*awa.Node) []*awa.Node {
 	r := s.rosterOf(t)
 	witness := s.askableAgent(t, s.witnessOf(t))
-	// A spare that answers sooner than the watchers would otherwise stay the witness.
+	// If this agent reached the node last but a watcher reaches it too, this agent doesn't probe. Otherwise a spare
+	// that answers faster than the watchers would keep probing forever.
 	if witness == s.ownEntry && t.node.otherWatcherReaches {
 		witness = nil
 	}

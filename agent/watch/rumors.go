@@ -10,8 +10,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// missingIDs returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
-// nodes in its share, at their last ping.
+// missingIDs returns the ids of at most awa.MaxSees nodes that this agent has itself found not online, in this sweep
+// or, for nodes in its share, at their last ping.
 func (s *sweep) missingIDs() []uint64 {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
@@ -20,7 +20,9 @@ func (s *sweep) missingIDs() []uint64 {
 		t, st := &s.tasks[i], &s.statuses[i]
 		wasPinged := t.isProbedHere || t.inShare || t.inquiryState != nil || t.branchAgents != nil
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
-		hasNoWay := t.AcceptsPings && t.node.OnlyWitness != "" // see hasLiveContact
+		// An outbound-only agent also lists the agents that only its contacts reach, so that other agents know that it
+		// can't check in there.
+		hasNoWay := t.AcceptsPings && t.node.OnlyWitness != ""
 		if hasNoWay || (wasPinged && hasFailed && st.Told == 0) {
 			ids = append(ids, st.Node.ID)
 		}
@@ -45,7 +47,8 @@ func isAiling(n *awa.NodeStatus) bool {
 	return n.Verdict == awa.Online && n.Self != nil && (showsProblem(n.Self) || slices.ContainsFunc(n.Checks, isFlapping))
 }
 
-// showsProblem reports whether an answer, which may be nil, has a problem.
+// showsProblem reports whether a ping answer, which may be nil, shows a recent crash, packet loss, a health code or a
+// check that is not OK.
 func showsProblem(self *awa.Self) bool {
 	if self == nil {
 		return false
@@ -57,9 +60,9 @@ func showsProblem(self *awa.Self) bool {
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.
 type Rumors struct {
-	Sees   []uint64  // the nodes that this agent misses
+	Sees   []uint64  // the ids of the nodes that this agent has found not online
 	Ailing []uint64  // the nodes that answer with a problem
-	Hears  awa.IDSet // the nodes that other agents miss
+	Hears  awa.IDSet // the nodes that other agents have reported as not online
 }
 
 // Rumors returns what this agent's background sweeps have to report about other nodes. It returns the zero Rumors until
@@ -70,8 +73,9 @@ func (m *Monitor) Rumors() Rumors {
 	return m.rumors
 }
 
-// publishRumors adds the nodes that missed a sweep's first pings to this agent's ping answers, before the sweep ends.
-// Recovered nodes are removed only when the sweep ends.
+// publishRumors updates this agent's ping answers before a sweep ends. missing has the nodes that failed the sweep's
+// first pings, and hears has those that other agents report as not online. Recovered nodes are removed only when the
+// sweep ends.
 func (m *Monitor) publishRumors(missing []uint64, hears awa.IDSet) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -136,7 +140,7 @@ func (m *Monitor) notReached(ctx context.Context, result Result) diagnosis.NotRe
 		}
 		missesUs := slices.Contains(n.Self.NotOnline(), entry.ID)
 		if !missesUs && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
-			continue // it does not ping this agent
+			continue // the node's agent does not ping this agent
 		}
 		found.Of++
 		if missesUs {

@@ -9,8 +9,8 @@ import (
 
 // scope has the options of a sweep. The zero scope pings every node and reuses no opinions.
 type scope struct {
-	// background makes the sweep reuse recent second opinions. In a whole sweep, it also leaves most nodes of a
-	// long list to other agents, see share.go.
+	// background is set for a periodic sweep, which may reuse recent second opinions. In a long list, such a sweep
+	// pings only this agent's share of the nodes.
 	background bool
 	// isCheck is set if a caller waits for the sweep, which may then rely on the background sweeps.
 	isCheck bool

@@ -18,8 +18,8 @@ const (
 	// maxSparesInLongList is how many spares a search asks in a list of more than awa.WatchAllMost agents. Without a
 	// limit, each agent would ask all others.
 	maxSparesInLongList = 8
-	// silentNodeSpareInterval is the time between the attempts of two spare agents on a silent node. That uses the
-	// three pings in 30 s that the watchers leave of the rate limit.
+	// silentNodeSpareInterval is the time between the probes of two spare agents on a silent node. The watchers leave
+	// room for three more pings in 30 s within the node's rate limit.
 	silentNodeSpareInterval = 10 * time.Second
 	// liveServerSpareInterval is the time between the attempts of two spare agents on a node whose server is up. It is
 	// long because the server may count connections and ban the agents.
@@ -31,7 +31,7 @@ const (
 	returnNoticedWithin = time.Minute
 )
 
-// maxSearched returns how many spares a search asks.
+// maxSearched returns how many spare agents are asked to probe a node that its watchers don't reach.
 func (s *sweep) maxSearched() int {
 	if len(s.list.pingableAgents) > awa.WatchAllMost {
 		return maxSparesInLongList
@@ -55,8 +55,8 @@ func (t *task) wasUnreached() bool {
 	return t.node.evidence.IsDown() || last.Rule == verdict.WitnessAway
 }
 
-// needsSearch reports whether all spare agents must try a node that its watchers don't reach. A restart of this agent
-// doesn't repeat the search for a node that was already offline.
+// needsSearch reports whether all spare agents must probe a node that its watchers don't reach, to find one that
+// reaches it. A restart of this agent doesn't repeat that for a node that was already offline.
 func (s *sweep) needsSearch(t *task) bool {
 	return !s.hasWitness(t) && !t.wasUnreached() && !t.node.wasOfflineBeforeRestart()
 }
@@ -87,8 +87,8 @@ func showsServerIsUp(e *verdict.Evidence) bool {
 	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
 }
 
-// noteOnlyWitness records whether only one agent reaches a node that was just found alive, while all other watchers
-// miss it. If the other watchers disagree, for example because one of them is new, the previous record stays.
+// noteOnlyWitness records whether only one agent reaches a node without an agent, while all other watchers fail to. If
+// the other watchers disagree, for example because one of them is new, the previous record stays.
 func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	isSearched := !t.AcceptsPings && !t.IsOutboundOnly && t.branchAgents == nil
 	if !isSearched || d.Verdict == awa.Unjudged {
@@ -116,8 +116,8 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 	}
 }
 
-// witnessAnswerIsOld reports whether the node's last answer to any agent is from before the other watchers began to
-// miss it. The node may then have just died. It is false for a new node, which the other watchers may never have
+// witnessAnswerIsOld reports whether the node's last answer to any agent is from before the other watchers stopped
+// reaching it. The node may then have just died. It is false for a new node, which the other watchers may never have
 // reached.
 func (s *sweep) witnessAnswerIsOld(t *task) bool {
 	answer := t.node.evidence.Witness()

@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	// shareSweeps is the number of share sweeps per Config.Watch.
+	// shareSweeps is how many background sweeps run in each Config.Watch period if the list is long.
 	shareSweeps = 2
-	// extraPings limits a share sweep's pings of nodes that were not online or are reported missing. If they push the
-	// rate above 50 pings a second, the next sweep is delayed.
+	// extraPings limits how many nodes a background sweep of a long list pings in its second round, such as nodes that
+	// were not online or that other agents can't reach. If these pings push the rate above 50 a second, the next sweep
+	// is delayed.
 	extraPings = 40
 )
 
@@ -25,8 +26,9 @@ const (
 	minReporters = 2
 	// minAnswers is how many agents must answer before a node that none reports missing counts as online.
 	minAnswers = 20
-	// minConfirmations is how many of the nodes that are reported missing must also fail this agent's own ping, before
-	// it accepts the reports about the rest. Each reported node that answers requires that many failures more.
+	// minConfirmations is how many of the nodes that other agents report as not online must also fail this agent's own
+	// ping, before it believes the reports about the nodes that it didn't ping. Each reported node that answers
+	// requires that many more failures.
 	minConfirmations = 10
 )
 
@@ -63,8 +65,9 @@ func (s *sweep) planShare(always []string) {
 	}
 }
 
-// followReports makes a share sweep's second round of pings: to the nodes that were not online, and to the nodes that
-// the first round's answers report as missing or ailing. It then adds the reports to the tasks as evidence.
+// followReports sends the second round of pings in a background sweep of a long list: to the nodes that were not
+// online, and to those that the first round's answers report as not online or as having a problem. It then adds the
+// reports to the tasks as evidence.
 func (s *sweep) followReports(p *pulse) {
 	m := s.m
 	mayBeOwnFault := p.lateness() >= m.pauseThreshold() || s.shortage() != nil || s.ctx.Err() != nil
@@ -80,7 +83,8 @@ func (s *sweep) followReports(p *pulse) {
 	}
 	m.mu.Unlock()
 	if !mayBeOwnFault {
-		m.publishRumors(failed, s.secondhandMissing()) // early, because the rest of the sweep takes longer than a ping
+		// Tell other agents now, because the sweep's remaining steps take longer than a ping.
+		m.publishRumors(failed, s.secondhandMissing())
 	}
 	s.pingAll(extra)
 	s.agentPings.Wait()
@@ -113,8 +117,8 @@ func (s *sweep) isNewNode(t *task) bool {
 	return t.node.Verdict == "" && t.entry.Changed > s.m.shareStartState
 }
 
-// report counts, for one node, the agents whose ping answers say that they miss it, that they heard it is missing, or
-// that it has a problem.
+// report counts, for one node, the agents whose ping answers say that they can't reach it, that they heard so from
+// other agents, or that it has a problem.
 type report struct{ missedBy, secondhandBy, ailingBy int }
 
 // reporters returns the larger of the two counts of agents that report the node missing.
@@ -126,13 +130,14 @@ func (r report) isMissed() bool { return r.reporters() > 0 }
 // isCredible reports whether enough agents report the node missing.
 func (r report) isCredible() bool { return r.reporters() >= minReporters }
 
-// reports has the report for every node.
+// reports has what other agents' ping answers say about each node of a sweep.
 type reports struct {
 	byNode []report // by node index
 	agents int      // number of agents that reported
 }
 
-// tallyReports tallies the other agents' answers so far.
+// tallyReports counts, for each node, the agents whose ping answers in this sweep report it as not online or as having
+// a problem.
 func (s *sweep) tallyReports() reports {
 	all := reports{byNode: make([]report, len(s.tasks))}
 	for p := range s.eachPeer {
@@ -181,15 +186,16 @@ const (
 	missedByMany = iota
 	missedByOne
 	tooFewReports // too few reports, or the node is new
-	// downInShare is a node of the share that was not online, or an unreachable node, whose death no report would show.
+	// downInShare is for a node in this agent's share that was not online. It is also for a node that only other agents
+	// reach, because no report would show that node's death.
 	downInShare
-	downOutsideShare // not online and outside the share, or ailing
+	downOutsideShare // a node outside this agent's share that was not online, or one with a reported problem
 	pingReasonCount  // the number of reasons
 )
 
-// extraTasks returns at most extraPings more nodes for a share sweep to ping, ordered by reason, then by the age of
-// their last ping. A quarter of the pings is reserved for nodes that were not online. If too many nodes are reported
-// missing to ping them all, it takes just enough of them to confirm the reports (see confirmsReports).
+// extraTasks returns at most extraPings nodes for the second round of pings in a background sweep of a long list,
+// ordered by reason and then by the age of their last ping. A quarter of the pings is reserved for nodes that were not
+// online. If other agents report too many nodes to ping them all, a sample that can confirm the reports comes first.
 func (s *sweep) extraTasks() []*task {
 	var nodes [pingReasonCount][]*task
 	for i, r := range s.peerReports.byNode {
@@ -217,7 +223,8 @@ func (s *sweep) extraTasks() []*task {
 	}
 	many := nodes[missedByMany]
 	var rest []*task
-	if len(many) > extraPings { // reports decide the rest
+	// There are too many to ping. Ping a sample first, and judge the others by the reports.
+	if len(many) > extraPings {
 		rest = many[2*minConfirmations:]
 		many = many[:2*minConfirmations]
 	}

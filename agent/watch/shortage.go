@@ -14,13 +14,15 @@ const starvedSweepTimeouts = 5
 // noteShortage records that this agent lacked the resources to ping a node. The node keeps its previous verdict,
 // and the sweep's result is not shown.
 func (s *sweep) noteShortage(err error) {
-	if fault, ok := errors.AsType[*awa.Fault](err); ok { // strip the ping stage
+	// Keep only the underlying fault, without the stage of the ping at which it happened.
+	if fault, ok := errors.AsType[*awa.Fault](err); ok {
 		err = fault
 	}
 	s.shortageErr.CompareAndSwap(nil, &err)
 }
 
-// shortage returns the first error that noteShortage got, or nil.
+// shortage returns the first lack of resources, such as file descriptors, that kept this sweep from pinging a node, or
+// nil.
 func (s *sweep) shortage() error {
 	if err := s.shortageErr.Load(); err != nil {
 		return *err

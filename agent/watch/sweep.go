@@ -26,12 +26,13 @@ type sweep struct {
 	list              *nodeList
 	ownEntry          *awa.Node // this agent's entry; only name and uid if it is unlisted
 
-	tasks         []task           // by node id
+	tasks         []task           // sorted by node id
 	statuses      []awa.NodeStatus // for each task, once the sweep is concluded
 	pingableCount int              // how many of the sweep's nodes should accept pings
 	suspects      *suspects        // nil if the order of the pings doesn't matter
-	peerReports   reports          // what other agents report; only set in a share sweep
-	choices       peerChoices      // Monitor.mu guards it
+	// peerReports has what other agents report about each node. It is only set in a background sweep of a long list.
+	peerReports reports
+	choices     peerChoices // Monitor.mu guards it
 
 	agentPings, otherPings sync.WaitGroup
 	pingsDone              chan struct{} // closed when all pings have ended
@@ -53,7 +54,7 @@ func newSweep(ctx context.Context, m *Monitor, sc scope) *sweep {
 	if !sc.deadline.IsZero() {
 		timeout := m.cfg.PingTimeout
 		within := sc.deadline.Sub(s.began)
-		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
+		forPings := within - min(timeout/2, within/4) // the remaining time is for second opinions
 		s.deadline = s.began.Add(forPings)
 		s.pingStartDeadline = s.began.Add(max(forPings/4, forPings-timeout))
 	}
@@ -150,7 +151,7 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	s.ask(s.chooseSecondWave, s.endOfSecondWave, hurriedOpinionTimeout)
 	s.inquiries.Wait()
 	if s.pingableCount < len(s.tasks) {
-		// the last agent in turn gets one timeout
+		// The agents are asked one after the other, so allow two ping timeouts: the last agent still gets at least one.
 		s.ask(s.chooseThirdWave, func(*task) time.Time { return time.Now().Add(2 * timeout) }, 0)
 	}
 }

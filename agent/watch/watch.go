@@ -55,8 +55,8 @@ type Config struct {
 	Pinger Pinger
 	// Sampler replaces Pinger in background sweeps. If it is nil, the packet loss of agents is not measured.
 	Sampler Sampler
-	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds. If it has
-	// one for awa.KindPing, the servers of silent agents are pinged too.
+	// Agentless has a prober for each kind of node without an agent. If it has one for awa.KindPing, the servers of
+	// silent agents also get an ICMP echo request.
 	Agentless probe.Table
 	// Nodes returns the node list, sorted by id. The Monitor does not modify it.
 	Nodes func() []awa.Node
@@ -78,9 +78,11 @@ type Config struct {
 	// VoterUIDs returns the uids of the voters, which edits depend on. Background sweeps of a long list ping them in
 	// addition to the share.
 	VoterUIDs func() []string
-	// Memory stores each node's status time across restarts. Only Run writes to it.
+	// Memory stores each node's last verdict, and since when the node has had it, across restarts. Only Run writes to
+	// it.
 	Memory Memory
-	// Clock is the source of status times and the reference for skews. No ordering depends on it.
+	// Clock returns the wall-clock time, for the times in statuses and for comparing other agents' clocks. The order of
+	// events doesn't depend on it.
 	Clock func() time.Time
 
 	// PingTimeout limits one ping, including both attempts. 0 means 1 s. A higher value tolerates slower networks,
@@ -124,26 +126,29 @@ type Monitor struct {
 	probeSlots         chan struct{} // semaphore for Probe
 	namedCheckSlots    chan struct{} // semaphore for SweepNamed
 	timedCheckSlots    chan struct{} // semaphore for SweepShared sweeps with a deadline
-	saveSignal         chan struct{} // holds a token when the sightings may have changed
-	followUpSignal     chan struct{} // holds a token when a node needs follow-ups
+	saveSignal         chan struct{} // wakes keepSaving when a stored verdict may have changed
+	followUpSignal     chan struct{} // wakes keepFollowingUp when a node needs extra pings
 
-	runningChecks singleflight.Group       // sweeps under way, by state
-	list          atomic.Pointer[nodeList] // see currentList
+	// runningChecks has the checks under way, by list state, node names and time limit, so that concurrent callers
+	// share one.
+	runningChecks singleflight.Group
+	list          atomic.Pointer[nodeList] // the node list with its indexes, cached until the list changes
 	callLog       callLog
 	checkIns      checkInLog
 	loss          *loss.Meter
 
-	mu           sync.Mutex
-	nodes        map[uint64]*node        // by id
-	saved        map[uint64]awa.Sighting // what Memory has
+	mu    sync.Mutex
+	nodes map[uint64]*node // by id
+	// saved has the sightings that were last written to or read from Config.Memory, by node id.
+	saved        map[uint64]awa.Sighting
 	lastResult   Result
 	rumors       Rumors
 	notReachedBy diagnosis.NotReached
-	// shareStartState is the node list's state at the last background sweep of all nodes, or else at the first share
-	// sweep. Other agents may not have pinged a node yet that was added after that state.
+	// shareStartState is the node list's state at the last background sweep that pinged all nodes, or else at the first
+	// background sweep. Other agents may not have pinged a node yet that was added after that state.
 	shareStartState uint64
 	overloadedAt    time.Time // when a check last overloaded this agent
-	resumedAt       time.Time // see noteResume
+	resumedAt       time.Time // when this process last resumed after a pause, or zero
 	listAge         listAge
 	sweepDeadline   time.Time // when the background sweep should end; zero if Run is not running
 }
@@ -194,8 +199,8 @@ type Result struct {
 	Pinged int
 	// Isolated reports whether there are other agents and this agent reached none of them.
 	Isolated bool
-	// Interim reports whether Run sweeps again within the same Config.Watch period. In a long list, every other
-	// sweep is interim.
+	// Interim is set if another background sweep follows within the same Config.Watch period. In a long list, that is
+	// true of every other sweep.
 	Interim bool
 	// Shortage, if not nil, is the awa.ErrShortage that kept this agent from pinging some nodes. Their status is
 	// unknown, and Nodes must not be shown.
@@ -204,12 +209,13 @@ type Result struct {
 	// or have outdated addresses.
 	Lag diagnosis.Lag
 
-	missingIDs []uint64 // see sweep.missing
-	isShare    bool     // see sweep.isShare
+	missingIDs []uint64 // the ids of the nodes that this agent has itself found not online
+	isShare    bool     // the sweep pinged only this agent's share of a long list
 	state      uint64   // the state of the node list that the sweep used
 
-	sample        []awa.NodeStatus // a few statuses of a background sweep; see sampleOf
-	isUnconfirmed bool             // a node has failed, and no other agent has given an opinion
+	// sample has a few statuses of a background sweep, from which checks of named nodes choose the agents to ask.
+	sample        []awa.NodeStatus
+	isUnconfirmed bool // a node has failed, and no other agent has given an opinion
 }
 
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
@@ -231,7 +237,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	// None of this is deferred: a panic would wait for ctx, or for m.mu, instead of ending the process.
 	m.setSweepDeadline(time.Time{})
 	keeper.Wait()
-	m.saveSightings() // changes since the last write
+	m.saveSightings() // save what has changed since keepSaving last wrote
 	return nil
 }
 
@@ -258,7 +264,8 @@ func (m *Monitor) sweepUntil(ctx context.Context) {
 		}
 
 		pinged := result.Pinged
-		if len(result.Nodes) > 0 { // interval takes 0 for an empty list
+		// Pass at least 1, because interval takes 0 to mean an empty list.
+		if len(result.Nodes) > 0 {
 			pinged = max(pinged, 1)
 		}
 		next := began.Add(interval(every, pinged, m.cfg.Random()))
@@ -299,14 +306,15 @@ func (m *Monitor) setSweepDeadline(began time.Time) {
 	m.noteResume()
 	m.sweepDeadline = began
 	if !began.IsZero() {
-		m.sweepDeadline = began.Add(5 * m.cfg.PingTimeout) // see Sweep
+		m.sweepDeadline = began.Add(5 * m.cfg.PingTimeout) // the longest time that a sweep normally takes
 		if m.cfg.MaxOpen < awa.WatchShareSize+extraPings {
 			m.sweepDeadline = m.sweepDeadline.Add(starvedSweepTimeouts * m.cfg.PingTimeout)
 		}
 	}
 }
 
-// Interval returns the usual time between the background sweeps that are not interim.
+// Interval returns the usual time between background sweeps. The additional sweeps that a long list gets within each
+// period don't count.
 func (m *Monitor) Interval() time.Duration {
 	return interval(m.cfg.Watch, max(1, m.Last().Pinged), 0.5)
 }

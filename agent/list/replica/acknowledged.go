@@ -15,7 +15,8 @@ import (
 type Acknowledged struct {
 	// Edits counts the acknowledged edits. A response that was prepared while the count was lower may lack one of them.
 	Edits uint64
-	// State is the id of the newest acknowledged edit. It is at most the list's state, unless Missing is set.
+	// State is the id of the newest acknowledged edit. Unless Missing is set, the local node list already has that
+	// edit.
 	State uint64
 	// Missing is an awa.OldList condition while the local list lacks an acknowledged edit, and otherwise zero.
 	Missing awa.Condition
@@ -37,7 +38,8 @@ type missingEdit struct {
 	history awa.History
 	// at is when the latest edit that the list lacked was acknowledged.
 	at time.Time
-	// caughtUpSince is since when this agent has had all of the leader's changes, or zero.
+	// caughtUpSince is the time since which this agent has had all of the leader's changes. It is zero until this agent
+	// has caught up.
 	caughtUpSince time.Time
 }
 
@@ -88,9 +90,9 @@ func (r *Replica) hasChange(id uint64, key string) bool {
 	return err == nil && len(changes) == 1 && changes[0].Key == key
 }
 
-// isStillPending reports whether the list lacks an acknowledged edit and can still receive it. It can't after a switch
-// to another history, or if the voters have lost the edit. A new or deposed leader can lack the edit for a moment, so
-// the edit counts as lost only after the leader has had nothing new for Timing.EditTimeout.
+// isStillPending reports whether the local list lacks an acknowledged edit that may still arrive. The edit can't arrive
+// if this agent has switched to another history, or if the voters have lost the edit. A new or deposed leader can lack
+// the edit for a moment, so it counts as lost only after the leader has had nothing new for Timing.EditTimeout.
 func (r *Replica) isStillPending(edit *missingEdit) bool {
 	if !r.isOwnHistory(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
 		return false
@@ -107,7 +109,8 @@ func (r *Replica) isStillPending(edit *missingEdit) bool {
 	return true
 }
 
-// isCaughtUp reports whether this agent's list has all of the leader's list, and when it last saw that list.
+// isCaughtUp reports whether this agent has all of the leader's changes. at is when this agent last learned how far the
+// leader's list goes.
 func (r *Replica) isCaughtUp() (caughtUp bool, at time.Time) {
 	if r.IsLeader() {
 		return true, time.Now()

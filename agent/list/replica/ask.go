@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxInFlight bounds how many agents are asked at a time.
+// maxInFlight limits how many requests to other agents one operation runs concurrently.
 const maxInFlight = 64
 
 // dial opens a Raft stream to the agent with a uid. It implements consensus.Config.Dial.
@@ -31,7 +31,8 @@ func (r *Replica) pingAgents(ctx context.Context, fresh bool, uids ...string) []
 	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.isOwnHistory(self.Cluster, self.History) })
 }
 
-// pingAgentsOfAnyHistory is like ask, but also returns the answers of agents that have another history of this cluster.
+// pingAgentsOfAnyHistory pings the agents with the given uids for at most a second. It returns the answers of those
+// that belong to this cluster, whichever history of the node list they have.
 func (r *Replica) pingAgentsOfAnyHistory(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

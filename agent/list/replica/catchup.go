@@ -24,8 +24,8 @@ import (
 // Before its first decision, a leader pings the listed agents that it hasn't heard from. A leader that was restored
 // with its memory, or whose list names no other agent, learns of newer data from the first call or sweep.
 //
-// Other agents often apply the leader's own log before the leader does. Their lists don't count as newer for that
-// reason (see foreignNewerLists).
+// Other agents often apply the leader's own Raft log before the leader does. A list that is ahead only for that reason
+// doesn't count as newer.
 
 // isNewerThan reports whether l has changes, voters or a history that own lacks. It is false for a list of another
 // cluster, and for a list from the first release, which has no digest to compare.
@@ -39,8 +39,8 @@ func (l peerList) isNewerThan(own peerList) bool {
 	return l.State > own.State || l.voters.After(own.voters)
 }
 
-// noteList records another agent's list, and triggers a sync or a catch-up if that list is newer than ours. It never
-// blocks. more is called to change the rest of that agent's record under the same lock.
+// noteList records another agent's list, and triggers a fetch of changes if that list is newer than ours. It never
+// blocks. The callback more can change other fields of that agent's record under the same lock.
 func (r *Replica) noteList(l peerList, more func(*peer)) {
 	own := ownList(r.list)
 	newer := l.isNewerThan(own)
@@ -80,9 +80,9 @@ func (r *Replica) newerLists() []peerList {
 	})
 }
 
-// foreignNewerLists returns the newer lists whose changes did not come from this leader's own log. To rule those out,
-// it first applies the whole log, which fails if this agent no longer leads. Lists that it hears of meanwhile may come
-// from later log entries, and are left to the next call.
+// foreignNewerLists returns the lists of other agents that are still newer than this leader's list after the leader has
+// applied its whole Raft log. It fails if this agent no longer leads. Lists that are reported during the call are left
+// to the next call.
 func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
 	heard := r.newerLists()
 	if len(heard) == 0 {
@@ -109,7 +109,8 @@ func (r *Replica) refuseIfOutdated(ctx context.Context) error {
 func (r *Replica) learnVoters(ctx context.Context) error {
 	own := ownList(r.list)
 	newest := r.newestVoters()
-	for _, l := range r.newerLists() { // a request has only a summary of the voters, not their uids
+	// An agent's request has only a summary of its voters, so the agent may have to be pinged for their uids.
+	for _, l := range r.newerLists() {
 		if !l.sameHistory(own) || !l.voters.After(newest.Mark()) {
 			continue
 		}
@@ -181,7 +182,9 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	own := ownList(r.list)
 	theirs := listFromAnswer(from.Self, from.addr)
 	if !theirs.sameHistory(own) || theirs.voters.After(own.voters) || theirs.State <= own.State {
-		return nil // nothing to take, or this agent is about to stop leading
+		// The other agent has no further changes, or it has another history or newer voters, so that this agent will
+		// stop leading.
+		return nil
 	}
 	changes, err := r.changesAfter(ctx, from.addr, own.Position)
 	if errors.Is(err, awa.ErrDiverged) { // the lists conflict, and the leader's list wins
@@ -193,7 +196,8 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	}
 	r.resetUnheardRound()
 	err = r.raft.Extend(ctx, own.Position, changes, max(from.LogIndex, from.VoterSet().Index))
-	if errors.Is(err, consensus.ErrListChanged) { // the next round compares the lists again
+	// The local list changed meanwhile. The next catch-up compares the lists again.
+	if errors.Is(err, consensus.ErrListChanged) {
 		return nil
 	}
 	if err != nil {
@@ -233,13 +237,15 @@ const unheardRoundTTL = time.Second
 
 // unheardRound records when this leader last pinged the agents that it has never heard from.
 type unheardRound struct {
-	mu    sync.Mutex // held during a round
-	term  uint64     // 0 if the round no longer counts
+	mu sync.Mutex // held while the pings are under way
+	// term is the Raft term in which the pings were sent, or 0 if they must be repeated.
+	term  uint64
 	ended time.Time
 }
 
-// pingUnheardAgents pings the agents that this leader has not heard from, unless its last round still counts. It takes
-// as long as one ping.
+// pingUnheardAgents pings the listed agents that this leader has never heard from, in case one of them has a newer
+// list. It does so once in each Raft term, or on a sole voter at most once per unheardRoundTTL. It takes as long as one
+// ping.
 func (r *Replica) pingUnheardAgents(ctx context.Context) {
 	r.unheardRound.mu.Lock()
 	defer r.unheardRound.mu.Unlock()
@@ -248,7 +254,8 @@ func (r *Replica) pingUnheardAgents(ctx context.Context) {
 	if term == r.unheardRound.term && !expired {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPingTimeout) // other edits rely on this round
+	// Finish the pings even if this edit is canceled, because later edits won't repeat them.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPingTimeout)
 	defer cancel()
 	r.pingAll(ctx, r.unheardAddrs())
 	r.unheardRound.term = term
@@ -263,8 +270,8 @@ func (r *Replica) resetUnheardRound() {
 	r.unheardRound.term = 0
 }
 
-// unheardAddrs returns the addresses of the listed agents that this process has not heard from. If it has heard from none,
-// the contacts are among them.
+// unheardAddrs returns the addresses of the listed agents that this process has not heard from. If it has heard from no
+// listed agent, it adds the addresses in Config.Contacts.
 func (r *Replica) unheardAddrs() (addrs []string) {
 	agents := r.otherAgents()
 	r.mu.Lock()

@@ -13,11 +13,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An agent that has found another process with its uid at its listed address is a copy, and marks its data directory.
-// Without the mark it would take over the node when the original dies, as a server with a new address does, and so hide
-// that death. The mark is removed when other agents find this process at the listed address, or with Config.TakeOver.
+// An agent that finds another process with its uid at its listed address runs on copied data, and records that in a
+// marker file. Without the file it would take over the node when the original dies, and so hide that death. The file is
+// removed when other agents find this process at the listed address, or with Config.TakeOver.
 
-// copyMarkFile is an empty file in the data directory of a copy.
+// copyMarkFile is the name of an empty file whose presence says that the data directory is a copy of another agent's.
 const copyMarkFile = "is-copy"
 
 // IsCopy reports whether this agent runs on a copy of another agent's data, and has seen that other agent running.
@@ -32,9 +32,9 @@ func (r *Replica) loadCopyMark() {
 	}
 }
 
-// updateCopyMark sets or clears the copy mark, given who answered at this agent's listed address. This agent's own ping
-// clears the mark only if the list has no other agent, because a copy's /etc/hosts may resolve the original's name to
-// the copy.
+// updateCopyMark creates or removes the file that marks this agent as a copy of another, given who answered at this
+// agent's listed address. This agent's own ping removes the file only if the list has no other agent, because a copy's
+// /etc/hosts may resolve the original's name to the copy.
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
 	isAlone := len(r.list.Agents()) == 1

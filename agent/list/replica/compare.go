@@ -16,8 +16,8 @@ func (r *Replica) Compare(self awa.Self) awa.HealthCode {
 	return r.compareLists(listFromAnswer(self, ""))
 }
 
-// compareLists implements Compare. The digests can't be compared if the other list is longer or comes
-// from a release without digests.
+// compareLists returns the health code for a conflict between another agent's list l and ours, or "" if it finds none.
+// It can't detect diverged changes if l is longer, or comes from a release without digests.
 func (r *Replica) compareLists(l peerList) awa.HealthCode {
 	m := r.list.Meta()
 	switch {
@@ -62,7 +62,8 @@ func (r *Replica) otherListOf(uid string) (peerList, bool) {
 // conflicts reports whether a list conflicts with ours.
 func (r *Replica) conflicts(l peerList) bool { return r.compareLists(l) != "" }
 
-// Conditions returns the problems of this agent and of unlisted agents. For listed agents, use Compare.
+// Conditions returns this agent's own replication problems, and those of other agents that are not on the list or are
+// duplicates. Compare finds the list conflicts of listed agents.
 func (r *Replica) Conditions() []awa.Condition {
 	all := r.ownConditions()
 	for _, k := range r.callers() {

@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/words"
 )
 
-// This file has the words of the conditions that a replica finds. They are read on a phone as well as on the server, so
-// they name each agent. Their commands run on the condition's agent, or on any agent if they only edit the node list.
+// This file has the texts of the problems that a replica reports. People may read them in a notification, so each text
+// names its agent. A suggested command must be run on that agent's server, unless it only edits the node list.
 
 // ownName returns this agent's name on the list, or its configured name if it is not on the list.
 func (r *Replica) ownName() string {
@@ -185,7 +185,8 @@ func (r *Replica) noLeaderConflictCondition() awa.Condition {
 		"bring the offline voters back")
 }
 
-// switchingCondition is the condition of this agent while it switches to another list, for the reason that format gives.
+// switchingCondition is the condition of this agent while it replaces its node list with another agent's. format and
+// args give the reason.
 func (r *Replica) switchingCondition(code awa.HealthCode, format string, args ...any) awa.Condition {
 	name := r.ownName()
 	return awa.NewCondition(code, name, fmt.Sprintf(format, args...), "wait: "+name+" switches automatically")

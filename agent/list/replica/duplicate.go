@@ -29,7 +29,8 @@ func (r *Replica) callers() []mismatchedCaller {
 	return r.peers.callers()
 }
 
-// watchCallers verifies the remembered callers every few seconds until ctx ends.
+// watchCallers runs until ctx ends. Every few seconds it pings the agents whose requests don't match the list, and, if
+// there are signs of it, checks whether another process uses this agent's uid.
 func (r *Replica) watchCallers(ctx context.Context) error {
 	for backoff.Wait(ctx, r.raft.Metronome.Next(5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
@@ -46,7 +47,8 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 	return nil
 }
 
-// verifyCallers forgets silent callers and pings a random sample of the rest.
+// verifyCallers checks the agents whose requests don't match the list. It forgets those that have stopped calling,
+// pings up to maxInFlight of the others, and stores the problems that it finds.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
 	r.peers.prune(time.Now(), r.isListed)
@@ -111,7 +113,8 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k mismatchedCaller, self a
 	if reached {
 		theirs = listFromAnswer(self, at)
 	}
-	if theirs.State > r.list.State() || r.compareLists(theirs) != "" { // a change that we lack may have added it
+	// A change that this agent lacks may have added the caller to the list.
+	if theirs.State > r.list.State() || r.compareLists(theirs) != "" {
 		return awa.Condition{}
 	}
 	var namesake awa.Node

@@ -21,19 +21,23 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 	}
 	e = e.WithKey(awa.NewUID())
 	timeout := r.cfg.Timing.EditTimeout
-	if hops > 0 { // the forwarding agent waits no longer than this
+	// The agent that forwarded the edit gives up after attemptTimeout.
+	if hops > 0 {
 		timeout = r.cfg.Timing.attemptTimeout()
 	}
 	deadlineCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var unknown error // an attempt that may have succeeded
+	var unknown error // the error of an attempt that may have succeeded
 	pauses := backoff.New(10*time.Millisecond, 200*time.Millisecond)
 	for {
 		id, node, err := r.editOnce(ctx, deadlineCtx, e, hops)
 		switch {
 		case err == nil:
-			if hops == 0 || r.Leader() != "" { // a forwarding agent that knows no leader would wait in vain
-				r.awaitState(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
+			// Don't wait for a forwarded edit if this agent knows no leader, because the change would not arrive.
+			if hops == 0 || r.Leader() != "" {
+				// Wait briefly for the change, so that the client can read its own edit here. The edit is committed
+				// even if this times out.
+				r.awaitState(ctx, id, time.Second)
 			}
 			if hops == 0 {
 				r.acknowledge(id, e.Edit().Key)
@@ -101,8 +105,8 @@ func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Nod
 	return out.Change.ID, out.Node, err
 }
 
-// isDecision reports whether err is the voters' decision on an edit. A decision also covers earlier
-// attempts with the same key: if one had succeeded, its outcome would have been returned.
+// isDecision reports whether err means that the voters have rejected an edit. That also settles earlier attempts with
+// the same idempotency key: if one had succeeded, its result would have been returned instead.
 func isDecision(err error) bool {
 	return isAny(err, awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrUnknownNode, awa.ErrConflict, awa.ErrGap, awa.ErrKeyReused)
 }

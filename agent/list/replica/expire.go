@@ -20,9 +20,9 @@ const (
 	maxExpireRound = 10 * time.Minute
 )
 
-// expireLoop removes expired nodes, and ends the maintenance of returned nodes, until ctx ends. A new
-// leader waits a full interval before its first removal, because the previous leader may have just run
-// a round.
+// expireLoop runs until ctx ends. While this agent leads, it removes expired temporary nodes, and ends the maintenance
+// of nodes that are back online. A new leader waits a full interval before its first removal, because the previous
+// leader may have just removed nodes.
 func (r *Replica) expireLoop(ctx context.Context) error {
 	began := time.Now()
 	lastRound := time.Now()
@@ -61,7 +61,8 @@ func expireRound(nodes []awa.Node) time.Duration {
 	return max(round, minExpireRound)
 }
 
-// expiredNodes returns the nodes to remove in a round.
+// expiredNodes returns the temporary nodes that have been offline for their Expiry, except voters and nodes under
+// maintenance. It returns at most a tenth of the list, or one node.
 func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 	nodes := r.list.Nodes()
 	voters := r.Voters()
@@ -88,7 +89,7 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 // majorityConfirmsExpiry reports whether a majority of the agents asked, counting this agent, has seen n offline
 // for its Expiry, and none sees it alive.
 func (r *Replica) majorityConfirmsExpiry(ctx context.Context, n awa.Node) bool {
-	asked, gone := 1, 1 // this agent
+	asked, gone := 1, 1 // both counts start with this agent
 	for _, s := range r.probeFromOthers(ctx, n) {
 		if s.holderAnswered {
 			return false
@@ -125,7 +126,7 @@ func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began tim
 			cameBack := since.After(from) && since.After(began.Add(minOnline))
 			return known && d >= minOnline && (cameBack || isOverdue)
 		}
-		// A node that only this agent didn't reach is back when this agent does.
+		// If other agents reached the node all along, it counts as back once this agent reaches it too.
 		if isBackFor(s.AliveFor) || (s.Online && isBackFor(s.For)) {
 			all = append(all, n)
 		}

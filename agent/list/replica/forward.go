@@ -49,7 +49,7 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 	return 0, awa.Node{}, failed
 }
 
-// isReplaced reports whether the agent with the uid leader has been replaced by another known leader.
+// isReplaced reports whether this agent now knows a leader other than the one whose uid is leader.
 func (r *Replica) isReplaced(leader string) bool {
 	current := r.Leader()
 	return current != leader && current != ""

@@ -9,15 +9,16 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// The later of two histories wins, unless it began on a wrong assumption:
+// A history is one line of changes of the node list, and a recovery starts a new one. The later of two histories wins,
+// unless it began on a wrong assumption:
 //
 //   - awa-agent recover assumes that the voters are lost. If they had a leader at that moment, its history was needless.
 //   - A reinstalled agent assumes that it had the only vote (see takeLostVote). If there were newer voters, it
 //     overlooked them.
 //
-// Both are facts about the past, and both sides ask the same agents about them, so they reach the same conclusion. The
-// agents of the earlier history stay. The agents of the later history switch back once, as soon as the earlier history
-// has a leader.
+// Whether such an assumption was wrong is a fact about the past, and both sides ask the same agents, so they reach the
+// same conclusion. If it was wrong, the agents of the later history switch back as soon as the earlier history has a
+// leader.
 
 // historyChoice says whether an agent switches to a later history of the node list, such as one that awa-agent recover
 // has started.
@@ -26,7 +27,8 @@ type historyChoice int
 const (
 	followLater historyChoice = iota
 	rejectLater
-	undecided // the agent will know in a few seconds, and decides no edits until then
+	// undecided means that the voters can't tell yet which history wins. This agent decides no edits until they can.
+	undecided
 )
 
 // followHistory pings one agent of each other history in others, and switches to that agent's list if its history wins.
@@ -89,8 +91,8 @@ func (r *Replica) mayFollow(l peerList) bool {
 	return isLater || earlierMayWin
 }
 
-// pingHistory pings the agent that has l, a list of another history. It returns false unless the answer still has that
-// history, and has a digest, which the first release lacks.
+// pingHistory pings the agent that reported l, a list of another history. It returns false if the agent doesn't answer,
+// has left that history, or runs the first release, which sends no digest.
 func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) {
 	if l.addr == "" {
 		return awa.Self{}, false

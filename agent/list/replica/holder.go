@@ -9,13 +9,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The holder of an entry is the agent with the entry's uid at the entry's address. It keeps the entry
-// until it is proven to be gone. An agent that claims the entry with another uid or address asks other
-// agents to ping the holder. Its own ping proves the holder gone only if none of them answers, because
-// its DNS may resolve the entry's host to itself.
+// A list entry belongs to the agent with the entry's uid at the entry's address, until that agent is proven to be gone.
+// An agent that claims the entry with another uid or address asks other agents to ping that address. The claimant's own
+// failed ping counts only if none of them replies, because its DNS may resolve the entry's host to itself.
 //
-// The holder counts as alive only if it was seen to be another process while this process was running.
-// An "unreachable" verdict does not say which process its witnesses reached, so they are asked too.
+// An entry's agent counts as alive only if it was seen to be another process while this process was running. An
+// "unreachable" verdict does not say which process the other agents reached, so those agents are asked too.
 
 const (
 	// maxAgentsAsked is how many other agents are asked at a time, for example about who answers at a node's address.
@@ -28,7 +27,7 @@ const (
 	maxSightingAge = 3 * time.Second
 )
 
-// probeResult is what one agent found at an entry's address.
+// probeResult says which process, if any, answered one agent's ping to the address of a list entry.
 type probeResult struct {
 	ownPing        bool // the result is from this agent's own ping
 	holderAnswered bool // the entry's agent answered, and is not this process
@@ -60,7 +59,8 @@ func tallyOf(results []probeResult) (t probeTally) {
 	return t
 }
 
-// claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
+// claimBlocked returns why this agent must not yet put its own uid and address into a list entry, or the zero Condition
+// if it may. results say who answers at the entry's present address.
 func (r *registrar) claimBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
 	if seen != (probeTally{}) {
@@ -100,7 +100,8 @@ func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.C
 	addedByHand := entry.UID == ""
 	occupantUnknown := seen.unidentified > 0 && seen.reachedUs == 0
 	addedForUs := addedByHand && !occupantUnknown
-	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
+	// A sole voter that is not on the list got its list from a restore.
+	restored := r.list.Meta().OnlyVoter()
 	if slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && p.isFresh }) {
 		r.noteNamesake(entry)
 	}
@@ -131,9 +132,9 @@ func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Durati
 	return 2*missing > len(results)
 }
 
-// probeHolder finds out who answers at an entry's address. timeout limits each round of requests. Just after this
-// agent's start, other agents may report this server's previous process, so it asks them again once those results have
-// expired.
+// probeHolder finds out which process answers at a list entry's address. timeout limits each round of requests. Just
+// after this agent's start, other agents may still report this server's previous process, so it asks them again once
+// those results have expired.
 func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	expired := r.started.Add(maxSightingAge)
 	mayBeStale := time.Now().Before(expired)
@@ -178,7 +179,8 @@ func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeRe
 	return r.probeFromOthersWithin(ctx, entry, statusTimeout)
 }
 
-// probeFromOthersWithin is probeFromOthers with a limit for each of the two rounds of requests.
+// probeFromOthersWithin asks a few other agents to ping the agent of an entry, and then asks the third agents that they
+// name as reaching it. timeout limits each of the two rounds.
 func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	var online, rest []awa.Node
 	for _, n := range r.otherAgents() {
@@ -253,7 +255,8 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	case n.Verdict == awa.Online:
 		p.holderAnswered = true
 		p.isFresh = n.Self != nil && n.Age == 0 && !n.Background
-	case witnessed && st.State > r.list.State(): // the witnesses may have seen this agent at a newly registered address
+	// The asked agent has a newer list, so other agents may have reached this agent at a newly registered address.
+	case witnessed && st.State > r.list.State():
 		return probeResult{}, false
 	case witnessed && !mayBeThisProcess:
 		p.holderAnswered = true
@@ -263,7 +266,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 		// No agent reaches the entry's agent. Only its requests were seen, and they may come from this agent.
 	case n.Verdict == awa.Offline, otherAgentAnswers: // the entry's agent is not at the address
 		p.hasLeft = n.HasLeft()
-		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
+		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from the asked agent's clock
 			p.silentFor = max(0, st.SweptAt.Sub(n.Since))
 		}
 	}

@@ -71,7 +71,8 @@ func joinFrom(ctx context.Context, cfg Config, addr string, timeout time.Duratio
 	}
 	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
 	if cfg.List.State() < set.State {
-		pullChanges(ctx, cfg, addr) // on failure, later pings find an agent with the rest
+		// If this fails, the missing changes are fetched later, when a ping shows an agent with a longer list.
+		pullChanges(ctx, cfg, addr)
 	}
 	return nil
 }
@@ -88,7 +89,9 @@ func (r *Replica) PingContacts(ctx context.Context) error {
 			addr := r.cfg.Contacts[i]
 			self, err := r.ping(ctx, addr)
 			m := r.list.Meta()
-			canSwitch := self.Digest != awa.Digest{} && r.isAlone() // see reasonToChangeCluster
+			// An agent that is alone on its list can switch to the contact's cluster, unless the contact is too old to
+			// send a digest.
+			canSwitch := self.Digest != awa.Digest{} && r.isAlone()
 			switch {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))

@@ -39,15 +39,16 @@ func (r *Replica) Voters() []string {
 	return m.Voters.UIDs
 }
 
-// leaderClaim returns the ping answer of the agent that most credibly claims to lead: the claim with the newest voters,
-// unless this agent knows newer voters. An offline agent's claim is backed only while one of its voters is not offline
-// and still names it as leader. If no claim is backed, it returns the newest claim, if any, and false.
+// leaderClaim returns the ping answer of the agent that most credibly claims to be the leader, preferring the newest
+// voters. backed is true if that agent or one of its voters is not offline and still names it as leader. If no claim is
+// backed, it returns the newest claim, if any, and false.
 func (r *Replica) leaderClaim() (c answer, backed bool) {
 	r.mu.Lock()
 	all := r.peers.leaderClaims()
 	r.mu.Unlock()
 	known := r.list.Meta().Voters
-	// The last answer of a leader can be older than the voters that it has made since.
+	// Drop claims with outdated voters, unless the claimant is still a voter: a leader may have changed the voters
+	// since its last answer.
 	all = slices.DeleteFunc(all, func(c answer) bool {
 		return known.Mark().After(c.voters.Mark()) && !slices.Contains(known.UIDs, c.leader)
 	})

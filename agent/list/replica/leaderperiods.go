@@ -38,7 +38,7 @@ type storedLeaderPeriods struct {
 	Periods []leaderPeriod `json:"periods"`
 }
 
-// leaderPeriod is the start and the end of a period, in Unix milliseconds.
+// leaderPeriod is the start and the end of a period in which this agent knew a leader, in Unix milliseconds.
 type leaderPeriod [2]int64
 
 // leaderPeriodLog has the periods in which this agent's Raft knew a leader. It is safe for concurrent use.
@@ -126,7 +126,7 @@ func (l *leaderPeriodLog) encode(led bool) []byte {
 	return append(text, bytes.Repeat([]byte(" "), max(0, leaderPeriodsFileSize-len(text)))...)
 }
 
-// load reads the record from the data directory. A missing or damaged file counts as empty.
+// load reads the stored leader periods from the data directory dir. A missing or damaged file counts as empty.
 func (l *leaderPeriodLog) load(dir string) {
 	text, err := os.ReadFile(filepath.Join(dir, leaderPeriodsFile))
 	if err != nil {
@@ -152,7 +152,8 @@ func (r *Replica) recordLeaderPeriods(ctx context.Context) error {
 		if text == nil || bytes.Equal(text, written) {
 			continue
 		}
-		if err := overwrite(filepath.Join(r.cfg.Dir, leaderPeriodsFile), text); err != nil { // the disk reports its own trouble
+		// Log this only at debug level, because disk failures are reported elsewhere.
+		if err := overwrite(filepath.Join(r.cfg.Dir, leaderPeriodsFile), text); err != nil {
 			r.log.Debug("can't record that there is a leader", "error", err)
 			continue
 		}
@@ -175,8 +176,10 @@ func overwrite(path string, text []byte) error {
 type leaderEvidence int
 
 const (
-	hadNoLeader    leaderEvidence = iota
-	tooEarlyToTell                // the voter's current period with a leader may yet cover that moment
+	hadNoLeader leaderEvidence = iota
+	// tooEarlyToTell means that the voter's current period with a leader may still turn out to cover the start of the
+	// new history.
+	tooEarlyToTell
 	hadLeader
 )
 

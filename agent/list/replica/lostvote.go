@@ -27,24 +27,24 @@ import (
 //     list, so only the predecessor can have had a vote.
 //   - The predecessor sends no requests to this agent, so it has not moved to another address.
 //
-// Two agents can't both meet these conditions, because each needs an answer from the other agent under
-// its listed uid.
+// Two agents can't take the lost vote at the same time, because each needs an answer from the other agent under its
+// listed uid.
 //
-// The rule does not apply to two voters, which exist briefly on the way from one to three: the second
-// voter's log may have more edits than its list. That case needs awa-agent recover, like a lost
-// majority of three.
+// A reinstalled agent takes no vote if there were two voters, as there are briefly on the way from one to three: the
+// second voter's log may have more edits than its list. That case needs awa-agent recover.
 //
 // The predecessor's disk may come back, for example if a volume was not mounted. That agent then has
 // the earlier history, so it saves its conflicting changes to a file and follows.
 //
-// All agents that answer may have missed that the voters have changed since. So the new history gives way if
-// newer voters return and elect a leader (see history.go).
+// The agents that answer may all be unaware of a later change of voters. So the new history is abandoned if newer
+// voters return and elect a leader.
 
 // lostVoteDelay is how long the sole vote must look lost before this agent takes it. It is longer than the sweep
 // interval, so that any agent that is missing from a stale list has sent a request by then, which triggers a sync.
 const lostVoteDelay = 6 * time.Second
 
-// takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
+// takeLostVote makes this agent the sole voter of a new history if its server was the sole voter before it was
+// reinstalled.
 func (r *Replica) takeLostVote(ctx context.Context) error {
 	predecessor, ok := r.predecessor()
 	if !ok || !r.isSoleVoteLost(ctx, predecessor) {

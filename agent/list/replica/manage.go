@@ -57,8 +57,8 @@ func (r *Replica) adjustVoters(ctx context.Context) {
 	}
 }
 
-// doHousekeeping does one round of housekeeping for this agent's own Raft and list. Each step may restart Raft,
-// so they must not run concurrently.
+// doHousekeeping runs this agent's periodic checks once: it stores newer voters, maintains Raft, resolves conflicts
+// between lists, and recovers lost votes. The steps may restart Raft, so they must not run concurrently.
 func (r *Replica) doHousekeeping(ctx context.Context) error {
 	if err := r.learnVoters(ctx); err != nil {
 		return err

@@ -93,8 +93,8 @@ func (r *Replica) seekAgents(ctx context.Context) {
 	r.pingAll(ctx, addrs)
 }
 
-// copyNoticedWithin is how long after its start an outbound-only agent keeps asking whether another process checks in
-// for its node. It must ask, because other agents can't call it, and they ignore its check-ins while that process runs.
+// copyNoticedWithin is how long after its start an outbound-only agent keeps asking other agents whether another
+// process runs under its uid. It must ask, because no agent can connect to it to tell it.
 const copyNoticedWithin = time.Minute
 
 func (r *Replica) mayBeUnnoticedCopy() bool {

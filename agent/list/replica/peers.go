@@ -19,19 +19,20 @@ type peer struct {
 	// lastRequest is when that agent last sent a request from its listed address.
 	lastRequest time.Time
 	// otherAddr is the address at which that agent was seen, if that differs from its listed address.
-	otherAddr      string
-	callers        map[string]mismatchedCaller // processes with the agent's uid that don't match the list, by instance
-	pendingListing pendingListing              // how a pending edit will list the agent
-	diskFailedAt   time.Time                   // since when the agent has reported an unusable disk
-	nextPush       uint64                      // the id of the next change to push to the agent, or 0
-	pushing        bool                        // a push to the agent is under way
-	raftInstance   string                      // the instance whose Raft stream was accepted last
-	isRubyProgram  bool                        // the server runs the original Ruby program
-	updated        time.Time                   // when this record was last written
-	indexed        indexKeys                   // the keys under which the peerTable has indexed this record
+	otherAddr string
+	// callers has the processes that send requests with the agent's uid but don't match the list, by instance id.
+	callers        map[string]mismatchedCaller
+	pendingListing pendingListing // how a pending edit will list the agent
+	diskFailedAt   time.Time      // since when the agent has reported an unusable disk
+	nextPush       uint64         // the id of the next change to push to the agent, or 0
+	pushing        bool           // a push to the agent is under way
+	raftInstance   string         // the id of the agent's process whose Raft stream was accepted last
+	isRubyProgram  bool           // the server runs the original Ruby program
+	updated        time.Time      // when this record was last written
+	indexed        indexKeys      // the keys under which the peerTable has indexed this record
 }
 
-// peerList is the list that an agent had at some time.
+// peerList summarizes the node list that an agent had at one time: its position, history and voters, but not its nodes.
 type peerList struct {
 	awa.Position
 	cluster string
@@ -77,7 +78,8 @@ func (r *Replica) peer(uid string) (p peer) {
 	return p
 }
 
-// version returns the list without its owner and time. Most agents have the same version.
+// version returns the list's summary without the agent's uid, address and time, so that agents with equal lists have
+// equal values.
 func (l peerList) version() peerList {
 	return peerList{Position: l.Position, cluster: l.cluster, history: l.history, voters: l.voters}
 }
@@ -161,7 +163,8 @@ func (r *Replica) RecordAnswer(addr string, self awa.Self) {
 	theirs := listFromAnswer(self, addr)
 	sameHistory := r.isOwnHistory(self.Cluster, self.History)
 	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}
-	if sameHistory { // even if the agent is unlisted, because our list may be old
+	// Trust the leader and the voters even from an unlisted agent, because our list may be old.
+	if sameHistory {
 		a.leader = self.Leader
 		a.voters = self.VoterSet()
 	}
@@ -185,7 +188,8 @@ func isDiskFault(code awa.HealthCode) bool {
 	return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
 }
 
-// RecordRequest records a request from another agent, which may have moved, be ahead, or be a copy.
+// RecordRequest records what a request shows about the agent that sent it: a new address, a newer list, or a second
+// process with the same uid.
 func (r *Replica) RecordRequest(from awa.Caller) {
 	isThisProcess := from.UID == r.uid && from.Instance == r.cfg.Instance
 	// The list of an outbound-only agent can't be fetched, so no leader may wait for it.

@@ -157,7 +157,8 @@ func (t *peerTable) prune(now time.Time, listed func(uid string) bool) {
 	for uid, p := range t.all {
 		switch {
 		case now.Sub(p.updated) > peerTTL && !listed(uid) && !slices.Contains(newest.UIDs, uid):
-			*p = peer{indexed: p.indexed} // no index has an empty record
+			// Clear the record and index it again, which removes it from all indexes.
+			*p = peer{indexed: p.indexed}
 			t.index(uid, p, now)
 			delete(t.all, uid)
 		case p.indexed.version != peerList{} && now.Sub(p.list.at) > peerTTL:
@@ -193,7 +194,7 @@ func (t *peerTable) newestVoters(h awa.History, own awa.VoterSet) awa.VoterSet {
 	return own
 }
 
-// versions returns the versions of the recently seen lists that match.
+// versions returns the distinct list versions that other agents have recently reported, and for which matches is true.
 func (t *peerTable) versions(matches func(version peerList) bool) (all []peerList) {
 	for version := range t.byVersion {
 		if matches(version) {

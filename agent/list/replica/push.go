@@ -42,8 +42,8 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 const arrivalTimeout = 400 * time.Millisecond
 
 const (
-	// pushPause is the leader's pause after a round of pushes, for each agent beyond unpacedAgents. A round takes
-	// longer with each agent, so in a large cluster the pause lets one round cover many changes.
+	// pushPause is how much the leader's pause between two rounds of pushes grows for each agent beyond the first
+	// unpacedAgents. In a large cluster, the pause lets one round cover many changes.
 	pushPause     = 200 * time.Microsecond
 	unpacedAgents = 250
 )
@@ -121,7 +121,8 @@ func (r *Replica) pushDue(ctx context.Context, key, addr string) {
 		id := r.peer(key).nextPush
 		err := r.push(ctx, addr, id)
 		fetchesItself := hasUID && errors.Is(err, awa.ErrGap)
-		r.updatePeer(key, func(p *peer) { // under the lock, or pushLoop could skip the server for a new change
+		// Decide under the lock whether to go on. Otherwise pushLoop could skip this server for a new change.
+		r.updatePeer(key, func(p *peer) {
 			if err == nil || fetchesItself {
 				p.nextPush = max(p.nextPush, id+1)
 			} else {
@@ -133,7 +134,7 @@ func (r *Replica) pushDue(ctx context.Context, key, addr string) {
 	}
 }
 
-// push sends one change.
+// push sends the change with the given id to the server at addr, and waits at most a second.
 func (r *Replica) push(ctx context.Context, addr string, id uint64) error {
 	changes, err := r.list.Changes(id-1, 1)
 	if len(changes) == 0 {

@@ -11,7 +11,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// reconcile switches lists if another agent's list conflicts with ours and is the right one.
+// reconcile replaces this agent's node list with another agent's if the two conflict and the other wins, because its
+// history wins or because it is the leader's.
 func (r *Replica) reconcile(ctx context.Context) error {
 	own := ownList(r.list)
 	otherHistories := r.otherLists(func(l peerList) bool { return !l.sameHistory(own) })
@@ -33,7 +34,8 @@ func (r *Replica) reconcile(ctx context.Context) error {
 			r.HandOver()
 		}
 	case leaderDiffers && r.mayConflict(leaderList):
-		addr := cmp.Or(r.addrOf(leader), leaderList.addr) // the local list may have another node in the leader's place
+		// The diverged local list may lack the leader, so fall back to the address that the leader reported.
+		addr := cmp.Or(r.addrOf(leader), leaderList.addr)
 		if tried, err := r.followLeader(ctx, leader, addr); tried || err != nil {
 			return err
 		}
@@ -57,11 +59,12 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 	if !stillLeads || !r.isOwnHistory(self.Cluster, self.History) {
 		return false, nil
 	}
-	// that leader has outdated voters, and must step down itself
+	// Don't follow a leader with outdated voters. It must step down.
 	if r.newestVoters().Mark().After(self.VoterSet().Mark()) {
 		return false, nil
 	}
-	if r.Compare(self) != awa.Diverged { // if the leader is ahead, only it can compare the digests
+	// If the leader's list is longer, only the leader can compare the digests, so ask it.
+	if r.Compare(self) != awa.Diverged {
 		if _, err := r.fetchOneChange(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
 			return false, nil
 		}
@@ -97,7 +100,8 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 			if !mayLeave || !r.hasPrefix(compared) {
 				return nil
 			}
-			if at >= compared.State && r.list.State() > at { // the other list may have the new changes too
+			// Our list has grown since the comparison, and the other list may have the new changes too.
+			if at >= compared.State && r.list.State() > at {
 				at, failed = r.commonPrefix(ctx, addr, to)
 			}
 			if failed == nil {
@@ -136,7 +140,8 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 func (r *Replica) hasPrefix(earlier awa.Position) bool {
 	digest, found, err := r.list.DigestAt(earlier.State)
 	if err != nil {
-		return true // the switch reports a list that can't be read
+		// Go on with the switch of lists, which then reports the read error.
+		return true
 	}
 	return found && digest == earlier.Digest
 }

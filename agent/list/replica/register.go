@@ -25,9 +25,11 @@ const (
 // registrar keeps this agent on the list.
 type registrar struct {
 	*Replica
-	rejoin, takeOver bool      // see Config; cleared once this agent is registered
-	silentAddr       string    // the address of the entry that this agent waits for
-	silentSince      time.Time // since when no agent has reached that entry's agent
+	// rejoin and takeOver start as Config.Rejoin and Config.TakeOver, and are cleared once this agent is registered.
+	rejoin, takeOver bool
+	// silentAddr is the address of the list entry that this agent wants to claim, while no agent gets an answer there.
+	silentAddr  string
+	silentSince time.Time // since when no agent has got an answer at silentAddr
 }
 
 // StayRegistered registers this agent with the host and port of Config.Node, and with its name unless
@@ -101,7 +103,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	return false, nil
 }
 
-// awaitList waits for a change of the list, but no longer than a pause.
+// awaitList waits until the node list changes, but no longer than pause.
 func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
 	if err := r.awaitState(ctx, r.list.State()+1, pause); errors.Is(err, awa.ErrStopping) {
 		return err
@@ -116,8 +118,9 @@ const (
 	elsewherePoll = 5 * time.Second
 )
 
-// watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
-// does not undo a manual address change, because the new address may be an alias of this server.
+// watchEntry keeps this agent's registration condition up to date. It returns when the agent may have to register
+// again: its entry was removed, it switched lists, or its outbound-only setting differs from the list. It does not undo
+// a manual address change, because the new address may be an alias of this server.
 func (r *registrar) watchEntry(ctx context.Context) error {
 	want := r.cfg.Node()
 	initial := ownList(r.list)
@@ -157,7 +160,8 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			lastPing = time.Now()
 		}
 		hasOverride := r.rejoin || r.takeOver
-		if hasOverride && !r.raft.HasUnappliedEdits() { // otherwise the entry may be removed already
+		// Keep the overrides while Raft has unapplied edits, because one of those may remove this agent's entry.
+		if hasOverride && !r.raft.HasUnappliedEdits() {
 			r.rejoin = false
 			r.takeOver = false
 		}
@@ -235,7 +239,8 @@ func (r *Replica) isUpToDate(ctx context.Context) bool {
 	if !slices.ContainsFunc(answers, isAhead) {
 		return true
 	}
-	r.awaitState(ctx, state+1, catchUpTimeout) // wait for one change only, because the reported state could be wrong
+	// Wait for one change only, because the other agent may have reported a wrong state.
+	r.awaitState(ctx, state+1, catchUpTimeout)
 	return r.list.State() == state
 }
 

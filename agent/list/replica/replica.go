@@ -37,9 +37,9 @@ type List interface {
 	Apply([]awa.Change) error
 	// Damaged returns the first file damage that a read has found.
 	Damaged() error
-	// SetEpoch records the highest epoch seen.
+	// SetEpoch stores the highest history epoch that this agent has seen on any agent of its cluster.
 	SetEpoch(epoch uint64) error
-	// Wait returns when the state is reached or ctx ends.
+	// Wait blocks until the list has the change with the id state, or until ctx ends.
 	Wait(ctx context.Context, state uint64) error
 }
 
@@ -49,21 +49,24 @@ type Peers interface {
 	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
 	// ClusterStatus returns an agent's view of the named nodes.
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
-	// Sync fails with awa.ErrDiverged if the remote list has another digest at that state.
+	// Sync returns up to limit changes that the agent at addr has after the position since. It fails with
+	// awa.ErrDiverged if that agent's list has another digest there.
 	Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
-	// Fetch is like Sync, but also works if the other agent has another cluster or history. So does NodesOf.
+	// Fetch returns up to limit changes after the position since, and NodesOf returns all nodes. Both work even if the
+	// agent at addr has another cluster or history.
 	Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
 	NodesOf(ctx context.Context, addr string) (awa.NodeSet, error)
 	Push(ctx context.Context, addr string, c awa.Change) error
 	Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error)
-	// DialRaft fails with awa.ErrOtherAgent unless the agent there has the uid.
+	// DialRaft opens a Raft stream to the agent at addr. It fails with awa.ErrOtherAgent unless that agent has the
+	// given uid.
 	DialRaft(ctx context.Context, addr, uid string) (net.Conn, error)
 }
 
-// Seen is how another agent looked in the last background sweeps.
+// Seen says whether another agent was reachable in the recent background sweeps, and for how long.
 type Seen struct {
 	Online bool
-	// OnlyOthersReach is set if it answers other agents but not this agent.
+	// OnlyOthersReach is set if the agent answers other agents, but not this one.
 	OnlyOthersReach bool
 	RTT             time.Duration // how long the agent's last answer took
 	For             time.Duration // how long the agent has been online, or not online
@@ -74,10 +77,10 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory. It has the files of conflicting changes, the leader periods, the marks of clone.go,
-	// and the Raft snapshots of older releases.
+	// Dir is the data directory. It has the files of conflicting changes, the leader periods, the marker files about
+	// clones, and the Raft snapshots of older releases.
 	Dir string
-	// Node returns this agent's node as configured. Only its host can change.
+	// Node returns this agent's node as configured. Only the host may differ between calls.
 	Node func() awa.Node
 	// AdoptHost is called with the listed host of a node that this agent takes over from an earlier agent, and may make
 	// Node return that host. KeepHost is called if this agent was just reached at its own node's listed host. It may
@@ -86,7 +89,8 @@ type Config struct {
 	KeepHost  func(ctx context.Context, listed awa.Node) bool
 	// Instance identifies this process in its ping answers.
 	Instance string
-	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.
+	// Seen returns whether a node was online in the recent sweeps, and for how long. ok is false if it has not been
+	// checked yet.
 	Seen func(awa.Node) (seen Seen, ok bool)
 	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.
 	WhyNoLeader func() string
@@ -128,8 +132,8 @@ func (t Timing) WithDefaults() Timing {
 // attemptTimeout returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
 func (t Timing) attemptTimeout() time.Duration { return t.EditTimeout / 3 }
 
-// Replica is one agent's part in the replication. It is safe for concurrent
-// use.
+// Replica keeps this agent's copy of the node list in sync with the other agents, and submits edits to the leader. It
+// is safe for concurrent use.
 type Replica struct {
 	cfg  Config
 	list List
@@ -139,12 +143,13 @@ type Replica struct {
 
 	started time.Time // when New was called
 
-	wakeManager   chan struct{} // capacity 1: check the voters now
-	wakeSync      chan struct{} // capacity 1: another agent is ahead
-	isVoteBlocked atomic.Bool   // another process has this agent's uid; see mustNotVote
-	hasCopyMark   atomic.Bool   // the data directory is marked as a copy; see clone.go
-	// voteLostAt and rolledBackAt are since when the conditions of takeLostVote and takeRolledBackVotes have been true.
-	// Only manageRaft uses them.
+	wakeManager chan struct{} // wakes manageRaft before its next tick
+	wakeSync    chan struct{} // wakes syncLoop when another agent has a longer list
+	// isVoteBlocked is set while this agent must not vote, because another process has its uid.
+	isVoteBlocked atomic.Bool
+	hasCopyMark   atomic.Bool // the data directory is known to be a copy of another agent's
+	// voteLostAt is since when the sole voter's vote has looked lost to a reinstall, and rolledBackAt is since when all
+	// voters have looked restored from old snapshots. Each is zero otherwise. Only manageRaft uses them.
 	voteLostAt, rolledBackAt time.Time
 
 	mu                    sync.Mutex
@@ -152,7 +157,7 @@ type Replica struct {
 	conflictCondition     awa.Condition // why this agent must switch to another list
 	registrationCondition awa.Condition // why this agent is not registered as configured
 	oldListCondition      awa.Condition // why this leader can't take a newer list
-	setAsideCondition     awa.Condition // the newest file of changes that were set aside
+	setAsideCondition     awa.Condition // reports the newest file of saved conflicting changes
 	// This agent has known a leader of its history from leaderKnownSince to leaderKnownUntil, ignoring short gaps for
 	// elections. New sets both to the current time.
 	leaderKnownSince, leaderKnownUntil time.Time
@@ -258,7 +263,8 @@ func (r *Replica) Describe(self *awa.Self) {
 	self.Led = uint64(r.leaderKnownFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
-		v.Since = v.Mark().Since // other agents would take 0 for an older release
+		// Always send a nonzero Since, because other agents take 0 as the sign of an older release.
+		v.Since = v.Mark().Since
 		if r.IsLeader() {
 			_, v.Term, _ = r.raft.Leader()
 		}

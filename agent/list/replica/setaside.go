@@ -16,7 +16,7 @@ const maxAgeToLog = time.Minute
 // savedFiles has the files of conflicting changes that noteSetAsideFiles found last.
 type savedFiles struct {
 	all   []backup.SavedFile
-	agent string // the name of this agent; "" before the first look
+	agent string // this agent's name at the last scan; "" before the first scan
 }
 
 // noteSetAsideFiles logs each new file of conflicting changes in the data directory. The newest file is reported as a

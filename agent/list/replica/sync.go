@@ -12,7 +12,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An agent that is not in Raft fetches missing changes as soon as it hears that another agent is ahead.
+// An agent whose list is not written by Raft fetches missing changes as soon as it hears that another agent has a
+// longer list.
 
 const (
 	// pageSize is how many changes are asked for, or read, at a time.
@@ -45,8 +46,8 @@ func (r *Replica) syncLoop(ctx context.Context) error {
 	}
 }
 
-// syncSources returns the addresses of agents that are ahead. The leader comes first, because no agent can
-// be ahead of it, or last if it is offline.
+// syncSources returns the addresses to fetch changes from: the agents with a longer list, and the leader. The leader
+// comes first, or last if it is offline. It returns nil if no agent is known to have a longer list.
 func (r *Replica) syncSources() (all []string) {
 	own := ownList(r.list)
 	leader := r.leaderAddr()
@@ -102,7 +103,7 @@ func (r *Replica) sync(ctx context.Context, addr string) bool {
 	if err == nil {
 		return r.list.State() > before || addr == r.leaderAddr()
 	}
-	// reconcile and the disk log these errors themselves
+	// A diverged list and a disk failure are logged elsewhere.
 	isLoggedElsewhere := errors.Is(err, awa.ErrDiverged) || r.raft.Disk.Failed(err)
 	if !isLoggedElsewhere && ctx.Err() == nil {
 		r.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)

@@ -34,8 +34,8 @@ const (
 	replacementTimeout = 5 * time.Second
 )
 
-// prepareVoters waits until the agent that e takes off the list has lost its vote, and the voters are
-// complete again. It fails if the remaining agents could not edit the list without a removed agent.
+// prepareVoters runs before the leader proposes the edit e. If e removes a voter or replaces an agent, it waits a few
+// seconds for the voters to be changed accordingly. It fails if a removed agent is still needed for a majority.
 func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	to := e.Node()
 	old, _ := r.list.Node(to.ID)
@@ -71,7 +71,7 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 		if !r.IsLeader() {
 			return true
 		}
-		// An even number is transitional and tolerates fewer failures.
+		// An even number of voters is only a step in a change, and tolerates fewer failures.
 		if r.isVoter(old.UID) || voters%2 == 0 {
 			return false
 		}
@@ -122,7 +122,8 @@ func (r *Replica) voterCandidates() map[string]consensus.Agent {
 	return r.describeAgents(r.list.Agents())
 }
 
-// describeAgents describes the agents of nodes, the voters, and the agents that a pending edit affects.
+// describeAgents returns what the choice of voters needs to know, by uid, about the agents of nodes, the current
+// voters, and the agents that a pending edit affects.
 func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 	all := map[string]consensus.Agent{}
 	now := time.Now()
