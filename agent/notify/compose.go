@@ -65,7 +65,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	st.incidents = s.incidentsAfter(changed)
 	m = newMessage(st, events, eventsOf(open))
 	m.MayBeCutOff = s.view.Partition.Exists()
-	m.More = d.leftOut
+	m.More = d.postponedChanges
 	m.Again = again
 	m.Repeat = awa.Seconds(s.options.repeat)
 	return m, changed, repeated
@@ -113,7 +113,7 @@ func (s situation) escalates(c change, incident string) bool {
 // lacks a message that another agent sent just before that agent went offline.
 func (s situation) wasWarning(c change) bool {
 	sent, tried := s.ledger.sent[c.subject], s.ledger.attempted[c.subject]
-	mayBeReplaced := sent.isAlarm() && s.alarmMayBeEnded(c)
+	mayBeReplaced := sent.isAlarm() && s.recoveryMayHaveBeenSent(c)
 	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || mayBeReplaced
 }
 
@@ -122,7 +122,7 @@ func (s situation) eventOf(c change) Event {
 	e := c.event
 	alarm := s.alarmOf(c.subject)
 	if e.Severity != awa.SeverityOK {
-		e = e.withWords(c.finding)
+		e = e.withHeadlineAndAdvice(c.finding)
 	}
 	endsMaintenance := alarm.state() == maintained && c.state == fine
 	if alarm.isAlarm() || endsMaintenance { // keep the address and labels by which receivers know the alarm
@@ -204,16 +204,16 @@ func (s situation) problemPeriod(o observation, alarm record) (from, to time.Tim
 		return time.Time{}, time.Time{}
 	case watched.hasGap:
 		return time.Time{}, watched.to
-	case watched.from.IsZero() && s.confirmsStart(o, alarm):
+	case watched.from.IsZero() && s.isStoredStartValid(o, alarm):
 		return time.UnixMilli(alarm.Began), watched.to
 	}
 	return watched.from, watched.to
 }
 
-// confirmsStart reports whether the start time stored in an alarm applies to the present problem, which began before
+// isStoredStartValid reports whether the start time stored in an alarm applies to the present problem, which began before
 // this process started. Package watch must remember the same start time, and no other agent may have sent an unknown
 // message since the alarm.
-func (s situation) confirmsStart(o observation, alarm record) bool {
+func (s situation) isStoredStartValid(o observation, alarm record) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worstFinding.Since).Abs() <= ledgerSyncTime
 	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm, s.now)
 }

@@ -99,7 +99,7 @@ func (s content) consequences(isOne bool) (lines []string) {
 	}
 	var results []endText
 	for _, f := range s.group(explained) {
-		results = append(results, endText{line: f.Headline(), subjects: subjectsOf(f)})
+		results = append(results, endText{line: f.Headline(), subjects: countSubjects(f)})
 	}
 	if len(results) > 0 {
 		lines = append(lines, "As a result: "+listEndings(results, openRoom*2/3)+".")
@@ -230,13 +230,13 @@ func (s content) details(f diagnosis.Finding) (lines []string) {
 // countProblems returns how many nodes or paths the findings are about in total.
 func countProblems(findings []diagnosis.Finding) (n int) {
 	for _, f := range findings {
-		n += subjectsOf(f)
+		n += countSubjects(f)
 	}
 	return n
 }
 
-// subjectsOf returns how many nodes or paths a merged finding is about, and at least 1.
-func subjectsOf(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Loss.Paths)) }
+// countSubjects returns how many nodes or paths a merged finding is about, and at least 1.
+func countSubjects(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Loss.Paths)) }
 
 // listFindings lists the findings that fit into about room bytes, and counts the problems of the rest.
 func listFindings(findings []diagnosis.Finding, room int) string {

@@ -63,11 +63,11 @@ const (
 // decision says whether to send a message to a channel now, and which changes it contains.
 type decision struct {
 	reason reason
-	// changes are the subjects to send, sorted. They all belong to one cluster name. leftOut counts the changes that
+	// changes are the subjects to send, sorted. They all belong to one cluster name. postponedChanges counts the changes that
 	// must wait for the next message.
-	changes []change
-	leftOut int
-	waiting map[subject]standbyWait
+	changes          []change
+	postponedChanges int
+	waiting          map[subject]standbyWait
 }
 
 func (d decision) mustSend() bool { return d.reason == hasChanged || d.reason == mustRemind }
@@ -91,7 +91,7 @@ func decide(s situation) decision {
 			d.waiting[key] = w
 		}
 	}
-	d.changes = s.withCrashes(s.withStragglers(s.dueChanges(changes, &d)))
+	d.changes = s.withCrashes(s.withStillSilentNodes(s.dueChanges(changes, &d)))
 	if len(d.changes) == 0 && !s.reminderIsDue() {
 		return d
 	}
@@ -103,7 +103,7 @@ func decide(s situation) decision {
 		d.reason = mustRemind
 	default:
 		d.reason = hasChanged
-		d.changes, d.leftOut = firstBatch(d.changes, s.view.ClusterName)
+		d.changes, d.postponedChanges = firstBatch(d.changes, s.view.ClusterName)
 	}
 	return d
 }
@@ -117,7 +117,7 @@ func (s situation) dueChanges(changes []change, d *decision) (dueChanges []chang
 	for _, c := range changes {
 		isDue := false
 		switch {
-		case !s.hasLasted(c):
+		case !s.hasLastedLongEnough(c):
 			d.reason = unconfirmed
 		case c.waitsForOtherRecoveries() && expectsMore:
 			d.reason = gathering
@@ -136,7 +136,7 @@ func (s situation) dueChanges(changes []change, d *decision) (dueChanges []chang
 	}
 	for _, c := range pending {
 		joinsAlarm := len(causes) > 0 && c.waitsForOtherRecoveries() && s.sendsWithoutWaiting(c)
-		if (joinsAlarm && s.hasLasted(c)) || s.joinsAlarm(c, causes) {
+		if (joinsAlarm && s.hasLastedLongEnough(c)) || s.joinsAlarm(c, causes) {
 			dueChanges = append(dueChanges, c)
 		}
 	}
@@ -167,7 +167,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	if c.hasOccurrence() {
 		isSame = !s.isUnsent(c)
 	}
-	c.maybeSent = tried || isSame || sent.replacedUnsentMessage || s.othersMayHaveSent(c)
+	c.maybeSent = tried || isSame || sent.replacedOtherMessage || s.othersMayHaveSent(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
@@ -185,7 +185,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case s.team.sendsOnlyOwnAlarms && !s.wasLastSender(key):
 		return c, false
 	case isOpen:
-		return c, !isSame || s.alarmMayBeEnded(c)
+		return c, !isSame || s.recoveryMayHaveBeenSent(c)
 	case !s.isRouted(c):
 		return c, false
 	case c.state.isProblem():
@@ -264,19 +264,20 @@ func (s situation) lostSenderMayHaveAlarmed(c change) bool {
 	if !c.state.isProblem() {
 		until = c.stateStreak.since.Add(ledgerSyncTime)
 	}
-	return c.problemStreak.sweeps > 0 && s.isUnrecorded(c) && s.team.senderLeftBetween(c.problemStreak.since, until, c.Name)
+	return c.problemStreak.sweeps > 0 && s.problemIsNewerThanRecord(c) &&
+		s.team.senderLeftBetween(c.problemStreak.since, until, c.Name)
 }
 
-// alarmMayBeEnded reports whether another agent may have sent the recovery of the subject's open alarm, and gone
+// recoveryMayHaveBeenSent reports whether another agent may have sent the recovery of the subject's open alarm, and gone
 // offline before this agent learned of that. The present problem then needs a new alarm.
-func (s situation) alarmMayBeEnded(c change) bool {
+func (s situation) recoveryMayHaveBeenSent(c change) bool {
 	learnedBy := c.problemStreak.since.Add(ledgerSyncTime)
-	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
+	return c.state.isProblem() && s.problemIsNewerThanRecord(c) && s.team.mayHaveSent(s.ledger.sent[c.subject], learnedBy)
 }
 
-// isUnrecorded reports whether the subject's latest problem began after this agent last updated the subject's ledger
-// record.
-func (s situation) isUnrecorded(c change) bool {
+// problemIsNewerThanRecord reports whether the subject's latest problem began after this agent last updated the
+// subject's ledger record.
+func (s situation) problemIsNewerThanRecord(c change) bool {
 	return s.ledger.sent[c.subject].learnedAt.Before(c.problemStreak.since)
 }
 
@@ -288,7 +289,7 @@ func (s situation) isWorthSending(c change) bool {
 		return c.state == flapping
 	}
 	isRecent := s.now.Sub(c.stateStreak.since) < relapseWithin
-	return isRecent && (s.mayHaveOpenAlarm(c) || (c.hasPlannedReturn && s.isUnrecorded(c)))
+	return isRecent && (s.mayHaveOpenAlarm(c) || (c.hasPlannedReturn && s.problemIsNewerThanRecord(c)))
 }
 
 // mayHaveOpenAlarm reports whether an agent that has since gone offline may have sent an alarm for a problem that is

@@ -303,7 +303,7 @@ func TestFlapping_hidesNoDeath(t *testing.T) {
 	c.state = raised // any other state of the same severity
 	c.finding.Changes = 6
 	c.findingSpan.from = s.now.Add(-3 * time.Minute)
-	if !s.hasLasted(c) {
+	if !s.hasLastedLongEnough(c) {
 		t.Error("the new outage is not sent")
 	}
 }

@@ -20,8 +20,8 @@ const (
 	// maxDeputies is how many other agents one attempt asks to deliver a message. The next attempt continues with the
 	// following agents.
 	maxDeputies = 5
-	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
-	askWithin = delivery.MaxSend + 3*time.Second
+	// deputyTimeout is how long an agent may take to send a message for this one, including the wait for the service.
+	deputyTimeout = delivery.MaxSend + 3*time.Second
 	// slowFailure is the time after which a failed request is assumed to have waited for the service.
 	slowFailure = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
@@ -39,7 +39,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 	for range min(maxDeputies, len(online)) {
 		n := online[int(d.nextDeputy.Load())%len(online)]
 		began := time.Now()
-		asking, cancel := context.WithTimeout(ctx, askWithin)
+		asking, cancel := context.WithTimeout(ctx, deputyTimeout)
 		err := d.agent.Ask(asking, n.Addr(), notice)
 		cancel()
 		if err == nil {

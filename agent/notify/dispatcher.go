@@ -72,8 +72,8 @@ type Channel struct {
 	IsScript bool
 }
 
-// releasedKey returns the storage key under which older releases kept the channel's open problems.
-func (c Channel) releasedKey() string {
+// oldReleaseStorageKey returns the storage key under which older releases kept the channel's open problems.
+func (c Channel) oldReleaseStorageKey() string {
 	if c.IsScript {
 		return ""
 	}
@@ -114,7 +114,7 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 	for _, c := range channels {
 		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.ID, c.releasedKey(), d.agent, d.latest)
+			n = newNotifier(c.ID, c.oldReleaseStorageKey(), d.agent, d.latest)
 		}
 		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, noDeputies: c.IsScript})
 		notifiers = append(notifiers, n)

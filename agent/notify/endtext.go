@@ -107,7 +107,7 @@ func (s content) endings() []endText {
 		byKind[kind] = append(byKind[kind], e)
 	}
 	return slices.Concat(s.crashEndings(byKind[asCrash]), s.recoveries(byKind[asRecovery], asRecovery),
-		s.recoveries(byKind[asPastProblem], asPastProblem), nodesEndings(byKind[asNodeState]))
+		s.recoveries(byKind[asPastProblem], asPastProblem), nodeStateTexts(byKind[asNodeState]))
 }
 
 // recoveries groups ended problems by cause, and returns one sentence for each group. kind is asRecovery or
@@ -124,7 +124,7 @@ func (s content) recoveries(ends []end, kind endKind) (all []endText) {
 		if kind == asPastProblem {
 			text = f.PastHeadline(lasted.common(f))
 		}
-		all = append(all, endText{headline: text, line: text, subjects: subjectsOf(f)})
+		all = append(all, endText{headline: text, line: text, subjects: countSubjects(f)})
 	}
 	return all
 }
@@ -152,9 +152,9 @@ func (d durations) common(group diagnosis.Finding) time.Duration {
 	return (shortest + longest) / 2
 }
 
-// nodeWords returns the phrase that follows a node's name to tell its new state, such as "is online", in singular and
+// nodeStatePhrases returns the phrase that follows a node's name to tell its new state, such as "is online", in singular and
 // plural.
-func (e end) nodeWords() [2]string {
+func (e end) nodeStatePhrases() [2]string {
 	switch {
 	case e.event.Kind == awa.EventMaintenance:
 		return [2]string{"is under maintenance", "are under maintenance"}
@@ -166,12 +166,12 @@ func (e end) nodeWords() [2]string {
 	return [2]string{"is online", "are online"}
 }
 
-// nodesEndings returns sentences that only name the new state of nodes, such as "db1 is online". Nodes with the same
+// nodeStateTexts returns sentences that only name the new state of nodes, such as "db1 is online". Nodes with the same
 // state share a sentence.
-func nodesEndings(ends []end) (all []endText) {
+func nodeStateTexts(ends []end) (all []endText) {
 	names := map[[2]string][]string{}
 	for _, e := range ends {
-		names[e.nodeWords()] = append(names[e.nodeWords()], cmp.Or(e.maintainedNode, e.event.Node))
+		names[e.nodeStatePhrases()] = append(names[e.nodeStatePhrases()], cmp.Or(e.maintainedNode, e.event.Node))
 	}
 	for _, said := range slices.SortedFunc(maps.Keys(names), func(a, b [2]string) int { return cmp.Compare(a[0], b[0]) }) {
 		var group diagnosis.Finding

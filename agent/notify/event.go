@@ -64,14 +64,14 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 		e.Away = 0
 		e.Why = f.Why()
 	}
-	e.At = inMilliseconds(e.At)
+	e.At = truncateToMillisUTC(e.At)
 	e.Cause = string(f.Cause)
 	e.Detail = f.Why()
 	return e
 }
 
-// withWords adds the headline and the advice of a finding.
-func (e Event) withWords(f diagnosis.Finding) Event {
+// withHeadlineAndAdvice adds the headline and the advice of a finding.
+func (e Event) withHeadlineAndAdvice(f diagnosis.Finding) Event {
 	advice := f.Advice()
 	e.Headline = f.Headline()
 	e.Advice = advice.String()
@@ -94,7 +94,7 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	}
 	last.NodeID = n.Node.ID
 	last.Node = n.Node.Name
-	last.At = inMilliseconds(last.At)
+	last.At = truncateToMillisUTC(last.At)
 	e := Event{Event: last, Host: n.Node.Host, Labels: n.Node.Labels, Severity: awa.SeverityOK}
 	if n.Node.Port != 0 && n.Node.Kind().UsesPort() {
 		e.Port = new(n.Node.Port)
@@ -104,7 +104,7 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 
 // maintenanceEvent returns the event that closes the alarm of e because its node is now under maintenance.
 func maintenanceEvent(e Event, at time.Time) Event {
-	e.Event = awa.Event{At: inMilliseconds(at), Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
+	e.Event = awa.Event{At: truncateToMillisUTC(at), Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 	e.Severity = awa.SeverityOK
 	return e
 }
@@ -113,7 +113,7 @@ func maintenanceEvent(e Event, at time.Time) Event {
 // latest event of package watch about the subject's node.
 func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
 	e := Event{Severity: awa.SeverityOK, Peer: key.Peer,
-		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.Node, Code: key.Code, Node: key.Name}}
+		Event: awa.Event{At: truncateToMillisUTC(since), Kind: awa.EventRemoved, NodeID: key.Node, Code: key.Code, Node: key.Name}}
 	n := v.Node(key.Name)
 	switch {
 	case diagnosis.IsRemovedCheck(n, key.Code):
@@ -136,5 +136,5 @@ func (v *view) hasNodeID(id uint64) bool {
 	return found
 }
 
-// inMilliseconds returns t in UTC, truncated to milliseconds.
-func inMilliseconds(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+// truncateToMillisUTC returns t in UTC, truncated to milliseconds.
+func truncateToMillisUTC(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }

@@ -53,27 +53,27 @@ func (s content) parts(t Target) []textPart {
 func (s content) incidentParts(resolved bool) (parts []textPart) {
 	ids, alarms := s.alarmsByIncident()
 	for _, id := range ids {
-		parts = append(parts, s.openingPart(id, alarms[id]))
+		parts = append(parts, s.incidentOpeningText(id, alarms[id]))
 	}
 	slices.SortStableFunc(parts, func(a, b textPart) int { return diagnosis.CompareSeverity(b.text.Severity, a.text.Severity) })
 	if !resolved {
 		return parts
 	}
 	for _, id := range s.incidents.ended {
-		parts = append(parts, s.closingPart(id, s.ends))
+		parts = append(parts, s.incidentClosingText(id, s.ends))
 	}
 	for _, e := range s.ends {
 		id := incidentOf(s.status.Cluster, record{Event: e.event, Cluster: s.status.ClusterName}.subject())
 		if !s.incidents.isOpen[id] && !slices.Contains(s.incidents.ended, id) {
-			parts = append(parts, s.closingPart(id, []end{e}))
+			parts = append(parts, s.incidentClosingText(id, []end{e}))
 		}
 	}
 	return parts
 }
 
-// warnedAfter returns the ids of the incidents whose last text may have been a warning, after an attempt to send this
-// content.
-func (s content) warnedAfter(wasDelivered bool) map[string]bool {
+// warnedIncidentsAfter returns the ids of the incidents whose last text may have been a warning, after an attempt to
+// send this content.
+func (s content) warnedIncidentsAfter(wasDelivered bool) map[string]bool {
 	warned := map[string]bool{}
 	maps.Copy(warned, s.warnedIncidents)
 	for _, p := range s.incidentParts(true) {
@@ -103,9 +103,9 @@ func (s content) alarmsByIncident() (ids []string, alarms map[string][]diagnosis
 	return ids, alarms
 }
 
-// openingPart returns the text that opens the incident id, or repeats it if it is open. alarms are the problems in that
-// incident.
-func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
+// incidentOpeningText returns the text that opens the incident id, or repeats it if it is open. alarms are the problems
+// in that incident.
+func (s content) incidentOpeningText(id string, alarms []diagnosis.Finding) textPart {
 	s.alarms = alarms
 	s.ends = nil
 	s.open = nil
@@ -121,9 +121,9 @@ func (s content) openingPart(id string, alarms []diagnosis.Finding) textPart {
 	return textPart{partID{id, text.Severity, alarms[0].Since.UnixMilli()}, text}
 }
 
-// closingPart returns the text that closes an incident. If none of the ends would be told to people, it uses a generic
-// title, because the incident must be closed anyway.
-func (s content) closingPart(id string, ends []end) textPart {
+// incidentClosingText returns the text that closes an incident. If none of the ends would be told to people, it uses a
+// generic title, because the incident must be closed anyway.
+func (s content) incidentClosingText(id string, ends []end) textPart {
 	s.alarms = nil
 	s.ends = ends
 	s.open = nil

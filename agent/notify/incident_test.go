@@ -42,7 +42,7 @@ func TestLedger_repeatKeepsIncident(t *testing.T) {
 func TestLedger_overtakenAttemptIsSentAgain(t *testing.T) {
 	attempt := told("n1", 1, awa.SeverityCritical, "")
 	l := ledger{}.withAttempted([]record{attempt}).withSent([]record{told("n2", 2, awa.SeverityWarning, "")}, start)
-	if !l.sent[attempt.subject()].replacedUnsentMessage {
+	if !l.sent[attempt.subject()].replacedOtherMessage {
 		t.Error("the attempt of n1 may have arrived, and the ledger has forgotten that")
 	}
 }

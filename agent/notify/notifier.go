@@ -39,12 +39,12 @@ type notifier struct {
 
 	queued atomic.Bool // a call of send is waiting for the running call to end
 
-	// running is a lock that send holds. It guards the fields from here to mu.
-	running         chan struct{}
-	waiting         map[subject]standbyWait
-	warnedIncidents map[string]bool // see situation.warnedIncidents
-	mergedDigests   map[string]bool // the digests of other agents' ledgers that were merged
-	reach           reachCheck
+	// sendLock is a lock that send holds. It guards the fields from here to mu.
+	sendLock             chan struct{}
+	waiting              map[subject]standbyWait
+	warnedIncidents      map[string]bool // see situation.warnedIncidents
+	mergedDigests        map[string]bool // the digests of other agents' ledgers that were merged
+	receiverReachability reachCheck
 	// isLedgerConfirmed is set once another agent with the channel has had the same ledger as this process, so that no
 	// message from before this agent's start is missing.
 	isLedgerConfirmed bool
@@ -83,10 +83,10 @@ type reachCheck struct {
 	reached time.Time
 }
 
-// newNotifier returns the notifier of a channel. Call configure before send. releasedKey is the storage key under which
-// older releases kept the channel's open problems.
+// newNotifier returns the notifier of a channel. Call configure before send. oldReleaseStorageKey is the storage key
+// under which older releases kept the channel's open problems.
 func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
-	n := &notifier{id: id, agent: agent, latest: latest, running: make(chan struct{}, 1)}
+	n := &notifier{id: id, agent: agent, latest: latest, sendLock: make(chan struct{}, 1)}
 	if err := n.loadLedger(releasedKey); err != nil {
 		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
@@ -169,8 +169,8 @@ func (n *notifier) send(ctx context.Context) {
 	if alreadyQueued {
 		return
 	}
-	n.running <- struct{}{}
-	defer func() { <-n.running }()
+	n.sendLock <- struct{}{}
+	defer func() { <-n.sendLock }()
 	n.queued.Store(false)
 	if ctx.Err() != nil || !n.isUsable() {
 		return
@@ -205,21 +205,21 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
 	case !v.Partition.Exists():
-		if n.reach != (reachCheck{}) { // the partition explains the channel's errors, so clear them
-			n.noteIdle(upToDate)
+		if n.receiverReachability != (reachCheck{}) { // the partition explains the channel's errors, so clear them
+			n.clearFailureIfIdle(upToDate)
 		}
-		n.reach = reachCheck{}
-	case n.reach.reached.IsZero():
+		n.receiverReachability = reachCheck{}
+	case n.receiverReachability.reached.IsZero():
 		began := n.agent.Clock()
 		err := n.receiver().Reach(ctx)
 		switch {
-		case err == nil && (n.reach.err != nil || n.agent.Clock().Sub(began) > lateConnection):
+		case err == nil && (n.receiverReachability.err != nil || n.agent.Clock().Sub(began) > lateConnection):
 			// The network has just returned. Delay messages, because the silent nodes may be about to answer again too.
-			n.reach = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())}
+			n.receiverReachability = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())}
 		case err == nil:
-			n.reach = reachCheck{reached: n.agent.Clock()}
-		case n.reach.err == nil:
-			n.reach = reachCheck{began: began, err: err}
+			n.receiverReachability = reachCheck{reached: n.agent.Clock()}
+		case n.receiverReachability.err == nil:
+			n.receiverReachability = reachCheck{began: began, err: err}
 		}
 	}
 }
@@ -229,14 +229,14 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
 	// If the receiver can't be reached, the attempt fails without sending anything, so the age of the view doesn't
 	// matter.
-	unreached := s.view.Partition.Exists() && n.reach.err != nil
+	unreached := s.view.Partition.Exists() && n.receiverReachability.err != nil
 	if !unreached && !n.isViewCurrent(s.view, s.now) {
 		return false
 	}
 	d := decide(s)
 	n.waiting = d.waiting
 	if !d.mustSend() {
-		n.noteIdle(d.reason)
+		n.clearFailureIfIdle(d.reason)
 		return false
 	}
 	m, changed, repeated := s.compose(d)
@@ -244,13 +244,13 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	n.beginAttempt(changed)
 	// Clear the sending state last, so that other agents always see either the attempt under way or the updated ledger.
 	defer n.setSending(time.Time{})
-	began := n.reach.began
-	err := n.reach.err
+	began := n.receiverReachability.began
+	err := n.receiverReachability.err
 	if !unreached {
 		began = s.now
 		err = n.receiver().Deliver(ctx, m)
 	}
-	n.warnedIncidents = m.content.warnedAfter(err == nil)
+	n.warnedIncidents = m.content.warnedIncidentsAfter(err == nil)
 	if ctx.Err() != nil {
 		return false // the attempt is stored, so it is made again after the restart
 	}
@@ -305,7 +305,7 @@ func (n *notifier) reopenMaybeRepeated() {
 // isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
 // have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep.
 func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
-	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
+	wasReached := !n.receiverReachability.reached.IsZero() && n.receiverReachability.reached.Before(v.SweptAt)
 	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
 }
 
@@ -328,9 +328,9 @@ func (n *notifier) situation() situation {
 	}
 }
 
-// noteIdle clears the channel's error and backoff if this agent has nothing left to send, for example because another
-// agent has sent it.
-func (n *notifier) noteIdle(why reason) {
+// clearFailureIfIdle clears the channel's error and backoff if this agent has nothing left to send, for example because
+// another agent has sent it.
+func (n *notifier) clearFailureIfIdle(why reason) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	leftToOthers := why == othersFirst && len(n.ledger.attempted) == 0
@@ -394,31 +394,31 @@ type Memory interface {
 	SaveNotified(key string, b []byte) error
 }
 
-// ledgerKey is the prefix of the storage key of a channel's ledger. The channel's id follows it.
-const ledgerKey = "ledger "
+// ledgerKeyPrefix is the prefix of the storage key of a channel's ledger. The channel's id follows it.
+const ledgerKeyPrefix = "ledger "
 
 const (
 	// maxFetches is how many other agents' ledgers this agent fetches after a sweep. A few are enough, because each
 	// ledger includes what its agent has fetched.
 	maxFetches = 3
-	// fetchWithin is the timeout for fetching another agent's ledger, during which messages wait.
-	fetchWithin = 2 * time.Second
+	// ledgerFetchTimeout is the timeout for fetching another agent's ledger, during which messages wait.
+	ledgerFetchTimeout = 2 * time.Second
 )
 
-// loadLedger reads the channel's stored ledger. If an older release has stored open problems under releasedKey, it
+// loadLedger reads the channel's stored ledger. If an older release has stored open problems under oldReleaseStorageKey, it
 // converts them instead, and empties that key so that they are converted only once.
 func (n *notifier) loadLedger(releasedKey string) error {
 	store := n.agent.Store
 	released, err := store.Notified(releasedKey)
 	if err == nil && len(released) > len("[]\n") {
-		n.ledger, err = decodeReleased(released)
+		n.ledger, err = decodeOldReleaseLedger(released)
 		if err == nil {
-			storeErr := store.SaveNotified(ledgerKey+n.id, n.ledger.encode())
+			storeErr := store.SaveNotified(ledgerKeyPrefix+n.id, n.ledger.encode())
 			emptyErr := store.SaveNotified(releasedKey, []byte("[]\n"))
 			return errors.Join(storeErr, emptyErr)
 		}
 	}
-	stored, ledgerErr := store.Notified(ledgerKey + n.id)
+	stored, ledgerErr := store.Notified(ledgerKeyPrefix + n.id)
 	if ledgerErr == nil && len(stored) > 0 {
 		n.ledger, ledgerErr = decodeLedger(stored)
 	}
@@ -433,7 +433,7 @@ func (n *notifier) updateLedger(change func(ledger) ledger) {
 	n.ledger = l
 	n.digest = digest
 	n.mu.Unlock()
-	if err := n.agent.Store.SaveNotified(ledgerKey+n.id, l.encode()); err != nil {
+	if err := n.agent.Store.SaveNotified(ledgerKeyPrefix+n.id, l.encode()); err != nil {
 		n.agent.Log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}
 }
@@ -457,7 +457,7 @@ func (n *notifier) fetchLedgers(ctx context.Context) {
 	own, _, _ := n.status()
 	merged := map[string]bool{"": true, own.Sent: true}
 	fetches := 0
-	for _, m := range slices.Concat(s.team.ahead, slices.Collect(maps.Values(s.team.mates))) {
+	for _, m := range slices.Concat(s.team.earlierInTurn, slices.Collect(maps.Values(s.team.mates))) {
 		digest := m.channel.Sent
 		if !n.isLedgerConfirmed && digest == own.Sent && m.answered() && m.hasCaughtUp() {
 			n.isLedgerConfirmed = true
@@ -479,7 +479,7 @@ func (n *notifier) fetchLedgers(ctx context.Context) {
 
 // fetchLedger merges a teammate's ledger, and reports whether it could.
 func (n *notifier) fetchLedger(ctx context.Context, from teammate) bool {
-	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	ctx, cancel := context.WithTimeout(ctx, ledgerFetchTimeout)
 	defer cancel()
 	b, err := n.agent.Fetch(ctx, from.status.Node.Addr(), n.id)
 	var theirs ledger

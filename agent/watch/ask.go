@@ -67,9 +67,9 @@ func (t *task) isReached() bool {
 
 // inquiry asks other agents for their opinions on a group of nodes that share one deadline.
 type inquiry struct {
-	s         *sweep
-	questions []question
-	isHurried bool
+	s               *sweep
+	questions       []question
+	hasShortTimeout bool
 	// deadline is when a nearby agent must have replied. A distant agent gets more time, as far as the sweep's deadline
 	// allows.
 	deadline        time.Time
@@ -82,10 +82,10 @@ type inquiry struct {
 // only briefly for get hurriedFor. Wait for s.inquiries to get the results.
 func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, hurriedFor time.Duration) {
 	patient := &inquiry{s: s}
-	hurried := &inquiry{s: s, isHurried: true, deadline: time.Now().Add(hurriedFor)}
+	hurried := &inquiry{s: s, hasShortTimeout: true, deadline: time.Now().Add(hurriedFor)}
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	s.forgetChoices()
+	s.clearPeerChoices()
 	for t := range s.eachTask {
 		if !t.needsOpinions() {
 			continue
@@ -93,7 +93,7 @@ func (s *sweep) ask(choose func(*task) []*awa.Node, ends func(*task) time.Time, 
 		q := question{t, t.enqueue(choose(t))}
 		switch {
 		case len(q.queue) == 0:
-		case t.isHurried:
+		case t.hasShortTimeout:
 			hurried.questions = append(hurried.questions, q)
 		default:
 			patient.questions = append(patient.questions, q)
@@ -234,7 +234,7 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 func (q *inquiry) budget(r *request) (wait, within time.Duration) {
 	travel := verdict.SetUpTrips * r.agentRTT
 	ends := q.deadline
-	if !q.isHurried {
+	if !q.hasShortTimeout {
 		ends = ends.Add(travel + r.nodesTravelTime)
 	}
 	wait = time.Until(q.s.scope.capByDeadline(ends))
@@ -279,11 +279,11 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			e = verdict.OfOpinion(r.agent.Name, *o)
 			e.Began, e.Ended = missing.Began, missing.Ended
 			s.addSkew(&e)
-			s.doubtOpinion(t, &e, within)
+			s.markIfOpinionRushed(t, &e, within)
 			t.inquiryState.noteOpinion(o, &e, now)
 			s.addWitnessReports(t)
-		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || s.isFirstSearch(t) {
-			s.doubtOmission(t, &e)
+		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || s.awaitsFirstVerdict(t) {
+			s.markMissingOpinion(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)
 		// The agent may have been too far away for this request. Let the sweep's next round of questions ask it again.

@@ -103,7 +103,7 @@ func TestWitness_goodbyeStartsSearch(t *testing.T) {
 	s := newStage()
 	s.reachedBy("n3")
 	s.agent("n3").node.Goodbye = &awa.Goodbye{Reason: awa.StopReboot}
-	if !s.needsSearch(s.device) {
+	if !s.mustAskAllSpares(s.device) {
 		t.Error("n1 still relies on n3")
 	}
 }

@@ -48,7 +48,7 @@ func (m *Monitor) catchUp(s *sweep) (changed []uint64, lag diagnosis.Lag) {
 		if t := s.taskOf(n.ID); t != nil {
 			t.isStale = true
 		}
-		if s.isShare() && len(changed) == extraPings { // the next sweep pings the other changed nodes
+		if s.pingsOnlyOwnShare() && len(changed) == extraPings { // the next sweep pings the other changed nodes
 			break
 		}
 	}

@@ -33,11 +33,11 @@ const (
 func (m *Monitor) SweepShared(state uint64, within time.Duration) Result {
 	within = m.roundTimeLimit(within)
 	if within > 0 {
-		if result, ok := m.joinSweep(fmt.Sprint(state), within, scope{}, m.timedCheckSlots); ok {
+		if result, ok := m.joinOrStartSweep(fmt.Sprint(state), within, scope{}, m.timedCheckSlots); ok {
 			return result
 		}
 	}
-	result, _ := m.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	result, _ := m.joinOrStartSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
 	return result
 }
 
@@ -55,7 +55,7 @@ func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration)
 	}
 	key := fmt.Sprint(state, " only ", names)
 	sc := scope{isPart: true, names: names, ids: m.witnessesOf(names), otherStatuses: last.sample}
-	result, ok := m.joinSweep(key, within, sc, m.namedCheckSlots)
+	result, ok := m.joinOrStartSweep(key, within, sc, m.namedCheckSlots)
 	if !ok {
 		sc.isCheck = true
 		sc.deadline = began
@@ -73,7 +73,7 @@ func (m *Monitor) SweepNamed(state uint64, names []string, within time.Duration)
 	for _, st := range last.sample {
 		sc.ids = append(sc.ids, st.Node.ID)
 	}
-	if again, ok := m.joinSweep(key+" and others", m.roundTimeLimit(left), sc, m.namedCheckSlots); ok {
+	if again, ok := m.joinOrStartSweep(key+" and others", m.roundTimeLimit(left), sc, m.namedCheckSlots); ok {
 		return again
 	}
 	return result
@@ -130,9 +130,10 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 	return sample
 }
 
-// joinSweep returns the result of the running sweep with this key and time limit, or starts such a sweep. A new sweep
+// joinOrStartSweep returns the result of the running sweep with this key and time limit, or starts such a sweep. A new sweep
 // needs a free slot in the semaphore slots. ok is false if all slots are taken.
-func (m *Monitor) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
+func (m *Monitor) joinOrStartSweep(key string, within time.Duration, sc scope,
+	slots chan struct{}) (result Result, ok bool) {
 	v, _, _ := m.runningChecks.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
 		select {
 		case slots <- struct{}{}:

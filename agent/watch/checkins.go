@@ -40,10 +40,10 @@ type checkInLog struct {
 type checkIn struct {
 	self *awa.Self
 	at   time.Time
-	// copyAt is when another server with the sender's uid or name last checked in.
-	copyAt     time.Time
-	hasStopped bool // the sender has said goodbye since this check-in
-	gotGoodbye bool // the sender has received this agent's goodbye
+	// duplicateSeenAt is when another server with the sender's uid or name last checked in.
+	duplicateSeenAt time.Time
+	hasStopped      bool // the sender has said goodbye since this check-in
+	gotGoodbye      bool // the sender has received this agent's goodbye
 }
 
 // CheckIn records the check-in of an outbound-only agent, and blocks until the next check-in is due. If this agent is
@@ -76,11 +76,11 @@ func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 	isSameProcess := c.self != nil && c.self.Instance == self.Instance
 	switch {
 	case isCopy && c.self != nil:
-		c.copyAt = time.Now()
+		c.duplicateSeenAt = time.Now()
 	case isCopy, !isSameProcess && c.isActive():
 		return
 	default:
-		c = checkIn{self: self, at: time.Now(), copyAt: c.copyAt, hasStopped: isSameProcess && c.hasStopped}
+		c = checkIn{self: self, at: time.Now(), duplicateSeenAt: c.duplicateSeenAt, hasStopped: isSameProcess && c.hasStopped}
 	}
 	l.last[self.UID] = c
 }
@@ -96,7 +96,7 @@ func (l *checkInLog) noteNamesake(uid string, node *awa.Node) {
 		return
 	}
 	if own := l.last[node.UID]; own.at.After(previous.at) {
-		own.copyAt = time.Now()
+		own.duplicateSeenAt = time.Now()
 		l.last[node.UID] = own
 	}
 }
@@ -104,7 +104,7 @@ func (l *checkInLog) noteNamesake(uid string, node *awa.Node) {
 // answer returns the ping answer that the check-in carried. If a duplicate of the sender is running, it adds the health
 // code awa.Duplicate, because no agent can ask an outbound-only duplicate directly.
 func (c checkIn) answer() *awa.Self {
-	if time.Since(c.copyAt) > verdict.CheckInLasts {
+	if time.Since(c.duplicateSeenAt) > verdict.CheckInLasts {
 		return c.self
 	}
 	self := *c.self

@@ -77,7 +77,7 @@ func (s *sweep) runOutboundOnly() {
 	for t := range s.eachTask {
 		switch {
 		case t.IsSelf, t.isSkipped:
-		case t.Own.IsAnswer(), t.answer() != nil:
+		case t.Own.IsAnswer(), t.agentAnswer() != nil:
 			t.node.OnlyWitness = ""
 		case contact != nil || lost == nil:
 			s.adoptContactVerdict(t, theirs[t.entry.ID])
@@ -109,7 +109,7 @@ func (s *sweep) bestContact() *awa.Node {
 	defer s.m.mu.Unlock()
 	var best peer
 	for t := range s.eachTask {
-		self := t.answer()
+		self := t.agentAnswer()
 		if s.isPeer(self) && (best.self == nil || len(self.NotOnline()) < len(best.self.NotOnline())) {
 			best = peer{t.entry, self}
 		}
@@ -168,7 +168,7 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 func (s *sweep) isContactStale(status awa.ClusterStatus, contact *awa.Node) bool {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	self := s.taskOf(contact.ID).answer() // the contact's clock may differ from this agent's
+	self := s.taskOf(contact.ID).agentAnswer() // the contact's clock may differ from this agent's
 	longest := 3 * max(s.m.cfg.Watch, awa.DefaultWatch)
 	return self != nil && len(status.Nodes) > 0 && time.UnixMilli(self.TimeMS).Sub(status.SweptAt) > longest
 }
@@ -189,7 +189,7 @@ func (s *sweep) adoptContactVerdict(t *task, theirs *verdict.Evidence) {
 	case last.Rule == verdict.Believed && s.m.timing.IsFresh(s.began.Sub(decidedAt)):
 		t.Belief = last.Basis
 	default:
-		t.doubtUnconfirmed()
+		t.markFailureInconclusive()
 	}
 }
 

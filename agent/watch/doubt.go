@@ -29,9 +29,9 @@ var (
 		Symptom: awa.CauseNoAnswer, Error: "no answer yet"}
 )
 
-// doubtWait marks a ping's silence as inconclusive if the ping had too little time: its connection was still being set
-// up, or its timeout was shortened below what the node's distance needs. The caller holds m.mu.
-func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
+// markIfWaitTooShort marks a ping's silence as inconclusive if the ping had too little time: its connection was still
+// being set up, or its timeout was shortened below what the node's distance needs. The caller holds m.mu.
+func (s *sweep) markIfWaitTooShort(t *task, e *verdict.Evidence, a attempt) {
 	if a.wasProgressing {
 		e.Doubt = verdict.ShortWait
 	}
@@ -45,7 +45,7 @@ func (s *sweep) doubtWait(t *task, e *verdict.Evidence, a attempt) {
 		// The node's distance is unknown, so require a wait that is longer than any round trip.
 		enough = s.m.cfg.PingTimeout * 3 / 4
 	}
-	if t.isHurried || waited < enough {
+	if t.hasShortTimeout || waited < enough {
 		e.Doubt = verdict.ShortWait
 	}
 	if waited <= roundTrip { // no answer could have arrived
@@ -61,63 +61,63 @@ func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verd
 	switch {
 	case errors.Is(err, awa.ErrShortage):
 		return verdict.Shortage
-	case isTooFar, q.isHurried, r.agent == q.s.ownEntry:
+	case isTooFar, q.hasShortTimeout, r.agent == q.s.ownEntry:
 		return verdict.ShortWait
 	}
 	return verdict.NoDoubt
 }
 
-// doubtOmission flags an asked agent's missing opinion as caused by a lack of time, which postpones an offline verdict.
+// markMissingOpinion flags an asked agent's missing opinion as caused by a lack of time, which postpones an offline verdict.
 // It does so if that agent may be the only one that reaches a node without an agent, or if it was the last to get an
 // outbound-only node's check-ins. The caller holds m.mu.
-func (s *sweep) doubtOmission(t *task, e *verdict.Evidence) {
+func (s *sweep) markMissingOpinion(t *task, e *verdict.Evidence) {
 	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
 	if awaitsCheckIn || (!t.AcceptsPings && !s.hasWitness(t)) {
 		e.Doubt = verdict.ShortWait
 	}
 }
 
-// doubtReport flags other agents' reports that they can't reach the task's node as unconfirmed, unless isBelieved is
-// set.
-func (t *task) doubtReport(isBelieved bool) {
+// markReportUnlessBelieved flags other agents' reports that they can't reach the task's node as unconfirmed, unless
+// isBelieved is set.
+func (t *task) markReportUnlessBelieved(isBelieved bool) {
 	if !isBelieved {
 		t.Report.Doubt = verdict.Unconfirmed
 	}
 }
 
-// doubtUnconfirmed flags this outbound-only agent's failed ping of the task's node as inconclusive. Call it if the
+// markFailureInconclusive flags this outbound-only agent's failed ping of the task's node as inconclusive. Call it if the
 // agent's contact has given no verdict on the node in time.
-func (t *task) doubtUnconfirmed() {
+func (t *task) markFailureInconclusive() {
 	if t.Own.IsFailure() {
 		t.Own = new(*t.Own)
 		t.Own.Doubt = verdict.ShortWait
 	}
 }
 
-// doubtOpinion marks another agent's report of silence as inconclusive if within, the time that the agent had for its
+// markIfOpinionRushed marks another agent's report of silence as inconclusive if within, the time that the agent had for its
 // ping, was too short for the node's distance. Older releases don't take the distance into account themselves.
-func (s *sweep) doubtOpinion(t *task, e *verdict.Evidence, within time.Duration) {
+func (s *sweep) markIfOpinionRushed(t *task, e *verdict.Evidence, within time.Duration) {
 	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTimeout(t) {
 		return
 	}
 	last := t.node.evidence.Witness()
 	isTooFar := last != nil && last.By == e.By &&
 		within < min(s.minConclusiveWait(t.maxRoundTrips()*last.RTT), s.m.cfg.PingTimeout)
-	if t.isHurried || isTooFar {
+	if t.hasShortTimeout || isTooFar {
 		e.Doubt = verdict.ShortWait
 	}
 }
 
-// doubtLoss flags the unanswered ping e as inconclusive if packet loss can explain it. The caller holds m.mu.
-func (s *sweep) doubtLoss(t *task, e *verdict.Evidence) {
+// markIfPacketLoss flags the unanswered ping e as inconclusive if packet loss can explain it. The caller holds m.mu.
+func (s *sweep) markIfPacketLoss(t *task, e *verdict.Evidence) {
 	if t.node.evidence.Excuses(e) && t.node.Goodbye == nil && s.showsLoss(t) {
 		e.Doubt = verdict.Loss
 	}
 }
 
-// doubtLossWithoutOpinions blames packet loss for a node's silence if the node is known to lose this agent's pings, and
+// markLossIfOpinionsLost blames packet loss for a node's silence if the node is known to lose this agent's pings, and
 // the opinions of the other watchers got lost too. The caller holds m.mu.
-func (t *task) doubtLossWithoutOpinions() {
+func (t *task) markLossIfOpinionsLost() {
 	lacksOpinions := len(t.Opinions) > 0 && !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain)
 	if t.node.losesPings && lacksOpinions && t.Own.MayBeLoss() && t.node.evidence.Answer() != nil {
 		t.Own = new(*t.Own)
@@ -131,30 +131,30 @@ func (s *sweep) showsLoss(t *task) bool {
 		return t.node.losesPings
 	}
 	theirs := t.node.evidence.Answer().Self.Loss
-	isMeasured := losesFrom(theirs, s.self.Name) || losesFrom(s.self.Loss, t.entry.Name)
+	isMeasured := losesPacketsFrom(theirs, s.self.Name) || losesPacketsFrom(s.self.Loss, t.entry.Name)
 	return isMeasured || t.node.evidence.AnswersLate()
 }
 
-// losesFrom reports whether a node's measurements, loss, show packet loss on its own link or on the path from the named
-// agent. loss may be nil.
-func losesFrom(loss *awa.Loss, agent string) bool {
+// losesPacketsFrom reports whether a node's measurements, loss, show packet loss on its own link or on the path from
+// the named agent. loss may be nil.
+func losesPacketsFrom(loss *awa.Loss, agent string) bool {
 	if loss == nil {
 		return false
 	}
 	return loss.Link != nil || slices.ContainsFunc(loss.Paths, func(p awa.LossyPath) bool { return p.From == agent })
 }
 
-// doubtLoad flags ping timeouts as inconclusive if an overload of this agent can explain them. It applies to a check
-// with a deadline, and to background sweeps of a long list that run during such a check. wasLate is set if this process
-// missed its timers.
-func (s *sweep) doubtLoad(wasLate bool) {
+// markOverloadTimeouts flags ping timeouts as inconclusive if an overload of this agent can explain them. It applies to
+// a check with a deadline, and to background sweeps of a long list that run during such a check. wasLate is set if this
+// process missed its timers.
+func (s *sweep) markOverloadTimeouts(wasLate bool) {
 	if len(s.tasks) <= firstPermits && !wasLate {
 		return
 	}
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	isCrowded := s.isOverloaded()
-	isBesideCheck := s.isShare() && (isCrowded || len(s.m.timedCheckSlots) > 0)
+	isBesideCheck := s.pingsOnlyOwnShare() && (isCrowded || len(s.m.timedCheckSlots) > 0)
 	if s.scope.deadline.IsZero() && !isBesideCheck {
 		return
 	}
@@ -197,7 +197,7 @@ func (s *sweep) isMassOutage() bool {
 		case t.IsSelf:
 		case t.Own.IsAnswer():
 			balance++
-		case t.timedOut() && !t.isHurried && t.node.Verdict != awa.Unreachable:
+		case t.timedOut() && !t.hasShortTimeout && t.node.Verdict != awa.Unreachable:
 			balance--
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// echoSilentAgents starts an ICMP echo request to the server of each agent that was silent. A reply shows that the
+// sendICMPToSilentAgents starts an ICMP echo request to the server of each agent that was silent. A reply shows that the
 // server is not off, but firewalled or hung. Wait for s.inquiries to get the results.
-func (s *sweep) echoSilentAgents() {
+func (s *sweep) sendICMPToSilentAgents() {
 	ping := s.m.cfg.Agentless[awa.KindPing]
 	for t := range s.eachTask {
 		if ping == nil || !t.AcceptsPings || !t.Own.IsMiss() || t.Own.Symptom != awa.CauseNoAnswer {
@@ -21,7 +21,7 @@ func (s *sweep) echoSilentAgents() {
 			continue
 		}
 		within := s.m.cfg.PingTimeout / 2
-		if t.isHurried {
+		if t.hasShortTimeout {
 			within = min(within, hurriedOpinionTimeout)
 		}
 		ctx, cancel := context.WithDeadline(s.ctx, s.scope.capByDeadline(time.Now().Add(within)))

@@ -43,7 +43,7 @@ func (p *ping) recordProbe(r probe.Result) {
 	if r.Err != nil && s.m.cfg.AwaitsLookup(t.entry.Host) { // the name has no address yet, so nothing was sent
 		r = probe.Result{Err: probe.ErrNotYet}
 	}
-	if r.InDoubt && !s.doubtsRefusal(t) {
+	if r.InDoubt && !s.mayExcuseRefusal(t) {
 		r = probe.Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}}
 	}
 	if t.kind == awa.KindPing {
@@ -60,10 +60,10 @@ func (p *ping) recordProbe(r probe.Result) {
 	p.record(&e, a)
 }
 
-// doubtsRefusal reports whether this agent may treat a port's first refused connection as a rate limit instead of a
+// mayExcuseRefusal reports whether this agent may treat a port's first refused connection as a rate limit instead of a
 // failure. Only an agent that has just reached the node may do so, because any other agent's last success can be from
 // before an outage.
-func (s *sweep) doubtsRefusal(t *task) bool {
+func (s *sweep) mayExcuseRefusal(t *task) bool {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	return s.isWitness(t) && s.m.timing.IsFresh(s.began.Sub(t.node.evidence.Own().Ended))
@@ -120,10 +120,10 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	isOwnDelay := !t.AcceptsPings || (e.IsAnswer() && took >= verdict.ResendDelay && s.m.cfg.Busy())
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	s.doubtWait(t, e, a)
+	s.markIfWaitTooShort(t, e, a)
 	decides := !s.scope.onlyObserves || !t.AcceptsPings
 	if decides {
-		s.doubtLoss(t, e)
+		s.markIfPacketLoss(t, e)
 	}
 	wasSilent := t.node.evidence.IsSilent()
 	t.node.evidence.Note(e, isOwnDelay)

@@ -12,9 +12,9 @@ import (
 // suspects is a queue of the nodes that other agents report as not online or as having a problem, which a check pings
 // first. It is safe for concurrent use.
 type suspects struct {
-	mu      sync.Mutex
-	named   map[uint64]bool
-	waiting []uint64 // the ids that next has not returned yet
+	mu         sync.Mutex
+	everQueued map[uint64]bool
+	waiting    []uint64 // the ids that next has not returned yet
 }
 
 // add queues the nodes that a ping answer lists as not online or as having a problem, unless they were queued before.
@@ -26,8 +26,8 @@ func (q *suspects) add(self *awa.Self) {
 	defer q.mu.Unlock()
 	for _, ids := range [][]uint64{self.NotOnline(), self.Ailing} {
 		for _, id := range ids {
-			if !q.named[id] {
-				q.named[id] = true
+			if !q.everQueued[id] {
+				q.everQueued[id] = true
 				q.waiting = append(q.waiting, id)
 			}
 		}
@@ -91,12 +91,12 @@ func (s *sweep) byUrgency(tasks []*task) []*task {
 	slices.SortFunc(others, func(a, b *task) int { return a.node.pingedAt().Compare(b.node.pingedAt()) })
 	unknown := sort.Search(len(others), func(i int) bool { return s.freshAnswer(others[i].node) != nil })
 	s.m.mu.Unlock()
-	return slices.Concat(urgent, s.coverFirst(others[:unknown]), others[unknown:])
+	return slices.Concat(urgent, s.coveringAgentsFirst(others[:unknown]), others[unknown:])
 }
 
-// coverFirst reorders tasks to start with a few agents whose background sweeps together ping all other nodes: about 700
-// of 10,000. Their answers list any node that is not online, and so are enough for a verdict on all nodes.
-func (s *sweep) coverFirst(tasks []*task) []*task {
+// coveringAgentsFirst reorders tasks to start with a few agents whose background sweeps together ping all other nodes:
+// about 700 of 10,000. Their answers list any node that is not online, and so are enough for a verdict on all nodes.
+func (s *sweep) coveringAgentsFirst(tasks []*task) []*task {
 	var first, rest []*task
 	planned := recentReports{settledState: s.self.State}
 	for _, t := range tasks {

@@ -25,7 +25,7 @@ type peer struct {
 	self  *awa.Self
 }
 
-func (p peer) misses(t *task) bool {
+func (p peer) reportsNotOnline(t *task) bool {
 	_, found := slices.BinarySearch(p.self.NotOnline(), t.entry.ID)
 	return found
 }
@@ -37,11 +37,11 @@ type peerChoices struct {
 	rosters map[rosterKey]*roster
 }
 
-func (s *sweep) forgetChoices() { s.choices = peerChoices{} }
+func (s *sweep) clearPeerChoices() { s.choices = peerChoices{} }
 
-// answer returns the ping answer of the node's agent in this sweep, or nil. If packet loss excuses the agent's silence,
+// agentAnswer returns the ping answer of the node's agent in this sweep, or nil. If packet loss excuses the agent's silence,
 // it returns the agent's previous answer.
-func (t *task) answer() *awa.Self {
+func (t *task) agentAnswer() *awa.Self {
 	switch {
 	case t.IsOutboundOnly: // an outbound-only agent can't be asked for opinions
 	case t.Own.IsAnswer():
@@ -61,7 +61,7 @@ func (s *sweep) isPeer(self *awa.Self) bool {
 // outside the sweep that answered earlier.
 func (s *sweep) eachPeer(yield func(peer) bool) {
 	for t := range s.eachTask {
-		if self := t.answer(); s.isPeer(self) && !yield(peer{t.entry, self}) {
+		if self := t.agentAnswer(); s.isPeer(self) && !yield(peer{t.entry, self}) {
 			return
 		}
 	}
@@ -105,8 +105,8 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
 	mayReuse := s.scope.background && len(peers) > 0
-	reachesIt := func(p peer) bool { return reportsAllProblems(p.self) && !p.misses(t) }
-	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.isShare() && slices.ContainsFunc(peers, reachesIt)
+	reachesIt := func(p peer) bool { return reportsAllProblems(p.self) && !p.reportsNotOnline(t) }
+	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.pingsOnlyOwnShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
 	if t.ReusesOpinions || (t.Report.IsFailure() && t.node.Verdict != awa.Unreachable) {
 		return nil
@@ -131,7 +131,7 @@ func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
 		return s.list.nodeNamed(last.By)
 	}
-	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.misses(t) }); i >= 0 {
+	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.reportsNotOnline(t) }); i >= 0 {
 		return peers[i].entry
 	}
 	if last, _ := t.node.evidence.Last(); last.Verdict != "" || len(s.list.pingableAgents) > awa.WatchAllMost {
@@ -157,7 +157,7 @@ func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 		return true
 	}
 	self, answers := s.lastAnswerOf(agent)
-	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.misses(t))
+	return !answers || (e.IsAnswer() && self != nil && peer{agent, self}.reportsNotOnline(t))
 }
 
 // lastAnswerOf returns an agent's last ping answer, or nil, and reports whether the agent answered in the latest sweep

@@ -45,7 +45,7 @@ func (s *sweep) startPing(t *task, hold time.Duration, release func(next time.Du
 	}
 	p.running.Add(1)
 	t.hasStarted = true
-	if t.isHurried {
+	if t.hasShortTimeout {
 		p.timeout = min(p.timeout, hurriedPingTimeout)
 	}
 	if !s.deadline.IsZero() {
@@ -87,7 +87,7 @@ func (p *ping) startAttempt() {
 	start := time.Now()
 	p.startedAttempts++
 	p.s.sendPing(p.ctx, p.t.entry, n > 0, func(self awa.Self, err error) {
-		p.endAttempt(n, p.awaitOvertime(start, self, err))
+		p.endAttempt(n, p.awaitSlowConnection(start, self, err))
 	})
 }
 
@@ -192,18 +192,18 @@ func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt 
 // slowAnswer is the answer time above which an agent is assumed to be far away.
 const slowAnswer = awa.DefaultPingTimeout / 2
 
-// awaitOvertime returns the result of an attempt to ping an agent. If the ping timed out while its new connection was
+// awaitSlowConnection returns the result of an attempt to ping an agent. If the ping timed out while its new connection was
 // making progress (awa.Overtime), it keeps waiting. Otherwise a distant agent would look offline whenever it needs a
 // new connection. It waits at most one ping timeout for each round trip, never beyond the sweep's deadline, and not for
 // a hurried node.
-func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt {
+func (p *ping) awaitSlowConnection(start time.Time, self awa.Self, err error) attempt {
 	pending, inOvertime := errors.AsType[awa.Overtime](err)
 	if !inOvertime {
 		return p.attemptResult(start, self, err)
 	}
 	full := p.began.Add(verdict.SetUpTrips * p.s.fullTimeout(p.t))
 	deadline := full
-	if p.t.isHurried {
+	if p.t.hasShortTimeout {
 		deadline = p.began.Add(p.timeout)
 	}
 	if ends := p.s.deadline; !ends.IsZero() && ends.Before(deadline) {

@@ -38,13 +38,13 @@ type task struct {
 	kind         awa.NodeKind
 	branchAgents []*awa.Node // the outbound-only agents that probe the node, or nil
 
-	isProbedHere bool // this agent pings the node itself
-	isSkipped    bool // the sweep doesn't check the node, and shows its last status
-	isHurried    bool // the sweep doesn't wait long for the node
-	inShare      bool // the node is in this agent's share of a long list
-	isStale      bool // the node's entry changed during the sweep, so the result is dropped
-	hasStarted   bool // the node's ping has started
-	wasBusy      bool // this process was still overloaded when the ping ended
+	isProbedHere    bool // this agent pings the node itself
+	isSkipped       bool // the sweep doesn't check the node, and shows its last status
+	hasShortTimeout bool // the sweep doesn't wait long for the node
+	inShare         bool // the node is in this agent's share of a long list
+	isStale         bool // the node's entry changed during the sweep, so the result is dropped
+	hasStarted      bool // the node's ping has started
+	wasBusy         bool // this process was still overloaded when the ping ended
 
 	endedAt      time.Time     // when the node's ping ended, by Config.Clock
 	inquiryState *inquiryState // nil until other agents are asked
@@ -97,22 +97,22 @@ func (s *sweep) plan() []*task {
 	s.m.listAge.note(s.self.State, s.m.cfg.Watch)
 	s.planSkips(slices.Contains(always, s.self.UID))
 	for t := range s.eachTask {
-		t.isHurried = s.shouldHurry(t, now)
+		t.hasShortTimeout = s.shouldUseShortTimeout(t, now)
 		t.isProbedHere = !t.isSkipped && s.isProber(t)
 		t.node.isProbedForBranch = t.isProbedHere && t.branchAgents != nil
 	}
-	if s.isShare() {
+	if s.pingsOnlyOwnShare() {
 		s.planShare(always)
 	}
 	if s.scope.isCheck && !s.scope.deadline.IsZero() && len(s.tasks) > firstPermits {
-		s.suspects = &suspects{named: map[uint64]bool{}}
+		s.suspects = &suspects{everQueued: map[uint64]bool{}}
 	}
 	return s.tasksWhere(func(t *task) bool { return t.isProbedHere })
 }
 
-// shouldHurry reports whether a check waits only briefly for a node, because it is known to be down or is under maintenance.
-// The background sweeps give it its full time.
-func (s *sweep) shouldHurry(t *task, now time.Time) bool {
+// shouldUseShortTimeout reports whether a check waits only briefly for a node, because it is known to be down or is
+// under maintenance. The background sweeps give it its full time.
+func (s *sweep) shouldUseShortTimeout(t *task, now time.Time) bool {
 	if !s.scope.isCheck || s.m.sweepDeadline.IsZero() || t.IsSelf {
 		return false
 	}
@@ -138,7 +138,7 @@ func (s *sweep) planSkips(isVoter bool) {
 	if !isVoter {
 		every = max(every, min(time.Duration(s.pingableCount)*skipTimePerAgent, maxSkipTime))
 	}
-	missed := missedByAny(m.lastResult.Nodes)
+	missed := reportedNotOnline(m.lastResult.Nodes)
 	for t := range s.eachTask {
 		last, decidedAt := t.node.evidence.Last()
 		isRecent := !t.AcceptsPings && s.began.Sub(decidedAt) < every-m.cfg.Watch
@@ -147,8 +147,8 @@ func (s *sweep) planSkips(isVoter bool) {
 	}
 }
 
-// missedByAny returns the ids of the nodes that any agent's ping answer in nodes lists as not online.
-func missedByAny(nodes []awa.NodeStatus) map[uint64]bool {
+// reportedNotOnline returns the ids of the nodes that any agent's ping answer in nodes lists as not online.
+func reportedNotOnline(nodes []awa.NodeStatus) map[uint64]bool {
 	missed := map[uint64]bool{}
 	for i := range nodes {
 		if self := nodes[i].Self; self != nil {

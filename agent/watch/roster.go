@@ -54,7 +54,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var released []*awa.Node
 	places := probe.Watchers
 	for agent := range s.eachAgent {
-		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSearched() {
+		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSparesToAsk() {
 			break // a check of one node must not read a long list
 		}
 		if !agent.HasLabels(from) {
@@ -214,7 +214,7 @@ func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 // chooseThirdWave returns the agents to ask after a node's watchers have failed to reach it: the agents that the
 // watchers name as reaching it, and the spares.
 func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
-	if t.AcceptsPings || t.isHurried || t.awaitsEchoResult() {
+	if t.AcceptsPings || t.hasShortTimeout || t.awaitsEchoResult() {
 		return nil
 	}
 	var more []*awa.Node
@@ -224,9 +224,9 @@ func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
 	if !slices.ContainsFunc(t.Opinions, (*verdict.Evidence).IsCertain) && s.scope.hasTime(s.m.cfg.PingTimeout/4) {
 		more = append(more, s.askableAgent(t, s.ownEntry.Name))
 	}
-	if s.needsSearch(t) {
+	if s.mustAskAllSpares(t) {
 		spares := s.rosterOf(t).spares
-		more = append(more, spares[:min(len(spares), s.maxSearched())]...)
+		more = append(more, spares[:min(len(spares), s.maxSparesToAsk())]...)
 	}
 	return s.chooseWatchers(t, more...)
 }

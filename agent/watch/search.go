@@ -31,8 +31,8 @@ const (
 	returnNoticedWithin = time.Minute
 )
 
-// maxSearched returns how many spare agents are asked to probe a node that its watchers don't reach.
-func (s *sweep) maxSearched() int {
+// maxSparesToAsk returns how many spare agents are asked to probe a node that its watchers don't reach.
+func (s *sweep) maxSparesToAsk() int {
 	if len(s.list.pingableAgents) > awa.WatchAllMost {
 		return maxSparesInLongList
 	}
@@ -55,15 +55,15 @@ func (t *task) wasUnreached() bool {
 	return t.node.evidence.IsDown() || last.Rule == verdict.WitnessAway
 }
 
-// needsSearch reports whether all spare agents must probe a node that its watchers don't reach, to find one that
+// mustAskAllSpares reports whether all spare agents must probe a node that its watchers don't reach, to find one that
 // reaches it. A restart of this agent doesn't repeat that for a node that was already offline.
-func (s *sweep) needsSearch(t *task) bool {
+func (s *sweep) mustAskAllSpares(t *task) bool {
 	return !s.hasWitness(t) && !t.wasUnreached() && !t.node.wasOfflineBeforeRestart()
 }
 
-// isFirstSearch reports whether a node without an agent was just added and has no verdict. Any agent that has not given
+// awaitsFirstVerdict reports whether a node without an agent was just added and has no verdict. Any agent that has not given
 // its opinion yet may then be the only one that reaches the node.
-func (s *sweep) isFirstSearch(t *task) bool {
+func (s *sweep) awaitsFirstVerdict(t *task) bool {
 	return t.kind != awa.KindAgent && t.node.Verdict == "" && s.began.Sub(t.node.trackedAt) < firstSearchLasts
 }
 
@@ -100,7 +100,8 @@ func (s *sweep) noteOnlyWitness(t *task, d verdict.Decision) {
 		if self, _ := s.lastAnswerOf(agent); agent.Name != witness && agent != s.ownEntry && self != nil {
 			others++
 			failsToo := func(e *verdict.Evidence) bool { return e.By == agent.Name && e.IsFailure() }
-			if (peer{agent, self}).misses(t) || (d.Verdict == awa.Unreachable && slices.ContainsFunc(t.Opinions, failsToo)) {
+			hasFailed := d.Verdict == awa.Unreachable && slices.ContainsFunc(t.Opinions, failsToo)
+			if hasFailed || (peer{agent, self}).reportsNotOnline(t) {
 				missing++
 			}
 		}

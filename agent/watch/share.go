@@ -32,8 +32,9 @@ const (
 	minConfirmations = 10
 )
 
-// isShare reports whether this is a background sweep of a long list, which pings only this agent's share of the nodes.
-func (s *sweep) isShare() bool {
+// pingsOnlyOwnShare reports whether this is a background sweep of a long list, which pings only this agent's share of
+// the nodes.
+func (s *sweep) pingsOnlyOwnShare() bool {
 	return s.scope.background && s.scope.isWhole() && s.pingableCount > awa.WatchAllMost && !s.list.isOutboundOnly
 }
 
@@ -65,10 +66,10 @@ func (s *sweep) planShare(always []string) {
 	}
 }
 
-// followReports sends the second round of pings in a background sweep of a long list: to the nodes that were not
+// pingReportedNodes sends the second round of pings in a background sweep of a long list: to the nodes that were not
 // online, and to those that the first round's answers report as not online or as having a problem. It then adds the
 // reports to the tasks as evidence.
-func (s *sweep) followReports(p *pulse) {
+func (s *sweep) pingReportedNodes(p *pulse) {
 	m := s.m
 	mayBeOwnFault := p.lateness() >= m.pauseThreshold() || s.shortage() != nil || s.ctx.Err() != nil
 	m.mu.Lock()
@@ -103,9 +104,9 @@ func (s *sweep) addReports() {
 	for i, r := range s.peerReports.byNode {
 		switch t := &s.tasks[i]; {
 		case !t.AcceptsPings:
-		case r.isMissed():
+		case r.isReportedNotOnline():
 			t.Report = &verdict.Evidence{Outcome: verdict.Failed, Reporters: r.reporters(), Began: s.began, Ended: now}
-			t.doubtReport(r.isCredible() && areConfirmed)
+			t.markReportUnlessBelieved(r.isCredible() && areConfirmed)
 		case s.peerReports.agents >= minAnswers && !s.isNewNode(t):
 			t.Report = fine
 		}
@@ -124,8 +125,8 @@ type report struct{ missedBy, secondhandBy, ailingBy int }
 // reporters returns the larger of the two counts of agents that report the node missing.
 func (r report) reporters() int { return max(r.missedBy, r.secondhandBy) }
 
-// isMissed reports whether any agent reports the node missing.
-func (r report) isMissed() bool { return r.reporters() > 0 }
+// isReportedNotOnline reports whether any agent reports the node missing.
+func (r report) isReportedNotOnline() bool { return r.reporters() > 0 }
 
 // isCredible reports whether enough agents report the node missing.
 func (r report) isCredible() bool { return r.reporters() >= minReporters }
@@ -211,7 +212,7 @@ func (s *sweep) extraTasks() []*task {
 			because(downOutsideShare)
 		case r.isCredible():
 			because(missedByMany)
-		case r.isMissed():
+		case r.isReportedNotOnline():
 			because(missedByOne)
 		case s.peerReports.agents < minAnswers, s.isNewNode(t):
 			because(tooFewReports)

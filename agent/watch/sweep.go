@@ -108,7 +108,7 @@ func (m *Monitor) collectEvidence(ctx context.Context, sc scope) *sweep {
 		isUnreached := func(t *task) bool { return !t.IsSelf && !t.isReached() && len(t.Opinions) > 0 }
 		hasMissed := func(t *task) bool { return (!t.IsSelf && t.Own.IsMiss()) || isUnreached(t) }
 		if !mustRepeat() || len(s.tasksWhere(hasMissed)) == 0 {
-			s.doubtLoad(p.lateness() >= m.pauseThreshold())
+			s.markOverloadTimeouts(p.lateness() >= m.pauseThreshold())
 			return s
 		}
 		m.cfg.Log.Info("the agent was paused during a check, repeating it", "late", p.lateness().Round(time.Millisecond))
@@ -135,8 +135,8 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	s.pingAll(pings)
 	slow := time.After(timeout)
 	s.agentPings.Wait()
-	if s.isShare() {
-		s.followReports(p)
+	if s.pingsOnlyOwnShare() {
+		s.pingReportedNodes(p)
 	}
 	s.inquiries.Go(s.awaitPings)
 	defer s.inquiries.Wait()
@@ -147,7 +147,7 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	if willBeRepeated() {
 		return
 	}
-	s.echoSilentAgents()
+	s.sendICMPToSilentAgents()
 	s.ask(s.chooseSecondWave, s.endOfSecondWave, hurriedOpinionTimeout)
 	s.inquiries.Wait()
 	if s.pingableCount < len(s.tasks) {

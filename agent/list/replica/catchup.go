@@ -49,7 +49,7 @@ func (r *Replica) noteList(l peerList, more func(*peer)) {
 		more(p)
 		before = p.list
 		p.list = l
-		r.heardNewer = r.heardNewer || newer
+		r.mayHaveNewerPeer = r.mayHaveNewerPeer || newer
 	})
 	changed := !l.sameHistory(before) || l.Position != before.Position || l.voters != before.voters
 	if newer && changed {
@@ -66,12 +66,12 @@ func (r *Replica) newerLists() []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.heardNewer {
+	if !r.mayHaveNewerPeer {
 		return nil
 	}
 	versions := r.peers.versions(func(version peerList) bool { return version.isNewerThan(own) })
 	newer := r.peers.lists(versions, time.Now())
-	r.heardNewer = len(newer) > 0
+	r.mayHaveNewerPeer = len(newer) > 0
 	return slices.DeleteFunc(newer, func(l peerList) bool {
 		if !l.sameHistory(own) {
 			return r.rejectedHistories[l.history]
@@ -80,10 +80,10 @@ func (r *Replica) newerLists() []peerList {
 	})
 }
 
-// foreignNewerLists returns the lists of other agents that are still newer than this leader's list after the leader has
+// newerListsAfterFlush returns the lists of other agents that are still newer than this leader's list after the leader has
 // applied its whole Raft log. It fails if this agent no longer leads. Lists that are reported during the call are left
 // to the next call.
-func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
+func (r *Replica) newerListsAfterFlush(ctx context.Context) ([]peerList, error) {
 	heard := r.newerLists()
 	if len(heard) == 0 {
 		return nil, nil
@@ -98,7 +98,7 @@ func (r *Replica) foreignNewerLists(ctx context.Context) ([]peerList, error) {
 // refuseIfOutdated returns an error that matches awa.ErrNoMajority while another agent has a newer list than this
 // leader.
 func (r *Replica) refuseIfOutdated(ctx context.Context) error {
-	news, err := r.foreignNewerLists(ctx)
+	news, err := r.newerListsAfterFlush(ctx)
 	if len(news) == 0 {
 		return err
 	}
@@ -117,7 +117,7 @@ func (r *Replica) learnVoters(ctx context.Context) error {
 		if l.voters.Sum == newest.Mark().Sum {
 			newest = newest.Merge(awa.VoterSet{Index: l.voters.Since, UIDs: newest.UIDs})
 		} else {
-			r.pingOwner(ctx, l)
+			r.pingAgentWithList(ctx, l)
 			newest = newest.Merge(r.newestVoters())
 		}
 		break
@@ -137,9 +137,9 @@ func (r *Replica) newestVoters() awa.VoterSet {
 	return r.peers.newestVoters(m.History, m.Voters)
 }
 
-// pingOwner pings the agent that has the list l, both at the address where it was last heard and at its listed address.
-// It records and returns the answer.
-func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) {
+// pingAgentWithList pings the agent that has the list l, both at the address where it was last heard and at its listed
+// address. It records and returns the answer.
+func (r *Replica) pingAgentWithList(ctx context.Context, l peerList) (pingResult, bool) {
 	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addrOf(l.uid), l.addr)}))
 	i := slices.IndexFunc(answers, func(a pingResult) bool { return a.UID == l.uid })
 	if i < 0 {
@@ -163,7 +163,7 @@ func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
 	if !r.IsLeader() {
 		return awa.Condition{}
 	}
-	news, err := r.foreignNewerLists(ctx)
+	news, err := r.newerListsAfterFlush(ctx)
 	if err != nil || len(news) == 0 {
 		return awa.Condition{}
 	}
@@ -175,7 +175,7 @@ func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
 
 // takeChanges fetches the changes that the list l has beyond this leader's list, and makes the voters adopt them.
 func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
-	from, answered := r.pingOwner(ctx, l)
+	from, answered := r.pingAgentWithList(ctx, l)
 	if !answered {
 		return errors.New("it does not answer")
 	}
@@ -194,7 +194,7 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	if err != nil || len(changes) == 0 {
 		return err
 	}
-	r.resetUnheardRound()
+	r.resetUnheardAgentsPing()
 	err = r.raft.Extend(ctx, own.Position, changes, max(from.LogIndex, from.VoterSet().Index))
 	// The local list changed meanwhile. The next catch-up compares the lists again.
 	if errors.Is(err, consensus.ErrListChanged) {
@@ -232,11 +232,11 @@ func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position
 // leader needed the network to be elected. A sole voter needs no network to be elected, so it pings them again before
 // later edits.
 
-// unheardRoundTTL is how long a sole voter waits before it again pings the agents that it has never heard from.
-const unheardRoundTTL = time.Second
+// unheardAgentsPingInterval is how long a sole voter waits before it again pings the agents that it has never heard from.
+const unheardAgentsPingInterval = time.Second
 
-// unheardRound records when this leader last pinged the agents that it has never heard from.
-type unheardRound struct {
+// unheardAgentsPing records when this leader last pinged the agents that it has never heard from.
+type unheardAgentsPing struct {
 	mu sync.Mutex // held while the pings are under way
 	// term is the Raft term in which the pings were sent, or 0 if they must be repeated.
 	term  uint64
@@ -244,30 +244,30 @@ type unheardRound struct {
 }
 
 // pingUnheardAgents pings the listed agents that this leader has never heard from, in case one of them has a newer
-// list. It does so once in each Raft term, or on a sole voter at most once per unheardRoundTTL. It takes as long as one
-// ping.
+// list. It does so once in each Raft term, or on a sole voter at most once per unheardAgentsPingInterval. It takes as
+// long as one ping.
 func (r *Replica) pingUnheardAgents(ctx context.Context) {
-	r.unheardRound.mu.Lock()
-	defer r.unheardRound.mu.Unlock()
+	r.lastUnheardAgentsPing.mu.Lock()
+	defer r.lastUnheardAgentsPing.mu.Unlock()
 	_, term, _ := r.raft.Leader()
-	expired := r.list.Meta().OnlyVoter() && time.Since(r.unheardRound.ended) >= unheardRoundTTL
-	if term == r.unheardRound.term && !expired {
+	expired := r.list.Meta().OnlyVoter() && time.Since(r.lastUnheardAgentsPing.ended) >= unheardAgentsPingInterval
+	if term == r.lastUnheardAgentsPing.term && !expired {
 		return
 	}
 	// Finish the pings even if this edit is canceled, because later edits won't repeat them.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPingTimeout)
 	defer cancel()
 	r.pingAll(ctx, r.unheardAddrs())
-	r.unheardRound.term = term
-	r.unheardRound.ended = time.Now()
+	r.lastUnheardAgentsPing.term = term
+	r.lastUnheardAgentsPing.ended = time.Now()
 }
 
-// resetUnheardRound makes the next pingUnheardAgents ping again, because the list may now have agents that were not
+// resetUnheardAgentsPing makes the next pingUnheardAgents ping again, because the list may now have agents that were not
 // pinged.
-func (r *Replica) resetUnheardRound() {
-	r.unheardRound.mu.Lock()
-	defer r.unheardRound.mu.Unlock()
-	r.unheardRound.term = 0
+func (r *Replica) resetUnheardAgentsPing() {
+	r.lastUnheardAgentsPing.mu.Lock()
+	defer r.lastUnheardAgentsPing.mu.Unlock()
+	r.lastUnheardAgentsPing.term = 0
 }
 
 // unheardAddrs returns the addresses of the listed agents that this process has not heard from. If it has heard from no

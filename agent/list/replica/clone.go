@@ -38,12 +38,14 @@ func (r *Replica) loadCopyMark() {
 func (r *Replica) updateCopyMark(results []probeResult) {
 	seen := tallyOf(results)
 	isAlone := len(r.list.Agents()) == 1
-	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && p.isFresh })
-	leadsHere := slices.ContainsFunc(results, func(p probeResult) bool { return p.reachedUs && (isAlone || !p.ownPing) })
+	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.listedAgentAnswered && p.isFresh })
+	leadsHere := slices.ContainsFunc(results, func(p probeResult) bool {
+		return p.thisProcessAnswered && (isAlone || !p.ownPing)
+	})
 	switch {
-	case anotherAnswers && seen.reachedUs == 0:
+	case anotherAnswers && seen.thisProcessAnswered == 0:
 		r.setCopyMark(true)
-	case leadsHere && seen.holderAnswered == 0:
+	case leadsHere && seen.listedAgentAnswered == 0:
 		r.setCopyMark(false)
 	}
 }

@@ -66,7 +66,7 @@ func (r *Replica) conflicts(l peerList) bool { return r.compareLists(l) != "" }
 // duplicates. Compare finds the list conflicts of listed agents.
 func (r *Replica) Conditions() []awa.Condition {
 	all := r.ownConditions()
-	for _, k := range r.callers() {
+	for _, k := range r.mismatchedCallers() {
 		all = append(all, k.condition)
 	}
 	for _, l := range r.otherLists(r.conflicts) {

@@ -82,7 +82,7 @@ func TestPrepareVoters_copiesNoList(t *testing.T) {
 	} {
 		e, err := awa.Edit{Action: action, Data: []byte(data)}.Parse()
 		testaid.NoError(t, err)
-		testaid.NoError(t, r.prepareVoters(e))
+		testaid.NoError(t, r.moveVoteBeforeEdit(e))
 		if list.copies > 0 {
 			t.Fatalf("%s copies the list", action)
 		}

@@ -23,7 +23,7 @@ type mismatchedCaller struct {
 	condition   awa.Condition // zero until verifyCaller has found a problem
 }
 
-func (r *Replica) callers() []mismatchedCaller {
+func (r *Replica) mismatchedCallers() []mismatchedCaller {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.peers.callers()
@@ -200,8 +200,8 @@ func (r *Replica) mustNotVote(ctx context.Context, timeout time.Duration) bool {
 	if !ok {
 		return false
 	}
-	results := r.probeHolder(ctx, entry, timeout)
+	results := r.probeListedAddress(ctx, entry, timeout)
 	r.updateCopyMark(results)
 	seen := tallyOf(results)
-	return r.IsCopy() || (seen.holderAnswered > 0 && seen.holderAnswered >= seen.reachedUs)
+	return r.IsCopy() || (seen.listedAgentAnswered > 0 && seen.listedAgentAnswered >= seen.thisProcessAnswered)
 }

@@ -45,7 +45,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 			return id, node, nil
 		case errors.Is(err, awa.ErrUnknownOutcome):
 			unknown = err
-		case isDecision(err):
+		case isRejectedByVoters(err):
 			return 0, awa.Node{}, err
 		case !isTransient(err) && unknown == nil: // no attempt can have made the edit
 			return 0, awa.Node{}, err
@@ -85,29 +85,29 @@ func (r *Replica) whyUndecided() string {
 func (r *Replica) editOnce(ctx, deadlineCtx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	switch {
 	case r.IsLeader():
-		return r.decide(ctx, e)
+		return r.proposeAsLeader(ctx, e)
 	case r.list.Meta().OnlyVoter() && !r.raft.Running() && !r.raft.Held():
 		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "the only voter is starting: try again")
 	}
 	return r.forward(deadlineCtx, e, hops)
 }
 
-// decide proposes an edit to the voters. This agent must be their leader.
-func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
+// proposeAsLeader proposes an edit to the voters. This agent must be their leader.
+func (r *Replica) proposeAsLeader(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
 	r.pingUnheardAgents(ctx)
 	if err := r.refuseIfOutdated(ctx); err != nil {
 		return 0, awa.Node{}, err
 	}
-	if err := r.prepareVoters(e); err != nil {
+	if err := r.moveVoteBeforeEdit(e); err != nil {
 		return 0, awa.Node{}, err
 	}
 	out, err := r.raft.Propose(ctx, e.Edit())
 	return out.Change.ID, out.Node, err
 }
 
-// isDecision reports whether err means that the voters have rejected an edit. That also settles earlier attempts with
-// the same idempotency key: if one had succeeded, its result would have been returned instead.
-func isDecision(err error) bool {
+// isRejectedByVoters reports whether err means that the voters have rejected an edit. That also settles earlier
+// attempts with the same idempotency key: if one had succeeded, its result would have been returned instead.
+func isRejectedByVoters(err error) bool {
 	return isAny(err, awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrUnknownNode, awa.ErrConflict, awa.ErrGap, awa.ErrKeyReused)
 }
 
@@ -116,9 +116,9 @@ func isTransient(err error) bool {
 	return isAny(err, awa.ErrNoMajority, awa.ErrStopping, awa.ErrStarting, awa.ErrNotJoined)
 }
 
-// isRefusal reports whether err means that an agent rejected the edit without submitting it. This
+// isRejectedBeforeSubmit reports whether err means that an agent rejected the edit without submitting it. This
 // proves nothing about other attempts.
-func isRefusal(err error) bool {
+func isRejectedBeforeSubmit(err error) bool {
 	return isAny(err, awa.ErrBadInput, awa.ErrForbidden, awa.ErrOtherCluster, awa.ErrOtherHistory, awa.ErrOtherAgent)
 }
 

@@ -20,10 +20,10 @@ const (
 	maxExpireRound = 10 * time.Minute
 )
 
-// expireLoop runs until ctx ends. While this agent leads, it removes expired temporary nodes, and ends the maintenance
-// of nodes that are back online. A new leader waits a full interval before its first removal, because the previous
-// leader may have just removed nodes.
-func (r *Replica) expireLoop(ctx context.Context) error {
+// expiryAndMaintenanceLoop runs until ctx ends. While this agent leads, it removes expired temporary nodes, and ends
+// the maintenance of nodes that are back online. A new leader waits a full interval before its first removal, because
+// the previous leader may have just removed nodes.
+func (r *Replica) expiryAndMaintenanceLoop(ctx context.Context) error {
 	began := time.Now()
 	lastRound := time.Now()
 	for {
@@ -40,7 +40,7 @@ func (r *Replica) expireLoop(ctx context.Context) error {
 			}
 			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, fields)
 		}
-		if time.Since(lastRound) >= expireRound(r.list.Nodes()) {
+		if time.Since(lastRound) >= expiryInterval(r.list.Nodes()) {
 			lastRound = time.Now()
 			for _, n := range r.expiredNodes(ctx) {
 				fields := map[string]any{"id": n.ID, "by": awa.ByExpiry}
@@ -50,8 +50,8 @@ func (r *Replica) expireLoop(ctx context.Context) error {
 	}
 }
 
-// expireRound returns the time between two rounds of removing expired temporary nodes.
-func expireRound(nodes []awa.Node) time.Duration {
+// expiryInterval returns the time between two rounds of removing expired temporary nodes.
+func expiryInterval(nodes []awa.Node) time.Duration {
 	round := maxExpireRound
 	for _, n := range nodes {
 		if expiry := n.Expiry(); expiry > 0 {
@@ -91,7 +91,7 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 func (r *Replica) majorityConfirmsExpiry(ctx context.Context, n awa.Node) bool {
 	asked, gone := 1, 1 // both counts start with this agent
 	for _, s := range r.probeFromOthers(ctx, n) {
-		if s.holderAnswered {
+		if s.listedAgentAnswered {
 			return false
 		}
 		asked++

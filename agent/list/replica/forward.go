@@ -20,7 +20,7 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 	leader := r.Leader()
 	var failed error = consensus.ErrNotLeader
 	for _, addr := range r.forwardTargets(hops) {
-		if ctx.Err() != nil || r.isReplaced(leader) {
+		if ctx.Err() != nil || r.isLeaderReplaced(leader) {
 			break
 		}
 		attempt, cancel := context.WithTimeout(ctx, r.cfg.Timing.attemptTimeout())
@@ -41,7 +41,7 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 			r.updatePeer(addr, func(p *peer) { p.list = theirs })
 			r.syncIfBehind(theirs)
 			return id, node, nil
-		case isDecision(err):
+		case isRejectedByVoters(err):
 			return 0, awa.Node{}, err
 		}
 		failed = errorAfterAttempt(failed, err)
@@ -49,8 +49,8 @@ func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint
 	return 0, awa.Node{}, failed
 }
 
-// isReplaced reports whether this agent now knows a leader other than the one whose uid is leader.
-func (r *Replica) isReplaced(leader string) bool {
+// isLeaderReplaced reports whether this agent now knows a leader other than the one whose uid is leader.
+func (r *Replica) isLeaderReplaced(leader string) bool {
 	current := r.Leader()
 	return current != leader && current != ""
 }
@@ -58,7 +58,7 @@ func (r *Replica) isReplaced(leader string) bool {
 // awaitOtherLeader returns when ctx ends, or when leader has been replaced by an agent that is not at addr.
 func (r *Replica) awaitOtherLeader(ctx context.Context, leader, addr string) {
 	for backoff.Wait(ctx, leaderPoll) == nil {
-		if r.isReplaced(leader) && r.leaderAddr() != addr {
+		if r.isLeaderReplaced(leader) && r.leaderAddr() != addr {
 			return
 		}
 	}
@@ -75,9 +75,9 @@ func errorAfterAttempt(before, failed error) error {
 		return consensus.UnknownOutcome(failed) // the edit was sent, but no reply arrived
 	case unreached, isTransient(failed):
 		return before
-	case isRefusal(failed) && errors.Is(before, awa.ErrUnknownOutcome):
+	case isRejectedBeforeSubmit(failed) && errors.Is(before, awa.ErrUnknownOutcome):
 		return before
-	case isRefusal(failed):
+	case isRejectedBeforeSubmit(failed):
 		return failed
 	}
 	return consensus.UnknownOutcome(failed) // the other agent failed, or its reply had no id

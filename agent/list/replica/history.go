@@ -43,10 +43,10 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 				return false, err
 			}
 		}
-		if asked[l.history] || !r.mayFollow(l) {
+		if asked[l.history] || !r.mayHaveToSwitchTo(l) {
 			continue
 		}
-		self, answered := r.pingHistory(ctx, l)
+		self, answered := r.pingAgentOfHistory(ctx, l)
 		if answered && r.isStillFetching(self) {
 			continue
 		}
@@ -77,10 +77,10 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 	return false, nil
 }
 
-// mayFollow reports whether this agent might have to switch to the list l. That is possible if l has a later history,
-// if l has an earlier history and ours may rest on a wrong assumption, or if l is of another cluster and this agent is
-// alone on its list.
-func (r *Replica) mayFollow(l peerList) bool {
+// mayHaveToSwitchTo reports whether this agent might have to switch to the list l. That is possible if l has a later
+// history, if l has an earlier history and ours may rest on a wrong assumption, or if l is of another cluster and this
+// agent is alone on its list.
+func (r *Replica) mayHaveToSwitchTo(l peerList) bool {
 	own := ownList(r.list)
 	if l.cluster != own.cluster {
 		return l.cluster != "" && r.isAlone()
@@ -91,9 +91,9 @@ func (r *Replica) mayFollow(l peerList) bool {
 	return isLater || earlierMayWin
 }
 
-// pingHistory pings the agent that reported l, a list of another history. It returns false if the agent doesn't answer,
-// has left that history, or runs the first release, which sends no digest.
-func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) {
+// pingAgentOfHistory pings the agent that reported l, a list of another history. It returns false if the agent doesn't
+// answer, has left that history, or runs the first release, which sends no digest.
+func (r *Replica) pingAgentOfHistory(ctx context.Context, l peerList) (awa.Self, bool) {
 	if l.addr == "" {
 		return awa.Self{}, false
 	}

@@ -29,10 +29,10 @@ const (
 
 // probeResult says which process, if any, answered one agent's ping to the address of a list entry.
 type probeResult struct {
-	ownPing        bool // the result is from this agent's own ping
-	holderAnswered bool // the entry's agent answered, and is not this process
-	isFresh        bool // the entry's agent answered during this probe, not earlier
-	reachedUs      bool // this process answered at the address
+	ownPing             bool // the result is from this agent's own ping
+	listedAgentAnswered bool // the entry's agent answered, and is not this process
+	isFresh             bool // the entry's agent answered during this probe, not earlier
+	thisProcessAnswered bool // this process answered at the address
 	// unidentified is set if the asked agent only knows that other agents reached some process at the address. That
 	// process may be this one.
 	unidentified bool
@@ -43,15 +43,15 @@ type probeResult struct {
 }
 
 // probeTally counts probe results by who answered at the address.
-type probeTally struct{ holderAnswered, reachedUs, unidentified int }
+type probeTally struct{ listedAgentAnswered, thisProcessAnswered, unidentified int }
 
 func tallyOf(results []probeResult) (t probeTally) {
 	for _, p := range results {
 		switch {
-		case p.holderAnswered:
-			t.holderAnswered++
-		case p.reachedUs:
-			t.reachedUs++
+		case p.listedAgentAnswered:
+			t.listedAgentAnswered++
+		case p.thisProcessAnswered:
+			t.thisProcessAnswered++
 		case p.unidentified:
 			t.unidentified++
 		}
@@ -82,9 +82,9 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 	r.updateCopyMark(results)
 	seen := tallyOf(results)
 	switch {
-	case seen.holderAnswered > 0, r.IsCopy():
+	case seen.listedAgentAnswered > 0, r.IsCopy():
 		return r.ownCopyCondition(entry)
-	case seen.reachedUs > 0:
+	case seen.thisProcessAnswered > 0:
 		return awa.Condition{}
 	case seen.unidentified == 0 && r.majorityConfirmsSilence(results, r.cfg.Timing.MoveAfter):
 		return awa.Condition{}
@@ -96,18 +96,18 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 // Condition.
 func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
-	mostReachUs := 2*seen.reachedUs > len(results)
+	mostReachUs := 2*seen.thisProcessAnswered > len(results)
 	addedByHand := entry.UID == ""
-	occupantUnknown := seen.unidentified > 0 && seen.reachedUs == 0
+	occupantUnknown := seen.unidentified > 0 && seen.thisProcessAnswered == 0
 	addedForUs := addedByHand && !occupantUnknown
 	// A sole voter that is not on the list got its list from a restore.
 	restored := r.list.Meta().OnlyVoter()
-	if slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && p.isFresh }) {
+	if slices.ContainsFunc(results, func(p probeResult) bool { return p.listedAgentAnswered && p.isFresh }) {
 		r.noteNamesake(entry)
 	}
 	hasLeft := slices.ContainsFunc(results, func(p probeResult) bool { return p.hasLeft })
 	switch {
-	case seen.holderAnswered > 0:
+	case seen.listedAgentAnswered > 0:
 		return duplicateNameCondition(entry, r.cfg.Node().Addr())
 	case mostReachUs, addedForUs, restored:
 		return awa.Condition{}
@@ -132,14 +132,14 @@ func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Durati
 	return 2*missing > len(results)
 }
 
-// probeHolder finds out which process answers at a list entry's address. timeout limits each round of requests. Just
+// probeListedAddress finds out which process answers at a list entry's address. timeout limits each round of requests. Just
 // after this agent's start, other agents may still report this server's previous process, so it asks them again once
 // those results have expired.
-func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
+func (r *Replica) probeListedAddress(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	expired := r.started.Add(maxSightingAge)
 	mayBeStale := time.Now().Before(expired)
 	results := r.probeOnce(ctx, entry, timeout)
-	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.holderAnswered && !p.ownPing })
+	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.listedAgentAnswered && !p.ownPing })
 	if !mayBeStale || !seenByOthers {
 		return results
 	}
@@ -156,7 +156,7 @@ func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, timeout time.Du
 	go func() { others <- r.probeFromOthersWithin(ctx, entry, timeout) }()
 	own := r.probeFromHere(ctx, entry, timeout)
 	results := <-others
-	if len(results) > 0 && !own.holderAnswered {
+	if len(results) > 0 && !own.listedAgentAnswered {
 		return results
 	}
 	return []probeResult{own}
@@ -170,7 +170,8 @@ func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout tim
 	if who == nobody {
 		who, _ = r.whoAnswers(ctx, entry)
 	}
-	return probeResult{ownPing: true, reachedUs: who == thisProcess, holderAnswered: who == listedAgent, isFresh: true}
+	return probeResult{ownPing: true, isFresh: true, thisProcessAnswered: who == thisProcess,
+		listedAgentAnswered: who == listedAgent}
 }
 
 // probeFromOthers asks a few other agents, preferably online ones, to ping the agent of an entry. If an asked agent
@@ -246,20 +247,20 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	otherAgentAnswers := n.Self != nil && n.Self.UID != entry.UID
 	switch {
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
-		p.reachedUs = true
+		p.thisProcessAnswered = true
 	case n.Verdict == awa.Online && entry.IsOutboundOnly():
 		// An older report may be from this server's previous process.
-		p.holderAnswered = n.Age+statusTimeout < time.Since(r.started)
-		p.isFresh = p.holderAnswered
-		p.unidentified = !p.holderAnswered
+		p.listedAgentAnswered = n.Age+statusTimeout < time.Since(r.started)
+		p.isFresh = p.listedAgentAnswered
+		p.unidentified = !p.listedAgentAnswered
 	case n.Verdict == awa.Online:
-		p.holderAnswered = true
+		p.listedAgentAnswered = true
 		p.isFresh = n.Self != nil && n.Age == 0 && !n.Background
 	// The asked agent has a newer list, so other agents may have reached this agent at a newly registered address.
 	case witnessed && st.State > r.list.State():
 		return probeResult{}, false
 	case witnessed && !mayBeThisProcess:
-		p.holderAnswered = true
+		p.listedAgentAnswered = true
 	case witnessed:
 		p.unidentified = true
 	case n.Verdict == awa.Unreachable:

@@ -51,7 +51,7 @@ func TestClaimBlocked(t *testing.T) {
 
 // tryClaim returns what keeps the agent from taking an entry now.
 func (r *registrar) tryClaim(t *testing.T, entry awa.Node) awa.Condition {
-	return r.claimBlocked(entry, r.probeHolder(t.Context(), entry, statusTimeout))
+	return r.claimBlocked(entry, r.probeListedAddress(t.Context(), entry, statusTimeout))
 }
 
 // If no other agent answers, the agent's own pings decide. A server that has run beside the holder never takes its node,

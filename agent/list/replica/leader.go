@@ -103,9 +103,9 @@ func (r *Replica) leaderKnownFor() time.Duration {
 	return time.Since(r.leaderKnownSince)
 }
 
-// handOverWhenCut transfers the leadership if this leader can't reach a voter that other agents reach,
+// handOverIfVoterUnreachable transfers the leadership if this leader can't reach a voter that other agents reach,
 // because that voter would get no edits. The new leader must reach more voters.
-func (r *Replica) handOverWhenCut(ctx context.Context) {
+func (r *Replica) handOverIfVoterUnreachable(ctx context.Context) {
 	if !r.IsLeader() {
 		return
 	}

@@ -50,7 +50,7 @@ func TestLab_VoterJustBack(t *testing.T) {
 		leader.mu.Lock()
 		leader.seen[back.uid] = sighting{since: time.Now()}
 		leader.mu.Unlock()
-		leader.handOverWhenCut(l.t.Context())
+		leader.handOverIfVoterUnreachable(l.t.Context())
 		time.Sleep(10 * time.Second) // simulated
 		if !leader.IsLeader() {
 			t.Error("the leader has handed over, though it reaches all voters")

@@ -153,7 +153,7 @@ func (r *Replica) recordLeaderPeriods(ctx context.Context) error {
 			continue
 		}
 		// Log this only at debug level, because disk failures are reported elsewhere.
-		if err := overwrite(filepath.Join(r.cfg.Dir, leaderPeriodsFile), text); err != nil {
+		if err := writeWithoutTruncating(filepath.Join(r.cfg.Dir, leaderPeriodsFile), text); err != nil {
 			r.log.Debug("can't record that there is a leader", "error", err)
 			continue
 		}
@@ -162,8 +162,8 @@ func (r *Replica) recordLeaderPeriods(ctx context.Context) error {
 	return nil
 }
 
-// overwrite writes to the start of a file without emptying it first.
-func overwrite(path string, text []byte) error {
+// writeWithoutTruncating writes to the start of a file without emptying it first.
+func writeWithoutTruncating(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err

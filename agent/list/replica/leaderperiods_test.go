@@ -34,7 +34,7 @@ func TestLedRecord(t *testing.T) {
 		dir := t.TempDir()
 		for second := range test.asked {
 			if test.killed && second == test.gapFrom {
-				testaid.NoError(t, overwrite(filepath.Join(dir, leaderPeriodsFile), record.encode(true)))
+				testaid.NoError(t, writeWithoutTruncating(filepath.Join(dir, leaderPeriodsFile), record.encode(true)))
 				record = &leaderPeriodLog{}
 				record.load(dir)
 			}

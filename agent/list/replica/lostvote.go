@@ -100,7 +100,7 @@ func (r *Replica) isSoleVoteLost(ctx context.Context, predecessor awa.Node) bool
 		return false
 	}
 	probed := r.probeFromOthers(ctx, predecessor)
-	allReachUs := !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.reachedUs })
+	allReachUs := !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.thisProcessAnswered })
 	return len(probed) > 0 && allReachUs
 }
 

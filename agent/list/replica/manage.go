@@ -27,7 +27,7 @@ func (r *Replica) manageRaft(ctx context.Context) error {
 			r.logLeader(leader)
 		}
 		lastLeader = leader
-		r.handOverWhenCut(ctx)
+		r.handOverIfVoterUnreachable(ctx)
 		r.adjustVoters(ctx)
 	}
 }

@@ -93,10 +93,10 @@ func (r *Replica) seekAgents(ctx context.Context) {
 	r.pingAll(ctx, addrs)
 }
 
-// copyNoticedWithin is how long after its start an outbound-only agent keeps asking other agents whether another
+// copyCheckPeriod is how long after its start an outbound-only agent keeps asking other agents whether another
 // process runs under its uid. It must ask, because no agent can connect to it to tell it.
-const copyNoticedWithin = time.Minute
+const copyCheckPeriod = time.Minute
 
 func (r *Replica) mayBeUnnoticedCopy() bool {
-	return r.isOutboundOnly(r.uid) && time.Since(r.started) < copyNoticedWithin
+	return r.isOutboundOnly(r.uid) && time.Since(r.started) < copyCheckPeriod
 }

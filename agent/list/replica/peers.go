@@ -78,9 +78,9 @@ func (r *Replica) peer(uid string) (p peer) {
 	return p
 }
 
-// version returns the list's summary without the agent's uid, address and time, so that agents with equal lists have
-// equal values.
-func (l peerList) version() peerList {
+// withoutAgentAndTime returns the list's summary without the agent's uid, address and time, so that agents with equal
+// lists have equal values.
+func (l peerList) withoutAgentAndTime() peerList {
 	return peerList{Position: l.Position, cluster: l.cluster, history: l.history, voters: l.voters}
 }
 

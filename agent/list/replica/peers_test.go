@@ -79,12 +79,12 @@ func TestProbeResultOf(t *testing.T) {
 		status awa.NodeStatus
 		want   probeResult
 	}{
-		"it answers": {awa.NodeStatus{Verdict: awa.Online}, probeResult{holderAnswered: true}},
+		"it answers": {awa.NodeStatus{Verdict: awa.Online}, probeResult{listedAgentAnswered: true}},
 		"others see it": {awa.NodeStatus{Verdict: awa.Unreachable, SeenBy: []string{"n2"}},
-			probeResult{holderAnswered: true}},
+			probeResult{listedAgentAnswered: true}},
 		"it calls that agent": {awa.NodeStatus{Verdict: awa.Unreachable}, probeResult{}},
 		"this agent answers": {awa.NodeStatus{Verdict: awa.Mismatch, Self: &awa.Self{Instance: "this"}},
-			probeResult{reachedUs: true}},
+			probeResult{thisProcessAnswered: true}},
 		"it is gone": {awa.NodeStatus{Verdict: awa.Offline, Since: now.Add(-time.Hour)},
 			probeResult{silentFor: time.Hour}},
 		"it is gone, since when unknown": {awa.NodeStatus{Verdict: awa.Offline}, probeResult{}},

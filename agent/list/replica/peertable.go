@@ -87,16 +87,16 @@ func (t *peerTable) updateAll(now time.Time, change func(*peer)) {
 func (t *peerTable) index(uid string, p *peer, now time.Time) {
 	keys := indexKeys{addr: p.answer.addr}
 	if now.Sub(p.list.at) <= peerTTL {
-		keys.version = p.list.version()
+		keys.version = p.list.withoutAgentAndTime()
 	}
 	namesVoters := len(p.answer.voters.UIDs) > 0
 	if namesVoters {
 		keys.voters = votersKey{history: p.answer.history, mark: p.answer.voters.Mark()}
 	}
-	t.leading.include(uid, p, namesVoters && p.answer.leader == uid)
-	t.calling.include(uid, p, len(p.callers) > 0)
-	t.withPendingListing.include(uid, p, now.Before(p.pendingListing.until))
-	t.rubyPrograms.include(uid, p, p.isRubyProgram)
+	t.leading.setMembership(uid, p, namesVoters && p.answer.leader == uid)
+	t.calling.setMembership(uid, p, len(p.callers) > 0)
+	t.withPendingListing.setMembership(uid, p, now.Before(p.pendingListing.until))
+	t.rubyPrograms.setMembership(uid, p, p.isRubyProgram)
 	t.byVersion.move(uid, p, p.indexed.version, keys.version)
 	t.byVoters.move(uid, p, p.indexed.voters, keys.voters)
 	if old := p.indexed.addr; old != keys.addr && t.byAddr[old] == p {
@@ -105,8 +105,8 @@ func (t *peerTable) index(uid string, p *peer, now time.Time) {
 	p.indexed = keys
 }
 
-// include adds a peer to the set if it belongs there, and otherwise removes it.
-func (s peerSet) include(uid string, p *peer, belongs bool) {
+// setMembership adds a peer to the set if it belongs there, and otherwise removes it.
+func (s peerSet) setMembership(uid string, p *peer, belongs bool) {
 	if belongs {
 		s[uid] = p
 	} else {

@@ -104,7 +104,7 @@ func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, ad
 	})
 	if start {
 		pushes.Go(func() error {
-			r.pushDue(ctx, key, addr)
+			r.pushPendingChanges(ctx, key, addr)
 			return nil
 		})
 	}
@@ -113,8 +113,8 @@ func (r *Replica) startPush(ctx context.Context, pushes *errgroup.Group, uid, ad
 // hasChangeToPush reports whether a list with the given state has a change that must still be pushed to p.
 func (p peer) hasChangeToPush(state uint64) bool { return p.nextPush > 0 && p.nextPush <= state }
 
-// pushDue pushes to one server until no change is due or a push fails.
-func (r *Replica) pushDue(ctx context.Context, key, addr string) {
+// pushPendingChanges pushes to one server until no change is due or a push fails.
+func (r *Replica) pushPendingChanges(ctx context.Context, key, addr string) {
 	hasUID := key != addr
 	again := true
 	for again {

@@ -129,9 +129,9 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	r.leaderKnownSince = time.Now()
 	r.leaderKnownUntil = time.Now()
 	r.conflictCondition = awa.Condition{}
-	r.heardNewer = true
+	r.mayHaveNewerPeer = true
 	r.mu.Unlock()
-	r.resetUnheardRound()
+	r.resetUnheardAgentsPing()
 	r.RecordAnswer(addr, to) // that agent may have more changes to fetch
 	return nil
 }

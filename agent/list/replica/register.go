@@ -44,14 +44,14 @@ func (r *Replica) StayRegistered(ctx context.Context) error {
 func (r *registrar) run(ctx context.Context) error {
 	pauses := backoff.New(registerPause, maxRegisterPause)
 	for {
-		edit, why, err := r.registration(ctx)
+		edit, why, err := r.planRegistration(ctx)
 		switch {
 		case err != nil:
 			return err
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case why.Code != "":
-			r.setUnregistered(why)
+			r.setRegistrationCondition(why)
 		case edit != nil:
 			registered, err := r.register(ctx, *edit)
 			if err != nil {
@@ -96,9 +96,9 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 		return false, nil
 	}
 	if len(r.newerLists()) > 0 { // a newer list may have this agent
-		r.setUnregistered(awa.Condition{})
+		r.setRegistrationCondition(awa.Condition{})
 	} else { // this error replaces any earlier reason
-		r.setUnregistered(r.notRegisteredCondition(err))
+		r.setRegistrationCondition(r.notRegisteredCondition(err))
 	}
 	return false, nil
 }
@@ -114,8 +114,8 @@ func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
 const (
 	// entryPoll is how often a registered agent checks that its entry in the list is unchanged.
 	entryPoll = time.Second
-	// elsewherePoll is how often an agent pings its own listed address if that differs from its configured address.
-	elsewherePoll = 5 * time.Second
+	// listedAddrPingInterval is how often an agent pings its own listed address if that differs from its configured address.
+	listedAddrPingInterval = 5 * time.Second
 )
 
 // watchEntry keeps this agent's registration condition up to date. It returns when the agent may have to register
@@ -128,7 +128,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.setUnregistered(renamed)
+	r.setRegistrationCondition(renamed)
 	if n, ok := r.list.Agent(r.uid); ok && !isNameOf(n, want) {
 		r.log.Warn("the list has a different name for this node",
 			"name", n.Name, "my_name", want.Name,
@@ -154,9 +154,9 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			if isNameOf(n, want) {
 				renamed = awa.Condition{}
 			}
-			r.setUnregistered(renamed)
-		case time.Since(lastPing) >= elsewherePoll:
-			r.setUnregistered(r.otherAddressCondition(ctx, n, want))
+			r.setRegistrationCondition(renamed)
+		case time.Since(lastPing) >= listedAddrPingInterval:
+			r.setRegistrationCondition(r.otherAddressCondition(ctx, n, want))
 			lastPing = time.Now()
 		}
 		hasOverride := r.rejoin || r.takeOver
@@ -207,8 +207,8 @@ func (r *Replica) otherAddressCondition(ctx context.Context, entry, want awa.Nod
 	return listedElsewhereCondition(entry, want)
 }
 
-// setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
-func (r *Replica) setUnregistered(why awa.Condition) {
+// setRegistrationCondition records why this agent is not registered as configured. The zero Condition clears the reason.
+func (r *Replica) setRegistrationCondition(why awa.Condition) {
 	before := r.swapCondition(&r.registrationCondition, why)
 	changed := why.Code != before.Code || why.Text != before.Text
 	switch {
@@ -244,9 +244,9 @@ func (r *Replica) isUpToDate(ctx context.Context) bool {
 	return r.list.State() == state
 }
 
-// registration returns the edit that registers this agent, or why the agent must wait, or neither if
+// planRegistration returns the edit that registers this agent, or why the agent must wait, or neither if
 // it is registered.
-func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
+func (r *registrar) planRegistration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
 	nodes := r.list.Nodes()
 	want := r.cfg.Node()
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
@@ -284,13 +284,13 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	}
 	old := nodes[byName]
 	if !r.takeOver && old.Kind() == awa.KindAgent {
-		results := r.probeHolder(ctx, old, statusTimeout)
+		results := r.probeListedAddress(ctx, old, statusTimeout)
 		if why := r.claimBlocked(old, results); why.Code != "" {
 			return nil, why, nil
 		}
-		stillWorks := byUID >= 0 && old.Host != want.Host && tallyOf(results).reachedUs > 0
+		stillWorks := byUID >= 0 && old.Host != want.Host && tallyOf(results).thisProcessAnswered > 0
 		if stillWorks && r.cfg.KeepHost != nil && r.cfg.KeepHost(ctx, old) {
-			return r.registration(ctx)
+			return r.planRegistration(ctx)
 		}
 	}
 	replacesAgent := byUID < 0 && old.UID != ""

@@ -161,15 +161,15 @@ type Replica struct {
 	// This agent has known a leader of its history from leaderKnownSince to leaderKnownUntil, ignoring short gaps for
 	// elections. New sets both to the current time.
 	leaderKnownSince, leaderKnownUntil time.Time
-	// heardNewer is set if another agent may have a newer list. While it is false, an edit need not search the peer
+	// mayHaveNewerPeer is set if another agent may have a newer list. While it is false, an edit need not search the peer
 	// table.
-	heardNewer bool
+	mayHaveNewerPeer bool
 	// rejectedHistories has the later histories of the list that this agent won't switch to, because their agents must
 	// switch back. followHistory updates it.
 	rejectedHistories map[awa.History]bool
 
-	unheardRound  unheardRound
-	leaderPeriods leaderPeriodLog
+	lastUnheardAgentsPing unheardAgentsPing
+	leaderPeriods         leaderPeriodLog
 
 	setAsideFiles savedFiles // only noteSetAsideFiles uses it, so it needs no lock
 	acks          acknowledgements
@@ -209,7 +209,8 @@ func (r *Replica) Run(ctx context.Context) error {
 	if err == nil {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, loop := range []func(context.Context) error{
-			r.raft.Disk.Fatal, r.syncLoop, r.pushLoop, r.manageRaft, r.watchCallers, r.expireLoop, r.recordLeaderPeriods,
+			r.raft.Disk.Fatal, r.syncLoop, r.pushLoop, r.manageRaft, r.watchCallers, r.expiryAndMaintenanceLoop,
+			r.recordLeaderPeriods,
 		} {
 			group.Go(func() error { return loop(ctx) })
 		}

@@ -34,9 +34,9 @@ const (
 	replacementTimeout = 5 * time.Second
 )
 
-// prepareVoters runs before the leader proposes the edit e. If e removes a voter or replaces an agent, it waits a few
+// moveVoteBeforeEdit runs before the leader proposes the edit e. If e removes a voter or replaces an agent, it waits a few
 // seconds for the voters to be changed accordingly. It fails if a removed agent is still needed for a majority.
-func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
+func (r *Replica) moveVoteBeforeEdit(e awa.ParsedEdit) error {
 	to := e.Node()
 	old, _ := r.list.Node(to.ID)
 	if old.UID == "" {
