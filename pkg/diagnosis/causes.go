@@ -92,15 +92,28 @@ func (c Cause) IsPast() bool { return wordings[c].isPast }
 // NamesItsTime reports whether the words for the cause already say when the problem began.
 func (c Cause) NamesItsTime() bool { return c == Crashed || c == ShutDown }
 
+// Caption returns the cause of an outage in up to four words, or "" if it has no such short form.
+func (c Cause) Caption() string {
+	w := wordings[c]
+	if w.caption == sameAsWhy {
+		return w.why
+	}
+	return w.caption
+}
+
+// sameAsWhy is the caption of a cause whose usual words fit into a chart.
+const sameAsWhy = "{why}"
+
 // wording has the words for a cause, as templates; see Finding.expand. They have no possessives, because a plugin's
 // output can't have apostrophes.
 type wording struct {
-	title  title
-	why    string
-	reason string // replaces why if the title is not shown; may be ""
-	on     string // the server of the advice
-	do     string
-	isPast bool // see Cause.IsPast
+	title   title
+	why     string
+	reason  string // replaces why if the title is not shown; may be ""
+	caption string // replaces why in a chart; sameAsWhy, or "" if the cause has no short form
+	on      string // the server of the advice
+	do      string
+	isPast  bool // see Cause.IsPast
 }
 
 // title has the headlines of a problem: while it lasts, when it ends, and in retrospect. past may be "".
@@ -144,39 +157,43 @@ const ClosedPortRetry = "tried again only every 35 s"
 const closedPortNote = "A closed port is " + ClosedPortRetry + "."
 
 var wordings = map[Cause]wording{
-	NoAnswer: {title: offline, why: "no answer", do: checkPower},
-	OnlyPing: {title: offline, why: answersOnlyPing,
+	NoAnswer: {title: offline, why: "no answer", caption: sameAsWhy, do: checkPower},
+	OnlyPing: {title: offline, why: answersOnlyPing, caption: "answers only ping",
 		do: "check the firewall of {nodes}, then [its console: it|their consoles: they] may be hung"},
-	NoNetwork: {title: offline, why: "no route to [its|their] network",
+	NoNetwork: {title: offline, why: "no route to [its|their] network", caption: "no route",
 		do: "check the routes from {prober} to {nodes}"},
-	AgentDown: {title: offline, why: "server up, agent not running", on: "{nodes}", do: startAgent},
-	PortClosed: {title: offline, why: "server up, port closed", on: "{nodes}",
+	AgentDown: {title: offline, why: "server up, agent not running", caption: "agent not running",
+		on: "{nodes}", do: startAgent},
+	PortClosed: {title: offline, why: "server up, port closed", caption: "port closed", on: "{nodes}",
 		do: "start the service on {port}. If its port has changed, correct it in the node list"},
-	Hung: {title: offline, why: "agent accepts connections but doesn't reply", on: "{nodes}",
+	Hung: {title: offline, why: "agent accepts connections but doesn't reply", caption: "agent hung", on: "{nodes}",
 		do: "check the load, then run `systemctl restart awa-agent`"},
-	NameUnknown: {title: offline, why: "name unknown",
+	NameUnknown: {title: offline, why: "name unknown", caption: sameAsWhy,
 		do: "add {host} to DNS or to /etc/hosts on all servers, or {correct}"},
-	NoNameServer: {title: offline, why: "name lookup fails", do: "check the name servers of {prober}, or {correct}"},
+	NoNameServer: {title: offline, why: "name lookup fails", caption: sameAsWhy,
+		do: "check the name servers of {prober}, or {correct}"},
 	CantConnect: {title: offline, why: "{detail}",
 		do: "check the firewalls and routes of {both}"},
 	PingFails: {title: offline, why: "{detail}", on: "{nodes}", do: "run `journalctl -u awa-agent -e`"},
-	Blocked: {title: blocked, why: "{port} is blocked", reason: upButBlocked, on: "{nodes}",
+	Blocked: {title: blocked, why: "{port} is blocked", reason: upButBlocked, caption: "port blocked", on: "{nodes}",
 		do: "run `awa-agent doctor`, open the port in the firewall and save the rule{caller}"},
 	Restarting: {title: title{"{Nodes} [is|are] {still}restarting [its agent|their agents]",
 		offline.ended, offline.past},
 		why: "announced {announced}", reason: "agent restarting", do: "wait: an agent has 30 s to start again"},
-	RestartFailed: {title: offline, why: "agent didn't come back from its restart", on: "{nodes}", do: startAgent},
+	RestartFailed: {title: offline, why: "agent didn't come back from its restart", caption: "restart failed",
+		on: "{nodes}", do: startAgent},
 	Rebooting: {title: title{"{Nodes} [is|are] {still}rebooting", offline.ended, offline.past},
 		why: "announced {announced}", reason: "reboot announced {announced}", do: "nothing to do before {grace}"},
 	RebootOverdue: {
 		title: title{"{Nodes} {still}[hasn't|haven't] come back from [its|their] reboot", offline.ended, offline.past},
-		why:   "no answer for {away}", reason: "not back from its reboot", do: "check the console of {nodes}"},
+		why:   "no answer for {away}", reason: "not back from its reboot", caption: "reboot overdue",
+		do: "check the console of {nodes}"},
 	ShutDown: {title: offline, why: "shut down {announced}",
 		do: "if that wasn't planned, check the console of {nodes}"},
 	Stopped: {title: offline, why: "{detail}", on: "{nodes}",
 		do: "run `systemctl start awa-agent`"},
 	StoppedSilent: {title: offline, why: "{detail}, and the server doesn't answer", do: checkPower},
-	NoReport: {title: offline, why: "stopped reporting", on: "{nodes}",
+	NoReport: {title: offline, why: "stopped reporting", caption: sameAsWhy, on: "{nodes}",
 		do: "check the power and network, then run `awa-agent doctor`"},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls from {observer} to {nodes}"},
@@ -191,15 +208,15 @@ var wordings = map[Cause]wording{
 		do: "set my_host to {from} if its address has changed, or open {port} in the firewall. " +
 			"To check both, run `awa-agent doctor`"},
 
-	OtherCluster: {title: mismatch, why: "an agent of another cluster answers there",
+	OtherCluster: {title: mismatch, why: "an agent of another cluster answers there", caption: "other cluster",
 		do: "if the server belongs here, stop its agent, move its data directory away and start it with join. " +
 			"If not, {correct}"},
-	LostData: {title: mismatch, why: "agent lost its data",
+	LostData: {title: mismatch, why: "agent lost its data", caption: sameAsWhy,
 		do: "wait: the agent takes over its node once the node list can be changed"},
 	OtherAgent: {title: mismatch, why: "{detail} answers there", do: "{correct}"},
 	NotAgent: {title: mismatch, why: "something answers there that is not an awa-agent",
 		do: "stop the program that has {port} on {nodes}, or {correct}"},
-	WrongKey: {title: mismatch, why: "agent has the wrong key", on: "{nodes}",
+	WrongKey: {title: mismatch, why: "agent has the wrong key", caption: "wrong key", on: "{nodes}",
 		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent},
 	OwnKeyWrong: {title: title{"{observer} {still}has a different key from {nodes}", unreachable.ended, unreachable.past},
 		why: "most agents refuse the key of {observer}", reason: "{observer} has a different key", on: "{observer}",
