@@ -151,6 +151,14 @@ const (
 	answersOnlyPing = "[answers|answer] ping, but not on {ownPort}"
 )
 
+// Parts of alarms that a node's title or an event repeats.
+const (
+	RebootedUnexpectedly = "rebooted unexpectedly"
+	CrashOrPowerLoss     = "crash or power loss"
+	LosingPackets        = "losing packets"
+	GoingOffline         = "going offline"
+)
+
 // ClosedPortRetry explains why a node stays offline for a while after its port was opened.
 const ClosedPortRetry = "tried again only every 35 s"
 
@@ -238,7 +246,7 @@ var wordings = map[Cause]wording{
 	NoSuchWatcher: {title: notChecked, why: "no agent has {watchFrom}",
 		do: "give an agent the label {watchFrom}, or change --from of {nodes}"},
 
-	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline",
+	Flapping: {title: title{"{Nodes} {still}[keeps|keep] " + GoingOffline,
 		"{Nodes} [has|have] been stable for 5 min", ""},
 		why: "{changes}, online now", do: "check the power and cable of {nodes}", isPast: true},
 	CheckFails: {title: checkFails, why: "{detail}"},
@@ -249,11 +257,11 @@ var wordings = map[Cause]wording{
 	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},
 		why: "it differs from most agents, by about {detail}", on: "{nodes}", do: setNTP},
 
-	Crashed: {title: title{"{Nodes} rebooted unexpectedly",
+	Crashed: {title: title{"{Nodes} " + RebootedUnexpectedly,
 		"The unexpected [reboot|reboots] of {nodes} [is|are] no longer a warning", ""},
-		why: "crash or power loss{downtime}", on: "{nodes}", do: "run `journalctl -b -1 -e`", isPast: true},
-	LosesPackets: {title: title{"{Nodes} [is|are] {still}losing packets", "{Nodes} [has|have] stopped losing packets",
-		"{Nodes} [was|were] losing packets"},
+		why: CrashOrPowerLoss + "{downtime}", on: "{nodes}", do: "run `journalctl -b -1 -e`", isPast: true},
+	LosesPackets: {title: title{"{Nodes} [is|are] {still}" + LosingPackets,
+		"{Nodes} [has|have] stopped " + LosingPackets, "{Nodes} [was|were] " + LosingPackets},
 		why: "{loss}", do: "check the cable and switch port of {nodes}"},
 	LossyPath: {title: title{"Packets are {still}being lost {paths}", "Packets are no longer being lost {paths}",
 		"Packets were being lost {paths}"},

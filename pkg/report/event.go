@@ -25,7 +25,7 @@ func eventText(e awa.Event, names []string) string {
 	}
 	why := e.Explanation()
 	if e.Crashed && e.Kind == awa.EventRebooted { // the verb has the rest
-		why = "crash or power loss"
+		why = diagnosis.CrashOrPowerLoss
 	}
 	isRestart := e.Kind == awa.EventRebooted || e.Kind == awa.EventRestarted
 	if isRestart && !e.Crashed && e.Killed == nil { // the verb has it all
@@ -50,7 +50,7 @@ var eventVerbs = map[awa.EventKind]struct{ one, several string }{
 	awa.EventMismatch:           {"is not answering as expected", "are not answering as expected"},
 	awa.EventKind(awa.Unjudged): {"is not checked", "are not checked"},
 	awa.EventRestarted:          {"restarted its agent", "restarted their agents"},
-	awa.EventFlapping:           {"keeps going offline", "keep going offline"},
+	awa.EventFlapping:           {"keeps " + diagnosis.GoingOffline, "keep " + diagnosis.GoingOffline},
 	awa.EventSettled:            {"is no longer flapping", "are no longer flapping"},
 	awa.EventMaintenance:        {"is under maintenance", "are under maintenance"},
 	awa.EventMaintenanceEnded:   {"is out of maintenance", "are out of maintenance"},

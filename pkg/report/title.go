@@ -47,11 +47,11 @@ func (f finding) predicate() string {
 	case diagnosis.CheckFlapping:
 		return "its " + check + " check keeps failing"
 	case diagnosis.Flapping:
-		return "keeps going offline"
+		return "keeps " + diagnosis.GoingOffline
 	case diagnosis.Crashed:
-		return "rebooted unexpectedly"
+		return diagnosis.RebootedUnexpectedly
 	case diagnosis.LosesPackets:
-		return "losing packets"
+		return diagnosis.LosingPackets
 	}
 	return ""
 }
