@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 var siteB = map[string]string{"site": "b"}
@@ -63,54 +64,28 @@ func TestDiagnose_nodesWithoutAnAgent(t *testing.T) {
 	distant := onlyPing("db1")
 	distant.MaybeDistant, distant.Asked = true, 3
 	db3 := online("db3")
-	for want, st := range map[string]awa.ClusterStatus{
-		"ups1 is offline: no answer | Check the power and network of ups1, and whether a firewall blocks ping.": statusOf(
-			db3, pinged(silent("ups1"))),
-		"nas and ups1 are offline: no answer | Check the power and network of nas and ups1, and whether a firewall " +
-			"blocks the probes.": statusOf(db3, pinged(silent("ups1")), withPorts(silent("nas"), awa.DefaultPort)),
-		"db1 is offline: answers ping, but not on port 25483 | Check the firewall of db1, then its console: it may be " +
-			"hung.": statusOf(distant),
-		"nas is offline: answers ping, but not on port 22 or 443 | Check the firewall of nas, then its console: it may be " +
-			"hung.": statusOf(withPorts(onlyPing("nas"), 22, 443)),
-		"db1 and nas are offline: answer ping, but not on their ports | Check the firewall of db1 and nas, then their " +
-			"consoles: they may be hung.": statusOf(onlyPing("db1"), withPorts(onlyPing("nas"), 22)),
-		"ups1 is offline: no answer, reported by db3 and db4 | Check the power and network of ups1, and whether a " +
-			"firewall blocks ping. Test it from db3.": statusOf(db3, reportedBy(pinged(silent("ups1")), "db3", "db4")),
-		"ups1 is offline: no route to its network, reported by db3 | Check the routes from db3 to ups1.\n" +
-			"ups2 is offline: no route to its network | Check the routes from n1 to ups2.": statusOf(
-			db3, reportedBy(noRoute("ups1"), "db3"), noRoute("ups2")),
-		"n1 can't reach bmc7: db3 reaches it | On n1, check routes and firewalls from n1 to bmc7. If only some agents " +
-			"are meant to reach it, run awa-agent node set bmc7 --from site=b": statusOf(
-			inSiteB(db3), seenByDB3("bmc7", awa.CauseNoAnswer)),
-		"n1 can't reach bmc7: db3 reaches it | Check routes and firewalls from n1 to bmc7. If only some agents are " +
-			"meant to reach it, label them and use awa-agent node set bmc7 --from KEY=VALUE.": statusOf(
-			db3, seenByDB3("bmc7", awa.CauseNoAnswer)),
-		"n1 can't reach bmc7: answers ping, but not on port 443, though db3 reaches it | Check the firewalls from n1 " +
-			"to bmc7.": statusOf(db3, limited),
-		"ups1 is not checked: n1 can't send ping: operation not permitted | On n1, run awa-agent doctor": statusOf(cantPing),
-		"ups1 is not checked: no agent has site=b | Give an agent the label site=b, or change --from of ups1.": statusOf(
-			db3, unwatched("ups1", siteB)),
-		"db3 is offline: server up, agent not running | On db3, run journalctl -u awa-agent -e, then systemctl start " +
-			"awa-agent\nups1 is not checked: no agent with site=b answers | Bring back db3, or give another agent the " +
-			"label site=b.": statusOf(inSiteB(refusing("db3")), unwatched("ups1", siteB)),
-		"db3 is offline: no answer, though n1 itself may be cut off | Check the network of n1, then the power of db3.\n" +
-			"ups1 is not checked: no agent with site=b answers, though n1 itself may be cut off | Check the network of n1 " +
-			"first.": statusOf(inSiteB(silent("db3")), unwatched("ups1", siteB)),
-	} {
-		if got := diagnosisText(st); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
+	wantSentences(t, "agentless", map[string]awa.ClusterStatus{
+		"no ping":                         statusOf(db3, pinged(silent("ups1"))),
+		"no ping and no port":             statusOf(db3, pinged(silent("ups1")), withPorts(silent("nas"), awa.DefaultPort)),
+		"a distant agent answers ping":    statusOf(distant),
+		"a node with ports answers ping":  statusOf(withPorts(onlyPing("nas"), 22, 443)),
+		"two answer ping":                 statusOf(onlyPing("db1"), withPorts(onlyPing("nas"), 22)),
+		"reported by others":              statusOf(db3, reportedBy(pinged(silent("ups1")), "db3", "db4")),
+		"no route":                        statusOf(db3, reportedBy(noRoute("ups1"), "db3"), noRoute("ups2")),
+		"seen from another site":          statusOf(inSiteB(db3), seenByDB3("bmc7", awa.CauseNoAnswer)),
+		"seen by an agent without labels": statusOf(db3, seenByDB3("bmc7", awa.CauseNoAnswer)),
+		"seen by its watchers":            statusOf(db3, limited),
+		"ping is not permitted":           statusOf(cantPing),
+		"no agent has the label":          statusOf(db3, unwatched("ups1", siteB)),
+		"its watcher is down":             statusOf(inSiteB(refusing("db3")), unwatched("ups1", siteB)),
+		"its watcher is silent":           statusOf(inSiteB(silent("db3")), unwatched("ups1", siteB)),
+	})
 }
 
 // A status with only some nodes can't show that no agent has a label.
 func TestDiagnosePart(t *testing.T) {
 	f := DiagnosePart(statusOf(unwatched("ups1", siteB)), now)[0]
-	got := f.Line() + " | " + f.Advice().String()
-	const want = "ups1 is not checked: no agent with site=b answers | Check that an agent with site=b is running."
-	if got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
+	testaid.Golden(t, "testdata/part.golden", f.Line()+" | "+f.Advice().String()+"\n", *update)
 }
 
 func TestDiagnose_watcherReboots(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // agentOf returns the Agent n1, given the other nodes and the space-separated names of the voters.
@@ -90,9 +91,10 @@ func TestAgent_Facts_allOfThem(t *testing.T) {
 	a := agentOf("n1 n2 n3", others...)
 	a.Status.Health = a.Facts()
 	groups := Group(Diagnose(a.Status, time.Now()), a.Status.Nodes)
-	if len(groups) != 1 || len(groups[0].Nodes) != many || groups[0].Headline() != "Disks of n2-n10001 are full" {
+	if len(groups) != 1 || len(groups[0].Nodes) != many {
 		t.Errorf("%d groups, the first is %q", len(groups), groups[0].Headline())
 	}
+	testaid.Golden(t, "testdata/full_disks.golden", groups[0].Headline()+"\n", *update)
 }
 
 func TestAgent_Facts_notReached(t *testing.T) {

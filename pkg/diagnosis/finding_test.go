@@ -1,13 +1,16 @@
 package diagnosis
 
 import (
+	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 var now = time.Date(2026, 3, 1, 22, 10, 0, 0, time.UTC)
@@ -38,13 +41,19 @@ func statusOf(others ...awa.NodeStatus) awa.ClusterStatus {
 		Isolated: !slices.ContainsFunc(others, isOnlineAgent)}
 }
 
-// diagnosisText returns the line and the advice of each group of findings.
-func diagnosisText(st awa.ClusterStatus) string {
-	var lines []string
-	for _, f := range Group(Diagnose(st, now), st.Nodes) {
-		lines = append(lines, f.Line()+" | "+f.Advice().String())
+var update = flag.Bool("update", false, "write the golden files again")
+
+// wantSentences compares the cause, the line and the advice of each group of findings with a golden file.
+func wantSentences(t *testing.T, file string, cases map[string]awa.ClusterStatus) {
+	t.Helper()
+	var text strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		fmt.Fprintln(&text, "==", name)
+		for _, f := range Group(Diagnose(cases[name], now), cases[name].Nodes) {
+			fmt.Fprintln(&text, strings.TrimSpace(fmt.Sprintf("%s | %s | %s", f.Cause, f.Line(), f.Advice())))
+		}
 	}
-	return strings.Join(lines, "\n")
+	testaid.Golden(t, "testdata/"+file+".golden", text.String(), *update)
 }
 
 // network is all that a status shows about its agent's network.
@@ -162,28 +171,16 @@ func TestGroup(t *testing.T) {
 		n.Skew, n.SkewError = time.Minute, time.Millisecond
 		return n
 	}
-	for want, st := range map[string]awa.ClusterStatus{
-		"All 40 nodes of rack=r7 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
-			append(servers(2, 41, "r7", silent), servers(42, 81, "r8", online)...)...),
-		"n2-n40 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
-			append(servers(2, 40, "r7", silent), servers(41, 80, "r7", online)...)...),
-		"n2 and n3 are offline: no answer, though n1 itself may be cut off | Check the network of n1, then the power of " +
-			"n2 and n3.": statusOf(silent("n2"), silent("n3")),
-		"n1 can't reach any of the other 30 nodes: it may be cut off | Check the network of n1 first.": statusOf(
-			servers(2, 31, "r7", silent)...),
-		"All 6 nodes of rack=b are offline: no answer, though rack=a may be cut off | Check the network of rack=a, " +
-			"then the power of all 6 nodes of rack=b.": island,
-		"n3-n7 are offline: no answer, though n1 and n2 may be cut off | Check the network of n1 and n2, then the power of " +
-			"n3-n7.": statusOf(append(servers(2, 2, "r7", online), servers(3, 7, "r7", silent)...)...),
-		"The raid check on n2 is critical: md0 degraded | \n" +
-			"The apt check on n2 has a warning: curl: (7) no | ": statusOf(checked),
-		"The clock of n1 is wrong: it differs from most agents, by about 1 min | On n1, run timedatectl set-ntp true": statusOf(
-			skewed("n2"), skewed("n3")),
-	} {
-		if got := diagnosisText(st); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
+	wantSentences(t, "groups", map[string]awa.ClusterStatus{
+		"a rack":                    statusOf(append(servers(2, 41, "r7", silent), servers(42, 81, "r8", online)...)...),
+		"half a rack":               statusOf(append(servers(2, 40, "r7", silent), servers(41, 80, "r7", online)...)...),
+		"both other agents":         statusOf(silent("n2"), silent("n3")),
+		"all other agents":          statusOf(servers(2, 31, "r7", silent)...),
+		"an island with a label":    island,
+		"an island without a label": statusOf(append(servers(2, 2, "r7", online), servers(3, 7, "r7", silent)...)...),
+		"two local checks":          statusOf(checked),
+		"both other clocks":         statusOf(skewed("n2"), skewed("n3")),
+	})
 }
 
 // Every template expands, for one subject and for several, and an advice with a command names its server.

@@ -43,71 +43,36 @@ func inRack(node func(name string) awa.NodeStatus) (all []awa.NodeStatus) {
 }
 
 func TestDiagnose_unexpectedReboot(t *testing.T) {
-	const (
-		one      = "db1 rebooted unexpectedly: crash or power loss"
-		advice   = " | On db1, run journalctl -b -1 -e"
-		two      = "db1 and db2 rebooted unexpectedly: crash or power loss"
-		together = ", run journalctl -b -1 -e. If they went down together, check what they share: power, hypervisor."
-	)
 	recent := crashed("db1", 10, 6)
 	timeless := with(crashed("db1", 10, 6), func(n *awa.NodeStatus) { n.Crash.At = 0 })
 	dismissed := with(crashed("db1", 10, 6), func(n *awa.NodeStatus) { n.Crash.Dismissed = true })
-	for name, test := range map[string]struct {
-		others []awa.NodeStatus
-		want   string
-	}{
-		"recent":              {[]awa.NodeStatus{recent}, one + " at 22:00, back after 4 min" + advice},
-		"at an unknown time":  {[]awa.NodeStatus{timeless}, one + advice},
-		"back before it fell": {[]awa.NodeStatus{crashed("db1", 10, 20)}, one + " at 22:00" + advice},
-		"an hour ago":         {[]awa.NodeStatus{crashed("db1", 64, 60)}, ""},
-		"dismissed":           {[]awa.NodeStatus{dismissed}, ""},
-		"at two times": {[]awa.NodeStatus{recent, crashed("db2", 30, 29)},
-			two + " between 21:40 and 22:00 | On db1 and db2" + together},
-		"one of two at an unknown time": {[]awa.NodeStatus{timeless, crashed("db2", 30, 29)},
-			two + " | On db1 and db2" + together},
-		"a rack": {inRack(func(name string) awa.NodeStatus { return crashed(name, 10, 6) }),
-			"All 5 nodes of rack=r7 rebooted unexpectedly: crash or power loss at 22:00, back within 4 min" +
-				" | On all 5 nodes of rack=r7" + together},
-	} {
-		if got := diagnosisText(statusOf(test.others...)); got != test.want {
-			t.Errorf("%s:\n got %s\nwant %s", name, got, test.want)
-		}
-	}
+	wantSentences(t, "crashes", map[string]awa.ClusterStatus{
+		"recent":                        statusOf(recent),
+		"at an unknown time":            statusOf(timeless),
+		"back before it fell":           statusOf(crashed("db1", 10, 20)),
+		"an hour ago":                   statusOf(crashed("db1", 64, 60)),
+		"dismissed":                     statusOf(dismissed),
+		"at two times":                  statusOf(recent, crashed("db2", 30, 29)),
+		"one of two at an unknown time": statusOf(timeless, crashed("db2", 30, 29)),
+		"a rack":                        statusOf(inRack(func(name string) awa.NodeStatus { return crashed(name, 10, 6) })...),
+	})
 }
 
 func TestDiagnose_packetLoss(t *testing.T) {
-	const path = "Packets are being lost between web1 and db1"
-	const advice = " | Check the route between web1 and db1, then the cable and switch port at both ends."
 	dead := with(silent("db1"), func(n *awa.NodeStatus) { n.Loss = lossy("db1", 16, 3, 3).Loss })
-	for name, test := range map[string]struct {
-		others []awa.NodeStatus
-		want   string
-	}{
-		"a link": {[]awa.NodeStatus{lossy("db1", 16.2, 3, 3)},
-			"db1 is losing packets: about 16%, seen by 3 of 3 agents | Check the cable and switch port of db1."},
-		"one witness": {[]awa.NodeStatus{lossy("db1", 4.52, 1, 1)}, "db1 is losing packets: about 4.5%, " +
-			"seen by 1 of 1 agent | Check the cable and switch port of db1, then the network between it and the agents."},
-		"two links": {[]awa.NodeStatus{lossy("db1", 16, 3, 3), lossy("db2", 12, 3, 4)},
-			"db1 and db2 are losing packets: about 12% to 16% | Check the cable and switch port of db1 and db2."},
-		"a rack": {inRack(func(name string) awa.NodeStatus { return lossy(name, 20, 4, 5) }),
-			"All 5 nodes of rack=r7 are losing packets: about 20%, seen by 4 of 5 agents" +
-				" | Check what they share: switch, uplink."},
-		"not blamed": {[]awa.NodeStatus{with(online("db1"), func(n *awa.NodeStatus) { n.Loss = &awa.Loss{Percent: 9} })}, ""},
-		"dead since": {[]awa.NodeStatus{online("web1"), dead},
-			"db1 is offline: no answer | Check the power and network of db1."},
-		"a path":        {[]awa.NodeStatus{online("web1"), lossyFrom("db1", "web1", 20)}, path + ": about 20%" + advice},
-		"its way back":  {[]awa.NodeStatus{lossyFrom("web1", "db1", 20), online("db1")}, path + ": about 20%" + advice},
-		"a missing end": {[]awa.NodeStatus{lossyFrom("db1", "web1", 20)}, path + ": about 20%" + advice},
-		"both directions": {[]awa.NodeStatus{lossyFrom("web1", "DB1", 12), lossyFrom("db1", "web1", 20)},
-			path + ": about 20%" + advice},
-		"two paths": {[]awa.NodeStatus{lossyFrom("web1", "n1", 12), lossyFrom("db1", "web1", 20)},
-			path + ", and on 1 more path: about 12% to 20% | Check what the paths share, starting with the route between " +
-				"web1 and db1."},
-	} {
-		if got := diagnosisText(statusOf(test.others...)); got != test.want {
-			t.Errorf("%s:\n got %s\nwant %s", name, got, test.want)
-		}
-	}
+	wantSentences(t, "loss", map[string]awa.ClusterStatus{
+		"a link":          statusOf(lossy("db1", 16.2, 3, 3)),
+		"one witness":     statusOf(lossy("db1", 4.52, 1, 1)),
+		"two links":       statusOf(lossy("db1", 16, 3, 3), lossy("db2", 12, 3, 4)),
+		"a rack":          statusOf(inRack(func(name string) awa.NodeStatus { return lossy(name, 20, 4, 5) })...),
+		"not blamed":      statusOf(with(online("db1"), func(n *awa.NodeStatus) { n.Loss = &awa.Loss{Percent: 9} })),
+		"dead since":      statusOf(online("web1"), dead),
+		"a path":          statusOf(online("web1"), lossyFrom("db1", "web1", 20)),
+		"its way back":    statusOf(lossyFrom("web1", "db1", 20), online("db1")),
+		"a missing end":   statusOf(lossyFrom("db1", "web1", 20)),
+		"both directions": statusOf(lossyFrom("web1", "DB1", 12), lossyFrom("db1", "web1", 20)),
+		"two paths":       statusOf(lossyFrom("web1", "n1", 12), lossyFrom("db1", "web1", 20)),
+	})
 }
 
 func TestDiagnose_aCrashHidesNothing(t *testing.T) {
