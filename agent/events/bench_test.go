@@ -28,7 +28,7 @@ func fullStore(b *testing.B, nodes int) (*store.Store, []awa.NodeStatus) {
 		e := awa.Event{Kind: awa.EventOnline, Verdict: awa.Online, Before: awa.Offline}
 		if i/nodes%2 == 0 {
 			e = awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Before: awa.Online, Cause: "agent_down",
-				Detail: "server up, agent not running", Why: awa.NotRunning + " (connection refused), 3 others do not see it either"}
+				Detail: "a cause of the usual length", Why: awa.NotRunning + " (connection refused), 3 others do not see it either"}
 		}
 		e.At = time.Now().Add(time.Duration(i-len(all)) * every)
 		e.Lasted = awa.Seconds(time.Duration(nodes) * every)

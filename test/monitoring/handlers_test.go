@@ -256,8 +256,8 @@ define service {
 	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable", nil)))
 	want("0", "AWA WARNING - cache1 is unreachable")
 	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable",
-		object{"headline": "web1 can't reach cache1", "detail": "a|b\n$(c)", "why": "other words"})))
-	want("0", "AWA WARNING - web1 cannot reach cache1: a/b _(c)")
+		object{"headline": "web1 can't see cache1", "detail": "a|b\n$(c)", "why": "other words"})))
+	want("0", "AWA WARNING - web1 cannot see cache1: a/b _(c)")
 	mustHandle(t, "nagios", newMessage([]object{dead}))
 	want("1", "AWA CRITICAL - cache1 is offline: a/b _(c), d + /e")
 	mustHandle(t, "nagios", newMessage([]object{}, nodeEvent("cache1", "renamed", "ok", "", nil)))
@@ -398,26 +398,26 @@ func TestHandlers_mail_words(t *testing.T) {
 	fakeProgram(t, "sendmail", "cat")
 	dead := func(name, detail string) object {
 		return nodeEvent(name, "offline", "critical", "offline", object{"at": "2026-01-02T03:04:05Z",
-			"headline": name + " is offline", "detail": detail, "advice": "Check " + name + "."})
+			"headline": name + " is gone", "detail": detail, "advice": "Check " + name + "."})
 	}
-	first, second := dead("db1", "no answer"), dead("db3", "a\nb")
+	first, second := dead("db1", "a detail"), dead("db3", "a\nb")
 	m := newMessage([]object{first, second, flappingCheck()}, first, second)
-	m["title"] = "db1 is offline\nBcc: all@example.org"
-	m["body"] = "No\u001b answer.\nCheck db1.\n1 of 3 online."
+	m["title"] = "db1 is gone\nBcc: all@example.org"
+	m["body"] = "A\u001b detail.\nCheck db1.\n1 of 3 online."
 	rig.WantText(t, handle(t, "root", "mail", m),
-		"^To: root\nSubject: are-we-alive: db1 is offline.Bcc: all@example.org\nAuto-",
+		"^To: root\nSubject: are-we-alive: db1 is gone.Bcc: all@example.org\nAuto-",
 		regexp.QuoteMeta(`
 
-db1 is offline Bcc: all@example.org
-No  answer.
+db1 is gone Bcc: all@example.org
+A  detail.
 Check db1.
 1 of 3 online.
 Sent by web1.
 
 2026-01-02T03:04:05Z  db1: offline
-    db1 is offline: no answer
+    db1 is gone: a detail
 2026-01-02T03:04:05Z  db3: offline
-    db3 is offline: a b
+    db3 is gone: a b
     Check db3.
 
 Still open:
