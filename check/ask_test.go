@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 const a1 = "10.0.0.1:25483"
@@ -42,13 +43,13 @@ func TestCheck_severalAgents(t *testing.T) {
 	stranger.Health = []awa.Condition{{Code: awa.Unlisted, Text: "n9 is not on the list"}}
 	old := cluster(2)
 	old.Health = []awa.Condition{{Code: awa.OldList, Agent: "n1", Text: "the node list of n1 is 2 changes old"}}
-	const n3 = "CRITICAL - n3 is offline: server up, agent not running"
-	const readOnly = "CRITICAL - n2 and n3 are offline: server up, agent not running. " +
-		"Node list is read-only (1 of 3 online) |"
+	n3 := "CRITICAL - " + say.AgentDown.Plugin("n3")
+	readOnly := "CRITICAL - " + say.AgentDown.Plugin("n2 and n3") + ". " +
+		say.ReadOnly() + " (1 of 3 online) |"
 	cutOff := cluster(3, 2, 3)
 	cutOff.Isolated = true
 	cutOff.Nodes[1].Error, cutOff.Nodes[2].Error = "no answer within 1s", "no answer within 1s"
-	const silent = "CRITICAL - n2 and n3 are offline: no answer"
+	silent := "CRITICAL - " + say.NoAnswer.Plugin("n2 and n3")
 	at := func(ms time.Duration, st awa.ClusterStatus) agent { return answerAfter(ms*time.Millisecond, st) }
 	hung := hang(0)
 	stopping := failWith(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
@@ -84,20 +85,22 @@ func TestCheck_severalAgents(t *testing.T) {
 		{[]agent{at(0, founder)}, "", "[0s] 0s", "OK - 1 node online |"},
 
 		// Without a good view, the best poor one counts.
-		{[]agent{at(0, otherHistory), nil}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list (3 nodes online) |"},
+		{[]agent{at(0, otherHistory), nil}, "", "[0s 0s] 0s", "CRITICAL - " + say.Of(awa.OtherHistory).Headline("n1") +
+			" (3 nodes online) |"},
 		{[]agent{at(0, old), nil}, "--node n2", "[0s 0s] 0s", "WARNING - the node list of n1 is 2 changes old (n2 online"},
 		{[]agent{at(0, healthy), at(0, n3Down)}, "--node n1,n9", "[0s 0s] 0s", "UNKNOWN - n9 is not on the node list of n1"},
 		{[]agent{at(0, isolated), nil}, "", "[0s 0s] 0s", readOnly},
 		{[]agent{at(0, isolated), hung}, "-t 4", "[0s 0s] 3.8s", readOnly},
 		{[]agent{at(0, isolated), at(0, isolatedN2)}, "", "[0s 0s] 0s", readOnly},
 		{[]agent{at(0, founder), at(0, cluster(1))}, "", "[0s 0s] 0s", "CRITICAL - 10.0.0.2:25483 belongs to another cluster"},
-		{[]agent{at(0, founder), at(0, isolatedN2)}, "", "[0s 0s] 0s", "CRITICAL - n1 and n3 are offline: "},
-		{[]agent{at(0, isolated), at(0, otherHistory)}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list."},
+		{[]agent{at(0, founder), at(0, isolatedN2)}, "", "[0s 0s] 0s", "CRITICAL - " + say.Offline("n1 and n3") + ": "},
+		{[]agent{at(0, isolated), at(0, otherHistory)}, "", "[0s 0s] 0s",
+			"CRITICAL - " + say.Of(awa.OtherHistory).Headline("n1") + "."},
 
 		// If the check gets no answer from another agent either, the first agent's network is not in doubt.
 		{[]agent{at(0, cutOff)}, "", "[0s] 0s", silent + ", though n1 itself may be cut off. "},
 		{[]agent{at(0, cutOff), at(0, cutOff), hung}, "-t 4", "[0s 0s 0s] 3.8s", silent + ", though n1 itself"},
-		{[]agent{at(0, cutOff), hung}, "-t 4", "[0s 0s] 3.8s", silent + ". Node list is read-only"},
+		{[]agent{at(0, cutOff), hung}, "-t 4", "[0s 0s] 3.8s", silent + ". " + say.ReadOnly()},
 
 		// No agent returns a status.
 		{[]agent{nil}, "-p 99 -H [::1]:7", "[0s 0s] 0s",

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -69,23 +70,23 @@ func TestProcess_existingHost(t *testing.T) {
 		code int
 		out  string
 	}{
-		"same name":       {agent + host + "N2", 2, "n2 is offline: server up, agent not running"},
-		"full host":       {agent + host + "N2.a.test --address 10.0.0.2", 2, "n2 is offline"},
+		"same name":       {agent + host + "N2", 2, say.AgentDown.Plugin("n2")},
+		"full host":       {agent + host + "N2.a.test --address 10.0.0.2", 2, say.Offline("n2")},
 		"full node":       {agent + host + "n7 --address 10.0.0.7", 0, "n7.a.test online"},
 		"second address":  {agent + host + "n7 --address 10.0.1.7 --address 10.0.0.7", 2, "n7.a.test online"},
 		"node at a name":  {agent + host + "n8.a.test --address 127.0.0.1", 0, "n8 online"},
-		"given node":      {agent + host + "www --node n2", 2, "n2 is offline"},
+		"given node":      {agent + host + "www --node n2", 2, say.Offline("n2")},
 		"another server":  {agent + host + "n1.b.test --address 10.0.1.2", 2, "PING CRITICAL.*the node n1 is at 10.0.0.1"},
 		"another domain":  {agent + host + "n7.b.test --address 10.0.0.7", 2, "PING CRITICAL"},
 		"no node":         {agent + host + "x --address fd00::1", 0, `PING OK - fd00::1 .*x is not a node\) \| rta=1ms `},
 		"no address":      {agent + host + "x1", 0, "PING OK - x1 "},
 		"not checked":     {agent + host + "n6 --address 10.0.1.1", 0, "PING OK .*ping only.*n6"},
 		"maintenance":     {agent + host + "n4", 0, "maintenance"},
-		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, "n4 is offline"},
-		"check fails":     {agent + host + "n9 --address 10.0.0.1", 0, "db check"},
-		"service, check":  {agent + service + "n9 --checks critical", 2, "db check"},
+		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, say.Offline("n4")},
+		"check fails":     {agent + host + "n9 --address 10.0.0.1", 0, say.Check("db", awa.CheckCritical).Headline("n9")},
+		"service, check":  {agent + service + "n9 --checks critical", 2, say.Check("db", awa.CheckCritical).Headline("n9")},
 		"cut off, alive":  {cutOff + host + "n3", 0, "PING OK .*may be cut off"},
-		"cut off, dead":   {cutOff + host + "n2", 2, "^AWA CRITICAL - n2 is offline"},
+		"cut off, dead":   {cutOff + host + "n2", 2, "^AWA CRITICAL - " + say.Offline("n2")},
 		"cluster, cut":    {cutOff + "--as cluster", 1, "may be cut off"},
 		"no key, alive":   {noKey + host + "n1", 0, "PING OK .*the agents cannot be asked: key file"},
 		"no key, dead":    {noKey + host + "n2", 2, "PING CRITICAL"},
@@ -93,7 +94,7 @@ func TestProcess_existingHost(t *testing.T) {
 		"silent agent":    {"-t 4 -H " + silent + " " + host + "n1", 0, "PING OK .*no answer"},
 		"ping hangs":      {agent + "-t 1 " + host + "x --address 10.0.0.8", 2, "ping in time"},
 		"service warns":   {agent + service + "n5 --address 10.0.0.1", 1, "n5"},
-		"service, dead":   {agent + service + "n2", 0, "unchanged.*n2 is offline"},
+		"service, dead":   {agent + service + "n2", 0, "unchanged.*" + say.Offline("n2")},
 		"service stays":   {noKey + service + "n1 --last-state WARNING,HARD", 1, "unchanged"},
 		"service, no key": {noKey + service + "n1", 0, "unchanged"},
 		"service, none":   {agent + service + "x --last-state WARNING,HARD", 0, "x is not a node"},
@@ -108,8 +109,8 @@ func TestProcess_existingHost(t *testing.T) {
 		"no name":         {agent + "--as host", 3, "add --for NAME"},
 		"another format":  {agent + host + "n1 -o influx", 3, "leave out"},
 
-		"agent stopped":       {agent + host + "n3", 0, `agent not running.* \| rta=1ms .* offline=1`},
-		"service, stopped":    {agent + service + "n3", 2, "agent not running"},
+		"agent stopped":       {agent + host + "n3", 0, say.Plain(say.AgentDown.Why()) + `.* \| rta=1ms .* offline=1`},
+		"service, stopped":    {agent + service + "n3", 2, say.Plain(say.AgentDown.Why())},
 		"service, cut off":    {cutOff + service + "n3", 0, "awa-cluster reports"},
 		"others reach it":     {agent + host + "n5 --address 10.0.0.5", 2, "n7 reaches it.*rta=U.* pl=100%;80;100"},
 		"service, host DOWN":  {agent + service + "n5", 0, "unchanged"},
@@ -123,7 +124,7 @@ func TestProcess_existingHost(t *testing.T) {
 		"bad limit":           {agent + host + "n1 --ping-warning 20", 3, "bad --ping-warning"},
 		"odd name":            {agent + host + "a/1", 0, "a/1 is not a node"},
 		"outbound, alive":     {agent + host + "n10.a.test --address 10.0.1.2", 0, "n10 online.*outbound=1"},
-		"outbound, dead":      {agent + host + "n11.a.test --address 10.0.1.1", 2, "n11 is offline.*rta=1ms"},
+		"outbound, dead":      {agent + host + "n11.a.test --address 10.0.1.1", 2, say.Offline("n11") + ".*rta=1ms"},
 		"outbound, service":   {agent + service + "n11", 0, "unchanged"},
 		"outbound, ambiguous": {agent + host + "till --address 10.0.1.2", 2, "not a node"},
 		"outbound stays UP":   {noKey + host + "n10 --last-perfdata outbound=1", 0, "unchanged.*outbound=1"},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 )
 
 // away returns a cluster of three in which n2 announced its stop some time ago.
@@ -36,17 +37,17 @@ func TestIgnorePlanned(t *testing.T) {
 	reboots := withGoodbye(2, awa.StopReboot, time.Minute)
 	unwatched := changed(registered(4, 3, 2), reboots, withoutAgent(4, 0), onlyWatcherReboots)
 	runAnswerTests(t, "--ignore-planned", map[string]answerTest{
-		"a reboot":               {"", rebooting, 0, "n2 is rebooting"},
-		"a host check":           {"--node n2", rebooting, 0, "n2 is rebooting"},
+		"a reboot":               {"", rebooting, 0, say.Rebooting.Headline("n2")},
+		"a host check":           {"--node n2", rebooting, 0, say.Rebooting.Headline("n2")},
 		"a restart":              {"", away(awa.StopRestart, 10*time.Second), 0, "n2"},
 		"an overdue reboot":      {"", away(awa.StopReboot, 15*time.Minute), 2, "n2"},
 		"an overdue restart":     {"", away(awa.StopRestart, 30*time.Second), 2, "n2"},
 		"systemctl stop":         {"", away(awa.StopService, time.Second), 2, "n2"},
 		"a power-off":            {"", away(awa.StopShutdown, time.Second), 2, "n2"},
-		"a death meanwhile":      {"", changed(registered(5, 5, 2, 3), reboots), 2, "CRITICAL - n3 is offline"},
+		"a death meanwhile":      {"", changed(registered(5, 5, 2, 3), reboots), 2, "CRITICAL - " + say.Offline("n3")},
 		"stopped is a warning":   {"--stopped-state warning", rebooting, 1, "n2"},
 		"stopped is critical":    {"--stopped-state critical", rebooting, 2, "n2"},
-		"the voter of a pair":    {"", pair(withGoodbye(1, awa.StopReboot, time.Minute)), 0, "n1 is rebooting"},
+		"the voter of a pair":    {"", pair(withGoodbye(1, awa.StopReboot, time.Minute)), 0, say.Rebooting.Headline("n1")},
 		"a pair's voter is dead": {"-c 1", pair(), 1, "n1"},
 		"a voter has left":       {"", pair(temporary(1), withGoodbye(1, awa.StopShutdown, time.Minute)), 1, "n1"},
 		"the last majority": {"--health LAST_MAJORITY=warning",
@@ -57,7 +58,7 @@ func TestIgnorePlanned(t *testing.T) {
 		"with a wait":            {"--wait 5", rebooting, 3, "bad --ignore-planned"},
 	})
 	runAnswerTests(t, "", map[string]answerTest{
-		"a plain check":          {"", rebooting, 2, "n2 is rebooting"},
+		"a plain check":          {"", rebooting, 2, say.Rebooting.Headline("n2")},
 		"a plain, unwatched one": {"--node n4", unwatched, 3, "n4"},
 	})
 }
@@ -65,13 +66,13 @@ func TestIgnorePlanned(t *testing.T) {
 func TestLastState_plannedWorkChangesNoState(t *testing.T) {
 	rebooting := away(awa.StopReboot, time.Minute)
 	runAnswerTests(t, "--node n2 --last-state", map[string]answerTest{
-		"a host stays up":              {"up,hard", rebooting, 0, "rebooting"},
-		"a soft problem ends":          {"down,soft", rebooting, 0, "rebooting"},
-		"a warning stays":              {"warning,hard", rebooting, 1, "rebooting"},
+		"a host stays up":              {"up,hard", rebooting, 0, say.Rebooting.Headline("n2")},
+		"a soft problem ends":          {"down,soft", rebooting, 0, say.Rebooting.Headline("n2")},
+		"a warning stays":              {"warning,hard", rebooting, 1, say.Rebooting.Headline("n2")},
 		"also before the first run":    {"critical,hard --checks critical", starting(""), 2, "pending"},
 		"and while the check fails":    {"critical,hard --checks critical", starting("refused"), 2, "pending"},
 		"until it has passed":          {"critical,hard --checks critical", registered(3, 3), 0, "n2 online"},
 		"a host that is back is up":    {"down,hard", starting("refused"), 0, "n2 online"},
-		"a wait ignores the old state": {"up,hard --wait 5", rebooting, 2, "rebooting"},
+		"a wait ignores the old state": {"up,hard --wait 5", rebooting, 2, say.Rebooting.Headline("n2")},
 	})
 }

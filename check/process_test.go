@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -112,23 +113,22 @@ func TestProcess(t *testing.T) {
 		"all well": {"-H " + healthy, 0, "AWA OK - 10 nodes online | online=10;;;0;10 " +
 			"offline=0;;0;0;10 unreachable=0;0;;0;10 mismatch=0;;0;0;10 maintenance=0;;;0 health=0;;;0 behind=0;;;0 " +
 			"rtt_max=0.000200s;;;0 time=0."},
-		"one offline": {"-H " + dead, 2, "AWA CRITICAL - n2 is offline: server up, agent not running " +
+		"one offline": {"-H " + dead, 2, "AWA CRITICAL - " + say.AgentDown.Plugin("n2") + " " +
 			"(2 of 3 online) |"},
-		"warning": {"-H " + dead + " -w 0 -c 1", 1, "AWA WARNING - n2 is offline: server up, agent not " +
-			"running (2 of 3 online) |"},
-		"verbose": {"-v -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
-		"table": {"-o table -H " + dead, 2, "AWA CRITICAL - n2 is offline: server up, agent not running (2 of 3 " +
-			"online)\nOn n2, run journalctl -u awa-agent"},
+		"warning": {"-H " + dead + " -w 0 -c 1", 1, "AWA WARNING - " + say.AgentDown.Plugin("n2") + " (2 of 3 online) |"},
+		"verbose": {"-v -H " + dead, 2, "AWA CRITICAL - " + say.Offline("n2")},
+		"table": {"-o table -H " + dead, 2, "AWA CRITICAL - " + say.AgentDown.Plugin("n2") + " (2 of 3 " +
+			"online)\n" + say.AgentDown.Advice("n2")},
 		"names": {"-o names --problems -H " + dead, 2, "n2\n"},
 		"no watch without a terminal": {"--watch -H " + dead, 3, "AWA UNKNOWN - bad --watch: the output must be " +
 			"a terminal"},
 		"influx": {"-o influx -H " + dead, 0, "awa_cluster,asked=" + dead + ",cluster="},
-		"json": {"-o json -H " + dead, 2, `{"state":2,"text":"n2 is offline: server up, agent not running ` +
+		"json": {"-o json -H " + dead, 2, `{"state":2,"text":"` + say.AgentDown.Plugin("n2") + " " +
 			`(2 of 3 online)",`},
 		"the second one": {"-H 127.0.0.1:1 -H " + healthy, 0, "AWA OK"},
 		"no list": {args: "-H " + unjoined, code: 2, out: "AWA CRITICAL - " + noStatus + unjoined + ": this agent " +
 			"holds no list yet |"},
-		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
+		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - " + say.Offline("n2")},
 		"nobody":              {"-p 1", 2, "AWA CRITICAL - " + noStatus + "127.0.0.1:1 refuses connections |"},
 		"help":                {"-h", 3, "Usage: check_awa [flags]\n"},
 		"help as a word":      {"help", 3, "Usage: check_awa [flags]\n"},

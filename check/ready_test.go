@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -151,19 +152,20 @@ func TestReady_waits(t *testing.T) {
 		"no third voter yet": {"", registered(3, 1), 1, "third voter"},
 		"no leader":          {"", changed(registered(3, 3), leaderless), 1, "no leader"},
 		"not reached yet":    {"", changed(registered(3, 3), missed), 1, "do not reach n1"},
-		"not reached":        {"", changed(registered(3, 3), withCode(awa.NotReached, "n1")), 1, "cannot reach n1"},
-		"an old list":        {"", changed(registered(3, 3), withCode(awa.OldList, "n1")), 1, "n1"},
-		"behind":             {"--node n2", changed(registered(3, 3), withCode(awa.Behind, "n2")), 1, "n2"},
-		"a full disk":        {"", changed(registered(3, 3), withCode(awa.DiskFull, "n1")), 2, "full"},
-		"not registered":     {"--node n4", changed(registered(4, 3), unregistered), 1, "not registered"},
-		"not on the list":    {"", changed(registered(3, 3), unlisted), 3, "n9 is not on the node list"},
-		"a pending check":    {"", changed(registered(3, 3), withCheck(1, awa.CheckPending)), 3, "pending on n1"},
+		"not reached": {"", changed(registered(3, 3), withCode(awa.NotReached, "n1")), 1,
+			say.Plain(say.Of(awa.NotReached).Headline("n1"))},
+		"an old list":     {"", changed(registered(3, 3), withCode(awa.OldList, "n1")), 1, "n1"},
+		"behind":          {"--node n2", changed(registered(3, 3), withCode(awa.Behind, "n2")), 1, "n2"},
+		"a full disk":     {"", changed(registered(3, 3), withCode(awa.DiskFull, "n1")), 2, say.DiskFull.Headline("n1")},
+		"not registered":  {"--node n4", changed(registered(4, 3), unregistered), 1, "not registered"},
+		"not on the list": {"", changed(registered(3, 3), unlisted), 3, "n9 is not on the node list"},
+		"a pending check": {"", changed(registered(3, 3), withCheck(1, awa.CheckPending)), 3, "pending on n1"},
 		"a critical check": {"",
 			changed(registered(3, 3), withCheck(1, awa.CheckCritical), withMaintenance(1)), 2, "db"},
-		"dead and maintained": {"--node n4", changed(registered(4, 3, 4), withMaintenance(4)), 2, "n4 is offline"},
+		"dead and maintained": {"--node n4", changed(registered(4, 3, 4), withMaintenance(4)), 2, say.Offline("n4")},
 		"dead, with a label": {"--label role=db",
 			changed(registered(4, 3, 4), withMaintenance(4), withLabel(3, 4)), 2, "n4"},
-		"dead, with no agent": {"--node n4", changed(registered(4, 3, 4), withoutAgent(4, 0)), 2, "n4 is offline"},
+		"dead, with no agent": {"--node n4", changed(registered(4, 3, 4), withoutAgent(4, 0)), 2, say.Offline("n4")},
 		"an answer from before": {"--node n4",
 			changed(registered(4, 3), withoutAgent(4, time.Minute)), 1, "not been probed"},
 		"a code that was asked for": {"--health NOT_NOTIFIED=warning",
@@ -192,8 +194,8 @@ func TestWait_namedNode(t *testing.T) {
 	stopped := changed(registered(4, 3, 4), withGoodbye(4, awa.StopService, time.Minute))
 	left := changed(registered(4, 3, 4), temporary(4), withGoodbye(4, awa.StopShutdown, time.Minute))
 	runAnswerTests(t, "", map[string]answerTest{
-		"under maintenance":   {"--wait 5 --node n4", maintained, 2, "n4 is offline"},
-		"one of several":      {"--wait 5 --node n3,n4", maintained, 2, "n4 is offline"},
+		"under maintenance":   {"--wait 5 --node n4", maintained, 2, say.Offline("n4")},
+		"one of several":      {"--wait 5 --node n3,n4", maintained, 2, say.Offline("n4")},
 		"back":                {"--wait 5 --node n3", changed(registered(3, 3), withMaintenance(3)), 0, "n3 online"},
 		"stopped":             {"--wait 5 --node n4", stopped, 2, "n4"},
 		"stopped, as allowed": {"--wait 5 --node n4 --stopped-state ok", stopped, 0, "n4"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 )
 
 // healthyAfter returns an agent that reports an offline node until d has passed.
@@ -32,7 +33,7 @@ func TestWait(t *testing.T) {
 	}{
 		"all is well":           {"--wait 5m", 0, 0, 0, 0, "AWA OK - 3 nodes"},
 		"after a while":         {"--wait 5m", 90 * time.Second, 0, 0, 90 * time.Second, "AWA OK - 3 nodes"},
-		"never":                 {"--wait 20", time.Hour, 0, 2, 20 * time.Second, "AWA CRITICAL - n2 is offline"},
+		"never":                 {"--wait 20", time.Hour, 0, 2, 20 * time.Second, "AWA CRITICAL - " + say.Offline("n2")},
 		"the time is not whole": {"--wait 1.5s", time.Hour, 0, 2, 1500 * time.Millisecond, "AWA CRITICAL - n2 "},
 		"no agent answers":      {"--wait 3s -H 10.0.0.2", time.Hour, 0, 2, 3 * time.Second, "AWA CRITICAL - " + noStatus},
 		"a signal": {"--wait 5m", time.Hour, 10500 * time.Millisecond, 3, 10500 * time.Millisecond,

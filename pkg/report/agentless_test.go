@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 // agentless returns a status with three agents, and a node without an agent for each situation.
@@ -45,10 +47,10 @@ func TestText_nodeWithoutAnAgent(t *testing.T) {
 		"ups1":    "AWA OK - ups1 online, 0.203 ms",
 		"nas":     "AWA OK - nas online, 0.204 ms, probed 12 s ago",
 		"bmc7":    "AWA OK - bmc7 online, 0.205 ms, seen by db3, watched from site=b, probed 12 s ago",
-		"bmc8":    "AWA CRITICAL - bmc8 is offline: no answer, reported by db3",
-		"printer": "AWA CRITICAL - printer is offline: server up, port closed (probed 12 s ago, tried again only every 35 s)",
-		"switch":  "AWA CRITICAL - switch is offline: answers ping, but not on port 22 or 443 (probed 12 s ago)",
-		"pdu":     "AWA UNKNOWN - pdu is not checked: no agent with site=c answers",
+		"bmc8":    "AWA CRITICAL - " + say.NoAnswer.Plugin("bmc8") + ", reported by db3",
+		"printer": "AWA CRITICAL - " + say.PortClosed.Plugin("printer") + " (probed 12 s ago, " + diagnosis.ClosedPortRetry + ")",
+		"switch":  "AWA CRITICAL - " + say.Of(diagnosis.OnlyPing).Port(22, 443).Plugin("switch") + " (probed 12 s ago)",
+		"pdu":     "AWA UNKNOWN - " + say.Of(diagnosis.NoWatcher).WatchFrom("site=c").Plugin("pdu"),
 	} {
 		assertMatch(t, judge(t, agentless(), "node="+name).Headline(), want)
 	}
@@ -76,10 +78,10 @@ func TestRows_cachedAge(t *testing.T) {
 func TestTable_agesOnATerminal(t *testing.T) {
 	st := agentless().with(func(n *node) { n.Age = 0 }, 5)
 	r := judge(t, st, "node=ups1 node=nas node=bmc7 node=printer")
-	assertMatch(t, render(t, "table", r, report.Options{Width: 80}), `AWA CRITICAL - printer is offline: …
-A closed port is tried again only every 35 s.
+	assertMatch(t, render(t, "table", r, report.Options{Width: 80}), "AWA CRITICAL - "+say.Offline("printer")+`: …
+A closed port is `+diagnosis.ClosedPortRetry+`.
 Name     Status   Since  RTT     Probed    Why
-printer  Offline  1 min  -       12 s ago  server up, port closed
+printer  Offline  1 min  -       12 s ago  `+say.PortClosed.Why()+`
 bmc7     Online   1 h    0.2 ms  12 s ago  seen by db3, watched from site=b
 nas      Online   1 h    0.2 ms  just now
 ups1     Online   1 h    0.2 ms  just now

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 // Every kind of event reads as a sentence.
@@ -19,36 +21,37 @@ func TestEventText(t *testing.T) {
 		"db1 is online after 1 h offline":     {Kind: awa.EventOnline, Lasted: hour, Before: awa.Offline},
 		"db1 is unreachable after 1 h online": {Kind: awa.EventUnreachable, Lasted: hour, Before: awa.Online},
 		"db1 is not answering as expected":    {Kind: awa.EventMismatch},
-		"db1 rebooted unexpectedly after 1 h away: crash or power loss": {Kind: awa.EventRebooted, Away: hour, Crashed: true,
+		"db1 rebooted unexpectedly after 1 h away: " + say.Crashed.Why(): {Kind: awa.EventRebooted, Away: hour, Crashed: true,
 			Why: "its server rebooted unexpectedly (crash or power loss)"},
 		"db1 restarted its agent after 12 s away": {Kind: awa.EventRestarted, Away: awa.Seconds(12 * time.Second), Lasted: hour,
 			Why: "its agent was restarted"},
 		"db1 restarted its agent: its agent crashed": {Kind: awa.EventRestarted, Killed: &awa.Kill{},
 			Why: "its agent crashed"},
-		"db1 is offline: web1 can't reach it":             {Kind: awa.EventOffline, Detail: "web1 can't reach it"},
-		"db1 rebooted after 1 h away":                     {Kind: awa.EventRebooted, Away: hour},
-		"db1 stopped: by systemd":                         {Kind: awa.EventStopped, Why: "by systemd"},
-		"db1 stopped: its agent was stopped":              {Kind: awa.EventStopped, Why: "by a signal"},
-		"db1 keeps going offline":                         {Kind: awa.EventFlapping},
-		"db1 is no longer flapping":                       {Kind: awa.EventSettled},
-		"db1 is under maintenance: until 19:00 (by x)":    {Kind: awa.EventMaintenance, Why: "until 19:00", By: "x"},
-		"db1 is out of maintenance":                       {Kind: awa.EventMaintenanceEnded},
-		"db1 joined: at 10.0.0.1:25483 (by agent db1)":    {Kind: awa.EventJoined, Why: "at 10.0.0.1:25483", By: "agent db1"},
-		"db1 was added":                                   {Kind: awa.EventJoined, Added: true},
-		"db1 was removed (by root@web1)":                  {Kind: awa.EventRemoved, By: "root@web1"},
-		"Disk of db1 is full (DISK_FULL): 0 B":            {Kind: awa.EventRaised, Code: awa.DiskFull, Why: "0 B"},
-		"Disk of db1 has space again (DISK_FULL)":         {Kind: awa.EventCleared, Code: awa.DiskFull},
-		"db1 started monitoring":                          {Kind: awa.EventWatching, Why: "for the first time"},
-		"db1 started monitoring again after a gap of 1 h": {Kind: awa.EventWatching, Why: "again", Lasted: hour},
-		"db1 new in 0.9":                                  {Kind: "new_in_0.9"},
+		"db1 is offline: web1 can't reach it":              {Kind: awa.EventOffline, Detail: "web1 can't reach it"},
+		"db1 rebooted after 1 h away":                      {Kind: awa.EventRebooted, Away: hour},
+		"db1 stopped: by systemd":                          {Kind: awa.EventStopped, Why: "by systemd"},
+		"db1 stopped: its agent was stopped":               {Kind: awa.EventStopped, Why: "by a signal"},
+		"db1 keeps " + diagnosis.GoingOffline:              {Kind: awa.EventFlapping},
+		"db1 is no longer flapping":                        {Kind: awa.EventSettled},
+		"db1 is under maintenance: until 19:00 (by x)":     {Kind: awa.EventMaintenance, Why: "until 19:00", By: "x"},
+		"db1 is out of maintenance":                        {Kind: awa.EventMaintenanceEnded},
+		"db1 joined: at 10.0.0.1:25483 (by agent db1)":     {Kind: awa.EventJoined, Why: "at 10.0.0.1:25483", By: "agent db1"},
+		"db1 was added":                                    {Kind: awa.EventJoined, Added: true},
+		"db1 was removed (by root@web1)":                   {Kind: awa.EventRemoved, By: "root@web1"},
+		say.DiskFull.Headline("db1") + " (DISK_FULL): 0 B": {Kind: awa.EventRaised, Code: awa.DiskFull, Why: "0 B"},
+		say.DiskFull.End("db1") + " (DISK_FULL)":           {Kind: awa.EventCleared, Code: awa.DiskFull},
+		"db1 started monitoring":                           {Kind: awa.EventWatching, Why: "for the first time"},
+		"db1 started monitoring again after a gap of 1 h":  {Kind: awa.EventWatching, Why: "again", Lasted: hour},
+		"db1 new in 0.9":                                   {Kind: "new_in_0.9"},
 
 		"db1 is offline: no answer": {Kind: awa.EventOffline, Why: "connect: no answer within 1s",
 			Detail: "no answer"},
 
-		"The disk check on db1 is critical: curl: (7)": {Kind: awa.EventRaised, Code: disk, Why: "critical: curl: (7)"},
-		"The disk check on db1 is unknown": {Kind: awa.EventRaised, Code: disk, State: awa.CheckUnknown,
+		say.Check("disk", awa.CheckCritical).Headline("db1") + ": curl: (7)": {Kind: awa.EventRaised, Code: disk,
+			Why: "critical: curl: (7)"},
+		say.Check("disk", awa.CheckUnknown).Headline("db1"): {Kind: awa.EventRaised, Code: disk, State: awa.CheckUnknown,
 			Why: "unknown: "},
-		"The disk check on db1 is OK again after 1 h": {Kind: awa.EventCleared, Code: disk, Lasted: hour},
+		say.Check("disk", awa.CheckOK).End("db1") + " after 1 h": {Kind: awa.EventCleared, Code: disk, Lasted: hour},
 	} {
 		e.Node = "db1"
 		if got := report.EventText(e); got != want {
@@ -81,7 +84,7 @@ func TestHappenings(t *testing.T) {
 	}) {
 		got = append(got, h.Text)
 	}
-	want := []string{"n3 and n4 are offline", "n5 is offline", "Disk of n1 is full (DISK_FULL)",
+	want := []string{"n3 and n4 are offline", "n5 is offline", say.DiskFull.Headline("n1") + " (DISK_FULL)",
 		"n1 and n2 are offline: no answer",
 		"n1 is online", "n1 and n2 joined", "t1 and t2 were added"}
 	if !slices.Equal(got, want) {

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 // crashed makes a node come back some time ago, after four minutes.
@@ -43,10 +44,10 @@ func halfAlive() status {
 }
 
 func TestHeadline_halfAlive(t *testing.T) {
-	const (
-		reboot   = "web2 rebooted unexpectedly: crash or power loss at 17:46, back after 4 min"
-		linkLoss = "web2 is losing packets: about 16%, seen by 3 of 3 agents"
-		pathLoss = "Packets are being lost between web1 and web2: about 12%"
+	var (
+		reboot   = say.Crashed.Plugin("web2") + " at 17:46, back after 4 min"
+		linkLoss = say.LosesPackets.Headline("web2") + ": about 16%, seen by 3 of 3 agents"
+		pathLoss = say.Path("web1", "web2").Headline("") + ": about 12%"
 		fine     = "OK - 12 nodes online"
 	)
 	crash := web(12).with(crashed(10*time.Minute), 2)
@@ -64,11 +65,11 @@ func TestHeadline_halfAlive(t *testing.T) {
 		{crash, "node=web2", "WARNING - " + reboot + " (web2 online, …"},
 		{crash, "exclude=web2", "OK - 11 nodes online"},
 		{crash.with(maintained, 2), "", "OK - 11 nodes online, 1 under maintenance"},
-		{crash.with(refusing, 2), "", "CRITICAL - web2 is offline: server up, agent not running. " + reboot + " (…"},
+		{crash.with(refusing, 2), "", "CRITICAL - " + say.AgentDown.Plugin("web2") + ". " + reboot + " (…"},
 		{crash.with(lossyLink(16), 2), "", "WARNING - " + reboot + ". " + linkLoss + " (…"},
 		{web(12).with(crashed(time.Hour+time.Second), 2), "", fine},
 		{app(40).withRange(13, 24, crashed(10*time.Minute)), "",
-			"WARNING - All 12 nodes of rack=r2 rebooted unexpectedly: crash or power loss at 17:46, back within 4 min (…"},
+			"WARNING - " + say.Crashed.Plugin("All 12 nodes of rack=r2") + " at 17:46, back within 4 min (…"},
 
 		{link, "", "WARNING - " + linkLoss + " (12 nodes online)"},
 		{link, "health=PACKET_LOSS=critical", "CRITICAL - " + linkLoss + " (…"},
@@ -82,11 +83,11 @@ func TestHeadline_halfAlive(t *testing.T) {
 		{link, "loss-critical=15 health=PACKET_LOSS=ok", "CRITICAL - …"},
 		{link.with(maintained, 2), "loss-critical=1", "OK - 11 nodes online, 1 under maintenance"},
 		{link.with(lossyLink(40), 3), "loss-critical=20",
-			"CRITICAL - web3 is losing packets: about 40%…. " + linkLoss + " (…"},
+			"CRITICAL - " + say.LosesPackets.Headline("web3") + ": about 40%…. " + linkLoss + " (…"},
 		{slight, "", fine},
 		{slight, "loss-critical=20", fine},
-		{slight, "loss-warning=2", "WARNING - web2 is losing packets: about 2.5% (12 nodes online)"},
-		{slight, "loss-critical=2", "CRITICAL - web2 is losing packets: about 2.5% (…"},
+		{slight, "loss-warning=2", "WARNING - " + say.LosesPackets.Headline("web2") + ": about 2.5% (12 nodes online)"},
+		{slight, "loss-critical=2", "CRITICAL - " + say.LosesPackets.Headline("web2") + ": about 2.5% (…"},
 		{web(12), "loss-warning=@0:100", fine},
 
 		{path, "", "WARNING - " + pathLoss + " (12 nodes online)"},
@@ -126,7 +127,7 @@ func TestEvaluate_lossLimitsNeedNoHealthRules(t *testing.T) {
 func TestFormats_lossFigure(t *testing.T) {
 	verbose := report.Options{Verbose: 2}
 	assertMatch(t, render(t, "table", judge(t, halfAlive(), ""), verbose), "…\n"+
-		"PACKET_LOSS: Packets are being lost between web5 and web6: about 12%\n"+
+		"PACKET_LOSS: "+say.Path("web5", "web6").Headline("")+": about 12%\n"+
 		"Name  Status  Since  RTT     Loss  Host:Port …\nweb4  Online  1 h    0.2 ms  16%   …"+
 		"\nweb3  Online  1 h    0.2 ms  0%    …\nweb7  Online  1 h    0.2 ms  -     …")
 	for settings, want := range map[string]string{

@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 func TestEvaluate_majority(t *testing.T) {
@@ -36,7 +37,7 @@ func TestEvaluate_majority(t *testing.T) {
 
 func TestRules_zeroFindNoProblem(t *testing.T) {
 	st := awa.ClusterStatus(troubled().withHealth("n1", awa.DiskFull))
-	assertMatch(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - n2 is offline…")
+	assertMatch(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - "+say.Offline("n2")+"…")
 }
 
 func TestSettings(t *testing.T) {
@@ -107,11 +108,12 @@ func TestResult_isolated(t *testing.T) {
 		want string // between the state and the head of the table
 	}{
 		"nothing answers": {alone,
-			"n2 and n3 are offline: no answer, though n1 itself may be cut off (1 of 3 online)\n" +
+			say.NoAnswer.Plugin("n2 and n3") + ", though n1 itself may be cut off (1 of 3 online)\n" +
 				"Check the network of n1, then the power of n2 and n3"},
-		"its network works": {answered, "n2 is offline: no answer (1 of 2 online)\nCheck the power and network of n2"},
-		"a server refuses": {alone.with(refusing, 2), "n2 is offline: …. n3 is offline: no answer (1 of 3 online)\n" +
-			"On n2, run …\nn3: Check the power and network of n3"},
+		"its network works": {answered, say.NoAnswer.Plugin("n2") + " (1 of 2 online)\n" + say.NoAnswer.Advice("n2")},
+		"a server refuses": {alone.with(refusing, 2), say.Offline("n2") + ": …. " + say.NoAnswer.Plugin("n3") +
+			" (1 of 3 online)\n" +
+			"On n2, run …\nn3: " + say.NoAnswer.Advice("n3")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			assertMatch(t, render(t, "table", judge(t, c.st, ""), report.Options{}), "AWA CRITICAL - "+c.want+"\nName …")
@@ -142,13 +144,13 @@ func TestFormat_Write_fields(t *testing.T) {
 		{"influx", web(1).with(self, 1), "", ",behind=0i 1"},
 		{"json", web(1).with(self, 1), "", `"behind":0,"version":"1.2.0","started":"2026-11-23T18:00:00Z"}`},
 		{"json", web(2).with(refusing, 2), "", `"findings":[{"cause":"agent_down","state":2,"nodes":["web2"],` +
-			`"since":"…","headline":"web2 is offline","why":"server up, agent not running",` +
+			`"since":"…","headline":"` + say.Offline("web2") + `","why":"` + say.AgentDown.Why() + `",` +
 			`"advice":{"on":"web2","do":"run …"}}],` +
 			`…"verdict":"offline","problem":true,"cause":"agent_down",`},
 		// A redundant health code counts, but has no finding of its own.
 		{"json", web(2).with(silent, 2).withHealth("web2", awa.NotReached), "critical=1",
 			`{"state":1,…"health":[{"code":"NOT_REACHED",…}],` +
-				`"findings":[{"cause":"blocked",…save the rule"}}],"counts"`},
+				`"findings":[{"cause":"blocked",…` + say.Blocked.Do("web2") + `"}}],"counts"`},
 		{"json", web(2).withRange(1, 2, notSeeing(1)), "",
 			`"mesh":{"agents":2,"nobody_sees":[],"rows":[{"agents":["web2"],"do_not_see":["web1"]}]}`},
 	} {

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -53,8 +55,9 @@ func TestRows_why(t *testing.T) {
 		{web(3).withRange(1, 3, load), "", "WARNING Online: load: 9"},
 		{web(4).withRange(1, 4, load), "", "WARNING Online: load warning"},
 		{web(1).with(unreachable(0, "n3"), 1), "", "WARNING Unreachable: n3 reaches it"},
-		{web(1).with(verdict(awa.Unjudged), 1), "", "UNKNOWN Not asked: web1 ran out of time"},
-		{web(1).with(stopped(awa.StopShutdown, 0), 1), "stopped-state=ok", "OK Stopped: shut down at 18:00"},
+		{web(1).with(verdict(awa.Unjudged), 1), "", "UNKNOWN Not asked: " + say.Of(diagnosis.NotAsked).From("web1").Why()},
+		{web(1).with(stopped(awa.StopShutdown, 0), 1), "stopped-state=ok",
+			"OK Stopped: " + say.Of(diagnosis.ShutDown).Announced(now, 0).Why()},
 	} {
 		row := judge(t, c.st, c.settings).Rows(report.Order{}, false)[0]
 		assertMatch(t, fmt.Sprintf("%s %s: %s", row.State, row.Status, row.Why), c.want)
@@ -62,18 +65,18 @@ func TestRows_why(t *testing.T) {
 }
 
 func TestResult_Advice(t *testing.T) {
-	const copyKey = ", copy /etc/are-we-alive/cluster.key from "
 	for _, c := range []struct {
 		st   status
 		want string
 	}{
-		{cluster(3).with(otherKey, 3), "[{n3 On n3" + copyKey + "n1, then run systemctl reload awa-agent}]"},
-		{cluster(3).with(otherKey, 2, 3), "[{n2 and n3 On n1" + copyKey + "n2, then run …}]"},
-		{cluster(20).withRange(2, 3, silent).withRange(4, 13, refusing), "[{n4-n13 On n4-n13, run …} {n2 and n3 Check …}]"},
+		{cluster(3).with(otherKey, 3), "[{n3 " + say.Of(diagnosis.WrongKey).From("n1").Advice("n3") + "}]"},
+		{cluster(3).with(otherKey, 2, 3), "[{n2 and n3 " + say.Of(diagnosis.OwnKeyWrong).From("n1").Advice("n2") + "}]"},
+		{cluster(20).withRange(2, 3, silent).withRange(4, 13, refusing), "[{n4-n13 " + say.AgentDown.Advice("n4-n13") +
+			"} {n2 and n3 " + say.NoAnswer.Advice("n2 and n3") + "…}]"},
 		{cluster(5).with(silent, 2, 3).withHealth("n2", awa.NotReached),
-			"[{n2 On n2, run awa-agent doctor…} {n3 Check …}]"},
+			"[{n2 On n2, run awa-agent doctor…} {n3 " + say.NoAnswer.Advice("n3") + "…}]"},
 		{cluster(2).with(both(refusing, maintained), 2), "[]"},
-		{noDNS(3), "[{web2 and web3 On web1, fix DNS…}]"},
+		{noDNS(3), "[{web2 and web3 " + say.Unresolved.From("web1").Advice("web2 and web3") + "…}]"},
 	} {
 		assertMatch(t, fmt.Sprint(judge(t, c.st, "").Advice()), c.want)
 	}
@@ -83,5 +86,6 @@ func TestResult_Advice(t *testing.T) {
 func TestResult_Advice_keyOfOneNode(t *testing.T) {
 	st := cluster(3).with(otherKey, 3)
 	st.Nodes = st.Nodes[2:]
-	assertMatch(t, fmt.Sprint(judge(t, st, "node=n3").Advice()), "[{n3 On n1 and n3, compare …}]")
+	assertMatch(t, fmt.Sprint(judge(t, st, "node=n3").Advice()), "[{n3 "+say.Of(diagnosis.KeysDiffer).From("n1").Advice("n3")+
+		"}]")
 }

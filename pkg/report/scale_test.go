@@ -6,6 +6,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -24,9 +25,10 @@ func fullDisks(n int) status {
 func TestEvaluate_judgesEveryCondition(t *testing.T) {
 	st := fullDisks(longList)
 	for settings, want := range map[string]string{
-		"":                "CRITICAL - Disks of app001-app10000 are full (10000 nodes online) | … health=10000;…",
-		"node=app10000":   "WARNING - Disk of app10000 is full (app10000 online, …) | … health=1;…",
-		"label=rack=r600": "CRITICAL - Disks of all 12 nodes of rack=r600 are full (…) | … health=12;…",
+		"": "CRITICAL - " + say.DiskFull.Headline("app001-app10000") +
+			" (10000 nodes online) | … health=10000;…",
+		"node=app10000":   "WARNING - " + say.DiskFull.Headline("app10000") + " (app10000 online, …) | … health=1;…",
+		"label=rack=r600": "CRITICAL - " + say.DiskFull.Headline("all 12 nodes of rack=r600") + " (…) | … health=12;…",
 	} {
 		assertMatch(t, render(t, "nagios", judge(t, st, settings), report.Options{}), "AWA "+want)
 	}

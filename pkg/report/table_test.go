@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -168,14 +169,14 @@ func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
 	assertMatch(t, render(t, "table", r, report.Options{}),
 		"…\nand advice for 2 more problems (-vv shows all)\nName …")
 	assertMatch(t, render(t, "table", r, report.Options{Verbose: 2}),
-		"…\nweb6: Check routes and firewalls …\nName …")
+		"…\nweb6: "+say.Unreachable.From("web1").Advice("web6")+"…\nName …")
 }
 
 // Many agents with one health code share a line, except for the queried agent, whose text has details.
 func TestTable_healthCodes(t *testing.T) {
 	assertMatch(t, render(t, "table", judge(t, fullDisks(80), ""), report.Options{}), "…(80 nodes online)\n"+
 		"DISK_FULL on app001: the disk of app001 is full, so it misses changes. Free disk space\n"+
-		"DISK_FULL on app002-app080: Disks of app002-app080 are full. Free disk space\nName …")
+		"DISK_FULL on app002-app080: "+say.DiskFull.Headline("app002-app080")+". Free disk space\nName …")
 
 	lost := web(3).withVoters("web1 web2 web3").with(refusing, 2, 3)
 	lost.Health = []awa.Condition{awa.NewCondition(awa.NoMajority, "", "2 of 3 voters are needed", "bring one back")}
