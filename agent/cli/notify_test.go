@@ -20,6 +20,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -104,12 +105,12 @@ func TestNotify_test_and_drill(t *testing.T) {
 	want(0, "notify test", shown+` accepted "Test of notifications from web1"`+"\n"+all+noAgent, "",
 		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
-	want(0, "notify drill WEB1"+agent, shown+` accepted "DRILL: prod: web1 is offline"`+"\n"+
-		shown+` accepted "DRILL: prod: web1 is back after 1 s"`+"\n", "",
-		"DRILL: prod: web1 is offline|No answer.\n"+
-			"Check the power and network of web1.\n"+
+	want(0, "notify drill WEB1"+agent, shown+` accepted "DRILL: prod: `+say.Offline("web1")+`"`+"\n"+
+		shown+` accepted "DRILL: prod: `+say.Back("web1")+` after 1 s"`+"\n", "",
+		"DRILL: prod: "+say.Offline("web1")+"|"+say.NoAnswer.Sentence()+".\n"+
+			say.NoAnswer.Advice("web1")+".\n"+
 			"0 of 1 online.\nThis is a drill: nothing is wrong.",
-		"DRILL: prod: web1 is back after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
+		"DRILL: prod: "+say.Back("web1")+" after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
 	writeFile(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
 	want(1, "notify test", "FAILED: "+shown+" answers 403 Forbidden: forbidden\n"+

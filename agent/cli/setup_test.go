@@ -17,6 +17,7 @@ import (
 
 	"are-we-alive/agent/admin/setup"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -263,7 +264,7 @@ func TestSetup_seenFrom(t *testing.T) {
 	s := b.server(io.Discard)
 	testaid.NoError(t, s.Read(""))
 	_, port, _ := net.SplitHostPort(b.addr)
-	want := "web1 can't resolve web2: name lookup fails on web1 (at " + net.JoinHostPort(unknownHost, port) + ")"
+	want := say.Unresolved.From("web1").Line("web2") + " (at " + net.JoinHostPort(unknownHost, port) + ")"
 	testaid.Await(t, 20*time.Second, func() error {
 		if err := s.SeenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
 			return fmt.Errorf("it says\n%v\nwant\n%s", err, want)
@@ -301,11 +302,10 @@ func TestJoin_refused(t *testing.T) {
 		"the failure that got furthest": {host: unknownHost + "," + closed + "," + first.addr, token: otherToken,
 			want: "the token doesn't match the cluster of FIRST: on FIRST, run awa-agent init --show-join"},
 		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
-		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 can't resolve " + unknownHost +
-			": name lookup fails on 127.0.0.1 (resolve: no such host). On 127.0.0.1, fix DNS, or add " + unknownHost +
-			" to /etc/hosts."},
-		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
-			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
+		"a name without an address": {host: unknownHost, token: token, want: say.Unresolved.From("127.0.0.1").Line(unknownHost) +
+			" (resolve: no such host). " + say.Unresolved.From("127.0.0.1").Advice(unknownHost) + "."},
+		"a closed port": {host: closed, token: token, want: say.AgentDown.Line("127.0.0.1") + " " +
+			"(connect: connection refused). " + say.AgentDown.Advice("127.0.0.1")},
 		"a normal user": {token: token, change: func(b *testServer) { b.user = true }, want: "awa-agent join needs root: " +
 			"run this and enter the token: sudo awa-agent join FIRST -"},
 		"localhost": {token: token, change: func(b *testServer) {

@@ -13,6 +13,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -54,7 +55,7 @@ func TestNotify_refused(t *testing.T) {
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	c.WaitSame()
 	c.MustEdit(0, awatest.CreateEdit("dead"))
-	server.awaitTitles(c, "dead is offline")
+	server.awaitTitles(c, say.Offline("dead"))
 	server.mu.Lock()
 	tried := server.tried
 	server.refuse = func(attempt int) bool { return attempt <= tried+6 } // two attempts by each agent
@@ -77,7 +78,7 @@ func TestNotify_refused(t *testing.T) {
 		}
 		return nil
 	})
-	server.awaitTitles(c, "dead is offline; second is offline")
+	server.awaitTitles(c, say.Offline("dead")+"; "+say.Offline("second"))
 	for i := range 3 {
 		if c.Logged(i, "geheim") {
 			t.Errorf("the log of agent %d has secrets", i)
@@ -128,7 +129,7 @@ func TestNotify_restartOfAll(t *testing.T) {
 			return nil
 		})
 	}
-	awaitTitles("^(dead is offline; ){1,3}$")
+	awaitTitles("^(" + say.Offline("dead") + "; ){1,3}$")
 	c.MustEdit(0, awatest.CreateEdit("last")) // further repeats would arrive before this message
-	awaitTitles("^(dead is offline; ){1,3}last is offline; ")
+	awaitTitles("^(" + say.Offline("dead") + "; ){1,3}" + say.Offline("last") + "; ")
 }

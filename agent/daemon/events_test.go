@@ -15,6 +15,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -113,7 +114,7 @@ func TestCheck(t *testing.T) {
 	}
 	awaitAnswer("/check", 200, "AWA OK - 2 nodes online")
 	awaitAnswer("/check?node=N1", 200, "AWA OK - n1 online")
-	awaitAnswer("/check?health=NO_KEY%3Dwarning", 503, "AWA WARNING - n0 has no key (2 nodes online)")
+	awaitAnswer("/check?health=NO_KEY%3Dwarning", 503, "AWA WARNING - "+say.Of(awa.NoKey).Headline("n0")+" (2 nodes online)")
 	awaitAnswer("/check?c=x", 400, `{"error":"critical: \"x\" is not a range`)
 	awaitAnswer("/check?verbose=1", 400, "{\"error\":\"\\\"verbose\\\" is not a parameter: use one of these check_awa flags: "+
 		"warning, critical, ")
@@ -122,7 +123,7 @@ func TestCheck(t *testing.T) {
 	}
 	awaitAnswer("/healthz", 200, "ok\n")
 	c.Kill(1)
-	awaitAnswer("/check", 503, "AWA CRITICAL - n1 is offline: ")
+	awaitAnswer("/check", 503, "AWA CRITICAL - "+say.Offline("n1")+": ")
 	awaitAnswer("/check?exclude=n1", 200, "AWA OK - 1 node online")
 	awaitAnswer("/healthz", 200, "ok\n")
 }

@@ -24,6 +24,7 @@ import (
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -95,7 +96,8 @@ func TestDaemon_Check(t *testing.T) {
 		}
 		h.awaitSummary("1 of 1 node online, leader n1")
 		h.SetRefusal("a mistake")
-		h.awaitSummary("1 of 1 node online, leader n1; NOT_RELOADED: n1 can't use a setting: a mistake: on n1, run " +
+		h.awaitSummary("1 of 1 node online, leader n1; NOT_RELOADED: n1 can't use a setting:" +
+			" a mistake: on n1, run " +
 			"awa-agent doctor to see how to fix it")
 		testaid.NoError(t, h.stop())
 		if h.check(awatest.Patience) == nil {
@@ -191,7 +193,7 @@ func awaitCheck(t *testing.T, c *awatest.Cluster, query, want string) {
 func TestSetAside_warnsForADay(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	const saved = "Changes of n1 were saved to a file"
+	saved := say.Of(awa.SetAside).Headline("n1")
 	server := newNtfy(t)
 	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	awaitState := func(state string) {
@@ -225,7 +227,7 @@ func TestSetAside_warnsForADay(t *testing.T) {
 func TestSetAside_secondFileIsNotified(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	const saved = "Changes of n0 were saved to a file"
+	saved := say.Of(awa.SetAside).Headline("n0")
 	server := newNtfy(t)
 	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	first := saveChanges(t, c, 0, time.Hour)
@@ -236,7 +238,7 @@ func TestSetAside_secondFileIsNotified(t *testing.T) {
 	testaid.NoError(t, os.Remove(first))
 	testaid.NoError(t, os.Remove(second))
 	c.Start(0)
-	server.awaitTitles(c, saved+"; "+saved+"; The saved changes of n0 have been handled")
+	server.awaitTitles(c, saved+"; "+saved+"; "+say.Of(awa.SetAside).End("n0"))
 }
 
 func hasCode(st awa.ClusterStatus, code awa.HealthCode) bool {
@@ -289,7 +291,7 @@ func TestOldList(t *testing.T) {
 	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2})
 	awaitAnswer("/check", "AWA WARNING - "+old+" (3 nodes online)")
 	awaitAnswer("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
-	awaitPage(t, c, 0, "/", "<h1>Node list of n0 is old</h1>", old)
+	awaitPage(t, c, 0, "/", "<h1>"+say.Of(awa.OldList).Headline("n0")+"</h1>", old)
 	awaitPage(t, c, 0, "/metrics", `code="OLD_LIST"`)
 	if !strings.Contains(c.Summary(0), "; OLD_LIST: the node list of n0 is 2 changes old") {
 		t.Errorf("it says to systemd: %s", c.Summary(0))

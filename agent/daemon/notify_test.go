@@ -16,6 +16,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -91,11 +92,11 @@ func TestNotify(t *testing.T) {
 		t.Errorf("it does not say that it knows URLs: %+v (%v)", self, err)
 	}
 	c.Kill(2)
-	server.awaitTitles(c, "n2 is offline")
+	server.awaitTitles(c, say.Offline("n2"))
 	c.Start(2)
-	server.awaitTitles(c, "n2 is offline; n2 is back")
+	server.awaitTitles(c, say.Offline("n2")+"; "+say.Back("n2"))
 	c.MustEdit(2, awatest.CreateEdit("db1"))
-	server.awaitTitles(c, "n2 is offline; n2 is back; db1 is offline")
+	server.awaitTitles(c, say.Offline("n2")+"; "+say.Back("n2")+"; "+say.Offline("db1"))
 }
 
 // monitor is an outside service that expects a heartbeat.
@@ -198,9 +199,9 @@ func TestNotify_leaderLacksChannels(t *testing.T) {
 	c.WaitSame()
 	m.awaitCall(c)
 	c.Kill(1)
-	server.awaitTitles(c, "n1 is offline")
+	server.awaitTitles(c, say.Offline("n1"))
 	c.Start(1)
-	server.awaitTitles(c, "n1 is offline; n1 is back")
+	server.awaitTitles(c, say.Offline("n1")+"; "+say.Back("n1"))
 	if c.Leader() == holder {
 		t.Fatal("the agent with the channels leads, so this test shows nothing")
 	}

@@ -20,6 +20,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -209,8 +210,8 @@ func TestPage(t *testing.T) {
 	awaitPage(t, c, 0, "/?refresh=off", "resume&nbsp;refresh")
 
 	c.Kill(1)
-	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off">`, "<b>n1</b> is offline after ",
-		"n1</a>: server up, agent not running</h2>")
+	awaitPage(t, c, 0, "/", "<h1>"+say.Offline("n1")+"</h1>", `<tr class="off">`, "<b>n1</b> is offline after ",
+		"n1</a>: "+say.AgentDown.Why()+"</h2>")
 }
 
 func TestPage_edits(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -18,16 +19,18 @@ func TestRecorder_Swept_endOfAFailingCheck(t *testing.T) {
 	}
 	answer := &awa.Self{}
 	failing := db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckCritical})
+	raid := say.Check("raid", awa.CheckCritical)
+	critical, ended, removed := raid.Headline("db1"), raid.End("db1"), say.CheckRemoved("raid", "db1")
 	for name, test := range map[string]struct {
 		then []awa.NodeStatus
 		want string
 	}{
-		"recovers":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckOK}), "is OK again"},
-		"restarts":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckPending}), "is critical"},
-		"is renamed":       {db1(answer, awa.CheckResult{Name: "md", State: awa.CheckOK}), "was removed"},
-		"is removed":       {db1(answer), "was removed"},
-		"loses its node":   {nil, "was removed"},
-		"reported healthy": {db1(nil), "is OK again"},
+		"recovers":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckOK}), ended},
+		"restarts":         {db1(answer, awa.CheckResult{Name: "raid", State: awa.CheckPending}), critical},
+		"is renamed":       {db1(answer, awa.CheckResult{Name: "md", State: awa.CheckOK}), removed},
+		"is removed":       {db1(answer), removed},
+		"loses its node":   {nil, removed},
+		"reported healthy": {db1(nil), ended},
 	} {
 		s := &fakeStore{}
 		log, stop := startLog(t, s, &testaid.Log{})
@@ -39,9 +42,8 @@ func TestRecorder_Swept_endOfAFailingCheck(t *testing.T) {
 			recorder.Swept(st, diagnosis.Diagnose(st, time.Now()), time.Hour)
 		}
 		stop()
-		want := "The raid check on db1 " + test.want
-		if got := report.EventText(s.all[len(s.all)-1]); !strings.HasPrefix(got, want) {
-			t.Errorf("%s: the last event is %q, want %q", name, got, want)
+		if got := report.EventText(s.all[len(s.all)-1]); !strings.HasPrefix(got, test.want) {
+			t.Errorf("%s: the last event is %q, want %q", name, got, test.want)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -170,8 +172,8 @@ func TestHistory_spansAndOutages(t *testing.T) {
 				at(30, released("resolve: no such host, 1 other does not see it either")), at(31, online),
 				at(40, released("tls: odd")), at(41, online)},
 			spans: "down 10, online 11, down 20, online 21, down 30, online 31, down 40, online 41", sums: "60 0 4 0 0",
-			outages: "unplanned 1 tls: odd | unplanned 1 name unknown | unplanned 1 server up, agent not running | " +
-				"unplanned 1 no answer"},
+			outages: "unplanned 1 tls: odd | unplanned 1 " + say.Of(diagnosis.NameUnknown).Why() + " | unplanned 1 " +
+				say.AgentDown.Why() + " | unplanned 1 " + say.NoAnswer.Why()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := historyOf(t, logOf(minute(60), 1, append([]awa.Event{at(0, online)}, c.events...)...), c.status, lastHour)

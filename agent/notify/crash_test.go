@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 )
 
@@ -58,15 +59,16 @@ func wantSilentEnd(t *testing.T, p *sim.Service, within time.Duration, events st
 func TestCrash_endsTheOutage(t *testing.T) {
 	withHealthPhone(t, 4, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n4")
-		p.Want(4*time.Minute+5*time.Second, "n1: n4 is offline / *")
+		p.Want(4*time.Minute+5*time.Second, "n1: "+say.Offline("n4")+" / *")
 		w.PowerOn("n4")
-		all := p.Want(time.Minute, "n1: n4 rebooted unexpectedly / Crash or power loss at 00:00 UTC, back after 4 min. / "+
-			"On n4, run journalctl -b -1 -e / All 4 online.")
+		all := p.Want(time.Minute, "n1: "+say.Crashed.Headline("n4")+" / "+say.Crashed.Sentence()+
+			" at 00:00 UTC, back after 4 min. / "+
+			say.Crashed.Advice("n4")+" / All 4 online.")
 		if got := sim.EventsText(all[0].Events...); got != "n4 UNEXPECTED_REBOOT raised, n4 rebooted" {
 			t.Errorf("the script gets %s, want the crash and then the reboot of n4", got)
 		}
-		wantIncidents(t, all, "warning: n4 rebooted unexpectedly, again: false",
-			"ok: n4 rebooted unexpectedly, again: false")
+		wantIncidents(t, all, "warning: "+say.Crashed.Headline("n4")+", again: false",
+			"ok: "+say.Crashed.Headline("n4")+", again: false")
 		wantSilentEnd(t, p, time.Hour, "n4 UNEXPECTED_REBOOT cleared")
 	})
 }
@@ -78,30 +80,30 @@ func TestCrash_ofTheAgentOnDuty(t *testing.T) {
 		reportHealth(w)
 		w.Begin()
 		w.PowerOff("n2")
-		p.Want(2*time.Minute, "n3: n2 is offline / *")
+		p.Want(2*time.Minute, "n3: "+say.Offline("n2")+" / *")
 		w.PowerOn("n2")
-		p.Want(2*time.Minute, "n3: n2 rebooted unexpectedly / *")
+		p.Want(2*time.Minute, "n3: "+say.Crashed.Headline("n2")+" / *")
 		crashBriefly(w, "n5")
-		p.Want(2*time.Minute, "n2: n5 rebooted unexpectedly / *")
+		p.Want(2*time.Minute, "n2: "+say.Crashed.Headline("n5")+" / *")
 	})
 }
 
 func TestCrash_eachIsSentOnce(t *testing.T) {
 	withHealthPhone(t, 5, func(w *sim.World, p *sim.Service) {
 		crashBriefly(w, "n4")
-		all := p.Want(2*time.Minute, "n1: n4 rebooted unexpectedly / *")
+		all := p.Want(2*time.Minute, "n1: "+say.Crashed.Headline("n4")+" / *")
 		crashBriefly(w, "n4")
-		all = append(all, p.Want(2*time.Minute, "n1: n4 rebooted unexpectedly / Crash or power loss at 00:02*")...)
-		wantIncidents(t, all[:1], "warning: n4 rebooted unexpectedly, again: false",
-			"ok: n4 rebooted unexpectedly, again: false")
-		wantIncidents(t, all[1:], "warning: n4 rebooted unexpectedly, again: true",
-			"ok: n4 rebooted unexpectedly, again: false")
+		all = append(all, p.Want(2*time.Minute, "n1: "+say.Crashed.Headline("n4")+" / "+say.Crashed.Sentence()+" at 00:02*")...)
+		wantIncidents(t, all[:1], "warning: "+say.Crashed.Headline("n4")+", again: false",
+			"ok: "+say.Crashed.Headline("n4")+", again: false")
+		wantIncidents(t, all[1:], "warning: "+say.Crashed.Headline("n4")+", again: true",
+			"ok: "+say.Crashed.Headline("n4")+", again: false")
 
 		w.Stop("n4", awa.StopReboot)
 		crashBriefly(w, "n4")
 		p.Want(2 * time.Minute)
 		w.Kill("n1")
-		p.Want(2*time.Minute, "n5: n1 is offline / * --until-online / 4 of 5 online.")
+		p.Want(2*time.Minute, "n5: "+say.Offline("n1")+" / * --until-online / 4 of 5 online.")
 	})
 }
 
@@ -109,15 +111,15 @@ func TestCrash_hidesNoProblem(t *testing.T) {
 	withHealthPhone(t, 4, func(w *sim.World, p *sim.Service) {
 		w.SetCheck("n4", awa.CheckCritical)
 		crashBriefly(w, "n4")
-		p.Want(time.Minute, "n1: The raid check on n4 is critical / * / n4 rebooted unexpectedly: *")
+		p.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).Headline("n4")+" / * / "+say.Crashed.Headline("n4")+": *")
 		w.SetCheck("n4", awa.CheckOK)
-		p.Want(time.Minute, "n1: The raid check on n4 is OK again after * / All 4 online.")
+		p.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).End("n4")+" after * / All 4 online.")
 		w.Hang("n4")
-		p.Want(time.Minute, "n1: n4 is offline / *")
+		p.Want(time.Minute, "n1: "+say.Offline("n4")+" / *")
 		w.Resume("n4")
-		p.Want(2*time.Minute, "n1: n4 is back after * / All 4 online.")
+		p.Want(2*time.Minute, "n1: "+say.Back("n4")+" after * / All 4 online.")
 		w.ReportLoss("n4", sim.LossyLink)
-		p.Want(time.Minute, "n1: n4 is losing packets / *")
+		p.Want(time.Minute, "n1: "+say.LosesPackets.Headline("n4")+" / *")
 	})
 }
 
@@ -127,9 +129,9 @@ func TestCrash_incidentEndsWhileTheNodeIsDead(t *testing.T) {
 		reportHealth(w)
 		w.Begin()
 		crashBriefly(w, "n3")
-		p.Want(time.Minute, "n1: n3 rebooted unexpectedly / *")
+		p.Want(time.Minute, "n1: "+say.Crashed.Headline("n3")+" / *")
 		w.PowerOff("n3")
-		p.Want(time.Minute, "n1: n3 is offline / *")
+		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / *")
 		wantSilentEnd(t, p, time.Hour, "n3 UNEXPECTED_REBOOT cleared")
 	})
 }
@@ -142,13 +144,13 @@ func TestCrash_rack(t *testing.T) {
 		reportHealth(w)
 		w.Begin()
 		w.PowerOff(rack...)
-		p.Want(3*time.Minute, "n1: All 4 nodes of rack=r7 are offline / *")
+		p.Want(3*time.Minute, "n1: "+say.Offline("All 4 nodes of rack=r7")+" / *")
 		for _, s := range rack {
 			w.PowerOn(s)
 			w.Advance(2 * time.Second)
 		}
-		p.Want(2*time.Minute, "n1: All 4 nodes of rack=r7 rebooted unexpectedly / "+
-			"Crash or power loss at 00:00 UTC, back within 3 min. / Nodes: n6-n9. / On *: power, hypervisor. / All 9 online.")
+		p.Want(2*time.Minute, "n1: "+say.Crashed.Headline("All 4 nodes of rack=r7")+" / "+
+			say.Crashed.Sentence()+" at 00:00 UTC, back within 3 min. / Nodes: n6-n9. / On *: power, hypervisor. / All 9 online.")
 	})
 }
 
@@ -158,7 +160,7 @@ func TestCrash_maintenance(t *testing.T) {
 		crashBriefly(w, "n3")
 		p.Want(3 * time.Minute)
 		crashBriefly(w, "n3")
-		p.Want(time.Minute, "n1: n3 rebooted unexpectedly / *")
+		p.Want(time.Minute, "n1: "+say.Crashed.Headline("n3")+" / *")
 		w.Maintain("n3", time.Minute)
 		wantSilentEnd(t, p, 3*time.Minute, "n3 UNEXPECTED_REBOOT cleared")
 	})
@@ -171,12 +173,12 @@ func TestCrash_options(t *testing.T) {
 		reportHealth(w)
 		w.Begin()
 		w.PowerOff("n3")
-		pager.Want(time.Minute, "n1: n3 is offline / *")
+		pager.Want(time.Minute, "n1: "+say.Offline("n3")+" / *")
 		w.PowerOn("n3")
 		all := pager.Want(time.Minute,
-			"n1: n3 rebooted unexpectedly / Crash * / On n3, run journalctl -b -1 -e / All 3 online.")
-		wantIncidents(t, all, "ok: n3 rebooted unexpectedly, again: false")
-		all = patient.Want(0, "n1: n3 rebooted unexpectedly / *")
+			"n1: "+say.Crashed.Headline("n3")+" / "+say.Crashed.Sentence()+" * / "+say.Crashed.Advice("n3")+" / All 3 online.")
+		wantIncidents(t, all, "ok: "+say.Crashed.Headline("n3")+", again: false")
+		all = patient.Want(0, "n1: "+say.Crashed.Headline("n3")+" / *")
 		noEnds := targets(t, `{"url": "ntfy://ntfy.example/ops", "resolved": false}`)[0]
 		if texts := all[0].TextsFor(noEnds); len(texts) != 1 {
 			t.Errorf("a URL without ends gets %v, want one text", texts)
@@ -184,9 +186,9 @@ func TestCrash_options(t *testing.T) {
 		crashBriefly(w, "n3")
 		pager.Want(time.Minute)
 		w.Hang("n3")
-		pager.Want(time.Minute, "n1: n3 is offline / *")
+		pager.Want(time.Minute, "n1: "+say.Offline("n3")+" / *")
 		w.Resume("n3")
-		pager.Want(6*time.Minute, "n1: n3 has been stable for 5 min / *")
+		pager.Want(6*time.Minute, "n1: "+say.Flapping.End("n3")+" / *")
 	})
 }
 
@@ -194,7 +196,7 @@ func TestCrash_options(t *testing.T) {
 func TestCrash_unseenByABusySender(t *testing.T) {
 	withHealthPhone(t, 5, func(w *sim.World, p *sim.Service) {
 		crashBriefly(w, "n4")
-		p.Want(time.Minute, "n1: n4 rebooted unexpectedly / *")
+		p.Want(time.Minute, "n1: "+say.Crashed.Headline("n4")+" / *")
 		w.Block("n1", "n4", true)
 		w.Advance(time.Minute)
 		crashBriefly(w, "n4")

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 // bigCluster returns the status of agents that all have the channel "c". n1 to n3 vote, n1 leads, and the last is offline.
@@ -113,7 +114,7 @@ func TestDecide_worstFirst(t *testing.T) {
 	}
 	s, d := decideAfter(5, st)
 	m, _, _ := s.compose(d)
-	if m.Title != "n10000 is offline" || len(m.Events) != MaxEvents || m.More != 10_000-MaxEvents {
+	if m.Title != say.Offline("n10000") || len(m.Events) != MaxEvents || m.More != 10_000-MaxEvents {
 		t.Errorf("compose gives %q with %d events and %d more, want n10000 first in a full message",
 			m.Title, len(m.Events), m.More)
 	}

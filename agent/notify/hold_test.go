@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 )
 
@@ -49,7 +50,7 @@ func TestSure_flappingWaitsForAfter(t *testing.T) {
 		flap()
 		phone.Want(0)
 		flap()
-		phone.Want(0, "n1: n3 keeps *")
+		phone.Want(0, "n1: "+say.Flapping.Headline("n3")+" *")
 	})
 }
 
@@ -60,7 +61,7 @@ func TestSure_afterCountsOnlyCriticalTime(t *testing.T) {
 		w.Advance(2 * time.Minute)
 		w.PowerOff("n3")
 		phone.Want(45 * time.Second)
-		phone.Want(time.Minute, "n1: n3 is offline *")
+		phone.Want(time.Minute, "n1: "+say.Offline("n3")+" *")
 	})
 }
 
@@ -81,7 +82,7 @@ func TestSure_cutOfPortsIsOneAlarm(t *testing.T) {
 func TestSure_deathInPairDoesNotWait(t *testing.T) {
 	withChannel(t, sim.Options{Agents: 2}, sim.Channel{}, func(w *sim.World, phone *sim.Service) {
 		w.PowerOff("n2")
-		phone.Want(30*time.Second, "n1: n2 is offline *")
+		phone.Want(30*time.Second, "n1: "+say.Offline("n2")+" *")
 	})
 }
 
@@ -100,7 +101,7 @@ func TestSure_returnOfOthersDelaysNoCheck(t *testing.T) {
 	withChannel(t, sim.Options{Agents: 3}, sim.Channel{}, func(w *sim.World, phone *sim.Service) {
 		briefCut(w, "n2", "n3")
 		w.FillDisk("n1", true)
-		phone.Want(15*time.Second, "n1: Disk of n1 is full *")
+		phone.Want(15*time.Second, "n1: "+say.DiskFull.Headline("n1")+" *")
 	})
 }
 
@@ -110,7 +111,7 @@ func TestSure_returnOfOthersDelaysNoOldAlarm(t *testing.T) {
 		w.PowerOff("n3")
 		w.Advance(55 * time.Second)
 		w.SetLink("n2", true)
-		phone.Want(18*time.Second, "n1: n3 is offline *")
+		phone.Want(18*time.Second, "n1: "+say.Offline("n3")+" *")
 	})
 }
 
@@ -121,7 +122,7 @@ func TestSure_returnOfOthersDelaysNoEarlierDeath(t *testing.T) {
 		w.Advance(40 * time.Second)
 		briefCut(w, "n2", "n3")
 		w.SetService("phone", sim.Accepts)
-		phone.Want(15*time.Second, "n1: n4 is offline *")
+		phone.Want(15*time.Second, "n1: "+say.Offline("n4")+" *")
 	})
 }
 
@@ -136,7 +137,7 @@ func TestSure_stragglerIsNoAlarm(t *testing.T) {
 			w.Advance(15 * time.Second)
 			w.SetLink("n3", true)
 			for _, message := range phone.Take(time.Minute) {
-				if strings.Contains(message.Title, "is offline") {
+				if strings.Contains(message.Title, say.Offline("")) {
 					t.Errorf("after a cut of %v, the phone gets %s", lasted, message)
 				}
 			}
@@ -150,7 +151,7 @@ func TestRecovery_waitsAtMost10Minutes(t *testing.T) {
 		w.Begin()
 		for _, within := range []time.Duration{14 * time.Minute, 10 * time.Minute} {
 			w.Hang("n2")
-			phone.Want(40*time.Second, "*n2 is offline*")
+			phone.Want(40*time.Second, "*"+say.Offline("n2")+"*")
 			w.Resume("n2")
 			phone.Want(within, "*n2 *")
 		}
@@ -173,7 +174,7 @@ func TestSingleAgent_oneOfSixPortsDies(t *testing.T) {
 					t.Errorf("after %d s, a check says %q", 3*i, text)
 				}
 			}
-			phone.Want(0, "n1: t3 is offline / No answer. *")
+			phone.Want(0, "n1: "+say.Offline("t3")+" / "+say.NoAnswer.Sentence()+". *")
 		})
 	}
 }

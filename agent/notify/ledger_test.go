@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 )
 
@@ -39,14 +40,14 @@ func TestOutOfTouch_problemReturnsAfterAnUnknownEnd(t *testing.T) {
 		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1", "n2")
 		w.Begin()
 		w.SetCheck("n3", awa.CheckCritical)
-		p.Want(time.Minute, "n1: The raid check on n3 is critical / *")
+		p.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).Headline("n3")+" / *")
 		w.Stop("n2", awa.StopReboot)
 		w.SetCheck("n3", awa.CheckOK)
-		p.Want(time.Minute, "n1: The raid check on n3 is OK again *")
+		p.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).End("n3")+" *")
 		w.Stop("n1", awa.StopReboot)
 		w.SetCheck("n3", awa.CheckCritical)
 		w.Start("n2")
-		p.Want(time.Minute, "n2: The raid check on n3 is critical / *")
+		p.Want(time.Minute, "n2: "+say.Check("raid", awa.CheckCritical).Headline("n3")+" / *")
 	})
 }
 
@@ -56,10 +57,11 @@ func TestOutOfTouch_endedAlarmIsNotNamedAsOpen(t *testing.T) {
 		script := w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2")
 		w.Begin()
 		w.SetCheck("n3", awa.CheckCritical)
-		script.Want(time.Minute, "n1: The raid check on n3 is critical / *")
+		script.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).Headline("n3")+" / *")
 		w.Block("n2", "n1", true)
 		w.SetCheck("n3", awa.CheckOK)
-		all := script.Want(time.Minute, "n1: The raid check on n3 is OK again *", "n2: n2 can't reach n1 / *")
+		all := script.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).End("n3")+" *",
+			"n2: "+say.Unreachable.From("n2").Headline("n1")+" / *")
 		wantEnded(t, all, "n3")
 	})
 }
@@ -71,7 +73,7 @@ func TestOutOfTouch_alarmInAFailedAttemptEndsAgain(t *testing.T) {
 		w.Label("site", "b", "n2", "p2")
 		w.Begin()
 		w.PowerOff("p1")
-		script.Want(time.Minute, "n1: p1 is offline / *")
+		script.Want(time.Minute, "n1: "+say.Offline("p1")+" / *")
 		w.SetService(script.Name, sim.FailsAfterDelivery, "n2")
 		w.CutSites(true)
 		w.PowerOn("p1")
@@ -89,7 +91,7 @@ func TestOutOfTouch_alarmInALateMessageEndsAgain(t *testing.T) {
 			script := w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2")
 			w.Begin()
 			w.PowerOff("p1")
-			script.Want(time.Minute, "n1: p1 is offline / *")
+			script.Want(time.Minute, "n1: "+say.Offline("p1")+" / *")
 			w.SetLink("n2", false)
 			w.Advance(delay)
 			w.PowerOn("p1")
@@ -128,7 +130,7 @@ func TestAgain_crashBeforeMaintenance(t *testing.T) {
 	withHealthPhone(t, 3, func(w *sim.World, p *sim.Service) {
 		w.SetService(p.Name, sim.FailsAfterDelivery)
 		crashBriefly(w, "n3")
-		if first := p.TakeSome(soon)[0]; first.Title != "n3 rebooted unexpectedly" || first.Again {
+		if first := p.TakeSome(soon)[0]; first.Title != say.Crashed.Headline("n3") || first.Again {
 			t.Errorf("the first message is %+v, want the crash without Again", first.Message)
 		}
 		w.Maintain("n3", 30*time.Second)
@@ -136,7 +138,7 @@ func TestAgain_crashBeforeMaintenance(t *testing.T) {
 		w.SetService(p.Name, sim.Accepts)
 		p.TakeSome(50 * time.Second)
 		w.Resume("n3")
-		if all := p.Want(time.Minute, "n1: n3 rebooted unexpectedly / *"); !all[0].Again {
+		if all := p.Want(time.Minute, "n1: "+say.Crashed.Headline("n3")+" / *"); !all[0].Again {
 			t.Error("the second message about the crash doesn't say that it may be a repeat")
 		}
 	})
@@ -146,13 +148,13 @@ func TestAgain_crashBeforeMaintenance(t *testing.T) {
 func TestAgain_endOfALostSender(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Ports: 1, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		w.Kill("t1")
-		p.Want(time.Minute, "n1: t1 is offline / *")
+		p.Want(time.Minute, "n1: "+say.Offline("t1")+" / *")
 		w.SetService(p.Name, sim.IsSlow)
 		w.Start("t1")
-		p.Want(soon, "n1: t1 is back *")
+		p.Want(soon, "n1: "+say.Back("t1")+" *")
 		w.SetService(p.Name, sim.Accepts)
 		w.Stop("n1", awa.StopReboot)
-		if all := p.Want(time.Minute, "n*: t1 is back *"); !all[0].Again {
+		if all := p.Want(time.Minute, "n*: "+say.Back("t1")+" *"); !all[0].Again {
 			t.Error("the second end doesn't say that it may be a repeat")
 		}
 	})
@@ -171,7 +173,7 @@ func TestAgain_crashAfterMaintenanceWasSent(t *testing.T) {
 		p.TakeSome(3 * time.Minute)
 		w.Maintain("n3", 0)
 		w.Resume("n3")
-		if all := p.Want(time.Minute, "n1: n3 rebooted unexpectedly / *"); !all[0].Again {
+		if all := p.Want(time.Minute, "n1: "+say.Crashed.Headline("n3")+" / *"); !all[0].Again {
 			t.Error("the second message about the crash has Again false, want true")
 		}
 	})
@@ -182,12 +184,12 @@ func TestAgain_notAfterOwnRestart(t *testing.T) {
 	for pause := 7 * time.Second; pause < 20*time.Second; pause += 4 * time.Second {
 		withPhone(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World, p *sim.Service) {
 			w.PowerOff("p1")
-			p.Want(2*time.Minute, "n1: p1 is offline / *")
+			p.Want(2*time.Minute, "n1: "+say.Offline("p1")+" / *")
 			w.Stop("n1", awa.StopRestart)
 			w.Start("n1")
 			p.Want(pause)
 			w.PowerOff("n2")
-			if got := p.Want(2*time.Minute, "n*: n2 is offline / *"); len(got[0].Events) != 1 {
+			if got := p.Want(2*time.Minute, "n*: "+say.Offline("n2")+" / *"); len(got[0].Events) != 1 {
 				t.Errorf("the events are %+v, want only the death of n2", got[0].Events)
 			}
 		})
@@ -205,7 +207,7 @@ func TestCanceledAttemptEnds(t *testing.T) {
 		}
 		w.SetService("phone", sim.IsSlow, "n1")
 		w.PowerOff("n3")
-		p.Want(soon, "n1: n3 is offline*")
+		p.Want(soon, "n1: "+say.Offline("n3")+"*")
 		if !isSending() {
 			t.Fatal("n1 doesn't wait for the service's answer")
 		}
@@ -279,7 +281,7 @@ func TestSlowSweep_doesNotRaiseAnEndedAlarm(t *testing.T) {
 		}
 		p.endSweep("n2", "n2", began, awa.Offline)
 		p.endSweep("n2", "n2", time.Now(), awa.Online)
-		if want := []string{"n1: db1 is offline", "n1: db1 is back"}; !slices.Equal(p.sent, want) {
+		if want := []string{"n1: " + say.Offline("db1"), "n1: " + say.Back("db1")}; !slices.Equal(p.sent, want) {
 			t.Errorf("the phone got %q, want %q", p.sent, want)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 )
 
@@ -33,26 +34,26 @@ func withMeasuredLoss(t *testing.T, c sim.Channel, test func(w *sim.World, p *si
 func TestLoss_ofALink(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{Repeat: 10 * time.Minute}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", sim.LossyLink)
-		p.Want(9*time.Minute, "n1: n4 is losing packets / About *%, seen by 3 of 3 agents. Since 00:10 UTC. / "+
-			"Check the cable and switch port of n4. / All 4 online.")
-		p.Want(2*time.Minute, "n1: n4 is still losing packets after 10 min / *")
+		p.Want(9*time.Minute, "n1: "+say.LosesPackets.Headline("n4")+" / About *%, seen by 3 of 3 agents. Since 00:10 UTC. / "+
+			say.LosesPackets.Advice("n4")+". / All 4 online.")
+		p.Want(2*time.Minute, "n1: "+say.LosesPackets.Still("n4")+" after 10 min / *")
 		w.ReportLoss("n4", sim.NoLoss)
-		p.Want(blameGap+soon, "n1: n4 has stopped losing packets / All 4 online.")
+		p.Want(blameGap+soon, "n1: "+say.LosesPackets.End("n4")+" / All 4 online.")
 	})
 }
 
 func TestLoss_eachPathIsOneAlarm(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", "n2")
-		first := p.Want(time.Minute, "n1: Packets are being lost between n2 and n4 / About *")[0]
+		first := p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / About *")[0]
 		w.ReportLoss("n2", "n4")
 		p.Want(time.Minute)
 		w.ReportLoss("n4", "n3")
 		second := p.Want(time.Minute,
-			"n1: Packets are being lost between n3 and n4 / * / Still open: * between n2 and n4*")[0]
+			"n1: "+say.Path("n3", "n4").Headline("")+" / * / Still open: * between n2 and n4*")[0]
 		w.ReportLoss("n2", sim.NoLoss)
 		end := p.Want(time.Minute,
-			"n1: Packets are no longer being lost between n2 and n4 / Still open: * n3 and n4*")[0]
+			"n1: "+say.Path("n2", "n4").End("")+" / Still open: * n3 and n4*")[0]
 		incident := func(d sim.Arrival) string { return d.TextsFor(incidentTarget(t))[0].Incident }
 		if incident(first) != incident(end) || incident(first) == incident(second) {
 			t.Errorf("the incidents are %s and %s, and %s ends; want two different ones, and the end of the first",
@@ -64,35 +65,35 @@ func TestLoss_eachPathIsOneAlarm(t *testing.T) {
 		w.Maintain("n3", time.Minute)
 		p.Want(soon, "n1: n3 is under maintenance / *")
 		w.ReportLoss("n4", sim.NoLoss)
-		p.Want(soon, "n1: Packets are no longer being lost between n3 and n4 / *")
+		p.Want(soon, "n1: "+say.Path("n3", "n4").End("")+" / *")
 	})
 }
 
 func TestLoss_blameMoves(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n2", sim.LossyLink)
-		p.Want(time.Minute, "n1: n2 is losing packets / *")
+		p.Want(time.Minute, "n1: "+say.LosesPackets.Headline("n2")+" / *")
 		w.ReportLoss("n2", sim.NoLoss) // a path is only suspected at first
 		p.Want(2 * time.Minute)
 		w.ReportLoss("n2", "n4")
-		p.Want(time.Minute, "n1: Packets are being lost between n2 and n4 / * ends. / All 4 online.")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / * / "+say.Path("n2", "n4").Advice("")+". / All 4 online.")
 		w.ReportLoss("n2", sim.LossyLink)
 		p.Want(time.Minute)
 		w.ReportLoss("n2", "n4")
 		p.Want(lossPatience - time.Minute)
 		p.Want(2*time.Minute,
-			"n1: Packet loss is no longer traced to the link of n2 / Still open: Packets are being lost *")
+			"n1: Packet loss is no longer traced to the link of n2 / Still open: "+say.Path("*", "*").Headline(""))
 	})
 }
 
 func TestLoss_unknownIsNoEnd(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", sim.LossyLink)
-		p.Want(time.Minute, "n1: n4 is losing packets / *")
+		p.Want(time.Minute, "n1: "+say.LosesPackets.Headline("n4")+" / *")
 		w.Kill("n4")
-		p.Want(lossPatience+time.Minute, "n1: n4 is offline / *")
+		p.Want(lossPatience+time.Minute, "n1: "+say.Offline("n4")+" / *")
 		w.Start("n4")
-		p.Want(lossWarmUp, "n1: n4 is back after * / All 4 online.")
+		p.Want(lossWarmUp, "n1: "+say.Back("n4")+" after * / All 4 online.")
 		w.ReportLoss("n4", sim.Unmeasured)
 		p.Want(lossPatience - time.Minute)
 		p.Want(2*time.Minute, "n1: Packet loss is no longer measured on the link of n4 / All 4 online.")
@@ -106,6 +107,6 @@ func TestLoss_routeOfEitherEndGetsAPath(t *testing.T) {
 		w.ReportLoss("n4", "n3")
 		p.Want(time.Minute)
 		w.ReportLoss("n4", "n2")
-		p.Want(time.Minute, "n1: Packets are being lost between n2 and n4 / *")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / *")
 	})
 }

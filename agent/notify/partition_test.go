@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -57,15 +58,16 @@ func wantEvents(t *testing.T, a sim.Arrival, want string, mayBeCutOff bool) {
 // The alarm names the dead server of a pair, even if the survivor is under maintenance.
 func TestSurvivor_ofTwoNamesTheDead(t *testing.T) {
 	for dead, survivor := range map[string]string{"n1": "n2", "n2": "n1"} {
-		for devices, why := range []string{"No answer, though " + survivor + " itself may be cut off.", "No answer."} {
+		for devices, why := range []string{say.NoAnswer.Sentence() + ", though " + survivor + " itself may be cut off.",
+			say.NoAnswer.Sentence() + "."} {
 			for _, maintenance := range []time.Duration{0, time.Hour} {
 				withPhone(t, sim.Options{Agents: 2, Pings: devices}, func(w *sim.World, p *sim.Service) {
 					w.Maintain(survivor, maintenance)
 					w.PowerOff(dead)
-					alarm := p.Want(soon, survivor+": "+dead+" is offline / "+why+" * / *silence it*")
+					alarm := p.Want(soon, survivor+": "+say.Offline(dead)+" / "+why+" * / *silence it*")
 					wantEvents(t, alarm[0], dead+" offline", devices == 0)
 					w.PowerOn(dead)
-					wantEvents(t, p.Want(soon, survivor+": "+dead+" is back after *")[0], dead+" rebooted", false)
+					wantEvents(t, p.Want(soon, survivor+": "+say.Back(dead)+" after *")[0], dead+" rebooted", false)
 				})
 			}
 		}
@@ -117,9 +119,9 @@ func TestPartition_isOneMessageAndOneIncident(t *testing.T) {
 			w.Begin()
 			w.Advance(time.Duration(delay) * 5 * time.Second)
 			cut(w, true, "n3")
-			all := p.Want(3*time.Minute, "n3: n3 can't reach any of the other 8 nodes / * / No answer from n1, n2, *")
+			all := p.Want(3*time.Minute, "n3: "+say.CutOff("n3", 8).Headline("")+" / * / No answer from n1, n2, *")
 			cut(w, false, "n3")
-			all = append(all, p.Want(2*time.Minute, "n3: n3 can reach all 8 other nodes again*")...)
+			all = append(all, p.Want(2*time.Minute, "n3: "+say.CutOff("n3", 8).End("")+"*")...)
 			if open, opened := openIncidents(all); opened != 1 || len(open) > 0 || len(all[1].Events) != 8 {
 				t.Errorf("%q open %d incidents and leave %q, want one that ends with 8 events", all, opened, open)
 			}
@@ -134,10 +136,10 @@ func TestPartition_laterDeathIsNews(t *testing.T) {
 		team := w.AddChannel(sim.Channel{Name: "team", Routes: notify.Routes{{Labels: map[string]string{"team": "storage"}}}})
 		w.Begin()
 		w.PowerOff("n1", "n2")
-		all := p.Want(soon, "n3: n1 and n2 are offline / *")
+		all := p.Want(soon, "n3: "+say.Offline("n1 and n2")+" / *")
 		w.PowerOff("p2")
-		all = append(all, p.Want(time.Minute, "n3: p2 is offline / *")...)
-		team.Want(0, "n3: p2 is offline / *")
+		all = append(all, p.Want(time.Minute, "n3: "+say.Offline("p2")+" / *")...)
+		team.Want(0, "n3: "+say.Offline("p2")+" / *")
 		if open, _ := openIncidents(all); len(open) != 2 {
 			t.Errorf("the open incidents are %q, want one for each message", open)
 		}
@@ -167,7 +169,7 @@ func TestPartition_ofAllIsToldOnce(t *testing.T) {
 				}
 				w.Advance(2 * time.Minute)
 			}
-			p.Want(5*time.Minute, "n*: n* couldn't reach *")
+			p.Want(5*time.Minute, "n*: "+say.Unreachable.From("n*").Past("*")+" *")
 		})
 	}
 }
@@ -176,9 +178,9 @@ func TestPartition_ofAllIsToldOnce(t *testing.T) {
 func TestPartition_thatOthersHaveToldIsNotRepeated(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World, p *sim.Service) {
 		w.SetLink("n1", false)
-		p.Want(2*time.Minute, "n3: n1 is offline / *")
+		p.Want(2*time.Minute, "n3: "+say.Offline("n1")+" / *")
 		w.SetLink("n1", true)
-		p.Want(5*time.Minute, "n3: n1 is back after *")
+		p.Want(5*time.Minute, "n3: "+say.Back("n1")+" after *")
 	})
 }
 
@@ -193,9 +195,9 @@ func TestOwnAbsence_isQuietOnlyBesideTwoAgents(t *testing.T) {
 			want   []string
 		}{
 			{3, []string{"n1"}, nil},
-			{3, []string{"n1", "p1"}, []string{"n1: n2, n3 and p2 are offline / *"}},
-			{2, []string{"n1"}, []string{"n1: n2, p1 and p2 are offline / *"}},
-			{1, []string{"n1"}, []string{"n1: p1 and p2 are offline / *"}},
+			{3, []string{"n1", "p1"}, []string{"n1: " + say.Offline("n2, n3 and p2") + " / *"}},
+			{2, []string{"n1"}, []string{"n1: " + say.Offline("n2, p1 and p2") + " / *"}},
+			{1, []string{"n1"}, []string{"n1: " + say.Offline("p1 and p2") + " / *"}},
 		} {
 			t.Run(fmt.Sprint(name, test.agents, test.side), func(t *testing.T) {
 				sim.Run(t, sim.Options{Agents: test.agents, Pings: 2}, func(w *sim.World) {
@@ -216,12 +218,12 @@ func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
 		w.PowerOff("n1", "n2")
 		p.Want(time.Minute)
 		w.PowerOn("n1")
-		p.Want(time.Minute, "n1: n2 is offline / *")
+		p.Want(time.Minute, "n1: "+say.Offline("n2")+" / *")
 	})
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.Stop("n1", awa.StopReboot)
 		w.PowerOff("n1", "n2")
-		p.Want(soon, "n3: n2 is offline / *")
+		p.Want(soon, "n3: "+say.Offline("n2")+" / *")
 	})
 }
 
@@ -234,7 +236,7 @@ func TestTemporaryNode_onlyItsShutdownIsQuiet(t *testing.T) {
 		w.PowerOff("n4")
 		p.Want(time.Hour)
 		w.PowerOff("n5")
-		p.Want(soon, "n1: n5 is offline / *")
+		p.Want(soon, "n1: "+say.Offline("n5")+" / *")
 	})
 }
 
@@ -246,9 +248,9 @@ func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
 			w.PowerOn("n3")
 			w.Advance(online)
 		}
-		p.Want(0, "n1: n3 is offline / *", "n1: n3 is back *", "n1: n3 is offline / *")
+		p.Want(0, "n1: "+say.Offline("n3")+" / *", "n1: "+say.Back("n3")+" *", "n1: "+say.Offline("n3")+" / *")
 		w.PowerOff("n3")
-		alarm := p.Want(150*time.Second, "n1: n3 is offline / * Since 00:08 UTC. / *")[0]
+		alarm := p.Want(150*time.Second, "n1: "+say.Offline("n3")+" / * Since 00:08 UTC. / *")[0]
 		if !alarm.Incidents()[0].Escalates {
 			t.Errorf("%q would only be added to the open incident, want it to alert", alarm)
 		}
@@ -287,7 +289,7 @@ func TestPartition_thatEndsInStepsRaisesNoAlarm(t *testing.T) {
 			each(func(name string) { w.SetLink(name, true) })
 			p.Want(12 * time.Second)
 			each(func(name string) { w.DropTCP(name, false) })
-			p.Want(2*time.Minute, "n*: n* couldn't reach *")
+			p.Want(2*time.Minute, "n*: "+say.Unreachable.From("n*").Past("*")+" *")
 		})
 	}
 }
@@ -295,7 +297,7 @@ func TestPartition_thatEndsInStepsRaisesNoAlarm(t *testing.T) {
 func TestPlannedReboots_repeatNoOpenAlarm(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n2")
-		p.Want(2*time.Minute, "n1: n2 is offline / *")
+		p.Want(2*time.Minute, "n1: "+say.Offline("n2")+" / *")
 		for _, name := range []string{"n1", "n3"} {
 			w.Stop(name, awa.StopReboot)
 			w.PowerOff(name)
@@ -316,7 +318,7 @@ func TestPartition_ofAllLeavesOneAlarmForADeadNode(t *testing.T) {
 		for _, name := range w.Names()[:6] {
 			w.SetLink(name, true)
 		}
-		isAlarm := func(a sim.Arrival) bool { return a.Title == "p2 is offline" }
+		isAlarm := func(a sim.Arrival) bool { return a.Title == say.Offline("p2") }
 		if all := p.Take(5 * time.Minute); len(all) > 2 || !slices.ContainsFunc(all, isAlarm) {
 			t.Errorf("the phone got %q, want the alarm about p2, and at most one more message", all)
 		}
@@ -328,7 +330,7 @@ func TestPartition_nextSurvivorStepsIn(t *testing.T) {
 		w.SetService(p.Name, sim.Refuses, "n4")
 		w.PowerOff("n1", "n2", "n3")
 		first := p.TakeSome(90 * time.Second)[0]
-		if first.Agent != "n5" || !strings.Contains(first.String(), "n1-n3 are offline") {
+		if first.Agent != "n5" || !strings.Contains(first.String(), say.Offline("n1-n3")) {
 			t.Errorf("the first message is %q, want the alarm from n5", first)
 		}
 	})
@@ -344,7 +346,7 @@ func TestPartition_withTheNameServerIsOneMessage(t *testing.T) {
 		w.Begin()
 		w.SetNameServer(false)
 		cut(w, true, "n5")
-		if _, opened := openIncidents(p.Want(5*time.Minute, "n5: n1-n4 are offline / *")); opened != 1 {
+		if _, opened := openIncidents(p.Want(5*time.Minute, "n5: "+say.Offline("n1-n4")+" / *")); opened != 1 {
 			t.Errorf("the cut opens %d incidents, want one", opened)
 		}
 	})
@@ -405,19 +407,19 @@ func TestCutOff_lastSurvivorWakesTheRightPeople(t *testing.T) {
 		web := w.AddChannel(sim.Channel{Name: "web", Routes: route("web")})
 		w.Begin()
 		w.PowerOff("n1", "n2", "p1")
-		db.Want(5*time.Minute, "n3: p1 is offline / No answer, though n3 itself may be cut off. *")
+		db.Want(5*time.Minute, "n3: "+say.Offline("p1")+" / "+say.NoAnswer.Sentence()+", though n3 itself may be cut off. *")
 		web.Want(0)
 		w.PowerOff("p2") // a later death has another cause
-		web.Want(time.Minute, "n3: p2 is offline / *")
+		web.Want(time.Minute, "n3: "+say.Offline("p2")+" / *")
 	})
 }
 
 func TestCutOff_deathBehindItIsNews(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 1, Pings: 5}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff(w.Names()[1:]...)
-		p.Want(time.Minute, "n1: n1 can't reach any of the other 5 nodes / *")
+		p.Want(time.Minute, "n1: "+say.CutOff("n1", 5).Headline("")+" / *")
 		w.PowerOn("p1", "p2", "p3", "p5")
-		p.Want(70*time.Second, "n1: p4 is offline / * / p1-p3 and p5 are reachable again after *")
+		p.Want(70*time.Second, "n1: "+say.Offline("p4")+" / * / "+say.Blocked.End("p1-p3 and p5")+" after *")
 	})
 }
 
@@ -425,7 +427,7 @@ func TestCutOff_deathBehindItIsNews(t *testing.T) {
 func TestCutOff_notByPlannedWork(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n3", "p1", "p2")
-		p.Want(2*time.Minute, "n1: n3, p1 and p2 are offline / *")
+		p.Want(2*time.Minute, "n1: "+say.Offline("n3, p1 and p2")+" / *")
 		w.Stop("n2", awa.StopReboot)
 		w.PowerOff("n2")
 		p.Want(10 * time.Minute)
@@ -441,7 +443,7 @@ func TestExplained_sharesTheMaintenance(t *testing.T) {
 		w.Maintain("n3", 5*time.Minute)
 		w.PowerOff("n3")
 		p.Want(290 * time.Second)
-		p.Want(time.Minute, "n1: n3 is offline / * / As a result: p1 is not checked. / *")
+		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / * / As a result: "+say.NotChecked("p1")+". / *")
 	})
 }
 
@@ -483,9 +485,9 @@ func TestAlarm_thatComesBackStaysOpen(t *testing.T) {
 			w.SetLink("n3", true)
 			w.Advance(70 * time.Second)
 		}
-		p.Want(5*time.Minute, "n1: n3 is offline / *", "n1: n3 is back after *",
-			"n1: n3 is offline / * / This has happened before, so the alarm ends only after 5 min without it. / *",
-			"n1: n3 has been stable for 5 min / *")
+		p.Want(5*time.Minute, "n1: "+say.Offline("n3")+" / *", "n1: "+say.Back("n3")+" after *",
+			"n1: "+say.Offline("n3")+" / * / This has happened before, so the alarm ends only after 5 min without it. / *",
+			"n1: "+say.Flapping.End("n3")+" / *")
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 var (
@@ -50,14 +51,15 @@ func wantTexts(t *testing.T, got []delivery.Text, want ...string) {
 }
 
 func TestMessage_TextsFor(t *testing.T) {
-	wantTexts(t, outage().TextsFor(chatTarget), "warning: web1 can't reach n1")
-	wantTexts(t, outage("db1").TextsFor(chatTarget), "critical: db1 is offline")
+	wantTexts(t, outage().TextsFor(chatTarget), "warning: "+say.Unreachable.From("web1").Headline("n1"))
+	wantTexts(t, outage("db1").TextsFor(chatTarget), "critical: "+say.Offline("db1"))
 	real := outage("db1", "db2").TextsFor(incidentTarget)
-	wantTexts(t, real, "critical: db1 is offline", "critical: db2 is offline", "warning: web1 can't reach n1")
+	wantTexts(t, real, "critical: "+say.Offline("db1"), "critical: "+say.Offline("db2"),
+		"warning: "+say.Unreachable.From("web1").Headline("n1"))
 
 	alarm, recovery := Drill(outage("db1").content.status, 1, time.Now())
 	drill := slices.Concat(alarm.TextsFor(incidentTarget), recovery.TextsFor(incidentTarget))
-	wantTexts(t, drill, "critical: db1 is offline", "ok: db1 is back after 1 s")
+	wantTexts(t, drill, "critical: "+say.Offline("db1"), "ok: "+say.Back("db1")+" after 1 s")
 	if drill[0].Incident != drill[1].Incident || drill[0].Incident == real[0].Incident || real[0].Incident == real[1].Incident {
 		t.Errorf("TextsFor gives %v, and %v for the drill; want an incident for each node, and one for the drill",
 			real, drill)
@@ -96,8 +98,8 @@ func TestURLReceiver_obeysRetryAfter(t *testing.T) {
 		if err := r.Deliver(t.Context(), m); err != nil || *askedOthers > 0 {
 			t.Errorf("Deliver after the pause: %v, and other agents were asked %d times; want neither", err, *askedOthers)
 		}
-		wantTexts(t, *got, "critical: db1 is offline", "critical: db2 is offline", "critical: db2 is offline",
-			"warning: web1 can't reach n1")
+		wantTexts(t, *got, "critical: "+say.Offline("db1"), "critical: "+say.Offline("db2"), "critical: "+say.Offline("db2"),
+			"warning: "+say.Unreachable.From("web1").Headline("n1"))
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -14,14 +16,14 @@ import (
 func TestAlarm_andItsEnd(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		w.Kill("n4")
-		p.Want(4*time.Minute+20*time.Second, "n1: n4 is offline / Server up, agent not running. Since 00:00 UTC. / "+
-			"On n4, run journalctl -u awa-agent -e, then systemctl start awa-agent / "+
+		p.Want(4*time.Minute+20*time.Second, "n1: "+say.Offline("n4")+" / "+say.AgentDown.Sentence()+". Since 00:00 UTC. / "+
+			say.AgentDown.Advice("n4")+" / "+
 			"On n1, silence it with awa-agent node maintain n4 --until-online / 4 of 5 online.")
 		w.Start("n4")
-		p.Want(5*time.Minute, "n1: n4 is back after 4 min / All 5 online.")
+		p.Want(5*time.Minute, "n1: "+say.Back("n4")+" after 4 min / All 5 online.")
 		w.Hang("n4")
 		p.Want(soon,
-			"n1: n4 is offline / Agent accepts connections but doesn't reply. * then run systemctl restart awa-agent / *")
+			"n1: "+say.Offline("n4")+" / "+say.Of(diagnosis.Hung).Sentence()+". * then run systemctl restart awa-agent / *")
 	})
 }
 
@@ -30,21 +32,21 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		w.PowerOff("n1")
 		w.PowerOff("n2")
 		p.Want(4*time.Minute+20*time.Second,
-			"n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
+			"n3: "+say.Offline("n1 and n2")+" / "+say.NoAnswer.Sentence()+", though n3 itself may be cut off. * / "+
 				"Check the network of n3, then the power of n1 and n2. / "+
 				"You can't silence them while the node list is read-only. / *")
 		w.PowerOn("n1")
 		w.PowerOn("n2")
 		p.Want(2*time.Minute,
-			"n3: n1 and n2 are back after 4 min / All 3 online.")
+			"n3: "+say.Back("n1 and n2")+" after 4 min / All 3 online.")
 	})
 	// A router answers, and the second server dies later.
 	withPhone(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n1")
-		p.Want(80*time.Second, "n3: n1 is offline / No answer, confirmed by 1 other agent. *")
+		p.Want(80*time.Second, "n3: "+say.Offline("n1")+" / "+say.NoAnswer.Sentence()+", confirmed by 1 other agent. *")
 		w.PowerOff("n3")
 		p.Want(time.Minute,
-			"n2: n3 is offline / * / Still open: n1 is offline: no answer*. / 2 of 4 online.")
+			"n2: "+say.Offline("n3")+" / * / Still open: "+say.NoAnswer.Line("n1")+"*. / 2 of 4 online.")
 	})
 }
 
@@ -57,14 +59,14 @@ func TestAlarm_uplinkLost(t *testing.T) {
 			w.SetLink("n1", false)
 			p.Want(outage * time.Second)
 			w.SetLink("n1", true)
-			p.Want(11*time.Minute, "n1: n1 couldn't reach any other node for 1 min / All 31 online.")
+			p.Want(11*time.Minute, "n1: "+say.CutOff("n1", 30).Past("")+" for 1 min / All 31 online.")
 		}
 		w.SetLink("n1", false)
 		w.PowerOff("t7")
 		p.Want(20 * time.Minute)
 		w.SetLink("n1", true)
 		p.Want(40*time.Second,
-			"n1: t7 is offline / * / n1 couldn't reach * for * min. / 30 of 31 online.")
+			"n1: "+say.Offline("t7")+" / * / n1 couldn't reach * for * min. / 30 of 31 online.")
 	})
 }
 
@@ -77,9 +79,9 @@ func TestAlarm_cutOffFromNodes(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / No answer from t1-t30. / *")
+		p.Want(90*time.Second, "n1: "+say.CutOff("n1", 30).Headline("")+" / It may be cut off. * / No answer from t1-t30. / *")
 		cut(false)
-		p.Want(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
+		p.Want(time.Minute, "n1: "+say.CutOff("n1", 30).End("")+" after 1 min / All 31 online.")
 	})
 }
 
@@ -94,15 +96,15 @@ func TestAlarm_flapsThenDies(t *testing.T) {
 			}
 		}
 		blink(3)
-		p.Want(0, "n1: t1 keeps going offline / 6 changes in 10 min, online now. / *")
+		p.Want(0, "n1: "+say.Flapping.Headline("t1")+" / "+say.Flapping.Changes(6).Sentence()+". / *")
 		blink(5)
 		p.Want(0)
 		w.PowerOff("t1")
 		p.Want(50*time.Second,
-			"n1: t1 is offline / No answer, confirmed by 2 other agents, after 17 changes in 10 min. *")
+			"n1: "+say.Offline("t1")+" / "+say.NoAnswer.Sentence()+", confirmed by 2 other agents, after 17 changes in 10 min. *")
 		w.PowerOn("t1")
 		p.Want(time.Minute)
-		p.Want(5*time.Minute, "n1: t1 has been stable for 5 min / All 4 online.")
+		p.Want(5*time.Minute, "n1: "+say.Flapping.End("t1")+" / All 4 online.")
 	})
 }
 
@@ -114,10 +116,10 @@ func TestAlarm_checkFlaps(t *testing.T) {
 			w.SetCheck("n2", awa.CheckOK)
 			w.Advance(15 * time.Second)
 		}
-		p.Want(0, "n1: The raid check on n2 is critical / md0 is critical / Since *")
+		p.Want(0, "n1: "+say.Check("raid", awa.CheckCritical).Headline("n2")+" / md0 is critical / Since *")
 		w.SetCheck("n2", awa.CheckWarning)
 		p.Want(4 * time.Minute)
-		p.Want(2*time.Minute, "n1: The raid check on n2 has a warning / *")
+		p.Want(2*time.Minute, "n1: "+say.Check("raid", awa.CheckWarning).Headline("n2")+" / *")
 		w.SetCheck("n2", awa.CheckPending) // as after a restart of its agent
 		p.Want(time.Minute)
 	})
@@ -145,9 +147,10 @@ func TestAlarm_announced(t *testing.T) {
 		if got := script.Want(0, "n1:  / ")[0]; got.Text != "n2 rebooted" || !got.Events[0].Announced {
 			t.Errorf("the script gets %+v, want the announced reboot of n2", got.Message)
 		}
-		reboot(15*time.Minute+soon, "n1: n2 hasn't come back from its reboot / No answer for 15 min. * / "+
-			"Check the console of n2. / *")
-		p.Want(time.Minute, "n1: n2 is back after 15 min / *")
+		reboot(15*time.Minute+soon, "n1: "+say.Of(diagnosis.RebootOverdue).Headline("n2")+" / "+
+			say.Of(diagnosis.RebootOverdue).Announced(time.Now(), 15*time.Minute).Sentence()+". * / "+
+			say.Of(diagnosis.RebootOverdue).Advice("n2")+". / *")
+		p.Want(time.Minute, "n1: "+say.Back("n2")+" after 15 min / *")
 		w.PowerOff("n2") // and is back between two sweeps
 		w.PowerOn("n2")
 		p.Want(time.Minute)
@@ -164,7 +167,7 @@ func TestAlarm_rebootsOverlap(t *testing.T) {
 		}
 		w.PowerOn("n1")
 		p.Want(13*time.Minute + 50*time.Second)
-		p.Want(time.Minute, "n*: n2 hasn't come back from its reboot / *")
+		p.Want(time.Minute, "n*: "+say.Of(diagnosis.RebootOverdue).Headline("n2")+" / *")
 	})
 }
 
@@ -177,7 +180,7 @@ func TestAlarm_backBehindFirewall(t *testing.T) {
 		p.Want(time.Minute)
 		w.PowerOn("n3")
 		p.Want(3*time.Minute,
-			"n1: n3 is up but unreachable / Port 25483 is blocked. * / On n3, run awa-agent doctor, *")
+			"n1: "+say.Blocked.Headline("n3")+" / "+say.Blocked.Sentence()+". * / "+say.Blocked.Advice("n3")+"*")
 	})
 }
 
@@ -193,12 +196,12 @@ func TestAlarm_rack(t *testing.T) {
 			w.Advance(time.Duration(i%8/7) * time.Second)
 		}
 		p.Want(9*time.Minute+20*time.Second,
-			"n1: All 40 nodes of rack=r7 are offline / No answer, * / Nodes: t1-t40. / "+
+			"n1: "+say.Offline("All 40 nodes of rack=r7")+" / "+say.NoAnswer.Sentence()+", * / Nodes: t1-t40. / "+
 				"Check what they share: power, switch, uplink. / "+
 				"On n1, silence them with awa-agent node maintain --label rack=r7 --until-online / 3 of 43 online.")
 		w.PowerOn(rack[1:]...)
 		p.Want(70*time.Second,
-			"n1: t2-t40 are back after 9 min / Still open: t1 is offline: no answer, *. / 42 of 43 online.")
+			"n1: "+say.Back("t2-t40")+" after 9 min / Still open: "+say.NoAnswer.Line("t1")+", *. / 42 of 43 online.")
 	})
 }
 
@@ -211,8 +214,9 @@ func TestAlarm_worstFirst(t *testing.T) {
 		w.SetCheck("n7", awa.CheckCritical)
 		w.FillDisk("n5", true)
 		p.Want(time.Minute,
-			"n1: The raid check on n7 is critical / md0 is critical / Since 00:00 UTC. / Disk of n5 is full / "+
-				"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
+			"n1: "+say.Check("raid", awa.CheckCritical).Headline("n7")+" / md0 is critical / Since 00:00 UTC. / "+
+				say.DiskFull.Headline("n5")+" / "+
+				"Free disk space. / "+say.Check("raid", awa.CheckUnknown).Headline("n3 and n4")+": md0 is unknown / "+
 				"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})
 }
@@ -223,10 +227,10 @@ func TestAlarm_channelsOnSomeAgents(t *testing.T) {
 		pager := w.AddChannel(sim.Channel{Name: "pager"}, "n4", "n5")
 		w.Begin()
 		w.PowerOff("t1")
-		chat.Want(soon, "n1: t1 is offline / *")
-		pager.Want(time.Minute, "n4: t1 is offline / *")
+		chat.Want(soon, "n1: "+say.Offline("t1")+" / *")
+		pager.Want(time.Minute, "n4: "+say.Offline("t1")+" / *")
 		w.PowerOff("n4")
-		pager.Want(2*time.Minute, "n5: n4 is offline / * / Still open: t1 is offline: *")
+		pager.Want(2*time.Minute, "n5: "+say.Offline("n4")+" / * / Still open: "+say.Offline("t1")+": *")
 		var self awa.Self
 		w.Dispatcher("n5").Describe(&self)
 		if self.Channels[0].Others != 4 || self.Channels[1].Others != 1 {
@@ -245,10 +249,11 @@ func TestAlarm_seenByOthers(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.Want(70*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls from n2 to t1. * / *")
+		p.Want(70*time.Second, "n2: "+say.Unreachable.From("n2").Headline("t1")+" / * / "+
+			say.Unreachable.From("n2").Advice("t1")+". * / *")
 		p.Want(5 * time.Minute)
 		cut(false)
-		p.Want(2*time.Minute, "n2: n2 can reach t1 again after * min / *")
+		p.Want(2*time.Minute, "n2: "+say.Unreachable.From("n2").End("t1")+" after * min / *")
 	})
 }
 
@@ -260,7 +265,7 @@ func TestAlarm_seenByOthers_atDifferentTimes(t *testing.T) {
 			w.Block("n3", "n6", true)
 			w.Advance(delay)
 			w.Block("n2", "n6", true)
-			p.Want(time.Minute-delay, "n*: n* can't reach n6 / *")
+			p.Want(time.Minute-delay, "n*: "+say.Unreachable.From("n*").Headline("n6")+" / *")
 		})
 	}
 }
@@ -268,7 +273,8 @@ func TestAlarm_seenByOthers_atDifferentTimes(t *testing.T) {
 func TestAlarm_clock(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.SetSkew("n2", 90*time.Second)
-		p.Want(2*time.Minute, "n1: The clocks of n1 and n2 differ / * / On n1 and n2, run timedatectl set-ntp true / *")
+		p.Want(2*time.Minute, "n1: "+say.Of(diagnosis.ClockDiffers).From("n1").Headline("n2")+" / * / "+
+			say.Of(diagnosis.ClockDiffers).From("n1").Advice("n2")+" / *")
 	})
 }
 
@@ -277,18 +283,18 @@ func TestReminder(t *testing.T) {
 		p := w.AddChannel(sim.Channel{Name: "phone", Repeat: 4 * time.Minute})
 		w.Begin()
 		w.PowerOff("t1")
-		p.Want(3*time.Minute, "n1: t1 is offline / *")
+		p.Want(3*time.Minute, "n1: "+say.Offline("t1")+" / *")
 		w.SetCheck("n2", awa.CheckWarning)
-		p.Want(soon, "n1: The raid check on n2 * / Still open: t1 is offline: *")
-		reminder := p.Want(time.Minute, "n1: t1 is still offline after 4 min / * / "+
-			"The raid check on n2 has a warning: *")[0]
+		p.Want(soon, "n1: "+say.Check("raid", awa.CheckWarning).Headline("n2")+" / * / Still open: "+say.Offline("t1")+": *")
+		reminder := p.Want(time.Minute, "n1: "+say.NoAnswer.Still("t1")+" after 4 min / * / "+
+			say.Check("raid", awa.CheckWarning).Headline("n2")+": *")[0]
 		if len(reminder.Events) != 0 || len(reminder.Open) != 2 || time.Duration(reminder.Repeat) != 4*time.Minute {
 			t.Errorf("the script would get %+v, want no events, two open problems and a repeat of 4 min",
 				reminder.Message)
 		}
 		w.Advance(time.Minute) // so that the others know of the reminder
 		w.PowerOff("n1")
-		p.Want(4*time.Minute, "n3: n1 is offline / *", "n3: n1 and t1 are still offline / *")
+		p.Want(4*time.Minute, "n3: "+say.Offline("n1")+" / *", "n3: "+say.NoAnswer.Still("n1 and t1")+" / *")
 	})
 }
 
@@ -302,10 +308,10 @@ func TestAfter(t *testing.T) {
 		w.PowerOff("t2")
 		p.Want(100 * time.Second)
 		w.Kill("n1") // a new agent on duty doesn't count from the start
-		p.Want(40*time.Second, "n3: t2 is offline / *")
+		p.Want(40*time.Second, "n3: "+say.Offline("t2")+" / *")
 		w.Start("n1")
 		w.PowerOn("t2")
-		p.Want(5*time.Minute, "n3: t2 is back after 2 min / *")
+		p.Want(5*time.Minute, "n3: "+say.Back("t2")+" after 2 min / *")
 	})
 }
 
@@ -335,13 +341,13 @@ func TestFailure_workingURLIsTold(t *testing.T) {
 		w.SetService(broken.Name, sim.Refuses)
 		w.Begin()
 		w.PowerOff("t1")
-		working.Want(80*time.Second, "n1: t1 is offline / *",
-			"n1: n1 can't send notifications / * / On n1, run awa-agent doctor --notify / *")
+		working.Want(80*time.Second, "n1: "+say.Offline("t1")+" / *",
+			"n1: "+say.Of(awa.NotNotified).Headline("n1")+" / * / On n1, run awa-agent doctor --notify / *")
 		w.PowerOn("t1")
-		working.Want(time.Minute, "n1: t1 is back after * / Still open: n1 can't send notifications. / *")
+		working.Want(time.Minute, "n1: "+say.Back("t1")+" after * / Still open: "+say.Of(awa.NotNotified).Headline("n1")+". / *")
 		w.SetService(broken.Name, sim.Accepts)
-		broken.Want(6*time.Minute, "n1: t1 was offline for * / All 4 online.")
-		working.Want(0, "n1: n1 can send notifications again after *")
+		broken.Want(6*time.Minute, "n1: "+say.NoAnswer.Past("t1")+" for * / All 4 online.")
+		working.Want(0, "n1: "+say.Of(awa.NotNotified).End("n1")+" after *")
 	})
 }
 
@@ -352,14 +358,14 @@ func TestFailure_scriptOfTheLeader(t *testing.T) {
 		w.SetService(missing.Name, sim.IsMissing, "n1")
 		w.Begin()
 		w.PowerOff("t1")
-		missing.Want(time.Minute, "n2: n1 can't send notifications / *", "n2: t1 is offline / *")
+		missing.Want(time.Minute, "n2: "+say.Of(awa.NotNotified).Headline("n1")+" / *", "n2: "+say.Offline("t1")+" / *")
 	})
 	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
 		broken := w.AddChannel(sim.Channel{Name: "broken", IsScript: true})
 		w.SetService(broken.Name, sim.Refuses, "n1")
 		w.Begin()
 		w.PowerOff("t1")
-		if first := broken.TakeSome(90 * time.Second)[0]; first.Agent != "n2" || first.Title != "t1 is offline" {
+		if first := broken.TakeSome(90 * time.Second)[0]; first.Agent != "n2" || first.Title != say.Offline("t1") {
 			t.Errorf("the first message is %+v, want the alarm about t1 from n2", first.Message)
 		}
 	})
@@ -409,12 +415,12 @@ func TestAlarm_ownLinkFlaps(t *testing.T) {
 func TestRestart(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 1, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		w.Kill("t1")
-		p.Want(time.Hour, "n1: t1 is offline / *")
+		p.Want(time.Hour, "n1: "+say.Offline("t1")+" / *")
 		w.Stop("n1", awa.StopRestart)
 		w.Start("n1")
 		p.Want(90 * time.Minute)
 		w.Start("t1")
-		p.Want(soon, "n1: t1 is back after 2 h / *")
+		p.Want(soon, "n1: "+say.Back("t1")+" after 2 h / *")
 	})
 }
 
@@ -423,7 +429,7 @@ func TestRestartOfAll(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Ports: 2, TCPInterval: everySweep}, func(w *sim.World, p *sim.Service) {
 		w.Kill("t1")
 		w.Kill("t2")
-		p.Want(time.Minute, "n1: t1 and t2 are offline / *")
+		p.Want(time.Minute, "n1: "+say.Offline("t1 and t2")+" / *")
 		for _, s := range w.Names()[:3] {
 			w.Kill(s)
 		}
@@ -432,7 +438,7 @@ func TestRestartOfAll(t *testing.T) {
 		for _, s := range w.Names()[:3] {
 			w.Start(s)
 		}
-		p.Want(2*time.Minute, "n*: t2 is back / Still open: t1 is offline: server up, port closed. / 4 of 5 online.")
+		p.Want(2*time.Minute, "n*: "+say.Back("t2")+" / Still open: "+say.PortClosed.Line("t1")+". / 4 of 5 online.")
 	})
 }
 
@@ -441,11 +447,11 @@ func TestMaintenance(t *testing.T) {
 		w.Maintain("t1", time.Minute)
 		w.PowerOff("t1")
 		p.Want(55 * time.Second)
-		p.Want(soon, "n1: t1 is offline / *")
+		p.Want(soon, "n1: "+say.Offline("t1")+" / *")
 		w.Maintain("t1", time.Hour)
 		p.Want(time.Minute, "n1: t1 is under maintenance / 3 online, 1 under maintenance.")
 		w.PowerOn("t1")
-		p.Want(time.Minute, "n1: t1 is back after 2 min / *")
+		p.Want(time.Minute, "n1: "+say.Back("t1")+" after 2 min / *")
 		w.PowerOff("t1")
 		p.Want(time.Minute)
 		w.MaintainUntilOnline("t1")
@@ -459,7 +465,7 @@ func TestMaintenance_isCountedInAlarms(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3, Ports: 2}, func(w *sim.World, p *sim.Service) {
 		w.Maintain("t1", time.Hour)
 		w.PowerOff("t2")
-		p.Want(time.Minute, "n1: t2 is offline / * / 3 of 4 online, 1 under maintenance.")
+		p.Want(time.Minute, "n1: "+say.Offline("t2")+" / * / 3 of 4 online, 1 under maintenance.")
 	})
 }
 
@@ -473,13 +479,13 @@ func TestEnd_underTheOldName(t *testing.T) {
 			w.Label("role", "web", "t1")
 			w.Start("t1")
 		},
-			[]string{"n1: old: t1 is back after *"}},
+			[]string{"n1: old: " + say.Back("t1") + " after *"}},
 		"renamed": {func(w *sim.World) { w.Rename("t1", "t9") },
-			[]string{"n1: old: t9 is offline / * / t1 was renamed. / *"}},
+			[]string{"n1: old: " + say.Offline("t9") + " / * / t1 was renamed. / *"}},
 		"removed": {func(w *sim.World) { w.SetListed("t1", false) },
 			[]string{"n1: old: t1 was removed from the node list / *"}},
 		"cluster renamed": {func(w *sim.World) { w.NameCluster("new") },
-			[]string{"n1: old: t1 was renamed / *", "n1: new: t1 is offline / *"}},
+			[]string{"n1: old: t1 was renamed / *", "n1: new: " + say.Offline("t1") + " / *"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sim.Run(t, sim.Options{Agents: 3, Ports: 1, TCPInterval: everySweep}, func(w *sim.World) {
@@ -488,7 +494,7 @@ func TestEnd_underTheOldName(t *testing.T) {
 				w.Label("role", "db", "t1")
 				w.Begin()
 				w.Kill("t1")
-				p.Want(time.Minute, "n1: old: t1 is offline / *")
+				p.Want(time.Minute, "n1: old: "+say.Offline("t1")+" / *")
 				test.change(w)
 				events := p.Want(2*time.Minute, test.messages...)[0].Events
 				e := events[slices.IndexFunc(events, func(e notify.Event) bool { return e.Severity == awa.SeverityOK })]
@@ -509,7 +515,7 @@ func TestAlarm_many(t *testing.T) {
 			w.Kill(name)
 		}
 		all := p.Want(30*time.Second,
-			"n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
+			"n1: "+say.Offline("t1-t1000")+" / *", "n1: "+say.Offline("t1001-t1500")+" / * / Still open: t1-t1000 *")
 		if all[0].More != 500 || len(all[1].Events) != 500 || all[1].OpenMore != 500 {
 			t.Errorf("the messages count %d more events, and %d more open problems; want 500 of each",
 				all[0].More, all[1].OpenMore)
@@ -529,7 +535,8 @@ func TestReleased(t *testing.T) {
 		w.Kill("t2")
 		w.SetCheck("n1", awa.CheckWarning)
 		w.Begin()
-		p.Want(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 has a warning: *")
+		p.Want(time.Minute, "n1: "+say.Back("t1")+" / Still open: "+say.Offline("t2")+": *; "+
+			say.Check("raid", awa.CheckWarning).Headline("n1")+": *")
 		w.Kill("n1")
 		w.Start("n1")
 		p.Want(time.Minute)
@@ -562,7 +569,7 @@ func TestAlarm_changesAreSavedAgain(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		for range 2 {
 			w.SaveChanges("n3")
-			p.Want(3*time.Minute, "n1: Changes of n3 were saved to a file / *")
+			p.Want(3*time.Minute, "n1: "+say.Of(awa.SetAside).Headline("n3")+" / *")
 		}
 	})
 }

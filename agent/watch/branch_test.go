@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -49,13 +50,13 @@ func TestBranch_deaths(t *testing.T) {
 	withOnePort(t, func(b branches, hub string) {
 		for _, name := range slices.Concat([]string{"t1", "p1", "p2", b.last}, b.ordinary[1:min(2, len(b.ordinary))]) {
 			b.PowerOff(name)
-			b.phone.Want(90*time.Second, "*: "+name+" is offline*")
-			b.wantCheck(report.Critical, name+" is offline")
+			b.phone.Want(90*time.Second, "*: "+say.Offline(name)+"*")
+			b.wantCheck(report.Critical, say.Offline(name))
 			if r := b.Check(b.other, sim.Usual, name); r.State != report.Critical {
 				b.t.Errorf("a check of %s in the branch says %q", name, r.Text())
 			}
 			b.PowerOn(name)
-			b.phone.Want(2*time.Minute, "*: "+name+" is back*")
+			b.phone.Want(2*time.Minute, "*: "+say.Back(name)+"*")
 			b.wantCheck(report.OK, "")
 		}
 	})
@@ -93,7 +94,7 @@ func TestBranch_deathOfTheHubNamesOnlyIt(t *testing.T) {
 func TestBranch_lineDropIsOneAlarm(t *testing.T) {
 	withOnePort(t, func(b branches, hub string) {
 		b.SetLine("b", false)
-		b.phone.Want(3*time.Minute, "*: *offline*")
+		b.phone.Want(3*time.Minute, "*: "+say.Offline("* and *")+"*")
 		if r := b.Check("n1", sim.Usual, "t1", "p1"); countVerdict(r, awa.Unjudged) != 2 {
 			b.t.Errorf("the office says %q, want the devices not checked", r.Text())
 		}

@@ -10,7 +10,9 @@ import (
 	"are-we-alive/agent/watch"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -65,10 +67,10 @@ func TestOutboundOnly_deathIsToldWithinAMinute(t *testing.T) {
 	withBranches(t, func(t *testing.T, b branches) {
 		b.wantCheck(report.OK, "")
 		b.PowerOff(b.last)
-		b.phone.Want(time.Minute, "n1: "+b.last+" is offline*topped reporting*")
-		b.wantCheck(report.Critical, "stopped reporting")
+		b.phone.Want(time.Minute, "n1: "+say.Offline(b.last)+"*"+say.Of(diagnosis.NoReport).Sentence()+"*")
+		b.wantCheck(report.Critical, say.Of(diagnosis.NoReport).Why())
 		b.PowerOn(b.last)
-		b.phone.Want(time.Minute, "n1: "+b.last+" is back*")
+		b.phone.Want(time.Minute, "n1: "+say.Back(b.last)+"*")
 		b.wantCheck(report.OK, "")
 	})
 }
@@ -77,7 +79,7 @@ func TestOutboundOnly_rebootIsPlanned(t *testing.T) {
 	withBranches(t, func(t *testing.T, b branches) {
 		b.Stop(b.last, awa.StopReboot)
 		b.PowerOff(b.last)
-		b.wantCheck(report.Critical, b.last+" is rebooting")
+		b.wantCheck(report.Critical, say.Rebooting.Headline(b.last))
 		b.phone.Want(3 * time.Minute)
 		b.PowerOn(b.last)
 		b.phone.Want(time.Minute)
@@ -88,7 +90,7 @@ func TestOutboundOnly_rebootIsPlanned(t *testing.T) {
 func TestOutboundOnly_localCheckAndCrash(t *testing.T) {
 	withBranches(t, func(t *testing.T, b branches) {
 		b.SetCheck(b.last, awa.CheckCritical)
-		b.phone.Want(30*time.Second, "n1: The raid check on "+b.last+"*")
+		b.phone.Want(30*time.Second, "n1: "+say.Check("raid", awa.CheckCritical).Headline(b.last)+"*")
 		b.wantCheck(report.Critical, "raid")
 		b.SetCheck(b.last, awa.CheckOK)
 		b.phone.Want(time.Minute, "n1: The raid check on "+b.last+" is OK*")
@@ -96,7 +98,7 @@ func TestOutboundOnly_localCheckAndCrash(t *testing.T) {
 		b.PowerOff(b.last)
 		b.Advance(10 * time.Second)
 		b.PowerOn(b.last)
-		b.phone.Want(time.Minute, "n1: "+b.last+" rebooted unexpectedly*")
+		b.phone.Want(time.Minute, "n1: "+say.Crashed.Headline(b.last)+"*")
 	})
 }
 
@@ -139,13 +141,13 @@ func TestOutboundOnly_onlyListenerIsAway(t *testing.T) {
 			t.Errorf("n2 says %q, want OK", r.Text())
 		}
 		w.PowerOff("n5")
-		phone.Want(3*time.Minute, "n2: n5 is offline*")
-		if r := w.Check("n2", sim.Usual, "n6"); !strings.Contains(r.Text(), "n6 is not checked") {
+		phone.Want(3*time.Minute, "n2: "+say.Offline("n5")+"*")
+		if r := w.Check("n2", sim.Usual, "n6"); !strings.Contains(r.Text(), say.NotChecked("n6")) {
 			t.Errorf("n2 says %q, want n6 not checked", r.Text())
 		}
 		w.PowerOff("n6")
 		w.PowerOn("n5")
-		saysOffline := func(a sim.Arrival) bool { return strings.Contains(a.String(), "n6 is offline") }
+		saysOffline := func(a sim.Arrival) bool { return strings.Contains(a.String(), say.Offline("n6")) }
 		if all := phone.Take(time.Minute); !slices.ContainsFunc(all, saysOffline) {
 			t.Errorf("the phone got %q after the return of n5, want the death of n6", all)
 		}
@@ -159,7 +161,7 @@ func TestOutboundOnly_longWatchHidesNoDeath(t *testing.T) {
 		w.PowerOff("n3")
 		w.Advance(verdict.CheckInLasts + time.Second)
 		for _, agent := range []string{"n1", "n2"} {
-			if r := w.Check(agent, sim.Usual); !strings.Contains(r.Text(), "n3 is offline") || countVerdict(r, awa.Online) != 2 {
+			if r := w.Check(agent, sim.Usual); !strings.Contains(r.Text(), say.Offline("n3")) || countVerdict(r, awa.Online) != 2 {
 				t.Errorf("%s says %q, want only n3 offline", agent, r.Text())
 			}
 		}

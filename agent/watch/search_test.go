@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -63,11 +64,11 @@ func TestOnlyWitness_explainsThatItsNodesAreNotChecked(t *testing.T) {
 			w.PowerOn(witness)
 			phone.Want(time.Minute)
 			w.PowerOff(witness)
-			phone.Want(time.Minute, "n1: "+witness+" is offline / * / As a result: p1 and t1 are not checked. / *")
+			phone.Want(time.Minute, "n1: "+say.Offline(witness)+" / * / As a result: "+say.NotChecked("p1 and t1")+". / *")
 			w.PowerOn(witness)
-			phone.Want(time.Minute, "n1: "+witness+" is back *")
+			phone.Want(time.Minute, "n1: "+say.Back(witness)+" *")
 			w.PowerOff("p1")
-			phone.Want(time.Minute, "n*: p1 is offline / *")
+			phone.Want(time.Minute, "n*: "+say.Offline("p1")+" / *")
 		})
 	}
 }
@@ -100,7 +101,7 @@ func TestOnlyWitness_outlastsTheRestartOfAllOthers(t *testing.T) {
 		w.PowerOn("n5")
 		phone.Want(time.Minute)
 		w.PowerOff("p1")
-		phone.Want(time.Minute, "n*: p1 is offline / *")
+		phone.Want(time.Minute, "n*: "+say.Offline("p1")+" / *")
 	})
 }
 

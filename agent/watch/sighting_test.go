@@ -1,11 +1,14 @@
 package watch_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 // A slow sweep doesn't overwrite the results of a sweep that began later, or forget a node that was added meanwhile.
@@ -65,7 +68,7 @@ func TestMonitor_Sweep_log(t *testing.T) {
 		}
 		const other = "another agent answers there: n1 of this cluster"
 		const refused = `stage=connect error="connection refused" why="` + down + `"`
-		const start = `, run journalctl -u awa-agent -e, then systemctl start awa-agent"`
+		start := strings.TrimPrefix(say.AgentDown.Advice("n3"), "On n3") + `"`
 		logs(s.list[2:3], refuses, 1, `WARN msg="node is offline" node=n3 addr=10.0.0.3:25483 `+refused+
 			` cause=agent_down remedy="On n3`+start)
 		logs(s.list[2:3], refuses, 0, "")
@@ -73,7 +76,7 @@ func TestMonitor_Sweep_log(t *testing.T) {
 		s.answerAs(s.list[1], selfOf(s.list[0]))
 		logs(s.list[1:2], answers, 1, `WARN msg="node is not answering as expected" node=n2 `+
 			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s cause=other_agent `+
-			`remedy="Correct my_host on n2 and restart the agent."`)
+			`remedy="`+say.Of(diagnosis.OtherAgent).Advice("n2")+`."`)
 		logs(s.list[10:20], refuses, 10, start)
 		logs(s.list[20:31], refuses, 1, `WARN msg="many nodes are offline" `+
 			`count=11 first="n21, n22, n23, n24, n25, n26, n27, n28, n29, n30"`)

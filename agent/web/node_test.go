@@ -17,6 +17,8 @@ import (
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -95,8 +97,8 @@ func withPast() *nodeScene {
 	s.kill(&s.status.Nodes[2])
 	back := awa.Event{Kind: awa.EventOnline}
 	reboot := awa.Event{Kind: awa.EventRebooted, StopReason: awa.StopReboot}
-	silent := awa.Event{Cause: "no_answer", Detail: "no answer"}
-	s.outage(72*day, 72*time.Minute, awa.Event{Cause: "agent_down", Detail: "server up, agent not running"}, back)
+	silent := awa.Event{Cause: "no_answer", Detail: say.NoAnswer.Why()}
+	s.outage(72*day, 72*time.Minute, awa.Event{Cause: "agent_down", Detail: say.AgentDown.Why()}, back)
 	s.outage(58*day, 2*time.Minute, awa.Event{StopReason: awa.StopReboot}, reboot)
 	s.outage(49*day, 6*time.Minute, silent, awa.Event{Kind: awa.EventRebooted, Crashed: true})
 	s.record(37*day, awa.Event{Kind: awa.EventMaintenance, Why: "until 2026-11-10T10:42:08Z: more memory", By: "root@web1"})
@@ -126,7 +128,7 @@ func withDeadDB2() *nodeScene {
 	s := withPast()
 	s.kill(s.db2())
 	s.record(7*time.Minute, awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Before: awa.Online, Cause: "agent_down",
-		Detail: "server up, agent not running"})
+		Detail: say.AgentDown.Why()})
 	return s
 }
 
@@ -134,7 +136,7 @@ func withDeadDB2() *nodeScene {
 func withFlapping(outages int) *nodeScene {
 	s := newNodeScene(1000, 365*page.Day)
 	for i := outages; i > 0; i-- {
-		s.outage(time.Duration(i)*(89*page.Day/time.Duration(outages)), 20*time.Second, awa.Event{Detail: "no answer"},
+		s.outage(time.Duration(i)*(89*page.Day/time.Duration(outages)), 20*time.Second, awa.Event{Detail: say.NoAnswer.Why()},
 			awa.Event{Kind: awa.EventOnline})
 	}
 	return s
@@ -197,12 +199,12 @@ func TestNodePage(t *testing.T) {
 		"30 days": {withFullDisk(), "node=db2&range=30d",
 			[]string{"90 days 99.91% Offline in 30 days 25 min", "Outages 1 unplanned, 1 planned"}, []string{"6 Oct"}},
 		"offline": {withDeadDB2(), "node=db2", []string{
-			"✕ db2 is offline", "Server up, agent not running Offline for 7 min",
+			"✕ " + say.Offline("db2"), say.AgentDown.Sentence() + " Offline for 7 min",
 			"on db2 systemctl start awa-agent", "db2 --until-online", "none of 7 reporting agents", "7 min so far",
 			"Local checks Unknown",
 		}, []string{"Yes"}},
 		"silent": {withDeadDB2().with(func(s *nodeScene) { s.db2().Symptom = awa.CauseNoAnswer }), "node=db2",
-			[]string{"No answer Offline for 7 min, since 09:35 Confirmed by 3 other agents."}, nil},
+			[]string{say.NoAnswer.Sentence() + " Offline for 7 min, since 09:35 Confirmed by 3 other agents."}, nil},
 		"read-only list": {withDeadDB2().with(func(s *nodeScene) { s.status.Voters = []string{"web1", "db2", "app1"} }),
 			"node=db2", []string{"systemctl start awa-agent", "check_awa --node db2"}, []string{"maintain "}},
 		"maintenance": {withDeadDB2().with(func(s *nodeScene) {
@@ -210,10 +212,11 @@ func TestNodePage(t *testing.T) {
 			s.db2().Node.Reason = "new disks"
 			s.record(time.Minute, awa.Event{Kind: awa.EventMaintenance, Why: s.db2().Node.UntilAndWhy(s.db2().Node.Maintenance)})
 		}), "node=db2", []string{"db2 is offline, under maintenance", "Under maintenance until 10:42: new disks",
-			"Offline: server up, agent not running"}, []string{"systemctl"}},
+			"Offline: " + say.AgentDown.Why()}, []string{"systemctl"}},
 		"losing packets": {withPast().with(func(s *nodeScene) {
 			s.db2().Loss = &awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 3, Of: 3, Since: s.ago(time.Hour).Unix()}}
-		}), "node=db2", []string{"db2 is online, but losing packets", "About 16%, seen by 3 of 3 agents Warning for 1 h",
+		}), "node=db2", []string{"db2 is online, but " + diagnosis.LosingPackets,
+			"About 16%, seen by 3 of 3 agents Warning for 1 h",
 			"All measured paths 3 of 3 lossy Poorly – 16%"}, []string{" 0%"}},
 		"lossy path": {withPast().with(func(s *nodeScene) {
 			s.db2().Loss = &awa.Loss{Percent: 2, Paths: []awa.LossyPath{{From: "app4", Percent: 14}}}
@@ -233,8 +236,9 @@ func TestNodePage(t *testing.T) {
 		"two minutes old": {newNodeScene(2, 2*time.Minute), "node=db2",
 			[]string{"Watched for 2 min", "09:40 to 09:42: online"}, []string{"100%", "90 d", "Not watched"}},
 		"a day old": {newNodeScene(2, 30*time.Hour).with(func(s *nodeScene) {
-			s.outage(5*time.Hour, time.Minute, awa.Event{Detail: "no answer"}, awa.Event{Kind: awa.EventOnline})
-		}), "node=db2", []string{"24 hours 99.93% 30 hours 99.94% Offline", "04:42 to 04:43: unplanned (no answer)"},
+			s.outage(5*time.Hour, time.Minute, awa.Event{Detail: say.NoAnswer.Why()}, awa.Event{Kind: awa.EventOnline})
+		}), "node=db2", []string{"24 hours 99.93% 30 hours 99.94% Offline", "04:42 to 04:43: unplanned (" + say.NoAnswer.Why() +
+			")"},
 			[]string{"7 days"}},
 		"this agent was stopped": {newNodeScene(2, 8*page.Day).with(func(s *nodeScene) {
 			s.events = append(s.events, awa.Event{At: s.ago(2 * page.Day), Kind: awa.EventWatching, NodeID: 1, Node: "web1",

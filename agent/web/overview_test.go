@@ -18,6 +18,7 @@ import (
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -67,21 +68,21 @@ func sights() map[string]sight {
 	clear(unrecorded.codes)
 	return map[string]sight{
 		"mixed": {scene: mixedScene(), has: []string{
-			"app002 is offline and 2 more problems", "10 online 1 offline 1 under maintenance",
-			"app002: server up, agent not running Offline for 7 min, since 09:35",
+			say.Offline("app002") + " and 2 more problems", "10 online 1 offline 1 under maintenance",
+			"app002: " + say.AgentDown.Why() + " Offline for 7 min, since 09:35",
 			"Start its agent on app002 systemctl start awa-agent",
 			"Silence until back online on app001 awa-agent node maintain app002 --until-online",
 			`class="card bad"`, "Critical for 37 min, since 09:05 DISK CRITICAL",
 			"Silence the whole node for 2 hours on app001 awa-agent node maintain app003 --for 2h",
-			`class="card cut"`, "Warning for 52 min, since 08:50", "Check the cable and switch port of app004.",
-			`class="card note"`, "app007 rebooted unexpectedly Recovered 6 h ago, at 03:16", "on app007 journalctl -b -1 -e",
-			`on <a href="?node=app003">app003</a> is critical`, ">queue warning, 1 h 40 min</text>",
+			`class="card cut"`, "Warning for 52 min, since 08:50", say.LosesPackets.Advice("app004") + ".",
+			`class="card note"`, say.Crashed.Headline("app007") + " Recovered 6 h ago, at 03:16", "on app007 journalctl -b -1 -e",
+			say.Check("disk", awa.CheckCritical).Headline(`<a href="?node=app003">app003</a>`), ">queue warning, 1 h 40 min</text>",
 			"Critical: disk 37 min", "Losing packets 52 min", "Maintenance until 11:00", "TCP 445", "ping only",
-			">agent not running</text>", ">new disks</text>", ">unexpected reboot, 4 min</text>", "99.45%",
+			">" + say.AgentDown.Caption() + "</text>", ">new disks</text>", ">unexpected reboot, 4 min</text>", "99.45%",
 			"10 with an agent, 2 without", "1 critical, 1 OK", "90 days, as seen by app001", "Replication healthy",
-		}, lacks: []string{"no answer, 3 h", "Add another server", "On app002, run"}},
+		}, lacks: []string{say.NoAnswer.Why() + ", 3 h", "Add another server", "On app002, run"}},
 		"a week": {scene: mixedScene(), params: []string{"range=7d"},
-			has: []string{">no answer, 3 h</text>", "98.21%", `range=7d" aria-current`, ">Sat</text>"}},
+			has: []string{">" + say.NoAnswer.Why() + ", 3 h</text>", "98.21%", `range=7d" aria-current`, ">Sat</text>"}},
 		"a month": {scene: mixedScene(), params: []string{"range=30d"}, has: []string{">7 Dec</text>"}},
 		"unknown parameters": {scene: mixedScene(), params: []string{"range=1y", "events=x", "x=y"},
 			has: []string{`range=24h" aria-current`, `href="?node=app002"`}},
@@ -99,7 +100,7 @@ func sights() map[string]sight {
 				"No agent sends notifications yet"},
 			lacks: []string{"100%<", `aria-label="Period"`, `class="tally"`}},
 		"rack of 1,000": {scene: newScene(1000, 12).withSilent(121, 12),
-			has: []string{"All 12 nodes of rack=r11 are offline", "<em>12 offline</em>", "app121-app132",
+			has: []string{say.Offline("All 12 nodes of rack=r11"), "<em>12 offline</em>", "app121-app132",
 				"Confirmed by 3 other agents.", "Check what they share",
 				"awa-agent node maintain --label rack=r11 --until-online"}},
 		"a rack by filter": {scene: newScene(1000, 12), params: []string{"q=RACK=r2"},
@@ -108,8 +109,8 @@ func sights() map[string]sight {
 			has: []string{"list only problems", "app060 Online 3 d 0 100% 0.2 ms 10.0.0.60 rack=r5 role=db"}},
 		"3 of 300": {scene: three, has: []string{"3 of 300 nodes are offline", "for 15 h, since 21 Dec 18:42"},
 			lacks: []string{"more problem"}},
-		"a cut": {scene: cut, has: []string{"app001 can't reach app004", "Unreachable for 10 min",
-			"Check routes and firewalls from app001 to app004"}},
+		"a cut": {scene: cut, has: []string{say.Unreachable.From("app001").Headline("app004"), "Unreachable for 10 min",
+			say.Unreachable.From("app001").Advice("app004")}},
 		"read-only": {scene: readOnly, has: []string{"Replication read-only"}, lacks: []string{"node maintain"}},
 		"no leader": {scene: leaderless, has: []string{"Replication app001 knows no leader"}, lacks: []string{"read-only"}},
 		"stale": {scene: stale, has: []string{"app001 hasn't checked the nodes for 10 min", "This page is 10 min old",
@@ -117,7 +118,7 @@ func sights() map[string]sight {
 		"all well": {scene: well, has: []string{"All 60 nodes are online", "No node has a problem", "list all 60",
 			"0.0.9 on app002"}},
 		"all ailing": {scene: newScene(300, 25).withFullDisks(),
-			has: []string{"Disks of app001-app300 are full", "DISK_FULL", "Free disk space.", "and 280 more"}},
+			has: []string{say.DiskFull.Headline("app001-app300"), "DISK_FULL", "Free disk space.", "and 280 more"}},
 		"agentless":   {scene: agentless, has: []string{"seen by app002, watched from role=db, probed 12 s ago"}},
 		"many causes": {scene: manyCauses, has: []string{"and 8 more: ", "Show 12 earlier events"}},
 		"all events": {scene: manyCauses, params: []string{"events=all"},

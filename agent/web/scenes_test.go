@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -132,9 +133,9 @@ func (s *scene) addProblem(id int, code awa.HealthCode, state awa.CheckState, ag
 
 // withVerdict sets the verdict of the nodes with these ids to v. lasts is how long they have had it.
 func (s *scene) withVerdict(v awa.Verdict, stage awa.Stage, cause string, lasts time.Duration, ids ...int) *scene {
-	outage := awa.Outage{Verdict: v, Cause: "no_answer", Detail: "no answer"}
+	outage := awa.Outage{Verdict: v, Cause: "no_answer", Detail: say.NoAnswer.Why()}
 	if cause == awa.Refused {
-		outage = awa.Outage{Verdict: v, Cause: "agent_down", Detail: "server up, agent not running"}
+		outage = awa.Outage{Verdict: v, Cause: "agent_down", Detail: say.AgentDown.Why()}
 	}
 	for _, id := range ids {
 		n := &s.Nodes[id-1]
@@ -167,7 +168,7 @@ func (s *scene) withFlapping(period time.Duration, outages int) *scene {
 	step := period / time.Duration(outages)
 	for i := range outages {
 		s.addOutage(1, []events.SpanKind{events.Down, events.Planned}[i%2], period-time.Duration(i)*step, time.Minute,
-			awa.Outage{Detail: "no answer"})
+			awa.Outage{Detail: say.NoAnswer.Why()})
 	}
 	for _, n := range s.Nodes {
 		s.spans[n.Node.ID] = slices.Clip(s.spans[1])

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -150,6 +152,7 @@ func (timeoutError) Timeout() bool { return true }
 
 // TestLook covers the faults that doctor finds by asking agents.
 func TestLook(t *testing.T) {
+	moved := say.Of(diagnosis.Moved).CallsFrom("10.0.0.3", "127.1.0.4")
 	refused, silent := connect(syscall.ECONNREFUSED), connect(timeoutError{})
 	lookupTimeout := &awa.PingError{Stage: awa.StageResolve, Err: timeoutError{}}
 	offline := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
@@ -171,103 +174,102 @@ func TestLook(t *testing.T) {
 		"three of 300": {300, func(w *world, _ *Server) {
 			w.fails["web7"], w.fails["web9"], w.fails["web8"] = refused, refused, silent
 		}, []string{
-			"web7 and web9 are offline: server up, agent not running ✗ On web7 and web9, " +
-				"run journalctl -u awa-agent -e, then systemctl start awa-agent: for h in 127.1.0.8 127.1.0.10; do " +
+			say.AgentDown.Line("web7 and web9") + " ✗ " + say.AgentDown.Advice("web7 and web9") +
+				": for h in 127.1.0.8 127.1.0.10; do " +
 				"ssh $h journalctl -u awa-agent -e; done; for h in 127.1.0.8 127.1.0.10; do ssh $h systemctl start " +
 				"awa-agent; done\n",
-			"web8 is offline: no answer, confirmed by 1 other agent ✗ Check the power " +
-				"and network of web8"}, "of 300 agents answer"},
+			say.NoAnswer.Line("web8") + ", confirmed by 1 other agent ✗ " + say.NoAnswer.Advice("web8")}, "of 300 agents answer"},
 		"others reach it": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.online["web2"] = silent, true
-		}, []string{"web1 can't reach web2: web3 reaches it ✗ "}, "elsewhere"},
+		}, []string{say.Unreachable.From("web1").Headline("web2") + ": web3 reaches it ✗ "}, "elsewhere"},
 		"a server that is cut off": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = silent, silent, silent
-		}, []string{"web2-web4 are offline: no answer, though web1 itself may be cut off ✗ Check " +
+		}, []string{say.NoAnswer.Line("web2-web4") + ", though web1 itself may be cut off ✗ Check " +
 			"the network of web1, "}, "ping"},
 		"a server that is cut off from its name servers too": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
 			w.agent = map[string]awa.NodeStatus{"web2": offline, "web3": offline}
-		}, []string{"web2 and web3 are offline: name lookup fails, though web1 itself may be cut " +
+		}, []string{say.Of(diagnosis.NoNameServer).Line("web2 and web3") + ", though web1 itself may be cut " +
 			"off ✗ "}, "resolve"},
 		"the same, and its agent was started since": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = lookupTimeout, silent
 			w.agent = map[string]awa.NodeStatus{"web1": {Verdict: awa.Online},
 				"web2": {Verdict: awa.Offline, Stage: awa.StageResolve, Error: "name server 10.0.0.53: no answer in time"},
 				"web3": offline}
-		}, []string{"web2 is offline: name lookup fails, though web1 itself may be cut off ✗ " +
+		}, []string{say.Of(diagnosis.NoNameServer).Line("web2") + ", though web1 itself may be cut off ✗ " +
 			"Check the network of web1, "}, "resolve"},
 		"a name server that was stopped": {2, func(w *world, _ *Server) {
 			w.fails["web2"] = &awa.PingError{Stage: awa.StageResolve,
 				Err: &awa.NameServerError{Server: "127.0.0.1", Err: syscall.ECONNREFUSED}}
-		}, []string{"web1 can't resolve web2: name lookup fails on web1 (name server 127.0.0.1: " +
+		}, []string{say.Unresolved.From("web1").Line("web2") + " (name server 127.0.0.1: " +
 			"connection refused) ✗ "}, "network"},
 		"name servers, and others call": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Unreachable, Stage: awa.StageResolve}}
-		}, []string{"web1 can't resolve web2"}, "network"},
+		}, []string{say.Unresolved.From("web1").Headline("web2")}, "network"},
 		"name servers alone": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Online}, "web3": {Verdict: awa.Online}}
 			w.elsewhere = map[string]string{"web2": "10.0.0.2:7"}
-		}, []string{"web1 can't resolve web2 and web3: name lookup fails on web1 (no answer " +
-			"within 1.5s) ✗ On web1, fix DNS, or add their names to /etc/hosts. Test the lookup with getent: " +
+		}, []string{say.Unresolved.From("web1").Line("web2 and web3") + " (no answer " +
+			"within 1.5s) ✗ " + say.Unresolved.From("web1").Advice("web2 and web3") + ". Test the lookup with getent: " +
 			"echo '10.0.0.2 127.1.0.3' >>/etc/hosts; getent hosts 127.1.0.4\n"}, "cut off"},
 		"an address that has changed": {3, func(w *world, _ *Server) {
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, and the list has 127.1.0.4 ✗ On web3, set " +
-			"my_host to 10.0.0.3 if its address has changed, or open port 7 in the firewall. To check both, run " +
-			"awa-agent doctor. Meanwhile, node set corrects the node list until that agent restarts: ssh 10.0.0.3 " +
+		}, []string{moved.Line("web3") + " ✗ " + moved.Port(7).Advice("web3") +
+			". Meanwhile, node set corrects the node list until that agent restarts: ssh 10.0.0.3 " +
 			"awa-agent doctor; awa-agent node set web3 --host 10.0.0.3\n"}, "ping"},
 		"an address that has changed behind a name": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web3 is up but unreachable. The agent of web3 answers at 10.0.0.3, and the " +
+		}, []string{say.Blocked.Headline("web3") + ". The agent of web3 answers at 10.0.0.3, and the " +
 			"name localhost points elsewhere ✗ Correct the name in DNS or /etc/hosts. Meanwhile, node set " +
 			"corrects the node list until that agent restarts: awa-agent node set web3 --host 10.0.0.3\n"}, "firewall"},
 		"a name that leads this server alone to an old address": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host, w.online["web3"] = "localhost", true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web1 can't reach web3: web2 reaches it. The agent of web3 answers at " +
+		}, []string{say.Unreachable.From("web1").Headline("web3") + ": web2 reaches it. The agent of web3 answers at " +
 			"10.0.0.3, and the name localhost points elsewhere on web1 ✗ Correct the name in DNS, or write its " +
 			"address into /etc/hosts: "}, "node set"},
 		"another way to an address": {3, func(w *world, _ *Server) {
 			w.online["web3"] = true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web1 can't reach web3: web2 reaches it ✗ "}, "node set"},
+		}, []string{say.Unreachable.From("web1").Headline("web3") + ": web2 reaches it ✗ "}, "node set"},
 		"a name that leads to the caller": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = refused, map[string]string{"web3": "127.0.0.1:7"}
-		}, []string{"web3 is offline: server up, agent not running ✗ "}, "elsewhere"},
+		}, []string{say.AgentDown.Line("web3") + " ✗ "}, "elsewhere"},
 		"an announced reboot": {3, func(w *world, _ *Server) {
 			rebooting := offline
 			rebooting.Goodbye = &awa.Goodbye{Reason: awa.StopReboot, At: time.Now()}
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": rebooting}
-		}, []string{"web2 is rebooting: announced at "}, "power"},
+		}, []string{say.Rebooting.Headline("web2") + ": announced at "}, "power"},
 		"an agent that calls and doesn't answer": {3, func(w *world, _ *Server) {
 			calling := offline
 			calling.Calls = true
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
-		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ On web2, run awa-agent doctor, open the port in " +
-			"the firewall and save the rule: ssh 127.1.0.3 awa-agent doctor\n"}, "power"},
+		}, []string{say.Blocked.Port(7).Line("web2") + " ✗ " + say.Blocked.Advice("web2") +
+			": ssh 127.1.0.3 awa-agent doctor\n"}, "power"},
 		"the same, and its server answers the agent's ping": {3, func(w *world, _ *Server) {
 			calling := offline
 			calling.Calls = true
 			calling.Symptom = awa.CauseOnlyPing
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
-		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ "}, "power"},
+		}, []string{say.Blocked.Port(7).Line("web2") + " ✗ "}, "power"},
 		"a condition with a command, which starts with a name": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{awa.NewCondition(awa.Unlisted, "web1", "web1 was removed: by root", "run `true`")}
-		}, []string{"web1 is not on the node list (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"},
+		}, []string{say.Of(awa.Unlisted).Headline("web1") +
+			" (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"},
 			"Web1"},
 		"under maintenance": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.nodes[1].Maintenance = silent, time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		}, []string{"2 of 2 agents answer (1 more under maintenance)\n"}, "✗"},
 		"one has another key": {4, func(w *world, _ *Server) { w.fails["web3"] = otherKey },
-			[]string{"web3 is not answering as expected: agent has the wrong key ✗ On web3, copy " +
-				"/etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent: scp "}, ""},
+			[]string{say.Of(diagnosis.WrongKey).Line("web3") + " ✗ " + say.Of(diagnosis.WrongKey).From("web1").Advice("web3") +
+				": scp "}, ""},
 		"this one has another key": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = otherKey, otherKey, otherKey
-		}, []string{"web1 has a different key from web2-web4: most agents refuse the key of web1 ✗ "}, "ssh"},
+		}, []string{say.Of(diagnosis.OwnKeyWrong).From("web1").Line("web2-web4") + " ✗ "}, "ssh"},
 		"a key file that was changed rightly": {4, func(w *world, _ *Server) { w.fails["web1"] = otherKey },
 			[]string{"The agent still uses a different key from the one in "}, "wrong"},
 		"a key file that was changed wrongly": {4, func(w *world, s *Server) {
@@ -297,45 +299,46 @@ func TestLook(t *testing.T) {
 		}, []string{"There is no key file "}, "scp 127.1.0.3:"},
 		"insecure, and one agent has a key": {4, func(w *world, s *Server) {
 			s.KeyFile, s.Insecure, w.fails["web3"] = "", true, awa.ErrPlainHTTP
-		}, []string{"web1 can't reach web3: web1 has no key ✗ On web1, copy " +
-			"/etc/are-we-alive/cluster.key from web3, then run systemctl reload awa-agent (without the service, " +
+		}, []string{say.Of(diagnosis.OwnKeyMissing).From("web1").Line("web3") + " ✗ " +
+			say.Of(diagnosis.WrongKey).From("web3").Advice("web1") + " (without the service, " +
 			"send the agent SIGHUP): scp 127.1.0.4:/etc/are-we-alive/cluster.key /etc/"}, "''"},
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
 			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },
 			[]string{"There is no key file, so no other server reaches web1 ✗ Create a key for this new cluster"}, ""},
 		"another agent at an address": {3, func(w *world, _ *Server) { w.uids["web3"] = "x" },
-			[]string{"web3 is not answering as expected: the agent of other answers there ✗ " +
-				"Correct my_host on web3 and restart the agent"}, "node set"},
+			[]string{say.Of(diagnosis.OtherAgent).Detail("the agent of other").Line("web3") + " ✗ " +
+				say.Of(diagnosis.OtherAgent).Advice("web3")}, "node set"},
 		"another agent at an address that has changed": {3, func(w *world, _ *Server) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, "}, "as expected"},
+		}, []string{moved.Line("web3")}, "as expected"},
 		"one clock": {4, func(w *world, _ *Server) { w.ahead["web3"] = -time.Minute },
-			[]string{"The clocks of web1 and web3 differ: web3 is 1 min behind ✗ On web1 and " +
-				"web3, run timedatectl set-ntp true: timedatectl set-ntp true; ssh 127.1.0.4 timedatectl set-ntp " +
+			[]string{say.Of(diagnosis.ClockDiffers).From("web1").Headline("web3") + ": web3 is 1 min behind ✗ " +
+				say.Of(diagnosis.ClockDiffers).From("web1").Advice("web3") +
+				": timedatectl set-ntp true; ssh 127.1.0.4 timedatectl set-ntp " +
 				"true\n"}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
 			w.ahead["web2"], w.ahead["web3"], w.ahead["web4"] = -time.Minute, -time.Minute, -time.Minute
-		}, []string{"The clock of web1 is wrong: it differs from 3 of 3 other agents. web2 is " +
+		}, []string{say.Of(diagnosis.OwnClockWrong).Headline("web1") + ": it differs from 3 of 3 other agents. web2 is " +
 			"1 min behind, "}, "ssh"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
-			[]string{"The clocks of web1 and web2 differ: web2 is 1 h ahead ✗ "}, ""},
+			[]string{say.Of(diagnosis.ClockDiffers).From("web1").Headline("web2") + ": web2 is 1 h ahead ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
 		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
 		"a condition": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
-		}, []string{"Two agents claim to be web1 (DUPLICATE): another agent claims it ✗ Stop " +
+		}, []string{say.Of(awa.Duplicate).Headline("web1") + " (DUPLICATE): another agent claims it ✗ Stop " +
 			"that one: \n"}, "not here"},
 		"no node list, and an agent in join that is down": {3, func(w *world, s *Server) {
 			s.Join, s.Stored = []string{w.nodes[1].Addr(), w.nodes[2].Addr()}, func() ([]awa.Node, error) { return nil, nil }
 			w.fails["web1"], w.fails["web3"] = refused, refused
-		}, []string{"127.1.0.4 is offline: server up, agent not running ✗ "}, "not on the node list"},
+		}, []string{say.AgentDown.Line("127.1.0.4") + " ✗ "}, "not on the node list"},
 		"voters with another key are not lost": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = otherKey, otherKey
 			w.health = []awa.Condition{{Code: awa.NoMajority, Text: "the node list can't be changed here: …"}}
-		}, []string{"web1 has a different key from web2 and web3: "}, "NO_MAJORITY"},
+		}, []string{say.Of(diagnosis.OwnKeyWrong).From("web1").Headline("web2 and web3") + ": "}, "NO_MAJORITY"},
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 )
 
 // withNodes is a world whose local agent, web1, has these nodes in its status.
@@ -29,11 +30,12 @@ func TestLook_rebootAndLoss(t *testing.T) {
 		want       string // the start of the output
 	}{
 		"its reboot": {own: awa.NodeStatus{Crash: crash},
-			want: "web1 rebooted unexpectedly (UNEXPECTED_REBOOT): crash or power loss ! On web1, run journalctl -b -1 -e"},
+			want: say.Crashed.Headline("web1") + " (UNEXPECTED_REBOOT): " + say.Crashed.Why() + " ! " + say.Crashed.Advice("web1")},
 		"its link": {own: awa.NodeStatus{Loss: link},
-			want: "web1 is losing packets (PACKET_LOSS): about 16%, seen by 3 of 3 agents ✗ Check the cable"},
+			want: say.LosesPackets.Headline("web1") + " (PACKET_LOSS): about 16%, seen by 3 of 3 agents ✗ " +
+				say.LosesPackets.Advice("web1")},
 		"a path from it": {other: awa.NodeStatus{Loss: path},
-			want: "Packets are being lost between web1 and db1 (PACKET_LOSS): about 16% ✗ Check the route"},
+			want: say.Path("web1", "db1").Headline("") + " (PACKET_LOSS): about 16% ✗ " + say.Path("web1", "db1").Advice("")},
 		"another server":    {other: awa.NodeStatus{Crash: crash, Loss: link}},
 		"under maintenance": {own: awa.NodeStatus{Node: maintained, Crash: crash, Loss: link}},
 	} {

@@ -7,6 +7,8 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 // noCallsToOutbound fails the test if doctor pings an outbound-only server other than its own.
@@ -34,7 +36,7 @@ func TestLook_outboundOnly(t *testing.T) {
 		"another server reports": {2, func(w *world) { w.online["web3"] = true },
 			"2 of 2 agents answer\n1 of 1 outbound-only server reports\n", "✗"},
 		"another server has stopped reporting": {2, func(w *world) { w.agent = map[string]awa.NodeStatus{"web3": noReport} },
-			"web3 is offline: stopped reporting", "firewall"},
+			say.Of(diagnosis.NoReport).Line("web3"), "firewall"},
 		"this server reports": {0, func(*world) {},
 			"web1 is outbound-only, and web2 and web3 see it online\n", "✗"},
 		"the reports of this server don't arrive": {0, func(w *world) { w.seen = noReport },
@@ -83,7 +85,7 @@ func TestLook_nameThatOnlyOthersResolve(t *testing.T) {
 		w.online["web3"] = true
 		s := w.server(t)
 		s.Member = lender{w, reached}
-		if got := print(Look(t.Context(), s)); strings.Contains(got, "can't resolve web3") != wantsFault {
+		if got := print(Look(t.Context(), s)); strings.Contains(got, say.Unresolved.From("web1").Headline("web3")) != wantsFault {
 			t.Errorf("doctor finds\n%s\nwant a fault of the name: %t", got, wantsFault)
 		}
 	}

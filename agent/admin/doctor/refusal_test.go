@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -40,7 +41,7 @@ func TestLook_refusedReload(t *testing.T) {
 		"no reload yet": {typo, false, "notify has a mistake ✗ Correct it: vi FILE\n"},
 		"the mistake is in the file": {typo, true, "notify has a mistake ✗ Correct it, then reload the " +
 			"agent: vi FILE; systemctl reload awa-agent\n"},
-		"the file was corrected": {nil, true, "web1 can't use a setting (NOT_RELOADED): " +
+		"the file was corrected": {nil, true, say.Of(awa.NotReloaded).Headline("web1") + " (NOT_RELOADED): " +
 			"FILE has a mistake in notify ✗ " +
 			"Correct the file if you haven't yet, then reload the agent: systemctl reload awa-agent\n"},
 	} {
