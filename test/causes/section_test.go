@@ -13,6 +13,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
 )
 
 // section collects what the outputs say about a finding, and asserts that they agree with it.
@@ -137,7 +138,7 @@ func (s *section) addDoctor(o *observer, role doctorRole) {
 
 func (s *section) addAlarm(m notify.Message) {
 	if s.finding.Cause == diagnosis.Cause(awa.NoMajority) {
-		s.add("alarm", m.Title+"\n"+m.Body, "Node list is read-only") // another finding explains it
+		s.add("alarm", m.Title+"\n"+m.Body, say.ReadOnly()) // another finding explains it
 		return
 	}
 	s.add("alarm", m.Title+"\n"+m.Body, s.headline(), s.advice())

@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -43,13 +44,13 @@ func TestCheck(t *testing.T) {
 		"-o", "table", "-H", a2.Addr())
 
 	a3.Kill()
-	const one = `AWA CRITICAL - a3 is offline: server up, agent not running \(2 of 3 online\)`
+	one := "AWA CRITICAL - " + say.AgentDown.Plugin("a3") + ` \(2 of 3 online\)`
 	check(2, one+perfdata, "-H", a1.Addr())
 	check(2, one+perfdata, "-H", a3.Addr(), "-H", a2.Addr())
 	check(2, one+perfdata, "-H", a3.Addr()+","+a1.Addr())
-	check(1, `AWA WARNING - a3 is offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
+	check(1, "AWA WARNING - "+say.Offline("a3")+": .*"+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
 	check(0, `AWA OK - .*`+"\n", "-H", a1.Addr(), "-c", "34%")
-	check(2, one+perfdata+rig.StartAdvice("a3")+rig.TableHead+row(a3, "Offline", "server up, agent not running")+
+	check(2, one+perfdata+rig.StartAdvice("a3")+rig.TableHead+row(a3, "Offline", say.AgentDown.Why())+
 		row(a1, "Online", "")+row(a2, "Online", "")+rig.TableFacts, "-v", "-H", a1.Addr())
 	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.Addr())
 	var shown struct {
@@ -67,9 +68,9 @@ func TestCheck(t *testing.T) {
 	}
 
 	// A lone survivor answers, whether or not it was the leader.
-	const (
-		lone   = `AWA CRITICAL - a1 and a3 are offline: server up, agent not running`
-		lost   = `\. Node list is read-only`
+	var (
+		lone   = "AWA CRITICAL - " + say.AgentDown.Plugin("a1 and a3")
+		lost   = `\. ` + say.ReadOnly()
 		online = ` \(1 of 3 online\)`
 	)
 	a1.Kill()

@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -102,7 +103,7 @@ func TestNode_maintain(t *testing.T) {
 	a.WantOutput("check_awa -v", "^AWA OK - 1 node online, 1 under maintenance",
 		`db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
 	a.MustRun("node maintain db1 --off")
-	a.WantOutput("check_awa", "^AWA CRITICAL - db1 is offline: ")
+	a.WantOutput("check_awa", "^AWA CRITICAL - "+say.Offline("db1")+": ")
 	a.MustRun("node maintain db1 --for 1s")
 	a.AwaitOutput("check_awa", "exit 2")
 }

@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -173,8 +174,8 @@ func TestDoctor_majority(t *testing.T) {
 	all[0].AwaitOutput("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)
 	all[1].Kill()
 	all[2].Kill()
-	all[0].AwaitOutput("awa-agent doctor", `(?s)web2 and web3 are offline: server up, agent not running.*`+
-		`Node list is read-only \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
+	all[0].AwaitOutput("awa-agent doctor", "(?s)"+say.AgentDown.Line("web2 and web3")+".*"+
+		say.ReadOnly()+` \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
 }
 
 // TestDoctor_wrongValues checks that doctor finds the right agent despite a configuration error, and honors an

@@ -6,6 +6,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 )
 
 // Each group of an imported node selects it, also after an agent has taken the node over.
@@ -17,7 +18,7 @@ func TestImport_groups(t *testing.T) {
 	a.AwaitOutput("awa-agent node list", "a1")
 	a.AwaitOutput("awa-agent node import --yes "+file, "exit 0")
 	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"member_of":\["db","web"\]`, "!w1", "exit 2")
-	a.AwaitOutput("/check?label=group%3Ddb", "w2 is offline", "!w1")
+	a.AwaitOutput("/check?label=group%3Ddb", say.Offline("w2"), "!w1")
 	program.NewAgent(t, "w2", "--key-file", "", "--join", a.Addr()).Start()
 	a.AwaitOutput("check_awa --label group=db -o json", `"name":"w2"`, `"version"`, "exit 0")
 	a.AwaitOutput("awa-agent node list -o json", "member_of")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -27,12 +28,12 @@ func TestOutage(t *testing.T) {
 	victim.AwaitOutput("awa-agent node list", "role=database")
 
 	victim.Kill()
-	leader.AwaitOutput("check_awa", victim.Name+" is offline", "exit 2$")
-	rig.AwaitText(t, messages.String, victim.Name+" is offline")
+	leader.AwaitOutput("check_awa", say.Offline(victim.Name), "exit 2$")
+	rig.AwaitText(t, messages.String, say.Offline(victim.Name))
 	survivor.MustRun("node set " + victim.Name + " --label role=spare")
 
 	victim.Start()
 	victim.AwaitOutput("awa-agent node list", "role=spare")
 	leader.AwaitOutput("check_awa", "^AWA OK - 3 nodes online")
-	rig.AwaitText(t, messages.String, victim.Name+" is back")
+	rig.AwaitText(t, messages.String, say.Back(victim.Name))
 }

@@ -6,8 +6,10 @@ import (
 	"syscall"
 	"testing"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -30,7 +32,7 @@ func TestReload_refused(t *testing.T) {
 		first.AwaitOutput("check_awa -v", patterns...)
 		second.AwaitOutput("check_awa -v", patterns...)
 	}
-	const warning, fine = `^AWA WARNING - a2 cannot use a setting`, "^AWA OK - 2 nodes"
+	warning, fine := "^AWA WARNING - "+say.Plain(say.Of(awa.NotReloaded).Headline("a2")), "^AWA OK - 2 nodes"
 	awaitAll(fine)
 
 	second.SetConfig(`{"on_event": ["curl", "https://example.com/SECRET"]}`)

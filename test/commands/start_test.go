@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -156,7 +157,7 @@ func TestStart_inUse(t *testing.T) {
 	}
 	b.AwaitLog(": to move it, start it with an empty data directory\n")
 	a.AwaitLog("got a request from an agent of another cluster")
-	a.WantOutput("check_awa", `more is offline.*\(1 of 2 online\)`)
+	a.WantOutput("check_awa", say.Offline("more")+`.*\(1 of 2 online\)`)
 }
 
 // TestStart_portTaken checks that an agent waits for its main port, but works while it waits for its --web port.

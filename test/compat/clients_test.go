@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }
@@ -55,6 +56,6 @@ func TestClients(t *testing.T) {
 	want("api", run(nodes, 0, "api", agent, cluster), "db1 at 127.0.0.9:1 is node 2 since change ", "nodes: 3\n")
 	want("api again", run(nodes, 0, "api", agent, cluster), "nodes: 3\n")
 	want("api with a check key", run(nodes, 1, "api", agent, check), "check key")
-	want("report", run("", 2, "report", agent, check, "role=db"), "AWA CRITICAL - db1 is offline: ", "offline=1;")
+	want("report", run("", 2, "report", agent, check, "role=db"), "AWA CRITICAL - "+say.Offline("db1")+": ", "offline=1;")
 	want("report of none", run("", 3, "report", agent, check, "role=none"), "AWA UNKNOWN - ")
 }

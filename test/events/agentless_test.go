@@ -12,8 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -43,9 +45,10 @@ func TestAgentless(t *testing.T) {
 	a.AwaitOutput(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open),
 		"already up to date")
 
-	const silence = `(no answer|answers ping, but not on port \d+)` // depending on whether the test's user may ping
-	const line = `AWA CRITICAL - silent is offline: ` + silence + `. closed is offline: server up, port closed. ` +
-		`lost is offline: name unknown \(28 of 31 online\) \|`
+	silence := "(" + say.NoAnswer.Why() + "|" + strings.Replace(say.Of(diagnosis.OnlyPing).Port(1).Why(), "1", `\d+`,
+		1) + ")" // depending on whether the test's user may ping
+	line := "AWA CRITICAL - " + say.Offline("silent") + ": " + silence + ". " + say.PortClosed.Plugin("closed") + ". " +
+		say.Of(diagnosis.NameUnknown).Plugin("lost") + ` \(28 of 31 online\) \|`
 	a.AwaitOutput("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
 	a.AwaitOutput("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
 	a.AwaitOutput("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)

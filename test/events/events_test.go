@@ -20,6 +20,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -201,29 +202,29 @@ func TestEvents(t *testing.T) {
 
 	victim.Kill()
 	w.want(refused)
-	told.await(victim.Name + " is offline [offline]")
+	told.await(say.Offline(victim.Name) + " [offline]")
 	victim.Start()
 	w.want("restarted: its agent ended without a clean stop")
-	told.await(victim.Name + " is back [restarted]")
+	told.await(say.Back(victim.Name) + " [restarted]")
 
 	victim.Signal(syscall.SIGTERM)
 	victim.Wait(20 * time.Second)
 	w.want("stopped: by a signal", "offline: its agent was stopped (by a signal), 1 other does not see it either")
-	told.await(victim.Name + " is offline [offline]")
-	others[0].WantOutput("check_awa --stopped-state ok", victim.Name+" is offline: agent was stopped", "exit 0")
-	others[0].WantOutput("check_awa", victim.Name+" is offline: agent was stopped", "exit 2")
+	told.await(say.Offline(victim.Name) + " [offline]")
+	others[0].WantOutput("check_awa --stopped-state ok", say.Offline(victim.Name)+": agent was stopped", "exit 0")
+	others[0].WantOutput("check_awa", say.Offline(victim.Name)+": agent was stopped", "exit 2")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(victim.Name + " is back [restarted]")
+	told.await(say.Back(victim.Name) + " [restarted]")
 
 	victim = others[0] // so that none is flapping
 	w = newWitnesses(c, victim)
 	victim.Signal(syscall.SIGSTOP)
 	w.want("offline: reply: no answer within 1s, 1 other does not see it either")
-	told.await(victim.Name + " is offline [offline]")
+	told.await(say.Offline(victim.Name) + " [offline]")
 	victim.Signal(syscall.SIGCONT)
 	w.wantAllowing("unreachable: ", "online") // it may answer one of them before the other
-	told.await(victim.Name + " is back [online]")
+	told.await(say.Back(victim.Name) + " [online]")
 
 	w.all[0].MustRun("node maintain --for 1h " + victim.Name)
 	w.want("maintenance")
@@ -258,7 +259,7 @@ func TestEvents_massDeath(t *testing.T) {
 	for _, node := range nodes[:40] {
 		node.Close()
 	}
-	told.await("c0-c39 are offline [offline]")
+	told.await(say.Offline("c0-c39") + " [offline]")
 	told.await()
 
 	// The last script waits for its own node, because it may first get the message that the previous script failed on.

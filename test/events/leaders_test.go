@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -80,7 +81,7 @@ func TestEvents_broken(t *testing.T) {
 	c.AwaitVoters(3)
 	_, others := c.AwaitLeader()
 	others[0].Kill()
-	others[1].AwaitOutput("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" is offline")
+	others[1].AwaitOutput("check_awa -vv", "NOT_NOTIFIED", say.Offline(others[0].Name))
 	told.await()
 	told.write(strings.TrimPrefix(works, "#!/bin/sh\n"))
 	told.awaitDead(others[0].Name)

@@ -10,8 +10,10 @@ import (
 	"syscall"
 	"testing"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -42,13 +44,16 @@ func TestLocalChecks(t *testing.T) {
 	}
 	configureExit(1)
 	a.Start()
-	a1.AwaitOutput("check_awa", `^AWA WARNING - The disk check on web3 has a warning: .*4 % free \(2 nodes online\) \|`,
+	a1.AwaitOutput("check_awa", "^AWA WARNING - "+say.Check("disk", awa.CheckWarning).Headline("web3")+
+		`: .*4 % free \(2 nodes online\) \|`,
 		"!a=1", "exit 1")
 	awaitSeverities("warning")
 
+	critical := say.Check("disk", awa.CheckCritical).Headline
 	configureExit(2)
 	a.Signal(syscall.SIGHUP)
-	a1.AwaitOutput("check_awa -v", "CRITICAL - The disk check on web3", `web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
+	a1.AwaitOutput("check_awa -v", "CRITICAL - "+critical("web3"),
+		`web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
 	for args, code := range map[string]string{"--checks ok": "0", "--checks warning": "1", "--node web3": "1", "--node a1": "0",
 		"--node web3 --checks critical": "2", "--checks never": "3"} {
 		a1.AwaitOutput("check_awa "+args, "exit "+code)
@@ -57,13 +62,13 @@ func TestLocalChecks(t *testing.T) {
 		`"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"[^}]*},{"name":"fine"`)
 	a1.AwaitOutput("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
 	a1.AwaitOutput("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
-	a1.AwaitOutput("/", "<h2>The disk check on <a [^>]*>web3</a> is critical</h2>", "<samp>CRITICAL: 4 % free",
-		"<span>The disk check on <b>web3</b> is ", `<tr[^>]* class="bad"`, `!<tr[^>]* class="off"`)
+	a1.AwaitOutput("/", "<h2>"+critical("<a [^>]*>web3</a>")+"</h2>", "<samp>CRITICAL: 4 % free",
+		"<span>"+critical("<b>web3</b>"), `<tr[^>]* class="bad"`, `!<tr[^>]* class="off"`)
 	awaitSeverities("warning critical")
 
 	a.Kill()
 	a.Start()
-	a1.AwaitOutput("check_awa", "CRITICAL - The disk check on web3")
+	a1.AwaitOutput("check_awa", "CRITICAL - "+critical("web3"))
 	a1.AwaitOutput("awa-agent events --node web3",
 		"raised.*CHECK:disk.*warning", "raised.*CHECK:disk.*critical", "!cleared.*CHECK")
 	a1.AwaitOutput("awa-agent node maintain web3 --for 1h", "exit 0")

@@ -16,8 +16,10 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -217,9 +219,9 @@ func TestAdvice_ownFault(t *testing.T) {
 					a.host.writeHosts(db1)
 				}
 			},
-			headline: "db1 cannot resolve web1-web3",
+			headline: say.Plain(say.Unresolved.From("db1").Headline("web1-web3")),
 			advice:   "fix DNS, or add their names to /etc/hosts",
-			refuses:  "db1 can't resolve web1, web2 and web3",
+			refuses:  say.Unresolved.From("db1").Headline("web1, web2 and web3"),
 			restore:  "can't resolve web1, web2 and web3",
 			force:    true,
 		},
@@ -227,7 +229,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			after: func(db1 *agent) {
 				db1.host.iptables("-A", "OUTPUT", "!", "-o", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 			},
-			headline: "db1 cannot reach web1-web3",
+			headline: say.Plain(say.Unreachable.From("db1").Headline("web1-web3")),
 			advice:   "check the routes and outbound firewall rules of db1, then",
 			refuses: "web1, web2 and web3 still ran when db1 was stopped, but it couldn't reach them: check the firewall " +
 				"and the routes of db1, and start its agent. If they have died since, let it run for a minute, " +
@@ -347,11 +349,10 @@ func TestAdvice_moved(t *testing.T) {
 			moved.host.readdress(now, c.hosts()...)
 			moved.host.addr = now
 			for _, a := range c.agents {
-				cause := fmt.Sprintf("%s is up but unreachable: it calls from %s, and the list has %s", moved.name, now,
-					before)
+				cause := say.Of(diagnosis.Moved).CallsFrom(now, before).Plugin(moved.name)
 				advice := fmt.Sprintf("on %s, set my_host to %s if its address has changed", moved.name, now)
 				if a == moved {
-					cause = "Other agents cannot reach " + moved.name
+					cause = say.Plain(say.Of(awa.NotReached).Headline(moved.name))
 					advice = "set my_host and my_port to an address that they can reach, because " + moved.name +
 						" doesn't have that address"
 				}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -32,10 +34,10 @@ func TestAgentless_from(t *testing.T) {
 
 	bmc.cutOff()
 	c.awaitVerdict("bmc7", "offline", c.agents...)
-	r.awaitOnly("bmc7 is offline")
+	r.awaitOnly(say.Offline("bmc7"))
 	bmc.clearFirewall()
 	c.awaitVerdict("bmc7", "online", c.agents...)
-	r.awaitOnly("bmc7 is offline", "bmc7 is back")
+	r.awaitOnly(say.Offline("bmc7"), say.Back("bmc7"))
 
 	checks := c.startPollingOnly(others)
 	for _, a := range watchers {
@@ -120,7 +122,7 @@ func TestAgentless_ping(t *testing.T) {
 // Ping distinguishes a firewall from a power loss, but never makes an agent's node online.
 func TestAgentless_pingIsLastOpinion(t *testing.T) {
 	t.Parallel()
-	const onlyPing = "answers ping, but not on port " + port
+	onlyPing := say.Of(diagnosis.OnlyPing).Why()
 	c := newSmallCluster(t, 5)
 	c.startProbing()
 	healthy, walled, dead := c.agents[:3], c.n(4), c.n(5)

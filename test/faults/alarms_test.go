@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/test/support/say"
 )
 
 // newAlarmCluster starts agents that all notify a receiver, by webhook and by script.
@@ -26,7 +28,7 @@ func TestAlarm_lastAlive(t *testing.T) {
 		title string
 	}{
 		"kill -9":    {(*agent).kill, "n1 "},
-		"power loss": {(*agent).powerOff, "n1 is offline"},
+		"power loss": {(*agent).powerOff, say.Offline("n1")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -52,7 +54,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 	c.n(1).powerOff()
 	c.n(2).powerOff()
 	r.awaitAlarm(c.n(1), c.n(2))
-	r.awaitTitle("n1 and n2 are offline")
+	r.awaitTitle(say.Offline("n1 and n2"))
 	c.n(1).start()
 	c.n(2).start()
 	r.awaitAllClear()
@@ -96,7 +98,7 @@ func testUplinkLost(t *testing.T, leads bool) {
 
 	r.compare()
 	titles := r.titles()
-	if len(titles) != 2 || titles[0] != cut.name+" is offline" || !strings.HasPrefix(titles[1], cut.name+" is back after ") {
+	if len(titles) != 2 || titles[0] != say.Offline(cut.name) || !strings.HasPrefix(titles[1], say.Back(cut.name)+" after ") {
 		t.Errorf("the webhook got %q, want only that %s is offline and back", titles, cut.name)
 	}
 	// Its connections go silent first, which must not be reported as a hung agent.

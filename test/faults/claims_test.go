@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"are-we-alive/test/support/say"
 )
 
 // claim is what a message says about one node.
@@ -73,17 +75,17 @@ func titleClaims(title string) []claim {
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(title) }
 	var said claim
 	switch {
-	case says(`^` + nodePattern + ` can't reach `):
+	case says("^" + say.Unreachable.From(nodePattern).Headline("")):
 		said = claim{state: isAway, viewer: names[0]}
 		names = names[1:]
-	case says(`^` + nodePattern + ` can reach `):
+	case says("^" + say.Unreachable.From(nodePattern).End(".+")):
 		said = claim{state: isBack, viewer: names[0]}
 		names = names[1:]
-	case says(` (is|are) (still )?offline`):
+	case says(say.Pattern(say.Offline, ".*")), says(say.Pattern(say.NoAnswer.Still, ".*")):
 		said.state = isAway
-	case says(` (is|are) back`):
+	case says(say.Pattern(say.Back, ".*")):
 		said.state = isBack
-	case says(` (was|were) offline`):
+	case says(say.Pattern(say.NoAnswer.Past, ".*")):
 		said.state = wasAway
 	case says(`^` + nodePattern + ` was cut off`):
 		said = claim{state: wasAway, viewer: names[0]}

@@ -15,7 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -192,10 +195,12 @@ func TestDoctor(t *testing.T) {
 		do   func(t *testing.T)
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
-		web2.awaitAlarm(t, "AWA WARNING - Other agents cannot reach web2", "web2 at web2.awa.test:25483 (connect: no answer")
+		web2.awaitAlarm(t, "AWA WARNING - "+say.Plain(say.Of(awa.NotReached).Headline("web2")),
+			"web2 at web2.awa.test:25483 (connect: no answer")
 		web2.startFromFile()          // it must not mistake itself for a clone
 		<-time.After(5 * time.Second) // long enough for two clone checks
-		web2.awaitAlarm(t, "Other agents cannot reach web2", "run awa-agent doctor and open the port in the firewall")
+		web2.awaitAlarm(t, say.Plain(say.Of(awa.NotReached).Headline("web2")),
+			"run awa-agent doctor and open the port in the firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in any firewall in between. To keep it open after a "+
 			"reboot, add ")
@@ -222,11 +227,11 @@ func TestDoctor(t *testing.T) {
 		web2.awaitHealthy()
 	}}, {"no DNS for the others' names", func(t *testing.T) {
 		c.names.forget("web3.awa.test")
-		web2.awaitFault(t, false, "✗ web2 can't resolve web3: name lookup fails on web2 (no such host) On web2, fix "+
-			"DNS, or add web3.awa.test to /etc/hosts: echo '"+web3.host.addr+" web3.awa.test' >>/etc/hosts")
+		web2.awaitFault(t, false, "✗ "+say.Unresolved.From("web2").Line("web3")+" (no such host) "+
+			say.Unresolved.From("web2").Advice("web3.awa.test")+": echo '"+web3.host.addr+" web3.awa.test' >>/etc/hosts")
 		c.names.set("web3.awa.test", web3.host.addr)
 		c.names.silence(true)
-		web2.awaitFault(t, false, "✗ web2 can't resolve web1 and web3: ")
+		web2.awaitFault(t, false, "✗ "+say.Unresolved.From("web2").Headline("web1 and web3")+": ")
 		c.names.silence(false)
 		web2.awaitHealthy()
 	}}, {"no DNS on a new server", func(t *testing.T) {
@@ -234,7 +239,7 @@ func TestDoctor(t *testing.T) {
 		db1.host.resolveBy(subnet + "99")
 		db1.startFromFile()
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "") // at the addresses that web1 has
-		db1.awaitFault(t, true, "✗ db1 can't resolve web1-web3: ")
+		db1.awaitFault(t, true, "✗ "+say.Unresolved.From("db1").Headline("web1-web3")+": ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
 		db1.stop()
 		web1.run(t, "node", "remove", "db1")
@@ -243,10 +248,9 @@ func TestDoctor(t *testing.T) {
 		web2.settings["key_file"] = c.newKey("web2.key")
 		web2.configure()
 		web2.startFromFile()
-		web2.awaitAlarm(t, "AWA CRITICAL - web2 has a different key from web1 and web3",
-			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
-		web2.awaitFault(t, true, "✗ web2 has a different key from web1 and web3: "+
-			"most agents refuse the key of web2 On web2, "+
+		web2.awaitAlarm(t, "AWA CRITICAL - "+say.Of(diagnosis.OwnKeyWrong).From("web2").Headline("web1 and web3"),
+			say.Of(diagnosis.WrongKey).From("web1").Advice("web2"))
+		web2.awaitFault(t, true, "✗ "+say.Of(diagnosis.OwnKeyWrong).From("web2").Line("web1 and web3")+" On web2, "+
 			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
 		web2.awaitHealthy()
@@ -262,15 +266,15 @@ func TestDoctor(t *testing.T) {
 		web2.awaitHealthy()
 	}}, {"a way that is closed", func(t *testing.T) {
 		web2.host.dropFrom(web3.host)
-		web2.awaitFault(t, false, "✗ web2 can't reach web3: web1 reaches it")
+		web2.awaitFault(t, false, "✗ "+say.Unreachable.From("web2").Headline("web3")+": web1 reaches it")
 		web2.host.clearFirewall()
 		web2.awaitHealthy()
 	}}, {"a changed address", func(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
 		leaderless := time.After(15 * time.Second) // it then has no leader, but that is not the cause
 		<-leaderless
-		web2.awaitAlarm(t, "Other agents cannot reach web2", "web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "web2 is up but unreachable", "Also check that web2.awa.test resolves to "+subnet+"12")
+		web2.awaitAlarm(t, say.Plain(say.Of(awa.NotReached).Headline("web2")), "web2.awa.test in DNS, or set my_host")
+		web1.awaitAlarm(t, say.Blocked.Headline("web2"), "Also check that web2.awa.test resolves to "+subnet+"12")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
 		web2.startFromFile()
@@ -283,11 +287,12 @@ func TestDoctor(t *testing.T) {
 			s.start()
 		}
 		ahead(web1)
-		web2.awaitFault(t, false, "✗ The clocks of web2 and web1 differ: web1 is 2 min ahead On web2 and web1, run "+
-			"timedatectl set-ntp true")
+		web2.awaitFault(t, false, "✗ "+say.Of(diagnosis.ClockDiffers).From("web2").Headline("web1")+": web1 is 2 min ahead "+
+			say.Of(diagnosis.ClockDiffers).From("web2").Advice("web1"))
 		ahead(web3)
-		web2.awaitFault(t, false, "✗ The clock of web2 is wrong: it differs from 2 of 2 other agents. web1 is 2 min ahead "+
-			"and web3 is 2 min ahead On web2, run timedatectl set-ntp true")
+		web2.awaitFault(t, false, "✗ "+say.Of(diagnosis.OwnClockWrong).Headline("web2")+
+			": it differs from 2 of 2 other agents. web1 is 2 min ahead "+
+			"and web3 is 2 min ahead "+say.Of(diagnosis.OwnClockWrong).Advice("web2"))
 		for _, s := range []server{web1, web3} {
 			s.ahead = 0
 			s.startFromFile()
@@ -306,7 +311,7 @@ func TestDoctor(t *testing.T) {
 		for i := range 40 { // the file still has free pages for a while
 			web1.run(t, "node", "set", "web1", "--label", fmt.Sprint("x=", i, strings.Repeat("x", 50)))
 		}
-		web3.awaitAlarm(t, "Disk of web3 is full", "disk space")
+		web3.awaitAlarm(t, say.DiskFull.Headline("web3"), "disk space")
 		testaid.NoError(t, os.Remove(filler))
 		web3.awaitHealthy()
 		web3.kill() // which writes there

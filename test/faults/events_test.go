@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -155,7 +156,7 @@ func TestEvents(t *testing.T) {
 	}
 	t.Logf("people were told:\n%s", strings.Join(texts, "\n"))
 	if n := len(slices.DeleteFunc(slices.Clone(texts), func(text string) bool {
-		return !strings.Contains(text, flapping+" keeps going offline")
+		return !strings.Contains(text, say.Flapping.Headline(flapping))
 	})); n > 1 {
 		t.Errorf("people were told %d times that %s is flapping", n, flapping)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -324,5 +325,5 @@ func (a answer) node(name string) nodeAnswer {
 
 // isAboutLoss reports whether the title of a message is about packet loss.
 func (m message) isAboutLoss() bool {
-	return strings.Contains(m.title, "losing packets") || strings.Contains(m.title, "being lost")
+	return strings.Contains(m.title, diagnosis.LosingPackets) || strings.Contains(m.title, "being lost")
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/say"
 )
 
 // knownWithin is how long an agent's condition may take to show everywhere. That takes two sweeps: its
@@ -164,7 +165,7 @@ func addressRows() []row {
 	all := func(e expect) []expect { return expectAtEach(e, 1, 2, 3, 4, 5) }
 	planned := func(error string) []expect {
 		return all(expect{alarm: 2, count: 6, nodes: []node{{name: "n9", verdict: "offline", stage: "resolve", error: error}},
-			says: "n9 is offline: "})
+			says: say.Offline("n9") + ": "})
 	}
 	unplan := func(c *cluster) {
 		c.names.silence(false)
@@ -283,7 +284,7 @@ func viewRows() []row {
 		breaks: func(c *cluster) {
 			rack(c, func(name, addr string) []string { return []string{"node", "add", name, addr, "--label", "rack=r7"} })
 		},
-		expect: expectAtEach(expect{alarm: 2, count: 9, nodes: dead, says: "All 4 nodes of rack=r7 are offline: no answer"},
+		expect: expectAtEach(expect{alarm: 2, count: 9, nodes: dead, says: say.NoAnswer.Plugin("All 4 nodes of rack=r7")},
 			1, 2, 3, 4, 5),
 		within: inAll,
 		mend: func(c *cluster) {

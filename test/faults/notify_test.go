@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -26,20 +28,20 @@ func TestNotify(t *testing.T) {
 	others := c.except(leader)
 	r.dropFrom(leader.host)
 	others[0].powerOff()
-	t.Logf("%v after the death, people hear of it by another agent", r.awaitOnly(others[0].name+" is offline"))
+	t.Logf("%v after the death, people hear of it by another agent", r.awaitOnly(say.Offline(others[0].name)))
 	r.cutOff()
 	others[1].kill()
 	testaid.Await(t, 2*time.Minute, func() error {
-		if got := c.ask(leader); !strings.Contains(got.Text, leader.name+" cannot send notifications") {
+		if got := c.ask(leader); !strings.Contains(got.Text, say.Plain(say.Of(awa.NotNotified).Headline(leader.name))) {
 			return fmt.Errorf("%s", got.Text)
 		}
 		return nil
 	})
 	r.clearFirewall()
 	r.dropFrom(leader.host)
-	r.awaitOnly(others[0].name+" is offline", others[1].name+" is offline")
+	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name))
 	others[0].start()
-	r.awaitOnly(others[0].name+" is offline", others[1].name+" is offline", others[0].name+" is back")
+	r.awaitOnly(say.Offline(others[0].name), say.Offline(others[1].name), say.Back(others[0].name))
 	r.compare()
 }
 

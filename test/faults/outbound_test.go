@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -46,7 +48,7 @@ func TestOutbound_editsAndLocalChecks(t *testing.T) {
 	if got := b.inside.ask(second).verdictOf(first.name); got != "online" {
 		t.Errorf("%s is %s because its check fails", first.name, got)
 	}
-	b.receiver.awaitTitle("The disk check on " + first.name)
+	b.receiver.awaitTitle(say.Check("disk", awa.CheckCritical).Headline(first.name))
 	testaid.NoError(t, os.Remove(first.brokenFile()))
 	b.inside.awaitOK()
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 )
 
 // rows returns the truth table: each fault, and what must be reported for it.
@@ -41,7 +42,7 @@ func deathRows() []row {
 		return nil
 	}}
 	killed := expectAt(1, 2, refused)
-	killed.says = "n3 is offline: server up, agent not running"
+	killed.says = say.AgentDown.Plugin("n3")
 	return []row{{
 		name:   "process killed (-9)",
 		breaks: func(c *cluster) { c.n(3).kill() },

@@ -25,6 +25,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -296,7 +297,7 @@ func TestTLS_strangeServer(t *testing.T) {
 		t.Errorf("a visit costs %v of processor time, and to an ordinary server %v", got, yard)
 	}
 	r := a.Check(keys)
-	if r.Code != 2 || !strings.Contains(r.Out, "ghost is not answering as expected: ") {
+	if r.Code != 2 || !strings.Contains(r.Out, say.Mismatch("ghost")+": ") {
 		t.Errorf("check_awa: exit code %d, %s%s; want 2 and that ghost is not answering as expected",
 			r.Code, r.Out, r.Errors)
 	}

@@ -17,6 +17,7 @@ import (
 	"are-we-alive/packaging/manual"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -115,7 +116,7 @@ func TestWithoutRoot(t *testing.T) {
 	rig.WantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
 
 	out := asGuest(t, "set -e\n"+block+" -o table") // a terminal gets the table without the flag
-	rig.WantText(t, out, `CRITICAL - db1 is offline: server up, port closed \(2 of 3 online\)`, `\nweb1 +Online `,
+	rig.WantText(t, out, "CRITICAL - "+say.PortClosed.Plugin("db1")+` \(2 of 3 online\)`, `\nweb1 +Online `,
 		"Next: bin/check_awa\n", "!packaged")
 	addr := groupOf(t, out, `background, at (\S+)\. `)
 	rig.WantText(t, rig.Must(t, "ss", "-Hltn", "sport = :"+groupOf(t, addr, `:(\d+)`)),

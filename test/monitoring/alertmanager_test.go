@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -125,8 +126,8 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 
 	s["cache1"].Kill()
 	raised := awaitAlerts(t, labels, "cache1 cache")[0]
-	want := map[string]string{"summary": "cache1 is offline", "description": "server up, agent not running",
-		"advice": "On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent"}
+	want := map[string]string{"summary": say.Offline("cache1"), "description": say.AgentDown.Why(),
+		"advice": say.AgentDown.Advice("cache1")}
 	if !maps.Equal(raised.Annotations, want) {
 		t.Errorf("the annotations are %q, want %q", raised.Annotations, want)
 	}

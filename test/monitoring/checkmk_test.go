@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -27,7 +28,7 @@ func TestCheckmk(t *testing.T) {
 		`maintenance=0;;;0\|health=0;;;0\|behind=\d+;;;0\|rtt_max=0\.\d+;3;;0\|skew_max=0\.\d+;5;;0\|time=\d\.\d+;;;0\|` +
 		`state=%[1]d;;;0;3(?:\|loss_max=[\d.]+;;;0;100)? %[3]s\n$`
 	const unknown = `^3 "are-we-alive" - AWA UNKNOWN - `
-	const dead = `AWA WARNING - a3 is offline: server up, agent not running \(2 of 3 online\)`
+	dead := "AWA WARNING - " + say.AgentDown.Plugin("a3") + ` \(2 of 3 online\)`
 	rig.WantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 0, 3, "AWA OK - 3 nodes online"))
 	c.Agents[2].Kill()
 	rig.WantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 1, 2, dead))

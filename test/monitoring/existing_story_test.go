@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/conf"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -92,7 +93,7 @@ func (s *existingSite) playFaults() {
 		mails{server: rebooting, twin: "DOWN"},
 		mails{server: switchedOff, twin: "DOWN"},
 		mails{server: maintained, twin: "http CRITICAL"})
-	rig.WantText(s.t, text, `web6 DOWN: AWA CRITICAL - web6 is offline: no answer, confirmed by`,
+	rig.WantText(s.t, text, "web6 DOWN: AWA CRITICAL - "+say.NoAnswer.Plugin("web6")+", confirmed by",
 		`web7 DOWN: .* reach it`, `web13 DOWN: .*ping only, because web13 is not a node`)
 	s.reload()
 	s.wantMails(3)

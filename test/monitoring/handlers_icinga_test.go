@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -58,7 +59,7 @@ for (n in range(%d)) {
 	}
 	rig.Must(t, "sh", "-c", string(copies[1]))
 	s["cache1"].Kill()
-	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: server up, agent not running`)
+	i.awaitPassive("cache1", 1, "AWA CRITICAL - "+say.AgentDown.Plugin("cache1"))
 	s["cache1"].Start()
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent ended without a clean stop`)
 	tryHandler(s, "icinga2")
@@ -70,12 +71,12 @@ for (n in range(%d)) {
 		state   int
 		output  string
 	}{
-		{newMessage(nil, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
+		{newMessage(nil, dead), 1, "AWA CRITICAL - cache1 is offline: no answer"},
 		{newMessage(nil, nodeEvent("cache1", "unreachable", "warning", "unreachable", object{"why": "web2 sees it"})), 0,
 			`AWA WARNING - cache1 is unreachable: web2 sees it`},
-		{newMessage([]object{dead}), 1, `AWA CRITICAL - cache1 is offline: no answer`}, // again
+		{newMessage([]object{dead}), 1, "AWA CRITICAL - cache1 is offline: no answer"}, // again
 		{newMessage([]object{}, nodeEvent("cache1", "removed", "ok", "", nil)), 0, `AWA OK - cache1 is not on the list any more`},
-		{newMessage([]object{dead}, dead), 1, `AWA CRITICAL - cache1 is offline: no answer`},
+		{newMessage([]object{dead}, dead), 1, "AWA CRITICAL - cache1 is offline: no answer"},
 		{newMessage([]object{}, nodeEvent("cache1", "maintenance", "ok", "", nil)), 0, `AWA OK - cache1 is under maintenance`},
 	} {
 		mustHandle(t, "icinga2", c.message)

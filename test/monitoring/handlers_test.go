@@ -27,6 +27,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -245,7 +246,7 @@ define service {
 		awaitNagios(t, "cache1", "", state, regexp.QuoteMeta(output))
 	}
 	s["cache1"].Kill()
-	want("1", "AWA CRITICAL - cache1 is offline: server up, agent not running")
+	want("1", "AWA CRITICAL - "+say.AgentDown.Plugin("cache1"))
 	s["cache1"].Start()
 	want("0", "AWA OK - cache1 is online: its agent ended without a clean stop")
 	tryHandler(s, "nagios")
@@ -355,15 +356,16 @@ func TestHandlers_mail(t *testing.T) {
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
 	s["cache1"].Kill()
-	const cause = "\nServer up, agent not running. Since "
-	const advice = "\nOn cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
-	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: cache1 is offline\n",
-		"\n\ncache1 is offline"+cause, advice, "\n2 of 3 online.\nSent by web1.\n",
-		"  cache1 (10.0.0.3): offline, after ", "\n    cache1 is offline: server up, agent not running\n")
-	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n", cause, "\n2 of 3 online.\n")
+	cause := "\n" + say.AgentDown.Sentence() + ". Since "
+	advice := "\n" + say.AgentDown.Advice("cache1") + "\n"
+	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: "+say.Offline("cache1")+"\n",
+		"\n\n"+say.Offline("cache1")+cause, advice, "\n2 of 3 online.\nSent by web1.\n",
+		"  cache1 (10.0.0.3): offline, after ", "\n    "+say.AgentDown.Line("cache1")+"\n")
+	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: "+say.Offline("cache1")+"\n", cause, "\n2 of 3 online.\n")
 	s["cache1"].Start()
-	mail("Subject: are-we-alive: cache1 is back after ", "\nAll 3 online.\n", "\n    its agent ended without a clean stop\n")
-	mail("Subject: cache1 is back after ")
+	mail("Subject: are-we-alive: "+say.Back("cache1")+" after ", "\nAll 3 online.\n",
+		"\n    its agent ended without a clean stop\n")
+	mail("Subject: " + say.Back("cache1") + " after ")
 
 	long := strings.TrimSpace(strings.Repeat("d\u00e9j\u00e0 vu ", 300)) + strings.Repeat("\U0001f525", 1000)
 	dead := nodeEvent("db1", "offline", "critical", "offline", object{"why": fromOutside + long})
@@ -448,9 +450,8 @@ func TestHandlers_webhook(t *testing.T) {
 	defer chat.Close()
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
 	s["cache1"].Kill()
-	rig.AwaitText(t, texts.String, `^cache1 is offline
-Server up, agent not running\. Since [^\n]*\.
-On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent
+	rig.AwaitText(t, texts.String, "^"+say.Offline("cache1")+"\n"+say.AgentDown.Sentence()+`\. Since [^\n]*\.
+`+say.AgentDown.Advice("cache1")+`
 On web1, silence it with awa-agent node maintain cache1 --until-online
 2 of 3 online\.
 Part of this may have been sent before\.$`)

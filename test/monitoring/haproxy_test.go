@@ -12,7 +12,9 @@ import (
 	"syscall"
 	"testing"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 )
 
 // TestCheck_haproxy uses GET /check, with node selectors, as an HAProxy health check.
@@ -48,7 +50,7 @@ frontend all
 	s["web2"].Kill()
 	want(down, up)
 	s["web1"].AwaitOutput("/check?exclude=web2&health=LAST_MAJORITY=critical",
-		"^503 AWA CRITICAL - One more lost voter makes the node list read-only")
+		"^503 AWA CRITICAL - "+say.Of(awa.LastMajority).Headline(""))
 	s["db1"].Kill()
 	want(down, down)
 	s["db1"].Start()

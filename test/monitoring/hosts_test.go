@@ -16,6 +16,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -136,7 +137,7 @@ func TestIcinga_hosts(t *testing.T) {
 	i.awaitStates(map[string]int{"db1": 1, "web1": 0})
 	down, err := i.record("hosts", "db1")
 	testaid.NoError(t, err)
-	rig.WantText(t, down.Last.Output, `^AWA CRITICAL - db1 is offline.*\n`+rig.StartAdvice("db1"))
+	rig.WantText(t, down.Last.Output, "^AWA CRITICAL - "+say.Offline("db1")+`.*\n`+rig.StartAdvice("db1"))
 	i.checkSilence(h)
 	s["web1"].MustRun("node remove db1")
 	rig.WantText(t, h.run("--host-template=generic-host", "--service-template=generic-service", "--prefix=eu",
@@ -296,12 +297,12 @@ func TestNagios_hosts(t *testing.T) {
 	awaitNagios(t, "null:node", "", "0", "AWA OK .*")
 
 	h.killVoter(db1)
-	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
-	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - db1 is offline.*", nagiosAdvice("db1"))
+	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - "+say.Offline("db1")+".*", nagiosAdvice("db1"))
+	awaitNagios(t, "db1", "awa-node", "2", "AWA CRITICAL - "+say.Offline("db1")+".*", nagiosAdvice("db1"))
 	s["web1"].MustRun("node maintain db1 --for 1h")
 	rig.WantText(t, h.run(existing), "installed", "exit 0$")
 	s["web1"].MustRun("node set db1 --host 10.0.0.4") // only a later check of the host shows this address
-	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - db1 is offline.*", `long_plugin_output=.*10\.0\.0\.4`)
+	awaitNagios(t, "db1", "", "1", "AWA CRITICAL - "+say.Offline("db1")+".*", `long_plugin_output=.*10\.0\.0\.4`)
 
 	s["web1"].MustRun("node remove db1")
 	h.checkRefusals(existing)

@@ -22,6 +22,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -63,8 +64,8 @@ func TestIcinga(t *testing.T) {
 	i.checkExample()
 	i.checkEveryOption()
 	s["db1"].Kill()
-	const offline = `AWA CRITICAL - db1 is offline: server up, agent not running`
-	const why = `server up, agent not running`
+	offline := "AWA CRITICAL - " + say.AgentDown.Plugin("db1")
+	why := say.AgentDown.Why()
 	down := icingaValues("0", "1", "null", "0", "1")
 	i.await([]icingaWant{
 		{

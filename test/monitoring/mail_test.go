@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -49,13 +50,13 @@ func TestMail_login(t *testing.T) {
 
 	s["cache1"].Kill()
 	for _, to := range recipients {
-		delivered(to, "From: \"Monitor\" <awa@example.org>\n", "Subject: cache1 is offline\n", "\nMessage-ID: <",
-			"\nAuto-Submitted: auto-generated\n", "\n\nServer up, agent not running.")
+		delivered(to, "From: \"Monitor\" <awa@example.org>\n", "Subject: "+say.Offline("cache1")+"\n", "\nMessage-ID: <",
+			"\nAuto-Submitted: auto-generated\n", "\n\n"+say.AgentDown.Sentence()+".")
 	}
 	log, err := os.ReadFile("/etc/mail/mainlog")
 	testaid.NoError(t, err)
 	rig.WantText(t, string(log), `<= awa@example.org .* X=TLS.* A=login `)
-	if alarms := rig.Must(t, "grep", "-rl", "^Subject: cache1 is offline", mailFolder); strings.Count(alarms, "\n") != 2 {
+	if alarms := rig.Must(t, "grep", "-rl", "^Subject: "+say.Offline("cache1"), mailFolder); strings.Count(alarms, "\n") != 2 {
 		t.Errorf("two recipients got these alarms:\n%s", alarms)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -54,9 +55,9 @@ func TestNagios(t *testing.T) {
 	well()
 
 	s["web2"].Kill()
-	const why = `server up, agent not running`
-	const offline = `web2 is offline: ` + why
-	const critical = `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
+	why := say.AgentDown.Why()
+	offline := say.Offline("web2") + ": " + why
+	critical := `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
 	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
 		table(rig.StartAdvice("web2"), rig.TableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
 	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -28,7 +29,7 @@ func TestNRPE(t *testing.T) {
 
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 	s["db1"].Kill()
-	awaitNRPE(t, s, 2, `AWA CRITICAL - db1 is offline: server up, agent not running \(2 of 3 online\)`)
+	awaitNRPE(t, s, 2, "AWA CRITICAL - "+say.AgentDown.Plugin("db1")+` \(2 of 3 online\)`)
 	s["db1"].Start()
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 
@@ -36,7 +37,7 @@ func TestNRPE(t *testing.T) {
 	for i := range 40 {
 		s["web1"].MustRun(fmt.Sprintf("node add a-server-with-a-long-name-that-does-not-answer-%03d 127.0.0.1 1", 2*i))
 	}
-	awaitNRPE(t, s, 2, `AWA CRITICAL - a-server-with-a-long-name.* and \d+ more are offline: .* \(3 of 43 online\)`)
+	awaitNRPE(t, s, 2, "AWA CRITICAL - "+say.Offline(`a-server-with-a-long-name.* and \d+ more`)+`: .* \(3 of 43 online\)`)
 
 	for _, a := range s {
 		a.Kill()

@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 )
 
 // TestReboot_isQuietAndAwaited reboots the only voter of a pair, and then adds a third server.
@@ -25,10 +26,10 @@ func TestReboot_isQuietAndAwaited(t *testing.T) {
 
 	rig.Write(t, jobs, "1 awa-agent.service stop running\n2 reboot.target start waiting\n")
 	voter.MustTerminate()
-	other.AwaitOutput("check_awa", "a1 is rebooting", "exit 2$")
+	other.AwaitOutput("check_awa", say.Rebooting.Headline("a1"), "exit 2$")
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
-	rig.WantText(t, runCheckmk(t, path, "-H "+other.Addr()), `^0 .* AWA OK - a1 is rebooting`)
-	other.WantOutput("check_awa --wait 1s --ready --node a1", "a1 is rebooting", "exit 2$")
+	rig.WantText(t, runCheckmk(t, path, "-H "+other.Addr()), "^0 .* AWA OK - "+say.Rebooting.Headline("a1"))
+	other.WantOutput("check_awa --wait 1s --ready --node a1", say.Rebooting.Headline("a1"), "exit 2$")
 	other.WantOutput("check_awa --wait 1s --ready", "bring a1 back", "exit 1$")
 	voter.Start()
 	voter.WantOutput(ready, "exit 0$")

@@ -20,6 +20,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -52,7 +53,7 @@ func TestRelease_telegraf(t *testing.T) {
 			// Kill the first agent asked. The output then shows the next agent's view.
 			agents[0].Kill()
 			tg.await(t, site, 2,
-				`AWA CRITICAL - a1 is offline: server up, agent not running(\. Node list is read-only)? \(2 of 3 online\)`)
+				"AWA CRITICAL - "+say.AgentDown.Plugin("a1")+`(\. `+say.ReadOnly()+`)? \(2 of 3 online\)`)
 			agents[0].Start()
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
 			tg.checkTimes(t)

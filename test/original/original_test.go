@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -59,5 +60,5 @@ func TestOriginal_server(t *testing.T) {
 		a.MustRun(fmt.Sprint("node set old1 --label seen=", state))
 	}
 	stop()
-	a.WantOutput("check_awa", "old1 is offline: server up, agent not running", "exit 2")
+	a.WantOutput("check_awa", say.AgentDown.Plugin("old1"), "exit 2")
 }

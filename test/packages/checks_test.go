@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -55,8 +57,8 @@ func TestDebian_checks(t *testing.T) {
 	await(time.Minute, "OK - 3 nodes online |")
 	stopped.sh("systemctl stop ssh")
 	full.sh("head -c 10000k /dev/zero >/srv/big")
-	await(2*time.Minute, "CRITICAL - The sshd check on sick2 is critical: inactive. ",
-		"The disk check on sick3 is critical: DISK CRITICAL - free space: /srv ", "(3 nodes online)")
+	await(2*time.Minute, "CRITICAL - "+say.Check("sshd", awa.CheckCritical).Headline("sick2")+": inactive. ",
+		say.Check("disk", awa.CheckCritical).Headline("sick3")+": DISK CRITICAL - free space: /srv ", "(3 nodes online)")
 	wantText(t, "doctor", stopped.run("awa-agent", "doctor").out, "The check disk is ok",
 		"The check sshd is critical: inactive")
 	stopped.sh("systemctl start ssh")

@@ -11,11 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
 // crashWords are in every output about a crashed server.
-const crashWords = "rebooted unexpectedly"
+const crashWords = diagnosis.RebootedUnexpectedly
 
 // checkKilledAgent kills an agent, which systemd restarts.
 func checkKilledAgent(w *witness, watcher, victim *machine) {
@@ -55,7 +57,7 @@ func checkKilledMachine(w *witness, watcher, victim *machine) {
 	victim.cutPower()
 	victim.start()
 	watcher.awaitEvent(victim.name, "rebooted: its server rebooted unexpectedly (crash or power loss)")
-	want := regexp.MustCompile(`^AWA WARNING - ` + victim.name + ` ` + crashWords + `: crash or power loss at \d\d:\d\d`)
+	want := regexp.MustCompile(`^AWA WARNING - ` + victim.name + ` ` + crashWords + ": " + say.Crashed.Why() + ` at \d\d:\d\d`)
 	for _, m := range w.servers {
 		testaid.Await(w.t, bootMost, func() error {
 			if r := m.run("check_awa", "-H", m.name); r.code != 1 || !want.MatchString(r.out) {

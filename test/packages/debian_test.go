@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -207,12 +209,14 @@ func checkKeyOwner(t *testing.T, m *machine) {
 
 	m.sh("chmod 644 " + key)
 	m.must("systemctl", "reload", "awa-agent")
-	m.awaitStatus("1 of 1 node online, leader web1; NOT_RELOADED: web1 can't use a setting: key file " + key +
+	m.awaitStatus("1 of 1 node online, leader web1; NOT_RELOADED: web1 can't use a setting:" +
+		" key file " + key +
 		": other users can read it (mode 0644): run chmod 600 on it, and replace the key if anyone read it" +
 		": on web1, run awa-agent doctor to see how to fix it")
 	m.sh("chmod 600 " + key)
 	// It keeps working with the previous key.
-	wantText(t, "check_awa", m.run("check_awa").out, "AWA WARNING - web1 cannot use a setting", "1 node online")
+	wantText(t, "check_awa", m.run("check_awa").out, "AWA WARNING - "+say.Plain(say.Of(awa.NotReloaded).Headline("web1")),
+		"1 node online")
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1")
 	m.awaitOK(1)

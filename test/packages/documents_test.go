@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -134,7 +136,7 @@ func TestDebian_lost(t *testing.T) {
 	must(t, "sh", "-c", `cp -a "$0"/* "$1"/`, first.path("/var/lib/are-we-alive"), third.path("/var/lib/are-we-alive"))
 	third.sh("systemctl start awa-agent")
 	testaid.Await(t, bootMost, func() error {
-		if r := first.run("check_awa"); !strings.Contains(r.out, "Two agents claim to be web1") {
+		if r := first.run("check_awa"); !strings.Contains(r.out, say.Of(awa.Duplicate).Headline("web1")) {
 			return fmt.Errorf("check_awa says %s", r.out)
 		}
 		return nil

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -119,9 +120,11 @@ while ($c = $s->accept) { sysread $c, $text, 9999; print STDERR $text; print $c 
 		systemctl reload awa-agent && awa-agent node add dead 127.0.0.99 1`) // port 1: the agent itself listens on all addresses
 	for name, command := range map[string]string{
 		"Alertmanager": "curl -s http://localhost:9093/api/v2/alerts | grep '\"node\":\"dead\"'",
-		"Icinga":       "curl -sk -u awa:secret https://localhost:5665/v1/objects/hosts/dead | grep 'CRITICAL - dead is offline'",
-		"a webhook":    "journalctl -u chat | grep 'dead is offline'",
-		"Nagios":       "grep 'HOST ALERT: dead;DOWN;HARD;1;AWA CRITICAL - dead is offline' /var/log/nagios4/nagios.log",
+		"Icinga": "curl -sk -u awa:secret https://localhost:5665/v1/objects/hosts/dead | grep 'CRITICAL - " +
+			say.Offline("dead") + "'",
+		"a webhook": "journalctl -u chat | grep '" + say.Offline("dead") + "'",
+		"Nagios": "grep 'HOST ALERT: dead;DOWN;HARD;1;AWA CRITICAL - " + say.Offline("dead") +
+			"' /var/log/nagios4/nagios.log",
 	} {
 		testaid.Await(t, bootMost, func() error {
 			if r := m.run("sh", "-c", command); r.code != 0 {
@@ -171,7 +174,7 @@ func checkStopReasons(t *testing.T, watcher, victim *machine) {
 	want("stopped: by systemd", "offline: its agent was stopped (by systemd)"+down)
 	at := time.Now()
 	r := watcher.run("check_awa", "-H", watcher.name)
-	if text := regexp.MustCompile(`web2 is offline: agent stopped by systemd`); r.code != 2 ||
+	if text := regexp.MustCompile(say.Offline("web2") + ": agent stopped by systemd"); r.code != 2 ||
 		!text.MatchString(r.out) {
 		t.Errorf("at %v check_awa says %s", at, r.all())
 	}

@@ -21,6 +21,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -197,8 +198,8 @@ func TestPage_browser(t *testing.T) {
 	b.emulate(320, "dark")
 	b.checkAccessible(axe)
 
-	wall.awaitText("a3 is offline", "server up, agent not running")
-	wall.awaitValue("document.title", "^a3 is offline$")
+	wall.awaitText(say.Offline("a3"), say.AgentDown.Why())
+	wall.awaitValue("document.title", "^"+say.Offline("a3")+"$")
 	for _, address := range requests() {
 		u, err := url.Parse(address)
 		if err != nil || u.Scheme != "data" && (u.Hostname() != "127.0.0.1" || u.Path != "/") {
@@ -242,11 +243,11 @@ func TestPage_text(t *testing.T) {
 	c := rig.NewCluster(t, 2, "--web", "127.0.0.1:0")
 	a := c.Agents[0]
 	c.Agents[1].Kill()
-	a.AwaitOutput("/", "a2 is offline")
+	a.AwaitOutput("/", say.Offline("a2"))
 	rig.Write(t, a.Dir+"/page.html", a.Read("/"))
 	checkValidHTML(t, a.Dir+"/page.html")
-	rig.WantText(t, rig.Must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), "a2 is offline",
-		"agent not running",
+	rig.WantText(t, rig.Must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.Web()), say.Offline("a2"),
+		"(?i)"+say.AgentDown.Why(),
 		"journalctl -u awa-agent", "a1 +Online", "What happened")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -123,7 +124,7 @@ func (b *browser) useFilterAndLinks(address string) {
 	b.follow("7 d")
 	b.do(chromedp.SendKeys("input[name=q]", "role=db\r"))
 	b.awaitQuery("q=role%3Ddb", "range=7d", "refresh=off")
-	b.awaitText("web3 is offline") // the filter leaves the band alone
+	b.awaitText(say.Offline("web3")) // the filter leaves the band alone
 	b.awaitRows("db2 db1")
 
 	b.follow("30 d")

@@ -13,6 +13,7 @@ import (
 	"are-we-alive/test/support/past"
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -77,7 +78,7 @@ func startShowcase(t *testing.T) *rig.Agent {
 	web1.MustRun("node add switch1 127.10.0.21 --ping --label role=net --label rack=r1")
 	web1.AwaitOutput("check_awa", "DISK CRITICAL")
 	invent(web1, 105*past.Day, showcaseHistory)
-	web1.AwaitOutput("/", "web3 is offline", "DISK CRITICAL", "switch1")
+	web1.AwaitOutput("/", say.Offline("web3"), "DISK CRITICAL", "switch1")
 	return web1
 }
 

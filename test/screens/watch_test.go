@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -84,14 +85,14 @@ func TestWatch(t *testing.T) {
 
 	a3.Kill()
 	screen = w.awaitScreen(`^\* a3 +Offline +\d+ s +- +127`)
-	w.awaitScreen(`^AWA CRITICAL - a3 is offline: .*2 of 3`)
-	w.awaitScreen(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: server up`) // the event of the agent asked
-	w.awaitScreen(`^  a3 +Offline `)                                                     // the mark is gone after a while
+	w.awaitScreen("^AWA CRITICAL - " + say.Offline("a3") + ": .*2 of 3")
+	w.awaitScreen(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: ` + say.AgentDown.Why()) // the event of the agent asked
+	w.awaitScreen(`^  a3 +Offline `)                                                                  // the mark is gone after a while
 	w.checkSize(screen, 80, 24)
 
 	w.tmux("resize-window", "-x", "120", "-y", "12")
 	w.awaitScreen(`asked a1`)
-	w.awaitScreen(`agent not running`)
+	w.awaitScreen(say.AgentDown.Why())
 	w.checkSize(w.screen(), 120, 12)
 	w.tmux("resize-window", "-x", "40", "-y", "14")
 	w.awaitScreen(`^  a3 +Offline `)
@@ -103,14 +104,14 @@ func TestWatch(t *testing.T) {
 	a1.Signal(syscall.SIGCONT)
 	w.awaitScreen(`asked a1(?:, \d+ s ago)?$`)
 	a1.Kill() // the next -H is asked at once
-	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
+	w.awaitScreen("^AWA CRITICAL - " + say.Offline("a1 and a3") + ": ")
 	w.awaitScreen(`asked a2(?:, \d+ s ago)?$`)
 	a2.Kill() // no agent is left: the last view stays, with its age
 	w.awaitScreen(`^AWA CRITICAL - no status: agent `)
 	w.awaitScreen(`^the last answer:$`)
 	w.awaitScreen(`asked a2, \d+ s ago$`)
 	a2.Start()
-	w.awaitScreen(`^AWA CRITICAL - a1 and a3 are offline: `)
+	w.awaitScreen("^AWA CRITICAL - " + say.Offline("a1 and a3") + ": ")
 	a1.Start()
 	a3.Start()
 	w.awaitScreen(`^\* a[13] +Online`)
@@ -148,7 +149,7 @@ func TestWait(t *testing.T) {
 	a3.Kill()
 	w := newWindow(t, 80, 24)
 	w.sendKeys(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
-	w.checkSize(w.awaitScreen(`^waiting, [45] min left: AWA CRITICAL - a3 is offline: `), 80, 24)
+	w.checkSize(w.awaitScreen("^waiting, [45] min left: AWA CRITICAL - "+say.Offline("a3")+": "), 80, 24)
 	a3.Start()
 	rig.WantText(t, w.awaitScreen(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
 }

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/upgrade/releases"
 )
@@ -27,7 +29,7 @@ func TestAgentless(t *testing.T) {
 		c.upgrade(upgraded)
 		c.awaitOK(c.check, 1)
 		agent, check := program.Path("awa-agent"), program.Path("check_awa")
-		c.awaitView(check, upgraded, "The sick check on a1 has a warning: exit status 1")
+		c.awaitView(check, upgraded, say.Check("sick", awa.CheckWarning).Headline("a1")+": exit status 1")
 
 		web := httptest.NewServer(http.NotFoundHandler())
 		defer web.Close()

@@ -3,11 +3,13 @@ package rig
 import (
 	"fmt"
 	"regexp"
+
+	"are-we-alive/test/support/say"
 )
 
 // StartAdvice returns the table's advice for a node whose agent is not running.
 func StartAdvice(name string) string {
-	return "On " + name + ", run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
+	return say.AgentDown.Advice(name) + "\n"
 }
 
 // Patterns for the text above and below the table's rows.

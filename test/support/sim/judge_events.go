@@ -10,6 +10,7 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 // This part of the judge checks that each event of a message is true.
@@ -181,7 +182,7 @@ func (j *Judge) falseOfLoss(a Arrival, e notify.Event) string {
 		j.Counts["alarms about packet loss"]++
 		return unless(j.lately(lossRemembered).ever(isLossy), "it loses no packets")
 	}
-	saysStopped := strings.Contains(a.String(), e.Node+" has stopped losing packets")
+	saysStopped := strings.Contains(a.String(), say.LosesPackets.End(e.Node))
 	isStillLossy := j.lately(flapWindow).always(func(m *moment) bool { return m.of(node).loss > 0 })
 	return unless(!saysStopped || !isStillLossy, "packets are still lost")
 }

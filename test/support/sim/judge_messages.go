@@ -10,6 +10,8 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 )
 
 // This part of the judge follows what the services have received, and checks that a message fits the earlier ones.
@@ -193,11 +195,12 @@ func (j *Judge) checkIncidents(s *Service, a Arrival) {
 }
 
 var (
-	saysBack     = regexp.MustCompile(`^(\w+) is back`)
-	saysCutOff   = regexp.MustCompile(`^(\w+) couldn't reach any other node for (\d+) min`)
+	saysBack     = regexp.MustCompile("^" + say.Back(`(\w+)`))
+	saysCutOff   = regexp.MustCompile("^" + say.CutOff(`(\w+)`, 9).Past("") + ` for (\d+) min`)
 	countsNodes  = regexp.MustCompile(`\d more|nodes|paths|[ntps]\d+-[ntps]\d`)
 	badSentence  = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NTPS]\d|[{}]|recover|\.\.\.|…`)
-	repeatsCrash = regexp.MustCompile(`Still open: .*rebooted unexpectedly|no longer a warning`)
+	repeatsCrash = regexp.MustCompile("Still open: .*" + diagnosis.RebootedUnexpectedly + "|no longer a warning|" +
+		say.Pattern(say.Crashed.End, ".+"))
 )
 
 // checkText checks the text for people.
@@ -253,7 +256,7 @@ func (j *Judge) knowsCrash(s *Service, name string, back int64) bool {
 // events are recorded.
 func (j *Judge) checkCrashes(s *Service, a Arrival) {
 	text := a.Title + "\n" + a.Body
-	if repeatsCrash.MatchString(text) || (a.isReminder() && strings.Contains(text, "rebooted unexpectedly")) {
+	if repeatsCrash.MatchString(text) || (a.isReminder() && strings.Contains(text, diagnosis.RebootedUnexpectedly)) {
 		j.lapse("%s hears of a crash again: %q", s.Name, text)
 	}
 	if back := saysBack.FindStringSubmatch(a.Title); back != nil && j.owesCrash(s, a, j.named(back[1])) {
