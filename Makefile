@@ -110,8 +110,12 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 slow-race:
 	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
 
-manual: ## The man pages, the shells' completions and the expected help texts, again from the flags of the programs.
-	$(GO_TEST) -short ./agent/cli ./check -update
+# The documents come first, because the man pages take sections from them.
+manual: ## The man pages, completions, golden files and quoted alarms, again from the programs.
+	$(GO_TEST) -short ./test/documents -update
+	$(GO_TEST) ./test/causes -update
+	$(GO_TEST) ./test/commands -run 'Transcript|golden' -update
+	$(GO_TEST) -short ./agent/cli ./check ./pkg/diagnosis ./pkg/report -update
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh
