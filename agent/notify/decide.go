@@ -191,7 +191,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case c.state.isProblem():
 		return c, true
 	}
-	return c, s.team.onDuty() && s.isWorthSending(c)
+	return c, s.team.onDuty() && s.isNewsWithoutAlarm(c)
 }
 
 // isUnsent reports whether the channel has not been told yet about the one-off event of a change, such as a particular
@@ -281,10 +281,10 @@ func (s situation) problemIsNewerThanRecord(c change) bool {
 	return s.ledger.sent[c.subject].learnedAt.Before(c.problemStreak.since)
 }
 
-// isWorthSending reports whether to send a subject that has no problem now and no open alarm: it is flapping, it is
+// isNewsWithoutAlarm reports whether to send a subject that has no problem now and no open alarm: it is flapping, it is
 // back from a reboot, or an offline agent may have raised an alarm about it. Each agent has seen a different past, so
 // only the agent on duty calls this.
-func (s situation) isWorthSending(c change) bool {
+func (s situation) isNewsWithoutAlarm(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
 	}

@@ -15,7 +15,8 @@ import (
 // the device, and their check-ins carry the results, which count as their opinions. No agent is asked about such a
 // device.
 
-// maxDevices and maxDeviceError limit the device results in a check-in, so that it is no larger than a ping answer.
+// maxDevices and maxDeviceError limit the device results in a check-in, so that it stays within the size of a ping
+// answer.
 const (
 	maxDevices     = 250
 	maxDeviceError = 80 // bytes

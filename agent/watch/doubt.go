@@ -189,7 +189,7 @@ func (s *sweep) isOverloaded() bool {
 }
 
 // isMassOutage reports whether more nodes have fallen silent in this sweep than have answered. In that case, a node's
-// earlier answer is no sign that it is still online.
+// earlier answer doesn't show that it is still online.
 func (s *sweep) isMassOutage() bool {
 	balance := 0
 	for t := range s.eachTask {

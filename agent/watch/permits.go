@@ -67,7 +67,7 @@ func (s *sweep) pingAll(tasks []*task) {
 	}
 }
 
-// noteUnstarted gives the evidence notStarted to each task whose ping was not started. started is the number of started
+// noteUnstarted sets the evidence notStarted in each task whose ping was not started. started is the number of started
 // pings.
 func (s *sweep) noteUnstarted(tasks []*task, started int) {
 	if started == len(tasks) {

@@ -81,12 +81,12 @@ func (m *Monitor) publishRumors(missing []uint64, hears awa.IDSet) {
 	defer m.mu.Unlock()
 	m.rumors.Hears = hears
 	if m.rumors.Sees != nil { // nil until this agent has pinged its whole share
-		m.rumors.Sees = union(m.rumors.Sees, missing)
+		m.rumors.Sees = cappedUnion(m.rumors.Sees, missing)
 	}
 }
 
-// union returns the lowest awa.MaxSees ids of a and b in order. It never returns nil.
-func union(a, b []uint64) []uint64 {
+// cappedUnion returns the lowest awa.MaxSees ids of a and b in order. It never returns nil.
+func cappedUnion(a, b []uint64) []uint64 {
 	all := append([]uint64{}, slices.Concat(a, b)...)
 	slices.Sort(all)
 	all = slices.Compact(all)

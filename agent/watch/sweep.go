@@ -77,7 +77,7 @@ func (m *Monitor) sweepAndRecord(ctx context.Context, sc scope) Result {
 		sc.otherStatuses = Merge(sc.otherStatuses, result.Nodes)
 		more := m.collectEvidence(ctx, sc).conclude()
 		result.Nodes = Merge(result.Nodes, more.Nodes)
-		result.missingIDs = union(result.missingIDs, more.missingIDs)
+		result.missingIDs = cappedUnion(result.missingIDs, more.missingIDs)
 		result.Pinged += more.Pinged
 		result.Shortage = more.Shortage
 	}

@@ -32,10 +32,10 @@ func (r *Replica) loadCopyMark() {
 	}
 }
 
-// updateCopyMark creates or removes the file that marks this agent as a copy of another, given who answered at this
+// updateCloneMarker creates or removes the file that marks this agent as a copy of another, given who answered at this
 // agent's listed address. This agent's own ping removes the file only if the list has no other agent, because a copy's
 // /etc/hosts may resolve the original's name to the copy.
-func (r *Replica) updateCopyMark(results []probeResult) {
+func (r *Replica) updateCloneMarker(results []probeResult) {
 	seen := tallyOf(results)
 	isAlone := len(r.list.Agents()) == 1
 	anotherAnswers := slices.ContainsFunc(results, func(p probeResult) bool { return p.listedAgentAnswered && p.isFresh })

@@ -201,7 +201,7 @@ func (r *Replica) mustNotVote(ctx context.Context, timeout time.Duration) bool {
 		return false
 	}
 	results := r.probeListedAddress(ctx, entry, timeout)
-	r.updateCopyMark(results)
+	r.updateCloneMarker(results)
 	seen := tallyOf(results)
 	return r.IsCopy() || (seen.listedAgentAnswered > 0 && seen.listedAgentAnswered >= seen.thisProcessAnswered)
 }

@@ -79,7 +79,7 @@ func (r *registrar) claimBlocked(entry awa.Node, results []probeResult) awa.Cond
 // is allowed as soon as one agent reaches this process at the old address, because the other agents may never be able
 // to reach that address.
 func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condition {
-	r.updateCopyMark(results)
+	r.updateCloneMarker(results)
 	seen := tallyOf(results)
 	switch {
 	case seen.listedAgentAnswered > 0, r.IsCopy():
