@@ -185,8 +185,14 @@ func Serve(t testing.TB, s Server) (addr string) {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- s.Serve(ln) }()
+	accepting := make(chan struct{})
+	noteAccept := sync.OnceFunc(func() { close(accepting) })
+	go func() {
+		defer noteAccept()
+		ended <- s.Serve(watchedListener{ln, noteAccept})
+	}()
 	t.Cleanup(func() {
+		<-accepting // fasthttp ignores a Shutdown that comes before Serve
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		if err := errors.Join(s.Shutdown(ctx), <-ended); err != nil {
@@ -194,6 +200,18 @@ func Serve(t testing.TB, s Server) (addr string) {
 		}
 	})
 	return ln.Addr().String()
+}
+
+// watchedListener calls onAccept at the start of each Accept.
+type watchedListener struct {
+	net.Listener
+	onAccept func()
+}
+
+// Accept implements net.Listener.
+func (l watchedListener) Accept() (net.Conn, error) {
+	l.onAccept()
+	return l.Listener.Accept()
 }
 
 // WriteProgram is os.WriteFile for an executable. It blocks forks meanwhile, because a child would briefly inherit the
