@@ -157,8 +157,34 @@ func shown(value json.RawMessage) string {
 
 // Options returns what a kong parser needs for the tags of Settings: their variables, and the type span.
 func Options() []kong.Option {
-	return []kong.Option{vars(), kong.NamedMapper("span", kong.MapperFunc(readSpan)),
+	return []kong.Option{WithVars(vars()), kong.NamedMapper("span", kong.MapperFunc(readSpan)),
 		kong.WithBeforeReset(hideWrongVariables)}
+}
+
+// WithVars returns an option that defines ${…} variables for tags. One whose name begins with "help_" must be a whole
+// help text. WithVars inserts those texts itself, because kong scans all of its variables again for each flag, which
+// would be most of the work of a short command.
+func WithVars(vars kong.Vars) kong.Option {
+	texts, others := map[string]string{}, kong.Vars{}
+	for name, value := range vars {
+		if strings.HasPrefix(name, "help_") {
+			texts["${"+name+"}"] = value
+		} else {
+			others[name] = value
+		}
+	}
+	insertTexts := kong.PostBuild(func(k *kong.Kong) error {
+		return kong.Visit(k.Model, func(part kong.Visitable, next kong.Next) error {
+			switch part := part.(type) {
+			case *kong.Node:
+				part.Help = cmp.Or(texts[part.Help], part.Help)
+			case *kong.Value:
+				part.Help = cmp.Or(texts[part.Help], part.Help)
+			}
+			return next(nil)
+		})
+	})
+	return kong.OptionFunc(func(k *kong.Kong) error { return errors.Join(others.Apply(k), insertTexts.Apply(k)) })
 }
 
 // readSpan reads a flag of type span: a duration, or whole days such as 7d.
