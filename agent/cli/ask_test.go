@@ -62,6 +62,7 @@ func TestAsk_namesCheckJSON(t *testing.T) {
 }
 
 func TestAsk_silentAgentGetsOnePing(t *testing.T) {
+	testaid.Slow(t)
 	var pings atomic.Int64
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/ping" {

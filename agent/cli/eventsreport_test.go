@@ -138,6 +138,7 @@ func (a startingAgent) Events(q awa.EventQuery) (awa.EventSet, error) {
 }
 
 func TestEvents_reportAfterAStart(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	now := time.Now()
 	agent := startingAgent{asked: sync.OnceValue(time.Now)}

@@ -109,6 +109,7 @@ func tolerateStalls(_ int, cfg *daemon.Config) {
 }
 
 func TestDaemon_Reload_rotation(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	old, key := trust.NewKey(), trust.NewKey()
 	c := awatest.New(t, 3, awatest.WithKey(old), awatest.Configure(tolerateStalls))

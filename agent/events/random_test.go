@@ -183,7 +183,11 @@ func (w *world) run(d time.Duration, restarts bool) {
 // However maintenance, outages and flapping overlap, the uptime is the truth. If the observer restarts, it loses a few
 // seconds each time, and what it had not recorded of a flapping node, but never takes maintenance for downtime.
 func TestHistory_random(t *testing.T) {
-	for seed := range uint64(6) {
+	seeds := 6
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range uint64(seeds) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed)
 			w.run(90*time.Minute, seed%3 != 0)

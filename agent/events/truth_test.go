@@ -142,7 +142,7 @@ func TestReport_isTrue(t *testing.T) {
 		for seed := range uint64(4) {
 			t.Run(fmt.Sprintf("%d agents, %d outbound-only, seed %d", size[0], size[1], seed), func(t *testing.T) {
 				t.Parallel()
-				if seed > 0 {
+				if seed > 0 || size[0] > 3 {
 					testaid.Slow(t)
 				}
 				options := sim.Options{Agents: size[0], OutboundOnly: size[1], Records: true, Seed: seed}

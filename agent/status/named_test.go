@@ -12,7 +12,11 @@ import (
 )
 
 func TestCheck_namingANodeKeepsItsCauseAndAdvice(t *testing.T) {
-	for seed := range uint64(42) {
+	seeds := 42
+	if testing.Short() {
+		seeds = 21
+	}
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			sim.Run(t, sim.Options{Agents: 4, Ports: 1, Pings: 14, Seed: seed}, func(w *sim.World) {
 				w.Label("site", "b", "n2", "n3", "n4")

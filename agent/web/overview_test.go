@@ -180,6 +180,7 @@ func TestOverview_filterKeepsBandAndCards(t *testing.T) {
 
 // A page of 1,000 nodes has at most 300 KB. Only texts of unusual length make it leave out rows.
 func TestOverview_size(t *testing.T) {
+	testaid.Slow(t)
 	for name, c := range map[string]struct {
 		scene    *scene
 		complete bool
@@ -203,6 +204,7 @@ func TestOverview_size(t *testing.T) {
 }
 
 func TestOverview_filtersShareTheData(t *testing.T) {
+	testaid.Slow(t)
 	synctest.Test(t, func(t *testing.T) { // the clock stands still, so nothing expires
 		s := mixedScene()
 		visit := s.visitor(t)

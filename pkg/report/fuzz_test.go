@@ -34,7 +34,11 @@ func FuzzFormats(f *testing.F) {
 func TestFormats_generated(t *testing.T) {
 	texts := []string{"n1", "n7", strings.Repeat("n", awa.MaxName), strings.Repeat("漢", 300),
 		strings.Repeat("'\"`$|\\&;<>", 100), "\n\x00\xff\u2028\u202e", "", "a=b c,d", strings.Repeat("x y ", 200)}
-	for seed := range uint64(100) {
+	seeds := 100
+	if testing.Short() {
+		seeds = 20
+	}
+	for seed := range uint64(seeds) {
 		checkFormats(t, generate(rand.New(rand.NewPCG(seed, 1)), texts))
 		if t.Failed() {
 			t.Fatalf("with the seed %d", seed)

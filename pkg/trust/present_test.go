@@ -335,6 +335,9 @@ func TestKeyring_presented(t *testing.T) {
 			}
 			checkError(t, err, p.server, p.serverSays)
 			checkError(t, byClient, p.client, p.clientSays)
+			if testing.Short() { // measuring takes many handshakes
+				return
+			}
 			for side, costOf := range costs {
 				if ratio := medianRatio(costOf, &p.cert, &plain); ratio > times {
 					t.Errorf("it costs the %s %.1f times as much as an ordinary stranger", side, ratio)

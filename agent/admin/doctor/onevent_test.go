@@ -12,6 +12,7 @@ import (
 
 // On a busy server the script starts late. It still gets as much time as the agent allows it.
 func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
+	testaid.Slow(t)
 	t.Parallel()
 	for script, want := range map[string]string{
 		"sleep 3":           "(on_event) got no node status",

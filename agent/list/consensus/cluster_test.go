@@ -298,6 +298,7 @@ func TestCluster_RefusedEntries(t *testing.T) {
 // A voter whose log ends with an uncommitted edit receives a newer snapshot. If it then becomes the leader, it
 // must not send that edit to a voter that is behind.
 func TestCluster_SnapshotEndsOldLog(t *testing.T) {
+	testaid.Slow(t)
 	withCluster(t, 5, func(t *testing.T, c *cluster) {
 		c.tickUntil("all vote", c.votersAre(0, 1, 2, 3, 4))
 		for _, a := range c.agents {

@@ -71,6 +71,7 @@ func TestRetire_Demoted(t *testing.T) {
 // A founder that has lost its vote can receive an earlier release's first snapshot, which names it as the sole
 // voter. If the leader then goes silent, the founder must not elect itself and fork the list.
 func TestRetire_EnlistedAgain(t *testing.T) {
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		dropped place
 		voters  uint64 // index of the newest set that it knows

@@ -376,6 +376,7 @@ func TestLab_EntrySet(t *testing.T) {
 // A maintenance that lasts until a node is back ends when the node returns, or after an hour if it never goes
 // offline.
 func TestLab_UntilOnline(t *testing.T) {
+	testaid.Slow(t)
 	withLab(t, func(l *lab) {
 		voter, follower := l.startTwo()
 		node := func() awa.Node {

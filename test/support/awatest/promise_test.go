@@ -57,6 +57,9 @@ func TestPromise_Partition(t *testing.T) {
 		"connections hang":        (*awatest.Cluster).CutSilently,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "connections hang" {
+				testaid.Slow(t)
+			}
 			t.Parallel()
 			c := awatest.New(t, 5, awatest.Configure(func(_ int, cfg *daemon.Config) {
 				cfg.Timing.EditTimeout = 2 * time.Second

@@ -44,7 +44,7 @@ var causes = []struct {
 func TestBudget(t *testing.T) {
 	seeds := testaid.Seeds(t, 4*len(causes))
 	if testing.Short() {
-		seeds = min(seeds, len(causes)-1)
+		seeds = min(seeds, 7) // seed 7 is a large cluster
 	}
 	var mu sync.Mutex
 	total := map[string]int{}
