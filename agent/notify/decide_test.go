@@ -9,6 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/say"
+	"are-we-alive/test/support/testaid"
 )
 
 // bigCluster returns the status of agents that all have the channel "c". n1 to n3 vote, n1 leads, and the last is offline.
@@ -108,6 +109,7 @@ func TestDecide_releasedLeader(t *testing.T) {
 
 // Of more problems than a message holds, the worst is in the first message, and the rest are counted.
 func TestDecide_worstFirst(t *testing.T) {
+	testaid.Slow(t)
 	st := bigCluster(10_000, "n1")
 	for _, n := range st.Nodes[:9_999] {
 		st.Health = append(st.Health, awa.NotReached.Condition(n.Node.Name))

@@ -228,6 +228,7 @@ func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
 }
 
 func TestTemporaryNode_onlyItsShutdownIsQuiet(t *testing.T) {
+	testaid.Slow(t)
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		w.MakeTemporary("n4")
 		w.MakeTemporary("n5")

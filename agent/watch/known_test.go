@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // coldNet is a long list of agents on a simulated clock, of which the first is real. That one has a single processor,
@@ -192,6 +193,7 @@ func (c *coldNet) check() (count tally) {
 
 // AWA_TEST_SEEDS is the number of random clusters.
 func TestKnown_random(t *testing.T) {
+	testaid.Slow(t)
 	seeds, _ := strconv.Atoi(os.Getenv("AWA_TEST_SEEDS"))
 	for seed := range max(seeds, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -309,6 +311,7 @@ func TestKnown_eachCheckConnectsToOtherNodes(t *testing.T) {
 
 // The handshakes that a check begins with take longer than a ping may.
 func TestKnown_overloadKillsNoNode(t *testing.T) {
+	testaid.Slow(t)
 	for _, stage := range []awa.Stage{awa.StageConnect, awa.StageTLS} {
 		for _, isMute := range []bool{false, true} {
 			t.Run(fmt.Sprint(stage, " ", isMute), func(t *testing.T) {

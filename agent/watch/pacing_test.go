@@ -29,6 +29,7 @@ func countVerdict(r report.Result, v awa.Verdict) (n int) {
 }
 
 func TestPaced_firewallsDropNothing(t *testing.T) {
+	testaid.Slow(t)
 	sim.Run(t, sim.Options{Agents: 7, Pings: 150}, func(w *sim.World) {
 		w.LimitPing("p1", 1)
 		w.LimitAllPings(100)
@@ -48,6 +49,7 @@ func TestPaced_firewallsDropNothing(t *testing.T) {
 }
 
 func TestPaced_healthyCheckDoesNotQueue(t *testing.T) {
+	testaid.Slow(t)
 	for _, o := range []sim.Options{{Agents: 5, Ports: 50}, {Agents: 5, Pings: 50}, {Agents: 1, Pings: 1000}} {
 		sim.Run(t, o, func(w *sim.World) {
 			w.Begin()

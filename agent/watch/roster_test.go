@@ -153,6 +153,7 @@ func searchers(w *sim.World, within time.Duration) int {
 }
 
 func TestSpares_searchOnlyOnce(t *testing.T) {
+	testaid.Slow(t)
 	const watchers = 3
 	hide := func(w *sim.World) { blockFor(w, "t1", w.Names()[:11]...) }
 	for name, test := range map[string]struct {

@@ -52,6 +52,7 @@ func TestSearch_findsTheOtherWitness(t *testing.T) {
 }
 
 func TestOnlyWitness_explainsThatItsNodesAreNotChecked(t *testing.T) {
+	testaid.Slow(t)
 	for _, agents := range []int{2, 3, 12} {
 		withHiddenDevices(t, agents, 1, func(w *sim.World, phone *sim.Service) {
 			witness := fmt.Sprint("n", agents)
@@ -257,6 +258,7 @@ func TestWitness_fromBeforePauseProvesNothing(t *testing.T) {
 
 // n4 pings a distant device again, minutes after an outage in which it last did.
 func TestSpare_oldOutageShortensNoPing(t *testing.T) {
+	testaid.Slow(t)
 	for timing := range uint64(8) {
 		pingAfterOutage(t, timing)
 	}
