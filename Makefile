@@ -75,10 +75,10 @@ SYSTEM_TEST = $(GO) test -vet=off -count 1
 GO_TEST = GOGC=400 $(SYSTEM_TEST)
 
 # Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores.
-# The tests that run the programs share one build of them.
+# The tests that run the programs share one build of them. They wait the longest, so ./test goes first.
 test: build ## The quick tests of every package, with a real cluster: about three times as long as a first make build.
 	@echo "== Compiling and testing each package."
-	AWA_TEST_BIN="$${AWA_TEST_BIN:-$$PWD/bin}" $(GO_TEST) -p 4 -parallel 8 -short ./...
+	AWA_TEST_BIN="$${AWA_TEST_BIN:-$$PWD/bin}" $(GO_TEST) -p 4 -parallel 8 -short ./test/... ./...
 	@echo "== All quick tests passed. Before a commit: make test-all lint race"
 
 test-all: ## The slow tests too.
