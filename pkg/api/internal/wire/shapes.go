@@ -63,6 +63,7 @@ type NodeStatus struct {
 	Error       string      `json:"error,omitempty"`
 	Symptom     string      `json:"symptom,omitempty"` // see awa.Cause.Name
 	RTTMS       float64     `json:"rtt_ms,omitempty"`
+	AnswerMS    float64     `json:"answer_ms,omitempty"`
 	Since       string      `json:"since,omitempty"`         // RFC 3339
 	Told        int         `json:"told,omitempty"`          // agents that reported the verdict, if not pinged
 	Asked       int         `json:"asked,omitempty"`         // agents that gave a second opinion
@@ -87,6 +88,8 @@ type NodeStatus struct {
 	Crash     *awa.Crash        `json:"crash,omitempty"`
 	Loss      *awa.Loss         `json:"loss,omitempty"`
 	Why       *Why              `json:"why,omitempty"`
+	// BrokenPaths are the paths of its agent that have worked and no longer do.
+	BrokenPaths []awa.BrokenPath `json:"broken_paths,omitempty"`
 	// OutboundOnly is set if its agent reports instead of being pinged. AgeMS is then the age of the report.
 	OutboundOnly bool `json:"outbound_only,omitempty"`
 
@@ -145,6 +148,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 		Background: n.Background, Why: newWhy(n.Why), OutboundOnly: n.Node.IsOutboundOnly(),
+		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths,
 	}
 }
 
@@ -175,7 +179,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Checks:  n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
-			Background: n.Background, Why: n.Why.explanation(),
+			Background: n.Background, Why: n.Why.explanation(), AnswerTime: fromMS(n.AnswerMS), BrokenPaths: n.BrokenPaths,
 		}
 	}
 	return s
