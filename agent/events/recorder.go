@@ -238,6 +238,9 @@ func Raised(f diagnosis.Finding, at time.Time) awa.Event {
 	if f.Cause == diagnosis.CheckFails {
 		e.Why = string(f.CheckState) + ": " + f.Detail
 	}
+	if f.IsBrokenPath() {
+		e.Detail = f.Paths[0].String() + ", though " + f.Why() // the event has only one end as its node
+	}
 	return e
 }
 

@@ -236,7 +236,7 @@ func countProblems(findings []diagnosis.Finding) (n int) {
 }
 
 // countSubjects returns how many nodes or paths a merged finding is about, and at least 1.
-func countSubjects(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Loss.Paths)) }
+func countSubjects(f diagnosis.Finding) int { return max(1, len(f.Nodes), len(f.Paths)) }
 
 // listFindings lists the findings that fit into about room bytes, and counts the problems of the rest.
 func listFindings(findings []diagnosis.Finding, room int) string {

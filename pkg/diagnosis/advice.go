@@ -51,7 +51,9 @@ func (f Finding) advice() wording {
 		w.do = "check what they share: switch, uplink"
 	case f.Cause == LosesPackets && f.Loss.MaybeElsewhere:
 		w.do += ", then the network between [it|them] and the agents"
-	case f.Cause == LossyPath && len(f.Loss.Paths) > 1:
+	case f.Cause == BrokenPath:
+		w = f.brokenPathAdvice()
+	case f.Cause == LossyPath && len(f.Paths) > 1:
 		w.do = "check what the paths share, starting with the route {worstPath}"
 	}
 	IsSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
@@ -90,6 +92,10 @@ func (f Finding) Servers() (observer bool, others []awa.Node) {
 		return false, nil
 	case on == "{observer}", len(f.Nodes) == 0:
 		return true, nil
+	case on == "{pathEnd}" && f.pathEnd().Name == f.Observer:
+		return true, nil
+	case on == "{pathEnd}":
+		return false, []awa.Node{f.pathEnd()}
 	}
 	others = slices.DeleteFunc(slices.Clone(f.Nodes), func(n awa.Node) bool { return n.Name == f.Observer })
 	return on == "{both}" || len(others) < len(f.Nodes), others

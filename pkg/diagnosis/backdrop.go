@@ -15,7 +15,7 @@ type Backdrop struct {
 	mu      sync.Mutex // guards whole.watchers
 	whole   *view
 	typical []int            // see typicalOf
-	pathsTo map[string][]int // the nodes that report a lossy path, by the awa.NameKey of its other end
+	pathsTo map[string][]int // the nodes that report a lossy or broken path, by the awa.NameKey of its other end
 }
 
 // NewBackdrop prepares a status, which must not be modified afterwards.
@@ -31,6 +31,9 @@ func NewBackdrop(st awa.ClusterStatus, now time.Time) *Backdrop {
 }
 
 func pathEnds(n *awa.NodeStatus) (keys []string) {
+	for _, p := range n.BrokenPaths {
+		keys = append(keys, awa.NameKey(p.Peer))
+	}
 	if n.Loss != nil {
 		for _, p := range n.Loss.Paths {
 			keys = append(keys, awa.NameKey(p.From))

@@ -80,6 +80,7 @@ const (
 	Crashed            = Cause(awa.UnexpectedReboot)
 	LosesPackets       = Cause(awa.PacketLoss)
 	LossyPath    Cause = "lossy_path"
+	BrokenPath         = Cause(awa.PathBroken)
 )
 
 // Causes returns all causes that this version knows, including the health codes, in alphabetical order.
@@ -130,6 +131,8 @@ var (
 	notChecked = title{"{Nodes} [is|are] {still}not checked", "{Nodes} [is|are] being checked again",
 		"{Nodes} [was|were] not checked"}
 	readOnly = title{"Node list is {still}read-only", "Node list is writable again", "Node list was read-only"}
+	// somePathBroken is for a stored event, which knows only one end, and not why the warning has ended.
+	somePathBroken = title{"A path of {nodes} is {still}broken", "The paths of {nodes} are no longer a warning", ""}
 
 	checkFails = title{theCheck + " [is|are] {still}{state}", theCheck + " [is|are] OK again",
 		theCheck + " [was|were] failing"}
@@ -266,6 +269,8 @@ var wordings = map[Cause]wording{
 	LossyPath: {title: title{"Packets are {still}being lost {paths}", "Packets are no longer being lost {paths}",
 		"Packets were being lost {paths}"},
 		why: "{loss}", do: "check the route {worstPath}, then the cable and switch port at both ends"},
+	BrokenPath: {title: title{"The {brokenPaths} [is|are] {still}broken", "The {brokenPaths} [works|work] again",
+		"The {brokenPaths} [was|were] broken"}, why: "other agents reach both ends"},
 
 	// The details and advice of any other health code come with its awa.Condition.
 	Cause(awa.OtherCluster): code("{Nodes} {still}[belongs|belong] to another cluster",

@@ -15,8 +15,8 @@
 //
 // For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
 //
-// Two health codes are never in a status, because released programs would warn of them: Diagnose derives
-// awa.UnexpectedReboot and awa.PacketLoss from the fields of each node.
+// Three health codes are never in a status, because released programs would warn of them: Diagnose derives
+// awa.UnexpectedReboot, awa.PacketLoss and awa.PathBroken from the fields of each node.
 //
 // # Invariants
 //

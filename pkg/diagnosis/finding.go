@@ -71,6 +71,9 @@ type Finding struct {
 	Down Downtime
 	// Loss is the evidence for LosesPackets and LossyPath.
 	Loss Loss
+	// Paths are the lossy or broken paths, the worst first: one before Group. HasMorePaths is set if some are left out.
+	Paths        []Path
+	HasMorePaths bool
 
 	// Detail is quoted as it is: an error, the output of a local check, or what an agent says about a health code.
 	Detail string
@@ -129,7 +132,7 @@ func (f Finding) IsAboutNodes() bool { return f.Verdict != "" }
 
 // IsOutage reports whether the finding is about nodes that are not reached or not checked. A short pause can cause that.
 func (f Finding) IsOutage() bool {
-	return f.IsAboutNodes() || f.IsNotChecked() || f.Code == awa.NotReached
+	return f.IsAboutNodes() || f.IsNotChecked() || f.Code == awa.NotReached || f.Cause == BrokenPath
 }
 
 // IsPlanned reports whether the subjects are away as they announced: for a restart or reboot that is not overdue, or
@@ -144,8 +147,8 @@ func (f Finding) IsNotChecked() bool {
 }
 
 // Diagnose returns a finding for each problem in a status, including those under maintenance and health codes that need
-// no action: first the nodes with their local checks, reboots and links in the order of the list, then the lossy paths,
-// the clocks and the other health codes. A node can be the subject of several lossy paths.
+// no action: first the nodes with their local checks, reboots and links in the order of the list, then the broken and the
+// lossy paths, the clocks and the other health codes. A node can be the subject of several paths.
 // now supplies the reader's time zone, and decides whether a maintenance lasts.
 func Diagnose(st awa.ClusterStatus, now time.Time) []Finding { return newView(st, now).findings() }
 
@@ -170,7 +173,8 @@ func (v *view) findings() []Finding {
 		all = append(all, v.ofCrash(n)...)
 		all = append(all, v.ofLink(n)...)
 	}
-	all = append(all, v.ofPaths()...)
+	all = append(all, v.ofBrokenPaths()...)
+	all = append(all, v.ofLossyPaths()...)
 	all = append(all, v.ofClocks()...)
 	for _, c := range v.Health {
 		all = append(all, v.ofCondition(c))

@@ -21,7 +21,7 @@ func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 	}
 	for i := range groups {
 		g := &groups[i]
-		if g.Cause == LossyPath { // a label of the subjects would say nothing about the other ends
+		if len(g.Paths) > 0 { // a label of the subjects would say nothing about the other ends
 			g.Nodes = distinct(g.Nodes)
 			continue
 		}
@@ -51,7 +51,7 @@ func byKey(findings []Finding) (all [][]*Finding) {
 func merge(same []*Finding) Finding {
 	group := *same[0]
 	group.Nodes = slices.Clone(group.Nodes)
-	group.Loss.Paths = slices.Clone(group.Loss.Paths)
+	group.Paths = slices.Clone(group.Paths)
 	for _, f := range same[1:] {
 		group.add(*f)
 	}
@@ -108,6 +108,8 @@ func (f *Finding) add(other Finding) {
 	f.Since = Earlier(f.Since, other.Since)
 	f.Down = f.Down.merge(other.Down)
 	f.Loss.add(other.Loss)
+	f.Paths = append(f.Paths, other.Paths...)
+	f.HasMorePaths = f.HasMorePaths || other.HasMorePaths
 	if other.Announced.Before(f.Announced) {
 		f.Announced = other.Announced
 		f.Grace = other.Grace

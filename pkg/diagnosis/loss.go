@@ -22,38 +22,6 @@ type Loss struct {
 	Unblamed bool
 	// MaybeElsewhere is set if the evidence doesn't show that the subject's own link is at fault.
 	MaybeElsewhere bool
-	// Paths are the lossy paths, the worst first: one before Group. HasMorePaths is set if agents left some out.
-	Paths        []Path
-	HasMorePaths bool
-}
-
-// Path is the two ends of a lossy path, in the order of the list. B is the subject of the finding, whichever direction
-// loses packets. An end that the status lacks is A, and has only its Name.
-type Path struct{ A, B awa.Node }
-
-// String returns "between web1 and db1".
-func (p Path) String() string { return "between " + p.A.Name + " and " + p.B.Name }
-
-// Concerned returns the nodes that a finding is about: its subjects, or both ends of each lossy path.
-func (f Finding) Concerned() []awa.Node {
-	if len(f.Loss.Paths) == 0 {
-		return f.Nodes
-	}
-	var ends []awa.Node
-	for _, p := range f.Loss.Paths {
-		ends = append(ends, p.A, p.B)
-	}
-	return distinct(ends)
-}
-
-// distinct returns the first node with each name.
-func distinct(nodes []awa.Node) []awa.Node {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(nodes, func(n awa.Node) bool {
-		repeated := seen[n.Key()]
-		seen[n.Key()] = true
-		return repeated
-	})
 }
 
 // HasLoss reports whether a node's loss is measured and matters. That of a dead node is from before its death.
@@ -107,9 +75,9 @@ func (v *view) ofLoss(n *awa.NodeStatus) Finding {
 	return f.withText()
 }
 
-// ofPaths returns a finding for each lossy path, the worst first. Its two directions are one finding, with the loss of
-// the worse one.
-func (v *view) ofPaths() (all []Finding) {
+// ofLossyPaths returns a finding for each lossy path, the worst first. Its two directions are one finding, with the loss
+// of the worse one.
+func (v *view) ofLossyPaths() (all []Finding) {
 	index := map[[2]string]int{} // in all, by the keys of the ends
 	for to := range v.Nodes {
 		if !HasLoss(&v.Nodes[to]) {
@@ -117,7 +85,7 @@ func (v *view) ofPaths() (all []Finding) {
 		}
 		for _, reported := range v.Nodes[to].Loss.Paths {
 			f := v.ofPath(to, reported)
-			ends := [2]string{f.Loss.Paths[0].A.Key(), f.Loss.Paths[0].B.Key()}
+			ends := f.Paths[0].key()
 			i, known := index[ends]
 			if !known {
 				index[ends] = len(all)
@@ -136,20 +104,10 @@ func (v *view) ofPaths() (all []Finding) {
 
 // ofPath returns the finding about one direction of a path. to is the index of the node that reports it.
 func (v *view) ofPath(to int, reported awa.LossyPath) Finding {
-	path := Path{A: awa.Node{Name: reported.From}, B: v.Nodes[to].Node}
-	from, listed := v.positions()[awa.NameKey(reported.From)]
-	switch {
-	case listed && from > to:
-		path = Path{A: v.Nodes[to].Node, B: v.Nodes[from].Node}
-	case listed:
-		path.A = v.Nodes[from].Node
-	}
-	f := v.newWarning(path.B, LossyPath)
-	f.Code = awa.PacketLoss
-	f.Maintained = f.Maintained || path.A.InMaintenance(v.now)
+	f := v.newPathWarning(v.pathBetween(to, reported.From), LossyPath, awa.PacketLoss)
 	f.Since = unixTime(reported.Since)
-	f.Loss = Loss{Least: reported.Percent, Most: reported.Percent, Paths: []Path{path},
-		HasMorePaths: v.Nodes[to].Loss.MorePaths > 0}
+	f.Loss = Loss{Least: reported.Percent, Most: reported.Percent}
+	f.HasMorePaths = v.Nodes[to].Loss.MorePaths > 0
 	return f
 }
 
@@ -167,16 +125,14 @@ func (f *Finding) addDirection(other Finding) {
 	f.Since = Earlier(f.Since, other.Since)
 	f.Loss.Most = max(f.Loss.Most, other.Loss.Most)
 	f.Loss.Least = f.Loss.Most
-	f.Loss.HasMorePaths = f.Loss.HasMorePaths || other.Loss.HasMorePaths
+	f.HasMorePaths = f.HasMorePaths || other.HasMorePaths
 }
 
 // add merges the evidence of another finding into a group's evidence.
 func (l *Loss) add(other Loss) {
 	l.Least = min(l.Least, other.Least)
 	l.Most = max(l.Most, other.Most)
-	l.Paths = append(l.Paths, other.Paths...)
 	l.Unblamed = l.Unblamed && other.Unblamed
-	l.HasMorePaths = l.HasMorePaths || other.HasMorePaths
 	if l.SeenBy != other.SeenBy || l.Of != other.Of {
 		l.SeenBy = 0
 		l.Of = 0
@@ -206,19 +162,19 @@ func Percent(percent float64) string {
 
 // worstPath names the path that loses most: "between web1 and db1".
 func (f Finding) worstPath() string {
-	if len(f.Loss.Paths) == 0 {
+	if len(f.Paths) == 0 {
 		return "on a path of " + f.field("nodes")
 	}
-	return f.Loss.Paths[0].String()
+	return f.Paths[0].String()
 }
 
 // paths names the worst path, and counts the others: "between web1 and db1, and on 2 more paths".
 func (f Finding) paths() string {
-	more := len(f.Loss.Paths) - 1
+	more := len(f.Paths) - 1
 	switch {
 	case more < 1:
 		return f.worstPath()
-	case f.Loss.HasMorePaths:
+	case f.HasMorePaths:
 		return f.worstPath() + ", and on at least " + words.Count(more, "more path")
 	}
 	return f.worstPath() + ", and on " + words.Count(more, "more path")

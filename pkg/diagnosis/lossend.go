@@ -36,7 +36,7 @@ func lossyNodesOf(findings []Finding) lossyNodes {
 			lossy.links[f.Name()] = true
 		case LossyPath:
 			lossy.pathEnds[f.Name()] = true
-			lossy.pathEnds[f.Loss.Paths[0].A.Name] = true
+			lossy.pathEnds[f.Paths[0].A.Name] = true
 		}
 	}
 	return lossy
@@ -108,9 +108,11 @@ func (s *Survey) endingOfLoss(key Subject, f Finding) Finding {
 	f.Code = awa.PacketLoss
 	f.Cause = LosesPackets
 	f.Loss = Loss{}
+	f.Paths = nil
+	f.HasMorePaths = false
 	if key.Peer != "" {
 		f.Cause = LossyPath
-		f.Loss.Paths = []Path{{A: awa.Node{Name: key.Peer}, B: awa.Node{Name: key.Name}}}
+		f.Paths = []Path{{A: awa.Node{Name: key.Peer}, B: awa.Node{Name: key.Name}}}
 	}
 	f.Lapse = s.lapseOfLoss(key)
 	f.Redundant = key.Cluster != s.ClusterName // if it lasts, it is raised under the new name

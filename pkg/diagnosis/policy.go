@@ -52,7 +52,7 @@ type Subject struct {
 	Node    uint64 // 0 for a health code or a local check
 	Code    awa.HealthCode
 	Name    string // of the node, or of the agent that has the code
-	Peer    string // the other end of a path that loses packets
+	Peer    string // the other end of a lossy or broken path
 }
 
 // Subject returns the subject of a finding that is not a group.
@@ -63,8 +63,8 @@ func (f Finding) Subject(cluster string) Subject {
 		return s
 	}
 	s.Code = f.Code
-	if f.Cause == LossyPath {
-		s.Peer = f.Loss.Paths[0].A.Name
+	if len(f.Paths) > 0 {
+		s.Peer = f.Paths[0].A.Name
 	}
 	return s
 }

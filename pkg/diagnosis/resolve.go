@@ -27,6 +27,10 @@ func (s *Survey) Resolve(key Subject, last Finding) Resolution {
 		return Unknown
 	case n == nil:
 		return Ended
+	case key.Code == awa.PathBroken:
+		return s.resolveBrokenPath(key)
+	case key.Code != "" && (s.isOutdated(key.Name) || s.isOutdated(key.Peer)):
+		return Unknown
 	case key.Code == awa.PacketLoss:
 		return s.resolveLoss(key, cmp.Or(last.At, s.Since))
 	case key.Code == "" && n.HasLeft(): // it is not back
@@ -53,6 +57,8 @@ func (s *Survey) Shows(key Subject) bool {
 		return key.Code != ""
 	case key.Code == "":
 		return n.Verdict != awa.Unjudged
+	case key.Code == awa.PathBroken: // the observer can be one end, and then doesn't reach the other
+		return s.nodes[key.Peer] != nil && !IsDead(n.Verdict) && !IsDead(s.nodes[key.Peer].Verdict)
 	case key.Code == NotChecked:
 		return n.Verdict != awa.Unjudged || n.NotChecked()
 	}
@@ -82,12 +88,16 @@ const (
 	StillInFile       // saved changes are no longer a warning
 	Unmeasured        // packet loss is not measured, or for too short a time
 	Elsewhere         // it is blamed on a path of the link's node, or on the link of one of the path's ends
+	Accepted          // an administrator has accepted a broken path as closed
+	Unwatched         // an end of a broken path was removed or renamed, or has become temporary or outbound-only
 )
 
 var lapseTitles = map[Lapse]string{
 	StillInFile: "Saved changes of {nodes} are still in a file, but no longer a warning",
 	Unmeasured:  "Packet loss is no longer measured on {lossPlace}",
 	Elsewhere:   "Packet loss is no longer traced to {lossPlace}",
+	Accepted:    "The {brokenPaths} [is|are] accepted as closed",
+	Unwatched:   "The {brokenPaths} [is|are] no longer watched",
 }
 
 // Ending completes what is remembered of an alarm, for the words of its end.
@@ -103,6 +113,8 @@ func (s *Survey) Ending(key Subject, f Finding) Finding {
 		f.Cause = CheckRemoved
 	case key.Code == awa.PacketLoss:
 		return s.endingOfLoss(key, f)
+	case key.Code == awa.PathBroken:
+		return s.endingOfBrokenPath(key, f)
 	case key.Code == awa.SetAside && s.hasCondition(key):
 		f.Lapse = StillInFile
 	}

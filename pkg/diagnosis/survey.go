@@ -41,6 +41,9 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 		s.nodes[st.Nodes[i].Node.Name] = &st.Nodes[i]
 	}
 	for _, f := range findings {
+		if !f.IsAboutNodes() && slices.ContainsFunc(f.Concerned(), func(n awa.Node) bool { return s.isOutdated(n.Name) }) {
+			continue
+		}
 		if f.IsNotChecked() && f.Maintained { // that ends the node's own alarm
 			s.Alarms = append(s.Alarms, f)
 		}
@@ -48,6 +51,7 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 			s.Alarms = append(s.Alarms, s.asAlarm(f))
 		}
 	}
+	s.mergeIntoBrokenPaths()
 	s.explainByOwnAbsence()
 	s.explainByAgents()
 	return s
@@ -55,6 +59,13 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 
 // Node returns the status of the node with a name, or nil.
 func (s *Survey) Node(name string) *awa.NodeStatus { return s.nodes[name] }
+
+// isOutdated reports whether the health of the named node is from an earlier sweep, because the observer's path to it is
+// closed. Such a node's answer is fetched only twice a minute, and must not undo what other agents have sent since.
+func (s *Survey) isOutdated(name string) bool {
+	n, own := s.nodes[name], s.nodes[s.Agent]
+	return n != nil && own != nil && n.Verdict == awa.Online && n.Age > s.Interval/2 && isClosed(own, n)
+}
 
 // HasReturnsSince reports whether anything comes from a node that was silent in an earlier survey.
 func (s *Survey) HasReturnsSince(before *Survey) bool {
@@ -84,6 +95,28 @@ func (s *Survey) asAlarm(f Finding) Finding {
 		f.Occurrence = Occurrence{ID: fmt.Sprint(f.Since.Unix()), At: f.Since.Unix()}
 	}
 	return f
+}
+
+// mergeIntoBrokenPaths keeps the alarms that restate a broken path from people. Scripts still get them. It also drops
+// the broken paths beyond maxPathAlarms.
+func (s *Survey) mergeIntoBrokenPaths() {
+	restates := RestatesBrokenPath(s.Alarms, s.Agent)
+	var kept []Finding
+	paths, lastPath := 0, 0
+	for _, f := range s.Alarms {
+		f.Redundant = f.Redundant || restates(f)
+		switch {
+		case f.Cause != BrokenPath:
+		case paths == maxPathAlarms:
+			kept[lastPath].HasMorePaths = true
+			continue
+		default:
+			paths++
+			lastPath = len(kept)
+		}
+		kept = append(kept, f)
+	}
+	s.Alarms = kept
 }
 
 // explainByOwnAbsence keeps an agent quiet that is under maintenance or temporary, and reaches no node: that is its own

@@ -184,6 +184,9 @@ func (f Finding) title() title {
 		return title{"{observer} {still}can't reach any of the other {count} nodes",
 			"{observer} can reach all {count} other nodes again", "{observer} couldn't reach any other node"}
 	}
+	if f.Cause == BrokenPath && len(f.Paths) == 0 {
+		return somePathBroken
+	}
 	if f.Cause == CheckFails && f.CheckState == awa.CheckWarning {
 		return checkWarns
 	}
@@ -211,7 +214,7 @@ func (f Finding) expand(template, still string) string {
 		inside := template[start+1 : end]
 		one, several, isChoice := strings.Cut(inside, "|")
 		switch {
-		case isChoice && len(f.Nodes) > 1:
+		case isChoice && max(len(f.Nodes), len(f.Paths)) > 1:
 			text.WriteString(several)
 		case isChoice:
 			text.WriteString(one)
@@ -289,6 +292,12 @@ func (f Finding) field(name string) string {
 		return f.paths()
 	case "worstPath":
 		return f.worstPath()
+	case "brokenPaths":
+		return f.brokenPaths()
+	case "pathEnd":
+		return f.pathEnd().Name
+	case "acceptPaths":
+		return f.acceptCommand()
 	case "check":
 		check, _ := f.Code.CheckName()
 		return check

@@ -10,7 +10,8 @@ import (
 
 // advise adds the advice for the worst few findings that are not conditions, and counts the rest.
 func (t *table) advise(r Result) {
-	all := filter(r.findings, func(f finding) bool { return !f.isCondition() && f.Advice().Do != "" })
+	findings := r.findingsForPeople()
+	all := filter(findings, func(f finding) bool { return !f.isCondition() && f.Advice().Do != "" })
 	shown := all
 	if t.o.Verbose < 2 {
 		shown = all[:min(few, len(all))]
@@ -18,7 +19,7 @@ func (t *table) advise(r Result) {
 	for _, f := range shown {
 		advice := f.Advice()
 		subjects := ""
-		if len(r.findings) > 1 && advice.On == "" {
+		if len(findings) > 1 && advice.On == "" {
 			subjects = safe(cmp.Or(f.Label, words.Names(f.names(), maxNames))) + ": "
 		}
 		t.addSentence("", subjects+t.adviceText(r, advice))

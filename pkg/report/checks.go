@@ -55,7 +55,8 @@ func (r *Result) judgePending() {
 		return
 	}
 	state := r.rules.checkState(awa.CheckUnknown)
-	r.findings = append(r.findings, finding{diagnosis.Finding{Cause: causeCheckPending}, state, text})
+	added := finding{Finding: diagnosis.Finding{Cause: causeCheckPending}, state: state, measured: text}
+	r.findings = append(r.findings, added)
 }
 
 // checkNote describes a local check in a node's row. If many nodes fail the check, it has the state in place of the

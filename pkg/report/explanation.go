@@ -32,7 +32,7 @@ func (r Result) Explanations() []Explanation {
 		return nil
 	}
 	past := each(diagnosis.PastCrashes(*r.Status, r.at), func(f diagnosis.Finding) finding { return finding{Finding: f} })
-	return each(slices.Concat(r.findings, r.group(past)), r.explain)
+	return each(slices.Concat(r.findingsForPeople(), r.group(past)), r.explain)
 }
 
 // ExplainedNotes returns the explanations of Notes.

@@ -18,7 +18,7 @@ type Finding struct {
 	// for "lossy_path".
 	Cause string
 	Code  awa.HealthCode // set for a health code only
-	Nodes []string       // the names of all subjects, or of the ends of lossy paths; none for a problem of the node list
+	Nodes []string       // the names of all subjects, or of the ends of paths; none for a problem of the node list
 	Label string         // a label that exactly these nodes have, or ""
 	Since time.Time      // the earliest among the nodes; zero if unknown
 
@@ -43,6 +43,8 @@ type finding struct {
 	state State
 	// measured is the text of a finding that comes from a threshold. It replaces the words of the diagnosis.
 	measured string
+	// isRestated is set if a finding about a broken path says the same, and is as severe. Programs still get it.
+	isRestated bool
 }
 
 func (f finding) headline() string {
@@ -128,9 +130,10 @@ func (r Result) wholeList() []awa.NodeStatus {
 	return r.all
 }
 
-// sortFindings sorts findings by state. Within a state, nodes that are not online come first.
+// sortFindings sorts findings by state. Within a state, nodes that are not online come first, and restated findings last.
 func sortFindings(all []finding) {
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(worstFirst(a.state, b.state), yesFirst(a.isAbsence(), b.isAbsence()))
+		return cmp.Or(worstFirst(a.state, b.state), yesFirst(!a.isRestated, !b.isRestated),
+			yesFirst(a.isAbsence(), b.isAbsence()))
 	})
 }

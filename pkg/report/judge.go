@@ -29,6 +29,7 @@ func (r *Result) judge(diagnosed []diagnosis.Finding) {
 	r.findings = slices.Concat(r.judgeCounts(), r.group(shown), r.judgeReadings(),
 		r.judgeVoters())
 	r.judgePending()
+	r.markRestated(diagnosed)
 	sortFindings(r.findings)
 	r.groups = labelsByNode(r.findings)
 	slices.SortStableFunc(r.health, func(a, b finding) int { return worstFirst(a.state, b.state) })
@@ -75,6 +76,10 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 		switch {
 		case f.Code == awa.PacketLoss:
 			if !r.selectLoss(&f, nodes) {
+				continue
+			}
+		case f.IsBrokenPath():
+			if !r.selectBrokenPath(&f, nodes) {
 				continue
 			}
 		case f.IsHealthCode():
@@ -146,7 +151,7 @@ func (r Result) judgeCounts() (all []finding) {
 			return
 		}
 		text := fmt.Sprintf("0 %s, outside the range %s", word, limits.of(state))
-		all = append(all, finding{diagnosis.Finding{Cause: causeOutOfRange}, state, text})
+		all = append(all, finding{Finding: diagnosis.Finding{Cause: causeOutOfRange}, state: state, measured: text})
 	}
 	judge("offline", r.rules.Dead, r.Counts.Dead())
 	judge("unreachable", r.rules.Unreachable, r.Counts.Unreachable)

@@ -3,7 +3,6 @@ package report
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -45,8 +44,8 @@ func (r Rules) lossState(f diagnosis.Finding) (state State, applies bool) {
 // selectLoss sets the state of a finding about packet loss, and reports whether the check covers it. It covers a path
 // if either end is selected. It also adds the finding to the maxima, and to the rows of its nodes.
 func (r *Result) selectLoss(f *finding, nodes map[nodeKey]*awa.NodeStatus) bool {
-	ends := filter(f.Concerned(), func(n awa.Node) bool { return nodes[keyOf(n)] != nil })
-	if len(ends) == 0 || f.Maintained {
+	ends := selectedEnds(*f, nodes)
+	if len(ends) == 0 {
 		return false
 	}
 	r.Maxima.addLoss(f.Loss.Most)
@@ -55,15 +54,7 @@ func (r *Result) selectLoss(f *finding, nodes map[nodeKey]*awa.NodeStatus) bool 
 		return false
 	}
 	f.state = state
-	r.health = append(r.health, *f)
-	for _, n := range ends {
-		codes := r.codes[keyOf(n)]
-		if i := slices.IndexFunc(codes, func(c nodeCode) bool { return c.code == awa.PacketLoss }); i >= 0 {
-			codes[i].state = worse(codes[i].state, state)
-			continue
-		}
-		r.codes[keyOf(n)] = append(codes, nodeCode{awa.PacketLoss, state, true})
-	}
+	r.addToEnds(*f, ends)
 	return true
 }
 
@@ -77,14 +68,6 @@ func (m *Maxima) addLoss(percent float64) {
 
 // inPercent returns a loss rounded as in the outputs for programs, so that thresholds apply to the value shown.
 func inPercent(percent float64) float64 { return math.Round(percent*10) / 10 }
-
-// peer returns the name of the other end of a lossy path, or "" for any other finding.
-func (f finding) peer() string {
-	if len(f.Loss.Paths) == 0 {
-		return ""
-	}
-	return f.Loss.Paths[0].A.Name
-}
 
 // lossText returns the loss of a node for its row, or "" if it is not measured.
 func lossText(n awa.NodeStatus) string {

@@ -45,7 +45,8 @@ func (r *Result) waitFor(text string) {
 	if text == "" {
 		return
 	}
-	r.findings = append(r.findings, finding{diagnosis.Finding{Cause: causeNotReady}, Warning, text})
+	added := finding{Finding: diagnosis.Finding{Cause: causeNotReady}, state: Warning, measured: text}
+	r.findings = append(r.findings, added)
 	sortFindings(r.findings)
 	r.State = worse(r.State, Warning)
 }

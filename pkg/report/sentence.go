@@ -76,7 +76,8 @@ func (r Result) text(room int) string {
 
 // sentences returns the worst findings and the remarks, and counts the other findings.
 func (r Result) sentences() (all []string, leftOut int) {
-	shown := r.findings[:min(maxFindings, len(r.findings))]
+	findings := r.findingsForPeople()
+	shown := findings[:min(maxFindings, len(findings))]
 	for i, f := range shown {
 		text := f.headline()
 		if i < few {
@@ -91,7 +92,7 @@ func (r Result) sentences() (all []string, leftOut int) {
 	if text := r.viewLeftOut(); text != "" && !r.Status.Isolated { // an isolated agent's view was not preferred
 		all = append(all, text)
 	}
-	return all, len(r.findings) - len(shown)
+	return all, len(findings) - len(shown)
 }
 
 // joinSentences joins as many sentences as fit into room bytes, and counts the others along with leftOut. It shortens

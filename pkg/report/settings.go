@@ -12,7 +12,7 @@ import (
 
 // Settings are a check's unparsed options, from check_awa's flags or from URL parameters with the same names.
 type Settings struct {
-	// IgnorePast makes OK the default state of warnings about the past, such as a crash.
+	// IgnorePast makes OK the default state of warnings that don't say whether a server works now: a crash, or a broken path.
 	IgnorePast bool
 	// Ready changes the defaults to those for the function Ready: only what shows that a node is not back is a problem.
 	Ready bool
@@ -178,6 +178,7 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 		}
 	}
 	if s.IgnorePast {
+		r.Health[awa.PathBroken] = OK
 		r.Health[diagnosis.FlappingCode] = OK
 	}
 	known := append(awa.HealthCodes(), diagnosis.FlappingCode)

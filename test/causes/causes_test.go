@@ -136,6 +136,9 @@ func run(t testing.TB, f failure) string {
 		if s.finding.Code == awa.PacketLoss {
 			o.measureNoLoss()
 		}
+		if s.finding.Code == awa.PathBroken {
+			o.reachEachOther()
+		}
 		end := o.send()
 		s.add("its end", end.Title+"\n"+end.Body)
 	}

@@ -19,6 +19,9 @@ func halfAliveFailures() []failure {
 		}},
 		{cause: diagnosis.LosesPackets, story: "the link of db1 loses packets", doctor: ownWords,
 			begin: losing(awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 2, Of: 2}})},
+		{cause: diagnosis.BrokenPath, story: "db1 no longer reaches web2", doctor: ownWords, begin: func(o *observer) {
+			o.db1.set(fault{seenAs: func(n *awa.NodeStatus) { n.BrokenPaths = []awa.BrokenPath{{Peer: "web2"}} }})
+		}},
 		{cause: diagnosis.LossyPath, story: "packets from web1 to db1 get lost",
 			begin: losing(awa.Loss{Percent: 8, Paths: []awa.LossyPath{{From: "web1", Percent: 16}}})},
 	}
@@ -32,5 +35,15 @@ func (o *observer) measureNoLoss() {
 	for range awa.MaxSamples {
 		o.advance(sweepInterval)
 		o.sweep()
+	}
+}
+
+// reachEachOther lets all agents say that they miss no node, which ends an alarm about a broken path.
+func (o *observer) reachEachOther() {
+	for _, a := range o.agents {
+		a.set(fault{seenAs: func(n *awa.NodeStatus) {
+			n.Self = new(*n.Self)
+			n.Self.Sees = []uint64{}
+		}})
 	}
 }

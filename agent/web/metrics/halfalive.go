@@ -38,7 +38,7 @@ func (s scrape) blamed(findings []diagnosis.Finding) {
 		case diagnosis.LosesPackets:
 			link.set(ratio(f.Loss.Most), f.Name())
 		case diagnosis.LossyPath:
-			path.set(ratio(f.Loss.Most), f.Name(), f.Loss.Paths[0].A.Name)
+			path.set(ratio(f.Loss.Most), f.Name(), f.Paths[0].A.Name)
 		}
 	}
 }

@@ -80,7 +80,23 @@ func CheckRemoved(name, nodes string) string {
 func Path(from, to string) Alarm {
 	a := Of(diagnosis.LossyPath)
 	a.finding.Code = awa.PacketLoss
-	a.finding.Loss.Paths = []diagnosis.Path{{A: awa.Node{Name: from}, B: awa.Node{Name: to}}}
+	a.finding.Paths = []diagnosis.Path{{A: awa.Node{Name: from}, B: awa.Node{Name: to}}}
+	return a
+}
+
+// BrokenPath returns the alarm for the broken paths from one node to some others.
+func BrokenPath(from string, to ...string) Alarm {
+	a := Of(diagnosis.BrokenPath)
+	a.finding.Code = awa.PathBroken
+	for _, name := range to {
+		a.finding.Paths = append(a.finding.Paths, diagnosis.Path{A: awa.Node{Name: from}, B: awa.Node{Name: name}})
+	}
+	return a
+}
+
+// Lapsed returns the alarm that ends for a reason, although its problem may last.
+func (a Alarm) Lapsed(why diagnosis.Lapse) Alarm {
+	a.finding.Lapse = why
 	return a
 }
 

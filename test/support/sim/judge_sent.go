@@ -68,7 +68,7 @@ func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, 
 	case diagnosis.Crashed:
 		p.back = f.Since.Unix()
 	case diagnosis.LossyPath:
-		p.peer = f.Loss.Paths[0].A.Name
+		p.peer = f.Paths[0].A.Name
 	}
 	// check_awa pings now, and a sweep can miss a blink.
 	return p, p.code != "" || !j.now().mayAnswer(agent, j.named(p.name))
