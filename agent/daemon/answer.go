@@ -41,6 +41,7 @@ func (a *agent) Self() awa.Self {
 	self.Sees = rumors.Sees
 	self.Ailing = rumors.Ailing
 	self.Hears = rumors.Hears
+	self.BrokenPaths = rumors.BrokenPaths
 	self.Loss, self.Echoes = a.watch.Loss()
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)

@@ -98,6 +98,18 @@ func (m *Meter) Of(node uint64) *awa.Loss {
 	return m.losses[node]
 }
 
+// To returns the percentage of this agent's packets to another agent that were lost, or nil if it has too few samples.
+// If the loss is high enough to be blamed, it is counted from its beginning, like the figures of Own.
+func (m *Meter) To(node uint64) *float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	samples := m.sentTo(node)
+	if samples.Len() < minSamples {
+		return nil
+	}
+	return new(toTenths(recentPercent([]awa.Samples{samples})))
+}
+
 // Update applies the rule after a background check. nodes has all nodes of the list, and own is this agent's entry.
 func (m *Meter) Update(own awa.Node, nodes []awa.NodeStatus) {
 	m.mu.Lock()

@@ -118,8 +118,7 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 		}
 	}
 	fill(1, func(st *awa.NodeStatus) bool { return st.Node.UID == uid })
-	canBeAsked := func(st *awa.NodeStatus) bool { return st.Self != nil && !st.Node.IsOutboundOnly() }
-	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online && canBeAsked(st) })
+	fill(sampleSize, hasAnswered)
 	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Node.UID != "" })
 	fill(agentsAsked, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online })
 	slices.Sort(chosen)

@@ -26,6 +26,12 @@
 // It adopts the verdicts of the agents that it reaches (contacts.go). Nobody can ask it, so its check-ins carry its
 // results for the devices of its branch (branch.go).
 //
+// # Paths
+//
+// If an agent has answered before, and now answers only other agents, the path to it is broken. This agent says so in its
+// ping answers (paths.go), from which package diagnosis makes one finding about both ends. If an administrator accepts
+// the path as closed, the other agent is online by the second opinions, which then carry its ping answer.
+//
 // # Packet loss
 //
 // An agent shows signs of loss if

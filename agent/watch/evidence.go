@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"syscall"
@@ -22,7 +23,10 @@ func (p *ping) recordAttempt(a attempt) {
 	s, t := p.s, p.t
 	e := verdict.OfAnswer(t.entry, a.self, s.self.Cluster)
 	if e.IsAnswer() {
-		e.RTT = a.rtt
+		e.AnswerTime = a.rtt
+		s.m.mu.Lock()
+		e.RTT = t.node.roundTrips.add(cmp.Or(a.self.RoundTrip, a.rtt), a.end)
+		s.m.mu.Unlock()
 		e.Skew, e.SkewError = skewOf(*a.self, a.at, a.rtt)
 		if s.suspects != nil {
 			s.suspects.add(a.self)

@@ -17,6 +17,9 @@ type nodeList struct {
 	pingableAgents []*awa.Node           // the registered agents that accept connections
 	byKey          func() map[string]int // the indexes of the nodes, by awa.NameKey
 
+	closedPaths     []uint64        // the sorted ids of the nodes that this agent is not expected to reach
+	hasClosedPathTo map[uint64]bool // the ids of the nodes that any agent is not expected to reach
+
 	outboundOnlyAgents []*awa.Node // the agents that accept no connections
 	isOutboundOnly     bool        // this agent is outbound-only, or is about to be listed so
 	// branches caches the outbound-only agents that may probe a node, by the node's From labels.
@@ -31,7 +34,7 @@ func (m *Monitor) currentList(uid string) *nodeList {
 	if l != nil && l.uid == uid && len(nodes) > 0 && len(l.nodes) == len(nodes) && &l.nodes[0] == &nodes[0] {
 		return l
 	}
-	l = &nodeList{nodes: nodes, uid: uid, isOutboundOnly: m.cfg.OutboundOnly}
+	l = &nodeList{nodes: nodes, uid: uid, isOutboundOnly: m.cfg.OutboundOnly, hasClosedPathTo: map[uint64]bool{}}
 	for i := range nodes {
 		if nodes[i].UID == "" {
 			continue
@@ -41,7 +44,11 @@ func (m *Monitor) currentList(uid string) *nodeList {
 		} else {
 			l.pingableAgents = append(l.pingableAgents, &nodes[i])
 		}
+		for _, id := range nodes[i].ClosedPaths() {
+			l.hasClosedPathTo[id] = true
+		}
 		if nodes[i].UID == uid {
+			l.closedPaths = nodes[i].ClosedPaths()
 			l.own = &nodes[i]
 			l.isOutboundOnly = l.own.IsOutboundOnly()
 		}

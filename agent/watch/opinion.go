@@ -81,9 +81,11 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o.Age += max(0, s.began.Sub(e.Ended))
 	if e.IsAnswer() {
 		if t.IsOutboundOnly {
-			o.Self = e.Self
 			// Include the time since the lookup, because the pings of other nodes may have delayed this reply.
 			o.Age = e.Age + time.Since(e.Ended)
+		}
+		if t.IsOutboundOnly || s.list.hasClosedPathTo[t.entry.ID] {
+			o.Self = e.Self
 		}
 		return o
 	}

@@ -57,6 +57,11 @@ func (s *sweep) isPeer(self *awa.Self) bool {
 	return self != nil && self.UID != s.self.UID && s.canJudge(self, awa.KindAgent)
 }
 
+// hasAnswered reports whether a status is of an agent that has answered this agent's own ping, and so can be asked.
+func hasAnswered(st *awa.NodeStatus) bool {
+	return st.Verdict == awa.Online && st.Self != nil && len(st.ReportedBy) == 0 && !st.Node.IsOutboundOnly()
+}
+
 // eachPeer yields the other agents that answered in this sweep. For a sweep of some nodes, it also yields the agents
 // outside the sweep that answered earlier.
 func (s *sweep) eachPeer(yield func(peer) bool) {
@@ -68,8 +73,8 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	for i := range s.scope.otherStatuses {
 		st := &s.scope.otherStatuses[i]
 		at, isListed := indexOf(s.list.nodes, st.Node.ID)
-		isOutside := isListed && s.taskOf(st.Node.ID) == nil && !st.Node.IsOutboundOnly()
-		if isOutside && st.Verdict == awa.Online && s.isPeer(st.Self) && !yield(peer{&s.list.nodes[at], st.Self}) {
+		isOutside := isListed && s.taskOf(st.Node.ID) == nil
+		if isOutside && hasAnswered(st) && s.isPeer(st.Self) && !yield(peer{&s.list.nodes[at], st.Self}) {
 			return
 		}
 	}
@@ -173,11 +178,11 @@ func (s *sweep) lastAnswerOf(agent *awa.Node) (self *awa.Self, answers bool) {
 	if answer := n.evidence.Answer(); answer != nil {
 		self = answer.Self
 	}
-	_, decidedAt := n.evidence.Last()
+	last, decidedAt := n.evidence.Last()
 	if t := s.taskOf(agent.ID); t != nil && t.Own.IsCertain() && !decidedAt.After(t.Own.Ended) {
 		return self, t.Own.IsAnswer()
 	}
-	return self, !n.isNotOnline()
+	return self, !n.isNotOnline() && last.Rule != verdict.OthersReach
 }
 
 // canJudge reports whether an agent's opinion on a kind of node is usable: the agent must have this agent's cluster and

@@ -64,6 +64,7 @@ func (s *sweep) newTasks() {
 		}
 		t.AcceptsPings = t.kind == awa.KindAgent
 		if t.AcceptsPings {
+			t.IsPathClosed = s.list.isPathClosed(entry)
 			s.pingableCount++
 		}
 		if s.scope.isCheck && t.kind == awa.KindPing && t.branchAgents == nil {

@@ -20,9 +20,9 @@ func (s *sweep) missingIDs() []uint64 {
 		t, st := &s.tasks[i], &s.statuses[i]
 		wasPinged := t.isProbedHere || t.inShare || t.inquiryState != nil || t.branchAgents != nil
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
-		// An outbound-only agent also lists the agents that only its contacts reach, so that other agents know that it
-		// can't check in there.
-		hasNoWay := t.AcceptsPings && t.node.OnlyWitness != ""
+		// Also list the agents that are online only because others reach them, so that other agents know that this
+		// agent can neither check in there nor give an opinion on them.
+		hasNoWay := t.AcceptsPings && t.node.isOnlineViaOthers()
 		if hasNoWay || (wasPinged && hasFailed && st.Told == 0) {
 			ids = append(ids, st.Node.ID)
 		}
@@ -55,7 +55,8 @@ func showsProblem(self *awa.Self) bool {
 	}
 	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
 	hasCrashed := self.Crash.Warns(time.Unix(self.Time, 0))
-	return hasCrashed || self.Loss.IsLossy() || len(self.Health) > 0 || slices.ContainsFunc(self.Checks, notOK)
+	hasBadPath := self.Loss.IsLossy() || len(self.BrokenPaths) > 0
+	return hasCrashed || hasBadPath || len(self.Health) > 0 || slices.ContainsFunc(self.Checks, notOK)
 }
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.
@@ -63,6 +64,8 @@ type Rumors struct {
 	Sees   []uint64  // the ids of the nodes that this agent has found not online
 	Ailing []uint64  // the nodes that answer with a problem
 	Hears  awa.IDSet // the nodes that other agents have reported as not online
+	// BrokenPaths are the paths from this agent that have worked and no longer do.
+	BrokenPaths []awa.BrokenPath
 }
 
 // Rumors returns what this agent's background sweeps have to report about other nodes. It returns the zero Rumors until
@@ -134,8 +137,10 @@ func (m *Monitor) notReached(ctx context.Context, result Result) diagnosis.NotRe
 	agents := awa.CountAgents(result.Nodes)
 	var doubters []*awa.Node
 	for _, n := range result.Nodes {
-		canBeAsked := n.Verdict == awa.Online && n.Node.ID != entry.ID && !n.Node.IsOutboundOnly()
-		if !canBeAsked || n.Self == nil || n.Self.NotOnline() == nil {
+		if !hasAnswered(&n) || n.Node.ID == entry.ID || n.Self.NotOnline() == nil {
+			continue
+		}
+		if slices.Contains(n.Node.ClosedPaths(), entry.ID) { // it is not expected to reach this agent
 			continue
 		}
 		missesUs := slices.Contains(n.Self.NotOnline(), entry.ID)

@@ -209,9 +209,10 @@ type Result struct {
 	// or have outdated addresses.
 	Lag diagnosis.Lag
 
-	missingIDs         []uint64 // the ids of the nodes that this agent has itself found not online
-	pingedOnlyOwnShare bool     // the sweep pinged only this agent's share of a long list
-	state              uint64   // the state of the node list that the sweep used
+	missingIDs         []uint64         // the ids of the nodes that this agent has itself found not online
+	pingedOnlyOwnShare bool             // the sweep pinged only this agent's share of a long list
+	state              uint64           // the state of the node list that the sweep used
+	brokenPaths        []awa.BrokenPath // only set by a background sweep
 
 	// sample has a few statuses of a background sweep, from which checks of named nodes choose the agents to ask.
 	sample        []awa.NodeStatus
@@ -285,6 +286,7 @@ func (m *Monitor) keepResult(result Result) {
 		m.lastResult = result
 		m.rumors.Sees = result.missingIDs
 		m.rumors.Ailing = ailing(result.Nodes)
+		m.rumors.BrokenPaths = result.brokenPaths
 		if !result.pingedOnlyOwnShare {
 			m.rumors.Hears = nil
 			m.shareStartState = result.state

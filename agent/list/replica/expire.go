@@ -30,6 +30,7 @@ func (r *Replica) expiryAndMaintenanceLoop(ctx context.Context) error {
 		if err := backoff.Wait(ctx, minExpireRound); err != nil {
 			return nil
 		}
+		r.reopenPaths(ctx)
 		if !r.IsLeader() {
 			lastRound = time.Now()
 			continue

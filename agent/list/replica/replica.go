@@ -66,6 +66,8 @@ type Peers interface {
 // Seen says whether another agent was reachable in the recent background sweeps, and for how long.
 type Seen struct {
 	Online bool
+	// Answers is set if the agent answered this agent's last ping. In a long list, an online agent may not have been pinged.
+	Answers bool
 	// OnlyOthersReach is set if the agent answers other agents, but not this one.
 	OnlyOthersReach bool
 	RTT             time.Duration // how long the agent's last answer took

@@ -48,7 +48,7 @@ func (h *Node) FirstMiss() time.Time { return h.firstMiss }
 // LastAnswer returns the node's last answer in this run, or nil.
 func (h *Node) LastAnswer() *awa.Self { return h.self }
 
-// RTT returns the round trip of the last answer.
+// RTT returns how long the last answer took.
 func (h *Node) RTT() time.Duration { return h.rtt }
 
 // AddAilments adds what an agent's last answer said of its health, if other agents report it as ailing and it was not
@@ -60,6 +60,7 @@ func (h *Node) AddAilments(st *awa.NodeStatus) {
 	skew := time.UnixMilli(h.self.TimeMS).Sub(h.answeredAt)
 	st.Ails = h.self.Health
 	st.Loss = LossBy(h.self.Loss, skew)
+	st.BrokenPaths = BrokenPathsBy(h.self.BrokenPaths, skew)
 	st.Crash = h.crash.last
 	st.Checks = h.self.Checks
 	st.SavedAt = h.self.SavedAtBy(skew)
@@ -86,20 +87,32 @@ func (h *Node) IsDuplicateGoodbye(instance string) bool {
 
 // LossBy returns an agent's loss with times by this agent's clock, given how far the other clock is ahead.
 func LossBy(theirs *awa.Loss, skew time.Duration) *awa.Loss {
-	seconds := int64(skew.Round(time.Second).Seconds())
-	if !theirs.IsLossy() || seconds == 0 {
+	if !theirs.IsLossy() {
 		return theirs
 	}
-	shift := func(since int64) int64 { return min(max(since-seconds, 0), awa.MaxUnix) }
 	ours := *theirs
 	if theirs.Link != nil {
 		link := *theirs.Link
-		link.Since = shift(link.Since)
+		link.Since = unixBy(link.Since, skew)
 		ours.Link = &link
 	}
 	ours.Paths = slices.Clone(theirs.Paths)
 	for i := range ours.Paths {
-		ours.Paths[i].Since = shift(ours.Paths[i].Since)
+		ours.Paths[i].Since = unixBy(ours.Paths[i].Since, skew)
 	}
 	return &ours
+}
+
+// BrokenPathsBy returns an agent's broken paths with times by this agent's clock, given how far the other clock is ahead.
+func BrokenPathsBy(theirs []awa.BrokenPath, skew time.Duration) []awa.BrokenPath {
+	ours := slices.Clone(theirs)
+	for i := range ours {
+		ours[i].Since = unixBy(ours[i].Since, skew)
+	}
+	return ours
+}
+
+// unixBy converts Unix seconds of a clock that is ahead by skew to this agent's clock.
+func unixBy(theirs int64, skew time.Duration) int64 {
+	return min(max(theirs-int64(skew.Round(time.Second).Seconds()), 0), awa.MaxUnix)
 }

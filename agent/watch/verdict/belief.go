@@ -24,6 +24,7 @@ func OfContact(contact string, st awa.NodeStatus, asked, answered time.Time) *Ev
 		st.Self = new(*st.Self)
 		st.Self.Checks = st.Checks
 	}
+	st.AnswerTime = 0
 	st.Flapping = 0 // this agent counts the changes itself
 	st.FlapCause = ""
 	st.Why = nil

@@ -183,7 +183,7 @@ func (f facts) losesPackets() (d Decision) {
 // this one. Otherwise the node may have just died or returned, and one of the results is outdated.
 func (f facts) onlyOthersReach() (d Decision) {
 	failure := f.ownFailure()
-	if failure == nil || f.othersAnswer() == nil || f.round.NeedNotReach {
+	if failure == nil || f.othersAnswer() == nil || f.round.NeedNotReach || f.answerPastClosedPath() != nil {
 		return d
 	}
 	attemptBegan := failure.Ended.Add(-failure.Age - f.timing.ProbeTime)
@@ -194,12 +194,24 @@ func (f facts) onlyOthersReach() (d Decision) {
 	return f.withOpinions(awa.Unreachable, failure)
 }
 
-// othersReach leaves out agents, because only their own answers show their health.
+// othersReach makes an agent online only if the opinion has its ping answer, because only that shows its health.
 func (f facts) othersReach() (d Decision) {
-	if answer := f.othersAnswer(); answer != nil && !f.round.AcceptsPings {
+	answer := f.answerPastClosedPath()
+	if !f.round.AcceptsPings {
+		answer = f.othersAnswer()
+	}
+	if answer != nil {
 		return f.withOpinions(awa.Online, answer)
 	}
 	return d
+}
+
+// answerPastClosedPath returns an opinion with the ping answer of an agent to which the path is closed, or nil.
+func (f facts) answerPastClosedPath() *Evidence {
+	if !f.round.IsPathClosed || !f.round.wasTried() {
+		return nil
+	}
+	return first(f.opinions, func(e *Evidence) bool { return e.IsAnswer() && e.Self != nil })
 }
 
 func (f facts) onlyCalls() (d Decision) {
@@ -271,7 +283,8 @@ func (f facts) nobodyCanTry() (d Decision) {
 
 func (f facts) wasAway() (d Decision) {
 	isOvertaken := f.decidedAt.After(f.round.Began) && f.round.has((*Evidence).IsCertain)
-	if isOvertaken || (f.wasNotOnline() && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
+	failedAsExpected := f.round.IsPathClosed && f.hasFailed && f.last.Rule == OthersReach
+	if isOvertaken || ((f.wasNotOnline() || failedAsExpected) && f.timing.IsFresh(f.round.Began.Sub(f.decidedAt))) {
 		d = f.last
 		d.IsNew = false
 	}

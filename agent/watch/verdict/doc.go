@@ -12,7 +12,7 @@
 //	 3 IsSelf            it is this agent, and nothing else answers at its address       online
 //	 4 LosesPackets      it is silent, loses packets, and answered in the last 20 s      online
 //	 5 OnlyOthersReach   this agent fails, and another agent reaches it                  unreachable
-//	 6 OthersReach       it has no agent, and another agent reaches it                   online
+//	 6 OthersReach       it has no agent or a closed path (e), and another reaches it    online
 //	 7 OnlyCalls         this agent fails, nobody could be asked, and its agent calls    unreachable
 //	 8 WitnessAway       it was alive, and the only agent with a way to it is away       not checked
 //	 9 NobodyReaches     an agent fails for certain, and none lacked time or means (a)   offline, or a mismatch
@@ -32,6 +32,9 @@
 // (c) And nothing else speaks against that answer; see Round.IsUndisputed.
 //
 // (d) It is online if only others reach it, and not checked if no contact answers; see [OfContact].
+//
+// (e) An administrator has accepted that this agent doesn't reach it. Rule 5 then doesn't apply, provided that the other
+// agent passes on the node's ping answer.
 //
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 4 lets an older answer stand in
 // for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost. In a

@@ -55,7 +55,7 @@ type Evidence struct {
 	Stage           awa.Stage
 	Symptom         awa.Cause
 	Error           string
-	RTT             time.Duration
+	RTT, AnswerTime time.Duration
 	Self            *awa.Self
 	Skew, SkewError time.Duration
 }

@@ -146,7 +146,7 @@ func (r *Record) Conclude(round *Round, d Decision) {
 	r.last = d
 	r.decidedAt = round.Began
 	r.isDown = d.Verdict == awa.Offline || d.Verdict == awa.Mismatch
-	r.hasFailed = r.hasFailed || d.Verdict != awa.Online
+	r.hasFailed = r.hasFailed || d.Verdict != awa.Online || (round.IsPathClosed && d.Rule == OthersReach)
 	if r.isDown {
 		r.reachedAt = time.Time{}
 	}

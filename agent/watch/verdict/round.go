@@ -40,6 +40,8 @@ type Round struct {
 	NeedNotReach bool
 	// MayNotProbe is set if this agent may not probe the node, because it lacks the node's labels.
 	MayNotProbe bool
+	// IsPathClosed is set if an administrator has accepted that this agent doesn't reach the node's agent.
+	IsPathClosed bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
 	// AbsentWitness names the only agent that could reach a node without an agent, if that agent is now offline.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/goccy/go-json"
+
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/awa"
 )
@@ -103,14 +105,53 @@ func (w *World) endMaintenances() {
 		return
 	}
 	leader := m.of(m.leader).process
-	seen := func(n awa.Node) (replica.Seen, bool) {
-		seen, ok := leader.watcher.Seen(n)
-		return replica.Seen(seen), ok
-	}
-	for _, n := range replica.ReturnedNodes(m.list(), seen, leader.started) {
+	for _, n := range replica.ReturnedNodes(m.list(), leader.seen, leader.started) {
 		w.remark("%s ends the maintenance of %s", m.leader.name, n.Name)
 		w.maintain(w.servers[n.ID-1], 0)
 	}
+}
+
+// AcceptPath accepts the path between two agents as closed, in both directions.
+func (w *World) AcceptPath(a, b string) {
+	w.tell("AcceptPath", a, b)
+	for _, ends := range [][2]*server{{w.named(a), w.named(b)}, {w.named(b), w.named(a)}} {
+		from, to := w.now().of(ends[0]).node, w.now().of(ends[1]).node
+		w.setClosedPaths(ends[0], append(from.ClosedPaths(), to.ID))
+	}
+}
+
+func (w *World) setClosedPaths(s *server, ids []uint64) {
+	w.edit(s, func(st *state) {
+		extra := map[string]json.RawMessage{}
+		maps.Copy(extra, st.node.Extra)
+		extra[awa.KeyClosedPaths], _ = json.Marshal(ids) // numbers can't fail
+		st.node.Extra = extra
+	})
+}
+
+// reopenPaths lets each running agent remove the paths that work again from its closed paths.
+func (w *World) reopenPaths() {
+	for _, s := range w.servers {
+		m := w.now()
+		own := m.of(s)
+		if own.process == nil || len(own.node.ClosedPaths()) == 0 || m.leader == nil {
+			continue
+		}
+		nodeOf := func(id uint64) (awa.Node, bool) {
+			peer := m.of(w.servers[id-1])
+			return peer.node, peer.listed
+		}
+		if closed := replica.StillClosedPaths(own.node, nodeOf, own.process.seen); len(closed) < len(own.node.ClosedPaths()) {
+			w.remark("%s reopens a path", s.name)
+			w.setClosedPaths(s, closed)
+		}
+	}
+}
+
+// seen implements replica.Config.Seen.
+func (p *process) seen(n awa.Node) (replica.Seen, bool) {
+	seen, ok := p.watcher.Seen(n)
+	return replica.Seen(seen), ok
 }
 
 // MakeTemporary marks a node as one that comes and goes. It never expires.

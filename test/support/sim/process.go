@@ -176,6 +176,7 @@ func (p *process) self() awa.Self {
 	self.Sees = rumors.Sees
 	self.Ailing = rumors.Ailing
 	self.Hears = rumors.Hears
+	self.BrokenPaths = rumors.BrokenPaths
 	self.Loss, self.Echoes = p.watcher.Loss()
 	if blame := p.state().blame; blame != "" {
 		self.Loss = blame.loss(time.Since(p.started))

@@ -166,6 +166,7 @@ func (w *World) tick() {
 	w.dismissMaintainedCrashes()
 	if w.second(time.Now())%5 == 0 {
 		w.endMaintenances()
+		w.reopenPaths()
 	}
 	w.mu.Lock()
 	w.recordHistory()
