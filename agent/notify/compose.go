@@ -158,7 +158,8 @@ func (s situation) recordOf(c change, e Event) record {
 	if c.state == fine {
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 		r.Event = Event{Event: bare, Peer: e.Peer, Severity: e.Severity}
-		r.EndsAlarm = s.ledger.sent[c.subject].isAlarm()
+		alarm := s.ledger.sent[c.subject]
+		r.EndsAlarm = alarm.isAlarm() && !alarm.Redundant
 		return r
 	}
 	f := c.finding

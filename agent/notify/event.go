@@ -14,7 +14,7 @@ import (
 // raised, because receivers such as Alertmanager know an alert by them.
 type Event struct {
 	awa.Event
-	// Peer is the other end of a path that loses packets. It is part of the problem's identity, like Node and Code.
+	// Peer is the other end of a lossy or broken path. It is part of the problem's identity, like Node and Code.
 	Peer   string            `json:"peer,omitempty"`
 	Host   string            `json:"host,omitempty"`
 	Port   *awa.Port         `json:"port,omitempty"`

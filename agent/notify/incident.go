@@ -113,7 +113,7 @@ func (s content) incidentOpeningText(id string, alarms []diagnosis.Finding) text
 	text.Incident = id
 	// An incident that the nodes behind a partition share is always critical. It reuses the incident id of one agent's
 	// node, whose own alarm may be only a warning.
-	if slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) {
+	if !alarms[0].IsBrokenPath() && slices.Contains(slices.Collect(maps.Values(s.incidents.shared)), id) {
 		text.Severity = awa.SeverityCritical
 	}
 	turnsCritical := s.warnedIncidents[id] && text.Severity == awa.SeverityCritical
@@ -149,7 +149,7 @@ func incidentOf(cluster string, key subject) string {
 // sharedIncidents returns, for each alarm about a node behind a partition, the id of the incident that those alarms
 // share.
 func (s situation) sharedIncidents(changes []change) map[subject]string {
-	shared := map[subject]string{}
+	shared := s.sharedPathIncidents(changes)
 	var missing []subject
 	for _, c := range changes {
 		if c.Node == 0 || !c.state.isProblem() || c.finding.CutOff == "" {
@@ -167,6 +167,20 @@ func (s situation) sharedIncidents(changes []change) map[subject]string {
 	id := incidentOf(s.view.Cluster, s.view.nodeSubject(s.view.Nodes[first].Node))
 	for _, key := range missing {
 		shared[key] = id
+	}
+	return shared
+}
+
+// sharedPathIncidents returns one incident id for all paths that break in one message, because they probably have one
+// cause. It is the id of the first path.
+func (s situation) sharedPathIncidents(changes []change) map[subject]string {
+	shared := map[subject]string{}
+	var newest string
+	for _, c := range changes {
+		if c.Code == awa.PathBroken && c.state.isProblem() {
+			newest = cmp.Or(newest, incidentOf(s.view.Cluster, c.subject))
+			shared[c.subject] = cmp.Or(s.alarmOf(c.subject).Incident, newest)
+		}
 	}
 	return shared
 }

@@ -55,6 +55,7 @@ func TestOutOfTouch_problemReturnsAfterAnUnknownEnd(t *testing.T) {
 func TestOutOfTouch_endedAlarmIsNotNamedAsOpen(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
 		script := w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2")
+		w.MakeTemporary("n2") // so that n1 has nothing to say about the path
 		w.Begin()
 		w.SetCheck("n3", awa.CheckCritical)
 		script.Want(time.Minute, "n1: "+say.Check("raid", awa.CheckCritical).Headline("n3")+" / *")

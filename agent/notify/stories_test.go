@@ -262,6 +262,7 @@ func TestAlarm_seenByOthers(t *testing.T) {
 func TestAlarm_seenByOthers_atDifferentTimes(t *testing.T) {
 	for delay := 6 * time.Second; delay <= 18*time.Second; delay += 2 * time.Second {
 		withPhone(t, sim.Options{Agents: 6}, func(w *sim.World, p *sim.Service) {
+			w.MakeTemporary("n6") // so that only the agents that can't reach it see a problem
 			w.Block("n3", "n6", true)
 			w.Advance(delay)
 			w.Block("n2", "n6", true)

@@ -1,0 +1,215 @@
+package notify_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
+	"are-we-alive/test/support/sim"
+)
+
+func setPathBlocked(w *sim.World, a, b string, blocked bool) {
+	w.Block(a, b, blocked)
+	w.Block(b, a, blocked)
+}
+
+// wantBroken asserts that a check warns of broken paths between exactly these nodes, or of none if there are none.
+func wantBroken(t *testing.T, r report.Result, ends ...string) {
+	t.Helper()
+	var got []string
+	for _, f := range r.Findings() {
+		if f.Code == awa.PathBroken && f.State == report.Warning {
+			got = append(got, f.Nodes...)
+		}
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, ends) {
+		t.Errorf("%s warns of broken paths between %v, want %v: %s", r.Status.Agent, got, ends, r.Text())
+	}
+}
+
+func wantAllOK(t *testing.T, w *sim.World) {
+	t.Helper()
+	for _, agent := range w.Names() {
+		if r := w.Check(agent, 0); r.State != report.OK {
+			t.Errorf("%s says %s, want OK", agent, r.Text())
+		}
+	}
+}
+
+// The leader, n1, sends first. It may be an end of the path, and the path may break in one direction only.
+func TestBrokenPath_isOneAlarmAndOneAnswer(t *testing.T) {
+	for _, agents := range []int{3, 5, 30} {
+		for _, blocked := range [][][2]string{
+			{{"n2", "n3"}, {"n3", "n2"}}, {{"n2", "n3"}}, {{"n3", "n2"}},
+			{{"n1", "n3"}, {"n3", "n1"}}, {{"n1", "n3"}}, {{"n3", "n1"}},
+		} {
+			if agents > 5 && (len(blocked) == 1 || testing.Short()) {
+				continue
+			}
+			t.Run(fmt.Sprint(agents, blocked), func(t *testing.T) {
+				withPhone(t, sim.Options{Agents: agents}, func(w *sim.World, p *sim.Service) {
+					ends := slices.Sorted(slices.Values(blocked[0][:]))
+					alarm := say.BrokenPath(ends[0], ends[1])
+					for _, path := range blocked {
+						w.Block(path[0], path[1], true)
+					}
+					p.Want(soon, "n*: "+alarm.Headline("")+" / * / "+alarm.Advice(ends[1])+" / *")
+					p.Want(2 * time.Minute)
+					for _, agent := range w.Names() {
+						wantBroken(t, w.Check(agent, 0), ends...)
+						wantBroken(t, w.Check(agent, 0, ends[0]), ends...)
+					}
+					setPathBlocked(w, ends[0], ends[1], false)
+					p.Want(2*time.Minute, "n*: "+alarm.End("")+"*")
+					wantAllOK(t, w)
+				})
+			})
+		}
+	}
+}
+
+func TestBrokenPath_leavesOtherNodesAlone(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 4}, func(w *sim.World, p *sim.Service) {
+		setPathBlocked(w, "n2", "n3", true)
+		w.Advance(soon)
+		if r := w.Check("n1", 0, "n4"); r.State != report.OK {
+			t.Errorf("the check of n4 says %s, want OK", r.Text())
+		}
+	})
+}
+
+func TestBrokenPath_outlastsRestartsAndOutages(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		setPathBlocked(w, "n2", "n3", true)
+		p.Want(soon, "n1: "+say.BrokenPath("n2", "n3").Headline("")+" / *")
+		for _, agent := range []string{"n2", "n3", "n1"} {
+			w.Stop(agent, awa.StopRestart)
+			w.Start(agent)
+			p.Want(time.Minute)
+		}
+		wantBroken(t, w.Check("n4", 0), "n2", "n3")
+
+		w.PowerOff("n3")
+		p.Want(time.Minute, "n*: "+say.Offline("n3")+" / *")
+		wantBroken(t, w.Check("n4", 0))
+		w.PowerOn("n3")
+		p.Want(3*time.Minute, "n*: "+say.Back("n3")+"*")
+		wantBroken(t, w.Check("n4", 0), "n2", "n3")
+	})
+}
+
+func TestBrokenPath_needsAPathThatWorkedBetweenPermanentServers(t *testing.T) {
+	for name, test := range map[string]struct{ before, after func(w *sim.World) }{
+		"it never worked":   {before: func(w *sim.World) { setPathBlocked(w, "n3", "n4", true) }},
+		"a temporary end":   {after: func(w *sim.World) { w.MakeTemporary("n4") }},
+		"under maintenance": {after: func(w *sim.World) { w.Maintain("n4", time.Hour) }},
+		"a death":           {after: func(w *sim.World) { w.PowerOff("n4") }},
+		"a killed agent":    {after: func(w *sim.World) { w.Kill("n4") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+				if test.before != nil {
+					test.before(w)
+				}
+				w.Begin()
+				if test.after != nil {
+					test.after(w)
+				}
+				setPathBlocked(w, "n3", "n4", true)
+				for range 30 {
+					w.Advance(2 * time.Second)
+					wantBroken(t, w.Cached("n1"))
+				}
+			})
+		})
+	}
+}
+
+func TestBrokenPath_manyAreOneMessageAndOneIncident(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 7}, func(w *sim.World, p *sim.Service) {
+		setBlocked := func(blocked bool) {
+			for _, a := range []string{"n2", "n3", "n4"} {
+				for _, b := range []string{"n5", "n6", "n7"} {
+					setPathBlocked(w, a, b, blocked)
+				}
+			}
+		}
+		setBlocked(true)
+		alarm := p.Want(2*time.Minute, "n1: The 9 paths from n2-n4 to n5-n7 * awa-agent path accept --all / *")[0]
+		setBlocked(false)
+		end := p.Want(2*time.Minute, "n1: The 9 paths from n2-n4 to n5-n7 *")[0]
+		opened, closed := alarm.TextsFor(incidentTarget(t)), end.TextsFor(incidentTarget(t))
+		if len(opened) != 1 || opened[0].Severity != awa.SeverityWarning || closed[0].Incident != opened[0].Incident {
+			t.Errorf("a pager gets %v and then %v, want one warning and its end", opened, closed)
+		}
+	})
+}
+
+func TestBrokenPath_acceptedAsClosed(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 4}, func(w *sim.World, p *sim.Service) {
+		alarm := say.BrokenPath("n1", "n3")
+		setPathBlocked(w, "n1", "n3", true)
+		p.Want(soon, "n1: "+alarm.Headline("")+" / *")
+		w.AcceptPath("n1", "n3")
+		p.Want(2*time.Minute, "n1: "+alarm.Lapsed(diagnosis.Accepted).End("")+"*")
+		wantAllOK(t, w)
+		w.Stop("n1", awa.StopRestart)
+		w.Start("n1")
+		p.Want(2 * time.Minute)
+		wantAllOK(t, w)
+
+		// The closed path hides nothing about its far end.
+		w.SetCheck("n3", awa.CheckCritical)
+		p.Want(time.Minute, "n*: "+say.Check("raid", awa.CheckCritical).Headline("n3")+" / *")
+		if r := w.Check("n1", 0); r.State != report.Critical {
+			t.Errorf("n1 says %s, want the failed check of n3", r.Text())
+		}
+		w.SetCheck("n3", awa.CheckOK)
+		p.Want(2*time.Minute, "n*: "+say.Check("raid", awa.CheckCritical).End("n3")+"*")
+		w.PowerOff("n3")
+		w.Advance(2 * awa.DefaultWatch)
+		if r := w.Cached("n1"); r.Counts.Offline != 1 {
+			t.Errorf("n1 says %s, want n3 offline", r.Text())
+		}
+		p.Want(soon, "n*: "+say.Offline("n3")+" / *")
+		w.PowerOn("n3")
+		p.Want(3*time.Minute, "n*: "+say.Back("n3")+"*")
+
+		// Once it has worked again, it is watched again.
+		setPathBlocked(w, "n1", "n3", false)
+		p.Want(time.Minute)
+		setPathBlocked(w, "n1", "n3", true)
+		p.Want(soon, "n*: "+alarm.Headline("")+" / *")
+	})
+}
+
+func TestClosedPath_onlySenderTellsOfTheFarEnd(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+		setPathBlocked(w, "n1", "n3", true)
+		w.AcceptPath("n1", "n3")
+		w.Begin()
+		p.Want(time.Minute)
+		raid := say.Check("raid", awa.CheckCritical)
+		w.SetCheck("n3", awa.CheckCritical)
+		p.Want(80*time.Second, "n1: "+raid.Headline("n3")+" / *")
+		p.Want(2 * time.Minute)
+		w.SetCheck("n3", awa.CheckOK)
+		p.Want(2*time.Minute, "n1: "+raid.End("n3")+"*")
+	})
+}
+
+func TestBrokenPath_inAPairIsOnlyUnreachable(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
+		w.Block("n1", "n2", true)
+		w.Advance(time.Minute)
+		wantBroken(t, w.Check("n1", 0))
+		wantBroken(t, w.Check("n2", 0))
+	})
+}
