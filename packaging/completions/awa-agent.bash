@@ -76,6 +76,8 @@ _awa_agent() {
                         'node maintain') path='node maintain' ;;
                         'events') path='events' ;;
                         'changes') path='changes' ;;
+                        'path') path='path' ;;
+                        'path accept') path='path accept' ;;
                         'doctor') path='doctor' ;;
                         'init') path='init' ;;
                         'join') path='join' ;;
@@ -114,6 +116,8 @@ _awa_agent() {
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
             'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability' ;;
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
+            'path') words='-h --help -V --version' ;;
+            'path accept') words='-h --help -V --version --key-file --agent -o --output --all' ;;
             'doctor') words='-h --help -V --version --config --notify' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
             'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
@@ -136,13 +140,14 @@ _awa_agent() {
         esac
     else
         case $path:$count in
-            '':0) words='node events changes doctor init join run notify key cluster backup restore recover' ;;
+            '':0) words='node events changes path doctor init join run notify key cluster backup restore recover' ;;
             'node':0) words='list add import set remove maintain' ;;
             'node add':1) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'node import':0) compopt -o default; return ;;
             'node set':0) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node remove':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
+            'path':0) words='accept' ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'notify':0) words='add remove test drill' ;;
             'key':0) words='new new-check refresh cert' ;;

@@ -19,7 +19,7 @@ function __awa_agent_at
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -34,6 +34,7 @@ complete -c awa-agent -f
 complete -c awa-agent -n "__awa_agent_at '' 0" -a node -d 'Read and change the node list'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a events -d 'Show what happened to the nodes, as seen by one agent'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a changes -d 'Show who changed the node list, and when'
+complete -c awa-agent -n "__awa_agent_at '' 0" -a path -d 'Accept a path between two agents as closed'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a doctor -d 'Show why the agent doesn\'t work on this server, and how to fix it'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a init -d 'Set up the first server of a cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a join -d 'Set up another server, which joins the cluster'
@@ -142,6 +143,15 @@ complete -c awa-agent -n "__awa_agent_at 'changes'" -l output -s o -x -a 'table 
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l since -x -d 'Show only the changes after this change number'
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l follow -s f -d 'Keep showing new changes until interrupted'
 complete -c awa-agent -n "__awa_agent_at 'changes'" -l file -r -F -d 'File with changes that an agent saved (SET_ASIDE)'
+complete -c awa-agent -n "__awa_agent_at 'path' 0" -a accept -d 'Accept paths between agents as closed, until they work again'
+complete -c awa-agent -n "__awa_agent_at 'path'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'path'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l key-file -r -F -d 'Key file'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l output -s o -x -a 'table json' -d 'Output format'
+complete -c awa-agent -n "__awa_agent_at 'path accept'" -l all -d 'Accept all paths that are broken now'
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l config -r -F -d 'Check only this configuration, before an agent uses it'

@@ -8,6 +8,7 @@ _awa-agent() {
         'node:Read and change the node list'
         'events:Show what happened to the nodes, as seen by one agent'
         'changes:Show who changed the node list, and when'
+        'path:Accept a path between two agents as closed'
         'doctor:Show why the agent doesn'\''t work on this server, and how to fix it'
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
@@ -32,6 +33,7 @@ _awa-agent() {
                 node) _awa-agent_node ;;
                 events) _awa-agent_events ;;
                 changes) _awa-agent_changes ;;
+                path) _awa-agent_path ;;
                 doctor) _awa-agent_doctor ;;
                 init) _awa-agent_init ;;
                 join) _awa-agent_join ;;
@@ -197,6 +199,38 @@ _awa-agent_changes() {
         '--since=[Show only the changes after this change number]:N: ' \
         '(-f --follow)'{-f,--follow}'[Keep showing new changes until interrupted]' \
         '--file=[File with changes that an agent saved (SET_ASIDE)]:FILE:_files'
+}
+
+_awa-agent_path() {
+    local curcontext="$curcontext" state line
+    local -A opt_args
+    local -a commands=(
+        'accept:Accept paths between agents as closed, until they work again'
+    )
+    _arguments -s -S -C \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '1: :->command' \
+        '*:: :->rest'
+    case $state in
+        command) _describe command commands ;;
+        rest)
+            curcontext="${curcontext%:*}-$line[1]:"
+            case $line[1] in
+                accept) _awa-agent_path_accept ;;
+            esac ;;
+    esac
+}
+
+_awa-agent_path_accept() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '--all[Accept all paths that are broken now]' \
+        '*:NAME:( )'
 }
 
 _awa-agent_doctor() {

@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// pathCmd is awa-agent path.
+type pathCmd struct {
+	Accept pathAcceptCmd `cmd:"" help:"Accept paths between agents as closed, until they work again."`
+}
+
+// pathAcceptCmd is awa-agent path accept.
+type pathAcceptCmd struct {
+	target
+	Names []string `arg:"" optional:"" name:"name" help:"A node, then the nodes at the other end of its closed paths."`
+	All   bool     `help:"Accept all paths that are broken now."`
+}
+
+// acceptedPaths is the result of awa-agent path accept.
+type acceptedPaths struct {
+	Change uint64      `json:"id,omitempty"` // of the last edit; 0 if all paths were accepted already
+	Paths  [][2]string `json:"paths"`
+}
+
+// Run accepts the paths.
+func (c *pathAcceptCmd) Run(ctx context.Context, std streams) error {
+	if c.All == (len(c.Names) > 0) || len(c.Names) == 1 {
+		return usageError{errors.New("name both ends of a path, as in awa-agent path accept app1 db1, or give only --all")}
+	}
+	result, err := ask(ctx, c.askFlags, awa.RoleMember, c.accept)
+	switch {
+	case err != nil:
+		return err
+	case c.Output == "json":
+		return printJSON(std.out, result)
+	case len(result.Paths) == 0:
+		return printf(std.out, "No path is broken: nothing was changed.\n")
+	}
+	for _, ends := range result.Paths {
+		if err := printf(std.out, "The path between %s and %s is accepted as closed.\n", ends[0], ends[1]); err != nil {
+			return err
+		}
+	}
+	return printf(std.out, "Once a path works again, it is watched again.\n")
+}
+
+// accept adds the paths to the closed paths of their ends. It checks all paths before its first edit.
+func (c *pathAcceptCmd) accept(ctx context.Context, client *api.Client, addr string) (acceptedPaths, error) {
+	result := acceptedPaths{Paths: [][2]string{}}
+	st, err := client.ClusterStatus(ctx, addr, false)
+	if err != nil {
+		return result, err
+	}
+	set, err := client.Nodes(ctx, addr)
+	if err != nil {
+		return result, err
+	}
+	paths, err := c.selectPaths(st)
+	if err != nil {
+		return result, err
+	}
+	closed := map[uint64][]uint64{} // the ids of the nodes that each node doesn't reach
+	for _, p := range paths {
+		result.Paths = append(result.Paths, [2]string{p[0].Node.Name, p[1].Node.Name})
+		for i, from := range p {
+			if to := p[1-i]; !isKnownToReach(from, to) {
+				closed[from.Node.ID] = append(closed[from.Node.ID], to.Node.ID)
+			}
+		}
+	}
+	var editor nodeEditor
+	for _, n := range set.Nodes {
+		if closed[n.ID] == nil {
+			continue
+		}
+		edited, err := editor.edit(ctx, client, addr, n, awa.Update, func(old awa.Node, fields map[string]any) error {
+			ids := slices.Concat(old.ClosedPaths(), closed[n.ID])
+			slices.Sort(ids)
+			fields[awa.KeyClosedPaths] = slices.Compact(ids)
+			return nil
+		})
+		if err != nil {
+			return result, fmt.Errorf("accept the paths of %s: %w", n.Name, err)
+		}
+		result.Change = max(result.Change, edited.change)
+	}
+	return result, nil
+}
+
+// selectPaths returns the ends of the paths that the command names.
+func (c *pathAcceptCmd) selectPaths(st awa.ClusterStatus) (paths [][2]*awa.NodeStatus, err error) {
+	nodes := map[string]*awa.NodeStatus{}
+	for i := range st.Nodes {
+		nodes[st.Nodes[i].Node.Key()] = &st.Nodes[i]
+	}
+	if c.All {
+		for _, f := range diagnosis.Diagnose(st, time.Now()) {
+			if f.IsBrokenPath() {
+				paths = append(paths, [2]*awa.NodeStatus{nodes[f.Paths[0].A.Key()], nodes[f.Paths[0].B.Key()]})
+			}
+		}
+		return paths, nil
+	}
+	for _, name := range c.Names {
+		if err := checkPathEnd(name, nodes[awa.NameKey(name)]); err != nil {
+			return nil, err
+		}
+	}
+	first := nodes[awa.NameKey(c.Names[0])]
+	for _, name := range c.Names[1:] {
+		path := [2]*awa.NodeStatus{first, nodes[awa.NameKey(name)]}
+		switch {
+		case path[0] == path[1]:
+			return nil, usageError{fmt.Errorf("%s is both ends of a path: name two different nodes", name)}
+		case isKnownToReach(path[0], path[1]) && isKnownToReach(path[1], path[0]):
+			return nil, fmt.Errorf("the path between %s and %s works: accept it after you have closed it",
+				first.Node.Name, path[1].Node.Name)
+		case !slices.Contains(paths, path):
+			paths = append(paths, path)
+		}
+	}
+	return paths, nil
+}
+
+// checkPathEnd returns an error unless n, the node with a name or nil, is an agent that other agents ping.
+func checkPathEnd(name string, n *awa.NodeStatus) error {
+	switch {
+	case n == nil:
+		return fmt.Errorf("%q is not on the node list: to see the names, run awa-agent node list", awa.Clip(name))
+	case n.Node.IsOutboundOnly():
+		return fmt.Errorf("%s is outbound-only, so none of its paths needs to be accepted", n.Node.Name)
+	case n.Node.Kind() != awa.KindAgent:
+		return fmt.Errorf("%s has no agent: to limit the agents that watch it, use awa-agent node set %[1]s --from KEY=VALUE",
+			n.Node.Name)
+	}
+	return nil
+}
+
+// isKnownToReach reports whether an agent's ping answer shows that it reaches a node.
+func isKnownToReach(from, to *awa.NodeStatus) bool {
+	if from.Self == nil || from.Self.NotOnline() == nil {
+		return false
+	}
+	return !slices.Contains(from.Self.NotOnline(), to.Node.ID)
+}
