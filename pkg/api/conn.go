@@ -118,12 +118,3 @@ type streamConn struct {
 
 // Read reads the buffered bytes first.
 func (c *streamConn) Read(p []byte) (int, error) { return c.r.Read(p) }
-
-// socketOf returns the socket below TLS and other layers. ok is false for a connection without one.
-func socketOf(conn net.Conn) (socket syscall.Conn, ok bool) {
-	if above, isLayer := conn.(interface{ NetConn() net.Conn }); isLayer {
-		return socketOf(above.NetConn())
-	}
-	socket, ok = conn.(syscall.Conn)
-	return socket, ok
-}

@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"are-we-alive/pkg/socket"
 )
 
 // optionSACK is TCPI_OPT_SACK of linux/tcp.h.
@@ -12,7 +12,7 @@ const optionSACK = 2
 
 // readTCPCounts returns the counters of a connection. ok is false if it has none, or they don't count duplicates.
 func readTCPCounts(conn net.Conn) (counts tcpCounts, ok bool) {
-	info, ok := readTCPInfo(conn)
+	info, ok := socket.Info(conn)
 	if !ok {
 		return tcpCounts{}, false
 	}
@@ -25,23 +25,6 @@ func readTCPCounts(conn net.Conn) (counts tcpCounts, ok bool) {
 
 // missesKeepAlives reports whether the other end of an idle connection has stopped answering keep-alive probes.
 func missesKeepAlives(conn net.Conn) bool {
-	info, ok := readTCPInfo(conn)
+	info, ok := socket.Info(conn)
 	return ok && info.Probes > 0 && time.Duration(info.Last_ack_recv)*time.Millisecond >= keepAliveOverdue
-}
-
-func readTCPInfo(conn net.Conn) (info *unix.TCPInfo, ok bool) {
-	socket, isSocket := socketOf(conn)
-	if !isSocket {
-		return nil, false
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
-		return nil, false
-	}
-	var infoErr error
-	err = raw.Control(func(fd uintptr) { info, infoErr = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
-	if err != nil || infoErr != nil {
-		return nil, false
-	}
-	return info, true
 }

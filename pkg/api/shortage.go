@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // A lack of local resources has its own error, awa.ErrShortage, so that it is not mistaken for a dead node.
@@ -70,7 +71,7 @@ func blameShortage(err error, waited time.Duration, began time.Time) error {
 // stillOpen reports whether the peer has neither closed an idle connection nor sent data, as far as the kernel knows. A
 // connection that can't be inspected counts as open.
 func stillOpen(conn net.Conn) bool {
-	c, ok := socketOf(conn)
+	c, ok := socket.Of(conn)
 	if !ok {
 		return true
 	}
