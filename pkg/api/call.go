@@ -181,9 +181,13 @@ func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr
 	}
 	release := bindContext(ctx, conn)
 	var resp *response
+	sent := time.Now()
 	_, err = conn.Write(buf.request)
 	if err == nil {
 		resp, err = buf.answers.read(req.bound.Bytes, want)
+	}
+	if err == nil && req.path == wire.PathPing {
+		resp.roundTrip = roundTripOf(resp, conn, sent)
 	}
 	released := release()
 	usable = released && err == nil && !resp.last

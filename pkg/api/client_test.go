@@ -245,6 +245,10 @@ func TestPing_original(t *testing.T) {
 		`{"status":{}}`: nil, `{}`: nil, `[]`: nil,
 	} {
 		self, _, err := allCalls["GET /ping"].runAgainst(httpAnswer(200, "", body))
+		if answer, ok := self.(awa.Self); ok {
+			answer.RoundTrip = 0
+			self = answer
+		}
 		wronglyAccepted := want == nil && !isNoAgent(err, "")
 		misread := want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil)
 		if wronglyAccepted || misread {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -42,6 +43,8 @@ type response struct {
 	headers []byte // as they were sent, each followed by "\n"
 	body    []byte
 	last    bool // the connection serves no further request
+
+	roundTrip time.Duration // only of a ping
 }
 
 // value returns a header, or "".

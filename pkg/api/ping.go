@@ -97,6 +97,7 @@ func (c *Client) readPing(r *response, self *awa.Self) error {
 		body.Status = original
 	}
 	*self = body.Status
+	self.RoundTrip = r.roundTrip
 	return self.Check()
 }
 

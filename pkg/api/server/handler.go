@@ -17,6 +17,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // Agent is the part of the agent that the server needs. All methods are called concurrently. An *awa.Fault is sent to
@@ -190,7 +191,11 @@ func (h *handler) ping(r *request) error {
 	if !needsVoters(r.from, self) { // they are a third of the answer, and a check gets one from every agent
 		self.Voters = nil
 	}
-	return answer(r.RequestCtx, wire.PingBody{Status: self})
+	err := answer(r.RequestCtx, wire.PingBody{Status: self})
+	if held := socket.TimesOf(unwrapGuarded(r.Conn()).Conn).SinceData.Milliseconds(); held > 0 {
+		r.Response.Header.Set(wire.HeaderHeld, strconv.FormatInt(held, 10))
+	}
+	return err
 }
 
 // needsVoters reports whether the voters in a ping answer tell the caller anything: they are newer than its own, or

@@ -55,6 +55,9 @@ const (
 	HeaderLoss = "Awa-Loss"
 	// HeaderCopy is "1" for awa.Caller.IsCopy, and otherwise missing.
 	HeaderCopy = "Awa-Copy"
+	// HeaderHeld is, in the answer to a ping, at least how many milliseconds ago the request reached the server. It is
+	// missing if that is too short to measure, and from older agents.
+	HeaderHeld = "Awa-Held-Ms"
 	// HeaderTo is the uid of the agent that a Raft stream is meant for.
 	HeaderTo = "Awa-To"
 	// HeaderHops counts how often an edit was passed on.
