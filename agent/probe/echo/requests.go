@@ -16,6 +16,7 @@ type requests struct {
 	mu      sync.Mutex
 	pending map[token]request
 	packet  [256]byte // has room for a reply with the longest IPv4 header
+	control [64]byte  // has room for the time of its arrival
 }
 
 // request is an echo request that waits for its reply.
@@ -46,7 +47,7 @@ func (r *requests) readReplies(fd int, proto protocol) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for range maxReads {
-		n, from, err := syscall.Recvfrom(fd, r.packet[:], 0)
+		n, controlSize, _, from, err := syscall.Recvmsg(fd, r.packet[:], r.control[:], 0)
 		if err != nil {
 			return
 		}
@@ -54,7 +55,7 @@ func (r *requests) readReplies(fd int, proto protocol) {
 		req, isOurs := r.pending[t]
 		if isReply && isOurs && req.to.matches(addressOf(from)) {
 			select {
-			case req.answer <- time.Since(req.sent):
+			case req.answer <- roundTripOf(req.sent, r.control[:controlSize]):
 			default: // another address of the host has answered
 			}
 		}

@@ -195,8 +195,9 @@ func openSocket(proto protocol, kind int) (int, error) {
 		syscall.Close(fd)
 		return -1, err
 	}
-	// The default sizes work too, so errors are ignored.
+	// The defaults work too, so errors are ignored.
 	syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, sendBuffer)
 	syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, receiveBuffer)
+	syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_TIMESTAMP, 1)
 	return fd, nil
 }
