@@ -1,12 +1,14 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 const (
@@ -57,8 +59,10 @@ func (a *attempt) start(life context.Context, deadline time.Time) {
 func (a *attempt) connect(port awa.Port) {
 	a.connecting++
 	began := time.Now()
-	a.cfg.Connect(a.ctx, a.call.Node.Host, []awa.Port{port}, func(err error) {
-		a.update(func() { a.connected(port, time.Since(began), err) })
+	var handshake time.Duration // unlike the whole call, it has no name lookup and no wait for a processor
+	ctx := socket.WithHandshakeReport(a.ctx, func(rtt time.Duration) { handshake = rtt })
+	a.cfg.Connect(ctx, a.call.Node.Host, []awa.Port{port}, func(err error) {
+		a.update(func() { a.connected(port, cmp.Or(handshake, time.Since(began)), err) })
 	})
 }
 

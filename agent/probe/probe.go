@@ -42,7 +42,7 @@ type Result struct {
 	// Err is nil if the node is alive, and otherwise ErrNotYet or an *awa.PingError. With awa.ErrShortage or
 	// awa.ErrCantPing, the node was not probed.
 	Err error
-	// RTT is how long the answer took.
+	// RTT is the network's round trip. If the kernel doesn't measure that, it is how long the answer took.
 	RTT time.Duration
 	// Age is 0 unless the result is that of an earlier call.
 	Age time.Duration

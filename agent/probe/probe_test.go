@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // errSilent makes a fake port or ping give no answer.
@@ -227,4 +228,22 @@ func TestTCP_ignoresPingAfterRefusal(t *testing.T) {
 		h.wantAfter(20*time.Second, "alive, 50s old, tried []")
 		h.wantAfter(15*time.Second, "refused, 0s old, tried [22]")
 	})
+}
+
+func TestTCP_roundTripIsThatOfHandshake(t *testing.T) {
+	const wholeCall = 300 * time.Millisecond // as with a slow name server
+	for handshake, want := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond, 0: wholeCall} {
+		withHost(t, []awa.Port{22}, func(h *host) {
+			connect := func(ctx context.Context, _ string, _ []awa.Port, done func(error)) {
+				time.AfterFunc(wholeCall, func() {
+					socket.ReportHandshake(ctx, handshake)
+					done(nil)
+				})
+			}
+			h.table = probe.NewTable(h.Context(), probe.Config{Connect: connect, Echo: h.echo})
+			if r := h.probe(3 * time.Second); r.Err != nil || r.RTT != want {
+				h.Errorf("after a handshake of %v: got %v and the error %v, want %v", handshake, r.RTT, r.Err, want)
+			}
+		})
+	}
 }

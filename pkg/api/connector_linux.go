@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"syscall"
+
+	"are-we-alive/pkg/socket"
 )
 
 // connector opens TCP connections to IP addresses. A pending connection costs a descriptor and a few hundred bytes,
@@ -23,6 +25,7 @@ type connector struct {
 
 // connecting is a socket that waits to be connected.
 type connecting struct {
+	ctx    context.Context
 	fd     int
 	probe  bool // the socket is closed as soon as it connects
 	done   func(net.Conn, error)
@@ -61,7 +64,7 @@ func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, 
 			done(nil, ctx.Err())
 		}
 	})
-	k.waiting[id] = &connecting{fd: fd, probe: probe, done: done, forget: forget}
+	k.waiting[id] = &connecting{ctx: ctx, fd: fd, probe: probe, done: done, forget: forget}
 	return true
 }
 
@@ -129,8 +132,14 @@ func (k *connector) run(poll *os.File) {
 // a processor while the kernel completes the handshake.
 func (c *connecting) finish() {
 	if c.probe {
+		handshake := socket.TimesOfFD(c.fd).MinRTT
 		err := endProbe(c.fd)
-		go c.done(nil, err)
+		go func() {
+			if err == nil {
+				socket.ReportHandshake(c.ctx, handshake)
+			}
+			c.done(nil, err)
+		}()
 		return
 	}
 	go func() { c.done(connected(c.fd)) }()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // StartConnect probes all ports of a host at once. It returns immediately, and calls done from another goroutine: with
@@ -23,7 +24,9 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 	var results []error
 	opened := func(conn net.Conn, err error) {
 		if conn != nil {
+			handshake := socket.TimesOf(conn).MinRTT
 			conn.Close()
+			socket.ReportHandshake(ctx, handshake)
 		}
 		if err == nil {
 			cancel()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -54,6 +55,23 @@ func TestClient_StartConnect_isNeverAccepted(t *testing.T) {
 				if n := countAccepts(t, first) + countAccepts(t, second); n > 0 {
 					t.Fatalf("the server accepted %d connections of probe %d", n, judged)
 				}
+			}
+		})
+	}
+}
+
+func TestClient_StartConnect_reportsHandshake(t *testing.T) {
+	for name, path := range dialPaths() {
+		t.Run(name, func(t *testing.T) {
+			_, port := listenOnLoopback(t)
+			var handshake time.Duration
+			ctx := socket.WithHandshakeReport(t.Context(), func(rtt time.Duration) { handshake = rtt })
+			done := make(chan error, 1)
+			began := time.Now()
+			path.client(t).StartConnect(ctx, path.host, []awa.Port{port}, func(err error) { done <- err })
+			testaid.NoError(t, <-done)
+			if took := time.Since(began); handshake <= 0 || handshake > took {
+				t.Errorf("the handshake took %v of %v", handshake, took)
 			}
 		})
 	}

@@ -18,6 +18,15 @@ func TimesOf(conn net.Conn) Times {
 	return timesIn(info)
 }
 
+// TimesOfFD is TimesOf for a file descriptor.
+func TimesOfFD(fd int) Times {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return Times{}
+	}
+	return timesIn(info)
+}
+
 func timesIn(info *unix.TCPInfo) (times Times) {
 	times.SinceData = max(0, time.Duration(info.Last_data_recv)*time.Millisecond-tick())
 	if info.Min_rtt != math.MaxUint32 { // the value before the first measurement
