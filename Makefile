@@ -113,6 +113,7 @@ slow-race:
 
 # The documents come first, because the man pages take sections from them.
 manual: ## The man pages, completions, golden files and quoted alarms, again from the programs.
+	$(GO_TEST) -short ./pkg/report -run TestReference -update
 	$(GO_TEST) -short ./test/documents -update
 	$(GO_TEST) ./test/causes -update
 	$(GO_TEST) ./test/commands -run 'Transcript|golden' -update
