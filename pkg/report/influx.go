@@ -86,7 +86,17 @@ type column[T any] struct {
 }
 
 // columnKey is a column's row in the reference.
-type columnKey struct{ name, kind, help string }
+type columnKey struct {
+	name, kind, help string
+	isUnreserved     bool // a label can have the same name as a tag
+}
+
+// unreserved returns a field whose name labels keep as their tag. Every new field of awa_node needs that, because a
+// renamed tag would end the series of users who have such a label.
+func (c column[T]) unreserved() column[T] {
+	c.isUnreserved = true
+	return c
+}
 
 // schema is a measurement's part of the reference.
 type schema struct {
@@ -104,7 +114,7 @@ func keysOf[T any](columns []column[T]) []columnKey {
 
 // tag declares a tag, which is omitted if its value is empty.
 func tag[T any](name, help string, value func(*Result, T) string) column[T] {
-	return column[T]{columnKey: columnKey{name, "tag", help}, tagValue: value}
+	return column[T]{columnKey: columnKey{name: name, kind: "tag", help: help}, tagValue: value}
 }
 
 // fieldType lists the types of a field's value. A float must be finite.
@@ -126,7 +136,7 @@ func optional[T any, V fieldType](name, help string, value func(*Result, T) (V, 
 		encoded, _ := encodeValue(v)
 		return encoded, isSet
 	}
-	return column[T]{columnKey: columnKey{name, kind, help}, fieldValue: encode}
+	return column[T]{columnKey: columnKey{name: name, kind: kind, help: help}, fieldValue: encode}
 }
 
 // encodeValue returns a value as it is stored, and the name of its type in the reference.
@@ -210,9 +220,9 @@ const labelPrefix = "label_"
 // nodeKeys are the tags and fields of awa_node.
 var nodeKeys = slices.Concat(keysOf(commonColumns), keysOf(nodePoints.columns))
 
-// labelTag returns a label's tag key, which differs from the keys of all other labels, tags and fields.
+// labelTag returns a label's tag key, which differs from the keys of all other labels, tags and reserved fields.
 func labelTag(key string) string {
-	isTaken := slices.ContainsFunc(nodeKeys, func(k columnKey) bool { return k.name == key })
+	isTaken := slices.ContainsFunc(nodeKeys, func(k columnKey) bool { return k.name == key && !k.isUnreserved })
 	if isTaken || key == "time" || strings.HasPrefix(key, labelPrefix) { // time is InfluxDB's own
 		return labelPrefix + key
 	}

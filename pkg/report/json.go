@@ -68,6 +68,8 @@ type objectNode struct {
 	Asked          int         `json:"asked,omitempty"`   // other agents that gave a second opinion
 	SeenBy         []string    `json:"seen_by,omitempty"` // the agents that reached it
 	RTTS           *float64    `json:"rtt_s,omitempty"`
+	RTTBy          string      `json:"rtt_by,omitempty"`
+	AnswerTimeS    float64     `json:"answer_time_s,omitempty"`
 	Behind         *uint64     `json:"behind,omitempty"` // changes that its list lacks; when online
 	SkewS          *float64    `json:"skew_s,omitempty"` // how far its clock is ahead, if known
 	SkewErrorS     *float64    `json:"skew_error_s,omitempty"`
@@ -84,6 +86,8 @@ type objectNode struct {
 	Crash    *objectCrash      `json:"crash,omitempty"`     // its last unexpected reboot
 	Loss     *objectLoss       `json:"loss,omitempty"`      // if it is measured
 	Why      *objectWhy        `json:"why,omitempty"`       // with --node
+	// BrokenPaths has each path at both of its ends.
+	BrokenPaths []objectBrokenPath `json:"broken_paths,omitempty"`
 	// Background is set if the check had no time for the node. AgeS is then set for every kind of node.
 	Background bool `json:"background,omitempty"`
 	// OutboundOnly is set if its agent reports instead of being pinged. AgeS is then the age of the report.
@@ -94,6 +98,15 @@ type objectNode struct {
 	From       map[string]string `json:"watch_from,omitempty"`
 	AgeS       float64           `json:"age_s,omitempty"`       // of the result
 	ReportedBy []string          `json:"reported_by,omitempty"` // the agents whose result it is, if not the queried one
+}
+
+type objectBrokenPath struct {
+	Peer  string `json:"peer"`
+	Since string `json:"since,omitempty"`
+}
+
+func newObjectBrokenPath(p brokenPath) objectBrokenPath {
+	return objectBrokenPath{p.peer, timeText(p.since)}
 }
 
 type objectGoodbye struct {
@@ -111,7 +124,7 @@ type objectCrash struct {
 type objectHealth struct {
 	Code  awa.HealthCode `json:"code"`
 	Agent string         `json:"agent,omitempty"` // omitted for a cluster-wide code
-	Peer  string         `json:"peer,omitempty"`  // the other end of a lossy path
+	Peer  string         `json:"peer,omitempty"`  // the other end of a lossy or broken path
 	State int            `json:"state"`           // 0 to 3, as in object.State
 	Text  string         `json:"text"`
 }
@@ -218,6 +231,7 @@ func (r Result) objectNodes() []objectNode {
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
 			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n), OutboundOnly: n.Node.IsOutboundOnly(),
+			BrokenPaths: each(r.brokenPaths[keyOf(n.Node)], newObjectBrokenPath),
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}
@@ -232,7 +246,9 @@ func (r Result) objectNodes() []objectNode {
 			o.Behind = &n.Behind
 			if hasRTT(n) {
 				o.RTTS = new(n.RTT.Seconds())
+				o.RTTBy = r.measurerOf(&n)
 			}
+			o.AnswerTimeS = n.AnswerTime.Seconds()
 			if n.Self != nil {
 				o.Version = n.Self.Version
 				o.Started = unixText(n.Self.Started)

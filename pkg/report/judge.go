@@ -63,6 +63,7 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 	nodes := r.selectedNodes()
 	r.absences = map[nodeKey]*diagnosis.Finding{}
 	r.codes = map[nodeKey][]nodeCode{}
+	r.brokenPaths = map[nodeKey][]brokenPath{}
 	r.failing = map[failedCheck]int{}
 	r.health = make([]finding, 0, len(r.Status.Health))
 	selected = make([]finding, 0, len(diagnosed))

@@ -46,7 +46,8 @@ var unansweredPoints = measurement[*awa.ClusterStatus]{
 
 var clusterPoints = measurement[*awa.ClusterStatus]{
 	name: "awa_cluster",
-	help: "One point for each check.\nIf no agent answered, it is the only point, and has only `asked`, `state` and `error`.",
+	help: "One point for each check.\n" +
+		"If no agent answered, it is the only point, and has only `asked`, `state` and `error`.",
 	columns: []column[*awa.ClusterStatus]{
 		askedTag,
 		stateField,
@@ -89,6 +90,10 @@ var clusterPoints = measurement[*awa.ClusterStatus]{
 			func(_ *Result, st *awa.ClusterStatus) (string, bool) { return st.Leader, st.Leader != "" }),
 		field("isolated", "the agent reaches no other agent",
 			func(_ *Result, st *awa.ClusterStatus) bool { return st.Isolated }),
+		field("broken_paths", "[broken paths](health-codes.md) of the selected nodes",
+			func(r *Result, _ *awa.ClusterStatus) int {
+				return count(r.health, func(f finding) bool { return f.Cause == diagnosis.BrokenPath })
+			}),
 		errorField,
 	},
 }
@@ -132,10 +137,8 @@ var nodePoints = measurement[*awa.NodeStatus]{
 			func(_ *Result, n *awa.NodeStatus) (int, bool) { return int(n.Node.Port), n.Node.Kind().UsesPort() }),
 		optional("result_age", "the age of a probe's result or of an outbound-only server's report; omitted if new",
 			func(r *Result, n *awa.NodeStatus) (time.Duration, bool) { return r.age(*n), r.age(*n) > 0 }),
-		optional("rtt", "the round trip, if it is online",
-			func(_ *Result, n *awa.NodeStatus) (time.Duration, bool) {
-				return n.RTT, n.Verdict == awa.Online && hasRTT(*n)
-			}),
+		optional("rtt", "the network's round trip, if it is online; for an agent, the shortest of the last minute",
+			func(_ *Result, n *awa.NodeStatus) (time.Duration, bool) { return n.RTT, showsRTT(n) }),
 		optional("behind", "changes that its node list lacks, if it is online",
 			func(_ *Result, n *awa.NodeStatus) (uint64, bool) { return n.Behind, n.Verdict == awa.Online }),
 		optional("skew", "how far its clock is ahead of the agent's, if that is known",
@@ -156,7 +159,25 @@ var nodePoints = measurement[*awa.NodeStatus]{
 				}
 				return inPercent(n.Loss.Percent), true
 			}),
+		optional("rtt_by", "the agent that measured `rtt`",
+			func(r *Result, n *awa.NodeStatus) (string, bool) { return r.measurerOf(n), showsRTT(n) }).unreserved(),
+		optional("answer_time", "how long its agent took to answer the last ping, which rises on a busy server",
+			func(_ *Result, n *awa.NodeStatus) (time.Duration, bool) {
+				return n.AnswerTime, n.Verdict == awa.Online && n.AnswerTime > 0
+			}).unreserved(),
+		field("broken_paths", "broken paths that have this node as one end",
+			func(r *Result, n *awa.NodeStatus) int { return len(r.brokenPaths[keyOf(n.Node)]) }).unreserved(),
 	},
+}
+
+func showsRTT(n *awa.NodeStatus) bool { return n.Verdict == awa.Online && hasRTT(*n) }
+
+// measurerOf returns the name of the agent that measured the round trip of an online node.
+func (r *Result) measurerOf(n *awa.NodeStatus) string {
+	if len(n.ReportedBy) > 0 {
+		return n.ReportedBy[0]
+	}
+	return r.Status.Agent
 }
 
 func hasSkew(n *awa.NodeStatus) bool { return n.Verdict == awa.Online && n.SkewError > 0 }

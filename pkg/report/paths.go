@@ -2,10 +2,17 @@ package report
 
 import (
 	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
+
+// brokenPath is a broken path as seen from one end.
+type brokenPath struct {
+	peer  string    // the name of the other end
+	since time.Time // zero if unknown
+}
 
 // selectBrokenPath sets the state of a finding about a broken path, and reports whether the check covers it.
 func (r *Result) selectBrokenPath(f *finding, nodes map[nodeKey]*awa.NodeStatus) bool {
@@ -15,6 +22,13 @@ func (r *Result) selectBrokenPath(f *finding, nodes map[nodeKey]*awa.NodeStatus)
 	}
 	f.state = r.rules.healthState(f.Finding)
 	r.addToEnds(*f, ends)
+	for _, n := range ends {
+		peer := f.Paths[0].A
+		if peer.Name == n.Name {
+			peer = f.Paths[0].B
+		}
+		r.brokenPaths[keyOf(n)] = append(r.brokenPaths[keyOf(n)], brokenPath{peer.Name, f.Since})
+	}
 	return true
 }
 

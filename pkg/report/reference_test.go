@@ -30,6 +30,7 @@ func TestReference_influx(t *testing.T) {
 	for _, m := range measurements {
 		want.WriteString(describe("`"+m.name+"`", m.help, m.keys))
 	}
+	want.WriteString(describeLabels())
 	text := readReference(t)
 	start := strings.Index(text, "### Every point\n")
 	end := strings.Index(text, "## JSON keys\n")
@@ -53,6 +54,20 @@ func describe(heading, help string, keys []columnKey) string {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", k.name, k.kind, k.help)
 	}
 	return b.String() + "\n"
+}
+
+// describeLabels returns the part of the reference about the tags of labels.
+func describeLabels() string {
+	var unreserved []string
+	for _, k := range nodeKeys {
+		if k.isUnreserved {
+			unreserved = append(unreserved, "`"+k.name+"`")
+		}
+	}
+	return "### Labels as tags\n\n" +
+		"A label's tag gets the prefix `label_` if the label is named `time`, starts with `label_`, " +
+		"or is named like a tag or field of `awa_node`.\n" +
+		"These names get no prefix, so avoid them as labels: " + strings.Join(unreserved, ", ") + ".\n\n"
 }
 
 // TestReference_json requires a row for each key of the output. A key of an inner object can instead be named in the row

@@ -192,6 +192,8 @@ type Result struct {
 	failing  map[failedCheck]int    // the number of nodes
 	remarks  []string               // sentences that follow the findings, and have no state
 	sentence string                 // if not "", replaces the usual Text
+	// brokenPaths has the broken paths that the check covers, by each selected end.
+	brokenPaths map[nodeKey][]brokenPath
 	// restated and morePerfdata are set by Restated.
 	restated, morePerfdata string
 }

@@ -141,7 +141,7 @@ func TestFormat_Write_fields(t *testing.T) {
 			"no_majority=0i,health=1i…awa_health,…code=DISK_FULL,node=web2 …state=2i…health=0i…node=web2 …health=1i"},
 		{"influx", web(2).withHealth("web2", awa.NoMajority), "", "no_majority=1i"},
 		{"influx", web(1).with(checked("a", "warning", "9"), 1), "", `awa_check,check=a,…agent="web1",state=1i,text="9" `},
-		{"influx", web(1).with(self, 1), "", ",behind=0i 1"},
+		{"influx", web(1).with(self, 1), "", ",behind=0i,rtt_by="},
 		{"json", web(1).with(self, 1), "", `"behind":0,"version":"1.2.0","started":"2026-11-23T18:00:00Z"}`},
 		{"json", web(2).with(refusing, 2), "", `"findings":[{"cause":"agent_down","state":2,"nodes":["web2"],` +
 			`"since":"…","headline":"` + say.Offline("web2") + `","why":"` + say.AgentDown.Why() + `",` +
