@@ -79,7 +79,7 @@ func TestLabelTag_survivesNewFields(t *testing.T) {
 	for key := range strings.FieldsSeq(reserved) {
 		assertMatch(t, report.LabelTag(key), "label_"+key)
 	}
-	for key := range strings.FieldsSeq("rtt_by answer_time broken_paths") {
+	for key := range strings.FieldsSeq("rtt_by answer_time broken_paths alive alive_rank") {
 		assertMatch(t, report.LabelTag(key), key)
 	}
 }

@@ -94,6 +94,7 @@ var clusterPoints = measurement[*awa.ClusterStatus]{
 			func(r *Result, _ *awa.ClusterStatus) int {
 				return count(r.health, func(f finding) bool { return f.Cause == diagnosis.BrokenPath })
 			}),
+		optional("down", "nodes with an `alive_rank` of 1; omitted if the agent is cut off", (*Result).countDown),
 		errorField,
 	},
 }
@@ -167,6 +168,10 @@ var nodePoints = measurement[*awa.NodeStatus]{
 			}).unreserved(),
 		field("broken_paths", "broken paths that have this node as one end",
 			func(r *Result, n *awa.NodeStatus) int { return len(r.brokenPaths[keyOf(n.Node)]) }).unreserved(),
+		optional("alive", "some agent reaches it; omitted if it was not checked, or if the agent is cut off",
+			(*Result).alive).unreserved(),
+		optional("alive_rank", "which of several checks to believe, the highest first: 2 alive, 1 down, 0 the agent's own "+
+			"server; omitted if the time doesn't count for availability", (*Result).aliveRank).unreserved(),
 	},
 }
 

@@ -192,6 +192,7 @@ type Result struct {
 	failing  map[failedCheck]int    // the number of nodes
 	remarks  []string               // sentences that follow the findings, and have no state
 	sentence string                 // if not "", replaces the usual Text
+	isCutOff bool                   // see the function
 	// brokenPaths has the broken paths that the check covers, by each selected end.
 	brokenPaths map[nodeKey][]brokenPath
 	// restated and morePerfdata are set by Restated.
@@ -226,6 +227,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		r.DeadVoters = deadVoters(st)
 	}
 	r.all = st.Nodes
+	r.isCutOff = isCutOff(st)
 	whole := st
 	st.Nodes, r.sentence = sel.apply(st)
 	r.Status = &st

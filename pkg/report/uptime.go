@@ -1,0 +1,72 @@
+package report
+
+import (
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// This file decides what a database of checks counts as uptime and downtime. It follows the availability report, as
+// far as a single check can.
+
+// minMissedAgents is how many silent agents make it likelier that an agent's own network has failed than that they all
+// have died. In a pair, the silent server therefore counts as down.
+const minMissedAgents = 2
+
+// isCutOff reports whether nothing answers the agent, and it misses several agents that announced no stop.
+func isCutOff(st awa.ClusterStatus) bool {
+	if !st.Isolated || st.Answered || diagnosis.Answered(st) {
+		return false
+	}
+	if st.Whole != nil { // the status has only named nodes
+		return st.Whole.OtherAgents >= minMissedAgents
+	}
+	isMissed := func(n awa.NodeStatus) bool { return n.Node.UID != "" && diagnosis.IsSilent(&n) && n.Goodbye == nil }
+	return count(st.Nodes, isMissed) >= minMissedAgents
+}
+
+// alive reports whether any agent reaches a node, and whether the check can tell.
+func (r *Result) alive(n *awa.NodeStatus) (isAlive, isKnown bool) {
+	return !diagnosis.IsDead(n.Verdict), n.Verdict != awa.Unjudged && !r.isCutOff
+}
+
+// The ranks of a node's status. If checks of different agents disagree about the same moment, the highest rank is right.
+const (
+	rankOwn     = 0 // an agent always reaches itself, even if its cable is pulled
+	rankMissed  = 1
+	rankReached = 2
+)
+
+// aliveRank returns the rank of a node's status, and whether the moment counts for its availability.
+func (r *Result) aliveRank(n *awa.NodeStatus) (rank int, counts bool) {
+	isAlive, isKnown := r.alive(n)
+	switch {
+	case !isKnown, n.Node.InMaintenance(r.at) && !isSilencedOutage(n):
+		return 0, false
+	case !isAlive:
+		return rankMissed, true
+	case n.Node.Name == r.Status.Agent:
+		return rankOwn, true
+	}
+	return rankReached, true
+}
+
+// isSilencedOutage reports whether a node has been down unplanned since before its maintenance. Only a maintenance that
+// lasts until the node is online has a known start.
+func isSilencedOutage(n *awa.NodeStatus) bool {
+	start, hasStart := n.Node.UntilOnline()
+	if !hasStart || !diagnosis.IsDead(n.Verdict) || n.Since.IsZero() {
+		return false
+	}
+	wasPlanned := n.Goodbye != nil && !n.Goodbye.Overdue(start)
+	return n.Since.Unix() <= start.Unix() && !wasPlanned
+}
+
+// countDown returns how many selected nodes count as down, and whether the check can tell.
+func (r *Result) countDown(st *awa.ClusterStatus) (down int, isKnown bool) {
+	for i := range st.Nodes {
+		if rank, counts := r.aliveRank(&st.Nodes[i]); counts && rank == rankMissed {
+			down++
+		}
+	}
+	return down, !r.isCutOff
+}
