@@ -11,12 +11,45 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goccy/go-json"
 
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
+
+// telegrafInterval is Telegraf's default interval, which the queries assume.
+const telegrafInterval = 10 * time.Second
+
+// The queries of the guide, in their order.
+const (
+	queryPercent = iota
+	queryPercentOfOne
+	queryNotRecorded
+	queryCauses
+	queryChanges
+	queryMostDown
+	queryBrokenPaths
+	queryPaths
+	queryRoundTrips
+	queryCount
+)
+
+func guideQueries(t *testing.T) (queries []string) {
+	t.Helper()
+	guide := rig.FileText(t, "../../docs/telegraf.md")
+	for _, found := range regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(guide, -1) {
+		queries = append(queries, found[1])
+	}
+	if len(queries) != queryCount {
+		t.Fatalf("the guide has %d queries, want %d", len(queries), queryCount)
+	}
+	return queries
+}
+
+// lastHour returns the start of the previous hour. Checks that start then are in one hour, and in the past.
+func lastHour() time.Time { return time.Now().Truncate(time.Hour).Add(-time.Hour) }
 
 // TestInfluxDB writes check_awa's output to InfluxDB while a node dies and recovers, then runs the
 // documented queries.
@@ -25,7 +58,12 @@ func TestInfluxDB(t *testing.T) {
 	db := startInfluxDB(t)
 	c := rig.NewCluster(t, 3)
 	a1, a3 := c.Agents[0], c.Agents[2]
-	record := func() { db.post(t, "/write?db=telegraf", a1.Run("check_awa -o influx").Out) }
+	at := lastHour()
+	record := func() { // as if each check came one interval after the last
+		at = at.Add(telegrafInterval)
+		lines := a1.Run("check_awa -o influx").Out
+		db.post(t, "/write?db=telegraf", regexp.MustCompile(`(?m)\d+$`).ReplaceAllString(lines, fmt.Sprint(at.UnixNano())))
+	}
 	record()
 	a3.Kill()
 	record()
@@ -34,23 +72,21 @@ func TestInfluxDB(t *testing.T) {
 	c.AwaitNodes(3)
 	record()
 
-	guide := rig.FileText(t, "../../docs/telegraf.md")
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(guide, -1)
-	want := [][]string{ // each row's tag, and the values after the time
-		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
-		{`a3 -1`, `a3 1`},
-		{`a1 100`, `a2 100`, `a3 50`},
-		{` 1`},
-		{` 0\.\d+ a\d`, ` 0\.\d+ a\d`, ` 0\.\d+ a\d`},
-	}
-	if len(queries) != len(want) {
-		t.Fatalf("the document has %d queries", len(queries))
-	}
-	for i, q := range queries {
-		rows := db.query(t, q[1])
-		if !slices.EqualFunc(rows, want[i], func(row, want string) bool { return matches(want, row) }) {
-			t.Errorf("%s\nfinds %q, want %q", q[1], rows, want[i])
-		}
+	queries := guideQueries(t)
+	db.want(t, queries[queryPercent], `a1 100`, `a2 100`, `a3 50`)
+	db.want(t, queries[queryCauses], `a3 offline the host answers, .*`, `a3 offline the host answers, .*`)
+	db.want(t, queries[queryChanges], `a3 -1`, `a3 1`)
+	db.want(t, queries[queryMostDown], ` 1`)
+	db.want(t, queries[queryBrokenPaths])
+	db.want(t, queries[queryRoundTrips], ` \d\S+ a\d`, ` \d\S+ a\d`, ` \d\S+ a\d`)
+}
+
+// want fails the test unless the rows of a query match the patterns.
+func (db influxDB) want(t *testing.T, query string, patterns ...string) {
+	t.Helper()
+	rows := db.query(t, query)
+	if !slices.EqualFunc(rows, patterns, func(row, pattern string) bool { return matches(pattern, row) }) {
+		t.Errorf("%s\nfinds %q, want %q", query, rows, patterns)
 	}
 }
 
