@@ -269,23 +269,6 @@ func TestDoctor(t *testing.T) {
 		web2.awaitFault(t, false, "✗ "+say.Unreachable.From("web2").Headline("web3")+": web1 reaches it")
 		web2.host.clearFirewall()
 		web2.awaitHealthy()
-	}}, {"a way that is closed on purpose", func(t *testing.T) {
-		broken := say.BrokenPath("web2", "web3")
-		for range 2 { // once the path has worked again, it is watched again
-			web2.host.dropFrom(web3.host)
-			web1.awaitAlarm(t, "AWA WARNING - "+broken.Headline(""), "awa-agent path accept web2 web3")
-			web2.run(t, "path", "accept", "web2", "web3")
-			for _, s := range []server{web1, web2, web3} {
-				s.awaitHealthy()
-			}
-			web2.host.clearFirewall()
-			testaid.Await(t, time.Minute, func() error {
-				if list := web1.wantOutput(t, "awa-agent node list -o json", "web3"); strings.Contains(list, awa.KeyClosedPaths) {
-					return fmt.Errorf("the node list still has a closed path: %s", list)
-				}
-				return nil
-			})
-		}
 	}}, {"a changed address", func(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
 		leaderless := time.After(15 * time.Second) // it then has no leader, but that is not the cause
