@@ -5,6 +5,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,7 @@ type Daemon struct {
 	replica    *replica.Replica
 	watch      *watch.Monitor
 	status     status.Source
+	mesh       *status.MeshCollector
 	checks     *checks.Runner
 	crashes    *crash.Detector
 	events     *events.Log
@@ -239,6 +241,11 @@ func (d *Daemon) wire() {
 	d.agent.Replica = d.replica
 	d.status = status.Source{
 		Monitor: d.watch, List: d.store, Own: d.ownState, Acknowledged: d.replica.Acknowledged, Clock: d.cfg.Clock,
+	}
+	d.mesh = &status.MeshCollector{
+		UID: d.store.Meta().UID, Nodes: d.store.Nodes, Own: d.ownPaths, Ask: d.client.MeshRows,
+		Last:    func() []awa.NodeStatus { return d.watch.Last().Nodes },
+		Timeout: cmp.Or(d.cfg.PingTimeout, awa.DefaultPingTimeout),
 	}
 	d.recorder = events.NewRecorder(d.store, d.events)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{

@@ -52,6 +52,19 @@ func (d *Daemon) ownState() diagnosis.Agent {
 	}
 }
 
+// ownPaths returns the paths from this agent. Those that its ping answers report as broken are marked.
+func (d *Daemon) ownPaths() []awa.Path {
+	isBroken := map[string]bool{}
+	for _, p := range d.watch.Rumors().BrokenPaths {
+		isBroken[p.Peer] = true
+	}
+	paths := d.watch.Paths()
+	for i, p := range paths {
+		paths[i].Broken = isBroken[p.To] && !p.Reachable && !p.Closed
+	}
+	return paths
+}
+
 // notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.
 func (d *Daemon) notNotified() awa.Condition {
 	trouble := d.dispatcher.Trouble()

@@ -1,5 +1,6 @@
 // Package status puts an agent's answer to a check together: the result of a sweep, the edits since, and the agent's own
-// health. It leaves verdicts to package watch, and causes to package diagnosis. This package is for the agent only.
+// health. It also collects the paths that all agents have measured. It leaves verdicts to package watch, and causes to
+// package diagnosis. This package is for the agent only.
 package status
 
 import (

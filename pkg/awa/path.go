@@ -12,6 +12,8 @@ type Path struct {
 	From, To string // the names of the nodes
 	// Reachable is set if To answers From.
 	Reachable bool
+	// Broken is set if From reports the path as a BrokenPath.
+	Broken bool
 	// Closed is set if the path doesn't work, and an administrator has accepted that; see Node.ClosedPaths.
 	Closed bool
 	// RTT is the network's round trip, or 0 if To doesn't answer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +29,7 @@ func TestDocument_http(t *testing.T) {
 		}
 	}
 	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
-	for _, r := range append(routes(), locatorRoutes()...) {
+	for _, r := range slices.Concat(routes(), locatorRoutes(), meshRoutes(nil)) {
 		call := r.method + " " + r.path
 		if r.role == awa.RoleMember && strings.Contains(among, "| `"+call+"` |") {
 			continue

@@ -67,6 +67,8 @@ type Config struct {
 	Hosts func() []string
 	// Locator answers the calls of awa-agent join. If it is nil, the server lacks them.
 	Locator Locator
+	// Mesh answers the calls for the paths between agents. If it is nil, the server lacks them.
+	Mesh MeshSource
 	// CheckIn takes the ping answer of an outbound-only agent, and may wait some seconds. It returns this agent's goodbye,
 	// or nil. If it is nil, the server lacks that call.
 	CheckIn func(from awa.Caller, self awa.Self) *awa.Goodbye
@@ -88,6 +90,9 @@ func NewServer(cfg Config) *Server {
 	calls := routes()
 	if cfg.Locator != nil {
 		calls = append(calls, locatorRoutes()...)
+	}
+	if cfg.Mesh != nil {
+		calls = append(calls, meshRoutes(cfg.Mesh)...)
 	}
 	if cfg.CheckIn != nil {
 		calls = append(calls, checkInRoute(cfg.CheckIn))

@@ -34,6 +34,9 @@ const (
 	PathNotify       = "/v1/notify"
 	PathCheckIn      = "/v1/checkin"
 
+	PathMesh     = "/v1/mesh"
+	PathMeshRows = "/v1/mesh/rows"
+
 	PathHosts = "/v1/hosts"
 	PathReach = "/v1/reach"
 )

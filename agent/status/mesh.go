@@ -1,0 +1,168 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
+
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// meshLasts is how long callers share a collected mesh.
+	meshLasts = time.Second
+	// maxMeshCalls limits the simultaneous calls for one mesh. Only a long list has more agents.
+	maxMeshCalls = awa.WatchAllMost
+)
+
+// MeshCollector collects the paths that the agents have measured. It works only while somebody asks. All exported fields
+// must be set. It is safe for concurrent use.
+type MeshCollector struct {
+	UID string // of this agent
+	// Nodes returns the node list, and Last the statuses of the last background sweep. Neither result is modified.
+	Nodes func() []awa.Node
+	Last  func() []awa.NodeStatus
+	// Own returns the paths from this agent, in the order of the list.
+	Own func() []awa.Path
+	// Ask calls Rows on the agent at addr.
+	Ask func(ctx context.Context, addr string, ids []uint64) (awa.Mesh, error)
+	// Timeout limits all calls for one result together.
+	Timeout time.Duration
+
+	// flight runs one collection at a time, and so guards what follows.
+	flight  singleflight.Group
+	mesh    awa.Mesh
+	expires time.Time
+}
+
+// All returns the rows of all agents. Callers share the result, and must not modify it.
+func (c *MeshCollector) All() awa.Mesh {
+	mesh, _, _ := c.flight.Do("", func() (any, error) {
+		if !time.Now().Before(c.expires) {
+			nodes := c.Nodes()
+			c.mesh = c.collect(context.Background(), agentsOf(nodes), newDetours(nodes, c.Last()).via)
+			c.expires = time.Now().Add(meshLasts)
+		}
+		return c.mesh, nil
+	})
+	return mesh.(awa.Mesh)
+}
+
+// Rows returns the rows of the agents with these ids. It asks each one directly, so that no request goes in a circle.
+func (c *MeshCollector) Rows(ctx context.Context, ids []uint64) awa.Mesh {
+	nodes := c.Nodes()
+	var owners []*awa.Node
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		i, isListed := slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
+		if isListed && acceptsCalls(&nodes[i]) {
+			owners = append(owners, &nodes[i])
+		}
+	}
+	return c.collect(ctx, owners, func(owner *awa.Node) *awa.Node { return owner })
+}
+
+// collect returns a row for each owner. via returns the agent to ask for an owner's row, or nil for none.
+func (c *MeshCollector) collect(ctx context.Context, owners []*awa.Node, via func(owner *awa.Node) *awa.Node) awa.Mesh {
+	mesh := make(awa.Mesh, len(owners))
+	wanted := map[*awa.Node][]*awa.MeshRow{} // by the agent to ask
+	for i, owner := range owners {
+		if owner.UID == c.UID {
+			mesh[i] = awa.NewMeshRow(*owner, c.Own(), c.Nodes())
+			continue
+		}
+		mesh[i] = awa.MeshRow{ID: owner.ID, Agent: owner.Name, Missing: awa.RowNoAnswer}
+		if agent := via(owner); agent != nil {
+			wanted[agent] = append(wanted[agent], &mesh[i])
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	var calls errgroup.Group
+	calls.SetLimit(maxMeshCalls)
+	for agent, rows := range wanted {
+		calls.Go(func() error {
+			c.fill(ctx, agent, rows)
+			return nil
+		})
+	}
+	calls.Wait()
+	return mesh
+}
+
+// fill asks an agent for some rows. Those that it doesn't give stay missing.
+func (c *MeshCollector) fill(ctx context.Context, agent *awa.Node, rows []*awa.MeshRow) {
+	byID := make(map[uint64]*awa.MeshRow, len(rows))
+	var ids []uint64
+	for _, row := range rows {
+		byID[row.ID] = row
+		ids = append(ids, row.ID)
+	}
+	answer, err := c.Ask(ctx, agent.Addr(), ids)
+	if own := byID[agent.ID]; own != nil && errors.Is(err, errors.ErrUnsupported) {
+		own.Missing = awa.RowUnsupported
+	}
+	for _, given := range answer {
+		if row := byID[given.ID]; row != nil {
+			row.Missing = given.Missing
+			row.Packed = given.Packed
+		}
+	}
+}
+
+func acceptsCalls(n *awa.Node) bool { return n.Kind() == awa.KindAgent && !n.IsOutboundOnly() }
+
+// agentsOf returns the agents that accept calls.
+func agentsOf(nodes []awa.Node) (agents []*awa.Node) {
+	for i := range nodes {
+		if acceptsCalls(&nodes[i]) {
+			agents = append(agents, &nodes[i])
+		}
+	}
+	return agents
+}
+
+// detours knows from a sweep which agents this agent can't reach, and who can.
+type detours struct {
+	agents   map[string]*awa.Node       // by name
+	statuses map[uint64]*awa.NodeStatus // by id
+}
+
+func newDetours(nodes []awa.Node, statuses []awa.NodeStatus) detours {
+	d := detours{agents: map[string]*awa.Node{}, statuses: make(map[uint64]*awa.NodeStatus, len(statuses))}
+	for _, agent := range agentsOf(nodes) {
+		d.agents[agent.Name] = agent
+	}
+	for i := range statuses {
+		d.statuses[statuses[i].Node.ID] = &statuses[i]
+	}
+	return d
+}
+
+// via returns the agent to ask for an owner's row: the owner, or an agent that reaches it. It returns nil for an offline
+// owner, so that nobody waits for it.
+func (d detours) via(owner *awa.Node) *awa.Node {
+	st := d.statuses[owner.ID]
+	switch {
+	case st == nil:
+		return owner
+	case st.Verdict == awa.Offline:
+		return nil
+	}
+	for _, name := range slices.Concat(st.ReportedBy, st.SeenBy) {
+		if agent := d.agents[name]; agent != nil && d.isReached(agent) {
+			return agent
+		}
+	}
+	return owner
+}
+
+// isReached reports whether an agent is online without the word of another agent.
+func (d detours) isReached(agent *awa.Node) bool {
+	st := d.statuses[agent.ID]
+	return st != nil && st.Verdict == awa.Online && len(st.ReportedBy) == 0
+}
