@@ -26,6 +26,13 @@ type answer struct {
 	agent  int
 	status awa.ClusterStatus
 	err    error
+	mesh   meshAnswer // only with --mesh
+}
+
+// meshAnswer is the result of asking an agent for the paths.
+type meshAnswer struct {
+	rows awa.Mesh
+	err  error
 }
 
 // failureResult returns the result when all agents have failed. errs has one error per agent.
@@ -211,8 +218,22 @@ func fetch(ctx context.Context, agents fetcher, cfg config, i int) answer {
 	if needsAll || len(names) > maxAsked {
 		names = nil
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wantsMesh := cfg.role == "" && cfg.options.Mesh
+	meshes := make(chan func() meshAnswer, 1)
+	if wantsMesh { // beside the status, so that both wait for a silent agent at the same time
+		background(meshes, func() meshAnswer {
+			rows, err := agents.Mesh(ctx, cfg.agents[i])
+			return meshAnswer{rows, err}
+		})
+	}
 	status, err := agents.ClusterStatus(ctx, cfg.agents[i], false, names...)
-	return answer{i, status, err}
+	a := answer{agent: i, status: status, err: err}
+	if wantsMesh && err == nil {
+		a.mesh = (<-meshes)()
+	}
+	return a
 }
 
 // failures returns the agents that failed, and why. Timeouts are reported with the value of -t.

@@ -93,6 +93,9 @@ func failWith(err error) agent {
 	return func(context.Context) (awa.ClusterStatus, error) { return awa.ClusterStatus{}, err }
 }
 
+// Mesh returns no paths.
+func (f *fake) Mesh(context.Context, string) (awa.Mesh, error) { return nil, nil }
+
 // Events returns no events.
 func (f *fake) Events(context.Context, string, awa.EventQuery) (awa.EventSet, error) {
 	return awa.EventSet{}, nil

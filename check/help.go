@@ -99,7 +99,7 @@ func explain(program *kong.Application) {
 			"Waits for a --node even if it is under maintenance."},
 		"ready": {"", "With --wait: wait only until this server, or each selected node, is back and the voters can " +
 			"spare the next server."},
-		"mesh":    {"", "Also show which agents can't reach which nodes."},
+		"mesh":    {"", "Also show the round trip and loss of every path between agents."},
 		"verbose": {"", "Show a row for each node. Twice: shorten nothing, and show all health codes."},
 		"version": {"", "Show the version."},
 		"help":    {"", "Show this help."},

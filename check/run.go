@@ -18,10 +18,11 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// fetcher asks an agent for its view of the cluster, for its events and for the history of a node.
+// fetcher asks an agent for its view of the cluster, for its paths and events, and for the history of a node.
 type fetcher interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 	HostStatus(ctx context.Context, addr, name string) (awa.ClusterStatus, error)
+	Mesh(ctx context.Context, addr string) (awa.Mesh, error)
 	Events(ctx context.Context, addr string, q awa.EventQuery) (awa.EventSet, error)
 	NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error)
 	Close()
@@ -144,6 +145,8 @@ func (c config) judge(a *answer, errs []error, start time.Time) outcome {
 		o.result = c.evaluate(a.status, time.Now())
 		o.result.Failures = failures(c, errs)
 		o.result.ShowMesh = c.options.Mesh
+		o.result.Mesh = a.mesh.rows
+		o.result.MeshErr = a.mesh.err
 		o.agent = c.agents[a.agent]
 	}
 	o.result.Took = time.Since(start)

@@ -27,7 +27,7 @@ type Format struct {
 type Options struct {
 	Verbose      int  // 1 adds the table to a plugin's line; 2 adds the loss, and health codes that need no action
 	NodePerfdata bool // the round trip of each node
-	Mesh         bool // who does not see whom
+	Mesh         bool // the paths between the agents
 
 	// Table layout. Order and Problems also apply to the names format.
 	Color    bool
@@ -114,7 +114,7 @@ func writeAround(w io.Writer, r Result, o Options) error {
 		Notes(&bottom, r, o)
 	}
 	if o.Mesh {
-		Mesh(&bottom, r, o)
+		writeMesh(&bottom, r, o)
 	}
 	if o.followsPluginLine && o.NodePerfdata {
 		NodePerfdata(&bottom, r)

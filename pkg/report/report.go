@@ -168,8 +168,11 @@ type Result struct {
 	Failures []Failure
 	// Took is how long the whole check took; 0 leaves it out.
 	Took time.Duration
-	// ShowMesh adds the mesh to the JSON output.
+	// ShowMesh adds the mesh to the JSON and Influx outputs.
 	ShowMesh bool
+	// Mesh has the paths between the agents, for Matrix. MeshErr is why the queried agent gave none.
+	Mesh    awa.Mesh
+	MeshErr error
 	// Cached is set if the status is from an earlier sweep. The time since then is added to the ages of results.
 	Cached bool
 	// Glance adds the local checks and the history to the table of a single node. If it is nil, there are neither.
