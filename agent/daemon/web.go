@@ -86,7 +86,7 @@ func (d *Daemon) WebAddr() string {
 // pages returns the pages that the web port serves.
 func (d *Daemon) pages() map[string]server.Page {
 	return web.New(web.Config{
-		Name: d.listedName, Ready: d.requireSweep, Live: d.agent.Status, Last: d.status.Last,
+		Name: d.listedName, Ready: d.requireSweep, Live: d.agent.Status, Last: d.status.Last, Mesh: d.mesh.All,
 		Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
 		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), d.watch.Last().Shortage) },
 		List:  d.store, Events: d.events, Clock: d.cfg.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,

@@ -54,8 +54,12 @@ func (p *pages) nodePage(s *snapshot, q page.Query) ([]byte, error) {
 	title, _ := result.NodeTitle()
 	frame := s.frame(q, result.State, title)
 	frame.Elsewhere = s.problemsBesides(n.Name)
-	return page.RenderNode(page.NodeData{Frame: frame, Result: result, History: history.Nodes[n.ID],
-		ReadOnly: s.result.IsReadOnly()})
+	data := page.NodeData{Frame: frame, Result: result, History: history.Nodes[n.ID], ReadOnly: s.result.IsReadOnly()}
+	isLongList := awa.CountAgents(status.Nodes) > awa.WatchAllMost // not worth a call to every agent
+	if n.Kind() == awa.KindAgent && !isLongList {
+		data.Paths = p.matrixOf(result).Paths
+	}
+	return page.RenderNode(data)
 }
 
 // indexOf returns the index of a node in the status, or -1. It ignores case.

@@ -29,6 +29,7 @@ type nodeScene struct {
 	status awa.ClusterStatus
 	events []awa.Event
 	live   func(awa.StatusQuery) (awa.ClusterStatus, error)
+	mesh   awa.Mesh
 	added  []awa.Node // listed, but not in the status
 }
 
@@ -156,6 +157,7 @@ func (s *nodeScene) serve(t testing.TB) func(query string) server.Content {
 	testaid.NoError(t, db.AppendEvents(s.events, events.MaxEvents, time.Time{}))
 	clock := func() time.Time { return s.now }
 	index := New(Config{
+		Mesh: func() awa.Mesh { return s.mesh },
 		Name: func() string { return s.status.Agent }, Ready: func() error { return nil }, Clock: clock, List: s, Live: s.live,
 		Last: func() awa.ClusterStatus { return s.status }, Events: events.New(db, clock, slog.New(slog.DiscardHandler)),
 	})["/"]

@@ -20,8 +20,8 @@ func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 
 // pageTTL keeps the data of the pages for a second, and lets a tenth of a processor at most be spent on renewing them.
 func pageTTL(took time.Duration) time.Duration { return max(time.Second, 10*took) }
 
-// index is the overview, or the page of one node. Both show the last background sweep. Their headers forbid framing and
-// sending a referrer.
+// index is the overview, the page of one node, or the page of paths. All show the last background sweep. Their headers
+// forbid framing and sending a referrer.
 func (p *pages) index(params []server.Param) (server.Content, error) {
 	var q page.Query
 	for _, param := range params {
@@ -49,6 +49,9 @@ func (p *pages) render(q page.Query) ([]byte, error) {
 	s, _ := p.snapshot.resetOnEdit(a.Edits()).get(pageTTL, func() (*snapshot, error) { return newSnapshot(a), nil })
 	if q.Node != "" {
 		return p.nodePage(s, q)
+	}
+	if q.Paths {
+		return p.pathsPage(s, q)
 	}
 	return p.overviewPage(s, q)
 }

@@ -16,7 +16,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Edits and HasEdits must be set.
+// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Mesh, Edits and HasEdits
+// must be set.
 type Config struct {
 	Name func() string
 	// Ready returns an error until the agent has swept the nodes.
@@ -24,6 +25,8 @@ type Config struct {
 	// Live makes a sweep. Last returns the last background sweep.
 	Live func(awa.StatusQuery) (awa.ClusterStatus, error)
 	Last func() awa.ClusterStatus
+	// Mesh asks all agents for their paths.
+	Mesh func() awa.Mesh
 	// Edits counts the edits that the agent has acknowledged. A page from before an edit is not served after it.
 	Edits func() uint64
 	// HasEdits returns an error while List lacks one of those edits.
@@ -75,18 +78,23 @@ type pages struct {
 	overviews       map[page.Range]*cached[*overview]
 	scrape, targets cached[server.Content]
 	sweep, pinged   cached[awa.ClusterStatus]
+	mesh            cached[awa.Mesh]
 	health          cached[server.Content]
 	lateSelfCheck   chan error // gets the result of a self-check that has timed out; otherwise nil
 }
 
-// New returns the pages of an agent by their paths. Only /check causes a sweep, and a node's page at most a ping. Each
-// page serves one request at a time, so that all its callers together use one processor.
+// New returns the pages of an agent by their paths. Only /check causes a sweep, and a node's page at most a ping. That
+// page and the page of paths also collect the mesh. Each page serves one request at a time, so that all its callers
+// together use one processor.
 func New(a Config) map[string]server.Page {
 	if a.Edits == nil {
 		a.Edits = func() uint64 { return 0 }
 	}
 	if a.HasEdits == nil {
 		a.HasEdits = func() error { return nil }
+	}
+	if a.Mesh == nil {
+		a.Mesh = func() awa.Mesh { return nil }
 	}
 	p := &pages{agent: a, overviews: map[page.Range]*cached[*overview]{}}
 	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,

@@ -20,6 +20,8 @@ type NodeData struct {
 	// Result judges the node alone, from a status that has all nodes.
 	Result  report.Result
 	History events.NodeHistory // for NodeRange, with its days
+	// Paths are those from and to the node, as the matrix has them.
+	Paths []report.MatrixPath
 	// ReadOnly is set while the node list can't be changed.
 	ReadOnly bool
 }

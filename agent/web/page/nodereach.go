@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,6 +15,8 @@ const (
 	reachNames = 64
 	// maxLossyRows is how many lossy paths get a row of their own.
 	maxLossyRows = 8
+	// maxMeasuredRows is how many paths of the matrix get a row of their own.
+	maxMeasuredRows = 50
 )
 
 // reachTable says which agents reach a node. Agents with the same answer and no figures share a row.
@@ -29,6 +32,7 @@ type reachRow struct {
 	Answer        string // "Yes"
 	RTT, Loss     string // "" if not measured
 	Reaches       bool
+	IsUnlisted    bool // its agents have figures, for which there is no room
 }
 
 // reachAnswers has the row for each answer, in the order of the table.
@@ -48,8 +52,26 @@ func (d NodeData) reachTable(node report.Row) reachTable {
 		return reachTable{Note: "No agent tries: it is outbound-only, and reports to them instead."}
 	}
 	paths := d.Result.Reaches(node.NodeStatus)
-	t := reachTable{Summary: reachSummary(paths), Note: "No other agent is on the node list yet."}
+	measured := d.measuredRows(node.Name)
+	t := reachTable{Rows: limitRows(measured), Note: "No other agent is on the node list yet."}
+	rowOf := func(agent string) int {
+		return slices.IndexFunc(measured, func(r reachRow) bool { return r.Agents == agent })
+	}
+	for i, path := range paths {
+		if at := rowOf(path.Agent); at >= 0 {
+			paths[i].Reach = report.ReachNo
+			if measured[at].Reaches {
+				paths[i].Reach = report.ReachYes
+			}
+		}
+	}
+	t.Summary = reachSummary(paths)
+	paths = slices.DeleteFunc(paths, func(path report.AgentReach) bool { return rowOf(path.Agent) >= 0 })
+	hasLossyLink := node.NodeStatus.Loss != nil && node.NodeStatus.Loss.Link != nil
 	for _, answer := range reachAnswers {
+		if hasLossyLink && answer.reach == report.ReachYes { // without a figure, the path is not known to be good
+			answer.row.Class = Noted
+		}
 		var names []string
 		ownRows := 0
 		for _, path := range paths {
@@ -72,6 +94,58 @@ func (d NodeData) reachTable(node report.Row) reachTable {
 		t.Rows = slices.Insert(t.Rows, 0, row)
 	}
 	return t
+}
+
+// measuredRows returns a row for each path to a node that has figures or doesn't work, the worst first.
+func (d NodeData) measuredRows(node string) (rows []reachRow) {
+	back := map[string]report.MatrixPath{} // the lossy paths from the node, by their end
+	for _, p := range d.Paths {
+		if p.From == node && p.State == report.PathLossy {
+			back[p.To] = p
+		}
+	}
+	for _, p := range d.Paths {
+		isMeasured := p.RTT > 0 || p.State == report.PathBroken || p.State == report.PathClosed
+		if p.To != node || !isMeasured {
+			continue
+		}
+		row := reachRow{Class: pathStates[p.State], Agents: p.From, Answer: pathAnswers[p.State], Reaches: p.Reachable}
+		if p.From == d.Agent {
+			row.Aside = "this agent"
+		}
+		if p.Reachable {
+			row.RTT, row.Loss = p.Texts()
+			row.RTT += " ms"
+		}
+		if reverse, isLossy := back[p.From]; isLossy && p.State == report.PathUp {
+			_, loss := reverse.Texts()
+			row.Class = Degraded
+			row.Answer = pathAnswers[report.PathLossy]
+			row.Loss = cmp.Or(row.Loss, "–") + ", back " + loss
+		}
+		rows = append(rows, row)
+	}
+	slices.SortStableFunc(rows, func(a, b reachRow) int { return cmp.Compare(a.Class.rank(), b.Class.rank()) })
+	return rows
+}
+
+var pathAnswers = map[report.PathState]string{
+	report.PathBroken: "No, the path is broken", report.PathLossy: "Poorly", report.PathUp: "Yes", report.PathClosed: "Closed",
+}
+
+// limitRows returns the first rows, and one more for each answer among the others.
+func limitRows(rows []reachRow) []reachRow {
+	limited := slices.Clone(rows[:min(maxMeasuredRows, len(rows))])
+	for rest := rows[len(limited):]; len(rest) > 0; {
+		group := reachRow{Class: rest[0].Class, Answer: rest[0].Answer, Reaches: rest[0].Reaches, IsUnlisted: true}
+		var names []string
+		for len(rest) > 0 && rest[0].Class == group.Class {
+			names = append(names, rest[0].Agents)
+			rest = rest[1:]
+		}
+		limited = append(limited, group.forGroup(names))
+	}
+	return limited
 }
 
 func (r reachRow) forPath(path report.AgentReach) reachRow {

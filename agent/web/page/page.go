@@ -88,7 +88,7 @@ func StateOf(severity report.State, isOnline bool) State {
 // style returns all style sheets without comments and indentation, page.css first.
 var style = sync.OnceValue(func() string {
 	var all []byte
-	for _, name := range []string{"page.css", "overview.css", "node.css"} {
+	for _, name := range []string{"page.css", "overview.css", "node.css", "paths.css"} {
 		sheet, _ := files.ReadFile(name) // they are embedded
 		all = append(all, sheet...)
 	}

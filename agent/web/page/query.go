@@ -17,6 +17,7 @@ type Query struct {
 	Filter    string // a part of a name, or a whole label
 	AllEvents bool
 	AllNodes  bool // list all nodes of a large cluster in place of the map
+	Paths     bool // show the paths between agents in place of the overview
 	Paused    bool // don't reload the page
 }
 
@@ -28,10 +29,12 @@ const (
 	paramEvents  = "events"
 	paramOthers  = "others"
 	paramRefresh = "refresh"
+	paramView    = "view"
 
 	allEvents  = "all"
 	showOthers = "show"
 	noRefresh  = "off"
+	pathsOnly  = "paths"
 )
 
 // maxParam limits a name or a filter, in bytes. It is longer than any name or label, so a text that is cut matches none.
@@ -51,6 +54,8 @@ func (q *Query) Set(name, value string) {
 		q.AllEvents = value == allEvents
 	case paramOthers:
 		q.AllNodes = value == showOthers
+	case paramView:
+		q.Paths = value == pathsOnly
 	case paramRefresh:
 		q.Paused = value == noRefresh
 	}
@@ -69,6 +74,7 @@ func (q Query) values() url.Values {
 	set(q.Filter != "", paramFilter, q.Filter)
 	set(q.AllEvents, paramEvents, allEvents)
 	set(q.AllNodes, paramOthers, showOthers)
+	set(q.Paths, paramView, pathsOnly)
 	set(q.Paused, paramRefresh, noRefresh)
 	return all
 }
@@ -82,10 +88,18 @@ func (q Query) Hidden() url.Values { return q.WithFilter("").values() }
 // WithNode returns the query for a node's page, or for the overview if name is "".
 func (q Query) WithNode(name string) Query {
 	q.Node = name
+	q.Paths = false
 	return q
 }
 
-// WithFilter returns the query for the overview with a filter, or without one if filter is "".
+// WithPaths returns the query for the page of paths.
+func (q Query) WithPaths() Query {
+	q.Node = ""
+	q.Paths = true
+	return q
+}
+
+// WithFilter returns the query for the overview or the page of paths with a filter, or without one if filter is "".
 func (q Query) WithFilter(filter string) Query {
 	q.Node = ""
 	q.Filter = filter

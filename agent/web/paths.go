@@ -1,0 +1,30 @@
+package web
+
+import (
+	"are-we-alive/agent/web/page"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+)
+
+// pathsPage returns the page of the paths between the agents that match the filter.
+func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
+	data := page.PathsData{Frame: s.frame(q, s.result.State, s.result.Title())}
+	data.Aside = otherProblems(s.result.Explanations())
+	result := s.result
+	if q.Filter != "" {
+		names := page.Matching(s.status.Nodes, q.Filter)
+		if len(names) == 0 {
+			return page.RenderPaths(data)
+		}
+		rules, _, _ := report.Settings{}.Parse() // the defaults are valid
+		result = report.Evaluate(s.status, report.Selection{Names: names}, rules, s.now)
+	}
+	data.Matrix = p.matrixOf(result)
+	return page.RenderPaths(data)
+}
+
+// matrixOf returns the paths of a result's nodes.
+func (p *pages) matrixOf(result report.Result) report.Matrix {
+	result.Mesh, _ = p.mesh.get(pageTTL, func() (awa.Mesh, error) { return p.agent.Mesh(), nil })
+	return result.Matrix()
+}
