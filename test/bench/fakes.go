@@ -107,8 +107,15 @@ func playFakes(stdin io.Reader, stdout io.Writer) error {
 	}
 	var accepted atomic.Int64
 	started := time.Now()
+	rows := sync.OnceValue(fakeRows)
 	server := &fasthttp.Server{
-		Handler:               func(ctx *fasthttp.RequestCtx) { answerAsNode(ctx, started) },
+		Handler: func(ctx *fasthttp.RequestCtx) {
+			if string(ctx.Path()) == "/v1/mesh/rows" {
+				answerWithRow(ctx, rows())
+				return
+			}
+			answerAsNode(ctx, started)
+		},
 		NoDefaultServerHeader: true,
 		Logger:                silentLogger{},
 		ConnState: func(_ net.Conn, state fasthttp.ConnState) {
