@@ -49,7 +49,7 @@ var formats = [...]Format{
 	{Name: "nagios", write: writeNagios},
 	{Name: "table", write: writeAround},
 	{Name: "influx", write: func(w io.Writer, r Result, _ Options) error { return Influx(w, r) }, alwaysOK: true,
-		noMesh: true, noRows: true},
+		noRows: true},
 	{Name: "json", write: func(w io.Writer, r Result, _ Options) error { return JSON(w, r) }, strict: true, noRows: true},
 	{Name: "names", write: Names, strict: true, noMesh: true, namesOnly: true},
 }

@@ -27,6 +27,9 @@ func Influx(w io.Writer, r Result) error {
 		unansweredPoints.write(e, nil, nil)
 	} else {
 		e.writeStatus(r.Status)
+		if r.ShowMesh {
+			e.writeMatrix(r.Matrix())
+		}
 	}
 	if err := e.Err(); err != nil {
 		return fmt.Errorf("write line protocol: %w", err)

@@ -199,7 +199,7 @@ func JSON(w io.Writer, r Result) error {
 			o.Background = &objectBackground{nodes, oldest.Seconds()}
 		}
 		if r.ShowMesh {
-			o.Mesh = new(r.mesh())
+			o.Mesh = r.meshWithPaths()
 		}
 		for _, c := range r.health {
 			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.peer(), c.state.ExitCode(), c.Text})

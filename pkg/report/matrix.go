@@ -182,7 +182,7 @@ func (r Result) knownPaths(ends map[string]*pathEnd) iter.Seq[awa.Path] {
 	}
 }
 
-// judgePath gives a path its state. The verdict on its end is newer than the path's figures, so it takes precedence.
+// judgePath returns a path with its state. The verdict on its end is newer than the path's figures, so it takes precedence.
 func judgePath(p awa.Path, from, to *pathEnd) MatrixPath {
 	p.Broken = p.Broken && !from.isMaintained && !to.isMaintained
 	switch {

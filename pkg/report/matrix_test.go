@@ -74,7 +74,8 @@ func TestMatrix_terminal(t *testing.T) {
 			"n3       41 (6%)  -\n" +
 			"Left out because offline: n2\n"},
 		"an old agent has no figures": {withOldAgent, "…n3       down  up   -\nNo figures from n3: the agent is too old\n"},
-		"an old agent is asked":       {fromOldAgent, "…n2       up  -\nNo figures, because n1 is too old: ask a newer agent with -H\n"},
+		"an old agent is asked": {fromOldAgent,
+			"…n2       up  -\nNo figures, because n1 is too old: ask a newer agent with -H\n"},
 		"two nodes": {judgeMesh(t, agents(cluster(60)), "node=n1 node=n3", badPaths),
 			title + "From/to  n1       n3\nn1       -        0.2\nn3       41 (6%)  -\n"},
 		"one node has its paths in both directions": {judgeMesh(t, agents(cluster(3)), "node=n1", badPaths),
@@ -87,9 +88,9 @@ func TestMatrix_terminal(t *testing.T) {
 		"long names are numbered": {judgeMesh(t, agents(site("web%d.example.com", 8)), "", nil),
 			title + "From/to             1    2    3…\n1 web1.example.com  -    0.2…"},
 		"too wide": {judgeMesh(t, agents(cluster(30)), "", badPaths),
-			"The broken, lossy and slowest of 870 paths\n…n1    n2  broken\n…\nThe matrix does not fit: select fewer…"},
+			"The broken, lossy and slowest of 870 paths\n…n1    n2   broken\n…\nThe matrix does not fit: select fewer…"},
 		"above 50 agents": {judgeMesh(t, agents(cluster(51)), "", badPaths),
-			"The broken, lossy and slowest of 2550 paths\n…n3    n1  41 ms…\nFor all paths, select at most 50 agents…"},
+			"The broken, lossy and slowest of 2550 paths\n…n3    n1   41 ms…\nFor all paths, select at most 50 agents…"},
 	} {
 		t.Run(name, func(t *testing.T) { assertMatch(t, pathsText(t, c.r, 80), c.want) })
 	}
@@ -101,5 +102,31 @@ func TestMatrix_isWholeUpTo50Agents(t *testing.T) {
 		if len(m.Paths) != want || m.LeftOut != size*(size-1)-want {
 			t.Errorf("%d agents have %d paths, and %d are left out; want %d paths", size, len(m.Paths), m.LeftOut, want)
 		}
+	}
+}
+
+func TestMatrix_forPrograms(t *testing.T) {
+	three := judgeMesh(t, agents(cluster(3)), "", badPaths)
+	withDead := judgeMesh(t, agents(cluster(3)).with(silent, 2), "", badPaths)
+	withOldAgent := judgeMesh(t, agents(cluster(3)), "", nil)
+	withOldAgent.Mesh[2] = awa.MeshRow{ID: 3, Agent: "n3", Missing: awa.RowUnsupported}
+	many := judgeMesh(t, agents(cluster(51)), "", badPaths)
+	for _, c := range []struct {
+		r            report.Result
+		format, want string
+	}{
+		{three, "influx", `,from=n1,to=n2 agent="n1",reachable=0i,broken=1i,closed=0i `},
+		{three, "influx", `,from=n2,to=n1 agent="n1",reachable=0i,broken=0i,closed=1i `},
+		{three, "influx", `,from=n3,to=n1 agent="n1",reachable=1i,broken=0i,closed=0i,rtt=0.0412,loss_percent=6 `},
+		{withDead, "influx", `,from=n1,to=n2 agent="n1",reachable=0i,broken=0i,closed=0i `},
+		{withOldAgent, "influx", `,from=n3,to=n1 agent="n1",reachable=1i,broken=0i,closed=0i `},
+		{withOldAgent, "influx", `paths=6i,paths_left_out=0i,missing=1i `},
+		{many, "influx", `paths=14i,paths_left_out=2536i,missing=0i `},
+		{three, "json", `"rows":[],"paths":[{"from":"n1","to":"n2","reachable":false,"broken":true},`},
+		{three, "json", `{"from":"n3","to":"n1","reachable":true,"rtt_s":0.0412,"loss_percent":6}`},
+		{withOldAgent, "json", `"reachable":true}],"missing":["n3"]}`},
+		{many, "json", `"paths_left_out":2536}`},
+	} {
+		assertMatch(t, render(t, c.format, c.r, report.Options{Mesh: true}), "…"+c.want+"…")
 	}
 }

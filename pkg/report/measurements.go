@@ -13,7 +13,10 @@ import (
 // follow from it, and `make manual` copies the help texts to docs/reference/outputs.md and the man page.
 
 // measurements lists the measurements in the order of the reference.
-var measurements = []schema{clusterPoints.schema(), healthPoints.schema(), nodePoints.schema(), checkPoints.schema()}
+var measurements = []schema{
+	clusterPoints.schema(), healthPoints.schema(), nodePoints.schema(), checkPoints.schema(),
+	pathPoints.schema(), meshPoints.schema(),
+}
 
 // commonColumns start every point, unless no agent answered.
 var commonColumns = []column[*awa.ClusterStatus]{

@@ -16,6 +16,11 @@ type mesh struct {
 	Agents int       `json:"agents"`      // agents that reported what they see
 	Nobody []string  `json:"nobody_sees"` // names of the nodes that none of them sees
 	Rows   []meshRow `json:"rows"`
+
+	// These are as in Matrix, and only meshWithPaths sets them.
+	Paths   []objectMatrixPath `json:"paths,omitempty"`
+	LeftOut int                `json:"paths_left_out,omitempty"`
+	Missing []string           `json:"missing,omitempty"`
 }
 
 // meshRow is a group of agents that miss the same nodes.
