@@ -19,7 +19,7 @@ _check_awa() {
         '(-k --key-file)'{-k+,--key-file=}'[Check key or cluster key]:FILE:_files' \
         '--problems[List only nodes with a problem, in the table and with -o names]' \
         '--sort=[problems, name, rtt or since]:ORDER:(problems name rtt since)' \
-        '--mesh[Also show which agents can'\''t reach which nodes]' \
+        '--mesh[Also show the round trip and loss of every path between agents]' \
         '--color=[Colors in the table]:WHEN:(auto always never)' \
         '--perfdata=[cluster, or nodes to add each node'\''s round trip on later lines]:WHICH:(cluster nodes)' \
         '(-w --warning)'{-w+,--warning=}'[WARNING when the number of offline or mismatched nodes is outside this range, such as 1 or 10%]:RANGE: ' \

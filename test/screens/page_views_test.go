@@ -45,7 +45,7 @@ func TestPage_history(t *testing.T) {
 	}
 
 	web1 := startShowcase(t)
-	for _, query := range []string{"range=24h", "node=db2"} {
+	for _, query := range []string{"range=24h", "node=db2", "view=paths"} {
 		check(web1, query)
 		accessible()
 	}

@@ -36,6 +36,7 @@ func TestScreenshots(t *testing.T) {
 		b.window("page.png")
 		b.gallery("overview", web1.Web())
 		b.gallery("overview-30d", web1.Web()+"/?range=30d")
+		b.gallery("paths", web1.Web()+"/?view=paths")
 		b.gallery("node", web1.Web()+"/?node=db2")
 		b.gallery("node-offline", web1.Web()+"/?node=web3")
 	})
