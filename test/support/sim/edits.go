@@ -117,6 +117,7 @@ func (w *World) AcceptPath(a, b string) {
 	for _, ends := range [][2]*server{{w.named(a), w.named(b)}, {w.named(b), w.named(a)}} {
 		from, to := w.now().of(ends[0]).node, w.now().of(ends[1]).node
 		w.setClosedPaths(ends[0], append(from.ClosedPaths(), to.ID))
+		w.setPath(ends[0].name, ends[1].name, func(p *path) { p.acceptedAt = time.Now() })
 	}
 }
 
@@ -134,7 +135,7 @@ func (w *World) reopenPaths() {
 	for _, s := range w.servers {
 		m := w.now()
 		own := m.of(s)
-		if own.process == nil || len(own.node.ClosedPaths()) == 0 || m.leader == nil {
+		if own.process == nil || !own.works() || len(own.node.ClosedPaths()) == 0 || m.leaderOf(s).UID == "" {
 			continue
 		}
 		nodeOf := func(id uint64) (awa.Node, bool) {

@@ -39,6 +39,8 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 		return unless(!isRaised || was(hasCrashed), "it didn't crash then")
 	case e.Code == awa.PacketLoss:
 		return j.falseOfLoss(a, e)
+	case e.Code == awa.PathBroken:
+		return j.falseOfPathEvent(a, e)
 	case e.Code == awa.DiskFull:
 		return unless(was(func(m *moment) bool { return m.of(s).diskFull == isRaised }), "its disk differs")
 	case e.Code == notChecked:
@@ -84,7 +86,8 @@ func (j *Judge) fitsNotChecked(m *moment, from, node *server, isRaised bool) boo
 
 // anySource reports whether something holds for an agent whose result about a node another agent may pass on.
 func (j *Judge) anySource(from, node *server, holds func(source *server) bool) bool {
-	if node.isPinged() && !j.hasLongList() && !from.isOutboundOnly {
+	mayBeClosed := j.mayBeAccepted(route{from, node}, time.Now().Add(-viewAge))
+	if node.isPinged() && !j.hasLongList() && !from.isOutboundOnly && !mayBeClosed {
 		return holds(from)
 	}
 	return slices.ContainsFunc(j.servers, func(s *server) bool { return s.hasAgent() && holds(s) })

@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // A lapse is a message that comes late or needlessly, or a false alarm while faults overlap. The manual admits these, so
 // random stories count them. All else fails a story: a hidden death, a false OK, an alarm that never ends.
@@ -35,7 +38,7 @@ func (j *Judge) lapse(format string, args ...any) {
 		j.fail(format, args...)
 	case j.Counts[Lapses] == 0:
 		j.Counts[Lapses] = 1
-		j.t.Logf("a lapse: "+format, args...)
+		j.t.Logf("a lapse at %.1f s: %s", time.Since(j.began).Seconds(), fmt.Sprintf(format, args...))
 	}
 }
 

@@ -42,6 +42,8 @@ type received struct {
 	alarmBy  *server
 	hasEnded bool      // an earlier alarm
 	repeated time.Time // the last alarm or reminder
+	// peopleAwaitEnd is set if the last text for people about a node was an alarm.
+	peopleAwaitEnd bool
 }
 
 func (j *Judge) receivedOf(key topic) *received {
@@ -226,9 +228,10 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	}
 	for _, e := range a.Events {
 		isMentioned := strings.Contains(text, e.Node) || countsNodes.MatchString(text)
-		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !isMentioned {
+		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !isMentioned && !j.restatesPath(a, e) {
 			j.fail("the text neither names nor counts %s: %q", EventsText(e), text)
 		}
+		j.checkEndTold(s, a, e, isMentioned)
 	}
 }
 

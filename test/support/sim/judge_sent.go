@@ -67,7 +67,7 @@ func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, 
 		p.code = notChecked
 	case diagnosis.Crashed:
 		p.back = f.Since.Unix()
-	case diagnosis.LossyPath:
+	case diagnosis.LossyPath, diagnosis.BrokenPath:
 		p.peer = f.Paths[0].A.Name
 	}
 	// check_awa pings now, and a sweep can miss a blink.

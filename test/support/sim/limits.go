@@ -41,6 +41,10 @@ const (
 	// lossRemembered is how long after its end packet loss can still be blamed.
 	lossRemembered = 15 * time.Minute
 	crashWarnsFor  = time.Hour
+	// pathShownWithin is the time in which a broken path is a warning.
+	pathShownWithin = time.Minute
+	// closedPathLag is how late an agent learns the health of the far end of a path that is accepted as closed.
+	closedPathLag = time.Minute
 
 	// sentWithin is the time in which a problem of check_awa is sent.
 	sentWithin = time.Minute
@@ -82,6 +86,8 @@ func (w *World) lag(agent, node *server) time.Duration {
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
 	case w.hasLongList(), node.kind == awa.KindPing, w.wasLossy(agent, node):
+		return resultLasts
+	case w.mayBeAccepted(route{agent, node}, time.Now().Add(-viewAge)): // a second opinion stands in
 		return resultLasts
 	}
 	return time.Second // the precision of the history

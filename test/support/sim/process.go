@@ -217,6 +217,8 @@ func (p *process) swept(result watch.Result) {
 	p.w.observe(func(j *Judge) {
 		p.findings = findings
 		j.checkVerdicts(answer{ClusterStatus: st, by: p})
+		j.checkPathWarnings(answer{ClusterStatus: st, by: p}, findings)
+		j.checkClosedPaths(answer{ClusterStatus: st, by: p}, findings)
 	})
 	if p.recorder != nil {
 		p.recorder.RecordEdits()

@@ -69,8 +69,9 @@ type route struct{ from, to *server }
 
 // path is the state of a route.
 type path struct {
-	blocked bool // for the connections that are opened along it
-	loss    float64
+	blocked    bool // for the connections that are opened along it
+	loss       float64
+	acceptedAt time.Time // when it was last accepted as closed, or zero
 }
 
 func (m *moment) of(s *server) *state { return m.states[s.index] }

@@ -1,0 +1,248 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
+)
+
+// This part of the judge checks what is said about broken paths, and about paths that are accepted as closed.
+
+func (r route) reversed() route { return route{r.to, r.from} }
+
+// isWatched reports whether both ends of a route are permanent agents that accept connections.
+func (m *moment) isWatched(r route) bool {
+	isPermanent := func(s *server) bool { return s.isPinged() && m.of(s).listed && m.of(s).node.Ephemeral == "" }
+	return isPermanent(r.from) && isPermanent(r.to)
+}
+
+// mayWork reports whether a ping along a route can get an answer.
+func (m *moment) mayWork(r route) bool { return m.of(r.from).works() && m.mayAnswer(r.from, r.to) }
+
+// mayHaveWorked reports whether a ping along a route can ever have got an answer.
+func (j *Judge) mayHaveWorked(r route) bool {
+	return j.during(j.began, time.Now()).ever(func(m *moment) bool { return m.mayWork(r) })
+}
+
+// hasSurelyWorked reports whether a route has ever answered for longer than an agent can overlook.
+func (j *Judge) hasSurelyWorked(r route) bool {
+	works := func(m *moment) bool { return m.answers(r.from, r.to) && !m.mayLackAddress(r.from, r.to) }
+	return j.during(j.began, time.Now()).longest(works) > 2*sweepEvery
+}
+
+// isSurelyAccepted reports whether a route was accepted as closed before a time, and has not worked since.
+func (j *Judge) isSurelyAccepted(r route, before time.Time) bool {
+	at := j.now().paths[r].acceptedAt
+	mayWork := func(m *moment) bool { return m.mayWork(r) }
+	return !at.IsZero() && at.Before(before) && !j.during(at.Add(-viewAge), time.Now()).ever(mayWork)
+}
+
+// mayBeAccepted reports whether a route was accepted as closed, and had not worked again until a time. Only a list that
+// can be changed can note that it has.
+func (w *World) mayBeAccepted(r route, until time.Time) bool {
+	at := w.now().paths[r].acceptedAt
+	works := func(m *moment) bool {
+		return m.answers(r.from, r.to) && !m.mayLackAddress(r.from, r.to) && m.leaderOf(r.from).UID != ""
+	}
+	return !at.IsZero() && w.during(at, until).longest(works) <= resultLasts
+}
+
+// checkPathWarnings compares the broken paths among the findings of a background sweep with the truth.
+func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
+	shown := map[route]bool{}
+	for _, f := range findings {
+		if !f.IsBrokenPath() || f.Maintained || f.Severity != awa.SeverityWarning {
+			continue
+		}
+		r := route{j.named(f.Paths[0].A.Name), j.named(f.Paths[0].B.Name)}
+		shown[r] = true
+		shown[r.reversed()] = true
+		if wrong := j.falseOfPathWarning(r, a.SweptAt); wrong != "" {
+			j.falseAlarm("%s warns of the path %s, but %s", a.Agent, f.Paths[0], wrong)
+		}
+	}
+	if len(shown) > 0 {
+		j.Counts["sweeps that warn of a broken path"]++
+	}
+	for r, p := range j.now().paths {
+		if p.blocked && !shown[r] && j.owesPathWarning(a.by.server, r) {
+			j.fail("%s has not reached %s for a minute, and %s doesn't warn of it", r.from.name, r.to.name, a.Agent)
+		}
+	}
+}
+
+// falseOfPathWarning returns why neither direction of a path deserves a warning at a time, or "".
+func (j *Judge) falseOfPathWarning(path route, at time.Time) string {
+	now := time.Now()
+	isMaintained := func(m *moment) bool { return m.of(path.from).isMaintained(now) || m.of(path.to).isMaintained(now) }
+	if j.during(at.Add(-viewAge), now).always(isMaintained) {
+		return "an end is under maintenance"
+	}
+	wrong := "it is not broken between two running, permanent agents that others reach"
+	for _, r := range []route{path, path.reversed()} {
+		mayBeBroken := func(m *moment) bool { return j.mayBeBroken(m, r) }
+		switch {
+		case !j.during(at.Add(-resultLasts), now).ever(mayBeBroken):
+		case !j.mayHaveWorked(r):
+			wrong = "it has never worked"
+		case j.isSurelyAccepted(r, at.Add(-viewAge)):
+			wrong = "it is accepted as closed"
+		default:
+			return ""
+		}
+	}
+	return wrong
+}
+
+// mayBeBroken reports whether a route fails between two running agents, while other agents connect them.
+func (j *Judge) mayBeBroken(m *moment, r route) bool {
+	fails := m.of(r.from).works() && (!m.reaches(r.from, r.to) || m.isLossy(r.from, r.to))
+	return fails && m.isWatched(r) && j.hasDetour(m, r)
+}
+
+// hasDetour reports whether the end of a route answers another agent that is in touch with the start, directly or
+// through further agents. Without that, the end is dead or behind a cut.
+func (j *Judge) hasDetour(m *moment, r route) bool {
+	inTouch := []*server{r.from}
+	for i := 0; i < len(inTouch); i++ {
+		for _, other := range j.servers {
+			hop := route{inTouch[i], other}
+			isNext := other.hasAgent() && other != r.to && (m.mayWork(hop) || m.mayWork(hop.reversed()))
+			if !isNext || slices.Contains(inTouch, other) {
+				continue
+			}
+			if m.mayWork(route{other, r.to}) {
+				return true
+			}
+			inTouch = append(inTouch, other)
+		}
+	}
+	return false
+}
+
+// owesPathWarning reports whether a route that has worked has been broken for a minute, and an agent can know that.
+func (j *Judge) owesPathWarning(agent *server, r route) bool {
+	if j.hasLongList() || !j.now().isWatched(r) { // in a long list, most paths are not pinged
+		return false
+	}
+	from := time.Now().Add(-pathShownWithin)
+	isBroken := j.lately(pathShownWithin).always(func(m *moment) bool {
+		isMaintained := m.of(r.from).isMaintained(from) || m.of(r.to).isMaintained(from)
+		return m.paths[r].blocked && !isMaintained && !m.mayLackAddress(r.from, r.to)
+	})
+	return isBroken && j.knowsOfPath(agent, r) && j.hasSurelyWorked(r) && !j.mayBeAccepted(r, time.Now())
+}
+
+// knowsOfPath reports whether for a minute a third agent has reached both ends of a route, and an agent has heard both
+// that third agent and the start of the route. An outbound-only agent knows what all its possible contacts know.
+func (j *Judge) knowsOfPath(agent *server, r route) bool {
+	lately := j.lately(pathShownWithin)
+	if agent.isOutboundOnly {
+		allKnow := !j.anyAgent(func(contact *server) bool {
+			mayBeAsked := contact.isPinged() && lately.ever(func(m *moment) bool { return m.mayAnswer(agent, contact) })
+			isAsked := lately.always(func(m *moment) bool { return m.answers(agent, contact) })
+			return mayBeAsked && !(isAsked && j.knowsOfPath(contact, r))
+		})
+		return allKnow && j.anyAgent(func(contact *server) bool {
+			return j.knowsWay(agent, contact, 0) && lately.always(func(m *moment) bool { return m.answers(agent, contact) })
+		})
+	}
+	return j.anyAgent(func(third *server) bool {
+		return third != r.from && third != r.to && lately.always(func(m *moment) bool {
+			connectsEnds := m.canAsk(r.from, third) && m.answers(third, r.from) && m.answers(third, r.to)
+			return connectsEnds && m.canAsk(agent, third) && m.answers(agent, r.from)
+		})
+	})
+}
+
+// falseOfPathEvent returns how an event about a broken path differs from the truth, or "".
+func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event) string {
+	path := route{j.named(e.Peer), j.named(e.Node)}
+	if e.Kind == awa.EventRaised {
+		j.Counts["alarms about a broken path"]++
+		return j.falseOfPathWarning(path, a.Composed.Add(-viewAge))
+	}
+	from := a.Composed.Add(-viewAge - resultLasts)
+	for _, r := range []route{path, path.reversed()} {
+		switch {
+		case !j.mayHaveWorked(r), j.during(from, a.Composed).ever(func(m *moment) bool { return m.mayWork(r) }):
+		case j.now().isWatched(r) && !j.mayBeAccepted(r, from):
+			return "it is still broken"
+		case saysWorksAgain(a, path):
+			return "it doesn't work again"
+		}
+	}
+	return ""
+}
+
+// restatesPath reports whether an event only says that its sender can't reach the other end of a broken path. People
+// get the path's alarm in its place.
+func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
+	return e.Verdict == awa.Unreachable && j.falseOfPathWarning(route{a.from, j.named(e.Node)}, a.Composed.Add(-viewAge)) == ""
+}
+
+// checkEndTold checks that people hear the end of a node's alarm, even if an event for scripts has replaced the alarm.
+// isMentioned says whether the text for people has the event.
+func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned bool) {
+	t := j.receivedOf(topicOf(s, e))
+	switch {
+	case e.Code != "", j.restatesPath(a, e):
+	case isMentioned:
+		t.peopleAwaitEnd = e.Severity != awa.SeverityOK
+	case t.peopleAwaitEnd && e.Verdict == awa.Online && t.last.Verdict == awa.Unreachable && t.by == a.from:
+		j.fail("%s has ended the alarm about %s on %s without telling people", a.Agent, e.Node, s.Name)
+	}
+}
+
+// saysWorksAgain reports whether a message says that a path works again: by name, or as the only reason for which the
+// alarms about paths end.
+func saysWorksAgain(a Arrival, path route) bool {
+	text := a.Title + "\n" + a.Body
+	says := func(why diagnosis.Lapse) bool {
+		_, ofOne, _ := strings.Cut(say.BrokenPath("n1", "n9").Lapsed(why).End(""), "n9")
+		_, ofMany, _ := strings.Cut(say.BrokenPath("n1", "n5", "n9").Lapsed(why).End(""), "n9")
+		return strings.Contains(text, ofOne) || strings.Contains(text, ofMany)
+	}
+	namesIt := strings.Contains(text, say.BrokenPath(path.from.name, path.to.name).End(""))
+	return namesIt || (says(diagnosis.NoLapse) && !says(diagnosis.Accepted) && !says(diagnosis.Unwatched))
+}
+
+// checkClosedPaths checks that an agent counts the far end of an accepted path as online, and shows its failed check.
+func (j *Judge) checkClosedPaths(a answer, findings []diagnosis.Finding) {
+	agent := a.by.server
+	within := closedPathLag + sweepEvery
+	for _, n := range a.Nodes {
+		far := j.servers[n.Node.ID-1]
+		if !j.isSurelyAccepted(route{agent, far}, time.Now().Add(-within)) || !j.hasWitness(agent, far, within) {
+			continue
+		}
+		j.Counts["sweeps past a closed path"]++
+		if n.Verdict != awa.Online {
+			j.falseAlarm("%s calls %s %s, but the path is accepted as closed", a.Agent, far.name, n.Verdict)
+			continue
+		}
+		fails := func(m *moment) bool {
+			return m.of(far).check == awa.CheckWarning || m.of(far).check == awa.CheckCritical
+		}
+		isShown := slices.ContainsFunc(findings, func(f diagnosis.Finding) bool {
+			return f.Code == "CHECK:raid" && f.Name() == far.name
+		})
+		if !isShown && j.lately(within).always(fails) {
+			j.fail("the closed path hides the failed check of %s from %s", far.name, a.Agent)
+		}
+	}
+}
+
+// hasWitness reports whether an agent has for some time been able to ask another one that reaches a node.
+func (j *Judge) hasWitness(agent, node *server, within time.Duration) bool {
+	return j.anyAgent(func(witness *server) bool {
+		return witness != node && j.lately(within).always(func(m *moment) bool {
+			return m.canAsk(agent, witness) && m.answers(witness, node) && !m.mayLackAddress(agent, node)
+		})
+	})
+}
