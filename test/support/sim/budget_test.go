@@ -28,16 +28,21 @@ var causes = []struct {
 	name        string
 	happen      func(*night)
 	least, most int
+	agents      int // the fewest with which it can happen
 }{
-	{"patch night", (*night).patch, 0, 0},
-	{"maintenance", (*night).repair, 0, 0},
-	{"short pause", (*night).pause, 0, 0},
-	{"death", (*night).death, 2, 2},
-	{"worse cause", (*night).deathAfterAgent, 3, 3},
-	{"unplugged server", (*night).unplug, 2, 4}, // both sides can send
-	{"cut between sites", (*night).cut, 2, 4},
-	{"power cut of a site", (*night).powerCut, 2, 2},
-	{"an hour of flapping", (*night).flap, 1, 4},
+	{"patch night", (*night).patch, 0, 0, 2},
+	{"maintenance", (*night).repair, 0, 0, 2},
+	{"short pause", (*night).pause, 0, 0, 2},
+	{"death", (*night).death, 2, 2, 2},
+	{"worse cause", (*night).deathAfterAgent, 3, 3, 2},
+	{"unplugged server", (*night).unplug, 2, 4, 2}, // both sides can send
+	{"cut between sites", (*night).cut, 2, 4, 2},
+	{"power cut of a site", (*night).powerCut, 2, 2, 2},
+	{"broken path", func(n *night) { n.breakPaths(n.onePath) }, 2, 2, 3},
+	{"broken paths with one end", func(n *night) { n.breakPaths(n.starOfPaths) }, 2, 2, 3},
+	{"accepted path", (*night).acceptPath, 2, 2, 3},
+	{"broken path to a temporary server", (*night).breakTemporaryPath, 0, 4, 3}, // both ends can send
+	{"an hour of flapping", (*night).flap, 1, 4, 2},
 }
 
 // One cause is one alarm: this is the other side of TestRandom, under the same judge.
@@ -57,7 +62,7 @@ func TestBudget(t *testing.T) {
 		cause := causes[seed%uint64(len(causes))]
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
-			withNight(t, seed, func(n *night) {
+			withNight(t, seed, cause.agents, func(n *night) {
 				cause.happen(n)
 				if got, most := len(n.rings), cause.most+n.extra; got < cause.least || got > most {
 					t.Errorf("%s: the phone got %d messages, want %d to %d", cause.name, got, cause.least, most)
@@ -70,9 +75,10 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-func withNight(t *testing.T, seed uint64, test func(*night)) {
+func withNight(t *testing.T, seed uint64, fewestAgents int, test func(*night)) {
 	random := rand.New(rand.NewPCG(seed, 72))
 	options := sim.Options{Agents: 2 + random.IntN(5), Ports: random.IntN(3), Pings: random.IntN(4), Seed: seed}
+	options.Agents = max(options.Agents, fewestAgents)
 	if seed%20 == 7 {
 		options.Agents = 8 + random.IntN(33)
 	}
@@ -182,6 +188,38 @@ func (n *night) cut() {
 	n.wait(45, 240)
 	n.CutSites(false)
 	n.calmDown()
+}
+
+func (n *night) setBlocked(directions [][2]string, blocked bool) {
+	for _, d := range directions {
+		n.Block(d[0], d[1], blocked)
+	}
+}
+
+func (n *night) breakPaths(pick func() [][2]string) {
+	paths := pick()
+	n.setBlocked(paths, true)
+	n.wait(60, 240)
+	n.setBlocked(paths, false)
+	n.calmDown()
+}
+
+func (n *night) acceptPath() {
+	path := n.onePath()
+	n.setBlocked(path, true)
+	n.wait(60, 120)
+	n.AcceptPath(path[0][0], path[0][1])
+	n.calmDown()
+	n.setBlocked(path, false)
+	n.calmDown()
+}
+
+func (n *night) breakTemporaryPath() {
+	n.breakPaths(func() [][2]string {
+		path := n.onePath()
+		n.MakeTemporary(path[0][n.IntN(2)])
+		return path
+	})
 }
 
 func (n *night) powerCut() {

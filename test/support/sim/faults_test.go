@@ -14,9 +14,12 @@ import (
 func (f *fate) faults() []func() {
 	all := []func(){
 		f.powerLoss, f.powerLoss, f.siteLoss, f.crash, f.hungAgent, f.busyAgent, f.flapping, f.relapse,
-		f.uplinkLoss, f.brokenPath, f.closedPort, f.onlyOneReaches, f.siteCut, f.nameServerLoss,
+		f.uplinkLoss, f.agentCutOff, f.closedPort, f.onlyOneReaches, f.siteCut, f.nameServerLoss,
 		f.reboot, f.restarts, f.restartOfAll, f.maintenance, f.silencedDeath,
 		f.failingCheck, f.flappingCheck, f.fullDisk, f.failingService,
+	}
+	if len(f.ordinaryAgents()) > 2 {
+		all = append(all, f.pathBreak, f.pathBreak, f.pathsOfOneEnd, f.pathsBetweenSites, f.pathClosure, f.pathClosure)
 	}
 	if len(f.devices()) > 0 {
 		all = append(all, f.routeLoss, f.pingForbidden, f.pingLimit)
@@ -153,8 +156,8 @@ func (f *fate) block(from, to string, seconds int) {
 	}
 }
 
-// brokenPath cuts one agent off from one node, or from all while it still reaches the services.
-func (f *fate) brokenPath() {
+// agentCutOff cuts one agent off from one node, or from all while it still reaches the services.
+func (f *fate) agentCutOff() {
 	agent, others, seconds := f.anyAgent(), f.nodes, f.duration()
 	if f.oneIn(2) || len(others) > 30 {
 		others = []string{f.anyNode()}
@@ -162,6 +165,87 @@ func (f *fate) brokenPath() {
 	for _, other := range others {
 		f.block(agent, other, seconds)
 		f.block(other, agent, seconds)
+	}
+}
+
+// directions returns the directions in which the paths between two groups fail: all one way, or both ways.
+func (f *fate) directions(some, others []string) (all [][2]string) {
+	there, back := true, true
+	if f.oneIn(2) {
+		there = f.oneIn(2)
+		back = !there
+	}
+	for _, a := range some {
+		for _, b := range others {
+			if there {
+				all = append(all, [2]string{a, b})
+			}
+			if back {
+				all = append(all, [2]string{b, a})
+			}
+		}
+	}
+	return all
+}
+
+// onePath returns the directions that fail between two ordinary agents.
+func (f *fate) onePath() [][2]string {
+	agents := f.shuffled(f.ordinaryAgents())
+	return f.directions(agents[:1], agents[1:2])
+}
+
+// starOfPaths is like onePath for an agent and some others. At least one agent still reaches them all.
+func (f *fate) starOfPaths() [][2]string {
+	agents := f.shuffled(f.ordinaryAgents())
+	return f.directions(agents[:1], agents[1:2+f.IntN(len(agents)-2)])
+}
+
+// sitePaths is like onePath for the agents of the two sites. One agent still reaches them all.
+func (f *fate) sitePaths() [][2]string {
+	agents := f.shuffled(f.ordinaryAgents())[1:]
+	at := func(site string) []string {
+		return slices.DeleteFunc(slices.Clone(agents), func(name string) bool { return !slices.Contains(f.sites[site], name) })
+	}
+	return f.directions(at("a"), at("b"))
+}
+
+func (f *fate) blockAll(directions [][2]string, seconds int) {
+	for _, d := range directions {
+		f.block(d[0], d[1], seconds)
+	}
+}
+
+func (f *fate) pathBreak()         { f.blockAll(f.onePath(), oneOf(f, 0, 60)+f.duration()) }
+func (f *fate) pathsOfOneEnd()     { f.blockAll(f.starOfPaths(), 60+f.duration()) }
+func (f *fate) pathsBetweenSites() { f.blockAll(f.sitePaths(), 60+f.duration()) }
+
+// pathClosure closes a path on purpose and accepts that, before or after its alarm. Meanwhile an end can have trouble.
+// When the path has worked for a while, it can break again.
+func (f *fate) pathClosure() {
+	const worksFor = 45
+	path, acceptedAfter := f.onePath(), 1+f.IntN(70)
+	seconds := acceptedAfter + 60 + f.duration()
+	if !f.claim("a closed path", seconds) {
+		return
+	}
+	f.blockAll(path, seconds)
+	f.schedule(acceptedAfter, func() { f.AcceptPath(path[0][0], path[0][1]) })
+	f.schedule(acceptedAfter+f.IntN(60), func() { f.cause(func() { f.troubleOf(path[0][f.IntN(2)]) }) })
+	if f.oneIn(2) {
+		f.schedule(seconds+worksFor, func() { f.cause(func() { f.blockAll(path, 60+f.duration()) }) })
+	}
+}
+
+// troubleOf lets an agent's server die, reboot, or fail its check.
+func (f *fate) troubleOf(name string) {
+	switch seconds := 60 + f.duration(); f.IntN(3) {
+	case 0:
+		f.losePower(seconds, name)
+	case 1:
+		f.rebootOf(name, f.duration())
+	default:
+		thing, set := f.checkOf(name)
+		f.hold(thing, seconds, set)
 	}
 }
 

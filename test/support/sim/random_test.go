@@ -80,6 +80,7 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		f.arrangeChannels()
 		f.hideDevices(int(lasts.Seconds()))
 		f.closePorts(int(lasts.Seconds()))
+		f.omitPath(int(lasts.Seconds()))
 		counts = w.Judge().Counts
 		w.CountLapses(false)
 		w.Begin()
@@ -129,6 +130,9 @@ func (f *fate) siteWithProber() string {
 	return f.anySite()
 }
 
+// ordinaryAgents returns the agents that are not outbound-only.
+func (f *fate) ordinaryAgents() []string { return f.agents[:len(f.agents)-f.options.OutboundOnly] }
+
 // devices returns the nodes without an agent.
 func (f *fate) devices() []string { return f.nodes[len(f.agents):][:f.options.Ports+f.options.Pings] }
 
@@ -171,7 +175,7 @@ func (f *fate) hideDevices(seconds int) {
 	if len(f.agents) < 8 && !f.oneIn(5) {
 		return
 	}
-	probers := f.agents[:len(f.agents)-f.options.OutboundOnly]
+	probers := f.ordinaryAgents()
 	admitted := f.shuffled(probers)[:min(len(probers), 1+f.IntN(3))]
 	for _, name := range f.devices()[f.IntN(1+len(f.devices())/2):] {
 		for _, agent := range f.agents {
@@ -189,7 +193,7 @@ func (f *fate) hideDevices(seconds int) {
 // closePorts lets half of the outbound-only agents reach only one agent. That is not a fault, so it is never repaired.
 // seconds is the length of the story.
 func (f *fate) closePorts(seconds int) {
-	ordinary := f.agents[:len(f.agents)-f.options.OutboundOnly]
+	ordinary := f.ordinaryAgents()
 	for _, name := range f.agents[len(ordinary):] {
 		if f.oneIn(2) {
 			continue
@@ -199,6 +203,22 @@ func (f *fate) closePorts(seconds int) {
 				f.Block(name, agent, true)
 			}
 		}
+	}
+}
+
+// omitPath gives some clusters a path that doesn't work until some seconds have passed. Half of those are accepted.
+func (f *fate) omitPath(seconds int) {
+	if len(f.ordinaryAgents()) < 3 || !f.oneIn(3) {
+		return
+	}
+	path := f.onePath()
+	for _, d := range path {
+		f.claim(d[0]+" to "+d[1], seconds)
+		f.Block(d[0], d[1], true)
+		f.schedule(seconds, func() { f.Block(d[0], d[1], false) })
+	}
+	if f.oneIn(2) {
+		f.schedule(f.IntN(seconds/2), func() { f.AcceptPath(path[0][0], path[0][1]) })
 	}
 }
 
