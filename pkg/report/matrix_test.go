@@ -10,8 +10,8 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// agents returns a cluster whose nodes all have an agent that misses nothing.
-func agents(st status) status {
+// allSeeing returns a cluster whose nodes all have an agent that misses nothing.
+func allSeeing(st status) status {
 	return st.withRange(1, uint64(len(st.Nodes)), both(registered, notSeeing()))
 }
 
@@ -54,21 +54,21 @@ func pathsText(t *testing.T, r report.Result, width int) string {
 }
 
 func TestMatrix_terminal(t *testing.T) {
-	withOldAgent := judgeMesh(t, agents(cluster(3)).with(notSeeing(1), 3), "", nil)
+	withOldAgent := judgeMesh(t, allSeeing(cluster(3)).with(notSeeing(1), 3), "", nil)
 	withOldAgent.Mesh[2] = awa.MeshRow{ID: 3, Agent: "n3", Missing: awa.RowUnsupported}
-	fromOldAgent := judge(t, agents(cluster(2)), "")
+	fromOldAgent := judge(t, allSeeing(cluster(2)), "")
 	fromOldAgent.MeshErr = errors.ErrUnsupported
 	const title = "Round trip in ms, and packet loss\n"
 	for name, c := range map[string]struct {
 		r    report.Result
 		want string
 	}{
-		"every kind of path": {judgeMesh(t, agents(cluster(3)), "", badPaths), title +
+		"every kind of path": {judgeMesh(t, allSeeing(cluster(3)), "", badPaths), title +
 			"From/to  n1       n2      n3\n" +
 			"n1       -        broken  0.2\n" +
 			"n2       closed   -       down\n" +
 			"n3       41 (6%)  0.2     -\n"},
-		"a dead node has no broken paths": {judgeMesh(t, agents(cluster(3)).with(silent, 2), "", badPaths), title +
+		"a dead node has no broken paths": {judgeMesh(t, allSeeing(cluster(3)).with(silent, 2), "", badPaths), title +
 			"From/to  n1       n3\n" +
 			"n1       -        0.2\n" +
 			"n3       41 (6%)  -\n" +
@@ -76,20 +76,20 @@ func TestMatrix_terminal(t *testing.T) {
 		"an old agent has no figures": {withOldAgent, "…n3       down  up   -\nNo figures from n3: the agent is too old\n"},
 		"an old agent is asked": {fromOldAgent,
 			"…n2       up  -\nNo figures, because n1 is too old: ask a newer agent with -H\n"},
-		"two nodes": {judgeMesh(t, agents(cluster(60)), "node=n1 node=n3", badPaths),
+		"two nodes": {judgeMesh(t, allSeeing(cluster(60)), "node=n1 node=n3", badPaths),
 			title + "From/to  n1       n3\nn1       -        0.2\nn3       41 (6%)  -\n"},
-		"one node has its paths in both directions": {judgeMesh(t, agents(cluster(3)), "node=n1", badPaths),
+		"one node has its paths in both directions": {judgeMesh(t, allSeeing(cluster(3)), "node=n1", badPaths),
 			"Paths from and to n1\n" +
 				"From  To  Round trip  Loss\n" +
 				"n1    n2  broken\n" +
 				"n3    n1  41 ms       6%\n" +
 				"n1    n3  0.2 ms      0%\n" +
 				"n2    n1  closed\n"},
-		"long names are numbered": {judgeMesh(t, agents(site("web%d.example.com", 8)), "", nil),
+		"long names are numbered": {judgeMesh(t, allSeeing(site("web%d.example.com", 8)), "", nil),
 			title + "From/to             1    2    3…\n1 web1.example.com  -    0.2…"},
-		"too wide": {judgeMesh(t, agents(cluster(30)), "", badPaths),
+		"too wide": {judgeMesh(t, allSeeing(cluster(30)), "", badPaths),
 			"The broken, lossy and slowest of 870 paths\n…n1    n2   broken\n…\nThe matrix does not fit: select fewer…"},
-		"above 50 agents": {judgeMesh(t, agents(cluster(51)), "", badPaths),
+		"above 50 agents": {judgeMesh(t, allSeeing(cluster(51)), "", badPaths),
 			"The broken, lossy and slowest of 2550 paths\n…n3    n1   41 ms…\nFor all paths, select at most 50 agents…"},
 	} {
 		t.Run(name, func(t *testing.T) { assertMatch(t, pathsText(t, c.r, 80), c.want) })
@@ -98,7 +98,7 @@ func TestMatrix_terminal(t *testing.T) {
 
 func TestMatrix_isWholeUpTo50Agents(t *testing.T) {
 	for size, want := range map[int]int{50: 50 * 49, 51: len(badPaths) + 10} {
-		m := judgeMesh(t, agents(cluster(size)), "", badPaths).Matrix()
+		m := judgeMesh(t, allSeeing(cluster(size)), "", badPaths).Matrix()
 		if len(m.Paths) != want || m.LeftOut != size*(size-1)-want {
 			t.Errorf("%d agents have %d paths, and %d are left out; want %d paths", size, len(m.Paths), m.LeftOut, want)
 		}
@@ -106,11 +106,11 @@ func TestMatrix_isWholeUpTo50Agents(t *testing.T) {
 }
 
 func TestMatrix_forPrograms(t *testing.T) {
-	three := judgeMesh(t, agents(cluster(3)), "", badPaths)
-	withDead := judgeMesh(t, agents(cluster(3)).with(silent, 2), "", badPaths)
-	withOldAgent := judgeMesh(t, agents(cluster(3)), "", nil)
+	three := judgeMesh(t, allSeeing(cluster(3)), "", badPaths)
+	withDead := judgeMesh(t, allSeeing(cluster(3)).with(silent, 2), "", badPaths)
+	withOldAgent := judgeMesh(t, allSeeing(cluster(3)), "", nil)
 	withOldAgent.Mesh[2] = awa.MeshRow{ID: 3, Agent: "n3", Missing: awa.RowUnsupported}
-	many := judgeMesh(t, agents(cluster(51)), "", badPaths)
+	many := judgeMesh(t, allSeeing(cluster(51)), "", badPaths)
 	for _, c := range []struct {
 		r            report.Result
 		format, want string
