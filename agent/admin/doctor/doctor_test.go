@@ -182,6 +182,10 @@ func TestLook(t *testing.T) {
 		"others reach it": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.online["web2"] = silent, true
 		}, []string{say.Unreachable.From("web1").Headline("web2") + ": web3 reaches it ✗ "}, "elsewhere"},
+		"others reach it, and its path is closed": {3, func(w *world, _ *Server) {
+			w.fails["web2"], w.online["web2"] = silent, true
+			w.nodes[0].Extra = map[string]json.RawMessage{awa.KeyClosedPaths: json.RawMessage("[2]")}
+		}, []string{"The path to web2 is accepted as closed"}, "✗"},
 		"a server that is cut off": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = silent, silent, silent
 		}, []string{say.NoAnswer.Line("web2-web4") + ", though web1 itself may be cut off ✗ Check " +

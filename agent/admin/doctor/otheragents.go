@@ -25,6 +25,10 @@ func others(ctx context.Context, e *exam) []Finding {
 		if !isAboutAgent || f.Maintained || f.Severity == awa.SeverityOK {
 			continue
 		}
+		if f.Cause == diagnosis.Unreachable && slices.Contains(e.ownNode().ClosedPaths(), f.Nodes[0].ID) {
+			found = append(found, Fine("The path to "+f.Name()+" is accepted as closed, and other agents reach it")...)
+			continue
+		}
 		// Without a witness's opinion, the listed address may still work for all others.
 		if moved := e.explainPlace(f); moved != nil && hasOpinion {
 			found = append(found, moved...)
