@@ -41,7 +41,8 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 		s.nodes[st.Nodes[i].Node.Name] = &st.Nodes[i]
 	}
 	for _, f := range findings {
-		if !f.IsAboutNodes() && slices.ContainsFunc(f.Concerned(), func(n awa.Node) bool { return s.isOutdated(n.Name) }) {
+		canBeUndone := !f.IsAboutNodes() && f.Cause != Crashed // a crash has happened, however old the answer is
+		if canBeUndone && slices.ContainsFunc(f.Concerned(), func(n awa.Node) bool { return s.isOutdated(n.Name) }) {
 			continue
 		}
 		if f.IsNotChecked() && f.Maintained { // that ends the node's own alarm
