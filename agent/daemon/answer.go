@@ -42,6 +42,7 @@ func (a *agent) Self() awa.Self {
 	self.Ailing = rumors.Ailing
 	self.Hears = rumors.Hears
 	self.BrokenPaths = rumors.BrokenPaths
+	self.NeverReached = rumors.NeverReached
 	self.Loss, self.Echoes = a.watch.Loss()
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)

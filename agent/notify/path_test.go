@@ -213,3 +213,59 @@ func TestBrokenPath_inAPairIsOnlyUnreachable(t *testing.T) {
 		wantBroken(t, w.Check("n2", 0))
 	})
 }
+
+// A firewall that lets connections through one way only is no reason to keep the other way's alarm.
+func TestBrokenPath_endsThoughTheOtherWayNeverWorked(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+		w.Block("n3", "n2", true)
+		w.Begin()
+		p.Want(time.Minute)
+		alarm := say.BrokenPath("n2", "n3")
+		w.Block("n2", "n3", true)
+		p.Want(2*time.Minute, "n1: "+alarm.Headline("")+" / *")
+		w.Block("n2", "n3", false)
+		p.Want(2*time.Minute, "n1: "+alarm.End("")+"*")
+	})
+}
+
+func TestBrokenPath_doesNotSwallowTheReturnOfAnEnd(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 4}, func(w *sim.World, p *sim.Service) {
+		w.PowerOff("n3")
+		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / *")
+		setPathBlocked(w, "n1", "n3", true)
+		w.PowerOn("n3")
+		path := say.BrokenPath("n1", "n3")
+		p.Want(3*time.Minute, "n1: "+path.Headline("")+" / *", "n1: "+say.Unreachable.From("n1").Headline("n3")+" / *")
+		setPathBlocked(w, "n1", "n3", false)
+		p.Want(3*time.Minute, "n1: *"+path.End("")+"*")
+	})
+}
+
+func TestClosedPath_crashOfTheFarEndIsOneMessage(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"})
+		w.NoteCrashes("n3")
+		setPathBlocked(w, "n1", "n3", true)
+		w.AcceptPath("n1", "n3")
+		w.Begin()
+		w.Advance(time.Minute)
+		w.PowerOff("n3")
+		p.Want(58*time.Second, "n1: "+say.Offline("n3")+" / *")
+		w.PowerOn("n3")
+		p.Want(5*time.Minute, "n1: n3 *unexpected*")
+	})
+}
+
+func TestBrokenPath_thatHealedIsNotReportedByAResumedEnd(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Begin()
+		w.Block("n3", "n2", true)
+		w.Advance(time.Minute)
+		w.Hang("n3")
+		w.Block("n3", "n2", false)
+		w.Advance(2 * time.Minute)
+		w.Resume("n3")
+		wantBroken(t, w.Check("n1", 0))
+	})
+}

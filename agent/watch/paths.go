@@ -41,13 +41,13 @@ func (m *Monitor) Paths() (paths []awa.Path) {
 	return paths
 }
 
-// brokenPaths returns the value of awa.Self.BrokenPaths after a background sweep of the whole list.
+// failingPaths returns the values of awa.Self.BrokenPaths and NeverReached after a background sweep of the whole list.
 //
 // It needs no record of its own. An agent that has ever answered has an instance id in its sighting, which survives a
 // restart of this agent, and so does the time since which it is unreachable.
-func (s *sweep) brokenPaths() (paths []awa.BrokenPath) {
+func (s *sweep) failingPaths() (broken []awa.BrokenPath, neverReached []uint64) {
 	if s.list.own == nil || s.list.isOutboundOnly || s.ownEntry.Ephemeral != "" {
-		return nil
+		return nil, nil
 	}
 	now := s.m.cfg.Clock()
 	s.m.mu.Lock()
@@ -61,11 +61,14 @@ func (s *sweep) brokenPaths() (paths []awa.BrokenPath) {
 		}
 		hasWorked := t.node.Instance != ""
 		hasLasted := now.Sub(st.Since).Abs() >= brokenAfterSweeps*s.m.cfg.Watch*9/10 // the intervals vary by a tenth
-		if hasWorked && hasLasted && len(paths) < awa.MaxSees {
-			paths = append(paths, awa.BrokenPath{Peer: t.entry.Name, Since: max(0, st.Since.Unix())})
+		switch {
+		case !hasWorked && len(neverReached) < awa.MaxSees:
+			neverReached = append(neverReached, t.entry.ID)
+		case hasWorked && hasLasted && len(broken) < awa.MaxSees:
+			broken = append(broken, awa.BrokenPath{Peer: t.entry.Name, Since: max(0, st.Since.Unix())})
 		}
 	}
-	return paths
+	return broken, neverReached
 }
 
 // isPathClosed reports whether an administrator has accepted that this agent doesn't reach a node.

@@ -66,6 +66,8 @@ type Rumors struct {
 	Hears  awa.IDSet // the nodes that other agents have reported as not online
 	// BrokenPaths are the paths from this agent that have worked and no longer do.
 	BrokenPaths []awa.BrokenPath
+	// NeverReached are the agents that answer only others, and always have.
+	NeverReached []uint64
 }
 
 // Rumors returns what this agent's background sweeps have to report about other nodes. It returns the zero Rumors until
@@ -73,7 +75,17 @@ type Rumors struct {
 func (m *Monitor) Rumors() Rumors {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.rumors
+	rumors := m.rumors
+	if len(rumors.BrokenPaths) > 0 && m.hasPaused() { // they may have healed meanwhile
+		rumors.BrokenPaths = nil
+	}
+	return rumors
+}
+
+// hasPaused reports whether the last background sweep is several intervals old. The caller holds m.mu.
+func (m *Monitor) hasPaused() bool {
+	usual := interval(m.cfg.Watch, max(1, m.lastResult.Pinged), 0.5)
+	return m.cfg.Clock().Sub(m.lastResult.At) > 2*usual+5*m.cfg.PingTimeout
 }
 
 // publishRumors updates this agent's ping answers before a sweep ends. missing has the nodes that failed the sweep's

@@ -213,6 +213,7 @@ type Result struct {
 	pingedOnlyOwnShare bool             // the sweep pinged only this agent's share of a long list
 	state              uint64           // the state of the node list that the sweep used
 	brokenPaths        []awa.BrokenPath // only set by a background sweep
+	neverReached       []uint64         // likewise
 
 	// sample has a few statuses of a background sweep, from which checks of named nodes choose the agents to ask.
 	sample        []awa.NodeStatus
@@ -287,6 +288,7 @@ func (m *Monitor) keepResult(result Result) {
 		m.rumors.Sees = result.missingIDs
 		m.rumors.Ailing = ailing(result.Nodes)
 		m.rumors.BrokenPaths = result.brokenPaths
+		m.rumors.NeverReached = result.neverReached
 		if !result.pingedOnlyOwnShare {
 			m.rumors.Hears = nil
 			m.shareStartState = result.state

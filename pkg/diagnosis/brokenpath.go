@@ -88,7 +88,7 @@ func RestatesBrokenPath(findings []Finding, observer string) func(Finding) bool 
 func (s *Survey) resolveBrokenPath(key Subject) Resolution {
 	a, b := s.nodes[key.Name], s.nodes[key.Peer]
 	switch {
-	case s.lapseOfBrokenPath(key) != NoLapse, reaches(a, b) && reaches(b, a):
+	case s.lapseOfBrokenPath(key) != NoLapse, isIntact(a, b) && isIntact(b, a):
 		return Ended
 	case s.MaintainedNode(key) != "":
 		return Maintained
@@ -96,11 +96,14 @@ func (s *Survey) resolveBrokenPath(key Subject) Resolution {
 	return Unknown
 }
 
-// reaches reports whether an agent is online, and doesn't say that it misses another. In a long list, an agent that was
-// not pinged has no answer, and would have been pinged if it had reported a broken path.
-func reaches(from, to *awa.NodeStatus) bool {
+// isIntact reports whether an agent is online, and either reaches another agent or never has. In a long list, an agent
+// that was not pinged has no answer, and would have been pinged if it had reported a broken path.
+func isIntact(from, to *awa.NodeStatus) bool {
 	if from.Verdict != awa.Online || from.Self == nil {
 		return from.Verdict == awa.Online
+	}
+	if slices.Contains(from.Self.NeverReached, to.Node.ID) {
+		return true
 	}
 	missed := from.Self.NotOnline()
 	return missed != nil && !slices.Contains(missed, to.Node.ID)
@@ -110,7 +113,7 @@ func reaches(from, to *awa.NodeStatus) bool {
 func (s *Survey) lapseOfBrokenPath(key Subject) Lapse {
 	a, b := s.nodes[key.Name], s.nodes[key.Peer]
 	isWatched := func(n *awa.NodeStatus) bool { return n != nil && acceptsCalls(&n.Node) && n.Node.Ephemeral == "" }
-	isSettled := func(from, to *awa.NodeStatus) bool { return isClosed(from, to) || reaches(from, to) }
+	isSettled := func(from, to *awa.NodeStatus) bool { return isClosed(from, to) || isIntact(from, to) }
 	switch {
 	case !isWatched(a), !isWatched(b):
 		return Unwatched
@@ -170,7 +173,9 @@ func (f Finding) brokenPaths() string {
 	small, large := f.sides()
 	count := words.Count(len(f.Paths), "path")
 	switch {
-	case len(f.Paths) <= 1:
+	case len(f.Paths) == 0: // a stored event has only one end
+		return "path to " + f.field("nodes")
+	case len(f.Paths) == 1:
 		return "path " + f.worstPath()
 	case small != nil:
 		return count + " from " + words.Names(small, namesRoom) + " to " + words.Names(large, namesRoom)

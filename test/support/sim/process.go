@@ -177,6 +177,7 @@ func (p *process) self() awa.Self {
 	self.Ailing = rumors.Ailing
 	self.Hears = rumors.Hears
 	self.BrokenPaths = rumors.BrokenPaths
+	self.NeverReached = rumors.NeverReached
 	self.Loss, self.Echoes = p.watcher.Loss()
 	if blame := p.state().blame; blame != "" {
 		self.Loss = blame.loss(time.Since(p.started))
