@@ -4,6 +4,10 @@
 # You can adjust how long a problem must last (for), the clock skew limit (5 s),
 # and the severity label, which Alertmanager routes by.
 #
+# An alert about a node has that node's labels, so you can route by label_team.
+# The rules merge the agents' views by dropping instance and job. If you give the
+# scraped agents more labels that differ, add those to each "without".
+#
 # Nodes under maintenance raise no alert. Neither does an announced reboot for
 # 15 min, or a temporary node that was shut down. Reports from an agent that
 # reaches no other agent count only if every agent in its cluster is cut off too.
@@ -14,7 +18,7 @@ groups:
       # How many agents see a node in a status that is a problem.
       - record: awa_cluster_node_verdict:awa_node_verdict:count
         expr: |
-          count by (awa_cluster, node, verdict) (
+          count without (instance, job) (
             awa_node_verdict{verdict!="online"} == 1
             unless on (awa_cluster, instance)
               (awa_isolated == 1 and on (awa_cluster) awa_isolated == 0)
@@ -42,11 +46,13 @@ groups:
           summary: 'Something other than node {{ $labels.node }} answers at its address.'
           description: 'The wrong agent or another program answers there, according to {{ $value }} agents. check_awa -v shows which.'
 
+      # The ends of a broken path have the alert AwaPathBroken instead.
       - alert: AwaNodeUnreachable
         expr: |
           awa_cluster_node_verdict:awa_node_verdict:count{verdict="unreachable"} > 0
-          unless ignoring (verdict)
+          unless on (awa_cluster, node)
             awa_cluster_node_verdict:awa_node_verdict:count{verdict="offline"}
+          unless on (awa_cluster, node) awa_health{code="PATH_BROKEN"}
         for: 1m
         labels:
           severity: warning
@@ -65,7 +71,7 @@ groups:
 
       - alert: AwaNodeBehind
         expr: |
-          max by (awa_cluster, node) (
+          max without (instance, job) (
             awa_node_behind_changes
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           ) > 0
@@ -81,7 +87,7 @@ groups:
       # doesn't raise an alert for every other node.
       - alert: AwaNodeClockSkew
         expr: |
-          abs(quantile by (awa_cluster, node) (0.5,
+          abs(quantile without (instance, job) (0.5,
             awa_node_clock_skew_seconds
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           )) > 5
@@ -95,7 +101,7 @@ groups:
 
       - alert: AwaCheckCritical
         expr: |
-          max by (awa_cluster, node, check) (
+          max without (instance, job) (
             awa_check_state
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           ) == 2
@@ -108,7 +114,7 @@ groups:
 
       - alert: AwaCheckWarning
         expr: |
-          max by (awa_cluster, node, check) (
+          max without (instance, job) (
             awa_check_state
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           ) % 2 == 1
@@ -120,7 +126,7 @@ groups:
           description: 'check_awa --node {{ $labels.node }} shows its output.'
 
       - alert: AwaFlapping
-        expr: max by (awa_cluster, node, cause) (awa_finding{cause=~"flapping|check_flapping"}) > 0
+        expr: max without (instance, job) (awa_finding{cause=~"flapping|check_flapping"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -168,7 +174,7 @@ groups:
 
       - alert: AwaDuplicate
         expr: |
-          max by (awa_cluster, node) (awa_health{code="DUPLICATE"}) > 0
+          max without (instance, job) (awa_health{code="DUPLICATE"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 30s
         labels:
@@ -180,7 +186,7 @@ groups:
 
       - alert: AwaOtherCluster
         expr: |
-          max by (awa_cluster, node) (awa_health{code="OTHER_CLUSTER"}) > 0
+          max without (instance, job) (awa_health{code="OTHER_CLUSTER"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -192,7 +198,7 @@ groups:
 
       - alert: AwaOtherHistory
         expr: |
-          max by (awa_cluster, node) (awa_health{code="OTHER_HISTORY"}) > 0
+          max without (instance, job) (awa_health{code="OTHER_HISTORY"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -204,7 +210,7 @@ groups:
 
       - alert: AwaDiverged
         expr: |
-          max by (awa_cluster, node) (awa_health{code="DIVERGED"}) > 0
+          max without (instance, job) (awa_health{code="DIVERGED"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -216,7 +222,7 @@ groups:
 
       - alert: AwaDataDamaged
         expr: |
-          max by (awa_cluster, node) (awa_health{code="DATA_DAMAGED"}) > 0
+          max without (instance, job) (awa_health{code="DATA_DAMAGED"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 0s
         labels:
@@ -228,7 +234,7 @@ groups:
 
       - alert: AwaDiskFull
         expr: |
-          max by (awa_cluster, node) (awa_health{code="DISK_FULL"}) > 0
+          max without (instance, job) (awa_health{code="DISK_FULL"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -240,7 +246,7 @@ groups:
 
       - alert: AwaDiskReadonly
         expr: |
-          max by (awa_cluster, node) (awa_health{code="DISK_READONLY"}) > 0
+          max without (instance, job) (awa_health{code="DISK_READONLY"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -252,7 +258,8 @@ groups:
 
       - alert: AwaNotReached
         expr: |
-          max by (awa_cluster, node) (awa_health{code="NOT_REACHED"}) > 0
+          max without (instance, job) (awa_health{code="NOT_REACHED"}) > 0
+          unless on (awa_cluster, node) awa_health{code="PATH_BROKEN"}
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 30s
         labels:
@@ -264,7 +271,7 @@ groups:
 
       - alert: AwaUnlisted
         expr: |
-          max by (awa_cluster, node) (awa_health{code="UNLISTED"}) > 0
+          max without (instance, job) (awa_health{code="UNLISTED"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -276,7 +283,7 @@ groups:
 
       - alert: AwaNotNotified
         expr: |
-          max by (awa_cluster, node) (awa_health{code="NOT_NOTIFIED"}) > 0
+          max without (instance, job) (awa_health{code="NOT_NOTIFIED"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -288,7 +295,7 @@ groups:
 
       - alert: AwaNotReloaded
         expr: |
-          max by (awa_cluster, node) (awa_health{code="NOT_RELOADED"}) > 0
+          max without (instance, job) (awa_health{code="NOT_RELOADED"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -300,7 +307,7 @@ groups:
 
       # Maintenance doesn't silence this, because other nodes may go unwatched.
       - alert: AwaOldList
-        expr: max by (awa_cluster, node) (awa_health{code="OLD_LIST"}) > 0
+        expr: max without (instance, job) (awa_health{code="OLD_LIST"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -309,9 +316,9 @@ groups:
           summary: 'The node list of {{ $labels.node }} is old.'
           description: 'Other agents have a newer one, so it may watch too few nodes: check its log.'
 
-      # Agents omit the series of the next three alerts under maintenance.
+      # Agents omit the series of the next four alerts under maintenance.
       - alert: AwaUnexpectedReboot
-        expr: max by (awa_cluster, node) (awa_health{code="UNEXPECTED_REBOOT"}) > 0
+        expr: max without (instance, job) (awa_health{code="UNEXPECTED_REBOOT"}) > 0
         for: 0s
         labels:
           severity: warning
@@ -322,7 +329,7 @@ groups:
 
       # For a limit of your own, use awa_node_packet_loss_ratio.
       - alert: AwaPacketLoss
-        expr: max by (awa_cluster, node) (awa_lossy_link_ratio)
+        expr: max without (instance, job) (awa_lossy_link_ratio)
         for: 1m
         labels:
           severity: warning
@@ -332,7 +339,7 @@ groups:
           description: 'Check the cable and switch port of {{ $labels.node }}.'
 
       - alert: AwaLossyPath
-        expr: max by (awa_cluster, node, peer) (awa_lossy_path_ratio)
+        expr: max without (instance, job) (awa_lossy_path_ratio)
         for: 1m
         labels:
           severity: warning
@@ -341,9 +348,30 @@ groups:
           summary: 'Packets are being lost between {{ $labels.peer }} and {{ $labels.node }}: about {{ $value | humanizePercentage }}.'
           description: 'Check the route between them, then the cable and switch port at both ends.'
 
+      # One alert for all broken paths, from the agents that know of the most.
+      # For an alert per path, use awa_broken_path.
+      - alert: AwaPathBroken
+        expr: |
+          max without (instance, job) (
+            awa_broken_paths == on (awa_cluster) group_left () max by (awa_cluster) (awa_broken_paths)
+          )
+        for: 1m
+        labels:
+          severity: warning
+          code: PATH_BROKEN
+        annotations:
+          summary: >-
+            {{ if $labels.peer }}The path between {{ $labels.peer }} and {{ $labels.node }} is broken.
+            {{- else }}{{ $value }} paths {{ with $labels.node }}of {{ . }} {{ end }}are broken.{{ end }}
+          description: >-
+            {{ if $labels.peer }}Check routes and firewalls between them.
+            If it was closed on purpose, run awa-agent path accept {{ $labels.node }} {{ $labels.peer }}
+            {{- else }}Check the routes and firewalls that they share: check_awa names the paths.
+            If they were closed on purpose, run awa-agent path accept --all{{ end }}
+
       - alert: AwaSetAsideRecently
         expr: |
-          max by (awa_cluster, node) (awa_health_state{code="SET_ASIDE"}) > 0
+          max without (instance, job) (awa_health_state{code="SET_ASIDE"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -355,7 +383,7 @@ groups:
 
       - alert: AwaSetAside
         expr: |
-          max by (awa_cluster, node) (awa_health{code="SET_ASIDE"}) > 0
+          max without (instance, job) (awa_health{code="SET_ASIDE"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -367,7 +395,7 @@ groups:
 
       - alert: AwaOtherName
         expr: |
-          max by (awa_cluster, node) (awa_health{code="OTHER_NAME"}) > 0
+          max without (instance, job) (awa_health{code="OTHER_NAME"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -379,7 +407,7 @@ groups:
 
       - alert: AwaLastMajority
         expr: |
-          max by (awa_cluster, node) (awa_health{code="LAST_MAJORITY"}) > 0
+          max without (instance, job) (awa_health{code="LAST_MAJORITY"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 10m
         labels:
@@ -391,7 +419,7 @@ groups:
 
       - alert: AwaNoKey
         expr: |
-          max by (awa_cluster, node) (awa_health{code="NO_KEY"}) > 0
+          max without (instance, job) (awa_health{code="NO_KEY"}) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1h
         labels:
@@ -410,8 +438,8 @@ groups:
           summary: 'The agent of {{ $labels.instance }} has not checked the nodes for 5 minutes.'
           description: 'Its status is stale: check its log, and restart it.'
 
-      # A node with another problem alerts for that problem only.
-      - alert: AwaAgentDown
+      # The agents that Prometheus can't scrape. A node with another problem alerts for that problem only.
+      - record: awa_cluster_node:up:unexplained
         expr: |
           label_replace(up{job="are-we-alive"} == 0, "node", "$1", "instance", "(.+)")
           unless on (awa_cluster, node)
@@ -420,12 +448,37 @@ groups:
             awa_node_maintenance == 1
           unless on (awa_cluster, node)
             awa_node_planned_stop == 1
+
+      # The node's labels come from awa_node_maintenance, if another agent exports it.
+      - alert: AwaAgentDown
+        expr: |
+          max without (instance, job) (awa_node_maintenance)
+            * on (awa_cluster, node) group_left (instance, job) awa_cluster_node:up:unexplained
+          or on (awa_cluster, node) awa_cluster_node:up:unexplained
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: 'Prometheus does not reach the agent of {{ $labels.instance }}.'
           description: 'Other agents reach it: check that it runs with --web, and that the port is open to Prometheus.'
+
+      - record: awa_cluster:up:count
+        expr: count by (awa_cluster) (up{job="are-we-alive"})
+
+      # The job selects agents by name, so it loses one that is renamed or removed.
+      # That matters if fewer than three are left. The alert lasts a day at most.
+      - alert: AwaAgentNotScraped
+        expr: |
+          (max_over_time(up{job="are-we-alive"}[1d]) unless on (awa_cluster, instance) up{job="are-we-alive"})
+          and on (awa_cluster) awa_cluster:up:count < 3
+          and on (awa_cluster) awa_cluster:up:count < max_over_time(awa_cluster:up:count[1d])
+          and on (awa_cluster) awa_cluster:up:count < max by (awa_cluster) (sum without (verdict) (awa_nodes))
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus no longer scrapes the agent of {{ $labels.instance }}.'
+          description: 'Its node was renamed or removed: replace {{ $labels.instance }} in the job are-we-alive, and reload Prometheus.'
 
       - alert: AwaNoAgent
         expr: sum by (awa_cluster) (up{job="are-we-alive"}) == 0 or absent(up{job="are-we-alive"})
@@ -434,4 +487,4 @@ groups:
           severity: critical
         annotations:
           summary: 'No agent answers Prometheus, so the status of the nodes is unknown.'
-          description: 'Either all are down, or Prometheus is cut off from them. After a restart, it needs one agent to get the node list.'
+          description: 'Either all are down, or Prometheus is cut off from them. After a restart, it needs one agent to get the node list. After a rename, correct the names in the job are-we-alive.'

@@ -14,6 +14,7 @@
 # Before 2.43: copy the job into the scrape_configs of prometheus.yml.
 #
 # Replace web1, web2 and db1 with the names of three of your agents.
+# If you rename one later, the alert AwaAgentNotScraped reminds you to change it here.
 # Change port 25484 if --web uses another one. All three need the same port.
 scrape_configs:
   - job_name: are-we-alive
@@ -42,7 +43,5 @@ scrape_configs:
       # The rules need this label to separate clusters.
       - source_labels: [__meta_awa_cluster]
         target_label: awa_cluster
-      # Node labels: role becomes label_role.
-      - regex: '__meta_awa_label_(.+)'
-        action: labelmap
-        replacement: 'label_$1'
+      # Don't copy __meta_awa_label_* here: an agent reports on all nodes, and gives
+      # each series the labels of its own node. The label role becomes label_role.

@@ -54,8 +54,8 @@ func TestAgentless(t *testing.T) {
 	a.AwaitOutput("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
 	a.AwaitOutput("/check", line)
 	a.AwaitOutput("/", "3 of 31 nodes are offline")
-	a.AwaitOutput("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`,
-		"awa_isolated 0", "awa_voters 1")
+	a.AwaitOutput("/metrics", `awa_node_online{label_group="web",node="web26"} 1`,
+		`awa_node_online{label_group="web",node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
 	a.AwaitOutput("/sd", "a1", "!web01")
 	a.AwaitOutput("awa-agent events --node silent", "offline .*"+silence)
 	told.awaitDead("closed", "lost", "silent")

@@ -347,3 +347,116 @@ tests:
       - {series: 'awa_health{node="db1", code="NOT_REACHED", instance="db1", awa_cluster="c"}', values: '1x20'}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 3m, exp_samples: []}
+
+  - name: an alert has the labels of its node, however many agents see it
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web2"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="db3"}', values: '0x60'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="web1", node="db1", label_team="data", verdict="offline"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db2", label_team="data", code="DISK_FULL"}', values: '1x60'}
+      - {series: 'awa_node_maintenance{awa_cluster="c", instance="web1", node="db3", label_team="data"}', values: '0x60'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="web2", node="db1", label_team="data", verdict="offline"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web2", node="db2", label_team="data", code="DISK_FULL"}', values: '1x60'}
+      - {series: 'awa_node_maintenance{awa_cluster="c", instance="web2", node="db3", label_team="data"}', values: '0x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", awa_cluster="c", severity="critical", node="db1", label_team="data", verdict="offline"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaDiskFull", alertstate="firing", awa_cluster="c", severity="critical", node="db2", label_team="data", code="DISK_FULL"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaAgentDown", alertstate="firing", awa_cluster="c", severity="warning", node="db3", label_team="data", job="are-we-alive", instance="db3"}', value: 1}
+
+  - name: a broken path is one alert, and a path that never worked keeps its own
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="app1"}', values: '1x60'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="app1", node="db1", verdict="unreachable"}', values: '1x40 0x20'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="db1", node="app1", verdict="unreachable"}', values: '1x41 0x19'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="db1", node="dmz1", verdict="unreachable"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="db1", node="db1", code="NOT_REACHED"}', values: '_x3 1x36 stale'}
+      - {series: 'awa_health{awa_cluster="c", instance="app1", node="app1", code="PATH_BROKEN"}', values: '_x3 1x36 stale'}
+      - {series: 'awa_health{awa_cluster="c", instance="app1", node="db1", code="PATH_BROKEN"}', values: '_x3 1x36 stale'}
+      - {series: 'awa_broken_paths{awa_cluster="c", instance="app1", node="db1", peer="app1"}', values: '_x3 1x36 stale'}
+      - {series: 'awa_broken_paths{awa_cluster="c", instance="db1", node="db1", peer="app1"}', values: '_x3 1x36 stale'}
+    promql_expr_test:
+      - expr: count by (alertname, node) (max_over_time(ALERTS{alertstate="firing"}[5m]))
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="AwaPathBroken", node="db1"}', value: 1}
+          - {labels: '{alertname="AwaNodeUnreachable", node="dmz1"}', value: 1}
+    alert_rule_test:
+      - alertname: AwaPathBroken
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: PATH_BROKEN, awa_cluster: c, node: db1, peer: app1}
+            exp_annotations:
+              summary: The path between app1 and db1 is broken.
+              description: 'Check routes and firewalls between them. If it was closed on purpose, run awa-agent path accept db1 app1'
+
+  - name: broken paths with a common end are one alert
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_broken_paths{awa_cluster="c", instance="web1", node="db1"}', values: '3x60'}
+    alert_rule_test:
+      - alertname: AwaPathBroken
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: PATH_BROKEN, awa_cluster: c, node: db1}
+            exp_annotations:
+              summary: 3 paths of db1 are broken.
+              description: 'Check the routes and firewalls that they share: check_awa names the paths. If they were closed on purpose, run awa-agent path accept --all'
+
+  - name: many broken paths are one alert, although one agent knows only its own
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_broken_paths{awa_cluster="c", instance="web1"}', values: '6x60'}
+      - {series: 'awa_broken_paths{awa_cluster="c", instance="db1", node="db1"}', values: '2x60'}
+    alert_rule_test:
+      - alertname: AwaPathBroken
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: PATH_BROKEN, awa_cluster: c}
+            exp_annotations:
+              summary: 6 paths are broken.
+              description: 'Check the routes and firewalls that they share: check_awa names the paths. If they were closed on purpose, run awa-agent path accept --all'
+
+  - name: a renamed agent is no longer scraped, until the job has its new name
+    interval: 1m
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web2"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="db1"}', values: '1x9 stale'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="db9"}', values: '_x30 1x30'}
+      - {series: 'awa_nodes{awa_cluster="c", instance="web1", verdict="online"}', values: '5x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 13m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaAgentNotScraped", alertstate="firing", awa_cluster="c", severity="warning", job="are-we-alive", instance="db1"}', value: 1}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 31m, exp_samples: []}
+
+  - name: three agents are still scraped after a fourth has left
+    interval: 1m
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web2"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web3"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="db1"}', values: '1x9 stale'}
+      - {series: 'awa_nodes{awa_cluster="c", instance="web1", verdict="online"}', values: '5x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: []}
+
+  - name: all agents are still scraped after one has left
+    interval: 1m
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web2"}', values: '1x60'}
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="db1"}', values: '1x9 stale'}
+      - {series: 'awa_nodes{awa_cluster="c", instance="web1", verdict="online"}', values: '3x9 2x50'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: []}

@@ -31,7 +31,7 @@ func TestPrometheus_files(t *testing.T) {
 }
 
 // TestPrometheus runs Prometheus with the shipped job and rules. The agent that supplies its
-// targets dies and comes back.
+// targets dies and comes back, and then a scraped node is renamed.
 func TestPrometheus(t *testing.T) {
 	if !rig.OwnHost(t, "prometheus", "promtool") {
 		return
@@ -59,6 +59,7 @@ func TestPrometheus(t *testing.T) {
 		want(`ALERTS{alertstate="firing"}`, "alertname", "")
 	}
 	well()
+	want(`count by (label_role) (awa_node_online)`, "label_role", "=2 db=2 web=4") // spare has no role
 	rig.WantText(t, rig.ReadPage(promAPI+"targets?state=active"), `"scrapeUrl":"http://\[::1\]:25484/metrics"`)
 
 	s["web1"].Kill()
@@ -66,10 +67,14 @@ func TestPrometheus(t *testing.T) {
 	want(`sum by (node) (awa_node_online)`, "node", "db1=1 spare=0 web1=0 web2=1")
 	want(`ALERTS{alertstate="firing"}`, "alertname", "AwaNodeOffline=1")
 	want(`ALERTS{alertstate="firing"}`, "node", "web1=1")
+	want(`ALERTS{alertstate="firing"}`, "label_role", "web=1")
 	queryDashboard(t)
 
 	s["web1"].Start()
 	well()
+
+	s["web2"].MustRun("node set spare --name spare2")
+	want(`count by (alertname, instance) (ALERTS{alertname="AwaAgentNotScraped"})`, "instance", "spare=1")
 }
 
 // queryDashboard runs every dashboard query, substituting variables as Grafana does. Each must

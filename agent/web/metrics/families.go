@@ -77,10 +77,12 @@ func (s scrape) cluster() {
 	if s.SweptAt.IsZero() {
 		return
 	}
+	own := s.nodeLabels[s.Agent] // for the alerts about this agent
 	s.gauge("awa_last_sweep_timestamp_seconds",
-		"Unix time of the last background check, the source of all node metrics.").set(unixSeconds(s.SweptAt))
+		"Unix time of the last background check, the source of all node metrics.").setWith(own, unixSeconds(s.SweptAt))
 	s.gauge("awa_last_sweep_duration_seconds", "How long the last background check took.").set(s.Took.Seconds())
-	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").set(boolValue(s.Isolated))
+	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").
+		setWith(own, boolValue(s.Isolated))
 
 	nodes := map[awa.Verdict]float64{}
 	problems := 0
@@ -152,10 +154,12 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 	booted := s.gauge("awa_node_booted_timestamp_seconds",
 		"Unix time at which the node's server booted, by its own clock; online nodes only.", "node")
 	rtt := s.gauge("awa_node_rtt_seconds",
-		"How long the node took to answer the last ping; of online nodes only.", "node")
+		"The network's round trip to an online node, from this agent or from the one in measured_by.", "node")
+	answer := s.gauge("awa_node_answer_seconds",
+		"How long an online node's agent took to answer the last ping, including its wait for a processor.", "node")
 	behind := s.gauge("awa_node_behind_changes", "Changes that the node's list lacks; online nodes only.", "node")
 	skew := s.gauge("awa_node_clock_skew_seconds",
-		"How far the node's clock is ahead, give or take half of awa_node_rtt_seconds; online nodes only.", "node")
+		"How far the node's clock is ahead, give or take half of awa_node_answer_seconds; online nodes only.", "node")
 	check := s.gauge("awa_check_state",
 		"State of a local check of an online node: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.", "node", "check")
 	for _, n := range nodes {
@@ -174,8 +178,11 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		case n.Node.IsOutboundOnly(): // nobody pings it
 			behind.set(float64(n.Behind), name)
 		case n.Told == 0 && !lacksRTT:
-			rtt.set(n.RTT.Seconds(), name)
+			rtt.setWith(measuredBy(n), n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)
+		}
+		if n.AnswerTime > 0 {
+			answer.set(n.AnswerTime.Seconds(), name)
 		}
 		if n.SkewError > 0 {
 			skew.set(n.Skew.Seconds(), name)
@@ -186,6 +193,14 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 			}
 		}
 	}
+}
+
+// measuredBy returns the label that names the agent that measured a node's round trip, or nil if this agent did.
+func measuredBy(n awa.NodeStatus) map[string]string {
+	if len(n.ReportedBy) == 0 {
+		return nil
+	}
+	return map[string]string{"measured_by": n.ReportedBy[0]}
 }
 
 func boolValue(b bool) float64 {

@@ -2,12 +2,13 @@ package metrics
 
 import (
 	"math"
+	"slices"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
 
-// derivedFindings returns the unexpected reboots, lossy links and lossy paths that maintenance doesn't silence.
+// derivedFindings returns the unexpected reboots, lossy links, and lossy or broken paths that maintenance doesn't silence.
 func derivedFindings(findings []diagnosis.Finding) (all []diagnosis.Finding) {
 	for _, f := range findings {
 		if f.Code.Derived() && !f.Maintained {
@@ -41,6 +42,40 @@ func (s scrape) blamed(findings []diagnosis.Finding) {
 			path.set(ratio(f.Loss.Most), f.Name(), f.Paths[0].A.Name)
 		}
 	}
+}
+
+// maxBrokenPaths limits the series of awa_broken_path. Two sites of a hundred servers have ten thousand paths between them.
+const maxBrokenPaths = 500
+
+// brokenPaths adds each broken path, and one series for all of them, which makes them one alert. They are in every scope.
+func (s scrape) brokenPaths(findings []diagnosis.Finding) {
+	var paths []diagnosis.Path
+	for _, f := range findings {
+		if f.Cause == diagnosis.BrokenPath {
+			paths = append(paths, f.Paths...)
+		}
+	}
+	if len(paths) == 0 {
+		return
+	}
+	each := s.gauge("awa_broken_path",
+		"1 for each path that has worked and no longer does; omitted under maintenance.", "node", "peer")
+	for _, p := range paths[:min(len(paths), maxBrokenPaths)] {
+		each.set(1, p.B.Name, p.A.Name)
+	}
+	nameIfCommon := func(end awa.Node) string {
+		lacksEnd := func(p diagnosis.Path) bool { return p.A.Name != end.Name && p.B.Name != end.Name }
+		if slices.ContainsFunc(paths, lacksEnd) {
+			return ""
+		}
+		return end.Name
+	}
+	node, peer := nameIfCommon(paths[0].B), nameIfCommon(paths[0].A)
+	if node == "" {
+		node, peer = peer, ""
+	}
+	s.gauge("awa_broken_paths", "Number of broken paths, if any; node and peer are the ends that all of them share.",
+		"node", "peer").set(float64(len(paths)), node, peer)
 }
 
 // lossesAndCrashes adds the packet loss and the last unexpected reboot of the nodes that have them.

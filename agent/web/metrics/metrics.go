@@ -82,6 +82,8 @@ type scrape struct {
 	now   time.Time
 	scope Scope
 	to    chan<- prometheus.Metric
+	// nodeLabels has the result of labelsOf, by node name.
+	nodeLabels map[string]prometheus.Labels
 }
 
 // Describe implements prometheus.Collector. It describes nothing, because the status decides which metrics exist.
@@ -90,6 +92,10 @@ func (scrape) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.to = to
+	s.nodeLabels = map[string]prometheus.Labels{}
+	for _, n := range s.Nodes {
+		s.nodeLabels[n.Node.Name] = labelsOf(n.Node)
+	}
 	s.agent()
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
 	derived := derivedFindings(findings)
@@ -97,6 +103,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.plannedStops(findings)
 	s.health(derived)
 	s.blamed(derived)
+	s.brokenPaths(derived)
 	s.cluster()
 	nodes := s.exportedNodes(findings)
 	s.statuses(nodes)
@@ -106,23 +113,49 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 
 // gauge is a metric family. It appears only if it gets a value.
 type gauge struct {
-	desc *prometheus.Desc
-	to   chan<- prometheus.Metric
+	name, help string
+	labels     []string
+	plain      *prometheus.Desc // of the series that have no other labels
+	nodeLabels map[string]prometheus.Labels
+	to         chan<- prometheus.Metric
 }
 
 // gauge returns a family. Names include their base unit, following https://prometheus.io/docs/practices/naming/.
 func (s scrape) gauge(name, help string, labels ...string) gauge {
-	return gauge{prometheus.NewDesc(name, help, labels, nil), s.to}
+	return gauge{name, help, labels, prometheus.NewDesc(name, help, labels, nil), s.nodeLabels, s.to}
 }
 
-// set adds a metric with the values of the family's labels.
-func (g gauge) set(value float64, labels ...string) {
-	for i := range labels { // node names are ASCII, but one bad value would fail the scrape and hide every node
-		labels[i] = strings.ToValidUTF8(labels[i], "\uFFFD")
+// set adds a metric with the values of the family's labels. If these name a node or a peer, the metric gets its labels too.
+func (g gauge) set(value float64, labels ...string) { g.setWith(nil, value, labels...) }
+
+// setWith is like set, with more labels for this metric.
+func (g gauge) setWith(more prometheus.Labels, value float64, labels ...string) {
+	added := prometheus.Labels{}
+	add := func(prefix string, labels prometheus.Labels) {
+		for name, text := range labels {
+			added[prefix+name] = validText(text)
+		}
 	}
-	m, err := prometheus.NewConstMetric(g.desc, prometheus.GaugeValue, value, labels...)
+	add("", more)
+	for i, name := range g.labels {
+		switch name {
+		case "node":
+			add("", g.nodeLabels[labels[i]])
+		case "peer":
+			add("peer_", g.nodeLabels[labels[i]])
+		}
+		labels[i] = validText(labels[i])
+	}
+	desc := g.plain
+	if len(added) > 0 {
+		desc = prometheus.NewDesc(g.name, g.help, g.labels, added)
+	}
+	m, err := prometheus.NewConstMetric(desc, prometheus.GaugeValue, value, labels...)
 	if err != nil {
-		m = prometheus.NewInvalidMetric(g.desc, err)
+		m = prometheus.NewInvalidMetric(desc, err)
 	}
 	g.to <- m
 }
+
+// validText returns a label value as valid UTF-8. One bad value would fail the scrape and hide every node.
+func validText(value string) string { return strings.ToValidUTF8(value, "\uFFFD") }

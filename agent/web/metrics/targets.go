@@ -37,8 +37,7 @@ type group struct {
 //	  "__meta_awa_label_role":"database"    one for each label
 //	}}]
 //
-// Invalid characters in a label name become _. If names then collide, the first in alphabetical order wins. Without
-// any targets it returns awa.ErrNoNodes, because an empty array would make Prometheus drop all targets.
+// Without any targets it returns awa.ErrNoNodes, because an empty array would make Prometheus drop all targets.
 func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]byte, error) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool {
 		return n.Kind() != awa.KindAgent || n.IsOutboundOnly()
@@ -58,15 +57,25 @@ func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]by
 			prefix + "cluster_name": clusterName,
 			prefix + "maintenance":  strconv.FormatBool(n.InMaintenance(now)),
 		}
-		for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
-			name := prefix + "label_" + strings.Map(labelRune, key)
-			if _, taken := labels[name]; !taken {
-				labels[name] = n.Labels[key]
-			}
+		for name, value := range labelsOf(n) {
+			labels[prefix+name] = value
 		}
 		groups[i] = group{[]string{n.Addr()}, labels}
 	}
 	return json.Marshal(groups)
+}
+
+// labelsOf returns a node's labels under their Prometheus names: role becomes label_role, which none of our own labels
+// can be. Invalid characters become _. If names then collide, the first in alphabetical order wins.
+func labelsOf(n awa.Node) map[string]string {
+	labels := make(map[string]string, len(n.Labels))
+	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
+		name := "label_" + strings.Map(labelRune, key)
+		if _, taken := labels[name]; !taken {
+			labels[name] = n.Labels[key]
+		}
+	}
+	return labels
 }
 
 // labelRune maps characters that are invalid in a label name to _.

@@ -163,7 +163,7 @@ func NewSite(t *testing.T, network, names string, flags ...string) Site {
 		a.AwaitOutput("check_awa", fmt.Sprintf("^AWA OK - %d node", len(s)))
 		// Notifications date an outage only if a background check saw the node online. The metrics show the last one.
 		for name := range s {
-			AwaitText(t, func() string { return ReadPage(a.Web() + "/metrics") }, `awa_node_online\{node="`+name+`"\} 1`)
+			AwaitText(t, func() string { return ReadPage(a.Web() + "/metrics") }, `awa_node_online\{.*node="`+name+`"\} 1`)
 		}
 		// Voters are added one at a time. A death between the second and the third would make the list read-only.
 		a.AwaitOutput("check_awa -v", fmt.Sprintf(`leader \S+ · %d voter`, consensus.TargetVoters(len(s))))

@@ -1,0 +1,58 @@
+package metrics_test
+
+import (
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+func TestText_brokenPaths(t *testing.T) {
+	for name, test := range map[string]struct {
+		reports    map[int][]string // the peers, by the index of the node that reports them
+		maintained bool             // n3 is under maintenance
+		want       map[string]bool
+	}{
+		"none": {want: map[string]bool{"awa_broken_path": false}},
+		"one, reported by both ends": {reports: map[int][]string{1: {"n3"}, 2: {"n2"}}, want: map[string]bool{
+			`awa_broken_path{node="n3",peer="n2"} 1`: true, `awa_broken_path{node="n2"`: false,
+			`awa_broken_paths{node="n3",peer="n2"} 1`: true,
+		}},
+		"with a common end": {reports: map[int][]string{2: {"n2", "n4"}}, want: map[string]bool{
+			`awa_broken_path{node="n3",peer="n2"} 1`: true, `awa_broken_path{node="n4",peer="n3"} 1`: true,
+			`awa_broken_paths{node="n3",peer=""} 2`: true,
+		}},
+		"between two sites": {reports: map[int][]string{1: {"n4", "n5"}, 2: {"n4", "n5"}}, want: map[string]bool{
+			`awa_broken_paths{node="",peer=""} 4`: true,
+		}},
+		"under maintenance": {reports: map[int][]string{1: {"n3"}}, maintained: true, want: map[string]bool{
+			"awa_broken_path": false,
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := cluster(5)
+			for i, peers := range test.reports {
+				for _, peer := range peers {
+					st.Nodes[i].BrokenPaths = append(st.Nodes[i].BrokenPaths, awa.BrokenPath{Peer: peer})
+				}
+			}
+			if test.maintained {
+				setMaintenance(st, 2, now.Add(time.Hour))
+			}
+			wantSeries(t, st, test.want)
+		})
+	}
+}
+
+func TestText_roundTrips(t *testing.T) {
+	st := cluster(4)
+	st.Nodes[1].AnswerTime = 120 * time.Millisecond
+	st.Nodes[2] = awa.NodeStatus{Node: awa.Node{Name: "nas"}.WithPing(), Verdict: awa.Online, RTT: time.Millisecond}
+	st.Nodes[3] = awa.NodeStatus{Node: awa.Node{Name: "ups"}.WithPing(), Verdict: awa.Online, RTT: time.Millisecond,
+		ReportedBy: []string{"n2"}}
+	wantSeries(t, st, map[string]bool{
+		`awa_node_rtt_seconds{node="n2"} 0.000201`: true, `awa_node_answer_seconds{node="n2"} 0.12`: true,
+		`awa_node_rtt_seconds{node="nas"} 0.001`: true, `awa_node_answer_seconds{node="nas"}`: false,
+		`awa_node_rtt_seconds{measured_by="n2",node="ups"} 0.001`: true,
+	})
+}
