@@ -117,6 +117,7 @@ func TestGrafana_colors(t *testing.T) {
 			4: "gray not checked"},
 		"Local checks": {0: "green OK", 1: "orange warning", 2: "red critical", 3: "purple unknown"},
 		"Health codes": {1: "orange active"},
+		"Broken paths": {1: "orange broken"},
 	}
 	for _, p := range readDashboard(t).Panels {
 		field, ok := p.coloredField(t)

@@ -34,6 +34,7 @@ func TestGrafana_queries(t *testing.T) {
 		`awa_node_maintenance{node="up"}`:                         0,
 		`awa_node_maintenance{node="kept"}`:                       1,
 		`awa_health{node="up",code="PACKET_LOSS"}`:                1,
+		`awa_broken_path{node="up",peer="web1"}`:                  1,
 		`awa_node_packet_loss_ratio{node="up"}`:                   0.25,
 		`awa_node_unexpected_reboot_timestamp_seconds{node="up"}`: 7,
 		`awa_node_verdict{node="unseen",verdict="unjudged"}`:      1,
@@ -56,12 +57,14 @@ func TestGrafana_queries(t *testing.T) {
 			"Voters down": one, "Critical checks": one, "Check warnings": {"{}": 2}, "Losing packets": one,
 			"Unexpected reboots":     one,
 			"Who was down when":      {`{node="up"}`: 0, `{node="down"}`: 3, `{node="unseen"}`: 4, `{node="kept"}`: 5},
+			"Broken paths":           {`{node="up",peer="web1"}`: 1},
 			"Packet loss":            {`{node="up"}`: 0.25},
 			"Last unexpected reboot": {`{node="up"}`: 7000},
 			"Local checks": {`{node="up",check="disk"}`: 2, `{node="up",check="load"}`: 1, `{node="up",check="ntp"}`: 3,
 				`{node="kept",check="disk"}`: 2},
 		}),
 	}
+	tests = append(tests, downtimeTest(t))
 	text, err := json.Marshal(map[string]any{"tests": tests}) // which is YAML too
 	testaid.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "panels.yml")
@@ -69,12 +72,37 @@ func TestGrafana_queries(t *testing.T) {
 	rig.Must(t, testaid.Tool(t, "promtool"), "test", "rules", file)
 }
 
-// panelTest returns a unit test for promtool. wants has the results by the panels' titles.
+// downtimeTest returns a test in which db1 reaches only itself, and web1 can't reach app1, which other agents do.
+func downtimeTest(t *testing.T) map[string]any {
+	metrics := samples{
+		`awa_agent_info{instance="db1",node="db1"}`: 1, `awa_agent_info{node="web1"}`: 1, `awa_cut_off{instance="far1"}`: 1,
+		`awa_node_alive{instance="db1",node="db1"}`: 1, `awa_node_alive{node="db1"}`: 0, `awa_node_alive{node="web1"}`: 1,
+		`awa_node_alive{node="app1"}`: 1, `awa_node_alive{node="kept"}`: 0, `awa_node_maintenance{node="kept"}`: 1,
+	}
+	for series, status := range map[string]string{
+		`instance="db1",node="db1"`: "online", `node="db1"`: "offline", `node="web1"`: "online", `node="app1"`: "unreachable",
+		`instance="far1",node="web1"`: "offline", `instance="far1",node="nas"`: "offline",
+	} {
+		for _, verdict := range []string{"online", "unreachable", "mismatch", "offline"} {
+			metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, verdict)] = 0
+		}
+		metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, status)] = 1
+	}
+	return panelTest(t, metrics, map[string]samples{
+		"Who was down when": {`{node="db1"}`: 3, `{node="web1"}`: 0, `{node="app1"}`: 1, `{node="kept"}`: 5},
+		"Availability":      {`{node="db1"}`: 0, `{node="web1"}`: 1, `{node="app1"}`: 1},
+	})
+}
+
+// panelTest returns a unit test for promtool. wants has the results by the panels' titles. The default instance is web1.
 func panelTest(t *testing.T, metrics samples, wants map[string]samples) map[string]any {
 	t.Helper()
 	var series, queries []map[string]any
 	for name, value := range metrics {
-		name = strings.Replace(name, "{", `{awa_cluster="c",instance="web1",`, 1)
+		if !strings.Contains(name, "instance=") {
+			name = strings.Replace(name, "{", `{instance="web1",`, 1)
+		}
+		name = strings.Replace(name, "{", `{awa_cluster="c",`, 1)
 		series = append(series, map[string]any{"series": name, "values": fmt.Sprint(value)})
 	}
 	for _, p := range readDashboard(t).Panels {

@@ -107,6 +107,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.cluster()
 	nodes := s.exportedNodes(findings)
 	s.statuses(nodes)
+	s.alive(nodes)
 	s.answers(nodes)
 	s.lossesAndCrashes(nodes)
 }

@@ -56,3 +56,29 @@ func TestText_roundTrips(t *testing.T) {
 		`awa_node_rtt_seconds{measured_by="n2",node="ups"} 0.001`: true,
 	})
 }
+
+func TestText_alive(t *testing.T) {
+	withVerdicts := func(isolated bool, others ...awa.Verdict) awa.ClusterStatus {
+		st := cluster(1 + len(others))
+		st.Isolated = isolated
+		for i, verdict := range others {
+			st.Nodes[1+i] = awa.NodeStatus{Node: st.Nodes[1+i].Node, Verdict: verdict, Stage: awa.StageConnect,
+				Symptom: awa.CauseTimeout}
+			st.Nodes[1+i].Node.UID = st.Nodes[1+i].Node.Name
+		}
+		return st
+	}
+	t.Run("a node behind a bad link is alive", func(t *testing.T) {
+		wantSeries(t, withVerdicts(false, awa.Unreachable, awa.Offline, awa.Unjudged), map[string]bool{
+			`awa_node_alive{node="n2"} 1`: true, `awa_node_alive{node="n3"} 0`: true, `awa_node_alive{node="n4"}`: false,
+		})
+	})
+	t.Run("an agent that is cut off can't tell", func(t *testing.T) {
+		wantSeries(t, withVerdicts(true, awa.Offline, awa.Offline),
+			map[string]bool{"awa_node_alive{": false, "\nawa_cut_off 1": true})
+	})
+	t.Run("in a pair, the silent server is down", func(t *testing.T) {
+		wantSeries(t, withVerdicts(true, awa.Offline),
+			map[string]bool{`awa_node_alive{node="n2"} 0`: true, "\nawa_cut_off 0": true})
+	})
+}
