@@ -3,14 +3,12 @@
 package faults
 
 import (
-	"errors"
 	"fmt"
-	"net"
 	"os"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"are-we-alive/test/support/rig"
 )
 
 // slow delays everything that a host sends until stop is called. It splices a second link into the
@@ -24,15 +22,15 @@ func (n *network) slow(h *host, delay time.Duration) (stop func()) {
 	n.bridge.ip("link", "set", "slow1", "master", "br0", "up")
 	var near, far *os.File
 	n.bridge.inside(func() (err error) {
-		near, err = tap(h.name)
+		near, err = rig.Tap(h.name)
 		if err == nil {
-			far, err = tap("slow0")
+			far, err = rig.Tap("slow0")
 		}
 		return err
 	})
 	var all sync.WaitGroup
-	all.Go(func() { forwardFrames(far, near, 0) })
-	all.Go(func() { forwardFrames(near, far, delay) })
+	all.Go(func() { rig.ForwardFrames(far, near, 0) })
+	all.Go(func() { rig.ForwardFrames(near, far, delay) })
 	return func() {
 		near.Close()
 		far.Close()
@@ -49,54 +47,4 @@ func slowSync(delay time.Duration) []string {
 	}
 	return []string{"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull, "-e", "trace=fdatasync",
 		"-e", fmt.Sprint("inject=fdatasync:delay_exit=", delay.Microseconds())}
-}
-
-// tap opens an interface for reading and writing frames. Each frame has a header with the kernel's
-// pending work, such as checksum offload.
-func tap(name string) (*os.File, error) {
-	link, err := net.InterfaceByName(name)
-	if err != nil {
-		return nil, err
-	}
-	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, err
-	}
-	const everyProtocol = unix.ETH_P_ALL<<8&0xff00 | unix.ETH_P_ALL>>8 // in network order
-	err = errors.Join(
-		unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_VNET_HDR, 1),
-		unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1),
-		unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: everyProtocol, Ifindex: link.Index}),
-	)
-	if err != nil {
-		unix.Close(fd)
-		return nil, err
-	}
-	return os.NewFile(uintptr(fd), name), nil
-}
-
-// forwardFrames forwards each frame after a delay, until from is closed.
-func forwardFrames(from, to *os.File, delay time.Duration) {
-	type frame struct {
-		due  time.Time
-		data []byte
-	}
-	frames := make(chan frame, 10_000)
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for f := range frames {
-			<-time.After(time.Until(f.due))
-			to.Write(f.data) // a frame that doesn't fit is lost, as on a wire
-		}
-	})
-	defer writer.Wait()
-	defer close(frames)
-	buf := make([]byte, 1<<17)
-	for {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
-		}
-		frames <- frame{time.Now().Add(delay), append([]byte(nil), buf[:n]...)}
-	}
 }
