@@ -13,6 +13,7 @@
 #   ansible-core                 a second parser of inventories
 #   chromium, a font, w3m, Java  the web page: two browsers and an HTML checker
 #   tmux, procps                 check_awa --watch, and watch
+#   prometheus-blackbox-exporter the baseline for our metrics
 #   the monitoring systems that run check_awa
 #
 # For `make bench`:
@@ -51,6 +52,7 @@ packages="${*:-
 	procps
 	prometheus
 	prometheus-alertmanager
+	prometheus-blackbox-exporter
 	ruby
 	ruby-sqlite3
 	tmux

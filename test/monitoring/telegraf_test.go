@@ -61,12 +61,12 @@ func TestRelease_telegraf(t *testing.T) {
 	}
 }
 
-// buildTelegraf builds a Telegraf version with only the plugins that the test needs.
+// buildTelegraf builds a Telegraf version with only the plugins that the tests need.
 func buildTelegraf(t *testing.T, version string) string {
 	t.Helper()
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "go", "install",
-		"-tags", "custom,inputs.exec,outputs.file,parsers.influx,parsers.nagios,serializers.influx",
+		"-tags", "custom,inputs.exec,inputs.ping,outputs.file,outputs.influxdb,parsers.influx,parsers.nagios,serializers.influx",
 		"github.com/influxdata/telegraf/cmd/telegraf@"+version)
 	cmd.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -63,6 +63,9 @@ func OwnHost(t *testing.T, programs ...string) bool {
 	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
 		t.Fatalf("on a host of its own: %v\n%s", err, out)
 	}
+	if testaid.Release() { // its tests log figures
+		t.Logf("on a host of its own:\n%s", out)
+	}
 	return false
 }
 
