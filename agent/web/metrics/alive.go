@@ -1,6 +1,9 @@
 package metrics
 
 import (
+	"slices"
+	"time"
+
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -9,7 +12,7 @@ import (
 // have died. In a pair, the silent server therefore counts as down.
 const minMissedAgents = 2
 
-// alive adds what counts as uptime and downtime, by the same rule as the Influx field alive.
+// alive adds what counts as uptime and downtime.
 func (s scrape) alive(nodes []awa.NodeStatus) {
 	if s.SweptAt.IsZero() {
 		return
@@ -29,10 +32,24 @@ func (s scrape) alive(nodes []awa.NodeStatus) {
 // isCutOff reports whether nothing answers the agent, and it misses several agents that announced no stop.
 func (s scrape) isCutOff() bool {
 	missed := 0
+	var silentSince time.Time // of the last of them
 	for _, n := range s.Nodes {
-		if n.Node.UID != "" && diagnosis.IsSilent(&n) && n.Goodbye == nil {
-			missed++
+		if n.Node.UID == "" || !diagnosis.IsSilent(&n) || n.Goodbye != nil {
+			continue
+		}
+		missed++
+		if n.Since.After(silentSince) {
+			silentSince = n.Since
 		}
 	}
-	return s.Isolated && !s.Answered && !diagnosis.Answered(s.ClusterStatus) && missed >= minMissedAgents
+	if !s.Isolated || missed < minMissedAgents {
+		return false
+	}
+	// Devices are not probed in every sweep, so one can still be online by an answer from before the cut.
+	isOutdated := func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && n.Age > max(0, s.SweptAt.Sub(silentSince))
+	}
+	current := s.ClusterStatus
+	current.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), isOutdated)
+	return !diagnosis.Answered(current)
 }

@@ -77,6 +77,16 @@ func TestText_alive(t *testing.T) {
 		wantSeries(t, withVerdicts(true, awa.Offline, awa.Offline),
 			map[string]bool{"awa_node_alive{": false, "\nawa_cut_off 1": true})
 	})
+	t.Run("only a device that answered after the agents fell silent shows that the network works", func(t *testing.T) {
+		for silentFor, isCutOff := range map[time.Duration]bool{0: true, 5 * time.Second: false} {
+			st := withVerdicts(true, awa.Offline, awa.Offline)
+			st.Nodes[1].Since = st.SweptAt.Add(-silentFor)
+			st.Nodes[2].Since = st.Nodes[1].Since
+			ups := awa.Node{Name: "ups", Host: "10.0.0.9"}.WithPing()
+			st.Nodes = append(st.Nodes, awa.NodeStatus{Node: ups, Verdict: awa.Online, Age: 2 * time.Second})
+			wantSeries(t, st, map[string]bool{"\nawa_cut_off 1": isCutOff, `awa_node_alive{node="n2"} 0`: !isCutOff})
+		}
+	})
 	t.Run("in a pair, the silent server is down", func(t *testing.T) {
 		wantSeries(t, withVerdicts(true, awa.Offline),
 			map[string]bool{`awa_node_alive{node="n2"} 0`: true, "\nawa_cut_off 0": true})
