@@ -214,7 +214,7 @@ func TestBrokenPath_inAPairIsOnlyUnreachable(t *testing.T) {
 	})
 }
 
-// A firewall that lets connections through one way only is no reason to keep the other way's alarm.
+// Behind a one-way firewall, the alarm ends when the open direction works again.
 func TestBrokenPath_endsThoughTheOtherWayNeverWorked(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
 		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")

@@ -230,7 +230,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		r.DeadVoters = deadVoters(st)
 	}
 	r.all = st.Nodes
-	r.isCutOff = isCutOff(st)
+	r.isCutOff = diagnosis.IsCutOff(st)
 	whole := st
 	st.Nodes, r.sentence = sel.apply(st)
 	r.Status = &st

@@ -8,22 +8,6 @@ import (
 // This file decides what a database of checks counts as uptime and downtime. It follows the availability report, as
 // far as a single check can.
 
-// minMissedAgents is how many silent agents make it likelier that an agent's own network has failed than that they all
-// have died. In a pair, the silent server therefore counts as down.
-const minMissedAgents = 2
-
-// isCutOff reports whether nothing answers the agent, and it misses several agents that announced no stop.
-func isCutOff(st awa.ClusterStatus) bool {
-	if !st.Isolated || st.Answered || diagnosis.Answered(st) {
-		return false
-	}
-	if st.Whole != nil { // the status has only named nodes
-		return st.Whole.OtherAgents >= minMissedAgents
-	}
-	isMissed := func(n awa.NodeStatus) bool { return n.Node.UID != "" && diagnosis.IsSilent(&n) && n.Goodbye == nil }
-	return count(st.Nodes, isMissed) >= minMissedAgents
-}
-
 // alive reports whether any agent reaches a node, and whether the check can tell.
 func (r *Result) alive(n *awa.NodeStatus) (isAlive, isKnown bool) {
 	return !diagnosis.IsDead(n.Verdict), n.Verdict != awa.Unjudged && !r.isCutOff

@@ -1,0 +1,39 @@
+package diagnosis
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// minMissedAgents is how many silent agents make it likelier that an agent's own network has failed than that they all
+// have died. In a pair, the silent server therefore counts as down.
+const minMissedAgents = 2
+
+// IsCutOff reports whether nothing answers the agent of a status, and it misses several agents that announced no stop.
+// A database then counts no node as up or down.
+func IsCutOff(st awa.ClusterStatus) bool {
+	if !st.Isolated {
+		return false
+	}
+	if st.Whole != nil { // the status has only named nodes
+		return st.Whole.OtherAgents >= minMissedAgents && !st.Answered && !Answered(st)
+	}
+	missed := 0
+	var silentSince time.Time // of the last of them
+	for i := range st.Nodes {
+		if n := &st.Nodes[i]; n.Node.UID != "" && IsSilent(n) && n.Goodbye == nil {
+			missed++
+			if n.Since.After(silentSince) {
+				silentSince = n.Since
+			}
+		}
+	}
+	// Devices are not probed in every sweep, so one can still be online by an answer from before the cut.
+	isOutdated := func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && n.Age > max(0, st.SweptAt.Sub(silentSince))
+	}
+	st.Nodes = slices.DeleteFunc(slices.Clone(st.Nodes), isOutdated)
+	return missed >= minMissedAgents && !Answered(st)
+}
