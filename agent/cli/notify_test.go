@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -220,6 +221,13 @@ func TestNotifyAdd(t *testing.T) {
 
 	_, err := first.start(t.Context(), true)
 	testaid.NoError(t, err)
+	testaid.Await(t, 10*time.Second, func() error { // an agent that doesn't listen yet looks stopped, but has locked awa.db
+		conn, err := net.Dial("tcp", first.addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 	first.mustRun("", &initCmd{})
 	if out := second.mustRun("", join); !strings.Contains(out, "lacks a notification channel of web1") {
 		t.Errorf("join prints\n%s", out)
