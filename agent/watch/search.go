@@ -129,12 +129,13 @@ func (s *sweep) witnessAnswerIsOld(t *task) bool {
 // absentWitness returns the name of the only agent that could reach the task's node, if that agent is now offline.
 // Otherwise it returns "". If this agent has never reached the node itself, it relies on what other agents report.
 func (s *sweep) absentWitness(t *task) string {
-	if t.AcceptsPings {
-		return ""
-	}
 	last := t.node.evidence.CheckIn()
 	witness := s.witnessOf(t)
 	switch {
+	case t.IsPathClosed && len(t.Opinions) == 0 && s.isGone(witness): // this agent's own failure says nothing
+		return witness
+	case t.AcceptsPings:
+		return ""
 	case last != nil && s.isGone(witness) && !s.hasLiveContact(last.Self):
 		return witness
 	case witness != "" && witness == t.node.OnlyWitness && s.isGone(witness):

@@ -44,7 +44,7 @@ type Round struct {
 	IsPathClosed bool
 	// AnswerLasts is the age up to which an answer can make the node online. 0 leaves that to the rules.
 	AnswerLasts time.Duration
-	// AbsentWitness names the only agent that could reach a node without an agent, if that agent is now offline.
+	// AbsentWitness names the only agent that could reach a node that this agent can't, if that agent is now offline.
 	AbsentWitness string
 	// IsUndisputed is set if nothing outside the Record speaks against an earlier answer: no goodbye, no report of
 	// another agent, and no outage that has just begun.
