@@ -269,3 +269,25 @@ func TestBrokenPath_thatHealedIsNotReportedByAResumedEnd(t *testing.T) {
 		wantBroken(t, w.Check("n1", 0))
 	})
 }
+
+func TestClosedPath_isNoDeathWhileTheOnlyWitnessIsAway(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		setPathBlocked(w, "n2", "n3", true)
+		w.Advance(time.Minute)
+		w.AcceptPath("n2", "n3")
+		w.Advance(time.Minute)
+		w.PowerOff("n1")
+		w.Advance(time.Minute)
+		if r := w.Check("n2", 0); r.Counts.Offline != 1 {
+			t.Errorf("n2 says %s, want only n1 offline", r.Text())
+		}
+	})
+}
+
+func TestBrokenPath_isSilencedByTheMaintenanceOfEitherEnd(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.Maintain("n3", time.Hour)
+		setPathBlocked(w, "n2", "n3", true)
+		p.Want(3 * time.Minute)
+	})
+}

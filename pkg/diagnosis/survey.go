@@ -52,7 +52,7 @@ func NewSurvey(st awa.ClusterStatus, findings []Finding, w Watch) *Survey {
 			s.Alarms = append(s.Alarms, s.asAlarm(f))
 		}
 	}
-	s.mergeIntoBrokenPaths()
+	s.mergeIntoBrokenPaths(findings)
 	s.explainByOwnAbsence()
 	s.explainByAgents()
 	return s
@@ -100,8 +100,11 @@ func (s *Survey) asAlarm(f Finding) Finding {
 
 // mergeIntoBrokenPaths keeps the alarms that restate a broken path from people. Scripts still get them. It also drops
 // the broken paths beyond maxPathAlarms.
-func (s *Survey) mergeIntoBrokenPaths() {
+func (s *Survey) mergeIntoBrokenPaths(findings []Finding) {
 	restates := RestatesBrokenPath(s.Alarms, s.Agent)
+	if own := s.nodes[s.Agent]; own != nil && own.Node.InMaintenance(s.Now) { // that silences its paths, whoever reports them
+		restates = RestatesBrokenPath(unsilenced(findings), s.Agent)
+	}
 	var kept []Finding
 	paths, lastPath := 0, 0
 	for _, f := range s.Alarms {
@@ -181,4 +184,14 @@ func (f *Finding) explain(other *Finding) {
 	if !other.Maintained {
 		f.Explains = append(f.Explains, *other)
 	}
+}
+
+
+// unsilenced returns the findings as they would be without maintenance.
+func unsilenced(findings []Finding) []Finding {
+	findings = slices.Clone(findings)
+	for i := range findings {
+		findings[i].Maintained = false
+	}
+	return findings
 }
