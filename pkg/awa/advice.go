@@ -92,6 +92,7 @@ var knownSteps = []Step{
 	{Command: "awa-agent node add", Purpose: "Add the node", Edits: true},
 	{Command: "awa-agent node set", Purpose: "Change the node", Edits: true},
 	{Command: "awa-agent node remove", Purpose: "Remove the node", Edits: true},
+	{Command: "awa-agent path accept", Purpose: "Only if closed on purpose", Edits: true},
 	{Command: "rm", Purpose: "Delete the file"},
 }
 
