@@ -238,6 +238,14 @@ func (j *Judge) checkClosedPaths(a answer, findings []diagnosis.Finding) {
 	}
 }
 
+// lacksWayPastClosedPath reports whether an agent's path to a node is closed, and it can't ask any other agent.
+func (j *Judge) lacksWayPastClosedPath(agent, node *server) bool {
+	canAsk := func(other *server) bool {
+		return other != agent && other != node && j.lately(viewAge).always(func(m *moment) bool { return m.canAsk(agent, other) })
+	}
+	return j.mayBeAccepted(route{agent, node}, time.Now().Add(-viewAge)) && !j.anyAgent(canAsk)
+}
+
 // hasWitness reports whether an agent has for some time been able to ask another one that reaches a node.
 func (j *Judge) hasWitness(agent, node *server, within time.Duration) bool {
 	return j.anyAgent(func(witness *server) bool {

@@ -102,7 +102,7 @@ func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
 		return DeadIsAlive
 	case n.Verdict == awa.Unreachable && j.isSurelyReached(a, n, node):
 		return ReachedIsMissed
-	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node):
+	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node) && !j.lacksWayPastClosedPath(a.by.server, node):
 		return NeedlesslyUnjudged
 	case isCalledAlive, n.Verdict == awa.Unjudged:
 		return ""
