@@ -102,7 +102,7 @@ func (s *Survey) asAlarm(f Finding) Finding {
 // the broken paths beyond maxPathAlarms.
 func (s *Survey) mergeIntoBrokenPaths(findings []Finding) {
 	restates := RestatesBrokenPath(s.Alarms, s.Agent)
-	if own := s.nodes[s.Agent]; own != nil && own.Node.InMaintenance(s.Now) { // that silences its paths, whoever reports them
+	if own := s.nodes[s.Agent]; own != nil && own.Node.InMaintenance(s.Now) { // that silences its paths
 		restates = RestatesBrokenPath(unsilenced(findings), s.Agent)
 	}
 	var kept []Finding
