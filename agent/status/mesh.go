@@ -45,7 +45,7 @@ func (c *MeshCollector) All() awa.Mesh {
 	mesh, _, _ := c.flight.Do("", func() (any, error) {
 		if !time.Now().Before(c.expires) {
 			nodes := c.Nodes()
-			c.mesh = c.collect(context.Background(), agentsOf(nodes), newDetours(nodes, c.Last()).via)
+			c.mesh = c.collect(context.Background(), agentsOf(nodes), NewDetours(nodes, c.Last()).Via)
 			c.expires = time.Now().Add(meshLasts)
 		}
 		return c.mesh, nil
@@ -124,45 +124,4 @@ func agentsOf(nodes []awa.Node) (agents []*awa.Node) {
 		}
 	}
 	return agents
-}
-
-// detours knows from a sweep which agents this agent can't reach, and who can.
-type detours struct {
-	agents   map[string]*awa.Node       // by name
-	statuses map[uint64]*awa.NodeStatus // by id
-}
-
-func newDetours(nodes []awa.Node, statuses []awa.NodeStatus) detours {
-	d := detours{agents: map[string]*awa.Node{}, statuses: make(map[uint64]*awa.NodeStatus, len(statuses))}
-	for _, agent := range agentsOf(nodes) {
-		d.agents[agent.Name] = agent
-	}
-	for i := range statuses {
-		d.statuses[statuses[i].Node.ID] = &statuses[i]
-	}
-	return d
-}
-
-// via returns the agent to ask for an owner's row: the owner, or an agent that reaches it. It returns nil for an offline
-// owner, so that nobody waits for it.
-func (d detours) via(owner *awa.Node) *awa.Node {
-	st := d.statuses[owner.ID]
-	switch {
-	case st == nil:
-		return owner
-	case st.Verdict == awa.Offline:
-		return nil
-	}
-	for _, name := range slices.Concat(st.ReportedBy, st.SeenBy) {
-		if agent := d.agents[name]; agent != nil && d.isReached(agent) {
-			return agent
-		}
-	}
-	return owner
-}
-
-// isReached reports whether an agent is online without the word of another agent.
-func (d detours) isReached(agent *awa.Node) bool {
-	st := d.statuses[agent.ID]
-	return st != nil && st.Verdict == awa.Online && len(st.ReportedBy) == 0
 }
