@@ -41,12 +41,7 @@ func (s *Store) AppendEvents(all []awa.Event, limit int, oldest time.Time) error
 			if err != nil {
 				return err
 			}
-			e.At = e.At.UTC().Truncate(time.Millisecond)
-			value, err := json.Marshal(e)
-			if err != nil {
-				return err
-			}
-			if err := b.Put(idKey(e.ID), value); err != nil {
+			if err := putEvent(b, e); err != nil {
 				return err
 			}
 		}
@@ -60,6 +55,37 @@ func (s *Store) AppendEvents(all []awa.Event, limit int, oldest time.Time) error
 		}
 		return deleteIDs(b, 0, last)
 	})
+}
+
+// EditLastEvents lets edit change each of the last n events that is still stored. i is 0 for the first of the n.
+func (s *Store) EditLastEvents(n uint64, edit func(i uint64, e *awa.Event)) error {
+	return s.update(func(tx *bolt.Tx) error {
+		b := bucketOf(tx, bucketEvents)
+		if b == nil || n > b.Sequence() {
+			return nil
+		}
+		for i := range n {
+			key := idKey(b.Sequence() - n + 1 + i)
+			var e awa.Event
+			if json.Unmarshal(b.Get(key), &e) != nil {
+				continue
+			}
+			edit(i, &e)
+			if err := putEvent(b, e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func putEvent(b *bolt.Bucket, e awa.Event) error {
+	e.At = e.At.UTC().Truncate(time.Millisecond)
+	value, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	return b.Put(idKey(e.ID), value)
 }
 
 // Events returns the events that match q, and skips unreadable ones. One call examines at most

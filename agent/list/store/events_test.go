@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // eventsAt returns n events, one second apart.
@@ -216,4 +218,15 @@ func TestStore_addresses(t *testing.T) {
 		return bucketOf(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0."))
 	}))
 	checkStored(map[string]string{"web2": "10.0.0.2"})
+}
+
+func TestStore_EditLastEvents(t *testing.T) {
+	s := newInitialized(t)
+	at := time.Now().Truncate(time.Second)
+	testaid.NoError(t, s.AppendEvents(slices.Repeat([]awa.Event{{At: at, Kind: awa.EventOnline}}, 4), 2, time.Time{}))
+	testaid.NoError(t, s.EditLastEvents(3, func(i uint64, e *awa.Event) { e.At = at.Add(time.Duration(i) * time.Hour) }))
+	set, err := s.Events(awa.EventQuery{})
+	if err != nil || len(set.Events) != 2 || set.Events[0].At.Sub(at) != time.Hour || set.Events[1].At.Sub(at) != 2*time.Hour {
+		t.Errorf("got %+v (%v), want the two that are kept, later by one and two hours", set.Events, err)
+	}
 }
