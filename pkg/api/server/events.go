@@ -19,7 +19,7 @@ func (h *handler) events(r *request) error {
 		After: r.state("after"),
 		Limit: min(cmp.Or(r.limit(), maxEvents), maxEvents),
 		Nodes: r.nodes(),
-		Since: r.since(),
+		Since: r.timeOf("since", r.arg("since")),
 	}
 	if r.err != nil {
 		return r.err
@@ -34,16 +34,15 @@ func (h *handler) events(r *request) error {
 	return h.answerArray(r.RequestCtx, arrayOf(body, set.Events, func(e *awa.Event) any { return e }))
 }
 
-// since returns the time of the parameter since, which can also be a duration before now.
-func (r *request) since() time.Time {
-	s := r.arg("since")
+// timeOf returns the time in a parameter's value, which can also be a duration before now. It is zero for "".
+func (r *request) timeOf(name, s string) time.Time {
 	if ago, err := time.ParseDuration(s); err == nil && ago >= 0 {
 		return time.Now().Add(-ago)
 	}
 	at, err := time.Parse(time.RFC3339, s)
 	if s != "" && err != nil {
-		r.err = badInput("since=%s is not a time: use one such as 2026-11-25T18:00:00Z, or how long ago, such as 24h",
-			awa.Clip(s))
+		r.err = badInput("%s=%s is not a time: use one such as 2026-11-25T18:00:00Z, or how long ago, such as 24h",
+			name, awa.Clip(s))
 	}
 	return at
 }

@@ -69,6 +69,8 @@ type Config struct {
 	Locator Locator
 	// Mesh answers the calls for the paths between agents. If it is nil, the server lacks them.
 	Mesh MeshSource
+	// Records answers the calls for the combined availability. If it is nil, the server lacks them.
+	Records RecordSource
 	// CheckIn takes the ping answer of an outbound-only agent, and may wait some seconds. It returns this agent's goodbye,
 	// or nil. If it is nil, the server lacks that call.
 	CheckIn func(from awa.Caller, self awa.Self) *awa.Goodbye
@@ -93,6 +95,9 @@ func NewServer(cfg Config) *Server {
 	}
 	if cfg.Mesh != nil {
 		calls = append(calls, meshRoutes(cfg.Mesh)...)
+	}
+	if cfg.Records != nil {
+		calls = append(calls, recordRoutes(cfg.Records)...)
 	}
 	if cfg.CheckIn != nil {
 		calls = append(calls, checkInRoute(cfg.CheckIn))

@@ -27,6 +27,8 @@ const (
 
 	PathEvents       = "/v1/events"
 	PathAvailability = "/v1/availability"
+	PathCombined     = "/v1/availability/combined"
+	PathRecord       = "/v1/record"
 	PathOutages      = "/v1/outages"
 	PathGoodbye      = "/v1/goodbye"
 	PathNotified     = "/v1/notified"

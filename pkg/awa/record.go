@@ -1,0 +1,124 @@
+package awa
+
+import (
+	"cmp"
+	"errors"
+	"time"
+)
+
+// MaxRecordSteps is the most steps in one Record.
+const MaxRecordSteps = 1_000_000
+
+// RecordQuery selects a part of one agent's record. Only agents need it.
+type RecordQuery struct {
+	Since, Until time.Time
+	// OwnOnly selects only the agent's own node.
+	OwnOnly bool
+}
+
+// Record says when one agent saw each node up or down. Only agents need it.
+type Record struct {
+	AgentID uint64 `json:"agent_id"`
+	// Missing is why there are no Nodes: RowNoAnswer, RecordUnreadable, or "".
+	Missing string       `json:"missing,omitempty"`
+	Nodes   []NodeRecord `json:"nodes"`
+}
+
+// RecordUnreadable is the Record.Missing of an agent that has answered, but not with a record that can be used.
+const RecordUnreadable = "unreadable"
+
+// NodeRecord is the part of a Record about one node. Its times are Unix nanoseconds by the clock of the record's agent.
+type NodeRecord struct {
+	ID   uint64 `json:"id"`
+	Name string `json:"name"`
+	// Joined is when the node was added to the list, or 0 if no event says so.
+	Joined int64 `json:"joined,omitempty"`
+	// Steps are sorted. The time before the first is not recorded.
+	Steps []RecordStep `json:"steps,omitempty"`
+	// Crashes and Kills have the times of the events with Event.Crashed and Event.Killed.
+	Crashes []int64 `json:"crashes,omitempty"`
+	Kills   []int64 `json:"kills,omitempty"`
+}
+
+// RecordStep is a node's state from a time until the next step.
+type RecordStep struct {
+	At    int64       `json:"at"`
+	State RecordState `json:"is"`
+	// Down is the fraction of the time in which a node was down while RecordedFlapping.
+	Down float64 `json:"down,omitempty"`
+}
+
+// RecordState is what a record says about a node.
+type RecordState uint8
+
+// The values of RecordState. Their numbers are sent between agents.
+const (
+	NotRecorded RecordState = iota
+	RecordedUp
+	RecordedPlanned
+	RecordedUnplanned
+	RecordedMaintenance
+	RecordedFlapping
+	// RecordedUnmeasured is flapping whose downtime is not known.
+	RecordedUnmeasured
+	// RecordedCutOff is an agent's own node while the agent ran, and missed most others. It counts as not recorded.
+	RecordedCutOff
+)
+
+// Check validates a record that an agent returned.
+func (r Record) Check() error {
+	return cmp.Or(checkNumber("agent_id", r.AgentID), checkWord("missing", r.Missing, true),
+		checkEach("nodes", r.Nodes, NodeRecord.check))
+}
+
+func (n NodeRecord) check() error {
+	last := int64(-1)
+	for _, s := range n.Steps {
+		if s.At <= last || s.State > RecordedCutOff || s.Down < 0 || s.Down > 1 {
+			return errors.New("its steps are not sorted, or one is out of range")
+		}
+		last = s.At
+	}
+	return cmp.Or(checkNumber("id", n.ID), CheckName(n.Name))
+}
+
+// AvailabilityQuery selects periods with a common end.
+type AvailabilityQuery struct {
+	Since []time.Time // up to MaxAvailabilityPeriods
+	Until time.Time
+}
+
+// MaxAvailabilityPeriods is the most periods in an AvailabilityQuery.
+const MaxAvailabilityPeriods = len(UptimeSpans)
+
+// Availability has the uptime of all nodes, combined from the records of several agents.
+type Availability struct {
+	// Records names the agents whose records were combined.
+	Records []string `json:"records"`
+	// Unanswered names the agents that didn't answer, and Unreadable those whose records could not be read.
+	Unanswered []string `json:"unanswered,omitempty"`
+	Unreadable []string `json:"unreadable,omitempty"`
+	// Nodes has the listed nodes, and then the removed ones of which some time is recorded.
+	Nodes []NodeAvailability `json:"nodes"`
+}
+
+// NodeAvailability is a node in an Availability.
+type NodeAvailability struct {
+	ID      uint64 `json:"id"`
+	Name    string `json:"name"`
+	Removed bool   `json:"removed,omitempty"`
+	// Uptimes has one element for each period of the query.
+	Uptimes []Uptime `json:"shares"`
+}
+
+// Check returns an error if a is not a valid answer to q.
+func (a Availability) Check(q AvailabilityQuery) error {
+	checkNode := func(n NodeAvailability) error {
+		if len(n.Uptimes) != len(q.Since) {
+			return errors.New("shares must have one element for each period")
+		}
+		return cmp.Or(checkNumber("id", n.ID), CheckName(n.Name), checkEach("shares", n.Uptimes, Uptime.check))
+	}
+	return cmp.Or(checkEach("records", a.Records, CheckName), checkEach("unanswered", a.Unanswered, CheckName),
+		checkEach("unreadable", a.Unreadable, CheckName), checkEach("nodes", a.Nodes, checkNode))
+}
