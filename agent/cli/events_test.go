@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 	_ "time/tzdata"
 
+	"are-we-alive/agent/availability"
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
@@ -67,9 +67,9 @@ func TestPrintAvailability(t *testing.T) {
 	whole := awa.Uptime{Online: long, Watched: long}
 	eventful := awa.Uptime{Online: long, Watched: 3 * long, Planned: long, Unplanned: long, Maintenance: long, Crashes: 2}
 	var out strings.Builder
-	testaid.NoError(t, printAvailability(&out, []awa.NodeUptime{
-		{Name: "prod-db-replica", Shares: [3]awa.Uptime{whole, whole, whole}},
-		{Name: "web1", Shares: [3]awa.Uptime{{}, whole, eventful}},
+	testaid.NoError(t, printAvailability(&out, []awa.NodeAvailability{
+		{Name: "prod-db-replica", Uptimes: []awa.Uptime{whole, whole, whole}},
+		{Name: "web1", Uptimes: []awa.Uptime{{}, whole, eventful}},
 	}))
 	const want = `Name             24h        7d         30d        Seen  Planned      Unplanned
 prod-db-replica  100.000 %  100.000 %  100.000 %  23 h  -            -
@@ -106,7 +106,7 @@ func TestEventsCmd_print(t *testing.T) {
 	} {
 		e.At = at
 		var out strings.Builder
-		if err := (&eventTable{minNodeColumn}).printRow(&out, e); err != nil || out.String() != want {
+		if err := (&eventTable{nodeColumn: minNodeColumn}).printRow(&out, e); err != nil || out.String() != want {
 			t.Errorf("%q, %v\nwant %q", out.String(), err, want)
 		}
 	}
@@ -250,11 +250,19 @@ func randomEvents(random *rand.Rand, from, to time.Time) (all []awa.Event) {
 }
 
 // figuresOf returns a node's figures by name. The report leaves out a removed node without recorded time.
-func figuresOf(all []events.PeriodUptime, id uint64, p events.Period) map[string]awa.Seconds {
-	u := events.PeriodUptime{Unrecorded: awa.Seconds(p.Until.Sub(p.Since))}
-	if i := slices.IndexFunc(all, func(u events.PeriodUptime) bool { return u.ID == id }); i >= 0 {
-		u = all[i]
+func figuresOf(t *testing.T, all []awa.Event, now time.Time, id uint64, p events.Period) map[string]awa.Seconds {
+	listed := []awa.Node{{ID: 1}, {ID: 2}}
+	reader := events.NewReader([]awa.NodeStatus{{Node: listed[0]}, {Node: listed[1]}}, now)
+	testaid.NoError(t, reader.AddPages(awa.EventQuery{}, unorderedAgent{events: all}.Events))
+	recorded, err := reader.Nodes(p)
+	testaid.NoError(t, err)
+	node := awa.NodeAvailability{Uptimes: make([]awa.Uptime, 1)}
+	for _, n := range availability.OfOne(recorded, listed, awa.AvailabilityQuery{Since: []time.Time{p.Since}, Until: p.Until}) {
+		if n.ID == id {
+			node = n
+		}
 	}
+	u := newReportRow(node, nil, p)
 	const each = awa.Seconds(time.Second)
 	return map[string]awa.Seconds{"online": u.Online, "planned": u.Planned, "unplanned": u.Unplanned,
 		"maintenance": u.Maintenance, "unrecorded": u.Unrecorded,
@@ -274,7 +282,6 @@ func TestPeriod_adjacentPeriodsAddUp(t *testing.T) {
 		{noonIn(t, "America/Havana", time.November, 1), 121},
 		{noonIn(t, "Australia/Lord_Howe", time.April, 5), 120.5},
 	}
-	current := []awa.NodeStatus{{Node: awa.Node{ID: 1}}, {Node: awa.Node{ID: 2}}}
 	seen := map[string]awa.Seconds{}
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -295,7 +302,7 @@ func TestPeriod_adjacentPeriodsAddUp(t *testing.T) {
 			figures := func(since, until string) map[string]awa.Seconds {
 				p, err := (&eventsCmd{Since: since, Until: until, Availability: true}).period(now)
 				testaid.NoError(t, err)
-				return figuresOf(p.Uptimes(all, current, now), id, p)
+				return figuresOf(t, all, now, id, p)
 			}
 			first := figures(date(-2), middle)
 			second := figures(middle, date(3))

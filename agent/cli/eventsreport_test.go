@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -16,7 +17,14 @@ import (
 // recordedAgent is an agent with events and a status.
 type recordedAgent struct {
 	unorderedAgent
-	status awa.ClusterStatus
+	status  awa.ClusterStatus
+	changes []awa.Change
+}
+
+func (a recordedAgent) Self() awa.Self { return awa.Self{Cluster: "c", State: uint64(len(a.changes))} }
+
+func (a recordedAgent) Changes(since uint64, _ int) ([]awa.Change, error) {
+	return a.changes[since:], nil
 }
 
 func (a recordedAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) { return a.status, nil }
@@ -36,7 +44,8 @@ type recordedDay struct {
 }
 
 // newRecordedDay serves a day in which the node 007 is down for an hour, and db1 is removed at noon and added again.
-func newRecordedDay(t *testing.T, health ...awa.Condition) recordedDay {
+// knowsRemoved says whether the list's changes have the first db1. The agent is too old to combine records.
+func newRecordedDay(t *testing.T, knowsRemoved bool, health ...awa.Condition) recordedDay {
 	since := time.Now().Add(-72 * time.Hour).Truncate(time.Hour)
 	agent := recordedAgent{status: awa.ClusterStatus{Agent: "web1", Cluster: "c", Health: health, Nodes: []awa.NodeStatus{
 		{Verdict: awa.Online, Node: awa.Node{ID: 1, Name: "007", Host: "a", Port: 1,
@@ -52,6 +61,17 @@ func newRecordedDay(t *testing.T, health ...awa.Condition) recordedDay {
 	add(1, 1, "007", awa.EventRebooted, awa.Online)
 	add(12, 2, "db1", awa.EventRemoved, "")
 	add(24, 3, "db1", awa.EventOnline, awa.Online)
+	change := func(hour int, action awa.Action, id int, name, labels string) {
+		data := fmt.Sprintf(`{"id":%d,"name":%q,"host":"a","port":1,"labels":{%s},"at":%q}`, id, name, labels,
+			since.Add(time.Duration(hour)*time.Hour).Format(time.RFC3339))
+		agent.changes = append(agent.changes, awa.Change{ID: uint64(len(agent.changes) + 1), Action: action, Data: data})
+	}
+	change(-9, awa.Create, 1, "007", `"rack":"7"`)
+	change(-8, awa.Update, 1, "007", `"rack":"8"`)
+	change(5, awa.Update, 1, "007", `"rack":"1"`)
+	if knowsRemoved {
+		change(-7, awa.Create, 2, "db1", `"rack":"2"`)
+	}
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 	until := since.Add(24 * time.Hour)
 	return recordedDay{since, until,
@@ -69,11 +89,11 @@ func (d recordedDay) run(t *testing.T, want int, flags string) (out, errs string
 }
 
 func TestEvents_report(t *testing.T) {
-	day := newRecordedDay(t)
+	day := newRecordedDay(t, true)
 	period := day.since.Format(time.RFC3339) + "," + day.until.Format(time.RFC3339)
 	for flags, want := range map[string]string{
 		"": "From " + zonedText(day.since) + " until " + zonedText(day.until) + `
-24 h, as recorded by web1
+24 h
 
 Name           Online     Planned  Unplanned  Not recorded
 007            95.833 %   -        1 h        -
@@ -83,7 +103,7 @@ db1 (removed)  100.000 %  -        -          12 h
 Name  Maintenance  Crashes  Agent killed
 007   -            1        -
 
-web1 has not recorded all the time of db1.
+As recorded by web1.
 `,
 		"-o csv --label rack=1": csvHeader + `
 "'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
@@ -93,17 +113,37 @@ web1 has not recorded all the time of db1.
 `,
 		"-o csv --node DB1": csvHeader + `
 "db1","",false,` + period + `,,0,0,0,0,86400,0,0
-"db1","",true,` + period + `,100,43200,0,0,0,43200,0,0
+"db1","rack=2",true,` + period + `,100,43200,0,0,0,43200,0,0
 `,
 	} {
-		if out, errs := day.run(t, 0, "--availability "+flags); out != want || errs != "" {
+		if out, errs := day.run(t, 0, "--availability --own-record "+flags); out != want || errs != "" {
 			t.Errorf("%s: got\n%s%swant\n%s", flags, out, errs, want)
 		}
 	}
 }
 
+func TestEvents_selectsByTheLabelsThatANodeHad(t *testing.T) {
+	day := newRecordedDay(t, true)
+	for flags, want := range map[string]string{
+		"--availability --label rack=2": "db1 (removed)  100.000 %",
+		"--label rack=2":                "removed",
+		"--availability --label rack=8": "007   95.833 %",
+		"--availability --label rack=7": "Not recorded\n\nAs recorded", // it lost that label before the period
+	} {
+		if out, _ := day.run(t, 0, flags); !strings.Contains(out, want) {
+			t.Errorf("%s: got\n%swant %q", flags, out, want)
+		}
+	}
+	if _, errs := day.run(t, 1, "--availability --label rack=9"); !strings.Contains(errs, "no node has the label") {
+		t.Errorf("got %s", errs)
+	}
+	if out, _ := newRecordedDay(t, false).run(t, 0, "--availability --label rack=1"); !strings.Contains(out, "missing: db1.") {
+		t.Errorf("the report doesn't name the removed node whose labels are unknown:\n%s", out)
+	}
+}
+
 func TestEvents_reportAsJSON(t *testing.T) {
-	day := newRecordedDay(t, awa.Condition{Code: awa.DiskFull, Agent: "web1", Text: "its disk is full"})
+	day := newRecordedDay(t, true, awa.Condition{Code: awa.DiskFull, Agent: "web1", Text: "its disk is full"})
 	out, errs := day.run(t, 0, "--availability -o json")
 	var got struct {
 		Since, Until time.Time
@@ -114,7 +154,7 @@ func TestEvents_reportAsJSON(t *testing.T) {
 		got.Nodes[1]["percent"] != nil || got.Nodes[2]["unrecorded_s"] != 43200.0 || got.Nodes[2]["removed"] != true {
 		t.Errorf("got %s", out)
 	}
-	if !strings.Contains(errs, "web1 can't write to its disk") {
+	if !strings.Contains(errs, "web1 can't write to its disk") || !strings.Contains(errs, "web1 is too old to combine") {
 		t.Errorf("the warning is %q", errs)
 	}
 }
@@ -157,7 +197,7 @@ func TestEvents_reportAfterAStart(t *testing.T) {
 }
 
 func TestEvents_until(t *testing.T) {
-	day := newRecordedDay(t)
+	day := newRecordedDay(t, true)
 	out, _ := day.run(t, 0, "")
 	hasPeriod := strings.HasPrefix(out, "From "+zonedText(day.since)+" until "+zonedText(day.until)+"\n\nWhen")
 	if !hasPeriod || !strings.HasSuffix(out, "removed\n") {
@@ -169,7 +209,7 @@ func TestEvents_until(t *testing.T) {
 }
 
 func TestEvents_refusals(t *testing.T) {
-	day := newRecordedDay(t)
+	day := newRecordedDay(t, true)
 	for flags, want := range map[string]string{"--follow": "--follow has no end", "-o csv": "needs --availability"} {
 		if _, errs := day.run(t, 2, flags); !strings.Contains(errs, want) {
 			t.Errorf("%s: got %s, want %s", flags, errs, want)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"are-we-alive/agent/events"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/api/server"
@@ -113,6 +114,9 @@ func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 		if slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Key() }) {
 			q.NodeIDs = append(q.NodeIDs, n.ID)
 		}
+	}
+	if oldest := a.cfg.Clock().Add(-events.MaxAge); q.Since.Before(oldest) { // older ones are deleted later
+		q.Since = oldest
 	}
 	set, err := a.store.Events(q)
 	set.Agent = a.listedName()

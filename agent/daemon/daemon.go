@@ -126,7 +126,7 @@ func Open(cfg Config) (*Daemon, error) {
 		cfg: cfg, log: cfg.Log,
 		lookupFailed: make(chan struct{}, 1),
 		instance:     awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
-		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
+		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: newEventLog(st, cfg),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
 	d.host.Store(&cfg.Host)

@@ -2,7 +2,8 @@
 // History from that. This package is for the agent only.
 //
 // It owns when events are written and how many are kept. It leaves pings to package watch, causes to package diagnosis,
-// and notifications to package notify. Events do not go through Raft, and agents do not send them to each other.
+// and notifications to package notify. Events do not go through Raft. Package availability combines the records of
+// several agents.
 //
 // # Invariants
 //
@@ -11,7 +12,8 @@
 //     second.
 //   - If the disk is full, events wait in memory. Beyond MaxPending the newest are dropped, and their number is
 //     logged.
-//   - At most MaxEvents events are kept, and none older than MaxAge.
+//   - At most MaxEvents events are kept. Those older than MaxAge count for nothing, and are deleted in time.
+//   - A wrong clock deletes no event. Setting it corrects the recent events' times, the only change to a stored event.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Maintenance, and time in which the agent was not watching, count neither as uptime nor as downtime.
 //     But an unplanned outage that began before its maintenance counts to its end.
@@ -21,5 +23,5 @@
 //
 // A record reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
 // announced stops, maintenance and problems. Laying them over each other yields pieces, and a summary makes all sums,
-// spans and outages from those. Period.Uptimes sums the same pieces, from the events that a command has fetched.
+// spans and outages from those. A Reader turns the same pieces into an awa.Record.
 package events

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -32,6 +33,8 @@ const (
 type Store interface {
 	// AppendEvents stores events with the next ids. It keeps no more than most events, and none before oldest.
 	AppendEvents(all []awa.Event, most int, oldest time.Time) error
+	// EditLastEvents lets edit change each of the last n events that it still has. i is 0 for the first of the n.
+	EditLastEvents(n uint64, edit func(i uint64, e *awa.Event)) error
 	// Events returns one page of the events that match a query; see awa.EventSet.Through.
 	Events(awa.EventQuery) (awa.EventSet, error)
 	// ScanEvents calls f with the events in their order. f must not keep the pointer. Unless wants is nil, it may skip the
@@ -44,6 +47,9 @@ type Store interface {
 
 // Log records one agent's events. It is safe for concurrent use.
 type Log struct {
+	// Elapsed returns the time since New by a clock that is never set. Replace it before Begin to include the computer's sleep.
+	Elapsed func() time.Duration
+
 	store Store
 	clock func() time.Time
 	log   *slog.Logger
@@ -55,32 +61,61 @@ type Log struct {
 
 	mu      sync.Mutex
 	pending []awa.Event
-	lost    int // events dropped since this was last logged
+	stored  uint64 // how many events this process has stored
+	lost    int    // events dropped since this was last logged
+
+	own          awa.Node
+	hasSwept     bool
+	origin       time.Time // the clock at which Elapsed was 0, as last computed
+	trustedStart time.Time // the latest time that is known not to be after this agent's start
+	era          era
+	corrections  []correction // that are not stored yet
 }
 
 // New returns a Log. It writes nothing until Run is called.
 func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
-	return &Log{store: store, clock: clock, log: log, added: make(chan struct{}, 1)}
+	created := clock()
+	elapsed := func() time.Duration { return clock().Sub(created) }
+	return &Log{Elapsed: elapsed, store: store, clock: clock, log: log, added: make(chan struct{}, 1)}
 }
 
 // Add queues events for writing. It does not block.
 func (l *Log) Add(all ...awa.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	room := min(len(all), MaxPending-len(l.pending))
-	l.pending = append(l.pending, all[:room]...)
-	l.lost += len(all) - room
-	if len(all) > 0 {
-		select {
-		case l.added <- struct{}{}:
-		default:
+	l.noteStep()
+	now := l.clock()
+	for _, e := range all {
+		if isMonotonic := e.At != e.At.Round(0); isMonotonic { // the clock may have been set since it was read
+			e.At = now.Add(e.At.Sub(now))
 		}
+		if e.Kind == awa.EventRebooted && e.NodeID == l.own.ID {
+			l.era.followsBoot = true
+		}
+		l.queue(e)
+	}
+}
+
+// queue adds an event to those that wait. The caller holds l.mu.
+func (l *Log) queue(e awa.Event) {
+	if len(l.pending) == MaxPending {
+		l.lost++
+		return
+	}
+	l.pending = append(l.pending, e)
+	l.wake()
+}
+
+func (l *Log) wake() {
+	select {
+	case l.added <- struct{}{}:
+	default:
 	}
 }
 
 // Begin adds an awa.EventWatching for this agent's node, with the time for which it was not watching.
 func (l *Log) Begin(node awa.Node) {
-	now := l.clock()
+	now := l.clock().Round(0)
 	e := awa.Event{At: now, Kind: awa.EventWatching, NodeID: node.ID, Node: node.Name}
 	until, err := l.store.Watched()
 	switch {
@@ -94,7 +129,13 @@ func (l *Log) Begin(node awa.Node) {
 		e.Why = "again: what happened meanwhile was not seen"
 		e.Detail = "no events were recorded in the gap"
 	}
-	l.Add(e)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.own = node
+	l.trustedStart = cmp.Or(until, now)
+	l.beginEra(now, until, true)
+	l.era.isFirst = true
+	l.queue(e)
 	l.watching.Store(true)
 }
 
@@ -115,7 +156,11 @@ func (l *Log) Run(ctx context.Context) error {
 		}
 		watching := l.watching.Load() // before the flush, which then has the event of Begin
 		err := l.flush()
-		mustMark := stopping || time.Since(marked) >= markEvery
+		hasCorrected := false
+		if err == nil {
+			hasCorrected, err = l.correct()
+		}
+		mustMark := stopping || hasCorrected || time.Since(marked) >= markEvery
 		if err == nil && watching && mustMark {
 			err = l.store.SaveWatched(l.clock())
 			if err == nil {
@@ -151,13 +196,14 @@ func (l *Log) flush() error {
 	if len(all) == 0 {
 		return nil
 	}
-	if err := l.store.AppendEvents(all, MaxEvents, l.clock().Add(-MaxAge)); err != nil {
+	if err := l.store.AppendEvents(all, MaxEvents, l.oldestKept()); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	lost := l.lost
 	l.lost = 0
 	l.pending = slices.Clone(l.pending[len(all):])
+	l.stored += uint64(len(all))
 	l.mu.Unlock()
 	if lost > 0 {
 		l.log.Warn("too many events waited for the disk: some were dropped", "lost", lost)

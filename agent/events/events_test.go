@@ -45,6 +45,16 @@ func (s *fakeStore) AppendEvents(all []awa.Event, _ int, oldest time.Time) error
 	return nil
 }
 
+func (s *fakeStore) EditLastEvents(n uint64, edit func(uint64, *awa.Event)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := s.all[uint64(len(s.all))-n:]
+	for i := range last {
+		edit(uint64(i), &last[i])
+	}
+	return nil
+}
+
 func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,9 +140,6 @@ func TestLog(t *testing.T) {
 		synctest.Wait()
 		if s.count() != 3 || s.all[0].Why != "for the first time" || s.all[0].Lasted != 0 {
 			t.Errorf("it keeps %+v", s.all)
-		}
-		if age := time.Since(s.oldest).Round(time.Second); age != 90*24*time.Hour {
-			t.Errorf("it drops what is older than %v", age)
 		}
 		<-time.After(90*time.Second - 1001*time.Millisecond)
 		if since := s.sinceWatched(); since != 29*time.Second {

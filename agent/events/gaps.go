@@ -17,6 +17,7 @@ const (
 	causeSplit = "split"
 	// causePaused is that cause after a time in which its process was stopped, or its computer slept.
 	causePaused = "paused"
+	whyPaused   = "again after a pause"
 	// together is how far apart sweeps may notice that nodes have failed or returned at the same moment.
 	together = 15 * time.Second
 	// lateSweep is how much longer than two intervals a pause between sweeps may be before it is a gap.
@@ -26,7 +27,17 @@ const (
 // IsGap reports whether an agent was not watching between the ends of two sweeps, whose usual distance is interval. It
 // also reads the wall clock, because the monotonic clock stops while a computer sleeps.
 func IsGap(last, now time.Time, interval time.Duration) bool {
-	return max(now.Sub(last), now.Round(0).Sub(last.Round(0))) > 2*interval+lateSweep
+	return isPause(max(now.Sub(last), now.Round(0).Sub(last.Round(0))), interval)
+}
+
+func isPause(betweenSweeps, interval time.Duration) bool { return betweenSweeps > 2*interval+lateSweep }
+
+// gapEvent returns the event that ends a gap while the agent's process exists.
+func gapEvent(own awa.Node, now time.Time, cause, why string, lasted time.Duration) awa.Event {
+	e := nodeEvent(awa.EventWatching, own, now, why)
+	e.Cause = cause
+	e.Lasted = awa.Seconds(lasted)
+	return e
 }
 
 // cutOff recognizes in hindsight that a silence may have been the fault of this agent's network. An agent that returns
@@ -64,6 +75,8 @@ func (c *cutOff) swept(st awa.ClusterStatus, now time.Time) (cause string, laste
 			silentSince[n.Node.ID] = n.Since
 		case !wasSilent:
 		case n.Verdict == awa.Unjudged, n.Verdict == awa.Unreachable: // only its own answer shows whether it has run
+			silentSince[n.Node.ID] = since
+		case n.Verdict == awa.Offline && (n.Calls || n.Cause() == awa.CauseOnlyPing): // the line returned during the sweep
 			silentSince[n.Node.ID] = since
 		case cause == "" && n.Verdict == awa.Online && now.Sub(c.recordedAt) > together:
 			cause, from = c.returned(n, Period{since, now})
@@ -173,15 +186,13 @@ func lastFailures(nodes []awa.NodeStatus) []awa.NodeStatus {
 func (r *Recorder) addGaps(st awa.ClusterStatus, interval time.Duration, now time.Time) {
 	add := func(cause, why string, lasted time.Duration) {
 		own, _ := r.list.Agent(r.list.Meta().UID)
-		e := nodeEvent(awa.EventWatching, own, now, why)
-		e.Cause = cause
-		e.Lasted = awa.Seconds(lasted)
-		r.log.Add(e)
+		r.log.Add(gapEvent(own, now, cause, why, lasted))
 	}
-	if !r.sweptAt.IsZero() && IsGap(r.sweptAt, now, interval) {
-		add(causePaused, "again after a pause", now.Round(0).Sub(r.sweptAt.Round(0)))
+	elapsed := r.log.noteSweep()
+	if r.sweptAt != nil && isPause(elapsed-*r.sweptAt, interval) {
+		add(causePaused, whyPaused, elapsed-*r.sweptAt)
 	}
-	r.sweptAt = now
+	r.sweptAt = &elapsed
 	r.cutOff.interval = interval
 	switch cause, lasted := r.cutOff.swept(st, now); cause {
 	case causeCutOff:

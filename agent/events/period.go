@@ -1,6 +1,7 @@
 package events
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -11,76 +12,181 @@ import (
 // Period is the time from Since up to, but not including, Until.
 type Period struct{ Since, Until time.Time }
 
-// PeriodUptime divides a Period for one node: Watched, Maintenance and Unrecorded add up to its length.
-type PeriodUptime struct {
-	ID uint64 `json:"id"`
-	// Name and Labels are the present ones. A node that was Removed has its last name, and no labels.
-	Name    string            `json:"name"`
-	Labels  map[string]string `json:"labels,omitempty"`
-	Removed bool              `json:"removed,omitempty"`
-	awa.Uptime
-	// Unrecorded is the time of which the events say nothing. It is neither uptime nor downtime.
-	Unrecorded awa.Seconds `json:"unrecorded_s"`
-	// Missed is the part of it that another agent may have: the node was listed, and it is not older than MaxAge.
-	Missed time.Duration `json:"-"`
+// Reader turns the events of one agent into its awa.Record. Unlike a History, that also has the removed nodes.
+type Reader struct {
+	// IgnoreCuts leaves the time in which the agent was cut off not recorded for all nodes, as a History does. Otherwise the
+	// nodes that it still reached are up, which no agent on the other side can know.
+	IgnoreCuts bool
+
+	*record
+	current []awa.NodeStatus
+	removed map[uint64]ending // by node id
 }
 
-// Uptimes returns the uptime of each current node, and then of each removed node that has recorded time in the period.
-// all has every stored event of one agent, sorted by id, and current is that agent's status at the time now.
-func (p Period) Uptimes(all []awa.Event, current []awa.NodeStatus, now time.Time) []PeriodUptime {
-	r := newRecord(now.Round(0), current)
-	if len(all) > 0 {
-		r.begin(all[0], all[len(all)-1].ID)
+// ending is a removed node's removal, or its last event if the removal was not stored.
+type ending struct {
+	name      string
+	at        moment
+	isRemoval bool
+}
+
+// NewReader returns a Reader for an agent whose status at the time now is current.
+func NewReader(current []awa.NodeStatus, now time.Time) *Reader {
+	return &Reader{record: newRecord(now.Round(0), current), current: current, removed: map[uint64]ending{}}
+}
+
+// AddPages adds all events that fetch returns for a query, page by page.
+func (r *Reader) AddPages(q awa.EventQuery, fetch func(awa.EventQuery) (awa.EventSet, error)) error {
+	hasBegun := false
+	for {
+		set, err := fetch(q)
+		if err != nil || set.Through <= q.After {
+			return err
+		}
+		for i := range set.Events {
+			if !hasBegun {
+				r.begin(set.Events[i], set.Newest)
+				hasBegun = true
+			}
+			r.addKeepingRemoved(&set.Events[i])
+		}
+		q.After = set.Through
 	}
-	removed := r.addWithRemoved(all)
+}
+
+// addKeepingRemoved adds the next event, and gives a node that is no longer listed a track too.
+func (r *Reader) addKeepingRemoved(e *awa.Event) {
+	end, isRemoved := r.removed[e.NodeID]
+	if e.NodeID != 0 && r.tracks[e.NodeID] == nil {
+		r.tracks[e.NodeID] = &track{record: r.record}
+		isRemoved = true
+	}
+	if isRemoved && !end.isRemoval {
+		r.removed[e.NodeID] = ending{e.Node, r.moment(e.At), e.Kind == awa.EventRemoved}
+	}
+	if !isRemoved || e.Kind != awa.EventRemoved { // add would clear the track
+		r.add(e)
+	}
+}
+
+var errTooManySteps = errors.New("the record has too many changes: choose a shorter period")
+
+// Nodes returns the record of a period for each current node, and then for each removed node that has one. Call it once.
+func (r *Reader) Nodes(p Period) (all []awa.NodeRecord, err error) {
 	unwatched := r.unwatched()
-	var uptimes []PeriodUptime
-	add := func(u PeriodUptime, end moment) {
-		t := r.tracks[u.ID]
-		u.Uptime = t.uptime(t.pieces(nil, unwatched), r.moment(p.Since), min(r.moment(p.Until), end))
-		recorded := u.Watched + u.Maintenance
-		u.Unrecorded = awa.Seconds(p.Until.Sub(p.Since)) - recorded
-		listed := max(r.moment(p.Since), -MaxAge)
-		if t.joined != nil {
-			listed = max(listed, *t.joined)
+	var buffer []piece
+	steps := 0
+	add := func(id uint64, name string, end moment) {
+		if steps > awa.MaxRecordSteps {
+			return
 		}
-		u.Missed = max(0, min(r.moment(p.Until), end)-listed-time.Duration(recorded))
-		if !u.Removed || recorded > 0 {
-			uptimes = append(uptimes, u)
+		t := r.tracks[id]
+		buffer = t.pieces(buffer, unwatched)
+		n := r.nodeRecord(id, buffer, r.moment(p.Since), min(r.moment(p.Until), end))
+		n.Name = name
+		steps += len(n.Steps)
+		if _, isRemoved := r.removed[id]; !isRemoved || len(n.Steps) > 0 {
+			all = append(all, n)
 		}
 	}
-	for i := range current {
-		n := &current[i]
+	for i := range r.current {
+		n := &r.current[i]
 		r.tracks[n.Node.ID].finish(n)
-		add(PeriodUptime{ID: n.Node.ID, Name: n.Node.Name, Labels: n.Node.Labels}, 0)
+		add(n.Node.ID, n.Node.Name, 0)
 	}
-	for _, id := range slices.Sorted(maps.Keys(removed)) {
-		end := r.moment(removed[id].At)
+	for _, id := range slices.Sorted(maps.Keys(r.removed)) {
+		end := r.removed[id]
 		if t := r.tracks[id]; t.maintained.last().value != nil {
-			t.expireInGap(end)
+			t.expireInGap(end.at)
 		}
-		add(PeriodUptime{ID: id, Name: removed[id].Node, Removed: true}, end)
+		add(id, end.name, end.at)
 	}
-	return uptimes
+	if steps > awa.MaxRecordSteps {
+		return nil, errTooManySteps
+	}
+	return all, nil
 }
 
-// addWithRemoved adds events, and also keeps a track for each removed node. It returns the event that
-// ends each of those tracks, by node id: the node's removal, or its last event if the removal was not stored.
-func (r *record) addWithRemoved(all []awa.Event) map[uint64]*awa.Event {
-	ends := map[uint64]*awa.Event{}
-	for i := range all {
-		e := &all[i]
-		if e.NodeID != 0 && r.tracks[e.NodeID] == nil {
-			r.tracks[e.NodeID] = &track{record: r}
-			ends[e.NodeID] = e
-		}
-		end, isRemoved := ends[e.NodeID]
-		if isRemoved && end.Kind != awa.EventRemoved {
-			ends[e.NodeID] = e
-		}
-		if !isRemoved || e.Kind != awa.EventRemoved { // add would clear the track
-			r.add(e)
+// nodeRecord returns a node's steps and faults between two moments.
+func (r *Reader) nodeRecord(id uint64, pieces []piece, from, to moment) awa.NodeRecord {
+	t := r.tracks[id]
+	n := awa.NodeRecord{ID: id}
+	if t.joined != nil {
+		n.Joined = t.time(*t.joined).UnixNano()
+	}
+	var last awa.RecordStep
+	add := func(at moment, s awa.RecordStep) {
+		if s != last {
+			last = s
+			s.At = t.time(at).UnixNano()
+			n.Steps = append(n.Steps, s)
 		}
 	}
-	return ends
+	if from < to {
+		for _, p := range between(pieces, from, to) {
+			add(max(p.from, from), r.stepOf(&p, id))
+		}
+		add(to, awa.RecordStep{})
+	}
+	for _, f := range t.faults {
+		if f.at < from || f.at >= to {
+			continue
+		}
+		if f.crashed {
+			n.Crashes = append(n.Crashes, t.time(f.at).UnixNano())
+		}
+		if f.killed {
+			n.Kills = append(n.Kills, t.time(f.at).UnixNano())
+		}
+	}
+	return n
+}
+
+// stepOf returns a piece of a node as a step without a time.
+func (r *Reader) stepOf(p *piece, id uint64) (s awa.RecordStep) {
+	switch p.kind {
+	case Unwatched:
+		switch {
+		case p.cut == nil, r.IgnoreCuts:
+		case p.cut.nodeID == id:
+			s.State = awa.RecordedCutOff
+		case p.state.kind == Online:
+			s.State = awa.RecordedUp
+		}
+	case Online, Problem:
+		s.State = awa.RecordedUp
+	case Planned:
+		s.State = awa.RecordedPlanned
+	case Down, Crashed:
+		s.State = awa.RecordedUnplanned
+	case Maintenance:
+		s.State = awa.RecordedMaintenance
+	case Flapping:
+		s.State = awa.RecordedUnmeasured
+		if p.state.measured {
+			s.State = awa.RecordedFlapping
+			s.Down = float64(p.down) / float64(p.to-p.from)
+		}
+	}
+	return s
+}
+
+// Record returns this agent's record of a period, given the present status of the listed nodes.
+func (l *Log) Record(current []awa.NodeStatus, p Period) ([]awa.NodeRecord, error) {
+	l.reading.Lock()
+	defer l.reading.Unlock()
+	r := NewReader(current, l.clock())
+	if err := l.read(r.record, false, r.addKeepingRemoved); err != nil {
+		return nil, err
+	}
+	return r.Nodes(p)
+}
+
+// RecordOf is like Record for one node. It needs little memory, and so doesn't wait for other readers.
+func (l *Log) RecordOf(current awa.NodeStatus, p Period) ([]awa.NodeRecord, error) {
+	r := NewReader([]awa.NodeStatus{current}, l.clock())
+	if err := l.read(r.record, true, r.add); err != nil {
+		return nil, err
+	}
+	return r.Nodes(p)
 }

@@ -7,20 +7,39 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/availability"
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
-// uptimesText returns each node's minutes: online, down, under maintenance and not recorded.
-func uptimesText(all []events.PeriodUptime) string {
+// uptimesOf returns what one agent's events say about a period.
+func uptimesOf(t *testing.T, p events.Period, all []awa.Event, current []awa.NodeStatus,
+	now time.Time) []awa.NodeAvailability {
+	t.Helper()
+	reader := events.NewReader(current, now)
+	reader.IgnoreCuts = true
+	testaid.NoError(t, reader.AddPages(awa.EventQuery{}, (&fakeStore{all: all}).Events))
+	recorded, err := reader.Nodes(p)
+	testaid.NoError(t, err)
+	var listed []awa.Node
+	for _, n := range current {
+		listed = append(listed, n.Node)
+	}
+	return availability.OfOne(recorded, listed, awa.AvailabilityQuery{Since: []time.Time{p.Since}, Until: p.Until})
+}
+
+// uptimesText returns each node's minutes in a period: online, down, under maintenance and not recorded.
+func uptimesText(p events.Period, all []awa.NodeAvailability) string {
 	var rows []string
-	for _, u := range all {
-		name := u.Name
-		if u.Removed {
+	for _, n := range all {
+		name, u := n.Name, n.Uptimes[0]
+		if n.Removed {
 			name += " (removed)"
 		}
+		unrecorded := p.Until.Sub(p.Since) - time.Duration(u.Watched+u.Maintenance)
 		rows = append(rows, fmt.Sprint(name, " ", time.Duration(u.Online).Minutes(), u.Down().Minutes(),
-			time.Duration(u.Maintenance).Minutes(), time.Duration(u.Unrecorded).Minutes()))
+			time.Duration(u.Maintenance).Minutes(), unrecorded.Minutes()))
 	}
 	return strings.Join(rows, " | ")
 }
@@ -66,7 +85,7 @@ func TestPeriod_Uptimes(t *testing.T) {
 				all[i].Node = "old"
 			}
 			period := events.Period{Since: minute(20), Until: minute(40)}
-			if got := uptimesText(period.Uptimes(all, c.current, minute(60))); got != c.want {
+			if got := uptimesText(period, uptimesOf(t, period, all, c.current, minute(60))); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
@@ -77,7 +96,7 @@ func TestPeriod_Uptimes(t *testing.T) {
 func TestPeriod_Uptimes_olderThanMaxAge(t *testing.T) {
 	n := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Online, Since: start.AddDate(-1, 0, 0)}
 	period := events.Period{Since: minute(0), Until: minute(60)}
-	got := uptimesText(period.Uptimes(nil, []awa.NodeStatus{n}, minute(45).Add(events.MaxAge)))
+	got := uptimesText(period, uptimesOf(t, period, nil, []awa.NodeStatus{n}, minute(45).Add(events.MaxAge)))
 	if want := "n1 15 0 0 45"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -16,13 +16,16 @@ type piece struct {
 	down        time.Duration
 	maintenance *maintenance // set for Maintenance
 	problem     *problem     // set for Problem
+	cut         *gap         // set for Unwatched if this agent was running, and cut off
 }
 
 // pieces lays the track's layers over each other, from the floor of the record until now. It reuses all.
-func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
-	all = slices.Grow(all[:0], 1+len(t.states)+len(unwatched)+len(t.planned)+len(t.maintained)+len(t.problems))
+func (t *track) pieces(all []piece, u unwatched) []piece {
+	gaps := len(u.absences) + len(u.cuts)
+	all = slices.Grow(all[:0], 1+len(t.states)+gaps+len(t.planned)+len(t.maintained)+len(t.problems))
 	states := cursor[state]{rest: t.states}
-	gaps := cursor[bool]{rest: unwatched}
+	absences := cursor[*gap]{rest: u.absences}
+	cuts := cursor[*gap]{rest: u.cuts}
 	splits := cursor[*gap]{rest: t.splits}
 	planned := cursor[bool]{rest: t.planned}
 	maintained := cursor[*maintenance]{rest: t.maintained}
@@ -33,15 +36,19 @@ func (t *track) pieces(all []piece, unwatched steps[bool]) []piece {
 	var unplanned *episode
 	for at := t.floor; at < 0; {
 		stateEnds := min(0, states.seek(at))
-		to := min(stateEnds, gaps.seek(at), splits.seek(at), planned.seek(at), maintained.seek(at), problems.seek(at))
+		to := min(stateEnds, absences.seek(at), cuts.seek(at), splits.seek(at), planned.seek(at), maintained.seek(at),
+			problems.seek(at))
 		p := piece{from: at, to: to, kind: states.value.kind, state: states.value}
 		isStillDown := p.kind == Down && p.state.episode == unplanned
 		switch {
 		case maintained.value != nil && !isStillDown:
 			p.kind = Maintenance
 			p.maintenance = maintained.value
-		case gaps.value && !p.state.isOwnBoot, splits.value.explains(p.state):
+		case absences.value != nil && !p.state.isOwnBoot, splits.value.explains(p.state):
 			p.kind = Unwatched
+		case cuts.value != nil && !p.state.isOwnBoot:
+			p.kind = Unwatched
+			p.cut = cuts.value
 		case p.kind == Online && problems.value != nil:
 			p.kind = Problem
 			p.problem = problems.value

@@ -210,9 +210,14 @@ func TestHistory_random(t *testing.T) {
 				}
 				checkConsistent(t, h, n)
 			}
-			for _, u := range (events.Period{Since: h.From, Until: h.To}).Uptimes(w.store.all, w.last, h.To) {
-				if want := h.Nodes[u.ID].Uptime; u.Uptime != want {
-					t.Errorf("seed %d, node %d: the period has %+v, and the history %+v", seed, u.ID, u.Uptime, want)
+			for _, u := range uptimesOf(t, events.Period{Since: h.From, Until: h.To}, w.store.all, w.last, h.To) {
+				got, want := u.Uptimes[0], h.Nodes[u.ID].Uptime
+				if rounded := got.Online - want.Online; time.Duration(rounded).Abs() < time.Microsecond { // for flapping
+					got.Online -= rounded
+					got.Unplanned += rounded
+				}
+				if got != want {
+					t.Errorf("seed %d, node %d: the period has %+v, and the history %+v", seed, u.ID, got, want)
 				}
 			}
 		})

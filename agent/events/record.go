@@ -9,39 +9,44 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// record is what the events say about some nodes. It uses the events' wall clock times, so setting the clock distorts it
-// by the same amount.
+// wrongDate is how far a start must lie before the events that precede it, to show that one of two dates was wrong.
+const wrongDate = 24 * time.Hour
+
+// record is what the events say about some nodes.
 type record struct {
 	now time.Time
 	// oldest is the time of the oldest event, or 0 if there is none. Nothing is known of the time before floor.
 	oldest, floor moment
 	dropped       bool // older events were dropped
-	gaps          []gap
-	splits        steps[*gap]       // the gaps with causeSplit
-	tracks        map[uint64]*track // by node id
-	causes        map[cause]*cause  // by the event's fields; outages share them
+	// latest is the latest time of any event so far, even in the future. No later event counts as before earliest.
+	latest, earliest moment
+	gaps             []gap
+	splits           steps[*gap]       // the gaps with causeSplit
+	tracks           map[uint64]*track // by node id
+	causes           map[cause]*cause  // by the event's fields; outages share them
 }
 
 // gap is a time in which this agent was not running, was paused, or was cut off.
 type gap struct {
 	from, to      moment
 	isSameProcess bool
+	isCutOff      bool
 	nodeID        uint64 // of this agent
 }
 
 // newRecord returns an empty record with a track for each node.
 func newRecord(now time.Time, nodes []awa.NodeStatus) *record {
-	r := &record{now: now, floor: -MaxAge, tracks: make(map[uint64]*track, len(nodes)), causes: map[cause]*cause{}}
+	r := &record{now: now, floor: -MaxAge, latest: longAgo, earliest: longAgo,
+		tracks: make(map[uint64]*track, len(nodes)), causes: map[cause]*cause{}}
 	for i := range nodes {
 		r.tracks[nodes[i].Node.ID] = &track{record: r}
 	}
 	return r
 }
 
-// read returns the record of some nodes, and passes each event that it reads to f. If onlyTheirs is set, it may skip the
-// events of other nodes.
-func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f func(*awa.Event)) (*record, error) {
-	r := newRecord(now, nodes)
+// read begins an empty record, and passes the events to add. If onlyTheirs is set, it may skip the events of the nodes that
+// the record lacks.
+func (l *Log) read(r *record, onlyTheirs bool, add func(*awa.Event)) error {
 	var wants func(nodeID uint64) bool
 	if onlyTheirs {
 		wants = func(nodeID uint64) bool { return r.tracks[nodeID] != nil }
@@ -51,7 +56,7 @@ func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f fun
 	l.mu.Unlock()
 	first, err := l.store.Events(awa.EventQuery{Limit: 1})
 	if err != nil {
-		return nil, fmt.Errorf("read the events: %w", err)
+		return fmt.Errorf("read the events: %w", err)
 	}
 	switch {
 	case len(first.Events) > 0:
@@ -59,11 +64,7 @@ func (l *Log) read(now time.Time, nodes []awa.NodeStatus, onlyTheirs bool, f fun
 	case len(pending) > 0:
 		r.begin(pending[0], 0)
 	}
-	err = l.scan(wants, pending, func(e *awa.Event) {
-		r.add(e)
-		f(e)
-	})
-	return r, err
+	return l.scan(wants, pending, add)
 }
 
 // scan is like Store.ScanEvents, but ends with the pending events. It skips those that have been stored in the meantime.
@@ -107,7 +108,7 @@ func (r *record) begin(oldest awa.Event, newest uint64) {
 
 // add adds the next event.
 func (r *record) add(e *awa.Event) {
-	at := r.moment(e.At)
+	at := r.date(e)
 	t := r.tracks[e.NodeID]
 	switch {
 	case e.Kind == awa.EventWatching:
@@ -120,14 +121,34 @@ func (r *record) add(e *awa.Event) {
 	}
 }
 
+// date returns the moment of the next event. A Log corrects a wrong date only if the clock is set while it runs. If the
+// agent was restarted first, or is of an older release, the date must not erase the record around it.
+func (r *record) date(e *awa.Event) moment {
+	at := max(e.At.Sub(r.now), longAgo)
+	if isStart := e.Kind == awa.EventWatching && e.Cause == ""; isStart && at+wrongDate < r.latest {
+		leap := slices.IndexFunc(r.gaps, func(g gap) bool { return g.from <= at && at < g.to })
+		if leap >= 0 { // that gap was the clock's leap ahead
+			r.gaps = r.gaps[:leap+1]
+			r.gaps[leap].to = at
+			r.latest = at
+		} else {
+			r.earliest = min(r.latest, 0)
+		}
+	}
+	r.latest = max(r.latest, at)
+	return min(max(at, r.earliest), 0)
+}
+
 func (r *record) addGap(e *awa.Event, at moment) {
-	g := gap{from: at - time.Duration(e.Lasted), to: at, nodeID: e.NodeID}
+	from := r.moment(e.At.Add(-time.Duration(e.Lasted)))
+	g := gap{from: max(from, r.earliest), to: at, nodeID: e.NodeID}
 	if e.Cause == causeSplit {
 		r.splits.set(g.from, &g)
 		r.splits.set(g.to, nil)
 		return
 	}
 	g.isSameProcess = e.Cause == causeCutOff || e.Cause == causePaused
+	g.isCutOff = e.Cause == causeCutOff
 	r.gaps = append(r.gaps, g)
 }
 
@@ -147,22 +168,25 @@ func (r *record) lastGap() gap {
 	return r.gaps[len(r.gaps)-1]
 }
 
-// unwatched returns when this agent was not running, or was cut off.
-func (r *record) unwatched() (all steps[bool]) {
-	for _, g := range r.gaps {
+// unwatched has the gaps in which this agent was not running, and those in which it was cut off.
+type unwatched struct{ absences, cuts steps[*gap] }
+
+func (r *record) unwatched() (u unwatched) {
+	for i, g := range r.gaps {
+		layer := &u.absences
+		if g.isCutOff {
+			layer = &u.cuts
+		}
 		if g.from < g.to {
-			all.set(g.from, true)
-			all.set(g.to, false)
+			layer.set(g.from, &r.gaps[i])
+			layer.set(g.to, nil)
 		}
 	}
-	return all
+	return u
 }
 
 // moment converts a time. The future counts as now.
-func (r *record) moment(t time.Time) moment {
-	const longAgo = -100 * 365 * 24 * time.Hour // leaves room to subtract any awa.Seconds
-	return min(max(t.Sub(r.now), longAgo), 0)
-}
+func (r *record) moment(t time.Time) moment { return min(max(t.Sub(r.now), longAgo), 0) }
 
 // time reverses moment.
 func (r *record) time(at moment) time.Time { return r.now.Add(at) }

@@ -24,7 +24,7 @@ type Recorder struct {
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
 	conditions    map[conditionKey]*condition  // nil before LoadActive
-	sweptAt       time.Time                    // when the last sweep ended
+	sweptAt       *time.Duration               // Log.Elapsed when the last sweep ended
 	cutOff        cutOff
 }
 

@@ -12,6 +12,9 @@ type moment = time.Duration
 // never is later than any other moment.
 const never = moment(math.MaxInt64)
 
+// longAgo is the earliest moment. It leaves room to subtract any awa.Seconds.
+const longAgo = -100 * 365 * 24 * time.Hour
+
 // steps is a value that changes over time. It is sorted, and the value is zero before the first step.
 type steps[T any] []step[T]
 

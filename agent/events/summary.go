@@ -12,7 +12,7 @@ import (
 type summary struct {
 	*record
 	Query
-	unwatched steps[bool]
+	unwatched unwatched
 	days      []moment // the start of each day
 	buffer    []piece
 }

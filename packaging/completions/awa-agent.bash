@@ -114,7 +114,7 @@ _awa_agent() {
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
-            'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability' ;;
+            'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability --own-record' ;;
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'path') words='-h --help -V --version' ;;
             'path accept') words='-h --help -V --version --key-file --agent -o --output --all' ;;

@@ -327,6 +327,8 @@ type noDisk struct{}
 
 func (noDisk) ScanEvents(func(uint64) bool, func(*awa.Event)) error { return nil }
 
+func (noDisk) EditLastEvents(uint64, func(uint64, *awa.Event)) error { return nil }
+
 func (noDisk) Sightings() ([]awa.Sighting, error)             { return nil, nil }
 func (noDisk) Remember([]awa.Sighting, []uint64) error        { return nil }
 func (noDisk) Notified(string) ([]byte, error)                { return nil, nil }

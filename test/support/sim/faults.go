@@ -205,7 +205,7 @@ func (w *World) FillDisk(agent string, full bool) {
 	w.set(w.named(agent), func(st *state) { st.diskFull = full })
 }
 
-// SetSkew sets how far the clock in an agent's answers is ahead.
+// SetSkew sets how far the clock in an agent's answers and record is ahead.
 func (w *World) SetSkew(agent string, ahead time.Duration) {
 	w.tell("SetSkew", agent, ahead)
 	w.set(w.named(agent), func(st *state) { st.skew = ahead })

@@ -222,8 +222,7 @@ func (p *process) swept(result watch.Result) {
 		j.checkClosedPaths(answer{ClusterStatus: st, by: p}, findings)
 	})
 	if p.recorder != nil {
-		p.recorder.RecordEdits()
-		p.recorder.Swept(st, findings, p.watcher.Interval())
+		p.recordSweep(st, findings)
 	}
 	p.dispatcher.AddSweep(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
 }

@@ -78,7 +78,7 @@ func (w *World) Events(agent, node string) []awa.Event {
 func (p *process) onEvents(all []awa.Event) {
 	p.dispatcher.AddEvents(all)
 	if p.recorder != nil {
-		p.recorder.log.Add(all...)
+		p.recordEvents(all)
 	}
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()

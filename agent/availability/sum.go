@@ -1,0 +1,93 @@
+package availability
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Availability returns the uptimes of the listed nodes, and then of the removed nodes that have recorded time.
+func (r *Records) Availability(listed []awa.Node, q awa.AvailabilityQuery) (all []awa.NodeAvailability) {
+	removed := map[uint64]string{} // their names
+	for _, w := range slices.Backward(r.witnesses) {
+		for id, n := range w.nodes {
+			removed[id] = n.Name
+		}
+	}
+	for _, n := range listed {
+		delete(removed, n.ID)
+		all = append(all, awa.NodeAvailability{ID: n.ID, Name: n.Name, Uptimes: r.uptimes(n.ID, q)})
+	}
+	isRecorded := func(u awa.Uptime) bool { return u.Watched+u.Maintenance > 0 }
+	for _, id := range slices.Sorted(maps.Keys(removed)) {
+		if uptimes := r.uptimes(id, q); slices.ContainsFunc(uptimes, isRecorded) {
+			all = append(all, awa.NodeAvailability{ID: id, Name: removed[id], Removed: true, Uptimes: uptimes})
+		}
+	}
+	return all
+}
+
+// uptimes returns a node's uptime in each period.
+func (r *Records) uptimes(id uint64, q awa.AvailabilityQuery) []awa.Uptime {
+	uptimes := make([]awa.Uptime, len(q.Since))
+	until := q.Until.UnixNano()
+	for s := range r.spans(id) {
+		for i, since := range q.Since {
+			if length := min(s.to, until) - max(s.from, since.UnixNano()); length > 0 {
+				count(&uptimes[i], s.step(), time.Duration(length))
+			}
+		}
+	}
+	records := []*awa.NodeRecord{r.own[id]}
+	for _, w := range r.witnesses {
+		records = append(records, w.nodes[id])
+	}
+	for _, n := range records {
+		if n == nil {
+			continue
+		}
+		for i, since := range q.Since { // each record dates an event differently, so the fullest one counts
+			uptimes[i].Crashes = max(uptimes[i].Crashes, countBetween(n.Crashes, since.UnixNano(), until))
+			uptimes[i].Kills = max(uptimes[i].Kills, countBetween(n.Kills, since.UnixNano(), until))
+		}
+	}
+	return uptimes
+}
+
+// count adds a time with one state to u.
+func count(u *awa.Uptime, s awa.RecordStep, d time.Duration) {
+	length := awa.Seconds(d)
+	switch s.State {
+	case awa.RecordedUp:
+		u.Online += length
+	case awa.RecordedPlanned:
+		u.Planned += length
+	case awa.RecordedUnplanned:
+		u.Unplanned += length
+	case awa.RecordedMaintenance:
+		u.Maintenance += length
+	case awa.RecordedFlapping:
+		down := min(length, awa.Seconds(s.Down*float64(length)))
+		u.Unplanned += down
+		u.Online += length - down
+	}
+	u.Watched = u.Online + u.Planned + u.Unplanned
+}
+
+func countBetween(times []int64, from, to int64) (n int) {
+	for _, at := range times {
+		if from <= at && at < to {
+			n++
+		}
+	}
+	return n
+}
+
+// OfOne is Records.Availability for the record of a single agent.
+func OfOne(recorded []awa.NodeRecord, listed []awa.Node, q awa.AvailabilityQuery) []awa.NodeAvailability {
+	var r Records
+	r.Add(awa.Record{Nodes: recorded})
+	return r.Availability(listed, q)
+}

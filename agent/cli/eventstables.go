@@ -1,0 +1,257 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// sources are the JSON keys that say where the figures are from.
+type sources struct {
+	Agent      string   `json:"agent"` // that was asked
+	Records    []string `json:"records"`
+	Unanswered []string `json:"unanswered,omitempty"`
+	Unreadable []string `json:"unreadable,omitempty"`
+}
+
+func (f figures) sources() sources {
+	return sources{f.status.Agent, f.Records, f.Unanswered, f.Unreadable}
+}
+
+// spansReport is the output of --availability without a period.
+type spansReport struct {
+	sources
+	Nodes []spansRow `json:"nodes"`
+}
+
+// spansRow is a node in a spansReport.
+type spansRow struct {
+	ID      uint64                `json:"id"`
+	Name    string                `json:"name"`
+	Removed bool                  `json:"removed,omitempty"`
+	Shares  map[string]awa.Uptime `json:"shares"` // by span
+}
+
+// availability prints each node's availability in awa.UptimeSpans. Only --label adds removed nodes.
+func (c *eventsCmd) availability(ctx context.Context, std streams, month events.Period) error {
+	q := awa.AvailabilityQuery{Until: month.Until}
+	for _, span := range awa.UptimeSpans {
+		q.Since = append(q.Since, q.Until.Add(-span))
+	}
+	f, err := c.figures(ctx, q, len(c.Label) > 0)
+	if err != nil {
+		return err
+	}
+	if c.Output != "json" {
+		return cmp.Or(printAvailability(std.out, f.Nodes), f.printNotes(std.out))
+	}
+	report := spansReport{f.sources(), []spansRow{}}
+	for _, n := range f.Nodes {
+		row := spansRow{n.ID, n.Name, n.Removed, map[string]awa.Uptime{}}
+		for i, span := range availabilitySpans {
+			row.Shares[span] = n.Uptimes[i]
+		}
+		report.Nodes = append(report.Nodes, row)
+	}
+	f.warn(std.err)
+	return printJSON(std.out, report)
+}
+
+// periodReport is the output of --availability for a period.
+type periodReport struct {
+	sources
+	Since time.Time   `json:"since"`
+	Until time.Time   `json:"until"`
+	Nodes []reportRow `json:"nodes"`
+}
+
+// reportRow is a node in a periodReport. Watched, Maintenance and Unrecorded add up to the period's length.
+type reportRow struct {
+	ID uint64 `json:"id"`
+	// Name and Labels are the present ones, or the last ones of a node that was Removed.
+	Name    string            `json:"name"`
+	Labels  map[string]string `json:"labels,omitempty"`
+	Removed bool              `json:"removed,omitempty"`
+	awa.Uptime
+	// Unrecorded is the time of which no record says anything. It is neither uptime nor downtime.
+	Unrecorded awa.Seconds `json:"unrecorded_s"`
+	Percent    *float64    `json:"percent"` // nil if no time counts
+}
+
+// report prints each node's availability in a period.
+func (c *eventsCmd) report(ctx context.Context, std streams, p events.Period) error {
+	f, err := c.figures(ctx, awa.AvailabilityQuery{Since: []time.Time{p.Since}, Until: p.Until}, true)
+	if err != nil {
+		return err
+	}
+	labels := map[uint64]map[string]string{}
+	if c.Output != "table" && slices.ContainsFunc(f.Nodes, func(n awa.NodeAvailability) bool { return n.Removed }) {
+		if err := c.readLabels(ctx, std, p); err != nil {
+			return err
+		}
+		labels = c.labels.last
+	}
+	for _, n := range f.status.Nodes {
+		labels[n.Node.ID] = n.Node.Labels
+	}
+	report := periodReport{f.sources(), p.Since, p.Until, []reportRow{}}
+	for _, n := range f.Nodes {
+		report.Nodes = append(report.Nodes, newReportRow(n, labels[n.ID], p))
+	}
+	switch c.Output {
+	case "json":
+		f.warn(std.err)
+		return printJSON(std.out, report)
+	case "csv":
+		f.warn(std.err)
+		return report.printCSV(std.out)
+	}
+	return cmp.Or(report.printTables(std.out), f.printNotes(std.out))
+}
+
+func newReportRow(n awa.NodeAvailability, labels map[string]string, p events.Period) reportRow {
+	row := reportRow{ID: n.ID, Name: n.Name, Labels: labels, Removed: n.Removed, Uptime: n.Uptimes[0]}
+	row.Unrecorded = awa.Seconds(p.Until.Sub(p.Since)) - row.Watched - row.Maintenance
+	if percent, ok := row.Uptime.Percent(percentDecimals); ok {
+		row.Percent = &percent
+	}
+	return row
+}
+
+// printTables prints the report for people.
+func (r periodReport) printTables(w io.Writer) error {
+	period := events.Period{Since: r.Since, Until: r.Until}
+	err := printf(w, "%s\n%s\n\n", periodText(period), spanText(r.Until.Sub(r.Since)))
+	err = cmp.Or(err, table(w, "Name\tOnline\tPlanned\tUnplanned\tNot recorded", r.Nodes, func(n reportRow) []string {
+		return []string{shownName(n.Name, n.Removed), percent(n.Uptime), downtimeText(n.Planned), downtimeText(n.Unplanned),
+			downtimeText(n.Unrecorded)}
+	}))
+	read := func(n reportRow) (string, awa.Uptime) { return shownName(n.Name, n.Removed), n.Uptime }
+	return cmp.Or(err, printEventful(w, r.Nodes, read))
+}
+
+func shownName(name string, isRemoved bool) string {
+	if isRemoved {
+		return name + " (removed)"
+	}
+	return name
+}
+
+// printNotes says below the tables whose records they are from, and what may be missing.
+func (f figures) printNotes(w io.Writer) error {
+	lines := wrap("", "  ", "As recorded by "+awa.Series(f.Records, "and")+".")
+	for _, doubt := range f.doubts() {
+		lines = append(lines, wrap("", "  ", doubt)...)
+	}
+	err := printf(w, "\n")
+	for _, line := range lines {
+		err = cmp.Or(err, printf(w, "%s\n", line))
+	}
+	return err
+}
+
+// warn prints the doubts beside an output for programs.
+func (f figures) warn(w io.Writer) {
+	for _, doubt := range f.doubts() {
+		printf(w, "Warning: %s\n", doubt)
+	}
+}
+
+// doubts returns a sentence for each reason why the figures may be incomplete.
+func (f figures) doubts() (all []string) {
+	const namesRoom = 200
+	agent := f.status.Agent
+	add := func(applies bool, sentence string) {
+		if applies {
+			all = append(all, sentence)
+		}
+	}
+	add(len(f.Unanswered) > 0, "Left out for lack of an answer: the record of "+words.Names(f.Unanswered, namesRoom)+".")
+	add(len(f.Unreadable) > 0, "Left out as unreadable: the record of "+words.Names(f.Unreadable, namesRoom)+".")
+	add(len(f.unlabeled) > 0, "Removed nodes whose labels are unknown may be missing: "+
+		words.Names(f.unlabeled, namesRoom)+".")
+	add(f.isTooOld, agent+" is too old to combine the records of all agents: upgrade it.")
+	add(f.isOwn && cantStore(f.status), agent+" can't write to its disk, so its latest events may be missing.")
+	add(diagnosis.PartitionOf(f.status, time.Now()).Exists(),
+		agent+" may be cut off now, so the outages that still last may not be real.")
+	return all
+}
+
+// availabilitySpans are the names of awa.UptimeSpans.
+var availabilitySpans = [len(awa.UptimeSpans)]string{"24h", "7d", "30d"}
+
+// printAvailability prints the availability in awa.UptimeSpans.
+func printAvailability(w io.Writer, all []awa.NodeAvailability) error {
+	const month = len(awa.UptimeSpans) - 1
+	header := "Name\t" + strings.Join(availabilitySpans[:], "\t") + "\tSeen\tPlanned\tUnplanned"
+	err := table(w, header, all, func(n awa.NodeAvailability) []string {
+		cells := []string{shownName(n.Name, n.Removed)}
+		for _, share := range n.Uptimes {
+			cells = append(cells, percent(share))
+		}
+		u := n.Uptimes[month]
+		return append(cells, seenText(u.Watched), downtimeText(u.Planned), downtimeText(u.Unplanned))
+	})
+	read := func(n awa.NodeAvailability) (string, awa.Uptime) {
+		return shownName(n.Name, n.Removed), n.Uptimes[month]
+	}
+	return cmp.Or(err, printEventful(w, all, read))
+}
+
+// printEventful prints a table of the nodes that had a maintenance, a crash or a killed agent, if there are any. These
+// columns would not fit into the first table at 80 columns.
+func printEventful[Node any](w io.Writer, all []Node, read func(Node) (name string, u awa.Uptime)) error {
+	var rows [][]string
+	for _, n := range all {
+		if name, u := read(n); u.Maintenance > 0 || u.Crashes > 0 || u.Kills > 0 {
+			rows = append(rows, []string{name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills)})
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	if err := printf(w, "\n"); err != nil {
+		return err
+	}
+	return table(w, "Name\tMaintenance\tCrashes\tAgent killed", rows, slices.Clone)
+}
+
+// percentDecimals is the precision of an availability.
+const percentDecimals = 3
+
+// percent formats s as a percentage, rounded down.
+func percent(s awa.Uptime) string {
+	p, ok := s.Percent(percentDecimals)
+	if !ok {
+		return "-"
+	}
+	return strconv.FormatFloat(p, 'f', percentDecimals, 64) + " %"
+}
+
+// seenText formats the time for which a node was watched. It has one unit, to keep the table within 80 columns.
+func seenText(d awa.Seconds) string {
+	if d <= 0 {
+		return "-"
+	}
+	return awa.Ago(time.Duration(d))
+}
+
+// downtimeText formats a downtime. It returns "-" for 0, which a released agent sends for any downtime.
+func downtimeText(d awa.Seconds) string { return cmp.Or(spanText(time.Duration(d)), "-") }
+
+// countText is like downtimeText for a count.
+func countText(n int) string {
+	if n == 0 {
+		return "-"
+	}
+	return strconv.Itoa(n)
+}

@@ -1,0 +1,106 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/availability"
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/status"
+	"are-we-alive/pkg/awa"
+)
+
+// newEventLog returns an event log that can tell the computer's sleep from a step of its clock.
+func newEventLog(stored events.Store, cfg Config) *events.Log {
+	log := events.New(stored, cfg.Clock, cfg.Log)
+	awake := log.Elapsed
+	sleptBefore := host.Slept()
+	log.Elapsed = func() time.Duration { return awake() + host.Slept() - sleptBefore }
+	return log
+}
+
+// recordTimeout is the least time for an agent's first answer. It must read all its events.
+const recordTimeout = 3 * time.Second
+
+// records implements server.RecordSource.
+type records struct {
+	*Daemon
+	remote    availability.Remote
+	collector *availability.Collector
+}
+
+func (d *Daemon) newRecords() *records {
+	r := &records{Daemon: d, remote: availability.Remote{Client: d.client, Log: d.log}}
+	r.collector = &availability.Collector{UID: d.store.Meta().UID, Nodes: d.store.Nodes, Fetcher: r.fetcher,
+		Timeout: max(d.cfg.PingTimeout, recordTimeout)}
+	return r
+}
+
+func (r *records) Combined(q awa.AvailabilityQuery) (awa.Availability, error) {
+	return r.collector.Availability(q)
+}
+
+func (r *records) Record(ctx context.Context, of uint64, q awa.RecordQuery) (awa.Record, error) {
+	if of == 0 {
+		return r.own(q)
+	}
+	agent, isListed := r.store.Node(of)
+	if !isListed || agent.Kind() != awa.KindAgent || agent.IsOutboundOnly() {
+		return awa.Record{}, awa.Faultf(awa.ErrUnknownNode, "the list has no agent with the id %d that accepts calls", of)
+	}
+	return r.remote.Record(ctx, agent, q), nil
+}
+
+// fetcher returns a function that fetches records along the paths that worked in the last sweep.
+func (r *records) fetcher() availability.Fetch {
+	detours := status.NewDetours(r.store.Nodes(), r.watch.Last().Nodes)
+	return func(ctx context.Context, agent awa.Node, q awa.RecordQuery) awa.Record {
+		if agent.UID == r.collector.UID {
+			record, err := r.own(q)
+			if err != nil {
+				r.log.Warn("this agent's record is left out of a report", "error", err)
+				record.Missing = awa.RecordUnreadable
+			}
+			return record
+		}
+		switch via := detours.Via(&agent); {
+		case via == nil:
+			return awa.Record{AgentID: agent.ID, Missing: awa.RowNoAnswer}
+		case via.ID != agent.ID:
+			return r.remote.RecordVia(ctx, *via, agent, q)
+		}
+		return r.remote.Record(ctx, agent, q)
+	}
+}
+
+// own returns this agent's record.
+func (r *records) own(q awa.RecordQuery) (record awa.Record, err error) {
+	own, isListed := r.store.Agent(r.collector.UID)
+	if !isListed {
+		return record, awa.Faultf(awa.ErrUnknownNode, "agent %s is not on the node list", r.cfg.Name)
+	}
+	listed := []awa.Node{own}
+	if !q.OwnOnly {
+		listed = r.store.Nodes()
+	}
+	swept := r.watch.Last().Nodes
+	current := make([]awa.NodeStatus, len(listed))
+	for i, n := range listed {
+		byID := func(st awa.NodeStatus, id uint64) int { return cmp.Compare(st.Node.ID, id) }
+		if at, wasSwept := slices.BinarySearchFunc(swept, n.ID, byID); wasSwept {
+			current[i] = swept[at]
+		}
+		current[i].Node = n
+	}
+	record.AgentID = own.ID
+	period := events.Period{Since: q.Since, Until: q.Until}
+	if q.OwnOnly {
+		record.Nodes, err = r.events.RecordOf(current[0], period)
+	} else {
+		record.Nodes, err = r.events.Record(current, period)
+	}
+	return record, err
+}
