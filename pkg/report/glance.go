@@ -90,7 +90,8 @@ func (t *table) history(r Result, g Glance) {
 	shares := each(Availabilities(h.Uptimes, age), func(a Availability) string {
 		return strings.ReplaceAll(a.Period+" "+a.Percent, " ", noBreak)
 	})
-	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour"))
+	whose := strings.ReplaceAll("as seen by "+r.queriedAgent(), " ", noBreak)
+	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour")+", "+whose)
 	if len(h.Outages) == 0 {
 		t.addSentence("", "No outage since "+diagnosis.Clock(r.sweptAt().Add(-age), r.at))
 	}

@@ -49,7 +49,8 @@ Check  State     Since  Output
 disk   Critical  -      full
 a      OK        -      it's <fine>
 
-Availability: 24 hours 95% · 7 days 99.28% · 30 days 99.83% · 90 days 99.94%
+Availability: 24 hours 95% · 7 days 99.28% · 30 days 99.83% · 90 days 99.94%,
+  as seen by n1
 
 Outage        Lasted      Type         Cause
 23 Nov 15:00  1 h 12 min  Unplanned    no answer, confirmed by 3 other agents,
@@ -67,10 +68,10 @@ func TestTable_glanceWithoutOutages(t *testing.T) {
 	for want, g := range map[string]report.Glance{
 		"No history from n1: too old": {Err: errors.New("too old")},
 		"No history yet":              {},
-		"Availability: shown after the first hour\nNo outage since 17:54":                aged(5 * time.Minute),
-		"Availability: 3 hours 100%\nNo outage since 14:59":                              aged(3 * time.Hour),
-		"Availability: 24 hours 100%\nNo outage since 2026-11-22 at 17:58":               aged(day + time.Minute),
-		"Availability: 24 hours 100% · 3 days 100%\nNo outage since 2026-11-20 at 17:59": aged(3 * day),
+		"Availability: shown after the first hour, as seen by n1\nNo outage since 17:54":                aged(5 * time.Minute),
+		"Availability: 3 hours 100%, as seen by n1\nNo outage since 14:59":                              aged(3 * time.Hour),
+		"Availability: 24 hours 100%, as seen by n1\nNo outage since 2026-11-22 at 17:58":               aged(day + time.Minute),
+		"Availability: 24 hours 100% · 3 days 100%, as seen by n1\nNo outage since 2026-11-20 at 17:59": aged(3 * day),
 	} {
 		assertMatch(t, glanceAtN2(t, cluster(3), g, report.Options{Width: 80}),
 			"AWA OK - …:25483\n\n"+want+"\n\n1 of 3 nodes selected…")

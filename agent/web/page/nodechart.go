@@ -114,6 +114,7 @@ func (d NodeData) availability() availability {
 	case uptime.Maintenance > 0:
 		a.Remark = report.LastedText(time.Duration(uptime.Maintenance)) + " of maintenance left out"
 	}
+	a.Remark += " · as seen by " + d.Agent
 	downtime := Fact{Name: "Offline in " + report.PeriodText(d.period()), Value: downtimeText(uptime)}
 	if d.age() < youngNode {
 		downtime.Name = "Offline so far"
