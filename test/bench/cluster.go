@@ -97,6 +97,8 @@ type listed struct {
 	apart  bool  // don't start the first agent: it will be a separate process
 	// wrap, if not nil, wraps the other agents' listeners.
 	wrap func(net.Listener) net.Listener
+	// prepare, if not nil, gets each data directory before any agent starts.
+	prepare func(dataDir string) error
 }
 
 // start makes the cluster in a directory.
@@ -130,6 +132,9 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 		}
 	}
 	if err := c.seed(dir, addrs); err != nil {
+		return c, err
+	}
+	if err := l.prepareAll(dir); err != nil {
 		return c, err
 	}
 	// Only the first daemon needs to reach the others. Failing the others' dials keeps their first
@@ -169,6 +174,19 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 	return c, start(0, nil)
 }
 
+func (l listed) prepareAll(dir string) error {
+	var all errgroup.Group
+	all.SetLimit(inParallel)
+	for i := range l.agents {
+		if l.prepare != nil {
+			all.Go(func() error { return l.prepare(folder(dir, i)) })
+		}
+	}
+	return all.Wait()
+}
+
+func listedName(i int) string { return fmt.Sprintf("node%04d", i+1) }
+
 // inParallel is how many data directories are written or opened at a time.
 const inParallel = 8
 
@@ -204,7 +222,7 @@ func (c *cluster) seed(dir string, addrs []net.Addr) (err error) {
 	changes := make([]awa.Change, len(addrs))
 	for i, addr := range addrs {
 		node := awa.Node{
-			ID: uint64(i) + 1, Name: fmt.Sprintf("node%04d", i+1), Host: addr.(*net.TCPAddr).IP.String(),
+			ID: uint64(i) + 1, Name: listedName(i), Host: addr.(*net.TCPAddr).IP.String(),
 			Port: awa.Port(addr.(*net.TCPAddr).Port),
 			UID:  stores[i].Meta().UID,
 		}

@@ -63,13 +63,17 @@ func Flapping(names []string) (all []Incident) {
 
 // Write replaces the events in a data directory with those of a cluster that began age ago. Like the agent, it keeps
 // only the events within events.MaxAge and events.MaxEvents.
-func Write(dataDir string, age time.Duration, incidents []Incident) (err error) {
+func Write(dataDir string, age time.Duration, incidents []Incident) error {
+	return WriteUntil(time.Now(), dataDir, age, incidents)
+}
+
+// WriteUntil is like Write for a past that ends at a given time, so that several agents can share it.
+func WriteUntil(now time.Time, dataDir string, age time.Duration, incidents []Incident) (err error) {
 	st, err := store.Open(filepath.Join(dataDir, "awa.db"))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, st.Close()) }()
-	now := time.Now()
 	own, _ := st.Agent(st.Meta().UID)
 	all := []awa.Event{{At: now.Add(-age), Kind: awa.EventWatching, NodeID: own.ID, Node: own.Name, Why: "for the first time"}}
 	nodes := map[string]awa.Node{}
@@ -99,7 +103,7 @@ func Write(dataDir string, age time.Duration, incidents []Incident) (err error) 
 	for _, n := range nodes {
 		sightings = append(sightings, awa.Sighting{ID: n.ID, UID: n.UID, Verdict: last[n.ID].Verdict, Since: last[n.ID].At})
 	}
-	return errors.Join(st.Remember(sightings, nil), st.SaveWatched(time.Now()))
+	return errors.Join(st.Remember(sightings, nil), st.SaveWatched(now))
 }
 
 // linkVerdicts sets Before and Lasted in the events that change a verdict. It returns the last of them by node id.
