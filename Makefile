@@ -116,7 +116,7 @@ manual: ## The man pages, completions, golden files and quoted alarms, again fro
 	$(GO_TEST) -short ./pkg/report -run TestReference -update
 	$(GO_TEST) -short ./test/documents -update
 	$(GO_TEST) ./test/causes -update
-	$(GO_TEST) ./test/commands -run 'Transcript|golden' -update
+	$(GO_TEST) ./test/commands -run 'Transcript|golden|Command_wrong' -update
 	$(GO_TEST) -short ./agent/cli ./check ./pkg/diagnosis ./pkg/report -update
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
