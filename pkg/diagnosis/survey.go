@@ -186,7 +186,6 @@ func (f *Finding) explain(other *Finding) {
 	}
 }
 
-
 // unsilenced returns the findings as they would be without maintenance.
 func unsilenced(findings []Finding) []Finding {
 	findings = slices.Clone(findings)
