@@ -105,12 +105,17 @@ func (r *Records) spans(id uint64) iter.Seq[span] {
 				others = append(others, cursor{by: w, rest: w.nodes[id].Steps})
 			}
 		}
+		// Two witnesses with different clocks are a tie at each outage, which must count neither twice nor not at all.
+		arbiter := &own
+		if r.own[id] == nil && len(others) > 0 {
+			arbiter = withMostDowntime(others)
+		}
 		for at := int64(0); ; {
 			to := own.seek(at)
 			for i := range others {
 				to = min(to, others[i].seek(at))
 			}
-			if to == never || !yield(span{at, to, decide(others, own.State, at), own.RecordStep}) {
+			if to == never || !yield(span{at, to, decide(others, arbiter.State, at), own.RecordStep}) {
 				return
 			}
 			at = to
@@ -118,8 +123,24 @@ func (r *Records) spans(id uint64) iter.Seq[span] {
 	}
 }
 
-// decide returns what the witnesses of a node agree on at a time. The node's own record only decides a tie.
-func decide(witnesses []cursor, own awa.RecordState, at int64) awa.RecordStep {
+func withMostDowntime(all []cursor) *cursor {
+	most, longest := 0, int64(0)
+	for i, c := range all {
+		var down int64
+		for j := 1; j < len(c.rest); j++ {
+			if s := c.rest[j-1]; s.State == awa.RecordedPlanned || s.State == awa.RecordedUnplanned {
+				down += c.rest[j].At - s.At
+			}
+		}
+		if down > longest {
+			most, longest = i, down
+		}
+	}
+	return &all[most]
+}
+
+// decide returns what the witnesses of a node agree on at a time. A tie counts as down, unless the arbiter has it up.
+func decide(witnesses []cursor, arbiter awa.RecordState, at int64) awa.RecordStep {
 	var votes [awa.RecordedCutOff + 1]int
 	flapping := awa.RecordStep{State: awa.RecordedUnmeasured}
 	for i := range witnesses {
@@ -140,7 +161,7 @@ func decide(witnesses []cursor, own awa.RecordState, at int64) awa.RecordStep {
 		return awa.RecordStep{}
 	case flaps == most:
 		return flapping
-	case up == most && (down < up || own == awa.RecordedUp):
+	case up == most && (down < up || arbiter == awa.RecordedUp):
 		return awa.RecordStep{State: awa.RecordedUp}
 	case down < most:
 		return awa.RecordStep{State: awa.RecordedMaintenance}

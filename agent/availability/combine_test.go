@@ -51,6 +51,8 @@ func TestRecords_Availability(t *testing.T) {
 		"one was behind a cut":      {[][]string{{"ccc"}, {"...", "...", ".x."}, {".x.", ".x.", "..."}}, minutes{3, 0, 0, 0}},
 		"one has a late clock": {[][]string{{". .."}, {"..x.", "....", "...."}, {".x..", "....", "...."}},
 			minutes{3, 0, 1, 0}},
+		"a device between two clocks": {[][]string{nil, {"..x..", ".....", "....."}, {".x.xx", ".....", "....."}},
+			minutes{2, 0, 3, 0}},
 		"one doesn't know that it was off too": {[][]string{{". ."}, {"...", "...", "..."}, {".x.", ".x.", "..."}},
 			minutes{2, 0, 1, 0}},
 		"the oldest total of flapping": {[][]string{{"...."}, {"ffff"}, {"FFFF"}}, minutes{2, 0, 2, 0}},

@@ -19,7 +19,8 @@ func (releasedAgent) Record(context.Context, string, uint64, awa.RecordQuery) (a
 }
 
 func (releasedAgent) ClusterStatus(context.Context, string, bool, ...string) (awa.ClusterStatus, error) {
-	return awa.ClusterStatus{Agent: "old", Nodes: []awa.NodeStatus{{Node: awa.Node{ID: 1}}, {Node: awa.Node{ID: 2, Name: "old"}}}}, nil
+	nodes := []awa.NodeStatus{{Node: awa.Node{ID: 1}}, {Node: awa.Node{ID: 2, Name: "old"}}}
+	return awa.ClusterStatus{Agent: "old", Nodes: nodes}, nil
 }
 
 func (a releasedAgent) Events(context.Context, string, awa.EventQuery) (awa.EventSet, error) {
