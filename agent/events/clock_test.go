@@ -138,6 +138,16 @@ func TestLog_wrongClockLosesNothing(t *testing.T) {
 	}
 }
 
+// An agent notes only once a minute that it is running, so its events can be newer.
+func TestLog_crashKeepsTheLastOutage(t *testing.T) {
+	withComputer(t, "a minute after the last note", func(c *computer) {
+		c.stop()
+		c.store.until = time.Now().Add(-2 * time.Minute)
+		c.start(0, awa.EventRestarted)
+		c.want(0, time.Minute)
+	})
+}
+
 // A frozen virtual machine only sees its clock step forward. A sleeping computer also sees the time elapse.
 func TestLog_sleepIsNotRecorded(t *testing.T) {
 	for name, sleep := range map[string]func(c *computer){

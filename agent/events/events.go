@@ -117,7 +117,7 @@ func (l *Log) wake() {
 func (l *Log) Begin(node awa.Node) {
 	now := l.clock().Round(0)
 	e := awa.Event{At: now, Kind: awa.EventWatching, NodeID: node.ID, Node: node.Name}
-	until, err := l.store.Watched()
+	until, err := l.watchedUntil()
 	switch {
 	case err != nil:
 		l.log.Warn("can't read when the agent was last running", "error", err)
@@ -137,6 +137,26 @@ func (l *Log) Begin(node awa.Node) {
 	l.era.isFirst = true
 	l.queue(e)
 	l.watching.Store(true)
+}
+
+// watchedUntil returns when this agent was last known to run, or zero. After a crash, its last event can be later than its
+// last mark.
+func (l *Log) watchedUntil() (time.Time, error) {
+	until, err := l.store.Watched()
+	if err != nil || until.IsZero() {
+		return until, err
+	}
+	first, err := l.store.Events(awa.EventQuery{Limit: 1})
+	if err != nil || first.Newest == 0 {
+		return until, err
+	}
+	last, err := l.store.Events(awa.EventQuery{After: first.Newest - 1})
+	for _, e := range last.Events {
+		if e.At.After(until) && e.At.Sub(until) < 2*markEvery {
+			until = e.At
+		}
+	}
+	return until, err
 }
 
 // Run writes queued events until ctx ends, then writes the rest. It returns nil. It records that this agent is watching
