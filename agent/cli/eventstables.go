@@ -175,10 +175,13 @@ func (f figures) doubts() (all []string) {
 			all = append(all, sentence)
 		}
 	}
-	add(len(f.Unanswered) > 0, "Left out for lack of an answer: the record of "+words.Names(f.Unanswered, namesRoom)+".")
-	add(len(f.Unreadable) > 0, "Left out as unreadable: the record of "+words.Names(f.Unreadable, namesRoom)+".")
+	add(len(f.Unanswered) > 0, "Records left out for lack of an answer: "+words.Names(f.Unanswered, namesRoom)+".")
+	add(len(f.Unreadable) > 0, "Records left out as unreadable: "+words.Names(f.Unreadable, namesRoom)+".")
 	add(len(f.unlabeled) > 0, "Removed nodes whose labels are unknown may be missing: "+
 		words.Names(f.unlabeled, namesRoom)+".")
+	hasOtherTime := func(n awa.NodeStatus) bool { return n.Skew.Abs() > time.Minute }
+	add(slices.ContainsFunc(f.status.Nodes, hasOtherTime),
+		"The agents' clocks differ by over a minute, so the period or the figures may be wrong: check_awa names them.")
 	add(f.isTooOld, agent+" is too old to combine the records of all agents: upgrade it.")
 	add(f.isOwn && cantStore(f.status), agent+" can't write to its disk, so its latest events may be missing.")
 	add(diagnosis.PartitionOf(f.status, time.Now()).Exists(),

@@ -83,7 +83,7 @@ func timeReports(ctx context.Context, a *agentProcess) (all costs, err error) {
 			"--key-file", a.keys.file())
 		began := time.Now()
 		out, err := report.CombinedOutput()
-		if err != nil || strings.Contains(string(out), "Left out") {
+		if err != nil || strings.Contains(string(out), "left out") {
 			return nil, errors.Join(err, fmt.Errorf("the report is incomplete: %s", out[max(0, len(out)-300):]))
 		}
 		all = append(all, costOf(report, began))
