@@ -307,6 +307,7 @@ type nodeAnswer struct {
 	Stage       string  `json:"stage"`
 	Error       string  `json:"error"`
 	RTT         float64 `json:"rtt_s"`
+	AnswerTime  float64 `json:"answer_time_s"`
 	Skew        float64 `json:"skew_s"`
 	Age         float64 `json:"age_s"`
 	Flapping    int     `json:"flapping"`

@@ -299,10 +299,10 @@ func viewRows() []row {
 		name:   "one path cut, and the mesh",
 		breaks: func(c *cluster) { c.cut([]int{1}, []int{3}) },
 		expect: []expect{
-			look(2, 0, both), look(4, 0, both), look(5, 0, both),
+			look(2, 1, both), look(4, 1, both), look(5, 1, both),
 			look(1, 1, []string{one}, unreachable("n3")), look(3, 1, []string{other}, unreachable("n1")),
 		},
-		within: waitMost, mend: open,
+		within: pathShownWithin, mend: open,
 	}}
 }
 

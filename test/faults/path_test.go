@@ -26,7 +26,12 @@ func TestBrokenPath(t *testing.T) {
 		acceptingServer.run(t, strings.Fields(accept)[1:]...)
 		for _, s := range all {
 			s.awaitAlarm(t, "AWA OK - 3 nodes online", "")
-			s.awaitHealthy()
+			testaid.Await(t, waitMost, func() error { // doctor reads the last background sweep
+				if code, out := s.doctor(); code != 0 {
+					return fmt.Errorf("doctor on %s finds a fault:\n%s", s.name, out)
+				}
+				return nil
+			})
 		}
 		web2.host.clearFirewall()
 		testaid.Await(t, waitMost, func() error {

@@ -116,14 +116,14 @@ func cutRows() []row {
 	}, {
 		name:   "path cut between the asked agent and one node",
 		breaks: func(c *cluster) { c.cut([]int{1}, []int{3}) },
-		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 0)},
-		within: inAll,
+		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 1)},
+		within: pathShownWithin,
 		mend:   mend,
 	}, {
 		name:   "path cut in one direction (n1 to n3)",
 		breaks: func(c *cluster) { c.n(3).host.dropFrom(c.n(1).host) },
-		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 0)},
-		within: inAll,
+		expect: []expect{expectAt(1, 1, unreachable("n3")), expectAt(3, 1, unreachable("n1")), expectAt(2, 1)},
+		within: pathShownWithin,
 		mend:   mend,
 	}, {
 		name:   "the asked agent cut off from all",
@@ -306,8 +306,8 @@ func delayRows() []row {
 		name:   "replies delayed by 900 ms",
 		breaks: func(c *cluster) { stop = c.net.slow(c.n(3).host, 900*time.Millisecond) },
 		expect: []expect{expectAt(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
-			if n.RTT < 0.9 || n.RTT > 1 {
-				return fmt.Errorf("the round trip to %s took %v s", n.Name, n.RTT)
+			if n.AnswerTime < 0.9 || n.AnswerTime > 1 {
+				return fmt.Errorf("the answer of %s took %v s", n.Name, n.AnswerTime)
 			}
 			return nil
 		}})},
@@ -375,3 +375,6 @@ func editRows() []row {
 		},
 	}}
 }
+
+// pathShownWithin is how soon a third agent warns of a broken path. Its ends wait for two background sweeps.
+const pathShownWithin = 30 * time.Second
