@@ -87,6 +87,7 @@ func (s *existingSite) playFaults() {
 		both(stopped, "http CRITICAL"), both(childOfStopped, "DOWN"),
 		mails{server: stopped, ours: "awa-node CRITICAL"},
 		mails{server: closedPort, ours: "awa-node CRITICAL"},
+		mails{server: monitor, ours: "awa-node WARNING"}, // its agent's path to cutOff is broken
 		mails{server: shop, ours: "DOWN"},
 		mails{server: till, twin: "DOWN"},
 		mails{server: dropsPing, twin: "DOWN"},
@@ -94,7 +95,7 @@ func (s *existingSite) playFaults() {
 		mails{server: switchedOff, twin: "DOWN"},
 		mails{server: maintained, twin: "http CRITICAL"})
 	rig.WantText(s.t, text, "web6 DOWN: AWA CRITICAL - "+say.NoAnswer.Plugin("web6")+", confirmed by",
-		`web7 DOWN: .* reach it`, `web13 DOWN: .*ping only, because web13 is not a node`)
+		`web7 DOWN: .* reach (it|both ends)`, `web13 DOWN: .*ping only, because web13 is not a node`)
 	s.reload()
 	s.wantMails(3)
 }
@@ -109,6 +110,7 @@ func (s *existingSite) playEndOfWork() {
 	s.maintain("--off", maintained, switchedOff)
 	s.wantMails(2,
 		both(cutOff, "UP"), both(stopped, "DOWN"),
+		mails{server: monitor, ours: "awa-node OK"},
 		mails{server: rebooting, twin: "UP"},
 		mails{server: switchedOff, ours: "DOWN"},
 		mails{server: maintained, ours: "http CRITICAL"})
