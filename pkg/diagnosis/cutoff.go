@@ -20,6 +20,14 @@ func IsCutOff(st awa.ClusterStatus) bool {
 	if st.Whole != nil { // the status has only named nodes
 		return st.Whole.OtherAgents >= minMissedAgents && !st.Answered && !Answered(st)
 	}
+	st.Nodes = slices.Clone(st.Nodes)
+	for i := range st.Nodes {
+		// If the line returns during a check, an echo or a call can get through although all its pings have failed.
+		if n := &st.Nodes[i]; n.Verdict == awa.Offline && (n.Calls || n.Cause() == awa.CauseOnlyPing) {
+			n.Calls = false
+			n.Symptom = awa.CauseNoAnswer
+		}
+	}
 	missed := 0
 	var silentSince time.Time // of the last of them
 	for i := range st.Nodes {
@@ -34,6 +42,6 @@ func IsCutOff(st awa.ClusterStatus) bool {
 	isOutdated := func(n awa.NodeStatus) bool {
 		return n.Verdict == awa.Online && n.Age > max(0, st.SweptAt.Sub(silentSince))
 	}
-	st.Nodes = slices.DeleteFunc(slices.Clone(st.Nodes), isOutdated)
+	st.Nodes = slices.DeleteFunc(st.Nodes, isOutdated)
 	return missed >= minMissedAgents && !Answered(st)
 }
