@@ -181,9 +181,14 @@ func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event) string {
 }
 
 // restatesPath reports whether an event only says that its sender can't reach the other end of a broken path. People
-// get the path's alarm in its place.
+// get the path's alarm in its place, unless the sender's maintenance silences that.
 func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
-	return e.Verdict == awa.Unreachable && j.falseOfPathWarning(route{a.from, j.named(e.Node)}, a.Composed.Add(-viewAge)) == ""
+	path := route{a.from, j.named(e.Node)}
+	isSilenced := func(m *moment) bool {
+		return m.of(a.from).isMaintained(a.Composed.Add(-viewAge)) && j.mayBeBroken(m, path)
+	}
+	return e.Verdict == awa.Unreachable && (j.falseOfPathWarning(path, a.Composed.Add(-viewAge)) == "" ||
+		j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed).ever(isSilenced))
 }
 
 // checkEndTold checks that people hear the end of a node's alarm, even if an event for scripts has replaced the alarm.
