@@ -34,7 +34,7 @@ func (b *budget) take() (done func(), err error) {
 	}
 	b.once.Do(func() { b.turn = make(chan struct{}, 1) })
 	b.turn <- struct{}{}
-	time.Sleep(time.Until(b.paidUntil))
+	time.Sleep(time.Until(b.paidUntil)) // the rate limit: a few seconds at most, and only after a burst of reports
 	began := time.Now()
 	if earliest := began.Add(-savedMost); b.paidUntil.Before(earliest) {
 		b.paidUntil = earliest

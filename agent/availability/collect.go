@@ -75,8 +75,8 @@ type collection struct {
 	missing map[uint64]string // the agents that were asked, with their awa.Record.Missing
 }
 
-// collect takes the whole records of the oldest agents that answer. They may all be at one site, so it adds those of the
-// agents that they have overlooked.
+// collect fetches full records from the oldest agents that answer. These may all be at one site, so it then adds agents
+// that were running while the records so far didn't show them as up.
 func (c *collection) collect(agents []awa.Node) {
 	answered := func(n awa.Node) bool {
 		missing, wasAsked := c.missing[n.ID]

@@ -24,7 +24,7 @@ type witness struct {
 	contacts []contact
 }
 
-// contact says whether one witness had another up between two times.
+// contact says whether one witness recorded another as up between two times.
 type contact struct {
 	from, to int64
 	isUp     bool
@@ -171,8 +171,8 @@ func decide(witnesses []cursor, arbiter awa.RecordState, at int64) awa.RecordSte
 	return awa.RecordStep{State: awa.RecordedUnplanned}
 }
 
-// wasCutOffFromUp reports whether a witness was cut off from another one that had the node up. Both records must show the
-// cut: an agent whose clock was wrong claims to have seen the others at a time when it was switched off.
+// wasCutOffFromUp reports whether w was cut off from a witness that recorded the node as up. Both records must show the
+// cut, because an agent with a wrong clock can claim to have seen the others while it was switched off.
 func wasCutOffFromUp(w *witness, witnesses []cursor, at int64) bool {
 	for i := range witnesses {
 		if c := &witnesses[i]; c.State == awa.RecordedUp && !w.reached(c.by, at) && !c.by.reached(w, at) {
@@ -182,7 +182,7 @@ func wasCutOffFromUp(w *witness, witnesses []cursor, at int64) bool {
 	return false
 }
 
-// reached reports whether the witness had another one up at a time.
+// reached reports whether w recorded other as up at the given time.
 func (w *witness) reached(other *witness, at int64) bool {
 	c := &w.contacts[other.index]
 	if c.from <= at && at < c.to {

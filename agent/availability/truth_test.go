@@ -230,8 +230,8 @@ var faults = map[string]func(fault) truth{
 	"wrong clock": fault.deathBesideWrongClock,
 }
 
-// All agents give one report. It differs from the truth only by the detection time, by flapping, and by what no agent
-// could see. Each agent's own record differs only by that, and by what it states as not recorded.
+// All agents give the same report, which is exact except for detection delays, flapping, and time that no agent could
+// see. A single agent's record may also lack the time that it marks as not recorded.
 func TestReport_isTrue(t *testing.T) {
 	for _, size := range [][2]int{{2, 0}, {2, 1}, {3, 0}, {3, 1}, {3, 2}, {7, 0}, {7, 4}} {
 		for seed := range uint64(4) {

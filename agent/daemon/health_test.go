@@ -296,7 +296,7 @@ func TestOldList(t *testing.T) {
 	if !strings.Contains(c.Summary(0), "; OLD_LIST: the node list of n0 is 2 changes old") {
 		t.Errorf("it says to systemd: %s", c.Summary(0))
 	}
-	c.Wait("the program is told", func() error {
+	c.Wait("the script gets the event", func() error {
 		b, err := os.ReadFile(program + ".got")
 		if err == nil && !strings.Contains(string(b), `"code":"OLD_LIST"`) {
 			err = fmt.Errorf("%s", b)

@@ -130,7 +130,7 @@ complete -c awa-agent -n "__awa_agent_at 'events'" -l key-file -r -F -d 'Key fil
 complete -c awa-agent -n "__awa_agent_at 'events'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l output -s o -x -a 'table json csv' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l node -x -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')' -d 'Show only this node\'s events'
-complete -c awa-agent -n "__awa_agent_at 'events'" -l label -x -d 'Show only the nodes that have or had this label'
+complete -c awa-agent -n "__awa_agent_at 'events'" -l label -x -d 'Show only nodes that have or had this label'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l since -x -d 'Start of the period'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l until -x -d 'End of the period, written like --since'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l follow -s f -d 'Keep showing new events until interrupted'

@@ -182,7 +182,7 @@ _awa-agent_events() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json|csv:(table json csv)' \
         '*--node=[Show only this node'\''s events]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '*--label=[Show only the nodes that have or had this label]:K=V: ' \
+        '*--label=[Show only nodes that have or had this label]:K=V: ' \
         '--since=[Start of the period]:TIME: ' \
         '--until=[End of the period, written like --since]:TIME: ' \
         '(-f --follow)'{-f,--follow}'[Keep showing new events until interrupted]' \

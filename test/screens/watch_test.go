@@ -86,8 +86,8 @@ func TestWatch(t *testing.T) {
 	a3.Kill()
 	screen = w.awaitScreen(`^\* a3 +Offline +\d+ s +- +127`)
 	w.awaitScreen("^AWA CRITICAL - " + say.Offline("a3") + ": .*2 of 3")
-	w.awaitScreen(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: ` + say.AgentDown.Why()) // the event of the agent asked
-	w.awaitScreen(`^  a3 +Offline `)                                                                  // the mark is gone after a while
+	w.awaitScreen(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: ` + say.AgentDown.Why())
+	w.awaitScreen(`^  a3 +Offline `) // its mark goes after a while
 	w.checkSize(screen, 80, 24)
 
 	w.tmux("resize-window", "-x", "120", "-y", "12")

@@ -234,8 +234,8 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// once is like sync.OnceValue, but its callers wait on a channel. The clock of testing/synctest stands still while a
-// goroutine waits for a mutex, so a timeout in compute would never come.
+// once is like sync.OnceValue, but callers block on a channel. Under testing/synctest, time doesn't advance while a
+// goroutine waits for a mutex, so a timeout in compute would never fire.
 func once[T any](compute func() T) func() T {
 	value := sync.OnceValue(compute)
 	turn := make(chan struct{}, 1)

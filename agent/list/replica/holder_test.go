@@ -76,7 +76,7 @@ func TestClaimBlocked_alone(t *testing.T) {
 				if got := r.tryClaim(t, entry); got.Code != want {
 					t.Errorf("%s: at look %d it says %+v", name, i, got)
 				}
-				time.Sleep(r.cfg.Timing.TakeOverAfter) // simulated
+				time.Sleep(r.cfg.Timing.TakeOverAfter) // simulated: long enough for a take-over
 			}
 		})
 	}
@@ -256,7 +256,7 @@ func TestLab_RestartWithUnevenReach(t *testing.T) {
 				c.Peers = onlyFirstReaches{c.Peers}
 				want.Host = host
 			})
-			time.Sleep(20 * time.Second) // simulated
+			time.Sleep(20 * time.Second) // simulated: time for a false warning to be logged
 			if log := n4.log.String(); strings.Contains(log, "DUPLICATE") || strings.Contains(log, "not voting") {
 				t.Errorf("n4 took itself for a copy:\n%s", log)
 			}

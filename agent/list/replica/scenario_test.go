@@ -354,7 +354,7 @@ func TestLab_EntrySet(t *testing.T) {
 		for addr, wantCondition := range map[string]bool{"alias": false, "10.0.0.99": true} {
 			all[0].mustEdit(awa.Update, fmt.Sprintf(`{"id":%d,"name":"n3","host":%q,"port":1}`, n.ID, addr))
 			l.waitForSameList()
-			time.Sleep(3 * listedAddrPingInterval) // simulated
+			time.Sleep(3 * listedAddrPingInterval) // simulated: the listed address is pinged
 			got := all[2].hasCondition(awa.NotReached, "but it is at 10.0.0.3:1")
 			hasAny := len(all[2].Conditions()) > 0
 			if got != wantCondition || hasAny != wantCondition {
