@@ -320,7 +320,7 @@ func (h *host) linkLocal() string {
 }
 
 // TestNoLeader partitions five voters from each other only. Two other agents still see each of them
-// alive, but there is no leader.
+// alive, but there is no leader, and the paths between the voters are broken.
 func TestNoLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -343,7 +343,8 @@ func TestNoLeader(t *testing.T) {
 	}
 	began := time.Now()
 	for _, number := range []int{6, 7} {
-		e := expect{ask: []int{number}, alarm: 1, count: 8, nodes: []node{offline("planned")}, health: []string{"NO_LEADER"},
+		e := expect{ask: []int{number}, alarm: 1, count: 8, nodes: []node{offline("planned")},
+			health: []string{"PATH_BROKEN", "NO_LEADER"},
 			more: func(got answer) error {
 				if got.Leader != "" {
 					return fmt.Errorf("the leader is %q", got.Leader)
