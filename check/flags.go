@@ -83,7 +83,9 @@ type flags struct {
 	PingWarning  string   `group:"Existing hosts:"`
 	PingCritical string   `group:"Existing hosts:"`
 	PingPackets  string   `group:"Existing hosts:"`
+	LastOutput   string   `group:"Existing hosts:"`
 	LastPerfdata string   `group:"Existing hosts:"`
+	Hold         string   `group:"Existing hosts:"`
 	Muted        bool     `group:"Existing hosts:"`
 	CommandFile  string   `group:"Existing hosts:"`
 	Downtime     string   `group:"Existing hosts:"`
@@ -92,6 +94,7 @@ type flags struct {
 // The values of --perfdata.
 const (
 	perfdataCluster = "cluster"
+	perfdataFixed   = "fixed"
 	perfdataNodes   = "nodes"
 )
 
@@ -265,14 +268,14 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	c.tableOnTerminal = f.Output == "" && f.Perfdata == perfdataCluster
 	c.format = parseFlag(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
 	c.color = f.Color
-	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems,
+	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems, Figures: f.figures(),
 		NodePerfdata: f.Perfdata == perfdataNodes, Order: parseFlag(bad, "--sort", f.Sort, report.ParseOrder)}
 	unsupported := fmt.Errorf("the format %s doesn't support it, so leave out one of the two", c.format.Name)
 	switch {
 	case f.Color != "auto" && f.Color != "always" && f.Color != "never":
 		bad.record("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))
-	case f.Perfdata != perfdataCluster && f.Perfdata != perfdataNodes:
-		bad.record("--perfdata", fmt.Errorf("%q is neither cluster nor nodes", f.Perfdata))
+	case !slices.Contains([]string{perfdataCluster, perfdataFixed, perfdataNodes}, f.Perfdata):
+		bad.record("--perfdata", fmt.Errorf("%q is not one of cluster, fixed or nodes", f.Perfdata))
 	case f.Mesh && !c.format.ShowsMesh():
 		bad.record("--mesh", unsupported)
 	case f.Problems && !c.format.ShowsRows():
@@ -280,6 +283,31 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	case f.Sort != report.DefaultOrder().Name && !c.format.ShowsRows():
 		bad.record("--sort", unsupported)
 	}
+}
+
+// figures returns which of the cluster's performance data are printed.
+func (f flags) figures() report.Figures {
+	switch {
+	case f.Perfdata != perfdataFixed:
+		return report.KnownFigures
+	case role(f.As) == roleHost, role(f.As) == roleCluster: // a host keeps exactly the values of its ping
+		return report.NoFigures
+	}
+	return report.AllFigures
+}
+
+// hasFixedLabels reports whether --perfdata is fixed.
+func (c config) hasFixedLabels() bool { return c.options.Figures != report.KnownFigures }
+
+// parseSwitch parses a boolean as Icinga prints it, or as people write it in Nagios.
+func parseSwitch(text string) (bool, error) {
+	switch strings.ToLower(text) {
+	case "true", "yes", "on", "1":
+		return true, nil
+	case "false", "no", "off", "0":
+		return false, nil
+	}
+	return false, fmt.Errorf("%q is neither true nor false", awa.Clip(text))
 }
 
 // parseHost parses the flags for existing hosts.
@@ -293,7 +321,8 @@ func (f flags) parseHost(c *config, bad *usageError) {
 			critical: parseFlag(bad, "--ping-critical", cmp.Or(f.PingCritical, defaultPingCritical), parsePingLimit),
 			packets:  parseFlag(bad, "--ping-packets", cmp.Or(f.PingPackets, "1"), parsePingPackets),
 		},
-		wasOutbound: slices.Contains(strings.Fields(f.LastPerfdata), outboundMark),
+		wasOutbound: hasOutboundMark(f.LastOutput, f.LastPerfdata),
+		wantsHold:   parseFlag(bad, "--hold", cmp.Or(f.Hold, "true"), parseSwitch),
 		isMuted:     f.Muted,
 		downtime:    downtime{commandFile: f.CommandFile, length: defaultDowntime},
 	}
@@ -305,7 +334,8 @@ func (f flags) parseHost(c *config, bad *usageError) {
 	}
 	isForOneNode := len(f.Node) <= 1 && len(f.Label)+len(f.Exclude) == 0
 	isPluginRun := f.Watch == "" && f.Wait == "" && c.format.Name == report.DefaultFormat().Name
-	given := cmp.Or(f.As, f.For, f.PingWarning, f.PingCritical, f.PingPackets, f.LastPerfdata, f.CommandFile, f.Downtime)
+	given := cmp.Or(f.As, f.For, f.PingWarning, f.PingCritical, f.PingPackets, f.LastOutput, f.LastPerfdata, f.Hold,
+		f.CommandFile, f.Downtime)
 	switch {
 	case given == "" && !f.Muted && len(f.Address) == 0:
 		return

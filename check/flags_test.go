@@ -52,7 +52,7 @@ func TestParse_bad(t *testing.T) {
 			"letter or digit first",
 		"--exclude|n[1-": `bad --exclude: "n[1-" is not a pattern for names: write one such as web*, db? or n[1-3]`,
 		"--exclude=":     `bad --exclude: "" is not a pattern for names: write one such as web*, db? or n[1-3]`,
-		"--perfdata|all": `bad --perfdata: "all" is neither cluster nor nodes`,
+		"--perfdata|all": `bad --perfdata: "all" is not one of cluster, fixed or nodes`,
 		"-H":             `--hostname: its value is missing`,
 		"--node":         `--node: its value is missing`,
 		"--label":        `--label: its value is missing`,

@@ -73,7 +73,10 @@ func explain(program *kong.Application) {
 		"ping-warning":  {"MS,LOSS%", "The -w of check_ping. Default: " + defaultPingWarning},
 		"ping-critical": {"MS,LOSS%", "The -c of check_ping. Default: " + defaultPingCritical},
 		"ping-packets":  {"NUMBER", "The -p of check_ping. Default: 1"},
-		"last-perfdata": {"TEXT", "The host's last performance data, which show whether its node is outbound-only."},
+		"last-output":   {"TEXT", "The host's last output, which shows whether its node is outbound-only."},
+		"last-perfdata": {"TEXT", "The host's last performance data, which show the same unless --perfdata is fixed."},
+		"hold": {"BOOL", "Whether the host's notifications are held back during planned work: true or false. " +
+			"Default: true"},
 		"muted": {"", "Icinga holds back notifications during planned work, so the host can be DOWN. Without this " +
 			"or --command-file, it keeps its state."},
 		"command-file": {"FILE", "Nagios's command file. Each check during planned work schedules a downtime there."},
@@ -86,8 +89,8 @@ func explain(program *kong.Application) {
 		"exclude": {"GLOB", "Exclude nodes whose name matches, such as test*; can be repeated."},
 		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
-		"perfdata": {"WHICH", "cluster, or nodes to add each node's round trip on later lines. " +
-			"Default: cluster"},
+		"perfdata": {"WHICH", "cluster; fixed for the same labels every time, as RRD files need them; or nodes to add " +
+			"each node's round trip on later lines. Default: cluster"},
 		"problems": {"", "List only nodes with a problem, in the table and with -o names."},
 		"sort": {"ORDER", report.Alternatives(report.OrderNames()) + ": the sort order of the table and of -o names. " +
 			"Default: " + report.DefaultOrder().Name + " first, then by name"},

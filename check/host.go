@@ -27,17 +27,14 @@ const (
 // hostTimeout is the default of -t with --as. A request to the agents gets a quarter, and the ping can take all of it.
 const hostTimeout = 20 * time.Second
 
-// outboundMark is in the performance data of a host whose node is outbound-only. The monitoring system passes them to
-// the next check, which may be unable to ask the agents.
-const outboundMark = "outbound=1"
-
 // host is a host of the monitoring system.
 type host struct {
 	name        string
 	addresses   []string // at least one; the first is pinged
 	ping        pinger
-	wasOutbound bool // see outboundMark
-	isMuted     bool // the monitoring system holds back its notifications during planned work
+	wasOutbound bool // its last check had the mark of an outbound-only node
+	wantsHold   bool // its notifications are to be held back during planned work
+	isMuted     bool // the monitoring system does that by itself
 	downtime    downtime
 }
 
@@ -86,14 +83,14 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 	background(pinged, func() pingResult { return c.cfg.host.ping.run(pingCtx, c.cfg.host.addresses[0]) })
 	s := c.status(ctx)
 	var notMuted error
-	if s.isPlanned {
+	if s.isHeld {
 		notMuted = c.cfg.host.mute(ctx)
 	}
 
-	// Once a ping has taken this long, it is only needed if the agents can't speak for the host.
-	isSpokenFor := sync.OnceValue(func() bool { return s.isOutbound || c.isReached(ctx, s.node) })
+	// Once a ping has taken this long, it is only needed if nothing else decides the host's state.
+	isReached := sync.OnceValue(func() bool { return c.isReached(ctx, s) })
 	slow := time.AfterFunc(time.Until(c.cfg.started.Add(c.cfg.host.ping.patience())), func() {
-		if isSpokenFor() {
+		if s.isOutbound || isReached() {
 			endPing()
 		}
 	})
@@ -108,21 +105,24 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 	case s.node == nil:
 		text = ping.text + " (ping only, because " + s.result.Text() + ")"
 	case ping.isAnswered():
-	case isSpokenFor():
+	case isReached():
 		state = report.OK
-		text = s.result.Text() + " (the agent reaches it, but a ping doesn't: " + ping.text + ")"
+		text = s.result.Text() + " (its port answers, but a ping doesn't: " + ping.text + ")"
 	case s.isDead():
 		text = s.result.Text() + " (" + ping.text + ")"
 	}
-	if notMuted != nil && !isUp(state) {
+	switch {
+	case notMuted != nil && !isUp(state):
 		state = c.cfg.last.state
 		text = fmt.Sprintf("%s (state unchanged, because %v)", s.result.Text(), notMuted)
+	case notMuted == nil && s.isHeld:
+		text += ". Its notifications are held back"
 	}
-	perfdata := ping.perfdata + " " + s.planMark()
-	if s.isOutbound {
-		perfdata += " " + outboundMark
+	perfdata := ping.perfdata
+	if !c.cfg.hasFixedLabels() {
+		perfdata += " " + s.markValues()
 	}
-	return s.result.Restated(state, text, perfdata)
+	return s.result.Restated(state, s.marks()+text, perfdata)
 }
 
 // isUp reports whether Icinga and Nagios take a state of a host check for UP.
@@ -139,35 +139,35 @@ func (s hostStatus) withoutPing(last lastState) (report.State, string) {
 	return report.OK, s.result.Text()
 }
 
-// planMark returns the performance value from which Icinga learns of planned work.
-func (s hostStatus) planMark() string {
-	if s.isPlanned {
-		return "planned=1"
-	}
-	return "planned=0"
-}
-
 // asService returns the result of the host's service. It keeps its last state while another role has the problem,
 // because any change would be notified.
 func (c hostCheck) asService(ctx context.Context) report.Result {
 	s := c.status(ctx)
+	restated := func(base report.Result, state report.State, text string) report.Result {
+		return base.Restated(state, s.marks()+text, s.plannedValue())
+	}
 	unchanged := func(because string) report.Result {
-		return lineOf(c.cfg.last.state, "state unchanged, because "+because+s.result.Text(), s.planMark())
+		var figures report.Result // released copies of the files for existing hosts get none here
+		if c.cfg.hasFixedLabels() {
+			figures = s.result
+		}
+		return restated(figures, c.cfg.last.state, "state unchanged, because "+because+s.result.Text())
 	}
 	switch {
-	case s.isNotNode:
+	case s.isNotNode && !c.cfg.hasFixedLabels():
 		return s.result
+	case s.isNotNode:
 	case s.node == nil:
 		return unchanged("")
-	case s.isPlanned:
+	case s.isHeld:
 		c.cfg.host.mute(ctx) // the host check reports a failure
-	case s.node.Verdict == awa.Online:
+	case s.isPlanned, s.node.Verdict == awa.Online:
 	case c.isDown(ctx, s):
 		return unchanged("the host check reports the problem: ")
 	case s.isInDoubt() && c.asCluster(ctx).State != report.OK:
 		return unchanged("awa-cluster reports the problem: ")
 	}
-	return s.result.Restated(s.result.State, s.result.Text(), s.planMark())
+	return restated(s.result, s.result.State, s.result.Text())
 }
 
 // isDown reports whether the host check finds a host DOWN whose node is not online.
@@ -175,16 +175,16 @@ func (c hostCheck) isDown(ctx context.Context, s hostStatus) bool {
 	if s.isOutbound {
 		return s.isDead()
 	}
-	return !c.cfg.host.ping.run(ctx, c.cfg.host.addresses[0]).isAnswered()
+	return !c.isReached(ctx, s) && !c.cfg.host.ping.run(ctx, c.cfg.host.addresses[0]).isAnswered()
 }
 
 // asPause returns WARNING during planned work.
 func (c hostCheck) asPause(ctx context.Context) report.Result {
 	s := c.status(ctx)
 	if s.isPlanned {
-		return lineOf(report.Warning, "the other services pause: "+s.result.Text(), s.planMark())
+		return lineOf(report.Warning, "the other services pause: "+s.result.Text(), s.plannedValue())
 	}
-	return lineOf(report.OK, "no pause", s.planMark())
+	return lineOf(report.OK, "no pause", s.plannedValue())
 }
 
 // lister asks for the last background check, which has all nodes and costs no pings.

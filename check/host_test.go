@@ -22,6 +22,27 @@ case $2 in
 esac
 `
 
+// closedPort refuses connections on 127.0.0.0/8.
+const closedPort = 1
+
+// pluginDir returns a directory with fakePing.
+func pluginDir(t *testing.T) string {
+	plugins := t.TempDir()
+	testaid.NoError(t, os.WriteFile(filepath.Join(plugins, "check_ping"), []byte(fakePing), 0o755))
+	return plugins
+}
+
+// wantHostCheck runs check_awa as if it were in plugins, and compares its exit code and its output.
+func wantHostCheck(t *testing.T, plugins string, args []string, wantCode int, pattern string) {
+	t.Helper()
+	cmd := command(t, args...)
+	cmd.Args[0] = filepath.Join(plugins, "check_awa")
+	out, err := cmd.Output()
+	if code := exitCode(t, err); code != wantCode || !regexp.MustCompile(pattern).Match(out) {
+		t.Errorf("check_awa %q exits with %d, want %d and %q: %s", args, code, wantCode, pattern, out)
+	}
+}
+
 // mixedCluster has a node in each status. n2 and n3 are offline, n7 has its full name, and n8 is at a
 // DNS name. n10 to n13 are outbound-only: one is online, one offline, and two have the same short name.
 func mixedCluster() awa.ClusterStatus {
@@ -52,19 +73,22 @@ func cutOffAgent() awa.ClusterStatus {
 		st.Nodes[1+i].Symptom = awa.CauseNoAnswer
 		st.Nodes[1+i].Error = "no answer within 1s"
 		st.Nodes[1+i].Asked = 0
+		st.Nodes[1+i].Node.Port = closedPort
 	}
 	return st
 }
 
 func TestProcess_existingHost(t *testing.T) {
 	t.Parallel()
-	plugins := t.TempDir()
-	testaid.NoError(t, os.WriteFile(filepath.Join(plugins, "check_ping"), []byte(fakePing), 0o755))
+	plugins := pluginDir(t)
 	agent := "-H " + serve(t, statusAgent{st: mixedCluster()}) + " "
 	cutOff := "-H " + serve(t, statusAgent{st: cutOffAgent()}) + " "
 	silent, _ := listenSilently(t)
 	noKey := agent + "-k " + plugins + "/missing.key "
 	const host, service, pause = "--as host --for ", "--as service --for ", "--as pause --for "
+	const fixed = "--perfdata fixed "
+	const held = `^AWA CRITICAL - \[planned\] n4 offline, maintenance until .*notifications are held back.*\nName ` // no advice
+	serviceLabels := ` \| planned=0 ` + fixedLabels
 	for name, c := range map[string]struct {
 		args string
 		code int
@@ -82,11 +106,11 @@ func TestProcess_existingHost(t *testing.T) {
 		"no address":      {agent + host + "x1", 0, "PING OK - x1 "},
 		"not checked":     {agent + host + "n6 --address 10.0.1.1", 0, "PING OK .*ping only.*n6"},
 		"maintenance":     {agent + host + "n4", 0, "maintenance"},
-		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, say.Offline("n4")},
+		"DOWN before it":  {agent + host + "n4 --last-state DOWN,HARD", 2, "n4 offline, maintenance until"},
 		"check fails":     {agent + host + "n9 --address 10.0.0.1", 0, say.Check("db", awa.CheckCritical).Headline("n9")},
 		"service, check":  {agent + service + "n9 --checks critical", 2, say.Check("db", awa.CheckCritical).Headline("n9")},
 		"cut off, alive":  {cutOff + host + "n3", 0, "PING OK .*may be cut off"},
-		"cut off, dead":   {cutOff + host + "n2", 2, "^AWA CRITICAL - " + say.Offline("n2")},
+		"cut off, dead":   {cutOff + host + "n2 --address 127.0.0.2", 2, "^AWA CRITICAL - " + say.Offline("n2")},
 		"cluster, cut":    {cutOff + "--as cluster", 1, "may be cut off"},
 		"no key, alive":   {noKey + host + "n1", 0, "PING OK .*the agents cannot be asked: key file"},
 		"no key, dead":    {noKey + host + "n2", 2, "PING CRITICAL"},
@@ -111,11 +135,11 @@ func TestProcess_existingHost(t *testing.T) {
 
 		"agent stopped":       {agent + host + "n3", 0, say.Plain(say.AgentDown.Why()) + `.* \| rta=1ms .* offline=1`},
 		"service, stopped":    {agent + service + "n3", 2, say.Plain(say.AgentDown.Why())},
-		"service, cut off":    {cutOff + service + "n3", 0, "awa-cluster reports"},
+		"service, cut off":    {cutOff + service + "n3 --address 127.0.0.3", 0, "awa-cluster reports"},
 		"others reach it":     {agent + host + "n5 --address 10.0.0.5", 2, "n7 reaches it.*rta=U.* pl=100%;80;100"},
 		"service, host DOWN":  {agent + service + "n5", 0, "unchanged"},
 		"public address dead": {agent + host + "n1 --address 10.0.1.2", 2, "PING CRITICAL.*n1 online"},
-		"drops ping":          {agent + host + "n9 --address 10.0.0.9", 0, "the agent reaches it.*pl=100%"},
+		"drops ping":          {agent + host + "n9 --address 10.0.0.9", 0, "its port answers.*pl=100%"},
 		"muted":               {agent + host + "n4 --muted", 2, "maintenance.*planned=1"},
 		"muted, DOWN before":  {agent + host + "n4 --muted --last-state DOWN,HARD", 2, "planned=1"},
 		"no command file":     {agent + host + "n4 --command-file " + plugins + "/none", 0, "check_external_commands=1"},
@@ -129,15 +153,80 @@ func TestProcess_existingHost(t *testing.T) {
 		"outbound, ambiguous": {agent + host + "till --address 10.0.1.2", 2, "not a node"},
 		"outbound stays UP":   {noKey + host + "n10 --last-perfdata outbound=1", 0, "unchanged.*outbound=1"},
 		"outbound stays DOWN": {noKey + host + "n11 --last-perfdata outbound=1 --last-state DOWN", 2, "unchanged"},
+
+		"held":            {agent + host + "n4 -v --muted --last-state DOWN,HARD", 2, held},
+		"no hold":         {agent + host + "n4 --hold false", 2, `^AWA CRITICAL - n4 offline, maintenance until [^.]*\(PING`},
+		"bad hold":        {agent + host + "n4 --hold maybe", 3, "bad --hold"},
+		"service, held":   {agent + service + "n4", 0, `^AWA OK - \[planned\] n4 offline, maintenance`},
+		"service, unheld": {agent + service + "n4 --hold off", 0, `^AWA OK - n4 offline, maintenance`},
+		"service, kept":   {agent + service + "n4 -v --last-state CRITICAL,HARD", 2, `maintenance until.*unchanged.*\nName `},
+
+		"fixed":             {fixed + agent + host + "n10 --address 10.0.1.2", 0, ` \| rta=\S+ pl=\S+\n$`},
+		"fixed, service":    {fixed + agent + service + "n1", 0, serviceLabels},
+		"fixed, host DOWN":  {fixed + agent + service + "n2", 0, serviceLabels},
+		"fixed, not a node": {fixed + agent + service + "x", 0, serviceLabels},
+		"fixed, no key":     {fixed + noKey + service + "n1", 0, serviceLabels},
+		"fixed, cluster":    {fixed + "-H 127.0.0.1:1 --as cluster", 2, `^[^|]*$`},
+	} {
+		t.Run(name, func(t *testing.T) { wantHostCheck(t, plugins, strings.Fields(c.args), c.code, c.out) })
+	}
+}
+
+// The output of one check is the only thing that tells the next one about an outbound-only node.
+func TestProcess_outboundMarkOutlastsTheAgents(t *testing.T) {
+	t.Parallel()
+	plugins := pluginDir(t)
+	check := strings.Fields("-H 127.0.0.1:1 --as host --for shop --address 10.0.1.2 --perfdata fixed --last-output")
+	const stays = `^AWA OK - \[outbound-only\] state unchanged.* \| rta=\S+ pl=\S+\n`
+	for _, last := range []string{"AWA OK - [outbound-only] shop online", "AWA OK - [planned] [outbound-only] shop online"} {
+		wantHostCheck(t, plugins, append(check, last), 0, stays)
+	}
+	for _, last := range []string{"", "PING OK - rta 1 ms", "AWA OK - shop online, maintenance: a - [outbound-only] test"} {
+		wantHostCheck(t, plugins, append(check, last), 2, "^AWA CRITICAL - PING CRITICAL")
+	}
+}
+
+// The host n2 drops ping, and the asked agent says that its node is online.
+func TestProcess_onlyOwnReachMakesHostUp(t *testing.T) {
+	t.Parallel()
+	plugins := pluginDir(t)
+	agentNamed := func(name string) string {
+		st := registered(2, 2)
+		st.Agent = name
+		return serve(t, statusAgent{st: st})
+	}
+	proxy, _ := listenSilently(t)
+	for name, c := range map[string]struct {
+		at   string // the port of n2's node, as the monitoring host finds it
+		code int
+		out  string
+	}{
+		"its agent answers":     {agentNamed("n2"), 0, "its port answers"},
+		"no connection":         {"127.0.0.1:1", 2, "PING CRITICAL.*n2 online"},
+		"another agent answers": {agentNamed("n1"), 2, "PING CRITICAL.*n2 online"},
+		"a proxy accepts":       {proxy, 2, "PING CRITICAL.*n2 online"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cmd := command(t, strings.Fields(c.args)...)
-			cmd.Args[0] = filepath.Join(plugins, "check_awa")
-			out, err := cmd.Output()
-			if code := exitCode(t, err); code != c.code || !regexp.MustCompile(c.out).Match(out) {
-				t.Errorf("check_awa %s exits with %d, want %d and %q: %s", c.args, code, c.code, c.out, out)
-			}
+			st := registered(2, 2)
+			node := &st.Nodes[1].Node
+			var err error
+			node.Host, node.Port, err = awa.ParseAddr(c.at, 0)
+			testaid.NoError(t, err)
+			args := "-t 8 --as host --for n2 --address localhost -H " + serve(t, statusAgent{st: st})
+			wantHostCheck(t, plugins, strings.Fields(args), c.code, c.out)
 		})
+	}
+}
+
+func TestIsReached_device(t *testing.T) {
+	t.Parallel()
+	device := cluster(2).Nodes[1]
+	for agent, want := range map[string]bool{"127.0.0.1:25483": true, "198.51.100.1:25483": false} {
+		agents := new(fake)
+		c := hostCheck{agents: agents, cfg: config{timeout: hostTimeout, host: host{addresses: []string{device.Node.Host}}}}
+		if got := c.isReached(t.Context(), hostStatus{node: &device, agent: agent}); got != want || len(agents.asked) > 0 {
+			t.Errorf("by the agent %s: reached %t after %d calls, want %t after none", agent, got, len(agents.asked), want)
+		}
 	}
 }
 

@@ -21,10 +21,12 @@ import (
 type hostStatus struct {
 	node   *awa.NodeStatus // nil if the agents have no verdict for the host
 	result report.Result   // of the node, or why there is none
+	agent  string          // address of the agent that answered
 
 	isNotNode  bool
 	isOutbound bool // the node is outbound-only
 	isPlanned  bool // it is under maintenance, or away for an announced reboot
+	isHeld     bool // it is planned, and the host wants its notifications held back
 }
 
 // status asks for a live check of the host's node.
@@ -54,13 +56,27 @@ func (c hostCheck) status(ctx context.Context) hostStatus {
 		return missing
 	}
 	cfg.selection = report.Selection{Names: []string{node.Node.Name}}
-	s := hostStatus{result: cfg.judge(a, errs, cfg.started).result, isOutbound: node.Node.IsOutboundOnly()}
+	afresh := cfg
+	afresh.last = lastState{}
+	o := afresh.judge(a, errs, cfg.started)
+	s := hostStatus{result: o.result, agent: o.agent, isOutbound: node.Node.IsOutboundOnly()}
 	if node.Verdict != awa.Unjudged || node.Node.InMaintenance(time.Now()) {
 		s.node = node
-		// s.result ignores the plan if it keeps the last state.
-		s.isPlanned = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now()).IsPlanned(*node)
+		s.isPlanned = s.result.IsPlanned(*node)
+		s.isHeld = s.isPlanned && cfg.host.wantsHold
+	}
+	if cfg.role == roleService && cfg.last.state != report.OK && s.result.State == report.OK {
+		s.keepProblem(cfg.judge(a, errs, cfg.started).result)
 	}
 	return s
+}
+
+// keepProblem takes over a result that has kept the last state. During planned work, the advice stays that of the plan.
+func (s *hostStatus) keepProblem(kept report.Result) {
+	if s.isPlanned && kept.State != report.OK {
+		kept = s.result.Restated(kept.State, s.result.Text()+" (state unchanged, because "+kept.Text()+")", "")
+	}
+	s.result = kept
 }
 
 // unknown returns the status of a host that may be a node.
@@ -119,18 +135,6 @@ func (c hostCheck) findNode(ctx context.Context, nodes []awa.NodeStatus) (*awa.N
 		}
 	}
 	return nil, missing
-}
-
-// isReached reports whether the asked agent itself reaches the node at the address that is pinged.
-func (c hostCheck) isReached(ctx context.Context, n *awa.NodeStatus) bool {
-	if n == nil || n.Verdict != awa.Online || n.Stage != awa.StageNone || len(n.ReportedBy) > 0 {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.timeout/2)
-	defer cancel()
-	resolver := alias.Resolver{Lookup: lookUp} // two addresses of this machine differ too
-	isSame, err := resolver.SameMachine(ctx, c.cfg.host.addresses[0], n.Node.Host)
-	return isSame && err == nil
 }
 
 // isInDoubt reports whether the node is offline only for an agent that may be cut off.

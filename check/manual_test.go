@@ -17,7 +17,7 @@ func choices() map[string][]string {
 	states := []string{"ok", "warning", "critical", "unknown"}
 	return map[string][]string{
 		"output":            report.FormatNames(),
-		"perfdata":          {perfdataCluster, perfdataNodes},
+		"perfdata":          {perfdataCluster, perfdataFixed, perfdataNodes},
 		"sort":              report.OrderNames(),
 		"color":             {"auto", "always", "never"},
 		"no-majority-state": states,

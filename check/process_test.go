@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -212,6 +213,26 @@ func TestProcess_variablesOfTelegraf(t *testing.T) {
 		cmd.Env = append(cmd.Env, "AWA_AGENTS="+addr, "AWA_CHECK_KEY="+key)
 		if out, err := cmd.Output(); !strings.Contains(string(out), want) {
 			t.Errorf("check_awa with AWA_CHECK_KEY=%s = %s, %v, want %q in it", key, out, err, want)
+		}
+	}
+}
+
+// fixedLabels matches the rest of a line with --perfdata fixed.
+var fixedLabels = strings.Join(strings.Fields("online offline unreachable stopped unjudged mismatch maintenance health "+
+	"behind rtt_max skew_max time state loss_max"), `=[\d.U]\S* `) + `=[\d.U]\S*\n`
+
+func TestProcess_fixedLabels(t *testing.T) {
+	t.Parallel()
+	unjudged := cluster(3)
+	unjudged.Nodes[2].Verdict = awa.Unjudged
+	healthy := "-H " + serve(t, statusAgent{st: cluster(3)})
+	for _, args := range []string{
+		healthy, healthy + " --stopped-state ok", healthy + " --label role=none", healthy + " -k /missing.key",
+		"-H " + serve(t, statusAgent{st: unjudged}), "-H " + serve(t, statusAgent{st: cluster(1, 1)}), "-H 127.0.0.1:1",
+	} {
+		out, _ := command(t, strings.Fields("--perfdata nodes --perfdata fixed "+args)...).Output()
+		if !regexp.MustCompile(`^[^|]* \| ` + fixedLabels + `$`).Match(out) {
+			t.Errorf("check_awa --perfdata fixed %s lacks a label: %s", args, out)
 		}
 	}
 }

@@ -21,7 +21,7 @@ _check_awa() {
         '--sort=[problems, name, rtt or since]:ORDER:(problems name rtt since)' \
         '--mesh[Also show the round trip and loss of every path between agents]' \
         '--color=[Colors in the table]:WHEN:(auto always never)' \
-        '--perfdata=[cluster, or nodes to add each node'\''s round trip on later lines]:WHICH:(cluster nodes)' \
+        '--perfdata=[cluster]:WHICH:(cluster fixed nodes)' \
         '(-w --warning)'{-w+,--warning=}'[WARNING when the number of offline or mismatched nodes is outside this range, such as 1 or 10%]:RANGE: ' \
         '(-c --critical)'{-c+,--critical=}'[CRITICAL when that number is outside this range]:RANGE: ' \
         '--unreachable-warning=[WARNING for the number of nodes that only other agents reach]:RANGE: ' \
@@ -48,7 +48,9 @@ _check_awa() {
         '--ping-warning=[The -w of check_ping]:MS,LOSS%: ' \
         '--ping-critical=[The -c of check_ping]:MS,LOSS%: ' \
         '--ping-packets=[The -p of check_ping]:NUMBER: ' \
-        '--last-perfdata=[The host'\''s last performance data, which show whether its node is outbound-only]:TEXT: ' \
+        '--last-output=[The host'\''s last output, which shows whether its node is outbound-only]:TEXT: ' \
+        '--last-perfdata=[The host'\''s last performance data, which show the same unless --perfdata is fixed]:TEXT: ' \
+        '--hold=[Whether the host'\''s notifications are held back during planned work]:BOOL: ' \
         '--muted[Icinga holds back notifications during planned work, so the host can be DOWN]' \
         '--command-file=[Nagios'\''s command file]:FILE:_files' \
         '--downtime=[The length of that downtime]:TIME: '

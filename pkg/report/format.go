@@ -25,9 +25,10 @@ type Format struct {
 
 // Options are what may be written besides the result.
 type Options struct {
-	Verbose      int  // 1 adds the table to a plugin's line; 2 adds the loss, and health codes that need no action
-	NodePerfdata bool // the round trip of each node
-	Mesh         bool // the paths between the agents
+	Verbose      int     // 1 adds the table to a plugin's line; 2 adds the loss, and health codes that need no action
+	NodePerfdata bool    // the round trip of each node
+	Mesh         bool    // the paths between the agents
+	Figures      Figures // the performance data of a plugin's line
 
 	// Table layout. Order and Problems also apply to the names format.
 	Color    bool
@@ -108,7 +109,7 @@ func writeNagios(w io.Writer, r Result, o Options) error {
 func writeAround(w io.Writer, r Result, o Options) error {
 	var top, bottom strings.Builder // which never fail
 	if o.followsPluginLine {
-		Nagios(&top, r)
+		writePluginLine(&top, r, o.Figures)
 	}
 	if o.Verbose > 1 {
 		Notes(&bottom, r, o)

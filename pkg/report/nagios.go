@@ -22,8 +22,20 @@ const maxLine = 1023
 //
 // It is shorter than 1,024 bytes with its line break, however many nodes there
 // are.
-func Nagios(w io.Writer, r Result) error {
-	perf := strings.TrimSpace(r.morePerfdata + " " + r.perfdata())
+func Nagios(w io.Writer, r Result) error { return writePluginLine(w, r, KnownFigures) }
+
+// Figures selects the performance data of the plugin's line. The values given to Result.Restated always come first.
+type Figures int
+
+// The values of Figures.
+const (
+	KnownFigures Figures = iota // omits unknown values, because not every consumer supports the guidelines' U
+	AllFigures                  // the same labels in every result, as an RRD file needs them, with U for unknown values
+	NoFigures
+)
+
+func writePluginLine(w io.Writer, r Result, figures Figures) error {
+	perf := strings.TrimSpace(r.morePerfdata + " " + r.perfdata(figures))
 	if perf != "" {
 		perf = " | " + perf
 	}
@@ -49,8 +61,7 @@ func (r Result) Headline() string { return r.lead() + r.Text() }
 func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 
 // perfdata formats the performance data by the Monitoring Plugins Development Guidelines: base units, single spaces,
-// and labels that need no quotes and are unique within 19 characters (RRDtool's limit). Unknown values are omitted,
-// because not every consumer supports the guidelines' U.
+// and labels that need no quotes and are unique within 19 characters (RRDtool's limit).
 //
 //	online   nodes that answered
 //	offline  nodes that answered nobody
@@ -71,46 +82,64 @@ func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 //
 // All values cover the selected nodes and, except for maintenance, exclude nodes under maintenance. The thresholds of
 // Rules.Dead appear on both offline and mismatch, but apply to their sum.
-func (r Result) perfdata() string {
+func (r Result) perfdata(figures Figures) string {
+	if figures == NoFigures {
+		return ""
+	}
 	var values []string
-	add := func(label, value string, l Limits, rest string) {
+	add := func(label, value string, l Limits, most string) {
+		if value == unknownValue && figures == KnownFigures {
+			return
+		}
 		n := r.Counts.Nodes
-		values = append(values, label+"="+value+";"+l.Warning.Absolute(n)+";"+l.Critical.Absolute(n)+";0"+rest)
+		fields := []string{value, l.Warning.Absolute(n), l.Critical.Absolute(n), "0", most}
+		values = append(values, label+"="+strings.TrimSuffix(strings.Join(fields, ";"), ";"))
 	}
-	if r.Counts.All() > 0 {
-		of := ";" + strconv.Itoa(r.Counts.Nodes)
-		add("online", strconv.Itoa(r.Counts.Online), Limits{}, of)
-		add("offline", strconv.Itoa(r.Counts.Offline), r.rules.Dead, of)
-		add("unreachable", strconv.Itoa(r.Counts.Unreachable), r.rules.Unreachable, of)
-		if r.rules.Stopped != nil {
-			add("stopped", strconv.Itoa(r.Counts.Stopped), Limits{}, of)
-		}
-		if r.Counts.Unjudged > 0 {
-			add("unjudged", strconv.Itoa(r.Counts.Unjudged), Limits{}, of)
-		}
-		add("mismatch", strconv.Itoa(r.Counts.Mismatch), r.rules.Dead, of)
-		add("maintenance", strconv.Itoa(r.Counts.Maintenance), Limits{}, "")
-		add("health", strconv.Itoa(r.countHealthProblems()), Limits{}, "")
+	hasNodes := r.Counts.All() > 0
+	counted := func(n int) string { return valueIf(hasNodes, strconv.Itoa(n)) }
+	nodes := ""
+	if hasNodes {
+		nodes = strconv.Itoa(r.Counts.Nodes)
 	}
-	if m := r.Maxima.Behind; m != nil {
-		add("behind", strconv.FormatUint(*m, 10), r.rules.Behind, "")
+	add("online", counted(r.Counts.Online), Limits{}, nodes)
+	add("offline", counted(r.Counts.Offline), r.rules.Dead, nodes)
+	add("unreachable", counted(r.Counts.Unreachable), r.rules.Unreachable, nodes)
+	if r.rules.Stopped != nil || figures == AllFigures {
+		add("stopped", counted(r.Counts.Stopped), Limits{}, nodes)
 	}
-	if m := r.Maxima.RTT; m != nil {
-		add("rtt_max", seconds(*m), r.rules.RTT, "")
+	if r.Counts.Unjudged > 0 || figures == AllFigures {
+		add("unjudged", counted(r.Counts.Unjudged), Limits{}, nodes)
 	}
-	if m := r.Maxima.Skew; m != nil {
-		add("skew_max", seconds(*m), r.rules.Skew, "")
+	add("mismatch", counted(r.Counts.Mismatch), r.rules.Dead, nodes)
+	add("maintenance", counted(r.Counts.Maintenance), Limits{}, "")
+	add("health", counted(r.countHealthProblems()), Limits{}, "")
+	add("behind", valueOf(r.Maxima.Behind, func(n uint64) string { return strconv.FormatUint(n, 10) }), r.rules.Behind, "")
+	add("rtt_max", valueOf(r.Maxima.RTT, seconds), r.rules.RTT, "")
+	add("skew_max", valueOf(r.Maxima.Skew, seconds), r.rules.Skew, "")
+	add("time", valueIf(r.Took > 0, seconds(r.Took)), Limits{}, "")
+	if r.Status != nil || len(r.Failures) > 0 || figures == AllFigures {
+		add("state", strconv.Itoa(r.State.ExitCode()), Limits{}, "3")
 	}
-	if r.Took > 0 {
-		add("time", seconds(r.Took), Limits{}, "")
-	}
-	if r.Status != nil || len(r.Failures) > 0 {
-		add("state", strconv.Itoa(r.State.ExitCode()), Limits{}, ";3")
-	}
-	if m := r.Maxima.Loss; m != nil {
-		add("loss_max", decimal(*m)+"%", r.rules.Loss, ";100")
-	}
+	add("loss_max", valueOf(r.Maxima.Loss, func(loss float64) string { return decimal(loss) + "%" }), r.rules.Loss, "100")
 	return strings.Join(values, " ")
+}
+
+// unknownValue stands in performance data for a value that was not measured.
+const unknownValue = "U"
+
+func valueIf(isKnown bool, value string) string {
+	if !isKnown {
+		return unknownValue
+	}
+	return value
+}
+
+// valueOf formats a measurement, which is nil if it is unknown.
+func valueOf[V any](measured *V, format func(V) string) string {
+	if measured == nil {
+		return unknownValue
+	}
+	return format(*measured)
 }
 
 // seconds writes a duration in seconds, down to microseconds, with the unit.

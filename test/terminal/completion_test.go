@@ -57,7 +57,7 @@ var offers = []offer{
 	{line: "check_awa -o ", all: []string{"nagios", "table", "influx", "json", "names"}},
 	{line: "check_awa -v -o t", all: []string{"table"}},
 	{line: "check_awa --no-answer-state ", all: []string{"ok", "warning", "critical", "unknown"}},
-	{line: "check_awa --perfdata=", all: []string{"cluster", "nodes"}},
+	{line: "check_awa --perfdata=", all: []string{"cluster", "fixed", "nodes"}},
 	{line: "check_awa --unr", all: []string{"--unreachable-warning", "--unreachable-critical"}},
 	{line: "check_awa -k ", all: []string{"a.key", "keys"}},
 	{line: "check_awa -H ", some: []string{"db9"}, none: []string{"a.key"}},
