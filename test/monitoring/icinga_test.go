@@ -175,7 +175,7 @@ func (i *icinga) checkEveryOption() {
 	flags := regexp.MustCompile(`(?m)^  (?:-\w|(?:    )?--[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
 	omitted := []string{"-o", "-V", "-h", "--color", "--watch", "--wait", "--ready", "--last-state",
 		"--as", "--for", "--address", "--ping-warning", "--ping-critical", "--ping-packets", "--last-perfdata",
-		"--muted", "--command-file", "--downtime"}
+		"--last-output", "--hold", "--muted", "--command-file", "--downtime"}
 	for _, f := range flags {
 		f = strings.TrimSpace(f)
 		if !slices.Contains(omitted, f) && !strings.Contains(line, " "+f+" ") {
