@@ -77,6 +77,7 @@ func scaleParts() []part {
 		{"cold", "the first check with TLS after a start", cold},
 		{"warm", "a check over kept connections: the whole check_awa process, beside fping", warm},
 		{"one-node", "check_awa --node with TLS: a short list and a long one", oneNode},
+		{"host", "check_awa --as host and --as service with TLS", existingHost},
 		{"idle-lists", "the background sweeps of an agent that nobody asks", idleLists},
 		{"large", "long lists with TLS: nodes that refuse or are silent, and the outputs", large},
 		{"import", "node import into a new cluster, with TLS", imports},
