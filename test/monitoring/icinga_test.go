@@ -372,7 +372,8 @@ func (i *icinga) perfdata(name string) (map[string]string, error) {
 	if host, service, ok := strings.Cut(name, "!"); ok {
 		object = fmt.Sprintf(`get_service(%q, %q)`, host, service)
 	}
-	script := fmt.Sprintf(`{"command": %q}`, object+`.last_check_result.performance_data.map(x => parse_performance_data(x))`)
+	const parseKnown = `.filter(x => !x.contains("=U;")).map(x => parse_performance_data(x))` // as Icinga's writers do
+	script := fmt.Sprintf(`{"command": %q}`, object+".last_check_result.performance_data"+parseKnown)
 	var found []struct {
 		Result []struct {
 			Label                       string
@@ -431,6 +432,14 @@ func (i *icinga) compare(w icingaWant) error {
 	}
 	values, err := i.perfdata(w.name)
 	delete(values, "loss_max") // it appears once an agent has enough samples
+	if w.kind == "services" {  // they have fixed labels
+		for _, label := range []string{"stopped", "unjudged"} {
+			if !strings.HasPrefix(values[label], "0 ") {
+				return errors.Join(err, fmt.Errorf("its perfdata are %q, want %s=0", values, label))
+			}
+			delete(values, label)
+		}
+	}
 	if err == nil && !maps.EqualFunc(w.perfdata, values, matches) {
 		err = fmt.Errorf("its perfdata are %q, want %q", values, w.perfdata)
 	}

@@ -42,14 +42,14 @@ func TestNagios(t *testing.T) {
 	}
 	up := func(hosts ...string) {
 		for _, host := range hosts {
-			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0))
+			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0, false))
 		}
 	}
 	db1, web1 := rig.TableRow("db1", "Online", "10.0.0.3:25483", ""), rig.TableRow("web1", "Online", "10.0.0.1:25483", "")
 	well := func() {
-		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0),
+		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0, true),
 			table("", db1, web1, rig.TableRow("web2", "Online", "10.0.0.2:25483", "")))
-		awaitNagios(t, "web-cluster", "Web servers", "0", `AWA OK - 2 nodes online`, noTable, nagiosValues(2, 0, "0;1", 0))
+		awaitNagios(t, "web-cluster", "Web servers", "0", `AWA OK - 2 nodes online`, noTable, nagiosValues(2, 0, "0;1", 0, true))
 		up("web1", "web2", "db1")
 	}
 	well()
@@ -58,11 +58,11 @@ func TestNagios(t *testing.T) {
 	why := say.AgentDown.Why()
 	offline := say.Offline("web2") + ": " + why
 	critical := `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
-	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
+	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2, true),
 		table(rig.StartAdvice("web2"), rig.TableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
 	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
-		nagiosValues(1, 1, "0;1", 1))
-	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2))
+		nagiosValues(1, 1, "0;1", 1, true))
+	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2, false))
 	up("web1", "db1")
 	awaitNagiosMail(t, "PROBLEM", "CRITICAL", critical)
 
@@ -77,15 +77,18 @@ func nagiosAdvice(name string) string {
 }
 
 // nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.
-func nagiosValues(online, offline int, limits string, state int) string {
+func nagiosValues(online, offline int, limits string, state int, isFixed bool) string {
 	measured := ` behind=\d+;;;0 rtt_max=0\.\d+s;;;0 skew_max=0\.\d+s;5;;0`
 	if online == 0 { // offline nodes have no measurements
 		measured = ""
 	}
-	return fmt.Sprintf(`\tperformance_data=online=%d;;;0;%d offline=%d;%s;0;%[2]d unreachable=0;0;;0;%[2]d `+
-		`mismatch=0;%[4]s;0;%[2]d maintenance=0;;;0 health=0;;;0%[5]s time=\d\.\d+s;;;0 state=%d;;;0;3`+
-		`(?: loss_max=\S+)?\n`,
-		online, online+offline, offline, limits, measured, state)
+	rare, loss := "", `(?: loss_max=\S+)?`
+	if isFixed {
+		rare, loss = `stopped=0;;;0;\d unjudged=0;;;0;\d `, ` loss_max=\S+`
+	}
+	return fmt.Sprintf(`\tperformance_data=online=%d;;;0;%d offline=%d;%s;0;%[2]d unreachable=0;0;;0;%[2]d %[7]s`+
+		`mismatch=0;%[4]s;0;%[2]d maintenance=0;;;0 health=0;;;0%[5]s time=\d\.\d+s;;;0 state=%d;;;0;3%[8]s\n`,
+		online, online+offline, offline, limits, measured, state, rare, loss)
 }
 
 // awaitNagios waits until status.dat shows a service in a hard state, with the given output and patterns. An empty
@@ -125,7 +128,18 @@ func startNagios(t *testing.T, own string, objects ...string) (pid int) {
 	for _, name := range objects {
 		rig.Install(t, filepath.Join("../../packaging/nagios", name), filepath.Join(nagiosConf, "conf.d", name), "644")
 	}
-	testaid.NoError(t, os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(own), 0o644))
+	writeNagiosObjects(t, own)
+	return runNagios(t)
+}
+
+func writeNagiosObjects(t *testing.T, objects string) {
+	t.Helper()
+	testaid.NoError(t, os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(objects), 0o644))
+}
+
+// runNagios starts Nagios with the objects in conf.d.
+func runNagios(t *testing.T) (pid int) {
+	t.Helper()
 	edit(t, filepath.Join(nagiosConf, "objects/commands.cfg"), `\| /usr/bin/mail .*`, ">> "+nagiosMail)
 	main := filepath.Join(nagiosConf, "nagios.cfg")
 	edit(t, main, `(?m)^cfg_file=.*/localhost\.cfg$`, "")

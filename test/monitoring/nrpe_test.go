@@ -53,7 +53,7 @@ var volatile = regexp.MustCompile(`(rtt_max|skew_max|time)=\d+\.\d+s`)
 func awaitNRPE(t *testing.T, s rig.Site, code int, line string) {
 	t.Helper()
 	testaid.Await(t, 30*time.Second, func() error {
-		own := s["web1"].Read("check_awa -H 127.0.0.1 -t 4")
+		own := s["web1"].Read("check_awa -H 127.0.0.1 -t 4 --ignore-planned --perfdata fixed")
 		for _, version := range []string{"", "-2"} {
 			args := strings.Fields("-H 127.0.0.1 -t 10 -c check_awa " + version)
 			got := rig.OutputOf(t, exec.Command(nagiosPlugins+"/check_nrpe", args...))
@@ -61,6 +61,6 @@ func awaitNRPE(t *testing.T, s rig.Site, code int, line string) {
 				return fmt.Errorf("check_nrpe %s says\n%s\nand check_awa\n%s", version, got, own)
 			}
 		}
-		return rig.Mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3(?: loss_max=\S+)?\nexit %[2]d`, line, code))
+		return rig.Mismatch(own, fmt.Sprintf(`^%s \| .*state=%d;;;0;3 loss_max=\S+\nexit %[2]d`, line, code))
 	})
 }
