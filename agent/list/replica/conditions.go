@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -52,8 +53,17 @@ func listedElsewhereCondition(entry, want awa.Node) awa.Condition {
 
 // awaitsMoveCondition is the condition of an agent that may not register its new address yet.
 func (r *Replica) awaitsMoveCondition(entry awa.Node) awa.Condition {
+	if r.Leaderless() > diagnosis.MaxElectionTime {
+		return r.cantMoveCondition(entry)
+	}
 	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, r.cfg.Node()),
 		fmt.Sprintf("wait: it moves after the old address has been silent for %v", words.Duration(r.cfg.Timing.MoveAfter)))
+}
+
+// cantMoveCondition is the condition of an agent that finds no leader with which to register its new address.
+func (r *Replica) cantMoveCondition(entry awa.Node) awa.Condition {
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddressText(entry, r.cfg.Node())+", and finds no leader",
+		"start the other voters. If they have new addresses too, run awa-agent join with one of them, and no token")
 }
 
 func otherAddressText(entry, want awa.Node) string {

@@ -27,6 +27,32 @@ func TestLab_TwoMoved(t *testing.T) {
 	})
 }
 
+// All servers move, and their contacts are the old addresses. Waiting can't help, but a new contact does.
+func TestLab_AllMovedWithOldContacts(t *testing.T) {
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		l.waitForSameList()
+		oldContact := all[0].addr
+		for _, a := range all {
+			a.stop()
+		}
+		for i, a := range all {
+			all[i] = l.start(a.name, fmt.Sprintf("10.0.9.%d:1", i), a.dir, nil, oldContact)
+		}
+		for range 10 {
+			time.Sleep(20 * time.Second) // simulated: before and after the old addresses count as silent
+			if a := all[1]; !a.hasCondition(awa.NotReached, "awa-agent join") || a.hasCondition(awa.NotReached, "Wait") {
+				t.Fatalf("%s says %v, want the advice to run join", a.name, a.Conditions())
+			}
+		}
+		for i := 1; i < 3; i++ {
+			all[i].stop()
+			all[i] = l.start(all[i].name, all[i].addr, all[i].dir, nil, all[0].addr)
+		}
+		l.waitForListing(all...)
+	})
+}
+
 // An agent runs on a copy of another agent's data directory. Both report the duplicate, and the copy does not vote
 // until the original is gone.
 func TestLab_Copy(t *testing.T) {

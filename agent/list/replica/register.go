@@ -92,7 +92,10 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	}
 	// The edit was not decided, or was refused because the local list is stale.
 	r.log.Warn("not registered yet, trying again", "error", err)
-	if _, listed := r.list.Agent(r.uid); listed {
+	if entry, listed := r.list.Agent(r.uid); listed {
+		if entry.Addr() != r.cfg.Node().Addr() && r.Leader() == "" {
+			r.setRegistrationCondition(r.cantMoveCondition(entry))
+		}
 		return false, nil
 	}
 	if len(r.newerLists()) > 0 { // a newer list may have this agent
