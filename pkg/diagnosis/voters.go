@@ -105,9 +105,14 @@ func (a Agent) WhyNoLeader() (why string, lost bool) {
 	}
 	var silent []string
 	for _, n := range st.Nodes {
-		if n.Verdict != awa.Online && slices.Contains(st.Voters, n.Node.Name) {
-			silent = append(silent, n.Node.Name)
+		if n.Verdict == awa.Online || !slices.Contains(st.Voters, n.Node.Name) {
+			continue
 		}
+		if leads := n.Node.Name == st.Leader || len(st.Voters) == 1; leads && n.Verdict == awa.Unreachable {
+			return sentences(st.Agent+" can't reach the leader, "+n.Node.Name,
+				"run the command on "+n.Node.Name+", or open its TCP port "+n.Node.Port.String()), false
+		}
+		silent = append(silent, n.Node.Name)
 	}
 	if len(silent) > 0 {
 		why = ", and " + st.Agent + " does not reach " + awa.Series(silent, "or")

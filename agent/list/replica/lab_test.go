@@ -29,6 +29,7 @@ type lab struct {
 	agents   map[string]*labAgent // the running agents, by address
 	isolated map[string]bool      // addresses that are cut off in both directions
 	cutLinks map[[2]string]bool   // pairs of addresses whose link is cut, in either order
+	closed   map[string]bool      // addresses that accept no connections, but can connect out
 }
 
 // labAgent is one agent in a lab.
@@ -56,7 +57,7 @@ type sighting struct {
 // withLab runs f with an empty lab.
 func withLab(t *testing.T, f func(l *lab)) {
 	testaid.InRaftBubble(t, func(t *testing.T) {
-		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}})
+		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}, closed: map[string]bool{}})
 	})
 }
 
@@ -194,6 +195,13 @@ func (l *lab) cutLink(a, b *labAgent) {
 	l.mu.Unlock()
 	a.DropStreams()
 	b.DropStreams()
+}
+
+// closePort makes an agent refuse the connections of all others.
+func (l *lab) closePort(a *labAgent) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closed[a.addr] = true
 }
 
 func (l *lab) isIsolated(addr string) bool {
@@ -380,8 +388,9 @@ func (p labPeers) connect(addr string) (*labAgent, error) {
 	to, running := p.lab.agents[addr]
 	isolated := p.lab.isolated[addr] || p.lab.isolated[p.addr]
 	linkCut := p.lab.cutLinks[[2]string{addr, p.addr}] || p.lab.cutLinks[[2]string{p.addr, addr}]
+	closed := p.lab.closed[addr] && addr != p.addr
 	p.lab.mu.Unlock()
-	if !running || isolated || linkCut {
+	if !running || isolated || linkCut || closed {
 		return nil, errRefused
 	}
 	if p.Replica != nil && to != p.labAgent {
@@ -419,6 +428,11 @@ func (p labPeers) Ping(_ context.Context, addr string, _ bool) (self awa.Self, e
 	}
 	self = awa.Self{Name: to.name, Instance: to.cfg.Instance}
 	to.Describe(&self)
+	for _, n := range to.st.Nodes() {
+		if to.statusOf(n).Verdict != awa.Online {
+			self.Sees = append(self.Sees, n.ID)
+		}
+	}
 	return self, nil
 }
 

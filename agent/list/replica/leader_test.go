@@ -41,6 +41,40 @@ func TestLab_OneLinkCut(t *testing.T) {
 	}
 }
 
+// A firewall closes the leader's port. Raft still works, because the leader connects out.
+func TestLab_LeaderPortClosed(t *testing.T) {
+	for _, n := range []int{3, 5} {
+		runLab(t, fmt.Sprint(n, " agents"), func(t *testing.T, l *lab) {
+			all := l.startVoters(n)
+			i := slices.IndexFunc(all, (*labAgent).IsLeader)
+			before := all[i].mustEdit(awa.Create, nodeJSON(n))
+			l.closePort(all[i])
+			time.Sleep(20 * time.Second) // simulated: the leader waits until the voters have missed it for some time
+			for j, a := range all {
+				if id := a.mustEdit(awa.Create, nodeJSON(j)); id != before+uint64(j)+1 {
+					t.Errorf("the edit through %s is change %d, want %d", a.name, id, before+uint64(j)+1)
+				}
+			}
+		})
+	}
+}
+
+// Nobody reaches the leader, but no other voter has a majority either. The leader stays, and can still make edits.
+func TestLab_LeaderPortClosedWithoutSuccessor(t *testing.T) {
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		i := slices.IndexFunc(all, (*labAgent).IsLeader)
+		_, term, _ := all[i].raft.Leader()
+		l.cutLink(all[(i+1)%3], all[(i+2)%3])
+		l.closePort(all[i])
+		time.Sleep(2 * time.Minute) // simulated
+		all[i].mustEdit(awa.Create, nodeJSON(1))
+		if _, now, _ := all[i].raft.Leader(); now != term || !all[i].IsLeader() {
+			t.Errorf("the term has gone from %d to %d, want no election", term, now)
+		}
+	})
+}
+
 // A voter came back after the leader's last sweep. The leader does not mistake that for a cut link, and stays leader.
 func TestLab_VoterJustBack(t *testing.T) {
 	withLab(t, func(l *lab) {
@@ -50,7 +84,7 @@ func TestLab_VoterJustBack(t *testing.T) {
 		leader.mu.Lock()
 		leader.seen[back.uid] = sighting{since: time.Now()}
 		leader.mu.Unlock()
-		leader.handOverIfVoterUnreachable(l.t.Context())
+		leader.handOverIfCut(l.t.Context())
 		time.Sleep(10 * time.Second) // simulated
 		if !leader.IsLeader() {
 			t.Error("the leader has handed over, though it reaches all voters")

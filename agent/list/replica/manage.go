@@ -27,7 +27,7 @@ func (r *Replica) manageRaft(ctx context.Context) error {
 			r.logLeader(leader)
 		}
 		lastLeader = leader
-		r.handOverIfVoterUnreachable(ctx)
+		r.handOverIfCut(ctx)
 		r.adjustVoters(ctx)
 	}
 }

@@ -24,6 +24,7 @@ type peer struct {
 	callers        map[string]mismatchedCaller
 	pendingListing pendingListing // how a pending edit will list the agent
 	diskFailedAt   time.Time      // since when the agent has reported an unusable disk
+	missesUsSince  time.Time      // since when the agent has reported that it doesn't reach this agent
 	nextPush       uint64         // the id of the next change to push to the agent, or 0
 	pushing        bool           // a push to the agent is under way
 	raftInstance   string         // the id of the agent's process whose Raft stream was accepted last
@@ -168,8 +169,14 @@ func (r *Replica) RecordAnswer(addr string, self awa.Self) {
 		a.leader = self.Leader
 		a.voters = self.VoterSet()
 	}
+	own, _ := r.list.Agent(r.uid)
 	r.noteList(theirs, func(p *peer) {
 		p.answer = a
+		if slices.Contains(self.NotOnline(), own.ID) {
+			p.missesUsSince = cmp.Or(p.missesUsSince, a.at)
+		} else {
+			p.missesUsSince = time.Time{}
+		}
 		if slices.ContainsFunc(self.Health, isDiskFault) {
 			p.diskFailedAt = cmp.Or(p.diskFailedAt, a.at)
 		} else {

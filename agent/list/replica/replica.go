@@ -153,6 +153,7 @@ type Replica struct {
 	// voteLostAt is since when the sole voter's vote has looked lost to a reinstall, and rolledBackAt is since when all
 	// voters have looked restored from old snapshots. Each is zero otherwise. Only manageRaft uses them.
 	voteLostAt, rolledBackAt time.Time
+	nextHandOverTry          time.Time // only manageRaft uses it
 
 	mu                    sync.Mutex
 	peers                 *peerTable
