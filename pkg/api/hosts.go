@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"net"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -28,6 +29,20 @@ func (c *Client) Hosts(ctx context.Context, addr string) ([]string, error) {
 		return body.Hosts, nil
 	})
 	return hosts, markUnsupported(err)
+}
+
+// CallerIP returns the address from which an agent gets this client's calls, or "" if its release doesn't tell.
+//
+// Deprecated: only awa-agent needs it.
+func (c *Client) CallerIP(ctx context.Context, addr string) (string, error) {
+	req := request{path: wire.PathHosts, bound: PushBound()}
+	ip, err := ask(ctx, c, addr, req, func(body wire.HostsAnswer, _ *response) (string, error) {
+		if net.ParseIP(body.CallerIP) == nil {
+			return "", nil
+		}
+		return body.CallerIP, nil
+	})
+	return ip, markUnsupported(err)
 }
 
 // SetHost makes an agent list itself under host, now and after a restart. awa.ErrConflict means that its host is final.

@@ -49,6 +49,12 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	currentHost := cmp.Or(host.AddressTo(ctx, by[0].Addr()), e.Host)
 	configuredIP, configuredIsHere := e.leadsHere(ctx, e.Host, own)
 	listedIP, listedIsHere := e.leadsHere(ctx, node.Host, own)
+	callerIP, isReachedThere := e.asSeenBy(ctx, by[0])
+	if isReachedThere && !callerIP.Equal(listedIP) && e.Host == node.Host {
+		text := fmt.Sprintf("%s can't reach %s at %s, but at %s", who, node.Name, node.Host, callerIP)
+		return e.then("restart", Fault(text, "Register that address", e.Set("my_host", callerIP.String())))
+	}
+	isBehindNAT := !listedIsHere && callerIP.Equal(listedIP)
 	configIsRight := configuredIsHere && configuredIP != nil
 	listIsWrong := listedIP == nil || !listedIsHere || e.Port != node.Port
 	if configIsRight && listIsWrong { // the agent has just restarted
@@ -61,12 +67,12 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 			"Register the address of "+node.Name+" instead", e.Set("my_host", currentHost))))
 	}
 	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
-	if !listedIsHere {
+	if !listedIsHere && !isBehindNAT {
 		return e.then("restart", Fault(cannot+listedIP.String()+", which is not its address", "Register its new address",
 			e.Set("my_host", currentHost)))
 	}
 	self, err := e.Ask.Ping(ctx, node.Addr(), true)
-	if err != nil || self.UID != e.local().self.UID {
+	if !isBehindNAT && (err != nil || self.UID != e.local().self.UID) { // it may not reach its own public address
 		if e.KeyFile == "" && !e.Insecure {
 			return nil // keyFile reports this
 		}
@@ -81,6 +87,22 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	remedy, commands := e.openPort(ctx, node.Port, isIPv6, who)
 	text := cannot + node.Addr() + ", and its agent runs: a firewall blocks the port"
 	return withOutboundOnly(Fault(text, remedy, commands...))
+}
+
+// asSeenBy returns the address from which an agent gets this server's calls, or nil if that is unknown or one of its own.
+// It also reports whether that agent reaches the local agent there, as with 1:1 NAT.
+func (e *exam) asSeenBy(ctx context.Context, agent awa.Node) (callerIP net.IP, isReached bool) {
+	client, isMember := e.Member.(reacher)
+	if !isMember {
+		return nil, false
+	}
+	ip, _ := client.CallerIP(ctx, agent.Addr())
+	addr := awa.Addr(ip, e.Port)
+	if !host.IsForeign(addr) || host.IsUnfit(ip) {
+		return nil, false
+	}
+	reached, err := client.Reach(ctx, agent.Addr(), addr)
+	return net.ParseIP(ip), err == nil && reached.Failure == nil && reached.Instance == e.local().self.Instance
 }
 
 // OpenPort returns the remedy and the commands that open a TCP port on this server, which is called name. by names the

@@ -19,7 +19,12 @@ func withOutboundOnly(found []Finding) []Finding {
 // withoutNeedless drops the failed pings that mean nothing, because the local agent has other ways than doctor: it is
 // outbound-only, or has borrowed the address of a name that another agent resolves.
 func (e *exam) withoutNeedless(ctx context.Context, all []answer) []answer {
+	// An outbound-only server keeps all addresses of the printed join command, and needs only one of them.
+	hasContact := e.OutboundOnly && slices.ContainsFunc(all, func(a answer) bool { return !a.own && e.isWell(a) })
 	return slices.DeleteFunc(slices.Clone(all), func(a answer) bool {
+		if a.joining && a.err != nil {
+			return hasContact
+		}
 		isUnknownName := awa.CauseOf(a.err) == awa.CauseNoSuchHost // a failing name server is a fault of its own
 		if a.own || a.joining || (!e.OutboundOnly && !isUnknownName) || e.isWell(a) {
 			return false
@@ -32,9 +37,10 @@ func (e *exam) withoutNeedless(ctx context.Context, all []answer) []answer {
 	})
 }
 
-// reacher is an Asker that can have the agent at addr ping target.
+// reacher is an Asker that can have the agent at addr ping target, and tell the caller its address.
 type reacher interface {
 	Reach(ctx context.Context, addr, target string) (api.Reached, error)
+	CallerIP(ctx context.Context, addr string) (string, error)
 }
 
 var _ reacher = (*api.Client)(nil)

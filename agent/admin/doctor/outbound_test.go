@@ -71,8 +71,12 @@ func TestLook_labelOfAnOutboundOnlyAgent(t *testing.T) {
 // lender is a world whose agents try an address for doctor, with the same result.
 type lender struct {
 	*world
-	reached api.Reached
+	reached  api.Reached
+	callerIP string
 }
+
+// CallerIP implements reacher.
+func (w lender) CallerIP(context.Context, string) (string, error) { return w.callerIP, nil }
 
 // Reach implements reacher.
 func (w lender) Reach(context.Context, string, string) (api.Reached, error) { return w.reached, nil }
@@ -84,9 +88,53 @@ func TestLook_nameThatOnlyOthersResolve(t *testing.T) {
 		w.fails["web3"] = unknown
 		w.online["web3"] = true
 		s := w.server(t)
-		s.Member = lender{w, reached}
+		s.Member = lender{world: w, reached: reached}
 		if got := print(Look(t.Context(), s)); strings.Contains(got, say.Unresolved.From("web1").Headline("web3")) != wantsFault {
 			t.Errorf("doctor finds\n%s\nwant a fault of the name: %t", got, wantsFault)
 		}
+	}
+}
+
+
+func TestLook_outboundOnlyNeedsOneContact(t *testing.T) {
+	timeout := &awa.PingError{Stage: awa.StageConnect, Err: context.DeadlineExceeded}
+	for _, isCutOff := range []bool{false, true} {
+		w := newWorld(2)
+		w.nodes[0] = w.nodes[0].WithOutboundOnly(true)
+		w.fails[""] = timeout // every unlisted address
+		if isCutOff {
+			w.fails["web2"] = timeout
+		}
+		s := w.server(t)
+		s.OutboundOnly = true
+		s.Join = []string{"127.1.9.9", w.nodes[1].Addr()}
+		if got := print(Look(t.Context(), s)); strings.Contains(got, "✗") != isCutOff {
+			t.Errorf("doctor finds\n%s\nwant a fault: %t", got, isCutOff)
+		}
+	}
+}
+
+// The other agents get this server's calls from a public address, which it doesn't have itself.
+func TestLook_behindOneToOneNAT(t *testing.T) {
+	const public = "203.0.113.11"
+	blocked := api.Reached{Failure: &awa.PingError{Stage: awa.StageConnect, Err: context.DeadlineExceeded}}
+	for name, test := range map[string]struct {
+		listed    string
+		reached   api.Reached
+		want, not string
+	}{
+		"listed at its private address": {"127.1.0.2", api.Reached{}, "but at " + public + " ✗ Register", "firewall"},
+		"its port is closed":            {public, blocked, "a firewall blocks the port", "not its address"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(2)
+			w.nodes[0].Host = test.listed
+			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
+			s := w.server(t)
+			s.Member = lender{world: w, reached: test.reached, callerIP: public}
+			if got := print(Look(t.Context(), s)); !strings.Contains(got, test.want) || strings.Contains(got, test.not) {
+				t.Errorf("doctor finds\n%s\nwant %q, and not %q", got, test.want, test.not)
+			}
+		})
 	}
 }

@@ -32,7 +32,8 @@ func locatorRoutes() []route {
 }
 
 func (h *handler) listHosts(r *request) error {
-	return answer(r.RequestCtx, wire.HostsAnswer{Hosts: h.locator.Hosts(context.Background())})
+	hosts := h.locator.Hosts(context.Background())
+	return answer(r.RequestCtx, wire.HostsAnswer{Hosts: hosts, CallerIP: r.RemoteIP().String()})
 }
 
 func (h *handler) setHost(r *request) error {

@@ -4,7 +4,8 @@ import "are-we-alive/pkg/awa"
 
 // HostsAnswer is the answer to GET /v1/hosts.
 type HostsAnswer struct {
-	Hosts []string `json:"hosts"`
+	Hosts    []string `json:"hosts"`
+	CallerIP string   `json:"caller_ip,omitempty"` // from which the request came
 }
 
 // HostBody is the body of POST /v1/hosts.
