@@ -61,6 +61,7 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 			text = jsonedit.Insert(text, want.key, want.value)
 		}
 		changed = true
+		s.written = slices.Concat(missing, s.replaced)
 		if err := s.replaceConfig(text); err != nil {
 			return changed, err
 		}
@@ -71,6 +72,7 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 
 // set makes write add a setting, or replace its value.
 func (s *Server) set(to setting) {
+	s.wanted = slices.DeleteFunc(s.wanted, func(w setting) bool { return w.key == to.key })
 	if s.file.Has(to.key) {
 		s.replaced = append(s.replaced, to)
 	} else {

@@ -1,11 +1,13 @@
 package setup
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
@@ -18,13 +20,38 @@ func (s *Server) SetName(name string) error {
 	if err := awa.CheckName(name); err != nil {
 		return fmt.Errorf("--my-name: %w", err)
 	}
-	if old := s.file.Text("my_name"); s.file.Has("my_name") && old != name {
+	s.name = name
+	switch old := s.file.Text("my_name"); {
+	case old == name:
+		return nil
+	case !s.maySet("my_name"):
 		return fmt.Errorf("%s has a different my_name, %s: change it there", s.ConfigFile, old)
 	}
-	s.name = name
-	s.wanted = slices.DeleteFunc(s.wanted, func(w setting) bool { return w.key == "my_name" }) // from ReadHere
-	s.wanted = append(s.wanted, setting{"my_name", strconv.Quote(name)})
+	s.isRenamed = s.file.Has("my_name")
+	s.set(setting{"my_name", strconv.Quote(name)})
 	return nil
+}
+
+// nodeName returns the name under which the agent lists itself.
+func (s *Server) nodeName() string {
+	hostName, _ := s.Hostname() // without it, no node matches
+	return cmp.Or(s.name, s.file.Text("my_name"), hostName)
+}
+
+// renameNode gives a member's node the name that corrects my_name, because an agent never renames its node.
+func (c *chooser) renameNode(ctx context.Context) error {
+	if !c.isRenamed || c.old.ID == 0 || c.old.Name == c.name {
+		return nil
+	}
+	fields := map[string]any{"id": c.old.ID, "name": c.name, "host": c.old.Host, "port": c.old.Port}
+	edit, err := nodeedit.Parse(awa.Update, fields, c.old.Changed)
+	if err == nil {
+		_, _, err = c.client.Edit(ctx, c.contact.addr(), edit.Edit(), 0)
+	}
+	if err != nil {
+		return fmt.Errorf("rename the node %s: %w", c.old.Name, err)
+	}
+	return c.Printf(c.Out, "Renamed the node %s to %s\n", c.old.Name, c.name)
 }
 
 // SetLabels makes Init and Join write the labels, if there are any.
@@ -35,11 +62,15 @@ func (s *Server) SetLabels(labels map[string]string) error {
 	if err := awa.CheckLabels(labels); err != nil {
 		return fmt.Errorf("--label: %w", err)
 	}
-	if s.file.Has("labels") && !s.hasLabels(labels) {
+	s.labels = labels
+	switch {
+	case s.hasLabels(labels):
+		return nil
+	case !s.maySet("labels"):
 		return fmt.Errorf("%s has different labels: change them there", s.ConfigFile)
 	}
 	text, err := json.Marshal(labels)
-	s.wanted = append(s.wanted, setting{"labels", string(text)})
+	s.set(setting{"labels", string(text)})
 	return err
 }
 

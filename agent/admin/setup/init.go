@@ -21,7 +21,7 @@ var ErrJoins = errors.New("makes this server join a cluster: to start a new clus
 
 // Init sets up the first server of a cluster, and prints the command for the other servers.
 func (s *Server) Init(ctx context.Context) error {
-	cluster, err := s.cluster(ctx)
+	own, err := s.membership(ctx)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (s *Server) Init(ctx context.Context) error {
 	if keys == nil {
 		keys = []trust.Key{trust.NewKey()}
 	}
-	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
+	if own.cluster == "" { // an agent with a node list needs neither "first" nor "join"
 		if s.isOutboundOnly {
 			return fmt.Errorf("%s has outbound_only, but %w", s.ConfigFile, ErrOutboundFirst)
 		}

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,8 +19,7 @@ func (s *Server) checkName(ctx context.Context, client *api.Client, at contact) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
-	hostName, _ := s.Hostname() // without it, no node matches
-	name := cmp.Or(s.name, s.file.Text("my_name"), hostName)
+	name := s.nodeName()
 	for began := time.Now(); ctx.Err() == nil; backoff.Wait(ctx, time.Second) {
 		status, _ := client.ClusterStatus(ctx, at.addr(), false, name)
 		i := slices.IndexFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })

@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
@@ -95,7 +96,11 @@ func (s *Server) missesAgent(ctx context.Context) bool {
 
 // awaitOnline starts the service, if there is one, and waits until the agent at addr sees the local agent online.
 func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, upWithin)
+	limit := upWithin
+	if s.isMoving { // its old address must be silent for a while
+		limit += replica.Timing{}.WithDefaults().MoveAfter
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if s.Start != nil {
 		started, err := s.Start(ctx, changed)
@@ -118,7 +123,7 @@ func (s *Server) awaitOnline(ctx context.Context, changed bool, addr string) err
 			return nil
 		}
 		if pauses.Wait(ctx) != nil { // err may only say that the time is up
-			return fmt.Errorf("%s isn't online after %s: %w", s.host, words.Duration(upWithin), cmp.Or(last, err))
+			return fmt.Errorf("%s isn't online after %s: %w", s.host, words.Duration(limit), cmp.Or(last, err))
 		}
 		last = err
 		if !printed && time.Since(began) > quietFor {
@@ -152,6 +157,9 @@ func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 	}
 	if i < 0 {
 		return errors.New("it isn't on the node list")
+	}
+	if listed := seen.Nodes[i].Node.Host; s.isMoving && listed != s.host {
+		return fmt.Errorf("it is still listed at %s", listed)
 	}
 	if s.isOutboundOnly && !seen.Nodes[i].Node.IsOutboundOnly() {
 		return errors.New("it isn't listed as outbound-only")

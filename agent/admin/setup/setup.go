@@ -1,14 +1,16 @@
 // Package setup sets up a server for awa-agent init and join: it writes the cluster key and the configuration, starts
 // the service, and waits until the agent is online.
 //
-// It keeps what exists, except that --web replaces the key web and an outbound-only server adds to the key join. It writes
-// each file atomically, so a command that was interrupted can be run again, and does the rest.
+// It keeps what exists, except that --web replaces the key web, a flag corrects what an earlier join wrote, and the key
+// join gets the contacts that the agent needs. It writes each file atomically, so a command that was interrupted can be run
+// again, and does the rest.
 // Join writes nothing until it has checked the token and the cluster.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
 package setup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -54,14 +56,20 @@ type Server struct {
 	host      string       // name or address at which other servers reach this server
 	isHostSet bool         // by --my-host or my_host; otherwise host is the host name until Join chooses one
 	port      awa.Port
-	localAddr string    // HOST:PORT at which this server reaches its agent
-	wanted    []setting // what write adds, unless the configuration has the key
-	replaced  []setting // what write changes
-	name      string    // the value of --my-name, or ""
-	web       string    // the value of --web, or ""
-	isPrivate bool      // new files are for this user alone, and not for the service
+	localAddr string            // HOST:PORT at which this server reaches its agent
+	wanted    []setting         // what write adds, unless the configuration has the key
+	replaced  []setting         // what write changes
+	written   []setting         // what write has added or changed
+	name      string            // the value of --my-name, or ""
+	labels    map[string]string // the values of --label
+	web       string            // the value of --web, or ""
+	isPrivate bool              // new files are for this user alone, and not for the service
 
 	isOutboundOnly bool // by --outbound-only or outbound_only
+	isRenamed      bool // --my-name corrects the name that join wrote
+	isMoving       bool // the node list has this member under another host
+
+	lastWords bytes.Buffer // what Join prints after the table
 }
 
 // ThisServer returns the server that this process runs on. The caller sets Doctor and Printf.
@@ -111,19 +119,23 @@ func (s *Server) Read(myHost string) (err error) {
 	return s.readHost(myHost)
 }
 
+// Keys returns the keys of the existing key file, or nil.
+func (s *Server) Keys() []trust.Key { return s.keys }
+
 // readHost determines the agent's external and local addresses.
 func (s *Server) readHost(myHost string) (err error) {
 	host := s.file.Text("my_host")
 	isConfigured := s.file.Has("my_host")
 	switch {
-	case isConfigured && myHost != "" && myHost != host:
+	case isConfigured && myHost == host:
+	case myHost != "" && !s.maySet("my_host"):
 		return fmt.Errorf("%s has a different my_host, %s: change it there", s.ConfigFile, host)
 	case myHost != "":
 		if err := errors.Join(awa.CheckHost(myHost), awa.CheckReachable(myHost)); err != nil {
 			return fmt.Errorf("--my-host: %w", err)
 		}
 		host = myHost
-		s.wanted = []setting{{"my_host", strconv.Quote(myHost)}}
+		s.set(setting{"my_host", strconv.Quote(myHost)})
 	case !isConfigured:
 		if host, err = s.Hostname(); err != nil {
 			return fmt.Errorf("the host name can't be read: %w", err)
@@ -150,20 +162,22 @@ func (s *Server) readHost(myHost string) (err error) {
 	return nil
 }
 
-// cluster returns the cluster id of this server's node list, or "" if it has no list.
-func (s *Server) cluster(ctx context.Context) (string, error) {
+// membership has the ids of a server's cluster and of its agent. cluster is "" if the server has no node list.
+type membership struct{ cluster, uid string }
+
+func (s *Server) membership(ctx context.Context) (membership, error) {
 	path := filepath.Join(s.DataDir, "awa.db")
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+		return membership{}, nil
 	}
 	if self, err := s.ping(ctx); err == nil {
-		return self.Cluster, nil
+		return membership{self.Cluster, self.UID}, nil
 	}
 	list, err := store.Open(path)
 	if err != nil {
-		return "", err
+		return membership{}, err
 	}
-	return list.Meta().Cluster, list.Close()
+	return membership{list.Meta().Cluster, list.Meta().UID}, list.Close()
 }
 
 // ping pings the local agent.
