@@ -115,6 +115,7 @@ var elsewhere = map[string]string{
 	"README.md: Install":                                       "TestDebian_setUp",
 	"CONTRIBUTING.md: Build, test, measure":                    ".ci/run",
 	"docs/install.md: The first server":                        "TestDebian_setUp",
+	"docs/install.md: Several sites":                           "TestSite_branch",
 	"docs/install.md: Every other server":                      "TestDebian_setUp",
 	"docs/reference/containers.md: In a container":             "TestContainer",
 	"CONTRIBUTING.md: Use the packages in your module":         "TestOtherModule",
