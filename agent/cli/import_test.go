@@ -84,6 +84,32 @@ func TestNodeImport_portThatLeftTheFile(t *testing.T) {
 	k.run(importing+"list", `change +sw1 +sw1 +22\b`, `sw2 +443`, `keep +sw3 +sw3 +80`, `ports of 2 nodes \(sw2 and sw3\)`)
 }
 
+func TestNodeImport_skipNoAddress(t *testing.T) {
+	k := newListKeeper(t)
+	const skipping = importing + "list --skip-no-address --prune"
+	k.save("list", "name,ip,group sw1,192.0.2.1 vm1,192.0.2.2 vm2,192.0.2.3 old,192.0.2.4 a1,,db jack1,")
+	k.run(importing+"list", `add +jack1 `, `2 rows without an address: a1 and jack1\. .* add --skip-no-address`)
+
+	k.save("list", "name,ip,group sw1,192.0.2.1 vm1, vm2.test, a1,,db jack1, jack2,")
+	k.run(skipping, "Ignored 5 rows without an address", "add 0, change 0, remove 1", `remove +old `,
+		`keep: no address +vm1 +192.0.2.2`, `--prune keeps 3 nodes \(vm1, vm2 and jack1\)`)
+	k.run("node list", `a1 .*\(also in db\)`, "!jack2")
+
+	k.save("list", "name,ip sw1, vm1,")
+	if code, text := k.output(skipping); code == 0 || !strings.Contains(text, "leave out --skip-no-address") {
+		t.Errorf("exit code %d with\n%swant a refusal", code, text)
+	}
+}
+
+func TestNodeImport_skipNoAddressKeepsTheSource(t *testing.T) {
+	k := newListKeeper(t)
+	for _, name := range []string{"a/prod/list", "b/prod/list"} {
+		k.save(name, "name,ip sw1,192.0.2.1 jack1, jack2, jack3,")
+	}
+	k.run(importing + "a/prod/list")
+	k.run(importing+"b/prod/list --skip-no-address --prune", "already up to date")
+}
+
 func TestNodeImport_skipInvalid(t *testing.T) {
 	k := newListKeeper(t)
 	const skipping = importing + "list --skip-invalid --prune"

@@ -89,6 +89,7 @@ complete -c awa-agent -n "__awa_agent_at 'node import'" -l from -x -d 'Label tha
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l prune -d 'Remove imported nodes that are no longer in this source'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l source -x -d 'Name of this list, if its path and servers don\'t identify it'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-invalid -d 'Import the valid servers, and list the skipped lines'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-no-address -d 'Leave out rows that have a name but no address, such as patch panels and templates'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l show-all -d 'Show every node of a large import, not a sample'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l yes -s y -d 'Don\'t ask for confirmation'
 complete -c awa-agent -n "__awa_agent_at 'node set' 0" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'

@@ -124,6 +124,7 @@ _awa-agent_node_import() {
         '--prune[Remove imported nodes that are no longer in this source]' \
         '--source=[Name of this list, if its path and servers don'\''t identify it]:NAME: ' \
         '--skip-invalid[Import the valid servers, and list the skipped lines]' \
+        '--skip-no-address[Leave out rows that have a name but no address, such as patch panels and templates]' \
         '--show-all[Show every node of a large import, not a sample]' \
         '(-y --yes)'{-y,--yes}'[Don'\''t ask for confirmation]' \
         '1::FILE:_files'

@@ -20,12 +20,16 @@ func (p *Plan) Notes() []string {
 func (p *Plan) Recognized() []string { return p.known.recognized }
 
 // pruneNotes says why --prune keeps nodes that the list seems to lack.
-func (p *Plan) pruneNotes() []string {
-	unknown := p.unknownSkipped()
-	if unknown == nil || p.Count(keepSkipped) == 0 {
-		return nil
+func (p *Plan) pruneNotes() (notes []string) {
+	if kept := p.Names(func(s Step) bool { return s.What == keepNoAddress }); len(kept) > 0 {
+		notes = append(notes, "--prune keeps "+words.SomeNodes(kept)+", which the list has without an address. "+
+			"To remove such nodes, delete their rows, or use awa-agent node remove")
 	}
-	return []string{fmt.Sprintf("--prune removes nothing, because the skipped line %d could be any node", unknown.Line)}
+	if unknown := p.unknownSkipped(); unknown != nil && p.Count(keepSkipped) > 0 {
+		notes = append(notes,
+			fmt.Sprintf("--prune removes nothing, because the skipped line %d could be any node", unknown.Line))
+	}
+	return notes
 }
 
 // addressNotes names the nodes that are not watched where the list, or its author, expects it.

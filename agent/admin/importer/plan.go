@@ -46,6 +46,7 @@ const (
 	keepAgent     Action = "keep: has an agent"
 	keepElsewhere Action = "keep: not from this list"
 	keepSkipped   Action = "keep: maybe skipped"
+	keepNoAddress Action = "keep: no address"
 	keepUnsure    Action = "keep: can't compare"
 )
 
@@ -109,7 +110,8 @@ func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *
 }
 
 func (p *Plan) findSource(nodes []awa.Node) (err error) {
-	finder := newSourceFinder(p.flags.File, p.flags.Prune, p.known.servers, nodes)
+	servers := slices.Concat(p.list.NoAddress, p.known.servers) // leaving out rows doesn't make it another list
+	finder := newSourceFinder(p.flags.File, p.flags.Prune, servers, nodes)
 	finder.addSourcesOfGroups(slices.Concat(p.known.servers, p.known.unaddressed), nodes)
 	if p.flags.Source != "" {
 		p.source = finder.named(p.flags.Source)
@@ -121,7 +123,8 @@ func (p *Plan) findSource(nodes []awa.Node) (err error) {
 }
 
 // prune returns the steps for nodes that were imported from this source and are missing from it now. A node that may
-// match a skipped entry is kept.
+// match a skipped entry is kept. So is a node whose row has no address, because exports drop the address of a server that
+// is off.
 func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 	skipped := map[string]bool{} // names and addresses
 	shortNames := map[string]bool{}
@@ -133,10 +136,15 @@ func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 	for _, name := range p.list.LeftOut {
 		skipped[awa.NameKey(name)] = true
 	}
+	hasNoAddress := namedIn(p.list.NoAddress)
 	keepsAll := p.unknownSkipped() != nil
 	byID := func(a, b awa.Node) int { return cmp.Compare(a.ID, b.ID) }
 	for _, n := range slices.SortedFunc(maps.Values(unlisted), byID) {
 		if !p.source.owns(n) {
+			continue
+		}
+		if hasNoAddress(n) {
+			steps = append(steps, Step{What: keepNoAddress, Node: n})
 			continue
 		}
 		hasSkippedName := skipped[n.Key()] || skipped[alias.Short(n.Name)] || shortNames[n.Key()]
@@ -148,6 +156,17 @@ func (p *Plan) prune(unlisted map[string]awa.Node) (steps []Step) {
 		steps = append(steps, Step{What: Remove, Node: n, Edit: edit})
 	}
 	return steps
+}
+
+// namedIn returns a function that reports whether servers have a node's name, or its short or full form.
+func namedIn(servers []inventory.Server) func(awa.Node) bool {
+	names := map[string]bool{}
+	shortNames := map[string]bool{}
+	for _, s := range servers {
+		names[awa.NameKey(s.Name)] = true
+		shortNames[alias.Short(s.Name)] = true
+	}
+	return func(n awa.Node) bool { return names[n.Key()] || names[alias.Short(n.Name)] || shortNames[n.Key()] }
 }
 
 // unknownSkipped returns the first skipped entry that could be any server, or nil.

@@ -62,7 +62,9 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 	for at, line := range l.lines(text) {
 		line, _, _ = strings.Cut(line, "#")
 		fields := strings.Fields(line)
+		isOnlyName := len(fields) > 0 && !likeAddress.MatchString(line) && !strings.Contains(line, ":")
 		switch {
+		case isOnlyName && l.leavesOut(Server{Name: line, Line: at}):
 		case len(fields) < 2 || !isIP(fields[0]):
 			l.skip(Skipped{Line: at, Why: fmt.Sprintf("%q is not an IP address followed by names", awa.Clip(line))})
 		case isSystemName(fields[1]):

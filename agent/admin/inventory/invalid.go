@@ -25,13 +25,16 @@ type Skipped struct {
 // String returns the line number and the cause.
 func (s Skipped) String() string { return fmt.Sprintf("line %d: %s", s.Line, s.Why) }
 
-// InvalidLinesError is the error of Read for a list with entries that ReadValid would skip.
+// InvalidLinesError is the error of Read for a list with entries that Options.SkipInvalid would skip.
 type InvalidLinesError struct{ error }
+
+// ErrNoAddresses is the error for a list of which Options.SkipNoAddress leaves out every row.
+var ErrNoAddresses = errors.New("it has no row with an address, so --skip-no-address leaves nothing")
 
 // hopeless reports whether it is pointless to read on.
 func (l *List) hopeless() bool {
 	most := maxProblems
-	if l.skipsInvalid {
+	if l.options.SkipInvalid {
 		most = awa.MaxNodes
 	}
 	return len(l.problems) > 0 || len(l.Skipped) >= most
@@ -81,11 +84,14 @@ func (l *List) refusal() error {
 		lines = append(lines, s.String())
 	}
 	lines = append(lines, l.problems...)
+	if l.canSkipNoAddress() {
+		lines = append(lines, "to leave out the rows without an address, add --skip-no-address")
+	}
 	err := errors.New("it was read as " + l.Format + ", and has errors:\n" + strings.Join(lines, "\n"))
 	switch {
 	case len(l.problems) > 0:
 		return err
-	case len(l.Skipped) > 0 && !l.skipsInvalid:
+	case len(l.Skipped) > 0 && !l.options.SkipInvalid:
 		return InvalidLinesError{err}
 	case l.hopeless():
 		return fmt.Errorf("%w\n%d or more entries are invalid, which is too many to skip", err, len(l.Skipped))
@@ -93,6 +99,8 @@ func (l *List) refusal() error {
 		return nil
 	case len(l.Skipped) > 0:
 		return fmt.Errorf("%w\nno valid server is left; %s", err, readKinds)
+	case len(l.namesOnly) > 0:
+		return fmt.Errorf("read as %s, %w", l.Format, ErrNoAddresses)
 	case len(l.Ignored) > 0:
 		return fmt.Errorf("read as %s, it names no server (ignored %s)", l.Format, l.Ignored[0])
 	}

@@ -7,13 +7,13 @@ import (
 	"testing"
 )
 
-func TestReadValid(t *testing.T) {
+func TestRead_skipInvalid(t *testing.T) {
 	text := "name,ip\nweb1,10.0.0.1\ndb$,10.0.0.2\na,b,c\n" + strings.Repeat("db2,10.0.0.256\n", 2*maxProblems) + "web2,"
 	_, err := Read(strings.NewReader(text))
 	if _, ok := errors.AsType[InvalidLinesError](err); !ok {
 		t.Errorf("Read: %v", err)
 	}
-	l, err := ReadValid(strings.NewReader(text))
+	l, err := Options{SkipInvalid: true}.Read(strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,25 +42,33 @@ type List struct {
 	Servers []Server  // in the order of the file, each name once
 	Ignored []string  // descriptions of the parts that are not used
 	Notes   []string  // sentences about what was adapted, or may be misread
-	Skipped []Skipped // the invalid entries, see ReadValid
-	// Unaddressed are the hosts that Ansible reaches without an address. They have only names and groups.
+	Skipped []Skipped // the invalid entries, see Options.SkipInvalid
+	// Unaddressed are the hosts that Ansible reaches without an address, and NoAddress. Only their names and groups count.
 	Unaddressed []Server
 	// LeftOut are the names in the rows of a table that have no address, and no name to look up.
 	LeftOut []string
+	// NoAddress are the rows that Options.SkipNoAddress has left out, if a node can have their names.
+	NoAddress []Server
 
-	skipsInvalid bool
+	options      Options
+	namesOnly    []string       // of the rows without an address, whether or not they are left out
+	hasAddresses bool           // some row has one
 	byName       map[string]int // index in Servers
 	problems     []string       // faults of the whole list, which can't be skipped
 }
 
+// Options say which entries of a list are left out.
+type Options struct {
+	SkipInvalid   bool // return invalid entries in List.Skipped, instead of an error
+	SkipNoAddress bool // leave out the rows that have only a name
+}
+
 // Read reads a list and detects its format from the content. The error names up to ten lines that can't be parsed,
 // or the kind of a file that is not a server list.
-func Read(from io.Reader) (*List, error) { return read(from, false) }
+func Read(from io.Reader) (*List, error) { return Options{}.Read(from) }
 
-// ReadValid is like Read, but returns invalid entries in List.Skipped.
-func ReadValid(from io.Reader) (*List, error) { return read(from, true) }
-
-func read(from io.Reader, skipsInvalid bool) (*List, error) {
+// Read is like the function Read, with these options.
+func (o Options) Read(from io.Reader) (*List, error) {
 	text, err := readText(from)
 	if err != nil {
 		return nil, err
@@ -68,7 +76,7 @@ func read(from io.Reader, skipsInvalid bool) (*List, error) {
 	if kind := textKind(text); kind != "" {
 		return nil, otherKindError(kind)
 	}
-	l := &List{skipsInvalid: skipsInvalid, byName: map[string]int{}}
+	l := &List{options: o, byName: map[string]int{}}
 	switch {
 	case isAnsibleJSON(text):
 		l.readAnsibleJSON(text)
@@ -89,6 +97,8 @@ func read(from io.Reader, skipsInvalid bool) (*List, error) {
 	if err := l.refusal(); err != nil {
 		return nil, err
 	}
+	l.reportNoAddress()
+	l.keepGroupsOfNoAddress()
 	return l, nil
 }
 
@@ -138,6 +148,9 @@ func (l *List) lines(text string) iter.Seq2[int, string] {
 
 // add checks and adds a server, which needs a name or a host. Either may end with :PORT.
 func (l *List) add(s Server, ports string) {
+	if l.leavesOut(s) {
+		return
+	}
 	if ports == "0" {
 		ports = ""
 		l.Ignored = append(l.Ignored, fmt.Sprint("port 0 in line ", s.Line))

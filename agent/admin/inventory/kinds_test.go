@@ -39,7 +39,7 @@ func TestRead_namesOtherKinds(t *testing.T) {
 		"PK\x03\x04\x00xl/workbook.xml":                                       "xlsx",
 		"Hello, world.\nThe servers have moved.\nRegards":                     "prose",
 	} {
-		_, err := ReadValid(strings.NewReader(text))
+		_, err := Options{SkipInvalid: true}.Read(strings.NewReader(text))
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), readKinds) {
 			t.Errorf("%q: got %v, want %s", text, err, want)
 		}

@@ -62,7 +62,7 @@ func (l *List) readRows(h *header, rows []row) {
 		}
 		s, ports := h.server(r)
 		parts := strings.Fields(s.Name)
-		if len(parts) > 1 && s.Host != "" {
+		if len(parts) > 1 && s.Host != "" && !(l.options.SkipNoAddress && s.lacksAddress()) {
 			s.Name = strings.Join(parts, "-")
 			renamed = append(renamed, awa.Clip(s.Name))
 		}
@@ -98,7 +98,7 @@ func (l *List) readRows(h *header, rows []row) {
 	if len(renamed) > 0 {
 		l.Notes = append(l.Notes, "spaces in names became hyphens: "+words.Some(renamed))
 	}
-	if len(unaddressed) > 0 {
+	if len(unaddressed) > 0 && !l.options.SkipNoAddress && !l.canSkipNoAddress() { // see reportNoAddress
 		l.Notes = append(l.Notes, "servers without an address are looked up by name: "+words.Some(unaddressed))
 	}
 	if h.mayHaveSwitchPorts() {
@@ -166,6 +166,7 @@ func (l *List) readBare(rows []row) {
 		switch {
 		case len(cells) == 1 && !title:
 			l.addRow(Server{Name: cells[0], Line: r.line}, ports)
+		case len(cells) == 1 && l.leavesOut(Server{Name: cells[0], Line: r.line}):
 		case len(cells) == 2 && isAddress(cells[0]) && !isAddress(cells[1]):
 			l.addRow(Server{Name: cells[1], Host: cells[0], Line: r.line}, ports)
 		case len(cells) == 2 && !isAddress(cells[0]) && (looksLikeHost(cells[1]) || cells[0] == cells[1]):
