@@ -53,6 +53,9 @@ func (l *List) readHosts(text string) {
 	if len(further) > 0 {
 		l.Ignored = append(l.Ignored, "all but the first address of a name: "+words.Some(further))
 	}
+	if len(l.Skipped) > 0 {
+		l.explainTable(new(List).rowsOf(text))
+	}
 	l.refuseIfMostlyInvalid()
 }
 

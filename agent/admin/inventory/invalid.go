@@ -69,7 +69,12 @@ func (l *List) refuseIfMostlyInvalid() {
 	isMostlyInvalid := len(l.Skipped) > max(1, len(l.Servers))
 	hasOnlyWords := !slices.ContainsFunc(l.Servers, func(s Server) bool { return !capitalizedWord.MatchString(s.Host) })
 	isProse := hasOnlyWords && len(l.Servers) > 0 && len(l.Skipped) > 0
-	if len(l.problems) == 0 && (isMostlyInvalid || isProse) {
+	switch {
+	case len(l.problems) > 0, !isMostlyInvalid && !isProse:
+	case l.tableFault != "":
+		l.Skipped = nil // they all have this cause
+		l.problems = []string{l.tableFault}
+	default:
 		l.problems = append(l.problems, otherKindError("prose or another kind of text").Error())
 	}
 }
@@ -84,7 +89,8 @@ func (l *List) refusal() error {
 		lines = append(lines, s.String())
 	}
 	lines = append(lines, l.problems...)
-	if l.canSkipNoAddress() {
+	needsHeader := slices.Contains(lines, l.tableFault)
+	if l.canSkipNoAddress() && !needsHeader {
 		lines = append(lines, "to leave out the rows without an address, add --skip-no-address")
 	}
 	err := errors.New("it was read as " + l.Format + ", and has errors:\n" + strings.Join(lines, "\n"))

@@ -35,6 +35,7 @@ func TestRead_saysWhatItLeavesOut(t *testing.T) {
 		"Node,Name,Host,IP\npve1,web1,esx1,10.0.0.1": `the columns "Node" and "Host"`,
 		"name,ip\nAP 01,10.0.0.1":                    "hyphens: AP-01",
 		"name,ip\nweb1,\nPanel 1,\nPanel 2,":         `2 rows with no address, and no name to look up: "Panel 1" in line 3`,
+		"Nome,IP\nweb1,10.0.0.1":                     `call it "name"`,
 		"1,web1\n2,web2":                             "the row numbers",
 		"name,ip\nweb1,":                             "looked up by name: web1",
 		"name,ip\nweb1,\"10.0.0.1, 10.0.0.2\"":       "first address in line 2",

@@ -54,6 +54,7 @@ type List struct {
 	namesOnly    []string       // of the rows without an address, whether or not they are left out
 	hasAddresses bool           // some row has one
 	byName       map[string]int // index in Servers
+	tableFault   string         // why a table that is refused can't be read; see explainTable
 	problems     []string       // faults of the whole list, which can't be skipped
 }
 
@@ -89,7 +90,7 @@ func (o Options) Read(from io.Reader) (*List, error) {
 		}
 	case otherYAML.MatchString(text):
 		return nil, otherKindError("YAML that is not an Ansible inventory")
-	case isHosts(text):
+	case isHosts(text) && !startsWithTitles(text):
 		l.readHosts(text)
 	default:
 		l.readTable(text)

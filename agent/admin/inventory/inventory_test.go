@@ -81,6 +81,8 @@ var samples = map[string]struct{ text, want, err string }{
 		want: "web1 10.0.0.1; web2 web2"},
 	"empty address column": {text: "name,ip,fqdn\nweb1,,w.test", want: "web1 w.test"},
 
+	"tabs, the address first": {text: "ip\tname\tnotes\n10.0.0.1\tweb1\ta b\n10.0.0.2\tdb1\tc", want: two},
+
 	"row numbers":               {text: "#,Name\n1,app1.test", want: "app1.test app1.test"},
 	"row numbers and addresses": {text: "Servers\n# ours\n# ;Name;IP\n1;web1;10.0.0.1\n#2;old;\n3;db1;10.0.0.2", want: two},
 	"row numbers with tabs":     {text: "#\tIP\tName\n7\t10.0.0.1\tweb1\n9\t10.0.0.2\tdb1", want: two},
@@ -106,7 +108,7 @@ var samples = map[string]struct{ text, want, err string }{
 	"binary":             {text: "PK\x03\x04\x00\x00", err: "not a text file"},
 	"two wrong lines":    {text: "web1\n$(x)\nweb2\n10.0.0.256", err: "IP address\nline 4: \"10.0.0.256\" is not an IPv4"},
 	"two addresses":      {text: "web1,10.0.0.1\nweb1,10.0.0.2", err: "line 2: web1 has another address or port in line 1"},
-	"unknown header":     {text: "Rechner;Adresse\nweb1;10.0.0.1", err: "line 1: \"Rechner,Adresse\" is not a name"},
+	"unknown header":     {text: "Rechner;Adresse\nweb1;10.0.0.1", err: "line 1: the header has no known title"},
 	"title alone":        {text: "Servers\nweb1;10.0.0.1", err: "line 1: "},
 	"too many cells":     {text: "name,port\nweb1,80,443", err: "line 2: it has 3 cells"},
 	"open quote":         {text: "name,ip\n\"web1,10.0.0.1\ndb1,10.0.0.2", err: "line 2: "},

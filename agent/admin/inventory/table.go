@@ -34,6 +34,7 @@ func (l *List) readTable(text string) {
 	at := headerOf(rows)
 	if at < 0 {
 		l.readBare(l.withoutRowNumbers(rows))
+		l.explainTable(rows)
 		l.refuseIfMostlyInvalid()
 		return
 	}
@@ -91,6 +92,9 @@ func (l *List) readRows(h *header, rows []row) {
 	}
 	if columns := h.unused(rows); columns != "" {
 		l.Ignored = append(l.Ignored, columns)
+		if len(h.columns[columnName])+len(h.columns[columnHost]) == 0 {
+			l.Notes = append(l.Notes, `the nodes are named after their addresses. If a column has their names, call it "name"`)
+		}
 	}
 	if len(multihomed) > 0 {
 		l.Ignored = append(l.Ignored, "all but the first address in "+words.Some(multihomed))
