@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,7 +26,8 @@ type listKeeper struct {
 	self    awa.Self // the answer of every agent on the list
 	list    *awa.List
 	changes []awa.Change
-	reads   int // calls of Nodes
+	online  []string // nodes besides a1 that Status reports as online
+	reads   int      // calls of Nodes
 }
 
 // newListKeeper returns an agent whose list has the agent a1, with the label site=b.
@@ -83,6 +85,11 @@ func (k *listKeeper) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	set, err := k.Nodes()
 	self := k.Self()
 	nodes := []awa.NodeStatus{{Node: set.Nodes[0], Verdict: awa.Online, Self: &self}}
+	for _, n := range set.Nodes {
+		if slices.Contains(k.online, n.Name) {
+			nodes = append(nodes, awa.NodeStatus{Node: n, Verdict: awa.Online})
+		}
+	}
 	return awa.ClusterStatus{Agent: "a1", Nodes: nodes}, err
 }
 
