@@ -95,7 +95,6 @@ func TestLook_nameThatOnlyOthersResolve(t *testing.T) {
 	}
 }
 
-
 func TestLook_outboundOnlyNeedsOneContact(t *testing.T) {
 	timeout := &awa.PingError{Stage: awa.StageConnect, Err: context.DeadlineExceeded}
 	for _, isCutOff := range []bool{false, true} {
@@ -131,6 +130,8 @@ func TestLook_behindOneToOneNAT(t *testing.T) {
 			w.nodes[0].Host = test.listed
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
 			s := w.server(t)
+			s.Addr = "127.1.0.2:7" // where its own server reaches it
+			w.elsewhere = map[string]string{"web1": s.Addr}
 			s.Member = lender{world: w, reached: test.reached, callerIP: public}
 			if got := print(Look(t.Context(), s)); !strings.Contains(got, test.want) || strings.Contains(got, test.not) {
 				t.Errorf("doctor finds\n%s\nwant %q, and not %q", got, test.want, test.not)
