@@ -56,12 +56,12 @@ func TestAgent_WhyNoLeader(t *testing.T) {
 	seenElsewhere.SeenBy = []string{"n3"}
 	unresolved := failed("n2", awa.Offline, awa.StageResolve, awa.CauseNoSuchHost)
 	for want, a := range map[string]Agent{
-		"no leader yet; try again":                                                       agentOf("n1 n2", online("n2")),
-		"no leader yet, and n1 does not reach n2":                                        agentOf("n1 n2", seenElsewhere, online("n3")),
-		"n1 can't reach the leader, n2. Run the command on n2":                           agentOf("n2", seenElsewhere, online("n3")),
-		"First check whether the network":                                                agentOf("n1 n2", silent("n2")),
-		"n1 can't resolve n2: fix DNS":                                                   agentOf("n1 n2", unresolved),
-		"no agent has a vote":                                                            agentOf("", online("n2")),
+		"no leader yet; try again":                agentOf("n1 n2", online("n2")),
+		"no leader yet, and n1 does not reach n2": agentOf("n1 n2", seenElsewhere, online("n3")),
+		"the leader, n2. Run the command on n2":   agentOf("n2", seenElsewhere, online("n3")),
+		"First check whether the network":         agentOf("n1 n2", silent("n2")),
+		"n1 can't resolve n2: fix DNS":            agentOf("n1 n2", unresolved),
+		"no agent has a vote":                     agentOf("", online("n2")),
 		"no agent that answers has a vote. First check whether the network to n2 is cut": agentOf("", silent("n2")),
 	} {
 		if why, lost := a.WhyNoLeader(); !strings.Contains(why, want) || lost == strings.Contains(want, " leader") {

@@ -38,7 +38,7 @@ func (s *Server) nodeName() string {
 	return cmp.Or(s.name, s.file.Text("my_name"), hostName)
 }
 
-// renameNode gives a member's node the name that corrects my_name, because an agent never renames its node.
+// renameNode renames a member's node if --my-name corrects my_name, because an agent never renames its node.
 func (c *chooser) renameNode(ctx context.Context) error {
 	if !c.isRenamed || c.old.ID == 0 || c.old.Name == c.name {
 		return nil
