@@ -104,7 +104,7 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 		state, text = s.withoutPing(c.cfg.last)
 	case s.node == nil:
 		text = ping.text + " (ping only, because " + s.result.Text() + ")"
-	case ping.isAnswered():
+	case ping.isAnswered(), ping.isOverLimit():
 	case isReached():
 		state = report.OK
 		text = s.result.Text() + " (its port answers, but a ping doesn't: " + ping.text + ")"

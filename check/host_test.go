@@ -13,10 +13,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fakePing replaces check_ping. Addresses that end in 1 or 3 answer, and the ping of 10.0.0.8 hangs.
+// fakePing replaces check_ping. Addresses that end in 1 or 3 answer, and the ping of 10.0.0.8 hangs. If the limit is 1 ms,
+// 10.0.0.7 answers too slowly.
 const fakePing = `#!/bin/sh
 case $2 in
 *[13]) echo "PING OK - $2 $4 $6 $8|rta=1ms" ;;
+10.0.0.7) case $6 in 1.0*) echo "PING CRITICAL - slow|rta=2ms pl=0%" ;; *) echo "PING CRITICAL - $2" ;; esac; exit 2 ;;
 10.0.0.8) sleep 600 ;;
 *) echo "PING CRITICAL - $2"; exit 2 ;;
 esac
@@ -145,6 +147,7 @@ func TestProcess_existingHost(t *testing.T) {
 		"no command file":     {agent + host + "n4 --command-file " + plugins + "/none", 0, "check_external_commands=1"},
 		"not a pipe":          {agent + host + "n4 --command-file /dev/null", 0, "not a named pipe"},
 		"own limits":          {agent + host + "n1 --ping-warning 1.5,20% --ping-packets 5", 0, `1\.50*,20% 5000\.0*,100% 5`},
+		"over the limit":      {agent + host + "n7 --address 10.0.0.7 --ping-critical 1,100%", 2, "PING CRITICAL - slow"},
 		"bad limit":           {agent + host + "n1 --ping-warning 20", 3, "bad --ping-warning"},
 		"odd name":            {agent + host + "a/1", 0, "a/1 is not a node"},
 		"outbound, alive":     {agent + host + "n10.a.test --address 10.0.1.2", 0, "n10 online.*outbound=1"},

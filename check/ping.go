@@ -68,6 +68,11 @@ type pingResult struct {
 
 func (r pingResult) isAnswered() bool { return isUp(r.state) }
 
+// isOverLimit reports whether answers came, but too slowly or too few.
+func (r pingResult) isOverLimit() bool {
+	return r.state == report.Critical && !strings.Contains(r.perfdata, "pl=100%")
+}
+
 // patience returns how long a ping takes at most if half of its packets are lost.
 func (p pinger) patience() time.Duration { return time.Duration(2*p.packets+1) * time.Second }
 
