@@ -13,7 +13,8 @@ var (
 	slackWebhook   = regexp.MustCompile(`^hooks\.slack\.com/services/(\w+)/(\w+)/(\w+)/?$`)
 	slackOther     = regexp.MustCompile(`^hooks\.slack(-gov)?\.com/`)
 	discordWebhook = regexp.MustCompile(`^(?:\w+\.)?discord(?:app)?\.com/api(?:/v\d+)?/webhooks/(\d+)/([\w-]+)/?$`)
-	teamsWebhook   = regexp.MustCompile(`^[^/]+\.(logic\.azure\.(com|us)|api\.powerplatform\.com|webhook\.office\.com)/`)
+	teamsWebhook   = regexp.MustCompile(`^[^/]+\.(logic\.azure\.(com|us)|api\.powerplatform\.com|webhook\.office\.com)/` +
+		`|/triggers/manual/paths/invoke$`) // Microsoft's national clouds have other hosts
 	// jsonWebhook matches the webhook URLs of Google Chat, Mattermost and Rocket.Chat.
 	jsonWebhook = regexp.MustCompile(`//chat\.googleapis\.com/|/hooks/`)
 )

@@ -63,9 +63,13 @@ func sendTeamsWorkflow(m message) ([]request, error) {
 			return nil, errors.New("host must be the webhook's whole address, percent-encoded, and only title can follow")
 		}
 	}
-	if m.url.User != nil || webhook.Query().Get("sig") == "" {
+	if m.url.User != nil || webhook.Host == "" {
 		return nil, errors.New("it is not a whole Power Automate address, which has sig=: put teams+ before the " +
 			"address that Workflows in Teams shows")
+	}
+	if webhook.Query().Get("sig") == "" { // the flow wants a login, or a shell has cut the address at its first &
+		return nil, errors.New(`it has no sig=: in the workflow's trigger, set "Who can trigger the flow" to "Anyone", ` +
+			"save it and copy the new address. In a shell, put the address in quotes")
 	}
 	var lines []object
 	for line := range strings.SplitSeq(m.whole(), "\n") { // a TextRun shows its text without markup
