@@ -27,17 +27,22 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			r = r.withOtherIncidents(s.incidentsOf(c.subject))
 		}
 		events = append(events, e)
-		changed = append(changed, r)
 		inMessage[c.subject] = true
 		clusterName = c.Cluster
 		again = again || c.maybeSent
+		isScriptOnly := r.Redundant
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
 			st.escalated[c.subject] = s.escalates(c, r.Incident)
 			st.requiredStableTime = max(st.requiredStableTime, time.Duration(r.Stable)*time.Millisecond)
 		} else {
-			st.ends = append(st.ends, s.endOf(c, e))
+			end := s.endOf(c, e)
+			st.ends = append(st.ends, end)
+			isScriptOnly = end.kind(s.view.Agent) == scriptOnly
 		}
+		r.IsScriptOnly = isScriptOnly && c.Node != 0
+		r.LastTold = s.ledger.sent[c.subject].lastTold()
+		changed = append(changed, r)
 	}
 	open := slices.DeleteFunc(slices.Clone(changed), func(r record) bool { return !r.isAlarm() })
 	for _, r := range sortedRecords(s.ledger.sent) {

@@ -126,6 +126,28 @@ func TestOutboundOnlyAgentEndsWhatItHasRepeated(t *testing.T) {
 	})
 }
 
+// The hub knows nothing of the alarms about it, so only scripts hear of its reboot. That must not end those alarms.
+func TestOutboundOnlyAgentsEndTheirAlarmsAfterARebootOfTheHub(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3, OutboundOnly: 2}, func(w *sim.World, p *sim.Service) {
+		offline, back := say.Offline("n1")+" / *", say.Back("n1")+"* / *"
+		w.Advance(time.Minute)
+		w.PowerOff("n1")
+		p.Want(time.Minute, "n*: "+offline, "n*: "+offline)
+		w.PowerOn("n1")
+		p.Want(time.Minute, "n*: "+back, "n*: "+back)
+		w.PowerOff("n1") // the next recovery must now last for minutes
+		p.Want(time.Minute, "n*: "+offline, "n*: "+offline)
+		w.PowerOn("n1")
+		w.Advance(time.Minute)
+		w.Stop("n1", awa.StopReboot)
+		w.PowerOff("n1")
+		w.Advance(10 * time.Second)
+		w.PowerOn("n1")
+		stable := "n*: " + say.Of(diagnosis.Flapping).End("n1") + "*"
+		p.Want(10*time.Minute, stable, stable)
+	})
+}
+
 // The service may have delivered the crash, although the attempt failed and a maintenance has replaced it.
 func TestAgain_crashBeforeMaintenance(t *testing.T) {
 	withHealthPhone(t, 3, func(w *sim.World, p *sim.Service) {

@@ -124,12 +124,12 @@ func (j *Judge) checkEnded(since time.Duration) bool {
 	longer := map[awa.HealthCode]time.Duration{awa.PacketLoss: 2 * lossRemembered, awa.UnexpectedReboot: crashWarnsFor}
 	isOpen := len(j.problems) > 0 && since < usual
 	for key, t := range j.received {
-		if t.last.Severity == awa.SeverityOK {
+		if t.last.Severity == awa.SeverityOK && !t.peopleAwaitEnd {
 			continue
 		}
 		isOpen = true
 		if since > usual+max(longer[key.code], t.stableTime()) {
-			j.fail("the alarm %q has not ended on %s", EventsText(t.last), key.service.Name)
+			j.fail("an alarm has not ended for people on %s: the last event is %q", key.service.Name, EventsText(t.last))
 		}
 	}
 	for _, s := range j.services {
