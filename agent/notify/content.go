@@ -151,7 +151,7 @@ func (s content) clusterPrefix() string {
 // group merges findings with the same cause, as the first line of check_awa does. A group keeps a start time only if
 // all its nodes failed at about that time.
 func (s content) group(findings []diagnosis.Finding) []diagnosis.Finding {
-	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
+	findings = slices.DeleteFunc(diagnosis.WithSharedCauses(findings), func(f diagnosis.Finding) bool { return f.Redundant })
 	ages := durations{}
 	for _, f := range findings {
 		// Add a millisecond, so that a known age is never 0, which means unknown.

@@ -28,7 +28,7 @@ type situation struct {
 	// failedStates has the states that the last attempt failed to send. retryAt is when the next attempt may begin.
 	failedStates map[subject]state
 	retryAt      time.Time
-	// channelFailed is set if an attempt on the channel has failed since the sweep began.
+	// channelFailed is set if the channel is failing, or failed less than failureLingers before the sweep.
 	channelFailed bool
 }
 
@@ -112,7 +112,7 @@ func decide(s situation) decision {
 // wait, and records in d.waiting any wait for another agent.
 func (s situation) dueChanges(changes []change, d *decision) (dueChanges []change) {
 	var pending []change
-	causes := map[diagnosis.Cause]bool{}
+	causes := map[diagnosis.Cause]bool{} // of the alarms that are due
 	expectsMore := s.expectsMoreRecoveries(changes)
 	for _, c := range changes {
 		isDue := false
@@ -131,7 +131,7 @@ func (s situation) dueChanges(changes []change, d *decision) (dueChanges []chang
 		}
 		dueChanges = append(dueChanges, c)
 		if s.isAlarming(c) {
-			causes[c.finding.Cause] = true
+			causes[c.finding.Cause.Shared()] = true
 		}
 	}
 	for _, c := range pending {
@@ -247,9 +247,9 @@ func (s situation) routesSelect(c change, severity awa.Severity) bool {
 // canJudge reports whether the latest sweep shows a subject's state reliably enough to correct the ledger. It doesn't
 // if the state is undecided, or if the ledger's record is newer than the sweep.
 func (s situation) canJudge(c change) bool {
-	// Don't report this agent's own delivery failure on the failing channel: the message could only arrive after the
-	// failure is over.
-	isOwnTrouble := c.Code == awa.NotNotified && c.Name == s.view.Agent && s.channelFailed
+	// Don't report a delivery failure on a failing channel: the message could only arrive after the failure is over,
+	// and agents behind the same uplink fail and recover together.
+	isOwnTrouble := c.Code == awa.NotNotified && s.channelFailed
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
 	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -21,6 +22,8 @@ const (
 	maxPause = 5 * time.Minute
 	// failureWarnsAfter is how long a channel must keep failing before the agent reports a health code.
 	failureWarnsAfter = 20 * time.Second
+	// failureLingers is how long other agents may still report that code after a failure that they shared has ended.
+	failureLingers = 45 * time.Second
 	// stuckAfter is how long one delivery attempt may be under way before the agent reports a health code.
 	stuckAfter = 45 * time.Second
 	// maxSweepAge is how old a sweep's results may be when a message describes them.
@@ -218,8 +221,11 @@ func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 			n.receiverReachability = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())}
 		case err == nil:
 			n.receiverReachability = reachCheck{reached: n.agent.Clock()}
-		case n.receiverReachability.err == nil:
-			n.receiverReachability = reachCheck{began: began, err: err}
+		default:
+			n.receiverReachability = reachCheck{began: cmp.Or(n.receiverReachability.began, began), err: err}
+			n.mu.Lock()
+			n.failedAt = n.agent.Clock()
+			n.mu.Unlock()
 		}
 	}
 }
@@ -324,7 +330,7 @@ func (n *notifier) situation() situation {
 		warnedIncidents: n.warnedIncidents,
 		failedStates:    n.failedStates,
 		retryAt:         n.retryAt,
-		channelFailed:   n.failing.text != "" || !n.failedAt.Before(v.SweptAt),
+		channelFailed:   n.failing.text != "" || v.SweptAt.Sub(n.failedAt) < v.scaledToSweepInterval(failureLingers),
 	}
 }
 

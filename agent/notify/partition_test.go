@@ -518,3 +518,26 @@ func TestAlarm_notFromAnOldRefusal(t *testing.T) {
 		})
 	}
 }
+
+// An office has an ordinary server and outbound-only ones. Its uplink fails, and returns.
+func TestLineOfAnOffice(t *testing.T) {
+	for _, o := range []sim.Options{{Agents: 4, OutboundOnly: 1}, {Agents: 30, OutboundOnly: 14}} {
+		for o.Seed = range uint64(3) {
+			sim.Run(t, o, func(w *sim.World) {
+				p := w.AddChannel(sim.Channel{Name: "phone"})
+				cloud, office := w.Names()[:o.Agents/2], w.Names()[o.Agents/2:]
+				w.Label("site", "cloud", cloud...)
+				w.Label("site", "office", office...)
+				w.Begin()
+				w.Advance(time.Minute + time.Duration(o.Seed)*1700*time.Millisecond)
+				w.SetLine("office", false)
+				if alarm := p.Want(soon, "n1: * are offline / *")[0]; len(alarm.Events) != len(office) {
+					t.Errorf("the alarm has %s, want all of %v", sim.EventsText(alarm.Events...), office)
+				}
+				p.Want(time.Minute)
+				w.SetLine("office", true)
+				p.Want(10*time.Minute, "n1: * reachable again*")
+			})
+		}
+	}
+}

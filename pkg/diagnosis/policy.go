@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -45,6 +46,31 @@ var policies = map[Cause]Policy{
 
 // Policy returns the policy of the cause.
 func (c Cause) Policy() Policy { return policies[c] }
+
+// Shared returns the cause that problems have in common if one fault has caused them. When a line fails, an outbound-only
+// server stops reporting where an ordinary one stops answering.
+func (c Cause) Shared() Cause {
+	if c == NoReport {
+		return NoAnswer
+	}
+	return c
+}
+
+// WithSharedCauses returns the findings with Cause.Shared in place of each cause, if another finding has that cause. One
+// group can then name them all.
+func WithSharedCauses(findings []Finding) []Finding {
+	has := map[Cause]bool{}
+	for _, f := range findings {
+		has[f.Cause] = true
+	}
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		if has[f.Cause.Shared()] {
+			findings[i].Cause = f.Cause.Shared()
+		}
+	}
+	return findings
+}
 
 // Subject is what a finding is about. A rename makes it a different subject, because receivers know problems by name.
 type Subject struct {
