@@ -237,7 +237,7 @@ func (t *track) comeBack(e *awa.Event, at moment) {
 // announce makes the downtime from a moment on planned, until the agent is overdue.
 func (t *track) announce(at moment, reason awa.StopReason) {
 	t.stop = &awa.Goodbye{At: t.time(at), Reason: reason}
-	t.planned.set(at, true)
+	t.planned.set(at, reason != awa.StopRebootLoop)
 	switch reason {
 	case awa.StopRestart:
 		t.planned.set(at+awa.RestartGrace, false)

@@ -574,3 +574,27 @@ func TestAlarm_changesAreSavedAgain(t *testing.T) {
 		}
 	})
 }
+
+// Three reboots are quiet. The fourth is announced as a loop, which is one alarm for as long as it goes on.
+func TestRebootLoop(t *testing.T) {
+	for _, agents := range []int{2, 30} {
+		withPhone(t, sim.Options{Agents: agents}, func(w *sim.World, p *sim.Service) {
+			reboot := func(times int, why awa.StopReason) {
+				for range times {
+					w.Stop("n2", why)
+					w.PowerOff("n2")
+					w.Advance(15 * time.Second)
+					w.PowerOn("n2")
+					w.Advance(15 * time.Second)
+				}
+			}
+			reboot(3, awa.StopReboot)
+			p.Want(0)
+			reboot(1, awa.StopRebootLoop)
+			p.Want(0, "n1: "+say.Of(diagnosis.RebootLoop).Headline("n2")+" / *")
+			reboot(8, awa.StopRebootLoop)
+			p.Want(0)
+			p.Want(10*time.Minute, "n1: n2 *")
+		})
+	}
+}

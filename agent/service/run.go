@@ -140,7 +140,8 @@ func (c *Service) open(ctx context.Context, log *slog.Logger) (*daemon.Daemon, e
 	}
 	cfg.BootID = os.Getenv(envBootID)
 	cfg.EndedFile = os.Getenv(envEnded)
-	cfg.StopReason = func() awa.StopReason { return stopReason(began) }
+	reboots, _ := countReboots(cfg.DataDir) // its timer ends with the process
+	cfg.StopReason = func() awa.StopReason { return reboots.record(stopReason(began)) }
 	cfg.OnListSize = c.onListSize
 	if err := c.Check(cfg); err != nil {
 		return nil, ConfigError{err}

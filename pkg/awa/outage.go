@@ -63,6 +63,8 @@ func (o Outage) Text() string {
 		return "its agent " + o.Killed.String()
 	case o.Kind == OutagePlanned:
 		return o.plannedText()
+	case o.StopReason == StopRebootLoop:
+		return "kept rebooting"
 	case o.StopReason == StopReboot:
 		return "not back from its reboot in time"
 	case o.StopReason == StopRestart:

@@ -28,6 +28,7 @@ const (
 	RestartFailed Cause = "restart_failed"
 	Rebooting     Cause = "rebooting"
 	RebootOverdue Cause = "reboot_overdue"
+	RebootLoop    Cause = "reboot_loop"
 	ShutDown      Cause = "shut_down"
 	Stopped       Cause = "stopped"
 	StoppedSilent Cause = "stopped_silent"
@@ -199,6 +200,9 @@ var wordings = map[Cause]wording{
 		title: title{"{Nodes} {still}[hasn't|haven't] come back from [its|their] reboot", offline.ended, offline.past},
 		why:   "no answer for {away}", reason: "not back from its reboot", caption: "reboot overdue",
 		do: "check the console of {nodes}"},
+	RebootLoop: {title: title{"{Nodes} {still}[keeps|keep] rebooting", offline.ended, offline.past},
+		why: "another reboot announced {announced}", reason: "keeps rebooting", caption: "keeps rebooting", on: "{nodes}",
+		do: "run `journalctl -b -1 -e` to see what reboots it"},
 	ShutDown: {title: offline, why: "shut down {announced}",
 		do: "if that wasn't planned, check the console of {nodes}"},
 	Stopped: {title: offline, why: "{detail}", on: "{nodes}",

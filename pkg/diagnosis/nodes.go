@@ -61,7 +61,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.Severity = awa.SeverityWarning
 		f.Announced = n.Goodbye.At
 		f.Grace = n.Goodbye.At.Add(awa.RebootGrace)
-	case RebootOverdue, ShutDown:
+	case RebootOverdue, RebootLoop, ShutDown:
 		f.Announced = n.Goodbye.At
 		if n.HasLeft() {
 			f.Severity = awa.SeverityOK
@@ -161,6 +161,10 @@ func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 			return Rebooting
 		case silent:
 			return RebootOverdue
+		}
+	case awa.StopRebootLoop:
+		if now.Sub(g.At) < awa.RebootGrace {
+			return RebootLoop
 		}
 	case awa.StopShutdown:
 		if silent || stillShuttingDown {

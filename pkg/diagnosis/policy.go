@@ -31,6 +31,7 @@ var policies = map[Cause]Policy{
 	ShutDown:      {IsSilence: true},
 	StoppedSilent: {IsSilence: true},
 	NoReport:      {IsSilence: true},
+	RebootLoop:    {IsSilence: true, IsConfirmed: true},
 	PortClosed:    {IsConfirmed: true},
 	Crashed:       {Once: true},
 

@@ -114,6 +114,8 @@ func announcedFailures() []failure {
 		{cause: diagnosis.Rebooting, story: "db1 announces a reboot", begin: goodbye(awa.StopReboot, powerLoss)},
 		{cause: diagnosis.RebootOverdue, story: "db1 announces a reboot, and stays silent",
 			lasts: awa.RebootGrace + time.Minute, begin: goodbye(awa.StopReboot, powerLoss)},
+		{cause: diagnosis.RebootLoop, story: "db1 announces its fourth reboot in a row",
+			begin: goodbye(awa.StopRebootLoop, powerLoss)},
 		{cause: diagnosis.ShutDown, story: "db1 announces a shutdown", begin: goodbye(awa.StopShutdown, powerLoss)},
 		{cause: diagnosis.Stopped, story: "the agent of db1 is stopped", begin: goodbye(awa.StopSignal, kill)},
 		{cause: diagnosis.StoppedSilent, story: "the agent of db1 is stopped, and db1 goes silent",

@@ -77,12 +77,12 @@ func (h *Node) Persistent() awa.Sighting {
 }
 
 // IsDuplicateGoodbye reports whether the node has a goodbye already, and that is from the same process or the node is
-// still away.
-func (h *Node) IsDuplicateGoodbye(instance string) bool {
+// still away. A reboot loop is news even then, because the server may be up too briefly to be seen.
+func (h *Node) IsDuplicateGoodbye(instance string, why awa.StopReason) bool {
 	if h.Goodbye == nil {
 		return false
 	}
-	return h.Goodbye.Instance == instance || h.Verdict != awa.Online
+	return h.Goodbye.Instance == instance || (h.Verdict != awa.Online && why != awa.StopRebootLoop)
 }
 
 // LossBy returns an agent's loss with times by this agent's clock, given how far the other clock is ahead.
