@@ -30,6 +30,12 @@ const envOwnHost = testaid.EnvChild
 // OwnFolder. The test runs in parallel, and needs root and the named programs.
 func OwnHost(t *testing.T, programs ...string) bool {
 	t.Helper()
+	return OwnHostAfter(t, func() {}, programs...)
+}
+
+// OwnHostAfter is like OwnHost, but first calls prepare in the parent, which has the machine's network.
+func OwnHostAfter(t *testing.T, prepare func(), programs ...string) bool {
+	t.Helper()
 	t.Parallel()
 	if os.Getenv(envOwnHost) != "" {
 		testaid.NoError(t, syscall.Mount("proc", "/proc", "proc", 0, ""))
@@ -50,6 +56,7 @@ func OwnHost(t *testing.T, programs ...string) bool {
 			testaid.Skip(t, err, "; test/install-debian.sh installs it")
 		}
 	}
+	prepare()
 	ctx, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=10m")
