@@ -133,7 +133,7 @@ SYSTEM_DIRS = $(addprefix ./test/,monitoring causes events screens install termi
 system-test:
 	test/install-debian.sh
 	test/install-npm.sh
-	$(SYSTEM_TEST) -tags system -timeout 20m -p 2 -parallel 3 $(SHOW_SKIPS) $(SYSTEM_DIRS)
+	$(SYSTEM_TEST) -tags system -timeout 30m -p 2 -parallel 3 $(SHOW_SKIPS) $(SYSTEM_DIRS)
 
 hostile-test:
 	$(SYSTEM_TEST) -tags system -timeout 20m $(SHOW_SKIPS) ./test/hostile

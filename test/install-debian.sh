@@ -14,6 +14,8 @@
 #   chromium, a font, w3m, Java  the web page: two browsers and an HTML checker
 #   tmux, procps                 check_awa --watch, and watch
 #   prometheus-blackbox-exporter the baseline for our metrics
+#   rrdtool                      graphs of performance data
+#   debootstrap, openssl         Icinga 2.14 from Debian 13, and certificates for it
 #   the monitoring systems that run check_awa
 #
 # For `make bench`:
@@ -29,6 +31,7 @@ packages="${*:-
 	bash
 	chromium
 	curl
+	debootstrap
 	default-jre-headless
 	dnsmasq-base
 	fish
@@ -49,10 +52,12 @@ packages="${*:-
 	nagios-nrpe-server
 	nagios4-core
 	nftables
+	openssl
 	procps
 	prometheus
 	prometheus-alertmanager
 	prometheus-blackbox-exporter
+	rrdtool
 	ruby
 	ruby-sqlite3
 	tmux

@@ -46,9 +46,12 @@ apply Notification "escalation" to Host {
 	assign where true
 }
 object PerfdataWriter "graphs" {
-	host_temp_path = "` + graphFile + `"
-	host_perfdata_path = host_temp_path
-	host_format_template = "$host.name$ $host.perfdata$"
+	host_temp_path = "` + hostChecksFile + `"
+	host_perfdata_path = host_temp_path + "-rotated"
+	host_format_template = "@$host.name$\t$host.perfdata$\t$host.output$"
+	service_temp_path = "` + serviceChecksFile + `"
+	service_perfdata_path = service_temp_path + "-rotated"
+	service_format_template = "@$host.name$ $service.name$\t$service.perfdata$\t$service.output$"
 	rotation_interval = 1h
 }
 object NotificationCommand "mail-host-notification" {
@@ -64,6 +67,12 @@ object Host "clock" {
 	import "generic-host"
 	check_command = "clock"
 }
+object Service "cluster" {
+	import "generic-service"
+	host_name = "clock"
+	check_command = "awa"
+	vars.awa_agents = AskedAgents
+}
 object Host "only-v6" {
 	import "our-host"
 	address6 = "::1"
@@ -73,7 +82,7 @@ object Host "only-v6" {
 const icingaConfD = icingaConf + "/conf.d/"
 
 func TestIcinga_existingHosts(t *testing.T) {
-	if !rig.OwnHost(t, "icinga2", "ping", "nft") {
+	if !rig.OwnHost(t, "icinga2", "ping", "nft", "rrdtool") {
 		return
 	}
 	s := newIcingaSite(t)
@@ -81,16 +90,59 @@ func TestIcinga_existingHosts(t *testing.T) {
 	s.play()
 }
 
-func TestIcinga_existingHostsWithReleasedFile(t *testing.T) {
+func TestIcinga_existingHostsWithRemoteAgents(t *testing.T) {
+	testaid.ReleaseOnly(t)
+	if !rig.OwnHost(t, "icinga2", "ping", "nft", "rrdtool") {
+		return
+	}
+	s := newIcingaSite(t)
+	s.askRemoteAgents()
+	s.startIcinga()
+	s.play()
+}
+
+func TestIcinga214_existingHosts(t *testing.T) {
+	testaid.ReleaseOnly(t)
+	if !ownHostWithIcinga214(t, "icinga2", "nft", "rrdtool") {
+		return
+	}
+	s := newIcingaSite(t)
+	s.startIcinga(inDebian13(t)...)
+	s.play()
+}
+
+func TestIcinga214_existingHostsWithRemoteAgents(t *testing.T) {
+	if !ownHostWithIcinga214(t, "icinga2", "nft", "rrdtool") {
+		return
+	}
+	s := newIcingaSite(t)
+	s.askRemoteAgents()
+	s.startIcinga(inDebian13(t)...)
+	s.play()
+}
+
+func TestIcinga_releasedFileThatPausesChecks(t *testing.T) {
 	testaid.ReleaseOnly(t)
 	if !rig.OwnHost(t, "icinga2", "ping", "nft") {
 		return
 	}
 	s := newIcingaSite(t)
-	s.useReleasedFile("icinga2")
+	s.useReleasedFile(pausesChecks, "icinga2")
 	edit(t, s.file, `= 15s`, fmt.Sprintf("= %gs", minute/4.0))
 	s.startIcinga()
 	s.playReleasedFile()
+}
+
+func TestIcinga_releasedFileWithMarksInPerfdata(t *testing.T) {
+	testaid.ReleaseOnly(t)
+	if !rig.OwnHost(t, "icinga2", "ping", "nft") {
+		return
+	}
+	s := newIcingaSite(t)
+	s.useReleasedFile(marksInPerfdata, "icinga2")
+	s.startIcinga()
+	s.playReleasedFile()
+	s.wantReleasedLabels()
 }
 
 // newIcingaSite puts the guide's line into a template of Debian's default configuration.
@@ -106,15 +158,26 @@ func newIcingaSite(t *testing.T) *existingSite {
 		if h.isOurs {
 			template = "our-host"
 		}
+		var more string
+		if h.isNotHeld {
+			more = "vars.awa_hold = false"
+		}
+		if h.address == hostAddress(dualStack) {
+			more = fmt.Sprintf("address6 = %q; vars.check_ipv6 = true", dualStackIPv6)
+		}
 		hosts += fmt.Sprintf(`object Host %q {
 			import %q
 			address = %q
 			vars.has_services = %t
 			vars.parent = %q
 			if (vars.parent) { max_check_attempts = 5 }
+			%s
 		}
-		`, h.name, template, h.address, h.hasServices, h.parent)
+		`, h.name, template, h.address, h.hasServices, h.parent, more)
 	}
+	rig.Must(t, "ip", "addr", "add", dualStackIPv6, "dev", "lo", "nodad")
+	s.checksIPv6 = true
+	rig.Must(t, "install", "-m", "644", "../../packaging/icinga2/are-we-alive-commands.conf", icingaConfD)
 	rig.Write(t, icingaConfD+"hosts.conf", hosts)
 	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "`+fullName(monitor)+`"`)
 	s.followGuide("Your hosts in Icinga")
@@ -123,19 +186,28 @@ func newIcingaSite(t *testing.T) *existingSite {
 	return s
 }
 
-// startIcinga starts Icinga with a shorter minute.
-func (s *existingSite) startIcinga() {
+// startIcinga starts Icinga with a shorter minute. The words of prefix come before its command.
+func (s *existingSite) startIcinga(prefix ...string) {
 	t := s.t
-	for _, file := range []string{icingaConfD + "templates.conf", s.file} {
-		edit(t, file, `= 1m`, fmt.Sprintf("= %ds", minute))
-		edit(t, file, `= 30s`, fmt.Sprintf("= %ds", minute/2))
-	}
-	rig.Must(t, "icinga2", "daemon", "--validate")
-	cmd := exec.Command("icinga2", "daemon", "-x", "warning")
+	shortenMinute(t, icingaConfD+"templates.conf")
+	shortenMinute(t, s.file)
+	edit(t, icingaConfD+"hosts.conf", "AskedAgents", `[ "`+strings.Join(s.asked, `", "`)+`" ]`)
+	daemon := append(prefix, "icinga2", "daemon", "-x", "warning")
+	rig.Must(t, daemon[0], append(daemon[1:], "--validate")...)
+	cmd := exec.Command(daemon[0], daemon[1:]...)
 	log, _ := rig.StartServer(t, cmd)
-	s.reload = func() { testaid.NoError(t, cmd.Process.Signal(syscall.SIGHUP)) }
+	s.reload = func() {
+		s.keepRecordedChecks() // Icinga rotates the files twice, and the second can overwrite the first
+		testaid.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
+	}
 	t.Cleanup(func() { rig.WantText(t, log.String(), "!critical/", "!Exception") })
 	rig.AwaitText(t, func() string { return rig.FileText(t, clockFile) }, "\n")
+}
+
+// shortenMinute scales the intervals in a file of Icinga.
+func shortenMinute(t *testing.T, file string) {
+	edit(t, file, `= 1m`, fmt.Sprintf("= %ds", minute))
+	edit(t, file, `= 30s`, fmt.Sprintf("= %ds", minute/2))
 }
 
 // TestIcinga_zonesOfExistingHosts checks that a master and a satellite give awa-cluster to the same host of a zone.

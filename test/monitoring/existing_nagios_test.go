@@ -5,6 +5,7 @@ package monitoring
 import (
 	"fmt"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -51,6 +52,16 @@ define host {
     check_command        clock
     check_interval       1
 }
+define service {
+    use                    site-service
+    hostgroup_name         null
+    host_name              clock
+    service_description    cluster
+    check_command          check_awa_cluster
+    notifications_enabled  0
+    _AWA_AGENTS            AskedAgents
+    _AWA_OPTIONS           -t 10
+}
 define command {
     command_name  clock
     command_line  echo | tee -a ` + clockFile + `
@@ -65,33 +76,62 @@ define command {
 }
 `
 
-const nagiosMain = nagiosConf + "/nagios.cfg"
+const (
+	nagiosMain  = nagiosConf + "/nagios.cfg"
+	nagiosHosts = nagiosConf + "/conf.d/hosts.cfg"
+)
 
 func TestNagios_existingHosts(t *testing.T) {
-	if !rig.OwnHost(t, "nagios4", "ping", "nft") {
+	testaid.ReleaseOnly(t)
+	if !rig.OwnHost(t, "nagios4", "ping", "nft", "rrdtool") {
 		return
 	}
 	s := newNagiosSite(t)
-	edit(t, s.file, "--downtime 3m", fmt.Sprintf("--downtime %ds", 3*minute))
+	s.shortenDowntime()
 	s.startNagios()
 	s.play()
 }
 
-func TestNagios_existingHostsWithReleasedFile(t *testing.T) {
+func TestNagios_fromSourceWithRemoteAgents(t *testing.T) {
+	if !rig.OwnHost(t, "nagios4", "ping", "nft", "rrdtool") {
+		return
+	}
+	s := newNagiosSite(t)
+	s.movePluginsToLibexec()
+	s.followGuide("Nagios built from source")
+	s.askRemoteAgents()
+	s.shortenDowntime()
+	s.startNagios()
+	s.play()
+}
+
+func TestNagios_releasedFileThatPausesChecks(t *testing.T) {
 	testaid.ReleaseOnly(t)
 	if !rig.OwnHost(t, "nagios4", "ping", "nft") {
 		return
 	}
 	s := newNagiosSite(t)
-	s.useReleasedFile("nagios")
+	s.useReleasedFile(pausesChecks, "nagios")
 	s.startNagios()
 	s.playReleasedFile()
+}
+
+func TestNagios_releasedFileWithMarksInPerfdata(t *testing.T) {
+	testaid.ReleaseOnly(t)
+	if !rig.OwnHost(t, "nagios4", "ping", "nft") {
+		return
+	}
+	s := newNagiosSite(t)
+	s.useReleasedFile(marksInPerfdata, "nagios")
+	s.shortenDowntime()
+	s.startNagios()
+	s.playReleasedFile()
+	s.wantReleasedLabels()
 }
 
 // newNagiosSite puts the guide's template into each host.
 func newNagiosSite(t *testing.T) *existingSite {
 	const line = "are-we-alive-host,"
-	const hostsFile = nagiosConf + "/conf.d/hosts.cfg"
 	s := newExistingSite(t)
 	rig.OwnFolder(t, nagiosState, "/var/log/nagios4")
 	s.followGuide("Your hosts in Nagios")
@@ -107,26 +147,51 @@ func newNagiosSite(t *testing.T) *existingSite {
 		if h.hasServices {
 			hosts += "hostgroups +site\n"
 		}
+		if h.isNotHeld {
+			hosts += "_AWA_HOLD false\n"
+		}
 		if h.parent != "" {
 			hosts += "max_check_attempts 4\nparents " + h.parent + "\n"
 		}
 		hosts += "}\n"
 	}
-	testaid.NoError(t, os.WriteFile(hostsFile, []byte(hosts), 0o644))
+	testaid.NoError(t, os.WriteFile(nagiosHosts, []byte(hosts), 0o644))
+	rig.Install(t, "../../packaging/nagios/commands.cfg", "/etc/nagios-plugins/config/are-we-alive.cfg", "644")
 	s.file = nagiosConf + "/conf.d/awa-existing-hosts.cfg"
-	s.removeLine = func() { edit(t, hostsFile, line, "") }
+	s.removeLine = func() { edit(t, nagiosHosts, line, "") }
 	return s
+}
+
+// movePluginsToLibexec leaves the plugins only where a Nagios built from source has them, and check_awa only in /usr/bin.
+func (s *existingSite) movePluginsToLibexec() {
+	rig.Must(s.t, "sh", "-ec", `
+		old=`+nagiosPlugins+` new=/usr/local/nagios/libexec
+		mount -t tmpfs tmpfs /usr/local
+		install -D -t $new $old/check_ping $old/check_tcp
+		install -D -t /run/bin $old/check_awa
+		mount -t overlay -o lowerdir=/run/bin:/usr/bin overlay /usr/bin
+		umount $old
+		mount -t tmpfs tmpfs $old
+		sed -i "s|$old|$new|" `+nagiosConf+`/resource.cfg /etc/nagios-plugins/config/*.cfg`)
+}
+
+// shortenDowntime scales the downtime in our file.
+func (s *existingSite) shortenDowntime() {
+	edit(s.t, s.file, "--downtime 3m", fmt.Sprintf("--downtime %ds", 3*minute))
 }
 
 // startNagios starts Nagios with a shorter minute.
 func (s *existingSite) startNagios() {
 	t := s.t
 	edit(t, nagiosMain, `(?m)^cfg_file=.*/(localhost|commands)\.cfg$`, "")
+	edit(t, nagiosHosts, "AskedAgents", strings.Join(s.asked, ","))
 	for key, value := range map[string]string{
 		"interval_length": fmt.Sprint(minute), "cached_host_check_horizon": "1", "cached_service_check_horizon": "1",
 		"service_inter_check_delay_method": "0.05", "host_inter_check_delay_method": "0.2",
 		"check_for_updates": "0", "use_syslog": "0", "temp_path": nagiosState, "process_performance_data": "1",
-		"host_perfdata_file": graphFile, "host_perfdata_file_template": "$HOSTNAME$ $HOSTPERFDATA$",
+		"host_perfdata_file": hostChecksFile, "service_perfdata_file": serviceChecksFile,
+		"host_perfdata_file_template":    `@$HOSTNAME$\t$HOSTPERFDATA$\t$HOSTOUTPUT$ $LONGHOSTOUTPUT$`,
+		"service_perfdata_file_template": `@$HOSTNAME$ $SERVICEDESC$\t$SERVICEPERFDATA$\t$SERVICEOUTPUT$`,
 	} {
 		edit(t, nagiosMain, "(?m)^#?"+key+"=.*$", key+"="+value)
 	}

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
+	"strings"
 
 	"are-we-alive/pkg/conf"
 	"are-we-alive/test/support/program"
@@ -25,10 +26,12 @@ const (
 	dying
 	cutOff
 	rebooting
+	dualStack   // in Icinga, its hosts have check_ipv6
 	closedPort  // not a voter: a leader with a closed port gets no edits
 	shop        // outbound-only; its host has the router's address
 	till        // outbound-only; its host has its own address
 	switchedOff // a node without an agent
+	notHeld     // likewise; its host has the hold turned off
 	stranger    // not a node
 	childOfDying
 	childOfRebooting
@@ -37,13 +40,16 @@ const (
 	router
 
 	lastAgent  = closedPort
-	lastNode   = switchedOff
+	lastNode   = notHeld
 	lastServer = childOfStopped
 )
 
 var parents = map[int]int{childOfDying: dying, childOfRebooting: rebooting, childOfStopped: stopped}
 
-const closeHTTP = "tcp dport 80 reject with tcp reset"
+const (
+	closeHTTP     = "tcp dport 80 reject with tcp reset"
+	dualStackIPv6 = "fd00::9"
+)
 
 // play checks the guide's table.
 func (s *existingSite) play() {
@@ -52,6 +58,7 @@ func (s *existingSite) play() {
 	s.playEndOfWork()
 	s.playWrongKey()
 	s.wantGraphs()
+	s.wantPlannedOutputs()
 	s.playUndo()
 }
 
@@ -67,9 +74,9 @@ func (s *existingSite) onlyMonitor() []string {
 }
 
 func (s *existingSite) playFaults() {
-	s.maintain("--for 1h", maintained, switchedOff)
+	s.maintain(`--for 1h --reason "new disks"`, maintained, switchedOff, notHeld)
 	s.reboot()
-	for _, n := range []int{childOfRebooting, switchedOff, stranger, publicAddress, childOfStopped, till} {
+	for _, n := range []int{childOfRebooting, switchedOff, notHeld, stranger, publicAddress, childOfStopped, till} {
 		s.route("add", n)
 	}
 	s.route("add", cutOff, s.onlyMonitor()...)
@@ -82,20 +89,28 @@ func (s *existingSite) playFaults() {
 	s.agents[hostName(shop)].Kill()
 	s.agents[hostName(stopped)].MustTerminate()
 	s.filter(stopped, closeHTTP)
-	text := s.wantMails(2,
-		both(dying, "DOWN"), both(cutOff, "DOWN"), both(public, "DOWN"), both(stranger, "DOWN"),
+	want := []mails{
+		both(dying, "DOWN"), both(cutOff, "DOWN"), both(public, "DOWN"), both(stranger, "DOWN"), both(notHeld, "DOWN"),
 		both(stopped, "http CRITICAL"), both(childOfStopped, "DOWN"),
-		mails{server: stopped, ours: "awa-node CRITICAL"},
-		mails{server: closedPort, ours: "awa-node CRITICAL"},
-		mails{server: monitor, ours: "awa-node WARNING"}, // its agent's path to cutOff is broken
-		mails{server: shop, ours: "DOWN"},
-		mails{server: till, twin: "DOWN"},
-		mails{server: dropsPing, twin: "DOWN"},
-		mails{server: rebooting, twin: "DOWN"},
-		mails{server: switchedOff, twin: "DOWN"},
-		mails{server: maintained, twin: "http CRITICAL"})
-	rig.WantText(s.t, text, "web6 DOWN: AWA CRITICAL - "+say.NoAnswer.Plugin("web6")+", confirmed by",
-		`web7 DOWN: .* reach (it|both ends)`, `web13 DOWN: .*ping only, because web13 is not a node`)
+		{server: stopped, ours: "awa-node CRITICAL"},
+		{server: closedPort, ours: "awa-node CRITICAL"},
+		{server: monitor, ours: "awa-node WARNING"}, // its agent's path to cutOff is broken
+		{server: shop, ours: "DOWN"},
+		{server: till, twin: "DOWN"},
+		{server: dropsPing, twin: "DOWN"},
+		{server: rebooting, twin: "DOWN"},
+		{server: switchedOff, twin: "DOWN"},
+		{server: maintained, twin: "http CRITICAL"},
+	}
+	if s.checksIPv6 {
+		rig.Must(s.t, "ip", "addr", "del", dualStackIPv6, "dev", "lo")
+		want = append(want, both(dualStack, "DOWN"))
+	}
+	rig.WantText(s.t, s.wantMails(2, want...),
+		hostName(dying)+" DOWN: AWA CRITICAL - "+say.NoAnswer.Plugin(hostName(dying))+", confirmed by",
+		hostName(cutOff)+` DOWN: .*( reach it| reach both ends|The agents report: \w+ online)`,
+		hostName(stranger)+` DOWN: .*ping only, because `+hostName(stranger)+` is not a node`,
+		"!"+hostName(notHeld)+" DOWN: .*held back")
 	s.reload()
 	s.wantMails(3)
 }
@@ -122,23 +137,34 @@ func (s *existingSite) playWrongKey() {
 	key := rig.FileText(s.t, file)
 	rig.Write(s.t, file, rig.FileText(s.t, program.NewKey(s.t)))
 	s.route("add", cutOff)
+	state, why := "UNKNOWN", "no agent accepts the key"
+	if slices.Contains(s.asked, hostAddress(stopped)) { // that agent might have accepted it
+		state, why = "CRITICAL", "no status: .*has another key"
+	}
 	text := s.wantMails(1, both(cutOff, "DOWN"),
-		mails{server: monitor, ours: "awa-cluster UNKNOWN"},
+		mails{server: monitor, ours: "awa-cluster " + state},
 		mails{server: dropsPing, ours: "DOWN"})
-	rig.WantText(s.t, text, "UNKNOWN - no agent accepts the key", "ping only, because the agents cannot")
+	rig.WantText(s.t, text, state+" - "+why, "ping only, because the agents cannot")
 	rig.Write(s.t, file, key)
 	s.wantMails(0, mails{server: monitor, ours: "awa-cluster OK"}, mails{server: dropsPing, ours: "UP"})
 }
 
-// wantGraphs fails unless each check of a host with our line had rta and pl.
-func (s *existingSite) wantGraphs() {
-	graphs := rig.Must(s.t, "sh", "-c", "cat "+graphFile+"*") // Icinga rotates the file
-	checks := regexp.MustCompile(`(?m)^web.*\n`).FindAllString(graphs, -1)
-	if len(checks) < lastServer {
-		s.t.Errorf("only %d checks have performance data", len(checks))
-	}
-	for _, line := range checks {
-		rig.WantText(s.t, line, ` rta=\S+;3000[.0]*;5000\S* pl=\d+%;80;100`)
+// wantPlannedOutputs fails unless the hosts that were off for planned work said so.
+func (s *existingSite) wantPlannedOutputs() {
+	checks := s.recordedChecks()
+	for n, why := range map[int]string{switchedOff: `maintenance until .*\d\d:\d\d: new disks`, rebooting: `reboot`} {
+		var outputs []string
+		for _, c := range checks[fullName(n)] {
+			if strings.HasPrefix(c.output, "AWA CRITICAL - [planned] ") {
+				outputs = append(outputs, c.output)
+			}
+		}
+		if len(outputs) == 0 {
+			s.t.Fatalf("no check found %s off for planned work: %q", hostName(n), checks[fullName(n)])
+		}
+		for _, output := range outputs {
+			rig.WantText(s.t, output, why, "notifications are held back", "!Check the power")
+		}
 	}
 }
 
@@ -166,7 +192,25 @@ func (s *existingSite) playReleasedFile() {
 	s.wantMails(10, both(dying, "DOWN"), mails{server: rebooting, twin: "DOWN"})
 }
 
+// wantReleasedLabels fails unless a healthy host has the labels that it had with marksInPerfdata.
+func (s *existingSite) wantReleasedLabels() {
+	checks := s.recordedChecks()[fullName(maintained)]
+	if len(checks) == 0 {
+		s.t.Fatal("no check has performance data")
+	}
+	for _, c := range checks {
+		rig.WantText(s.t, c.labels(), `^rta pl planned online offline unreachable mismatch maintenance health `+
+			`behind rtt_max skew_max time state( loss_max)?$`)
+	}
+}
+
+// The released builds whose files for existing hosts differ.
+const (
+	pausesChecks    = "c1abc7e2" // during planned work, it keeps a host UP and pauses the checks of its services
+	marksInPerfdata = "ebf3cfec" // it finds planned work in the performance data
+)
+
 // useReleasedFile replaces our file by the one that a release has in a directory of packaging.
-func (s *existingSite) useReleasedFile(dir string) {
-	rig.Write(s.t, s.file, rig.Must(s.t, "git", "show", "c1abc7e2:packaging/"+dir+"/"+filepath.Base(s.file)))
+func (s *existingSite) useReleasedFile(commit, dir string) {
+	rig.Write(s.t, s.file, rig.Must(s.t, "git", "show", commit+":packaging/"+dir+"/"+filepath.Base(s.file)))
 }

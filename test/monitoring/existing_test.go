@@ -27,7 +27,6 @@ const (
 	minute = 6
 
 	mailFile  = "/run/existing/mails" // a line for each mail: HOST [SERVICE] STATE, a colon, the check's output
-	graphFile = "/run/existing/graph" // a line for each host check: HOST PERFDATA
 	clockFile = "/run/existing/clock" // a byte for each minute
 	jobsFile  = "/run/existing/jobs"  // systemd's jobs, from which an agent learns of a reboot
 )
@@ -37,6 +36,7 @@ type existingHost struct {
 	name, address, parent string
 	isOurs                bool // it has our line
 	hasServices           bool // ssh and http
+	isNotHeld             bool // the hold is turned off
 }
 
 // existingHosts returns a host with our line for each server, and a twin that keeps its ping.
@@ -56,6 +56,8 @@ func existingHosts() (all []existingHost) {
 				h.hasServices = false
 			case till:
 				h.hasServices = false
+			case notHeld:
+				h.isNotHeld = true
 			}
 			all = append(all, h)
 		}
@@ -69,8 +71,10 @@ type existingSite struct {
 	agents   rig.Site
 	nagios   *syscall.Credential // the monitoring system's user
 	mailRead int                 // bytes of mailFile
+	asked    []string            // the addresses of the agents that check_awa asks
 
 	file       string // our file in the monitoring system
+	checksIPv6 bool   // the hosts of dualStack are pinged at dualStackIPv6
 	reload     func()
 	removeLine func() // from all hosts
 }
@@ -79,37 +83,18 @@ func hostName(n int) string    { return fmt.Sprint("web", n) }
 func fullName(n int) string    { return hostName(n) + ".site.test" }
 func hostAddress(n int) string { return fmt.Sprint("10.0.0.", n) }
 
+// newExistingSite starts the cluster of the story.
 func newExistingSite(t *testing.T) *existingSite {
 	t.Helper()
-	for n := 1; n <= router; n++ {
-		rig.Must(t, "ip", "addr", "replace", hostAddress(n)+"/32", "dev", "lo")
-	}
-	// Rules for single addresses must come before the rule that delivers to lo.
-	rig.Must(t, "ip", "rule", "add", "pref", "100", "lookup", "local")
-	rig.Must(t, "ip", "rule", "del", "pref", "0")
-	rig.Must(t, "ip", "route", "add", "unreachable", "default", "table", "9")
+	s := newSmallSite(t, lastAgent)
 	rig.Must(t, "nft", "add table ip site; add chain ip site in { type filter hook input priority 0; }")
-	var names string
-	for n := 1; n <= lastAgent; n++ {
-		names += " " + hostName(n)
-	}
-	s := &existingSite{t: t, agents: rig.NewSite(t, "10.0.0", names, "--watch", "1s")}
-	s.nagios = rig.AsUser(t, "nagios", "true").SysProcAttr.Credential
-	s.agents["web1"].MustRun("node add " + hostName(switchedOff) + " " + hostAddress(switchedOff) + " --ping")
+	s.addDevices(switchedOff, notHeld)
 	for _, n := range []int{shop, till} {
 		a := rig.NewAgent(t, hostName(n), "--join=10.0.0.1", "--key-file", s.agents["web1"].Key, "--outbound-only",
 			"--my-host", hostAddress(n), "--watch", "1s")
 		a.Start()
 		s.agents[a.Name] = a
 	}
-	rig.OwnFolder(t, nagiosPlugins)
-	rig.Install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
-	rig.Install(t, s.agents["web1"].Key, awa.ClusterKeyFile, "600")
-	testaid.NoError(t, os.WriteFile(awa.ConfigFile, []byte(`{"listen": "10.0.0.1"}`), 0o644))
-	rig.Must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
-	rig.Must(t, "install", "-D", "-m", "666", "/dev/null", mailFile)
-	rig.Must(t, "install", "-m", "666", "/dev/null", clockFile)
-	rig.Must(t, "chown", "nagios", filepath.Dir(graphFile))
 	s.serve(":22")
 	s.serve(":80")
 	rebooter := s.agents[hostName(rebooting)]
@@ -118,6 +103,47 @@ func newExistingSite(t *testing.T) *existingSite {
 	rebooter.Start()
 	s.runAsNagios(s.agents["web1"])
 	return s
+}
+
+// newSmallSite starts agents on the first servers, and installs check_awa, which asks the local agent.
+func newSmallSite(t *testing.T, agents int) *existingSite {
+	t.Helper()
+	for n := 1; n <= router; n++ {
+		rig.Must(t, "ip", "addr", "replace", hostAddress(n)+"/32", "dev", "lo")
+	}
+	// Rules for single addresses must come before the rule that delivers to lo.
+	rig.Must(t, "ip", "rule", "add", "pref", "100", "lookup", "local")
+	rig.Must(t, "ip", "rule", "del", "pref", "0")
+	rig.Must(t, "ip", "route", "add", "unreachable", "default", "table", "9")
+	var names string
+	for n := 1; n <= agents; n++ {
+		names += " " + hostName(n)
+	}
+	s := &existingSite{t: t, agents: rig.NewSite(t, "10.0.0", names, "--watch", "1s"), asked: []string{hostAddress(monitor)}}
+	s.nagios = rig.AsUser(t, "nagios", "true").SysProcAttr.Credential
+	rig.OwnFolder(t, nagiosPlugins)
+	rig.Install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
+	rig.Install(t, s.agents["web1"].Key, awa.ClusterKeyFile, "600")
+	testaid.NoError(t, os.WriteFile(awa.ConfigFile, []byte(`{"listen": "10.0.0.1"}`), 0o644))
+	rig.Must(t, "mount", "-t", "tmpfs", "tmpfs", "/run")
+	rig.Must(t, "install", "-D", "-m", "666", "/dev/null", mailFile)
+	rig.Must(t, "install", "-m", "666", "/dev/null", clockFile)
+	rig.Must(t, "chown", "nagios", filepath.Dir(mailFile))
+	return s
+}
+
+// addDevices adds servers as nodes without an agent.
+func (s *existingSite) addDevices(servers ...int) {
+	for _, n := range servers {
+		s.agents["web1"].MustRun("node add " + hostName(n) + " " + hostAddress(n) + " --ping")
+	}
+}
+
+// askRemoteAgents names three agents of other servers in check.json, as the guide advises. The story stops the first.
+func (s *existingSite) askRemoteAgents() {
+	s.asked = []string{hostAddress(stopped), hostAddress(public), hostAddress(dropsPing)}
+	text := `{"agents": ["` + strings.Join(s.asked, `", "`) + `"]}`
+	testaid.NoError(s.t, os.WriteFile("/etc/are-we-alive/check.json", []byte(text), 0o644))
 }
 
 // serve accepts connections on a port of all hosts.
