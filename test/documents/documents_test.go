@@ -107,7 +107,7 @@ var elsewhere = map[string]string{
 	"docs/icinga-and-nagios.md: Hosts from the node list":      "TestDebian_examples",
 	"docs/icinga-and-nagios.md: The service in Icinga":         "TestIcinga_oneService",
 	"docs/icinga-and-nagios.md: The service in Nagios":         "TestNagios_oneService",
-	"docs/icinga-and-nagios.md: Nagios built from source":      "TestNagios_existingHosts",
+	"docs/icinga-and-nagios.md: Nagios built from source":      "TestNagios_fromSourceWithRemoteAgents",
 	"docs/icinga-and-nagios.md: Your hosts in Icinga":          "TestIcinga_existingHosts",
 	"docs/icinga-and-nagios.md: Your hosts in Nagios":          "TestNagios_existingHosts",
 	"docs/reference/generated-hosts.md: Hosts without systemd": "TestIcinga_hosts",

@@ -27,7 +27,7 @@ const (
 	cutOff
 	rebooting
 	dualStack   // in Icinga, its hosts have check_ipv6
-	closedPort  // not a voter: a leader with a closed port gets no edits
+	closedPort  // not a voter, so that the story has no election
 	shop        // outbound-only; its host has the router's address
 	till        // outbound-only; its host has its own address
 	switchedOff // a node without an agent
