@@ -176,5 +176,5 @@ func isZeroOrBetween(d, least, most time.Duration) bool {
 func (d *Daemon) Reconfigure(cfg Config) {
 	d.checks.Set(cfg.Checks)
 	d.setChannelHosts(cfg)
-	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
+	d.tester.configure(cfg)
 }

@@ -83,6 +83,7 @@ type Daemon struct {
 	events     *events.Log
 	recorder   *events.Recorder
 	dispatcher *notify.Dispatcher
+	tester     *channelTester
 	agent      *agent
 
 	listed      chan struct{}          // closed once this agent has the list and is on it
@@ -252,6 +253,7 @@ func (d *Daemon) wire() {
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
 		Dial: d.names.Dial, Log: d.log,
 	})
+	d.tester = newChannelTester(d)
 	d.Reconfigure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {

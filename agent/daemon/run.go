@@ -52,6 +52,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	d.log.Info("listening", "addr", d.Addr(), "name", d.cfg.Name, "version", awa.Version, "keys", d.keyIDs())
 	<-ending.Done()
 
+	d.tester.close()
 	// The agent stops in this order, so that no request under way fails.
 	var step sync.WaitGroup
 	step.Go(func() { d.replica.HandOver() })

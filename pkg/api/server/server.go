@@ -71,6 +71,8 @@ type Config struct {
 	Mesh MeshSource
 	// Records answers the calls for the combined availability. If it is nil, the server lacks them.
 	Records RecordSource
+	// Tester answers the calls that test notification channels. If it is nil, the server lacks them.
+	Tester ChannelTester
 	// CheckIn takes the ping answer of an outbound-only agent, and may wait some seconds. It returns this agent's goodbye,
 	// or nil. If it is nil, the server lacks that call.
 	CheckIn func(from awa.Caller, self awa.Self) *awa.Goodbye
@@ -98,6 +100,9 @@ func NewServer(cfg Config) *Server {
 	}
 	if cfg.Records != nil {
 		calls = append(calls, recordRoutes(cfg.Records)...)
+	}
+	if cfg.Tester != nil {
+		calls = append(calls, channelTestRoutes(cfg.Tester)...)
 	}
 	if cfg.CheckIn != nil {
 		calls = append(calls, checkInRoute(cfg.CheckIn))

@@ -36,6 +36,9 @@ const (
 	PathNotify       = "/v1/notify"
 	PathCheckIn      = "/v1/checkin"
 
+	PathNotifyTest = "/v1/notify/test"
+	PathNotifyHold = "/v1/notify/hold"
+
 	PathMesh     = "/v1/mesh"
 	PathMeshRows = "/v1/mesh/rows"
 

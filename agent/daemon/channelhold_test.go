@@ -1,0 +1,48 @@
+package daemon
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/test/support/testaid"
+)
+
+func TestChannelHold(t *testing.T) {
+	var urls notify.Config
+	testaid.NoError(t, urls.UnmarshalText([]byte(`["ntfy://a.example/old", "ntfy://a.example/new"]`)))
+	both := idsOf(urls.Targets)
+	old := both[:1]
+	for name, test := range map[string]struct {
+		then func(*channelHold)
+		want []string // after each change of the dispatcher's channels, the last id
+	}{
+		"a new URL gets no alarms": {func(*channelHold) {}, nil},
+		"until it is released":     {func(h *channelHold) { h.Hold(nil) }, both[1:]},
+		"or its command is gone":   {func(*channelHold) { <-time.After(holdFor + time.Second) }, both[1:]},
+		"a withdrawn URL gets none": {func(h *channelHold) {
+			h.configure(Config{Notify: urls.Targets[:1]})
+			h.Hold(nil)
+		}, old},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var got []string
+				h := &channelHold{apply: func(cfg Config) { got = append(got, idsOf(cfg.Notify)[len(cfg.Notify)-1]) }}
+				h.configure(Config{Notify: urls.Targets[:1]})
+				h.Hold(both) // the old URL can't be held
+				h.configure(Config{Notify: urls.Targets})
+				if configured := h.Hold(both); !slices.Equal(configured, both) {
+					t.Errorf("the configuration has %q, want %q", configured, both)
+				}
+				test.then(h)
+				h.configured() // waits for the timer's function
+				if want := slices.Concat(old, old, test.want); !slices.Equal(got, want) {
+					t.Errorf("the dispatcher got %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
