@@ -89,7 +89,9 @@ func TestNotify_test_and_drill(t *testing.T) {
 	t.Setenv("LC_ALL", "C.UTF-8")
 	idle := `"key_file": "", "listen": "` + testaid.FreeAddr(t) + `"`
 	const all = "  Covers all nodes\n"
-	const noAgent = "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
+	const fromShell = "! The test came from this shell, because the agent of web1 isn't running. The\n" +
+		"  agent may have another proxy, other certificates or fewer rights\n"
+	const noAgent = fromShell + "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
 		"    awa-agent run --config " + awa.ConfigName + "\n"
 	writeFile(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
 	want := func(code int, args, out, errs string, messages ...string) {
@@ -107,7 +109,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
 	want(0, "notify drill WEB1"+agent, shown+` accepted "DRILL: prod: `+say.Offline("web1")+`"`+"\n"+
-		shown+` accepted "DRILL: prod: `+say.Back("web1")+` after 1 s"`+"\n", "",
+		shown+` accepted "DRILL: prod: `+say.Back("web1")+` after 1 s"`+"\n"+fromShell, "",
 		"DRILL: prod: "+say.Offline("web1")+"|"+say.NoAnswer.Sentence()+".\n"+
 			say.NoAnswer.Advice("web1")+".\n"+
 			"0 of 1 online.\nThis is a drill: nothing is wrong.",
@@ -293,7 +295,8 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 			if code != test.code || !strings.Contains(text, test.want) || strings.Contains(text, "secret") {
 				t.Errorf("exit code %d with %s, want %d with %s", code, text, test.code, test.want)
 			}
-			if strings.Contains(text, "! ") != strings.Contains(test.want, "! ") {
+			text, isSaid := strings.CutPrefix(text[strings.Index(text, "! "):], "! The test came from this shell")
+			if !isSaid || strings.Contains(text, "! ") != strings.Contains(test.want, "! ") {
 				t.Errorf("it says %s, want %s", text, test.want)
 			}
 			if advisesReload := strings.Contains(text, "systemctl reload awa-agent"); advisesReload != (code == 1) {

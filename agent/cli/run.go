@@ -24,7 +24,7 @@ type runCmd struct {
 
 // Run runs the agent until ctx ends.
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
-	agent := service.Service{Config: &c.Config, Stderr: std.err, OnServing: func() { end.serving.Store(true) }}
+	agent := service.Service{Config: &c.Config, Stderr: std.err, OnServing: func() { end.mustWait.Store(true) }}
 	if isTerminal(std.in) {
 		agent.AskFirst = func(ctx context.Context) (bool, string, error) { return askFirst(ctx, std) }
 	}

@@ -37,21 +37,34 @@ func (c Channel) IsIn(self awa.Self) bool {
 // ErrCantReload means that the agent's process is unknown, so it can't be signaled.
 var ErrCantReload = errors.New("the agent is not run by systemd")
 
+// errSignal is in the error of a reload that didn't reach the agent.
+var errSignal = errors.New("the agent can't be reloaded")
+
+func canReload(s doctor.Server) bool { return s.IsService() || (s.Here && system.HerePID() > 0) }
+
+// signal tells a server's agent to read its configuration.
+func signal(ctx context.Context, s doctor.Server) error {
+	switch pid := system.HerePID(); {
+	case s.Here && pid > 0:
+		if err := syscall.Kill(pid, syscall.SIGHUP); err != nil {
+			return fmt.Errorf("%w: %w", errSignal, err)
+		}
+	case s.IsService():
+		if out, err := exec.CommandContext(ctx, "systemctl", "reload", "awa-agent").CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: systemctl reload awa-agent fails: %s", errSignal, bytes.TrimSpace(out))
+		}
+	default:
+		return ErrCantReload
+	}
+	return nil
+}
+
 // Reload makes a server's agent read its configuration, and waits until its answer is as wanted.
 func Reload(ctx context.Context, s doctor.Server, isDone func(awa.Self) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, reloadWithin)
 	defer cancel()
-	switch pid := system.HerePID(); {
-	case s.Here && pid > 0:
-		if err := syscall.Kill(pid, syscall.SIGHUP); err != nil {
-			return fmt.Errorf("the agent can't be reloaded: %w", err)
-		}
-	case system.HasSystemd() && s.ConfigFile == awa.ConfigFile:
-		if out, err := exec.CommandContext(ctx, "systemctl", "reload", "awa-agent").CombinedOutput(); err != nil {
-			return fmt.Errorf("systemctl reload awa-agent fails: %s", bytes.TrimSpace(out))
-		}
-	default:
-		return ErrCantReload
+	if err := signal(ctx, s); err != nil {
+		return err
 	}
 	for backoff.Wait(ctx, 100*time.Millisecond) == nil {
 		if self, err := s.Member.Ping(ctx, s.Addr, false); err == nil && isDone(self) {

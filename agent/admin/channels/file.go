@@ -24,57 +24,99 @@ type Edit func(config []byte) ([]byte, error)
 // Try reports whether an edit would change a server's configuration. It fails if this user can't make it.
 func Try(s doctor.Server, edit Edit) (changes bool, err error) {
 	const writable = 2
-	path, _, changes, err := edited(s, edit)
-	if err != nil || !changes {
+	c, err := edited(s, edit)
+	if err != nil || !c.changes() {
 		return false, err
 	}
-	if err := syscall.Access(filepath.Dir(path), writable); err != nil {
+	if err := syscall.Access(filepath.Dir(c.path), writable); err != nil {
 		return false, fmt.Errorf("%s can't be changed (%w): run this command with sudo", s.ConfigFile, err)
 	}
 	return true, nil
 }
 
-// edited returns the real path of the configuration and its new text.
-func edited(s doctor.Server, edit Edit) (path string, text []byte, changes bool, err error) {
-	if path, err = filepath.EvalSymlinks(s.ConfigFile); err != nil {
-		return "", nil, false, err
+// change is the result of an edit.
+type change struct {
+	path          string // without links
+	before, after []byte
+	access        access // before the edit
+}
+
+func (c change) changes() bool { return !bytes.Equal(c.before, c.after) }
+
+// edited returns the change that an edit would make.
+func edited(s doctor.Server, edit Edit) (c change, err error) {
+	if c.path, err = filepath.EvalSymlinks(s.ConfigFile); err != nil {
+		return c, err
 	}
-	before, err := os.ReadFile(path)
+	if c.before, err = os.ReadFile(c.path); err != nil {
+		return c, err
+	}
+	if c.after, err = edit(bytes.Clone(c.before)); err != nil {
+		return c, fmt.Errorf("%s: %w", s.ConfigFile, err)
+	}
+	c.access, err = accessOf(c.path)
+	return c, err
+}
+
+// lock makes a second command wait.
+func lock(s doctor.Server) (unlock func() error, err error) {
+	dir, err := os.Open(filepath.Dir(s.ConfigFile))
 	if err != nil {
-		return "", nil, false, err
+		return nil, err
 	}
-	if text, err = edit(before); err != nil {
-		return "", nil, false, fmt.Errorf("%s: %w", s.ConfigFile, err)
-	}
-	return path, text, !bytes.Equal(text, before), nil
+	syscall.Flock(int(dir.Fd()), syscall.LOCK_EX) // some file systems have no locks
+	return dir.Close, nil
 }
 
 // Apply edits a server's configuration atomically. If hides is set, other users can't read the new file.
 func Apply(s doctor.Server, edit Edit, hides bool) error {
-	dir, err := os.Open(filepath.Dir(s.ConfigFile))
+	unlock, err := lock(s)
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
-	syscall.Flock(int(dir.Fd()), syscall.LOCK_EX) // against a second command; some file systems have no locks
+	defer unlock()
+	_, err = apply(s, edit, hides)
+	return err
+}
 
-	path, text, changes, err := edited(s, edit)
+// apply is Apply for a caller that has the lock.
+func apply(s doctor.Server, edit Edit, hides bool) (change, error) {
+	c, err := edited(s, edit)
 	if err != nil {
-		return err
+		return c, err
 	}
-	access, err := accessOf(path)
-	if err != nil {
-		return err
-	}
+	access := c.access
 	if hides && access.mode&0o004 != 0 {
 		if err := publishAddr(s); err != nil {
-			return err
+			return c, err
 		}
 		access = access.onlyFor(s)
-	} else if !changes {
+	} else if !c.changes() {
+		return c, nil
+	}
+	return c, conf.ReplaceDurably(c.path, c.after, access.set)
+}
+
+// undo restores the file's text, owner and mode. If someone has edited the file since, it makes the opposite edit instead.
+func (c change) undo(opposite Edit) error {
+	if !c.changes() {
 		return nil
 	}
-	return conf.ReplaceDurably(path, text, access.set)
+	text, err := os.ReadFile(c.path)
+	if err != nil {
+		return err
+	}
+	if bytes.Equal(text, c.after) {
+		return conf.ReplaceDurably(c.path, c.before, c.access.set)
+	}
+	access, err := accessOf(c.path)
+	if err != nil {
+		return err
+	}
+	if text, err = opposite(text); err != nil {
+		return err
+	}
+	return conf.ReplaceDurably(c.path, text, access.set)
 }
 
 // access is the owner and the mode of a file.

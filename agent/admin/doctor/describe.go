@@ -89,6 +89,7 @@ func (s *Server) Connect() (disconnect func(), err error) {
 	if member, err := system.NewClient(keys, awa.RoleMember); err == nil { // a check key doesn't have that role
 		clients = append(clients, member)
 		s.Member = member
+		s.Tester = member
 	}
 	return disconnect, nil
 }

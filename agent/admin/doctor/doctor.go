@@ -106,6 +106,8 @@ type Server struct {
 	Ask, Keyless Asker
 	// Member asks in the role that may see an agent's channels. It is nil if this user has only a check key.
 	Member Asker
+	// Tester makes the agent test its channels. It is nil if Member is.
+	Tester Tester
 	// CheckKeyFile has the key of Ask if this user can't read KeyFile, and is "" otherwise.
 	CheckKeyFile string
 	// Pending compares the configuration with the settings that an agent has recorded in DataDir. It is nil if the

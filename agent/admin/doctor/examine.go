@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"sync"
 	"syscall"
 	"time"
 
@@ -79,10 +78,9 @@ func Examine(ctx context.Context, opts Options) Report {
 		targets = s.Targets
 		s.Notify = s.OnEvent != "" || (len(targets) == 0 && heartbeat.IsZero())
 	}
-	name := s.Name
-	go func() { // concurrently, because the checks are slow too
-		testMessages <- append(tryTargets(ctx, targets, name), tryHeartbeat(ctx, heartbeat)...)
-	}()
+	go func(s Server) { // concurrently, because the checks are slow too
+		testMessages <- tryURLs(ctx, s, targets, heartbeat)
+	}(s)
 	switch {
 	case opts.ConfigFile == "":
 		disconnect, err := s.Connect()
@@ -94,45 +92,45 @@ func Examine(ctx context.Context, opts Options) Report {
 		}
 		report.Findings = append(report.Findings, Look(ctx, s)...)
 	case readErr == nil:
+		if s.Notify { // only the test of the script may ask the agent
+			connected := s
+			disconnect, _ := connected.Connect()
+			defer disconnect()
+			s.Member = connected.Member
+			s.Tester = connected.Tester
+		}
 		report.Findings = append(report.Findings, InspectFiles(ctx, s)...)
 	}
 	return report
 }
 
-// tryTargets sends a test message from the named server to each target, for awa-agent doctor.
-func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []Finding) {
-	for i, err := range SendEach(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
-		f := Fine(targets[i].URL.String() + " (notify) accepted a test message: check that it arrived")
-		if err != nil {
-			f = Fault("A test message through notify failed: "+err.Error(),
-				"Check the URL and the connection to the service, and try again", "awa-agent notify test")
-		}
-		found = append(found, f...)
-	}
-	return found
-}
-
-// tryHeartbeat calls the heartbeat URL, if there is one.
-func tryHeartbeat(ctx context.Context, url delivery.URL) []Finding {
-	if url.IsZero() {
+// tryURLs tests each target, and the heartbeat URL if there is one.
+func tryURLs(ctx context.Context, s Server, targets []notify.Target, heartbeat delivery.URL) (found []Finding) {
+	if len(targets) == 0 && heartbeat.IsZero() {
 		return nil
 	}
-	if err := url.Call(ctx, nil); err != nil {
-		return Fault("A call of heartbeat_url failed: "+err.Error(),
-			"Check the URL and the connection to the service, and try again", "awa-agent notify test")
-	}
-	return Fine(url.String() + " (heartbeat_url) accepted a call")
-}
-
-// SendEach sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
-func SendEach(ctx context.Context, targets []notify.Target, textFor func(notify.Target) delivery.Text) []error {
-	answers := make([]error, len(targets))
-	var all sync.WaitGroup
-	for i, t := range targets {
-		if text := textFor(t); text != (delivery.Text{}) {
-			all.Go(func() { answers[i] = notify.NewReceiver(t, nil).Send(ctx, text) })
+	disconnect, _ := s.Connect() // without a key, the caveats say that this shell has sent the tests
+	defer disconnect()
+	report := func(sent Sent, success, failure string) {
+		switch {
+		case sent.Error == "":
+			found = append(found, Fine(success)...)
+		case sent.Lack != nil:
+			found = append(found, Fault(failure+sent.Error+". "+sent.Lack.Text, sent.Lack.Remedy, sent.Lack.Commands...)...)
+		default:
+			found = append(found, Fault(failure+sent.Error, "Check the URL and the connection to the service, and try again",
+				"awa-agent notify test")...)
 		}
 	}
-	all.Wait()
-	return answers
+	all := s.TestEach(ctx, targets)
+	for i, sent := range all {
+		report(sent, targets[i].URL.String()+" (notify) accepted a test message: check that it arrived",
+			"A test message through notify failed: ")
+	}
+	if !heartbeat.IsZero() {
+		sent := s.TestHeartbeat(ctx, heartbeat)
+		report(sent, heartbeat.String()+" (heartbeat_url) accepted a call", "A call of heartbeat_url failed: ")
+		all = append(all, sent)
+	}
+	return append(found, s.Caveats(all...)...)
 }

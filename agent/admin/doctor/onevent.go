@@ -7,8 +7,11 @@ import (
 	"path/filepath"
 	"time"
 
+	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
 
@@ -68,23 +71,26 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
 }
 
-// notify runs the script with a test message, as the agent's user and with the agent's time limit.
+// notify has the agent run the script with a test message. If it can't, doctor runs the script as the agent's user.
 func (e *exam) notify(ctx context.Context) []Finding {
-	var printed []string
-	program := notify.Script{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler),
-		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
-	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
-	err := program.Deliver(ctx, m)
+	sent := e.send(ctx, api.ChannelTest{Channel: delivery.ScriptID(e.OnEvent)}, func() api.ChannelResult {
+		script := notify.Script{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), User: e.User.credential()}
+		return daemon.RunScript(ctx, script, e.lastSweep(ctx))
+	})
 	found := Fine(e.OnEvent + " (on_event) accepted a test message: check that it arrived")
-	if len(m.Events) == 0 {
+	if sent.LacksStatus {
 		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
 			"not see " + e.Name + " online")
 	}
-	if err != nil {
-		found = Fault("A test message through on_event failed: "+err.Error(),
-			"Fix that error, and try again", "awa-agent doctor --notify")
+	if sent.Error != "" {
+		return withOutput(Fault("A test message through on_event failed: "+sent.Error,
+			"Fix that error, and try again", "awa-agent doctor --notify"), sent.Output)
 	}
-	found[0].Output = printed
+	return append(withOutput(found, sent.Output), e.Caveats(sent)...)
+}
+
+func withOutput(found []Finding, lines []string) []Finding {
+	found[0].Output = lines
 	return found
 }
 

@@ -1,0 +1,151 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// A test must prove what the running agent can do, so the agent sends it. Only if it can't does this process send.
+
+// Tester makes an agent test its channels, as *api.Client does.
+type Tester interface {
+	TestChannel(ctx context.Context, addr string, test api.ChannelTest) (api.ChannelResult, error)
+	HoldChannels(ctx context.Context, addr string, ids []string) (configured []string, err error)
+}
+
+// Obstacle is why the agent can't send a test. It continues a sentence whose subject is the agent.
+type Obstacle string
+
+// The obstacles.
+const (
+	NotRunning Obstacle = "isn't running"
+	NoAnswer   Obstacle = "can't be asked"
+	NoKey      Obstacle = "needs the cluster key, which this user can't read"
+	TooOld     Obstacle = "is of an older release"
+	NotLoaded  Obstacle = "hasn't loaded this configuration"
+	NoReload   Obstacle = "can't be reloaded"
+)
+
+// Sent is the result of one test.
+type Sent struct {
+	api.ChannelResult
+	// Obstacle is "" if the agent has sent the test. Otherwise this process has.
+	Obstacle Obstacle
+	// Lack is, after a failure, what the agent lacks in comparison with this shell, or nil if nothing is known.
+	Lack *Finding
+}
+
+// answerWithin is how long the agent may take to answer a ping before a test.
+const answerWithin = 3 * time.Second
+
+// Obstacle returns why the agent can't be asked for a test, or "".
+func (s Server) Obstacle(ctx context.Context) Obstacle {
+	if s.Tester == nil {
+		return NoKey
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	_, err := s.Member.Ping(ctx, s.Addr, false)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return NotRunning
+	case err != nil:
+		return NoAnswer
+	}
+	return ""
+}
+
+// send has the agent send a test. If there is an obstacle, it calls fromShell instead.
+func (s Server) send(ctx context.Context, test api.ChannelTest, fromShell func() api.ChannelResult) Sent {
+	if obstacle := s.Obstacle(ctx); obstacle != "" {
+		return Sent{ChannelResult: fromShell(), Obstacle: obstacle}
+	}
+	result, err := s.Tester.TestChannel(ctx, s.Addr, test)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported):
+		return Sent{ChannelResult: fromShell(), Obstacle: TooOld}
+	case errors.Is(err, awa.ErrBadInput):
+		return Sent{ChannelResult: fromShell(), Obstacle: NotLoaded}
+	case err != nil:
+		result = api.ChannelResult{Error: fmt.Sprintf("the agent of %s didn't finish the test: %v", s.Name, err), IsBusy: true}
+	}
+	return Sent{ChannelResult: result}
+}
+
+// TestEach sends each target a test message, concurrently, and returns the results by target.
+func (s Server) TestEach(ctx context.Context, targets []notify.Target) []Sent {
+	return s.sendEach(ctx, targets, api.ChannelTest{}, func(notify.Target) delivery.Text { return delivery.Test(s.Name) })
+}
+
+// DrillEach is like TestEach, for the alarm or the recovery message about status.Nodes[i].
+func (s Server) DrillEach(ctx context.Context, targets []notify.Target, status awa.ClusterStatus, i int,
+	isRecovery bool) []Sent {
+	test := api.ChannelTest{Drill: status.Nodes[i].Node.Name, Recovery: isRecovery}
+	return s.sendEach(ctx, targets, test, func(t notify.Target) delivery.Text {
+		return daemon.DrillText(status, i, isRecovery, t)
+	})
+}
+
+// TestEachFromShell is like TestEach, for a caller that knows of an obstacle.
+func (s Server) TestEachFromShell(ctx context.Context, targets []notify.Target, obstacle Obstacle) []Sent {
+	return forEach(targets, func(t notify.Target) Sent {
+		return Sent{ChannelResult: daemon.SendTest(ctx, t.URL, nil, delivery.Test(s.Name)), Obstacle: obstacle}
+	})
+}
+
+// sendEach has the agent send each target a test. textFor returns the same test's text, in case of an obstacle.
+func (s Server) sendEach(ctx context.Context, targets []notify.Target, test api.ChannelTest,
+	textFor func(notify.Target) delivery.Text) []Sent {
+	return forEach(targets, func(t notify.Target) Sent {
+		fromShell := func(text delivery.Text) api.ChannelResult { return daemon.SendTest(ctx, t.URL, nil, text) }
+		own := test
+		own.Channel = t.URL.ID()
+		sent := s.send(ctx, own, func() api.ChannelResult { return fromShell(textFor(t)) })
+		if !test.Recovery { // the drill's alarm was compared
+			sent.Lack = s.findLack(ctx, t.URL, sent, func() api.ChannelResult { return fromShell(comparison(s.Name)) })
+		}
+		return sent
+	})
+}
+
+// TestHeartbeat calls the heartbeat URL.
+func (s Server) TestHeartbeat(ctx context.Context, url delivery.URL) Sent {
+	fromShell := func() api.ChannelResult { return daemon.CallHeartbeat(ctx, url, nil) }
+	sent := s.send(ctx, api.ChannelTest{Channel: url.ID()}, fromShell)
+	sent.Lack = s.findLack(ctx, url, sent, fromShell)
+	return sent
+}
+
+func forEach(targets []notify.Target, test func(notify.Target) Sent) []Sent {
+	all := make([]Sent, len(targets))
+	var tests sync.WaitGroup
+	for i, t := range targets {
+		tests.Go(func() { all[i] = test(t) })
+	}
+	tests.Wait()
+	return all
+}
+
+// Caveats returns a warning for each obstacle that made this process send a test.
+func (s Server) Caveats(all ...Sent) (found []Finding) {
+	var obstacles []Obstacle
+	for _, sent := range all {
+		if sent.Obstacle != "" && !slices.Contains(obstacles, sent.Obstacle) {
+			obstacles = append(obstacles, sent.Obstacle)
+			found = append(found, Warning(fmt.Sprintf("The test came from this shell, because the agent of %s %s. "+
+				"The agent may have another proxy, other certificates or fewer rights", s.Name, sent.Obstacle), "")...)
+		}
+	}
+	return found
+}

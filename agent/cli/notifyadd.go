@@ -1,0 +1,212 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"are-we-alive/agent/admin/channels"
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+)
+
+// channelArgs are the arguments of notify add and notify remove.
+type channelArgs struct {
+	// URL is a list, because the parser would print a second argument with its secret.
+	URL    []string `arg:"" name:"url" help:"The service's URL, in quotes; - reads it from standard input."`
+	Config string   `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
+}
+
+// load returns the channel, and the server to change.
+func (a channelArgs) load(ctx context.Context, std streams) (c channels.Channel, s doctor.Server, err error) {
+	if len(a.URL) != 1 {
+		return c, s, usageError{errors.New("there are several arguments: give one URL, in quotes")}
+	}
+	loaded, _, err := loadTargets(a.Config)
+	if err != nil {
+		return c, s, err
+	}
+	if loaded.File.Path == "" {
+		return c, s, usageError{errors.New("this server has no configuration: run awa-agent init or join first")}
+	}
+	text := a.URL[0]
+	if text == "-" {
+		if text, err = readSecret(ctx, std, "URL", conf.MaxSize); err != nil {
+			return c, s, fmt.Errorf("the URL can't be read from standard input: %w", err)
+		}
+	}
+	if c, err = channels.Parse(text); err != nil {
+		return c, s, usageError{err}
+	}
+	s = doctor.Describe(loaded)
+	if full, _ := filepath.Abs(s.ConfigFile); full == awa.ConfigFile { // as in that directory
+		s.ConfigFile = full
+	}
+	return c, s, nil
+}
+
+// notifyAddCmd is awa-agent notify add.
+type notifyAddCmd struct{ channelArgs }
+
+// Run tests a channel, and gives it to this server's agent.
+func (a *notifyAddCmd) Run(ctx context.Context, std streams, end *ending) error {
+	c, s, err := a.load(ctx, std)
+	if err != nil {
+		return err
+	}
+	isNew, err := channels.Try(s, c.AddTo)
+	if err != nil {
+		return err
+	}
+	disconnect, _ := s.Connect() // without a key, the output says that the agent can't be asked
+	defer disconnect()
+	change := channelChange{Channel: c, server: s, isAdded: true}
+	self, err := change.ping(ctx)
+	if isUnloaded := err == nil && !c.IsIn(self); isNew || isUnloaded {
+		change.isReloaded, err = change.test(ctx, std, end, isNew)
+	} else {
+		err = channels.Apply(s, c.AddTo, true) // it hides a URL that was added by hand
+	}
+	if err != nil {
+		return err
+	}
+	result := "%s is already in %s\n"
+	if isNew {
+		result = "Added %s to %s\n"
+	}
+	printf(std.out, result, c.String(), s.ConfigFile)
+	return change.finish(ctx, std)
+}
+
+// test tests the channel, saves it if it works, and prints the results. It reports whether the agent has loaded it.
+func (c channelChange) test(ctx context.Context, std streams, end *ending, isNew bool) (isLoaded bool, err error) {
+	if !signal.Ignored(syscall.SIGHUP) { // a lost terminal must not leave an untested channel behind
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	trial := channels.Trial{Channel: c.Channel, Server: c.server, IsSaved: !isNew,
+		OnChange: func() { end.mustWait.Store(true) }}
+	all, err := trial.Run(ctx)
+	var failed error
+	if !errors.Is(err, channels.ErrInterrupted) {
+		failed = printResults(std, c.Targets, all, nil)
+		printAdvice(std, c.server, all)
+	}
+	_, isHalfDone := errors.AsType[*channels.RestoreError](err)
+	switch {
+	case err == nil:
+		return len(all) > 0 && all[0].Obstacle == "", nil
+	case isHalfDone:
+		return false, err
+	case !isNew:
+		return false, fmt.Errorf("the URL is already in %s, but %w", c.server.ConfigFile, cmp.Or(failed, err))
+	}
+	return false, fmt.Errorf("nothing was changed, because %w", cmp.Or(failed, err))
+}
+
+// notifyRemoveCmd is awa-agent notify remove.
+type notifyRemoveCmd struct{ channelArgs }
+
+// Run takes a channel from this server's agent.
+func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
+	c, s, err := r.load(ctx, std)
+	if err != nil {
+		return err
+	}
+	isThere, err := channels.Try(s, c.RemoveFrom)
+	if err != nil {
+		return err
+	}
+	result := "Nothing was removed: this URL of %s is not in %s\n"
+	if isThere {
+		if err := channels.Apply(s, c.RemoveFrom, false); err != nil {
+			return err
+		}
+		result = "Removed %s from %s\n"
+	}
+	printf(std.out, result, c.String(), s.ConfigFile)
+	disconnect, _ := s.Connect() // without a key, the output says that the agent can't be asked
+	defer disconnect()
+	return channelChange{Channel: c, server: s}.finish(ctx, std)
+}
+
+// channelChange is a channel that a server's file has gained or lost.
+type channelChange struct {
+	channels.Channel
+	server  doctor.Server // connected
+	isAdded bool
+	// isReloaded is set if the agent was reloaded for the change.
+	isReloaded bool
+}
+
+func (c channelChange) isApplied(self awa.Self) bool { return c.IsIn(self) == c.isAdded }
+
+// finish reloads the agent if necessary, and says which servers need the change too.
+func (c channelChange) finish(ctx context.Context, std streams) error {
+	s := c.server
+	self, err := c.ping(ctx)
+	if err != nil {
+		return printf(std.out, "The agent of %s can't be asked, so this takes effect at its next start.\n", s.Name)
+	}
+	if !c.isApplied(self) {
+		switch err := channels.Reload(ctx, s, c.isApplied); {
+		case errors.Is(err, channels.ErrCantReload):
+			printf(std.out, "To apply this, send the agent SIGHUP: systemd doesn't run it with this file.\n")
+		case err != nil:
+			return err
+		default:
+			c.isReloaded = true
+			self, _ = c.ping(ctx) // without an answer, fewer servers are known to have the channel
+		}
+	}
+	if c.isReloaded {
+		printf(std.out, "Reloaded the agent of %s\n", s.Name)
+	}
+	others, err := channels.Others(ctx, s.Member, s.Addr)
+	if err != nil {
+		return printf(std.out, "Do the same on the other servers, which can't be asked: %s\n", err.Error())
+	}
+	return c.printOthers(std.out, others, c.isAdded && c.IsEverywhere(self, len(others)))
+}
+
+func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
+	if c.server.Member == nil {
+		return awa.Self{}, fs.ErrPermission
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return c.server.Member.Ping(ctx, c.server.Addr, false)
+}
+
+// printOthers lists the agents that still need the change. If isEverywhere is set, it omits unreachable agents.
+func (c channelChange) printOthers(w io.Writer, others []channels.Agent, isEverywhere bool) error {
+	verb, heading, allDone := "add", "Servers that lack this channel: ", "All servers have this channel.\n"
+	if !c.isAdded {
+		verb, heading, allDone = "remove", "Servers that still have this channel: ", "No other server has this channel.\n"
+	}
+	var behind []string
+	for _, a := range others {
+		if a.Self == nil && !isEverywhere {
+			behind = append(behind, "perhaps "+a.Name)
+		} else if a.Self != nil && !c.isApplied(*a.Self) {
+			behind = append(behind, a.Name)
+		}
+	}
+	if len(behind) == 0 {
+		_, err := io.WriteString(w, allDone)
+		return err
+	}
+	names := strings.Join(wrap("", "  ", heading+strings.Join(behind, ", ")), "\n")
+	_, err := fmt.Fprintf(w, "\n%s\nOn each of them, run this as root and enter the same URL:\nawa-agent notify %s -\n",
+		names, verb)
+	return err
+}
