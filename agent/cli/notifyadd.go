@@ -187,22 +187,29 @@ func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
 	return c.server.Member.Ping(ctx, c.server.Addr, false)
 }
 
-// printOthers lists the agents that still need the change. If isEverywhere is set, it omits unreachable agents.
+// printOthers lists the agents that still need the change, and those whose channels are unknown. isEverywhere says that
+// the latter have the channel.
 func (c channelChange) printOthers(w io.Writer, others []channels.Agent, isEverywhere bool) error {
 	verb, heading, allDone := "add", "Servers that lack this channel: ", "All servers have this channel.\n"
 	if !c.isAdded {
 		verb, heading, allDone = "remove", "Servers that still have this channel: ", "No other server has this channel.\n"
 	}
-	var behind []string
+	var behind, unknown []string
 	for _, a := range others {
 		if a.Self == nil && !isEverywhere {
-			behind = append(behind, "perhaps "+a.Name)
+			unknown = append(unknown, a.Name)
 		} else if a.Self != nil && !c.isApplied(*a.Self) {
 			behind = append(behind, a.Name)
 		}
 	}
-	if len(behind) == 0 {
-		_, err := io.WriteString(w, allDone)
+	summary := ""
+	if len(unknown) > 0 {
+		text := "This server can't see the channels of " + awa.Series(unknown, "and") + "."
+		summary = strings.Join(wrap("", "  ", text), "\n") + "\nIf you haven't yet, run the same command there.\n"
+	} else if len(behind) == 0 {
+		summary = allDone
+	}
+	if _, err := io.WriteString(w, summary); err != nil || len(behind) == 0 {
 		return err
 	}
 	names := strings.Join(wrap("", "  ", heading+strings.Join(behind, ", ")), "\n")
