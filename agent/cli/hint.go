@@ -135,6 +135,10 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 	word := strings.ToLower(args[known])
 	rest := args[known+1:]
 	h := hint{typed: strings.Join(args[:known+1], " ")}
+	if group.Name == "notify" && strings.Contains(word, "://") {
+		h.command = "awa-agent notify add URL"
+		return h, true
+	}
 	meant, ok := guess(word, meanings)
 	if !ok || !meant.fits(group) {
 		return hint{}, false
