@@ -176,8 +176,8 @@ func (s *snapshot) nextSteps() (all []report.Explanation) {
 	if s.countNodes(hasChannel) == 0 {
 		all = append(all, report.Explanation{
 			Finding:  report.Finding{Headline: "No agent sends notifications yet"},
-			Sentence: `Unless your monitoring runs check_awa, set "notify" on every agent.`,
-			Steps:    []awa.Step{{Purpose: "Then send a test", On: agent, Command: "awa-agent notify test"}},
+			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server on every server.",
+			Steps:    []awa.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL"}},
 		})
 	}
 	return all
