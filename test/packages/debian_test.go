@@ -63,6 +63,14 @@ func TestDebian_life(t *testing.T) {
 	}
 }
 
+// TestDebian_purgeAfterJoin checks that purge also removes the file in which join notes what it wrote.
+func TestDebian_purgeAfterJoin(t *testing.T) {
+	t.Parallel()
+	m := setUpJoiner(t, setUpFounder(t, "web1"), "web2", 2)
+	wantText(t, "the file of join", m.must("stat", "-c", "%U:%G %a", settingsFile+".by-join"), "root:root 644")
+	checkPurge(t, m)
+}
+
 // transient lists the paths that change on their own, and the records of dpkg, apt and shadow. The
 // service's user stays: see postrm.
 var transient = []string{
