@@ -71,14 +71,14 @@ func (s *site) setUpChat() {
 	for _, m := range s.agents[1:] {
 		m.do("echo '" + chatURL + "' | " + advised)
 	}
-	s.takeTestMessages()
+	s.takeTestMessages(len(s.agents))
 }
 
-// takeTestMessages takes one message of each server out of the inbox.
-func (s *site) takeTestMessages() {
+// takeTestMessages takes one message of each sender out of the inbox.
+func (s *site) takeTestMessages(senders int) {
 	var wrong error
-	if len(s.got.chat) != len(s.agents) {
-		wrong = fmt.Errorf("%d servers have sent %q", len(s.agents), s.got.chat)
+	if len(s.got.chat) != senders {
+		wrong = fmt.Errorf("%d servers have sent %q", senders, s.got.chat)
 	}
 	s.judge("test messages", wrong)
 	s.got.chat = nil

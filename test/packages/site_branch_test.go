@@ -3,20 +3,28 @@
 package packages
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 )
 
-// private is the network of both the head office and the branch.
-const private = "192.0.2."
+const (
+	private      = "192.0.2."   // the network of both the head office and the branch
+	cloudPrivate = "203.0.113." // the network inside the cloud
+	officePublic = subnet + "1"
+	forwarded    = officePublic + ":8443" // leads to hq2
+)
 
 // branch is a head office with three servers, and a branch with two servers and two devices. Each is behind a masquerading
 // router. The office's router forwards one port to hq2, only from outside. The site's hub is the internet.
+// Two more servers are in a cloud, behind 1:1 NAT.
 type branch struct {
 	*site
 	router                     *server // of the branch
 	hq1, hq2, hq3, till, kiosk *server
+	cloud1, cloud2             *server
+
+	commands int // how many of the guides' commands were typed in this step
 }
 
 // TestSite_branch plays the life of a branch.
@@ -24,16 +32,17 @@ func TestSite_branch(t *testing.T) {
 	t.Parallel()
 	b := newBranch(t)
 	bothSides := []*server{b.hq1, b.till}
+	allSites := []*server{b.hq1, b.cloud2, b.till}
 	devices := []string{"printer", "nas"}
 
-	b.play("set-up", b.setUp, truth{askOn: bothSides, lasts: time.Minute})
-	b.play("an idle time", b.runDoctors, truth{askOn: bothSides, lasts: 90 * time.Second})
+	b.play("set-up", b.setUp, truth{askOn: allSites, lasts: time.Minute})
+	b.play("an idle time", b.runDoctors, truth{askOn: allSites, lasts: 90 * time.Second})
 	b.play("the line drops", func() { b.hub.ip("link set branch down") }, truth{
 		askOn: []*server{b.hq1, b.hq2}, offline: []string{"till", "kiosk"}, warnings: devices,
 		chat: []string{"till alarm", "kiosk alarm"}, lasts: 80 * time.Second,
 	})
 	b.judge("check without a line", b.till.compareCheck("check_awa",
-		truth{offline: []string{"hq2"}, warnings: []string{"hq1", "hq3", "till", "kiosk"}}))
+		truth{offline: []string{"hq2"}, warnings: []string{"hq1", "hq3", "cloud1", "cloud2", "till", "kiosk"}}))
 	b.play("the line returns", func() { b.hub.ip("link set branch up") }, truth{
 		askOn: bothSides, chat: []string{"till ok", "kiosk ok"}, lasts: 80 * time.Second,
 	})
@@ -44,37 +53,54 @@ func TestSite_branch(t *testing.T) {
 	b.play("the device returns", func() { b.setDevice("add", "printer") }, truth{
 		askOn: bothSides, chat: []string{"printer ok"},
 	})
-	b.play("patch night", b.patchNight, truth{askOn: bothSides})
+	b.play("patch night", b.patchNight, truth{askOn: allSites})
+	b.play("a cloud server loses its disk", b.cloud2.losePower, truth{
+		askOn: bothSides, offline: []string{"cloud2"}, chat: []string{"cloud2 alarm"},
+	})
+	b.play("the cloud server is reinstalled", b.reinstallInCloud, truth{askOn: allSites, chat: []string{"cloud2 ok"}})
+	b.play("a branch server loses its disk", b.till.losePower, truth{
+		askOn: []*server{b.hq1, b.kiosk}, offline: []string{"till"}, chat: []string{"till alarm"},
+	})
+	b.play("the branch server is reinstalled", b.reinstallInBranch, truth{askOn: allSites, chat: []string{"till ok"}})
+	b.play("another idle time", b.runDoctors, truth{askOn: allSites, lasts: time.Minute})
 	b.play("a server dies", b.kiosk.losePower, truth{
 		askOn: bothSides, offline: []string{"kiosk"}, chat: []string{"kiosk alarm"}, lasts: 80 * time.Second,
+	})
+	// Only the reinstalled server is left to watch the printer.
+	b.play("a device dies during the alarm", func() { b.setDevice("delete", "printer") }, truth{
+		askOn: bothSides, offline: []string{"kiosk", "printer"}, chat: []string{"printer alarm"},
 	})
 }
 
 func newBranch(t *testing.T) *branch {
 	b := &branch{site: newSite(t, "branch", "nameserver "+hubAddress+"\n")}
 	b.hub.serveNames("")
-	office := b.addRouter("office", subnet+"1")
+	office := b.addRouter("office", officePublic, private)
 	office.inNetwork("nft", "add chain nat in { type nat hook prerouting priority -100; }; "+
 		"add rule nat in iifname wan tcp dport 8443 dnat to "+private+"2:25483")
-	b.router = b.addRouter("branch", subnet+"2")
+	b.router = b.addRouter("branch", subnet+"2", private)
 	b.hq1 = b.addServerTo(office, "hq1", private+"1", b.tree)
 	b.hq2 = b.addServerTo(office, "hq2", private+"2", b.tree)
 	b.hq3 = b.addServerTo(office, "hq3", private+"3", b.tree)
 	b.till = b.addServerTo(b.router, "till", private+"1", b.tree)
 	b.kiosk = b.addServerTo(b.router, "kiosk", private+"12", b.tree)
+	cloud := b.addCloud()
+	b.cloud1 = b.addCloudServer(cloud, "cloud1", "11")
+	b.cloud2 = b.addCloudServer(cloud, "cloud2", "12")
+	b.agents = []*server{b.hq1, b.hq2, b.hq3, b.cloud1, b.cloud2, b.till, b.kiosk}
 	b.addresses["printer"] = private + "3"
 	b.addresses["nas"] = private + "21"
 	b.setDevice("add", "printer")
 	b.setDevice("add", "nas")
-	for _, m := range []*server{b.hq1, b.hq2, b.hq3, b.till, b.kiosk} {
+	for _, m := range b.agents {
 		m.powerOn()
 	}
 	return b
 }
 
 // addRouter returns a router that is also the switch of its private network.
-func (b *branch) addRouter(name, public string) *server {
-	r := &server{machine: &machine{t: b.t, name: name, network: b.newNetwork()}, site: b.site, address: private + "254"}
+func (b *branch) addRouter(name, public, network string) *server {
+	r := &server{machine: &machine{t: b.t, name: name, network: b.newNetwork()}, site: b.site, address: network + "254"}
 	r.ip("link add eth0 up address 02:00:00:00:00:02 type bridge")
 	r.ip("address add " + r.address + "/24 dev eth0")
 	r.connect("wan", public, b.hub)
@@ -85,32 +111,33 @@ func (b *branch) addRouter(name, public string) *server {
 	return r
 }
 
+// addCloud returns the cloud's router. It has a route to the office's private addresses, as over a VPN, but there is none
+// back. Its firewall opens the agents' port no wider than the guide asks.
+func (b *branch) addCloud() *server {
+	r := b.addRouter("cloud", subnet+"10", cloudPrivate)
+	r.ip("route add " + private + "0/24 via " + officePublic)
+	r.inNetwork("nft", "add chain nat in { type nat hook prerouting priority -100; }; "+
+		"add table filter; add chain filter through { type filter hook forward priority 0; }; "+
+		"add rule filter through iifname wan ip saddr != "+officePublic+" tcp dport 25483 drop")
+	return r
+}
+
+// addCloudServer adds a server whose public address only the router knows. It also works from inside the cloud.
+func (b *branch) addCloudServer(router *server, name, number string) *server {
+	public := subnet + number
+	m := b.addServerTo(router, name, cloudPrivate+number, b.tree)
+	b.addresses[name] = public
+	router.ip("address add " + public + "/24 dev wan")
+	router.ip("link set " + name + " type bridge_slave hairpin on")
+	router.inNetwork("nft", fmt.Sprintf("add rule nat in ip daddr %[1]s dnat to %[2]s; "+
+		"insert rule nat out ip saddr %[2]s oifname wan snat to %[1]s; "+
+		"insert rule nat out ip saddr %[2]s ct status dnat snat to %[1]s", public, m.address))
+	return m
+}
+
 // setDevice adds or deletes the address of a device in the branch.
 func (b *branch) setDevice(verb, name string) {
 	b.router.ip("address " + verb + " " + b.addresses[name] + "/24 dev eth0")
-}
-
-func (b *branch) setUp() {
-	b.agents = []*server{b.hq1, b.hq2, b.hq3}
-	b.setUpCluster()
-	_, forOthers := setUpBlocks(b.t)
-	install, _, _ := strings.Cut(forOthers, "awa-agent join")
-	token := tokens.FindString(b.hq1.sh("awa-agent init --show-join"))
-	for _, m := range []*server{b.till, b.kiosk} {
-		m.do(install + "awa-agent join " + subnet + "1:8443 " + token + " --outbound-only --label site=branch")
-		b.agents = append(b.agents, m)
-	}
-	b.setUpChat()
-	b.hq1.do("awa-agent node add printer " + b.addresses["printer"] + " --ping --from site=branch")
-	b.till.do("awa-agent node add nas " + b.addresses["nas"] + " --ping --from site=branch")
-	b.hq1.do("check_awa --wait 1m")
-}
-
-func (b *branch) runDoctors() {
-	for _, m := range []*server{b.hq1, b.till} {
-		_, err := m.try("awa-agent doctor")
-		b.judge("doctor", err)
-	}
 }
 
 // changeAddress changes the branch's public address, which ends all its connections.

@@ -82,23 +82,28 @@ func (s *site) addServerTo(uplink *server, name, address, tree string) *server {
 	return m
 }
 
-// unpack copies a system, and gives it its own name, machine id and network. The copies share the files below /usr,
-// which dpkg replaces but never changes.
+// unpack returns a server with a copy of a system, and with its own network.
 func (s *site) unpack(name, tree string) *server {
-	dir := filepath.Join(s.t.TempDir(), name)
-	must(s.t, "sh", "-ec", `mkdir "$1"
+	m := &server{site: s}
+	m.machine = &machine{t: s.t, name: name, network: s.newNetwork(), flags: []string{"--resolv-conf=off"}}
+	m.replaceDisk(tree)
+	m.ip("link set lo up")
+	return m
+}
+
+// replaceDisk copies a system to a server that is down, and sets its name and a new machine id. The copies share the
+// files below /usr, which dpkg replaces but never changes.
+func (m *server) replaceDisk(tree string) {
+	m.dir = filepath.Join(m.t.TempDir(), m.name)
+	must(m.t, "sh", "-ec", `mkdir "$1"
 		find "$0" -mindepth 1 -maxdepth 1 ! -name usr -exec cp -a -t "$1" {} +
-		cp -al "$0/usr" "$1"`, tree, dir)
-	m := &machine{t: s.t, name: name, dir: dir, network: s.newNetwork(), flags: []string{"--resolv-conf=off"}}
+		cp -al "$0/usr" "$1"`, tree, m.dir)
 	id := make([]byte, 16)
 	rand.Read(id)
 	m.write("/etc/machine-id", fmt.Sprintf("%x\n", id))
-	m.write("/etc/hostname", name+"\n")
-	m.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 "+s.ownNames(name)+"\n")
-	m.write("/etc/resolv.conf", s.resolver)
-	own := &server{machine: m, site: s}
-	own.ip("link set lo up")
-	return own
+	m.write("/etc/hostname", m.name+"\n")
+	m.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 "+m.site.ownNames(m.name)+"\n")
+	m.write("/etc/resolv.conf", m.site.resolver)
 }
 
 // ownNames returns the names that Debian's installer writes beside 127.0.1.1.

@@ -46,7 +46,7 @@ type site struct {
 
 // truth is what people must get from a step. Nothing else may arrive.
 type truth struct {
-	askOn    []*server // two servers that run check_awa
+	askOn    []*server // the servers that run check_awa
 	offline  []string  // the nodes that make it CRITICAL
 	warnings []string  // the nodes that make it at least WARNING
 
@@ -158,7 +158,7 @@ func (s *site) compareMails(want truth) error {
 	return compare(without(due, s.dueMails...), s.got.mails, nil)
 }
 
-// compareChecks judges check_awa on two servers. An agent may need a background check to learn what others know.
+// compareChecks judges check_awa on the given servers. An agent may need a background check to learn what others know.
 func (s *site) compareChecks(want truth) (err error) {
 	s.await(oneCheck, func() bool {
 		err = nil

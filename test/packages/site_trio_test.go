@@ -97,7 +97,7 @@ func (r *trio) configureChat() {
 		out, _ := m.try("awa-agent doctor")
 		m.do(regexp.MustCompile(`.*chmod 640.*`).FindString(out)) // doctor's command that protects the file
 	}
-	r.takeTestMessages()
+	r.takeTestMessages(len(r.agents))
 }
 
 // fleet returns the servers as they run now, because a reboot changes the way into a machine.
