@@ -74,7 +74,7 @@ func (c *chaos) listedNodes() map[string]span {
 func (c *chaos) judgeAlarms(r *receiver) {
 	c.t.Helper()
 	defer func() { // also if an alarm never ends
-		if outages, least := r.compare(), c.happens["long outage"]; outages < least {
+		if outages, least := r.compare(), c.happens[longOutage]; outages < least {
 			c.t.Errorf("%d outages were compared, want at least %d", outages, least)
 		}
 	}()

@@ -80,6 +80,25 @@ func (c *chaos) partition(*agent) {
 	}
 }
 
+// closePort closes the leader's port, as a new firewall does, until each of the other agents takes edits again. Raft alone
+// would keep that leader, because its heartbeats still arrive.
+func (c *chaos) closePort(leader *agent) {
+	leader.host.closePort()
+	closed := time.Now()
+	testaid.Await(c.t, voterMost, func() error {
+		c.neverOKWhileDifferent()
+		for _, a := range c.except(leader) {
+			if !c.writers[a].hasSucceededSince(c.t, closed) {
+				return fmt.Errorf("%s has taken no edit since the port of the leader %s was closed", a.name, leader.name)
+			}
+		}
+		return nil
+	})
+	c.logStep("all other agents take edits again after %.1f s", time.Since(closed).Seconds())
+	c.pause(8 * time.Second)
+	leader.host.clearFirewall()
+}
+
 // rollBack restores an agent's snapshot. If it has none, rollBack takes one and lets the agent die.
 func (c *chaos) rollBack(a *agent) {
 	if len(c.snapshots[a]) == 0 {

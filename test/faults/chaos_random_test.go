@@ -28,10 +28,14 @@ func TestChaos(t *testing.T) {
 	}
 	pollers := c.poll(pollEvery)
 	for end := time.Now().Add(c.lasts); time.Now().Before(end) && !t.Failed(); {
-		c.injectFault(len(c.events)%longEvery == longFirst)
+		c.inject(c.nextAction())
 	}
-	if c.happens["long outage"] == 0 && !t.Failed() { // a busy machine has time for few events
-		c.injectFault(true)
+	// A busy machine has time for few events.
+	for c.happens[closedLeaderPort] < 2 && !t.Failed() {
+		c.inject(action{closedLeaderPort, c.closePort, false})
+	}
+	if c.happens[longOutage] == 0 && !t.Failed() {
+		c.inject(action{longOutage, c.longOutage, true})
 	}
 	answers := pollers.end()
 	c.heal()

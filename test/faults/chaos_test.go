@@ -125,23 +125,35 @@ func (c *chaos) oneIn(n int) bool { return c.rand.IntN(n) == 0 }
 // Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
 const longFirst, longEvery = 6, 25
 
-// injectFault injects one fault, and waits until it is over. If long is set, the fault is a long outage.
-func (c *chaos) injectFault(long bool) {
-	victim := c.randomAgent()
-	type action struct {
-		name string
-		do   func(*agent)
-		all  bool // it affects other agents too
+// The faults that each run must have.
+const longOutage, closedLeaderPort = "long outage", "closed port of the leader"
+
+// action is a kind of fault.
+type action struct {
+	name string
+	do   func(*agent)
+	all  bool // it affects other agents too
+}
+
+// nextAction returns a random fault, or a long outage if one is due.
+func (c *chaos) nextAction() action {
+	if len(c.events)%longEvery == longFirst {
+		return action{longOutage, c.longOutage, true}
 	}
-	events := []action{
+	actions := []action{
 		{"death", c.oneDies, false}, {"death", c.oneDies, false}, {"death of two", c.twoDie, true},
 		{"SIGSTOP", c.freeze, false}, {"partition", c.partition, true}, {"partition", c.partition, true},
 		{"rolled back", c.rollBack, false}, {"reinstalled", c.reinstall, false}, {"its disk is full", c.fillDisk, false},
-		{"restored", c.restore, true}, {"recovered", c.recover, true},
+		{"restored", c.restore, true}, {"recovered", c.recover, true}, {closedLeaderPort, c.closePort, false},
 	}
-	e := events[c.rand.IntN(len(events))]
-	if long {
-		e = action{"long outage", c.longOutage, true}
+	return actions[c.rand.IntN(len(actions))]
+}
+
+// inject injects one fault, and waits until it is over.
+func (c *chaos) inject(e action) {
+	victim := c.randomAgent()
+	if e.name == closedLeaderPort {
+		victim = c.awaitLeader()
 	}
 	c.happens[e.name]++
 	c.logStep("%s %s", e.name, victim.name)

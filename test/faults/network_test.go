@@ -225,10 +225,17 @@ func (h *host) dropFrom(others ...*host) {
 	}
 }
 
+// closePort drops incoming packets for the agent's port, also those of established connections.
+func (h *host) closePort() {
+	h.truth.begin(portClosed, h, nil)
+	h.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
+}
+
 // clearFirewall lets all packets pass again.
 func (h *host) clearFirewall() {
 	h.iptables("-F")
 	h.truth.end(linkCut, h)
+	h.truth.end(portClosed, h)
 }
 
 // readdress moves the host to a new address, and makes the others forget the old one.

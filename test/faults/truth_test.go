@@ -25,6 +25,7 @@ type faultKind int
 const (
 	agentDown faultKind = iota // killed, stopped, frozen or without power
 	linkCut
+	portClosed // nobody reaches the agent, but it still connects out
 )
 
 // begin records the start of a fault, unless it is already active.
@@ -54,7 +55,7 @@ func (tr *truth) down(h *host) []span {
 func (tr *truth) away(h, viewer *host) []span {
 	return tr.spans(func(f fault) bool {
 		switch {
-		case f.kind == agentDown:
+		case f.kind == agentDown, f.kind == portClosed:
 			return f.host == h
 		case h == viewer:
 			return f.host == h || f.peer == h

@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -280,6 +281,21 @@ func (w *writer) end(t *testing.T) []sentEdit {
 		edits = append(edits, edit)
 	}
 	return edits
+}
+
+// hasSucceededSince reports whether an edit that the running writer first sent after a time was acknowledged.
+func (w *writer) hasSucceededSince(t *testing.T, since time.Time) bool {
+	t.Helper()
+	text, err := os.ReadFile(w.out.Name())
+	testaid.NoError(t, err)
+	for line := range bytes.Lines(text) {
+		var edit sentEdit
+		isComplete := json.Unmarshal(line, &edit) == nil // the last line may be incomplete
+		if isComplete && edit.Outcome == acknowledged && edit.Sent.After(since) {
+			return true
+		}
+	}
+	return false
 }
 
 // countEdits returns the number of edits with an outcome.
