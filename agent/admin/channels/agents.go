@@ -83,44 +83,41 @@ type Agent struct {
 
 // Others returns the agents besides the one at addr.
 func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	sweeping, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	status, err := ask.ClusterStatus(ctx, addr, true)
+	status, err := ask.ClusterStatus(sweeping, addr, false) // the last sweep may be older than another server's change
 	if err != nil {
 		return nil, err
 	}
-	list, err := ask.Nodes(ctx, addr) // the last sweep may lack a new server
-	if err != nil {
-		return nil, err
-	}
-	lastAnswers := map[uint64]*awa.Self{}
-	for _, n := range status.Nodes {
-		lastAnswers[n.Node.ID] = n.Self
-	}
-	nodes := slices.DeleteFunc(list.Nodes, func(n awa.Node) bool { return n.UID == "" || n.Name == status.Agent })
+	nodes := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool {
+		return n.Node.UID == "" || n.Node.Name == status.Agent
+	})
 	all := make([]Agent, len(nodes))
 	var pings errgroup.Group
 	pings.SetLimit(concurrentPings)
 	for i, n := range nodes {
 		pings.Go(func() error {
-			all[i] = Agent{n.Name, selfOf(ctx, ask, n, lastAnswers[n.ID])}
+			all[i] = Agent{n.Node.Name, selfOf(ctx, ask, n)}
 			return nil
 		})
 	}
 	return all, pings.Wait()
 }
 
-// selfOf returns an answer that has a node's channels, or nil. last is from a status, which says only whether it has URLs.
-func selfOf(ctx context.Context, ask doctor.Asker, n awa.Node, last *awa.Self) *awa.Self {
-	if !n.IsOutboundOnly() {
-		if self, err := ask.Ping(ctx, n.Addr(), false); err == nil && self.UID == n.UID {
-			last = &self
+// selfOf returns an answer that has a node's channels, or nil. A status says only whether the node has URLs.
+func selfOf(ctx context.Context, ask doctor.Asker, n awa.NodeStatus) *awa.Self {
+	answer := n.Self
+	if answer != nil && !n.Node.IsOutboundOnly() {
+		ctx, cancel := context.WithTimeout(ctx, askWithin)
+		defer cancel()
+		if self, err := ask.Ping(ctx, n.Node.Addr(), false); err == nil && self.UID == n.Node.UID {
+			answer = &self
 		}
 	}
-	if last != nil && last.NotifyURLs && last.Channels == nil {
+	if answer != nil && answer.NotifyURLs && answer.Channels == nil {
 		return nil
 	}
-	return last
+	return answer
 }
 
 // HasMoreThan reports whether the agent uses notify URLs and has a channel that other lacks.
