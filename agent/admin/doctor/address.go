@@ -33,7 +33,7 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 	case e.OutboundOnly || e.ownNode().IsOutboundOnly():
 		return e.reportsArrive(reach, fail)
 	case fail != nil:
-		return e.notReached(ctx, fail, seen)
+		return e.notReached(ctx, fail, reach, seen)
 	case reach == nil:
 		return nil
 	}
@@ -41,18 +41,24 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 		seen.Node.Addr()))
 }
 
-// notReached explains why other agents can't reach the local agent.
-func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) []Finding {
+// notReached explains why the agents in by can't reach the local agent. Those in reach can.
+func (e *exam) notReached(ctx context.Context, by, reach []awa.Node, v awa.NodeStatus) []Finding {
 	who := names(by)
 	node := v.Node
+	move := func(text, remedy, to string) []Finding {
+		if slices.ContainsFunc(reach, func(n awa.Node) bool { return !e.isReachedAt(ctx, n, to) }) {
+			return partlyReached(node, by, reach)
+		}
+		return e.then("restart", Fault(text, remedy, e.Set("my_host", to)))
+	}
 	own := ownAddresses()
 	currentHost := cmp.Or(host.AddressTo(ctx, by[0].Addr()), e.Host)
 	configuredIP, configuredIsHere := e.leadsHere(ctx, e.Host, own)
 	listedIP, listedIsHere := e.leadsHere(ctx, node.Host, own)
-	callerIP, isReachedThere := e.asSeenBy(ctx, by[0])
-	if isReachedThere && !callerIP.Equal(listedIP) && e.Host == node.Host {
+	callerIP := e.asSeenBy(ctx, by[0])
+	if callerIP != nil && !callerIP.Equal(listedIP) && e.Host == node.Host && e.isReachedAt(ctx, by[0], callerIP.String()) {
 		text := fmt.Sprintf("%s can't reach %s at %s, but at %s", who, node.Name, node.Host, callerIP)
-		return e.then("restart", Fault(text, "Register that address", e.Set("my_host", callerIP.String())))
+		return move(text, "Register that address", callerIP.String())
 	}
 	isBehindNAT := !listedIsHere && callerIP.Equal(listedIP)
 	configIsRight := configuredIsHere && configuredIP != nil
@@ -68,8 +74,7 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	}
 	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
 	if !listedIsHere && !isBehindNAT {
-		return e.then("restart", Fault(cannot+listedIP.String()+", which is not its address", "Register its new address",
-			e.Set("my_host", currentHost)))
+		return move(cannot+listedIP.String()+", which is not its address", "Register its new address", currentHost)
 	}
 	self, err := e.Ask.Ping(ctx, node.Addr(), true)
 	if !isBehindNAT && (err != nil || self.UID != e.local().self.UID) { // it may not reach its own public address
@@ -89,20 +94,37 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	return withOutboundOnly(Fault(text, remedy, commands...))
 }
 
+// partlyReached is the fault of a server that has no address for all agents, as in a cloud without hairpin NAT.
+func partlyReached(node awa.Node, by, reach []awa.Node) []Finding {
+	text := fmt.Sprintf("%s can't reach %s at %s, but %s can", names(by), node.Name, node.Addr(), names(reach))
+	var commands []string
+	for _, n := range by {
+		commands = append(commands, "awa-agent path accept "+awa.ShellWord(node.Name)+" "+awa.ShellWord(n.Name))
+	}
+	return Fault(text, "Open that address to "+names(by)+". Only if your network can't, accept the closed path", commands...)
+}
+
 // asSeenBy returns the address from which an agent gets this server's calls, or nil if that is unknown or one of its own.
-// It also reports whether that agent reaches the local agent there, as with 1:1 NAT.
-func (e *exam) asSeenBy(ctx context.Context, agent awa.Node) (callerIP net.IP, isReached bool) {
+func (e *exam) asSeenBy(ctx context.Context, agent awa.Node) net.IP {
 	client, isMember := e.Member.(reacher)
 	if !isMember {
-		return nil, false
+		return nil
 	}
 	ip, _ := client.CallerIP(ctx, agent.Addr())
-	addr := awa.Addr(ip, e.Port)
-	if !host.IsForeign(addr) || host.IsUnfit(ip) {
-		return nil, false
+	if !host.IsForeign(awa.Addr(ip, e.Port)) || host.IsUnfit(ip) {
+		return nil
 	}
-	reached, err := client.Reach(ctx, agent.Addr(), addr)
-	return net.ParseIP(ip), err == nil && reached.Failure == nil && reached.Instance == e.local().self.Instance
+	return net.ParseIP(ip)
+}
+
+// isReachedAt reports whether an agent reaches the local agent at a host.
+func (e *exam) isReachedAt(ctx context.Context, agent awa.Node, at string) bool {
+	client, isMember := e.Member.(reacher)
+	if !isMember {
+		return false
+	}
+	reached, err := client.Reach(ctx, agent.Addr(), awa.Addr(at, e.Port))
+	return err == nil && reached.Failure == nil && reached.Instance == e.local().self.Instance
 }
 
 // OpenPort returns the remedy and the commands that open a TCP port on this server, which is called name. by names the

@@ -33,6 +33,7 @@ type world struct {
 	health []awa.Condition
 	builds map[string]string // by node name
 
+	reachedBy string                    // an agent that sees this server online, whatever seen says
 	elsewhere map[string]string         // second addresses at which nodes answer, by node name
 	agent     map[string]awa.NodeStatus // how this server's agent sees other nodes
 }
@@ -99,6 +100,9 @@ func (w *world) ClusterStatus(_ context.Context, addr string, _ bool, nodes ...s
 				continue
 			}
 			status = w.seen
+			if s.Agent == w.reachedBy {
+				status = awa.NodeStatus{Verdict: awa.Online}
+			}
 			status.Node = n
 		}
 		s.Nodes = append(s.Nodes, status)

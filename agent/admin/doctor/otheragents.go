@@ -78,8 +78,13 @@ func (e *exam) spareFailures() []Finding {
 	if len(nodes) == 0 {
 		return nil
 	}
+	does := verb(len(nodes), "does", "do")
+	if e.OutboundOnly { // it reports to these addresses, which may be the only ones that work in its branch
+		return Fault(fmt.Sprintf("This server reports to %s, which %s not answer", names(nodes), does),
+			"Check the agent there, and the line to it. If the address has changed, correct join", e.Open())
+	}
 	text := fmt.Sprintf("%s %s in join, not on the node list, and %s not answer", names(nodes),
-		verb(len(nodes), "is", "are"), verb(len(nodes), "does", "do"))
+		verb(len(nodes), "is", "are"), does)
 	return Fault(text, "List running agents in join", e.Open())
 }
 

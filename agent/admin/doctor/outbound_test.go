@@ -107,8 +107,9 @@ func TestLook_outboundOnlyNeedsOneContact(t *testing.T) {
 		s := w.server(t)
 		s.OutboundOnly = true
 		s.Join = []string{"127.1.9.9", w.nodes[1].Addr()}
-		if got := print(Look(t.Context(), s)); strings.Contains(got, "✗") != isCutOff {
-			t.Errorf("doctor finds\n%s\nwant a fault: %t", got, isCutOff)
+		got := print(Look(t.Context(), s))
+		if strings.Contains(got, "✗") != isCutOff || strings.Contains(got, "List running agents") {
+			t.Errorf("doctor finds\n%s\nwant a fault: %t, and no advice to replace the contacts", got, isCutOff)
 		}
 	}
 }
@@ -137,5 +138,21 @@ func TestLook_behindOneToOneNAT(t *testing.T) {
 				t.Errorf("doctor finds\n%s\nwant %q, and not %q", got, test.want, test.not)
 			}
 		})
+	}
+}
+
+// A cloud without hairpin NAT has no address that works for both the office and the neighbor.
+func TestLook_keepsAnAddressThatWorksForSome(t *testing.T) {
+	w := newWorld(3)
+	w.nodes[0].Host = "203.0.113.11"
+	w.seen = awa.NodeStatus{Verdict: awa.Unreachable, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
+	w.reachedBy = "web2"
+	s := w.server(t)
+	s.Addr = "127.1.0.2:7"
+	w.elsewhere = map[string]string{"web1": s.Addr}
+	noRoute := api.Reached{Failure: &awa.PingError{Stage: awa.StageConnect, Err: context.DeadlineExceeded}}
+	s.Member = lender{world: w, reached: noRoute, callerIP: "127.1.0.2"}
+	if got := print(Look(t.Context(), s)); !strings.Contains(got, "path accept web1 web3") || strings.Contains(got, "Register") {
+		t.Errorf("doctor finds\n%s\nwant the path, and no other address", got)
 	}
 }
