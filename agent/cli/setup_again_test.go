@@ -68,19 +68,28 @@ func TestJoin_flagsCorrectWhatJoinWrote(t *testing.T) {
 	t.Parallel()
 	first, token := startCluster(t, "web1")
 	b := newBareServer(t, "web2")
-	typos := labeled("stie=branch")
+	typos := labeled("site=brnach", "role=till")
 	typos.MyName = "wbe2"
 	b.mustRun("", &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1", identityFlags: typos})
 
 	right := labeled("site=branch")
 	right.MyName = "shop"
 	b.mustRun("", &joinCmd{Host: first.addr, identityFlags: right}) // a member needs no token
-	first.wantNode("shop", "2 shop 127.0.0.1 ", "site=branch", "!stie")
+	first.wantNode("shop", "2 shop 127.0.0.1 ", "site=branch", "role=till")
 
 	b.editConfig(`"branch"`, `"office"`)
 	b.wantRefusal(&joinCmd{Host: first.addr, identityFlags: right}, "has different labels")
 	b.editConfig(`"127.0.0.1"`, `"127.0.0.3"`)
 	b.wantRefusal(&joinCmd{Host: first.addr, MyHost: "127.0.0.1"}, "has a different my_host")
+}
+
+func TestJoin_flagCorrectsTheHostName(t *testing.T) {
+	t.Parallel()
+	first, token := startCluster(t, "web1")
+	b := newBareServer(t, "web2")
+	b.mustRun("", &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1"})
+	b.mustRun("", &joinCmd{Host: first.addr, identityFlags: identityFlags{MyName: "shop"}})
+	first.wantNode("shop", "2 shop 127.0.0.1 ")
 }
 
 func TestJoin_reinstalledServerKeepsItsNode(t *testing.T) {

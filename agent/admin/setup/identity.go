@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strconv"
 
 	"are-we-alive/agent/admin/nodeedit"
@@ -21,13 +22,15 @@ func (s *Server) SetName(name string) error {
 		return fmt.Errorf("--my-name: %w", err)
 	}
 	s.name = name
-	switch old := s.file.Text("my_name"); {
+	old := s.file.Text("my_name")
+	hostName, _ := s.Hostname() // without it, every name is new
+	switch {
 	case old == name:
 		return nil
 	case !s.maySet("my_name"):
 		return fmt.Errorf("%s has a different my_name, %s: change it there", s.ConfigFile, old)
 	}
-	s.isRenamed = s.file.Has("my_name")
+	s.isRenamed = name != cmp.Or(old, hostName)
 	s.set(setting{"my_name", strconv.Quote(name)})
 	return nil
 }
@@ -38,7 +41,7 @@ func (s *Server) nodeName() string {
 	return cmp.Or(s.name, s.file.Text("my_name"), hostName)
 }
 
-// renameNode renames a member's node if --my-name corrects my_name, because an agent never renames its node.
+// renameNode renames a member's node if --my-name gives it a new name, because an agent never renames its node.
 func (c *chooser) renameNode(ctx context.Context) error {
 	if !c.isRenamed || c.old.ID == 0 || c.old.Name == c.name {
 		return nil
@@ -54,7 +57,8 @@ func (c *chooser) renameNode(ctx context.Context) error {
 	return c.Printf(c.Out, "Renamed the node %s to %s\n", c.old.Name, c.name)
 }
 
-// SetLabels makes Init and Join write the labels, if there are any.
+// SetLabels makes Init and Join write the labels, if there are any. Labels with other keys stay, because devices may be
+// watched through them.
 func (s *Server) SetLabels(labels map[string]string) error {
 	if len(labels) == 0 {
 		return nil
@@ -63,20 +67,25 @@ func (s *Server) SetLabels(labels map[string]string) error {
 		return fmt.Errorf("--label: %w", err)
 	}
 	s.labels = labels
+	all := s.configuredLabels()
 	switch {
-	case s.hasLabels(labels):
+	case awa.Node{Labels: all}.HasLabels(labels):
 		return nil
 	case !s.maySet("labels"):
 		return fmt.Errorf("%s has different labels: change them there", s.ConfigFile)
 	}
-	text, err := json.Marshal(labels)
+	maps.Copy(all, labels)
+	text, err := json.Marshal(all)
 	s.set(setting{"labels", string(text)})
 	return err
 }
 
-// hasLabels reports whether the configuration has all of these labels.
-func (s *Server) hasLabels(labels map[string]string) bool {
-	var configured awa.Node
+// configuredLabels returns the labels of the configuration, in a map that is not nil.
+func (s *Server) configuredLabels() map[string]string {
+	var labels map[string]string
 	_, fields, err := conf.ReadAgent(s.ConfigFile)
-	return err == nil && json.Unmarshal(fields["labels"], &configured.Labels) == nil && configured.HasLabels(labels)
+	if err != nil || json.Unmarshal(fields["labels"], &labels) != nil || labels == nil {
+		return map[string]string{}
+	}
+	return labels
 }

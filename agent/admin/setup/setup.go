@@ -66,7 +66,7 @@ type Server struct {
 	isPrivate bool              // new files are for this user alone, and not for the service
 
 	isOutboundOnly bool // by --outbound-only or outbound_only
-	isRenamed      bool // --my-name corrects the name that join wrote
+	isRenamed      bool // --my-name differs from the name that the agent has had
 	isMoving       bool // the node list has this member under another host
 
 	lastWords bytes.Buffer // what Join prints after the table
