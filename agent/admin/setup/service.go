@@ -60,6 +60,9 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 		s.Doctor(ctx) // its error only counts the faults that it printed
 		return err
 	}
+	if s.isMoving {
+		s.awaitReached(ctx)
+	}
 	if _, err := fmt.Fprintln(s.Out, next); err != nil {
 		return err
 	}
@@ -67,6 +70,19 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 		addr = s.localAddr
 	}
 	return s.Check(ctx, "-o", "table", "-H", addr, "-k", s.KeyFile)
+}
+
+// awaitReached gives the local agent time to learn that others reach it at its new address. Until its next background
+// sweep, it still warns of the old one.
+func (s *Server) awaitReached(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*contactTimeout)
+	defer cancel()
+	for {
+		self, _ := s.ping(ctx) // the table shows an error
+		if !slices.Contains(self.Health, awa.NotReached) || backoff.Wait(ctx, time.Second/2) != nil {
+			return
+		}
+	}
 }
 
 // missesAgent reports whether the local agent can't reach an agent that others may reach. It gives the agent time to
