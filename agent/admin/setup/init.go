@@ -92,7 +92,7 @@ func contactText(host string, port awa.Port) string {
 }
 
 // joinHosts returns the hosts at which a new server may reach this server: its listed host, and its addresses for a site
-// that can't look up its name.
+// that can't look up its name, or a neighbor that can't reach its public address.
 func (s *Server) joinHosts(ctx context.Context) []string {
 	hosts := []string{s.host}
 	if !s.isHostSet {
@@ -101,7 +101,8 @@ func (s *Server) joinHosts(ctx context.Context) []string {
 			hosts = host.Candidates(ctx, s.host)
 		}
 	}
-	if diagnosis.IsLoopbackHost(hosts[0]) || (s.isHostSet && isAddress(s.host)) {
+	isOwnAddress := isAddress(s.host) && !host.IsForeign(awa.Addr(s.host, s.port))
+	if diagnosis.IsLoopbackHost(hosts[0]) || (s.isHostSet && isOwnAddress) {
 		return hosts
 	}
 	for _, address := range host.Addresses() {

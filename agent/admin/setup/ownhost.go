@@ -254,13 +254,14 @@ func (c *chooser) warnIfMissed(ctx context.Context, chosen trial, all []trial) {
 			c.Printf(out, "  %s\n", command)
 		}
 	}
-	better := "HOST"
+	c.Printf(out, "If this server can only connect out, as behind NAT, run this command again with --outbound-only.\n")
 	isPublic := func(t trial) bool { return t.host != chosen.host && host.IsForeign(awa.Addr(t.host, c.port)) }
 	if i := slices.IndexFunc(all, isPublic); i >= 0 { // a cloud's firewall may have blocked the trial
-		better = all[i].host
+		c.Printf(out, "If the public address %s is its own, open the port there, and %s\n", all[i].host,
+			c.howToSetHost(all[i].host))
+		return
 	}
-	c.Printf(out, "If it is reached at another host, as with a public address, %s\n", c.howToSetHost(better))
-	c.Printf(out, "If this server can only connect out, as behind NAT, run this command again with --outbound-only.\n")
+	c.Printf(out, "If it is reached at another host, as with a public address, %s\n", c.howToSetHost("HOST"))
 }
 
 // adviseHost says how to list this server under a host that works for the agents that miss it now.
