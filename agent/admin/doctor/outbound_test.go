@@ -152,7 +152,8 @@ func TestLook_keepsAnAddressThatWorksForSome(t *testing.T) {
 	w.elsewhere = map[string]string{"web1": s.Addr}
 	noRoute := api.Reached{Failure: &awa.PingError{Stage: awa.StageConnect, Err: context.DeadlineExceeded}}
 	s.Member = lender{world: w, reached: noRoute, callerIP: "127.1.0.2"}
-	if got := print(Look(t.Context(), s)); !strings.Contains(got, "path accept web1 web3") || strings.Contains(got, "Register") {
+	got := print(Look(t.Context(), s))
+	if !strings.Contains(got, "path accept web1 web3") || strings.Contains(got, "Register") {
 		t.Errorf("doctor finds\n%s\nwant the path, and no other address", got)
 	}
 }

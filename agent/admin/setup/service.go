@@ -72,7 +72,7 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 	return s.Check(ctx, "-o", "table", "-H", addr, "-k", s.KeyFile)
 }
 
-// awaitReached gives the local agent time to learn that others reach it at its new address. Until its next background
+// awaitReached waits until the local agent has learned that others reach it at its new address. Until its next background
 // sweep, it still warns of the old one.
 func (s *Server) awaitReached(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*contactTimeout)
