@@ -249,11 +249,11 @@ func (s situation) routesSelect(c change, severity awa.Severity) bool {
 func (s situation) canJudge(c change) bool {
 	// Don't report a delivery failure on a failing channel: the message could only arrive after the failure is over,
 	// and agents behind the same uplink fail and recover together.
-	isOwnTrouble := c.Code == awa.NotNotified && s.channelFailed
+	isOverOnArrival := c.Code == awa.NotNotified && s.channelFailed
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
 	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached
-	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOwnTrouble && !isOwnAbsence
+	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOverOnArrival && !isOwnAbsence
 }
 
 // recordIsNewer reports whether this agent sent or fetched a subject's ledger record after the latest sweep began.
