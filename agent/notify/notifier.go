@@ -97,15 +97,14 @@ func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answ
 	return n
 }
 
-// configure replaces the Receiver and the options. The next attempt is made without a pause.
+// configure replaces the Receiver and the options. The next attempt is made without a pause. Until then an error stays,
+// because the channel's address is the same.
 func (n *notifier) configure(to Receiver, o options) {
 	err := to.Check()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.destination = to
 	n.options = o
-	n.unusable = channelError{}
-	n.failing = channelError{}
 	n.resetBackoff()
 	n.recordTrouble(&n.unusable, err, n.agent.Clock())
 }

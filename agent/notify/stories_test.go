@@ -352,6 +352,24 @@ func TestFailure_workingURLIsTold(t *testing.T) {
 	})
 }
 
+// A reload, as by notify add, must not end the warning about a channel that still fails.
+func TestFailure_outlastsAReload(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {
+		working := w.AddChannel(sim.Channel{Name: "working"})
+		broken := w.AddChannel(sim.Channel{Name: "broken"})
+		w.SetService(broken.Name, sim.Refuses)
+		w.Begin()
+		w.PowerOff("t1")
+		working.Want(80*time.Second, "n1: "+say.Offline("t1")+" / *", "n1: "+say.Of(awa.NotNotified).Headline("n1")+" / *")
+		w.Reload("n1")
+		w.Advance(time.Second)
+		if w.Dispatcher("n1").Trouble() == "" {
+			t.Error("after the reload, n1 knows of no failing channel")
+		}
+		working.Want(3 * time.Minute)
+	})
+}
+
 // A script that is missing or fails on the leader is run by the next agent.
 func TestFailure_scriptOfTheLeader(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3, Ports: 1}, func(w *sim.World) {

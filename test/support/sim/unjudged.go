@@ -36,6 +36,12 @@ func (w *World) Dispatcher(agent string) *notify.Dispatcher {
 	return w.now().of(w.named(agent)).process.dispatcher
 }
 
+// Reload makes an agent read its channels again.
+func (w *World) Reload(agent string) {
+	w.tell("Reload", agent)
+	w.now().of(w.named(agent)).process.setChannels()
+}
+
 // LackDescriptors sets whether an agent has no file descriptor for the probe of a port.
 func (w *World) LackDescriptors(agent string, lacks bool) {
 	w.tell("LackDescriptors", agent, lacks)
