@@ -108,15 +108,24 @@ const maxSilenced = 12
 // isReadOnly is set if the observer can't change the node list.
 func (f Finding) Silence(isReadOnly bool) awa.Advice {
 	command := f.MaintainCommand(maxSilenced)
+	end := "--for 2h"
+	if f.EndsWhenOnline() {
+		end = "--until-online"
+	}
 	switch {
 	case !f.IsAboutNodes() || !IsDead(f.Verdict):
 		return awa.Advice{}
 	case isReadOnly:
 		return awa.Advice{Do: f.expand("you can't silence [it|them] while the node list is read-only", "")}
 	case command == "": // not marked as a command, because it doesn't run as it is
-		return awa.Advice{On: f.Observer, Do: "silence them by name or --label with awa-agent node maintain --until-online"}
+		return awa.Advice{On: f.Observer, Do: "silence them by name or --label with awa-agent node maintain " + end}
 	}
-	return awa.Advice{On: f.Observer, Do: f.expand("silence [it|them] with `", "") + command + " --until-online`"}
+	return awa.Advice{On: f.Observer, Do: f.expand("silence [it|them] with `", "") + command + " " + end + "`"}
+}
+
+// EndsWhenOnline reports whether the problem is over once its nodes answer again. A reboot loop isn't.
+func (f Finding) EndsWhenOnline() bool {
+	return f.IsAboutNodes() && IsDead(f.Verdict) && f.Cause != RebootLoop
 }
 
 // MaintainCommand returns the start of the command that puts the subjects under maintenance. It is "" if that would take

@@ -90,7 +90,7 @@ func (f finding) silence() []awa.Step {
 	if _, isCheck := f.Code.CheckName(); isCheck {
 		step.Purpose = "Silence the whole node for 2 hours"
 	}
-	if f.IsAboutNodes() && diagnosis.IsDead(f.Verdict) {
+	if f.EndsWhenOnline() {
 		step.Purpose = "Silence until back online"
 		step.Command = command + " --until-online"
 	}
