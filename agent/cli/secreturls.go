@@ -35,7 +35,7 @@ func withoutSecretURLs(args []string) []string {
 		case takesURL && flag == "":
 		case strings.Contains(arg, "://"):
 			safe[i] = urlToEnd.ReplaceAllStringFunc(arg, shownURL)
-		case isNotify && flag == "" && strings.Contains(arg, "/"): // a URL without its scheme
+		case isNotify && flag == "" && strings.ContainsAny(arg, ":/"): // an incomplete URL
 			safe[i] = "…"
 		}
 	}

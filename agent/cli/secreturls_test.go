@@ -33,6 +33,7 @@ func TestMisplacedURL_isNotPrinted(t *testing.T) {
 		}
 	}
 	try("notify URL", "chat.example/hook/GEHEIM")
+	try("notify URL", "wecom:GEHEIM")
 	if _, _, errs := runCommand(t, dir, "notify", urls[0]); !strings.Contains(errs, "awa-agent notify add ") {
 		t.Errorf("notify URL prints %s", errs)
 	}
