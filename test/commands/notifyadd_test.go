@@ -77,7 +77,10 @@ func TestNotify_agentSends(t *testing.T) {
 		rig.WantText(t, with.run(command), "accepted.* exit 0")
 	}
 
-	without := startHere(t)
+	other := startHere(t, "SSL_CERT_FILE="+os.DevNull)
+	rig.WantText(t, other.run(add, trusts), "has another value of SSL_CERT_FILE.* exit 1")
+
+	without := startHere(t, "SSL_CERT_FILE=")
 	before := without.config()
 	rig.WantText(t, without.run(add, trusts), lacks, "nothing was changed")
 	if after := without.config(); after != before {

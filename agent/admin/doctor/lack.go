@@ -45,6 +45,10 @@ func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromS
 	case url.Environment()[delivery.CertFileVariable] != "" && !s.User.may(ctx, "-r", certificates):
 		lack.Text += ", whose user " + s.User.Name + " can't read " + certificates + " (" + delivery.CertFileVariable + ")"
 		lack.Remedy = "Copy that file to where all users can read it, set the variable to the copy, and try again"
+	case slices.ContainsFunc(names, func(name string) bool { return sent.Environment[name] != "" }):
+		lack.Text += ", which has another value of " + awa.Series(names, "or")
+		lack.Remedy = "Correct the agent's variables, which the service reads from " + environmentFile + ", and restart it"
+		lack.Commands = s.restartCommands()
 	case len(names) > 0:
 		lack.Text += ", which lacks this shell's " + awa.Series(names, "and")
 		lack.Remedy, lack.Commands = s.passVariables(names)
@@ -73,7 +77,9 @@ func (s Server) passVariables(names []string) (remedy string, commands []string)
 		return "Restart the agent with this shell's " + what + ", and try again", s.restartCommands()
 	}
 	save := "(umask 077; env | grep -i " + strings.Join(patterns, " ") + " >>" + environmentFile + ")"
-	return "Run this as root to give the service the " + what + ", and try again", []string{save + " && " + restartService}
+	remedy = "Run this as root to give the service the " + what + ". Then try again, and check all channels with " +
+		"awa-agent notify test"
+	return remedy, []string{save + " && " + restartService}
 }
 
 const restartService = "systemctl restart awa-agent"
