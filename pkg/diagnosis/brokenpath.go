@@ -88,7 +88,7 @@ func RestatesBrokenPath(findings []Finding, observer string) func(Finding) bool 
 func (s *Survey) resolveBrokenPath(key Subject) Resolution {
 	a, b := s.nodes[key.Name], s.nodes[key.Peer]
 	switch {
-	case s.lapseOfBrokenPath(key) != NoLapse, isIntact(a, b) && isIntact(b, a):
+	case s.lapseOfBrokenPath(key) != NoLapse, s.isIntact(a, b) && s.isIntact(b, a):
 		return Ended
 	case s.MaintainedNode(key) != "":
 		return Maintained
@@ -97,10 +97,12 @@ func (s *Survey) resolveBrokenPath(key Subject) Resolution {
 }
 
 // isIntact reports whether an agent is online, and either reaches another agent or never has. In a long list, an agent
-// that was not pinged has no answer, and would have been pinged if it had reported a broken path.
-func isIntact(from, to *awa.NodeStatus) bool {
+// that was not pinged has no answer, and would have been pinged if it had reported a broken path. An outbound-only
+// observer also lacks the answers of agents that its contacts don't reach.
+func (s *Survey) isIntact(from, to *awa.NodeStatus) bool {
 	if from.Verdict != awa.Online || from.Self == nil {
-		return from.Verdict == awa.Online
+		observer := s.nodes[s.Agent]
+		return from.Verdict == awa.Online && (observer == nil || !observer.Node.IsOutboundOnly())
 	}
 	if slices.Contains(from.Self.NeverReached, to.Node.ID) {
 		return true
@@ -113,7 +115,7 @@ func isIntact(from, to *awa.NodeStatus) bool {
 func (s *Survey) lapseOfBrokenPath(key Subject) Lapse {
 	a, b := s.nodes[key.Name], s.nodes[key.Peer]
 	isWatched := func(n *awa.NodeStatus) bool { return n != nil && acceptsCalls(&n.Node) && n.Node.Ephemeral == "" }
-	isSettled := func(from, to *awa.NodeStatus) bool { return isClosed(from, to) || isIntact(from, to) }
+	isSettled := func(from, to *awa.NodeStatus) bool { return isClosed(from, to) || s.isIntact(from, to) }
 	switch {
 	case !isWatched(a), !isWatched(b):
 		return Unwatched
