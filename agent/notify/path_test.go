@@ -291,3 +291,20 @@ func TestBrokenPath_isSilencedByTheMaintenanceOfEitherEnd(t *testing.T) {
 		p.Want(3 * time.Minute)
 	})
 }
+
+// A sweep during which a node is edited repeats that node's ping, and must not take its failure for a new one.
+func TestBrokenPath_outlastsEditsOfItsEnd(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3")
+		w.Label("site", "b", "n2")
+		w.SetSiteDelay(300 * time.Millisecond)
+		w.Begin()
+		w.Block("n2", "n1", true)
+		w.Advance(time.Minute)
+		for i := range 120 {
+			w.Label("rack", fmt.Sprint(i), "n1")
+			w.Advance(time.Second)
+			wantBroken(t, w.Cached("n3"), "n1", "n2")
+		}
+	})
+}
