@@ -282,7 +282,7 @@ func (q *inquiry) send(ctx context.Context, r *request) {
 			s.markIfOpinionRushed(t, &e, within)
 			t.inquiryState.noteOpinion(o, &e, now)
 			s.addWitnessReports(t)
-		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || s.awaitsFirstVerdict(t) {
+		} else if ranOutOfTime || (err == nil && t.IsOutboundOnly) || (!t.AcceptsPings && s.awaitsFirstVerdict(t)) {
 			s.markMissingOpinion(t, &e)
 		}
 		s.addOpinion(t, r.agent, &e)

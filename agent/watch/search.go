@@ -61,10 +61,10 @@ func (s *sweep) mustAskAllSpares(t *task) bool {
 	return !s.hasWitness(t) && !t.wasUnreached() && !t.node.wasOfflineBeforeRestart()
 }
 
-// awaitsFirstVerdict reports whether a node without an agent was just added and has no verdict. Any agent that has not given
-// its opinion yet may then be the only one that reaches the node.
+// awaitsFirstVerdict reports whether a node was just added and has no verdict. Any agent that has not given its opinion
+// yet may then be the only one that reaches the node.
 func (s *sweep) awaitsFirstVerdict(t *task) bool {
-	return t.kind != awa.KindAgent && t.node.Verdict == "" && s.began.Sub(t.node.trackedAt) < firstSearchLasts
+	return t.node.Verdict == "" && s.began.Sub(t.node.trackedAt) < firstSearchLasts
 }
 
 // spareInTurn returns the spare agent whose turn it is to probe a node that no agent reaches, or nil. The wall clock

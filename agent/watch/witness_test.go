@@ -73,6 +73,19 @@ func TestWitness_thatIsTooFarForAHastyCheckKillsNoNode(t *testing.T) {
 	})
 }
 
+// The witness needs three round trips for its first connection, which is longer than it gets for its opinion.
+func TestWitness_thatStillConnectsToADistantAgentKillsNoNode(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3")
+		w.Label("site", "b", "n2")
+		w.SetSiteDelay(700 * time.Millisecond)
+		blockFor(w, "n2", "n3")
+		w.Judge()
+		w.Begin()
+		wantVerdictIn(t, w.Cached("n3"), "n2", awa.Unreachable)
+	})
+}
+
 // A test from an agent that never had a route to the node would prove nothing.
 func TestWitness_isNamedFirstForADeadNode(t *testing.T) {
 	for name, limit := range map[string]func(*sim.World){

@@ -57,7 +57,7 @@
 //	ShortWait     a ping or a question was not started, or had less time than the distance needs
 //	              a check hurried a node that is down or under maintenance
 //	              a connection was still being set up, a name was not looked up yet, or repeats are under way
-//	              an agent had no time for a node without an agent, and no other is known to reach it
+//	              an agent had no time for a new node or a node without an agent, and no other is known to reach it
 //	Shortage      this agent lacked descriptors, ports or memory for a ping or a question
 //	Overload      a ping timed out while this agent was paused or overloaded, during a check of many nodes
 //	Loss          the node shows signs of packet loss, and answered in the last 20 s or all opinions got lost too
