@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -60,7 +61,7 @@ func (w *World) opinionsOfStandIn(ctx context.Context, s *server, ids []uint64, 
 		switch {
 		case !m.mayTry(s, node):
 		case m.mayAnswer(s, node) && roundTrip < within:
-			all = append(all, awa.Opinion{ID: id, Verdict: awa.Online, RTT: roundTrip})
+			all = append(all, awa.Opinion{ID: id, Verdict: awa.Online, RTT: roundTrip, Self: w.selfPastClosedPath(node)})
 			took = max(took, roundTrip)
 		default:
 			took = min(within, awa.DefaultPingTimeout)
@@ -70,4 +71,17 @@ func (w *World) opinionsOfStandIn(ctx context.Context, s *server, ids []uint64, 
 	}
 	pause(ctx, took)
 	return all
+}
+
+// selfPastClosedPath returns a node's ping answer if any agent's path to the node is accepted as closed, and else nil.
+func (w *World) selfPastClosedPath(node *server) *awa.Self {
+	m := w.now()
+	isClosedFor := func(agent *server) bool { return slices.Contains(m.of(agent).node.ClosedPaths(), m.of(node).node.ID) }
+	switch {
+	case !slices.ContainsFunc(w.agents(), isClosedFor):
+		return nil
+	case node.isStandIn:
+		return new(w.selfOfStandIn(node))
+	}
+	return new(m.of(node).process.self())
 }
