@@ -145,14 +145,18 @@ func (p *process) echo(ctx context.Context, host string, sent func()) (rtt time.
 	case p.w.now().of(to).unrouted:
 		return 0, echo.SendError(syscall.EHOSTUNREACH)
 	}
-	for !p.runsIn(p.w.now()) { // it is paused
+	// The queue of a simulated process goes on during a pause, so these requests would add to the rate after it.
+	isHeldUp := !p.runsIn(p.w.now())
+	for !p.runsIn(p.w.now()) {
 		if err := pause(ctx, time.Second); err != nil {
 			return 0, echo.OpenError(err)
 		}
 	}
 	sent()
 	p.w.noteProbe(host, Probe{From: p.server.name, IsPing: true})
-	p.w.observe(func(j *Judge) { j.countPing(p.server, to) })
+	if !isHeldUp {
+		p.w.observe(func(j *Judge) { j.countPing(p.server, to) })
+	}
 	isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
 	if isAnswered && pause(ctx, p.roundTrip(to)) == nil {
 		return p.roundTrip(to), nil
