@@ -124,7 +124,7 @@ func (j *Judge) checkEnded(since time.Duration) bool {
 	longer := map[awa.HealthCode]time.Duration{awa.PacketLoss: 2 * lossRemembered, awa.UnexpectedReboot: crashWarnsFor}
 	isOpen := len(j.problems) > 0 && since < usual
 	for key, t := range j.received {
-		if t.last.Severity == awa.SeverityOK && !t.peopleAwaitEnd {
+		if t.last.Severity == awa.SeverityOK && t.peopleAlarmedBy == nil {
 			continue
 		}
 		isOpen = true

@@ -42,8 +42,8 @@ type received struct {
 	alarmBy  *server
 	hasEnded bool      // an earlier alarm
 	repeated time.Time // the last alarm or reminder
-	// peopleAwaitEnd is set if the last text for people about a node was an alarm.
-	peopleAwaitEnd bool
+	// peopleAlarmedBy is the sender of the last text for people about a node if that was an alarm, and else nil.
+	peopleAlarmedBy *server
 }
 
 func (j *Judge) receivedOf(key topic) *received {
@@ -141,7 +141,7 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	missedEnd := !before.alarmAt.IsZero() && before.by != a.from
 	switch {
 	case e.Code == "" && j.named(e.Node).hasAgent() && (followsAlarm || missedEnd || a.Again):
-	case e.Code == "" && j.watchesFor(s, j.named(e.Node)):
+	case e.Code == "" && j.watchesFor(s, j.named(e.Node), a):
 	case !j.isFor(s, e.Node, e.Peer, true):
 		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
@@ -152,10 +152,12 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	}
 }
 
-// watchesFor reports whether a service gets the problems of a node that only an agent or its site can watch.
-func (j *Judge) watchesFor(s *Service, agent *server) bool {
+// watchesFor reports whether a service gets the problems of a node that the sender of a message can watch only through
+// an agent or its site.
+func (j *Judge) watchesFor(s *Service, agent *server, a Arrival) bool {
 	return agent.hasAgent() && slices.ContainsFunc(j.servers, func(node *server) bool {
-		dependsOnIt := j.now().of(node).onlyFrom == j.now().of(agent).site() || j.mayBeOnlyWitness(agent, node)
+		dependsOnIt := j.now().of(node).onlyFrom == j.now().of(agent).site() || j.mayBeOnlyWitness(agent, node) ||
+			j.lacksWayPastClosedPath(a.from, node)
 		return dependsOnIt && j.isFor(s, node.name, "", false)
 	})
 }

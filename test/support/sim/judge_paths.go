@@ -192,14 +192,16 @@ func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
 }
 
 // checkEndTold checks that people hear the end of a node's alarm, even if an event for scripts has replaced the alarm.
-// isMentioned says whether the text for people has the event.
+// isMentioned says whether the text for people has the event. The end of another agent's alarm is left to checkEnded.
 func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned bool) {
 	t := j.receivedOf(topicOf(s, e))
 	switch {
 	case e.Code != "", j.restatesPath(a, e):
+	case isMentioned && e.Severity == awa.SeverityOK:
+		t.peopleAlarmedBy = nil
 	case isMentioned:
-		t.peopleAwaitEnd = e.Severity != awa.SeverityOK
-	case t.peopleAwaitEnd && e.Verdict == awa.Online && t.last.Verdict == awa.Unreachable && t.by == a.from:
+		t.peopleAlarmedBy = a.from
+	case t.peopleAlarmedBy == a.from && e.Verdict == awa.Online && t.last.Verdict == awa.Unreachable && t.by == a.from:
 		j.fail("%s has ended the alarm about %s on %s without telling people", a.Agent, e.Node, s.Name)
 	}
 }
