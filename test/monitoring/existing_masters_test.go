@@ -143,7 +143,7 @@ func (s *existingSite) routeAll(verb string, servers []int) {
 // mailsOf returns the same mails for several servers.
 func mailsOf(servers []int, ours, twin string) (all []mails) {
 	for _, n := range servers {
-		all = append(all, mails{n, ours, twin})
+		all = append(all, mails{server: n, ours: ours, twin: twin})
 	}
 	return all
 }

@@ -126,6 +126,8 @@ func (s *existingSite) playEndOfWork() {
 	s.wantMails(2,
 		both(cutOff, "UP"), both(stopped, "DOWN"),
 		mails{server: monitor, ours: "awa-node OK"},
+		// The host can be UP before the agents' next sweep finds that its path works. A sweep takes most of a minute here.
+		mails{server: cutOff, mayWarnBriefly: "awa-node"},
 		mails{server: rebooting, twin: "UP"},
 		mails{server: switchedOff, ours: "DOWN"},
 		mails{server: maintained, ours: "http CRITICAL"})

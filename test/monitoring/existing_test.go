@@ -223,10 +223,14 @@ func (s *existingSite) pass(minutes int) {
 type mails struct {
 	server     int
 	ours, twin string
+	// mayWarnBriefly names a service of our host that may mail one WARNING, which its recovery must then follow.
+	mayWarnBriefly string
 }
 
 // both returns the mail of an event for which our line makes no difference.
-func both(server int, subject string) mails { return mails{server, subject, subject} }
+func both(server int, subject string) mails {
+	return mails{server: server, ours: subject, twin: subject}
+}
 
 // wantMails waits for the wanted mails and for some more minutes, and fails if any other mail arrives. It returns the
 // mails, with short host names.
@@ -254,7 +258,7 @@ func (s *existingSite) wantMails(minutes int, events ...mails) (text string) {
 		}
 		return slices.Sorted(slices.Values(all))
 	}
-	testaid.Await(s.t, 15*minute*time.Second, func() error {
+	hasAll := func() error {
 		got := subjects()
 		for _, subject := range want {
 			if !slices.Contains(got, subject) {
@@ -262,8 +266,16 @@ func (s *existingSite) wantMails(minutes int, events ...mails) (text string) {
 			}
 		}
 		return nil
-	})
+	}
+	testaid.Await(s.t, 15*minute*time.Second, hasAll)
 	s.pass(minutes)
+	for _, m := range events {
+		service := hostName(m.server) + " " + m.mayWarnBriefly
+		if m.mayWarnBriefly != "" && slices.Contains(subjects(), service+" WARNING") {
+			want = append(want, service+" WARNING", service+" OK")
+			testaid.Await(s.t, 15*minute*time.Second, hasAll)
+		}
+	}
 	if !slices.Equal(subjects(), slices.Sorted(slices.Values(want))) {
 		s.t.Fatalf("the mails are\n%swant %q", text, want)
 	}
