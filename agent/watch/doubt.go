@@ -68,8 +68,8 @@ func (q *inquiry) doubtOfNoReply(r *request, wait time.Duration, err error) verd
 }
 
 // markMissingOpinion flags an asked agent's missing opinion as caused by a lack of time, which postpones an offline verdict.
-// It does so if that agent may be the only one that reaches a new, silent node or a node without an agent, or if it was
-// the last to get an outbound-only node's check-ins. The caller holds m.mu.
+// It does so if the asked agent may be the only one that reaches the node, and the node is new and silent or has no agent.
+// It also does so if the node is outbound-only and last checked in with the asked agent. The caller holds m.mu.
 func (s *sweep) markMissingOpinion(t *task, e *verdict.Evidence) {
 	awaitsCheckIn := t.IsOutboundOnly && e.By == s.witnessOf(t)
 	// The first connection to a distant agent takes longer than the asked agent gets for its opinion.
