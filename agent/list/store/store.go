@@ -38,9 +38,11 @@ type Store struct {
 	moved  chan struct{} // see wake
 	closed bool
 
-	writing sync.Mutex
-	began   atomic.Pointer[time.Time] // start of the current write, or nil
-	failed  error                     // why all writes now fail
+	writing     sync.Mutex
+	began       atomic.Pointer[time.Time] // start of the current write, or nil
+	failed      error                     // why all writes now fail
+	writeFailed atomic.Bool               // see WriteFailed
+	allocated   int64                     // up to which offset the file is known to have disk blocks; see keepSpare
 	// upgrading is the conversion from an earlier format while the disk has no room for it, or nil. See upgrade.go.
 	upgrading atomic.Pointer[bolt.Tx]
 
@@ -187,6 +189,9 @@ func (s *Store) Writing() time.Duration {
 	return 0
 }
 
+// WriteFailed reports whether the system refused the last write. It never waits for the disk.
+func (s *Store) WriteFailed() bool { return s.writeFailed.Load() }
+
 // roomBytes is the size of Room's test write.
 const roomBytes = 256 << 10
 
@@ -224,9 +229,19 @@ func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	}
 	s.began.Store(new(time.Now()))
 	defer s.began.Store(nil)
-	if err := s.finishUpgrade(); err != nil {
-		return err
+	err := s.finishUpgrade()
+	if err == nil {
+		err = s.transact(f)
 	}
+	if err == nil {
+		s.keepSpare()
+	}
+	s.writeFailed.Store(s.failed != nil || isSystem(err))
+	return err
+}
+
+// transact runs the transaction of update. The caller holds writing.
+func (s *Store) transact(f func(tx *bolt.Tx) error) error {
 	id := 0 // stays 0 if the file is closed
 	err := s.db.Update(func(tx *bolt.Tx) error {
 		id = tx.ID()
