@@ -9,8 +9,8 @@ import (
 // keepSize is FALLOC_FL_KEEP_SIZE. The file's size is left to bbolt.
 const keepSize = 1
 
-// allocate gives a file disk blocks up to an offset, without writing to them. It does nothing on a file system that
-// can't do that.
+// allocate reserves the disk blocks of a file up to an offset, without writing to them. It does nothing on a file system
+// that can't do that.
 func allocate(path string, until int64) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
