@@ -16,6 +16,7 @@ var builds = []struct{ commit, layout string }{
 	{"a4934b3e", "format 3"},
 	{"c1abc7e2", "format 3"},
 	{"ebf3cfec", "format 3"},
+	{"14dfbe90", "format 3"},
 }
 
 // All returns the released commits, oldest first.
