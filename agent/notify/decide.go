@@ -165,6 +165,9 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	if key.Node != 0 && sent.isAlarm() && !sent.Redundant {
 		c.finding.Redundant = false
 	}
+	if s.isToldAsOutage(c) {
+		c.finding.Redundant = true
+	}
 	_, tried := s.ledger.attempted[key]
 	isOpen := sent.state() != fine
 	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c)
@@ -196,6 +199,23 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, true
 	}
 	return c, s.team.onDuty() && s.isNewsWithoutAlarm(c)
+}
+
+// isToldAsOutage reports whether a change says that an agent is not reached, and a teammate will tell people that as an
+// alarm about the node.
+func (s situation) isToldAsOutage(c change) bool {
+	n := s.view.Node(c.Name)
+	if c.Code != awa.NotReached || n == nil || !c.state.isProblem() {
+		return false
+	}
+	for _, m := range s.team.mates {
+		misses, _ := m.reportsNotOnline(n)
+		isAccepted := slices.Contains(m.status.Node.ClosedPaths(), n.Node.ID)
+		if misses && !isAccepted && m.channel.State != awa.ChannelFailing {
+			return true
+		}
+	}
+	return false
 }
 
 // isUnsent reports whether the channel has not been told yet about the one-off event of a change, such as a particular
