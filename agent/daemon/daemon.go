@@ -231,7 +231,7 @@ func (d *Daemon) wire() {
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Sampler: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.RecordAnswer(n.Addr(), self) },
-		Agentless: d.probers(), AwaitsLookup: d.names.IsPending,
+		Agentless: d.probers(), AwaitsLookup: d.names.IsPending, Knock: d.knock,
 		OpinionClient: d.pings, VoterUIDs: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
 		OutboundOnly: d.cfg.OutboundOnly, ContactClient: d.client,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
@@ -294,7 +294,7 @@ func (d *Daemon) joinAddrs() []string {
 
 func (d *Daemon) replicaConfig() replica.Config {
 	return replica.Config{
-		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
+		List: d.store, Peers: peers{d.client, d.watch}, Dir: d.cfg.DataDir, Instance: d.instance,
 		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost,
 		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(),
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,

@@ -32,6 +32,13 @@
 // ping answers (paths.go), from which package diagnosis makes one finding about both ends. If an administrator accepts
 // the path as closed, the other agent is online by the second opinions, which then carry its ping answer.
 //
+// # New connections
+//
+// Pings use open connections, which a stateful firewall keeps when it begins to block new ones. So agents take turns to
+// knock at each other's ports, and after failed knocks only an answer over a new connection counts (knock.go). The
+// rules above then find an offline node or a broken path. If a running agent's port refuses connections, this agent
+// leaves it alone from time to time, so that a rate limit can end (refusals.go).
+//
 // # Packet loss
 //
 // An agent shows signs of loss if

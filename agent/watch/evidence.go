@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"syscall"
 	"time"
 
 	"are-we-alive/agent/probe"
@@ -26,6 +25,12 @@ func (p *ping) recordAttempt(a attempt) {
 		e.AnswerTime = a.rtt
 		s.m.mu.Lock()
 		e.RTT = t.node.roundTrips.add(cmp.Or(a.self.RoundTrip, a.rtt), a.end)
+		if t.needsNewConn {
+			t.node.knocks.noteOpen()
+		}
+		if t.opensConn {
+			delete(s.m.refusals, t.entry.Addr())
+		}
 		s.m.mu.Unlock()
 		e.Skew, e.SkewError = skewOf(*a.self, a.at, a.rtt)
 		if s.suspects != nil {
@@ -48,7 +53,7 @@ func (p *ping) recordProbe(r probe.Result) {
 		r = probe.Result{Err: probe.ErrNotYet}
 	}
 	if r.InDoubt && !s.mayExcuseRefusal(t) {
-		r = probe.Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}}
+		r = probe.Result{Err: errRefused}
 	}
 	if t.kind == awa.KindPing {
 		s.noteLoss(t, r)

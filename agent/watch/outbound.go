@@ -83,6 +83,9 @@ func (m *Monitor) checkInWith(ctx context.Context, uid string, agent awa.Node, i
 		if entry == nil || entry.UID != agent.UID || !isSameTarget(*entry, agent) || m.isNeverReached(entry) {
 			return
 		}
+		if m.isPausedForOthers(agent.Addr()) {
+			return // keepCheckingIn starts this loop again
+		}
 		self := m.cfg.Self()
 		self.Devices = m.deviceResults(m.currentList(uid))
 		began := time.Now()

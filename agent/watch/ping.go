@@ -86,9 +86,12 @@ func (p *ping) startAttempt() {
 	n := p.startedAttempts
 	start := time.Now()
 	p.startedAttempts++
-	p.s.sendPing(p.ctx, p.t.entry, n > 0, func(self awa.Self, err error) {
-		p.endAttempt(n, p.awaitSlowConnection(start, self, err))
-	})
+	done := func(self awa.Self, err error) { p.endAttempt(n, p.awaitSlowConnection(start, self, err)) }
+	if p.t.isPaused {
+		go done(awa.Self{}, errRefused)
+		return
+	}
+	p.s.sendPing(p.ctx, p.t.entry, n > 0 || p.t.needsNewConn, done)
 }
 
 // onTimer is called when the permit's hold time expires, and again when the second attempt is due.

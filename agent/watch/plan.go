@@ -41,6 +41,9 @@ type task struct {
 	isProbedHere    bool // this agent pings the node itself
 	isSkipped       bool // the sweep doesn't check the node, and shows its last status
 	hasShortTimeout bool // the sweep doesn't wait long for the node
+	needsNewConn    bool // an answer over an open connection would not count; see knock.go
+	opensConn       bool // the ping needs a new connection, or the last ping has lost its connection
+	isPaused        bool // the ping is not sent, and counts as refused; see refusals.go
 	inShare         bool // the node is in this agent's share of a long list
 	isStale         bool // the node's entry changed during the sweep, so the result is dropped
 	hasStarted      bool // the node's ping has started
@@ -65,6 +68,9 @@ func (s *sweep) newTasks() {
 		t.AcceptsPings = t.kind == awa.KindAgent
 		if t.AcceptsPings {
 			t.IsPathClosed = s.list.isPathClosed(entry)
+			t.needsNewConn = t.node.knocks.needsNewConn()
+			t.opensConn = t.needsNewConn || t.node.evidence.Own().IsFailure()
+			t.isPaused = t.opensConn && s.m.refusals.isPaused(entry.Addr(), rateLimitTime)
 			s.pingableCount++
 		}
 		if s.scope.isCheck && t.kind == awa.KindPing && t.branchAgents == nil {

@@ -55,6 +55,9 @@ type Config struct {
 	Pinger Pinger
 	// Sampler replaces Pinger in background sweeps. If it is nil, the packet loss of agents is not measured.
 	Sampler Sampler
+	// Knock opens a TCP connection to the agent at addr and ends it at once, without a name lookup and unseen by that
+	// agent. It calls done like Pinger.StartPing. If it is nil, an answer over an open connection always counts.
+	Knock func(ctx context.Context, addr string, done func(error))
 	// Agentless has a prober for each kind of node without an agent. If it has one for awa.KindPing, the servers of
 	// silent agents also get an ICMP echo request.
 	Agentless probe.Table
@@ -136,6 +139,7 @@ type Monitor struct {
 	callLog       callLog
 	checkIns      checkInLog
 	loss          *loss.Meter
+	knocking      sync.WaitGroup // the knocks under way
 
 	mu    sync.Mutex
 	nodes map[uint64]*node // by id
@@ -150,6 +154,8 @@ type Monitor struct {
 	overloadedAt    time.Time // when a check last overloaded this agent
 	resumedAt       time.Time // when this process last resumed after a pause, or zero
 	listAge         listAge
+	refusals        refusals
+	knockTurn       uint64    // the turn of the last background sweep; see knock.go
 	sweepDeadline   time.Time // when the background sweep should end; zero if Run is not running
 }
 
@@ -179,6 +185,7 @@ func New(cfg Config) *Monitor {
 		timedCheckSlots:    make(chan struct{}, maxTimedChecks),
 		namedCheckSlots:    make(chan struct{}, maxNamedChecks),
 		nodes:              map[uint64]*node{},
+		refusals:           refusals{},
 		followUpSignal:     make(chan struct{}, 1),
 		saved:              map[uint64]awa.Sighting{},
 		saveSignal:         make(chan struct{}, 1),
@@ -239,6 +246,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	// None of this is deferred: a panic would wait for ctx, or for m.mu, instead of ending the process.
 	m.setSweepDeadline(time.Time{})
 	keeper.Wait()
+	m.knocking.Wait()
 	m.saveSightings() // save what has changed since keepSaving last wrote
 	return nil
 }
@@ -260,6 +268,8 @@ func (m *Monitor) sweepUntil(ctx context.Context) {
 		m.keepResult(result)
 		m.callLog.prune()
 		m.checkIns.prune()
+		m.noteRefusals(result.Nodes)
+		m.startKnocks(ctx, result.Nodes)
 		m.updateNotReached(ctx, result)
 		if result.Shortage == nil {
 			m.cfg.Swept(result)

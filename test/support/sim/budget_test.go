@@ -42,6 +42,7 @@ var causes = []struct {
 	{"broken paths with one end", func(n *night) { n.breakPaths(n.starOfPaths) }, 2, 2, 3},
 	{"accepted path", (*night).acceptPath, 2, 2, 3},
 	{"broken path to a temporary server", (*night).breakTemporaryPath, 0, 4, 3}, // both ends can send
+	{"locked-out server", (*night).lockOut, 2, 2, 2},
 	{"an hour of flapping", (*night).flap, 1, 4, 2},
 }
 
@@ -180,6 +181,19 @@ func (n *night) unplug() {
 	n.isolate(name, true)
 	n.wait(45, 240)
 	n.isolate(name, false)
+	n.calmDown()
+}
+
+func (n *night) lockOut() {
+	agents := n.shuffled(n.agents)
+	setShut := func(isShut bool) {
+		for _, from := range agents[1:] {
+			n.BlockNew(from, agents[0], isShut)
+		}
+	}
+	setShut(true)
+	n.wait(110, 240)
+	setShut(false)
 	n.calmDown()
 }
 

@@ -51,7 +51,7 @@ func (c *call) takeIdle() bool {
 func (c *call) isReset() bool {
 	m := c.from.w.now()
 	isGone := m.of(c.to).process != c.peer || !m.of(c.to).running
-	return isGone && m.reaches(c.from.server, c.to)
+	return isGone && m.carries(c.from.server, c.to)
 }
 
 // do sends the request, lets the other agent serve it, and receives the answer.

@@ -124,6 +124,39 @@ func (w *World) Block(from, to string, blocked bool) {
 	w.setPath(from, to, func(p *path) { p.blocked = blocked })
 }
 
+// BlockNew is like Block for a stateful firewall, which keeps the open connections.
+func (w *World) BlockNew(from, to string, blocked bool) {
+	w.tell("BlockNew", from, to, blocked)
+	w.setPath(from, to, func(p *path) {
+		p.blocked = false
+		p.shutAt = time.Time{}
+		if blocked {
+			p.shutAt = time.Now()
+		}
+	})
+}
+
+// blockShutRoutes lets the judge count a route as blocked, once it has dropped new connections for the documented time.
+func (w *World) blockShutRoutes() {
+	for r, p := range w.now().paths {
+		if !p.shutAt.IsZero() && !p.blocked && time.Since(p.shutAt) > w.shutPathNoticedWithin() {
+			w.setPath(r.from.name, r.to.name, func(p *path) { p.blocked = true })
+		}
+	}
+}
+
+// LimitConnections gives a server the firewall rule "ufw limit" for its agent's port.
+func (w *World) LimitConnections(name string) {
+	w.tell("LimitConnections", name)
+	w.set(w.named(name), func(st *state) { st.limitsConnections = true })
+}
+
+// Connect lets another program on one server connect to the port of another. It reports whether that was let in.
+func (w *World) Connect(from, to string) bool {
+	w.tell("Connect", from, to)
+	return !w.exceedsConnectionLimit(w.named(from), w.named(to))
+}
+
 // SetPathLoss sets the share of the packets from one server to another that is lost.
 func (w *World) SetPathLoss(from, to string, share float64) {
 	w.tell("SetPathLoss", from, to, share)

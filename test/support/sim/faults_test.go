@@ -21,6 +21,9 @@ func (f *fate) faults() []func() {
 	if len(f.ordinaryAgents()) > 2 {
 		all = append(all, f.pathBreak, f.pathBreak, f.pathsOfOneEnd, f.pathsBetweenSites, f.pathClosure, f.pathClosure)
 	}
+	if len(f.ordinaryAgents()) > 1 {
+		all = append(all, f.lockout, f.shutPath)
+	}
 	if len(f.devices()) > 0 {
 		all = append(all, f.routeLoss, f.pingForbidden, f.pingLimit)
 	}
@@ -261,6 +264,23 @@ func (f *fate) firewall(name, except string, seconds int) {
 func (f *fate) closedPort()     { f.firewall(f.anyNode(), "", f.duration()) }
 func (f *fate) onlyOneReaches() { f.firewall(f.anyNode(), f.anyAgent(), 60+f.duration()) }
 func (f *fate) siteCut()        { f.hold("line", f.duration(), f.CutSites) }
+
+// shut lets a stateful firewall drop the new connections of some agents to a server.
+func (f *fate) shut(agents []string, to string, seconds int) {
+	for _, from := range agents {
+		f.hold(from+" to "+to, seconds, func(isBroken bool) { f.BlockNew(from, to, isBroken) })
+	}
+}
+
+func (f *fate) lockout() {
+	agents := f.shuffled(f.ordinaryAgents())
+	f.shut(agents[1:], agents[0], 60+f.duration())
+}
+
+func (f *fate) shutPath() {
+	agents := f.shuffled(f.ordinaryAgents())
+	f.shut(agents[1:2], agents[0], 120+f.duration())
+}
 
 func (f *fate) nameServerLoss() {
 	f.hold("name server", f.duration(), func(isBroken bool) { f.SetNameServer(!isBroken) })

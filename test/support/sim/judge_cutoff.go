@@ -14,7 +14,7 @@ func (j *Judge) mayBeCutOff(m *moment, agent *server) bool {
 // surelyReaches reports whether a server's packets get to another one and back, under the host that the list has.
 func (m *moment) surelyReaches(from, to *server) bool {
 	isUnresolved := m.dnsIsDown && m.of(to).node.Host != to.ip
-	return m.reaches(from, to) && !m.isLossy(from, to) && !isUnresolved
+	return m.reaches(from, to) && !m.isUnreliable(from, to) && !isUnresolved
 }
 
 // mayReachNothing reports whether no other node surely answers an agent.

@@ -123,12 +123,12 @@ func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) 
 			return m.reaches(source, node) && (st.hung || m.isLossy(source, node))
 		case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:
 			isReported := j.hasLongList() && m.isDown(node) // reports have no cause
-			return !m.reaches(source, node) || m.isLossy(source, node) || isReported
+			return !m.reaches(source, node) || m.isUnreliable(source, node) || isReported
 		}
 		isUnresolved := m.dnsIsDown && st.node.Host != node.ip
-		return !m.mayAnswer(source, node) || m.isLossy(source, node) || isUnresolved
+		return !m.mayAnswer(source, node) || m.isUnreliable(source, node) || isUnresolved
 	}
-	needsWitness := !m.reaches(from, node) || m.isLossy(from, node)
+	needsWitness := !m.reaches(from, node) || m.isUnreliable(from, node)
 	return j.anySource(from, node, fits) || (needsWitness && j.anyAgent(fits))
 }
 

@@ -101,7 +101,7 @@ func (j *Judge) falseOfPathWarning(path route, at time.Time) string {
 
 // mayBeBroken reports whether a route fails between two running agents, while other agents connect them.
 func (j *Judge) mayBeBroken(m *moment, r route) bool {
-	fails := m.of(r.from).works() && (!m.reaches(r.from, r.to) || m.isLossy(r.from, r.to))
+	fails := m.of(r.from).works() && (!m.reaches(r.from, r.to) || m.isUnreliable(r.from, r.to))
 	return fails && m.isWatched(r) && j.hasDetour(m, r)
 }
 

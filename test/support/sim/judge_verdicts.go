@@ -84,7 +84,7 @@ func (j *Judge) isSettled(node *server) bool {
 		return !m.dnsIsDown && !j.anyAgent(func(a *server) bool {
 			missesPeer := j.anyAgent(func(b *server) bool { return b != node && now.of(b).works() && !m.answers(a, b) })
 			hasChanged := m.answers(a, node) != now.answers(a, node) || m.answers(node, a) != now.answers(node, a)
-			return hasChanged || m.isLossy(a, node) || (a != node && now.of(a).works() && missesPeer)
+			return hasChanged || m.isUnreliable(a, node) || (a != node && now.of(a).works() && missesPeer)
 		})
 	})
 }

@@ -68,6 +68,11 @@ func graceOf(why awa.StopReason) time.Duration {
 
 func (w *World) hasLongList() bool { return w.options.Agents+w.options.StandIns > longList }
 
+// shutPathNoticedWithin returns how long a ping can still be answered over a path that accepts no new connection.
+func (w *World) shutPathNoticedWithin() time.Duration {
+	return time.Minute + time.Duration(w.options.Agents)*15*time.Second
+}
+
 // foundWithin returns how long a node without an agent can stay offline after a way to it has opened, or else 0.
 func (w *World) foundWithin(node *server) time.Duration {
 	if node.hasAgent() {

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"net"
 	"syscall"
 	"time"
 
@@ -35,7 +36,7 @@ func failed(stage awa.Stage, err error) error { return &awa.PingError{Stage: sta
 // arrives sends a packet of this process's connection to a server along a route, and reports whether it gets there.
 func (p *process) arrives(to *server, along route) bool {
 	m := p.w.now()
-	if !p.runsIn(m) || !m.reaches(p.server, to) {
+	if !p.runsIn(m) || !m.carries(p.server, to) {
 		return false
 	}
 	loss := m.lossOf(along.from, along.to)
@@ -87,8 +88,12 @@ func (p *process) connect(ctx context.Context, host string) error {
 	if p.w.now().of(to).unrouted {
 		return failed(awa.StageConnect, syscall.EHOSTUNREACH)
 	}
+	if p.w.exceedsConnectionLimit(p.server, to) {
+		return failed(awa.StageConnect, syscall.ECONNREFUSED)
+	}
 	isAnswered := func() bool {
-		return !p.w.now().of(to).dropsTCP && p.arrives(to, p.there(to)) && p.arrives(to, p.back(to))
+		isDropped := p.w.now().of(to).dropsTCP || p.w.now().isShut(p.server, to)
+		return !isDropped && p.arrives(to, p.there(to)) && p.arrives(to, p.back(to))
 	}
 	for wait := resendSYN; !isAnswered(); wait *= 2 {
 		if err := pause(ctx, wait); err != nil {
@@ -103,6 +108,31 @@ func (p *process) connect(ctx context.Context, host string) error {
 		return failed(awa.StageConnect, syscall.ECONNREFUSED)
 	}
 	return nil
+}
+
+// exceedsConnectionLimit counts an attempt to connect, and reports whether "ufw limit" rejects it: it is the sixth from
+// its server in 30 s. A rejected attempt counts twice, because both of that firewall's rules record it.
+func (w *World) exceedsConnectionLimit(from, to *server) bool {
+	const most, window = 5, 30 * time.Second
+	if m := w.now(); from == to || !m.of(to).limitsConnections || !m.reaches(from, to) {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	attempts := w.attempts[route{from, to}]
+	isRejected := attempts.add(window) > most
+	if isRejected {
+		attempts.add(window)
+	}
+	w.attempts[route{from, to}] = attempts
+	return isRejected
+}
+
+// startKnock implements watch.Config.Knock.
+func (p *process) startKnock(ctx context.Context, addr string, done func(error)) {
+	host, _, _ := net.SplitHostPort(addr)
+	to := p.w.byHost[host]
+	go func() { done(p.connect(ctx, to.ip)) }()
 }
 
 // startConnect implements probe.Connect.
@@ -158,7 +188,7 @@ func (p *process) echo(ctx context.Context, host string, sent func()) (rtt time.
 		p.w.observe(func(j *Judge) { j.countPing(p.server, to) })
 	}
 	isAnswered := p.arrives(to, p.there(to)) && p.w.acceptsPing(to) && p.arrives(to, p.back(to))
-	if isAnswered && pause(ctx, p.roundTrip(to)) == nil {
+	if isAnswered && !p.w.now().isShut(p.server, to) && pause(ctx, p.roundTrip(to)) == nil {
 		return p.roundTrip(to), nil
 	}
 	<-ctx.Done()

@@ -62,7 +62,7 @@ func (w *World) install(s *server) *process {
 	}
 	p.watcher = watch.New(watch.Config{
 		ContactClient: p, OutboundOnly: s.isOutboundOnly,
-		Pinger: p, Sampler: p, OpinionClient: p, Agentless: probe.NewTable(p.life, probers),
+		Pinger: p, Sampler: p, OpinionClient: p, Knock: p.startKnock, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, VoterUIDs: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
 		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending,
 		Await:  func(context.Context, uint64) error { return nil },

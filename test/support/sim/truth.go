@@ -31,13 +31,14 @@ type state struct {
 	maintainedUntil time.Time // far ahead if the maintenance lasts until it is back
 	untilOnline     bool
 
-	powered   bool
-	linked    bool
-	unrouted  bool    // no other server has a route to it
-	loss      float64 // of the packets on its link, in each direction
-	dropsPing bool
-	dropsTCP  bool
-	pingLimit int // how many pings a second it answers, or 0 for all
+	powered           bool
+	linked            bool
+	unrouted          bool    // no other server has a route to it
+	loss              float64 // of the packets on its link, in each direction
+	dropsPing         bool
+	dropsTCP          bool
+	limitsConnections bool // like "ufw limit"
+	pingLimit         int  // how many pings a second it answers, or 0 for all
 
 	running          bool // its agent, or the service on its port
 	hung             bool
@@ -69,7 +70,10 @@ type route struct{ from, to *server }
 
 // path is the state of a route.
 type path struct {
-	blocked    bool // for the connections that are opened along it
+	blocked bool // for the connections that are opened along it
+	// shutAt is when a firewall began to drop only new connections, or zero. The route counts as blocked once its agent
+	// must have noticed that.
+	shutAt     time.Time
 	loss       float64
 	acceptedAt time.Time // when it was last accepted as closed, or zero
 }
@@ -87,16 +91,29 @@ func (m *moment) listedNodes() (all []awa.Node) {
 
 // reaches reports whether packets can get from one server to another and back.
 func (m *moment) reaches(from, to *server) bool {
+	if from != to && to.isOutboundOnly { // only over a connection that it has opened
+		return !from.isOutboundOnly && m.of(to).powered && m.reaches(to, from)
+	}
+	return m.isRouted(from, to) && !m.paths[route{from, to}].blocked
+}
+
+// carries is like reaches for the packets of an open connection.
+func (m *moment) carries(from, to *server) bool {
+	return m.reaches(from, to) || (m.isShut(from, to) && m.isRouted(from, to))
+}
+
+// isShut reports whether a firewall drops the new connections from one server to another, and keeps the open ones.
+func (m *moment) isShut(from, to *server) bool { return !m.paths[route{from, to}].shutAt.IsZero() }
+
+// isRouted is like reaches without firewalls.
+func (m *moment) isRouted(from, to *server) bool {
 	if from == to {
 		return true
-	}
-	if to.isOutboundOnly { // only over a connection that it has opened
-		return !from.isOutboundOnly && m.of(to).powered && m.reaches(to, from)
 	}
 	a, b := m.of(from), m.of(to)
 	areConnected := a.linked && b.powered && b.linked && !b.unrouted
 	isCut := (m.sitesCut && a.site() != b.site()) || m.lacksLine(from) != m.lacksLine(to)
-	return areConnected && !isCut && !m.paths[route{from, to}].blocked
+	return areConnected && !isCut
 }
 
 func (m *moment) lacksLine(s *server) bool { return m.lineless != "" && m.lineless == m.of(s).site() }
@@ -117,6 +134,9 @@ func (m *moment) lossOf(from, to *server) float64 {
 }
 
 func (m *moment) isLossy(a, b *server) bool { return m.lossOf(a, b)+m.lossOf(b, a) > 0 }
+
+// isUnreliable reports whether a probe can fail although one server reaches the other.
+func (m *moment) isUnreliable(from, to *server) bool { return m.isLossy(from, to) || m.isShut(from, to) }
 
 // mayTry reports whether an agent is able and allowed to probe a node.
 func (m *moment) mayTry(agent, node *server) bool {
@@ -151,7 +171,7 @@ func (m *moment) mayAnswer(agent, node *server) bool {
 
 // answers reports whether an agent runs, and each of its probes of a node gets an answer.
 func (m *moment) answers(agent, node *server) bool {
-	return m.of(agent).works() && m.mayTry(agent, node) && m.mayAnswer(agent, node) && !m.isLossy(agent, node)
+	return m.of(agent).works() && m.mayTry(agent, node) && m.mayAnswer(agent, node) && !m.isUnreliable(agent, node)
 }
 
 // canAsk is like answers for a question to another agent, which an outbound-only one never gets.

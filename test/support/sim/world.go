@@ -52,6 +52,7 @@ type World struct {
 	judge    *Judge // may be nil
 	story    story
 	pings    bucket
+	attempts map[route]recent // to connect to a server that limits them
 }
 
 // server is a node. What can fail on it is in its state.
@@ -83,7 +84,7 @@ func Run(t *testing.T, o Options, test func(w *World)) {
 	outer := t
 	synctest.Test(t, func(t *testing.T) {
 		w := &World{t: t, outer: outer, options: o, began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 1)),
-			byName: map[string]*server{}, byHost: map[string]*server{}}
+			byName: map[string]*server{}, byHost: map[string]*server{}, attempts: map[route]recent{}}
 		m := &moment{paths: map[route]path{}, listState: 1}
 		w.addServers(m, "n", o.Agents, awa.KindAgent)
 		w.addServers(m, "t", o.Ports, awa.KindTCP)
@@ -164,6 +165,7 @@ func (w *World) Advance(d time.Duration) {
 func (w *World) tick() {
 	w.elect()
 	w.dismissMaintainedCrashes()
+	w.blockShutRoutes()
 	if w.second(time.Now())%5 == 0 {
 		w.endMaintenances()
 		w.reopenPaths()

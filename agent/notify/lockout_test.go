@@ -1,0 +1,150 @@
+package notify_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/say"
+	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
+)
+
+// lockoutToldWithin is the time that the manual gives the alarm about a server that accepts no new connection.
+const lockoutToldWithin = 95 * time.Second
+
+func setLockedOut(w *sim.World, name string, isLocked bool) {
+	for _, other := range w.Names() {
+		if other != name {
+			w.BlockNew(other, name, isLocked)
+		}
+	}
+}
+
+// n1 leads, and so is on duty. Each seed locks the server out at another moment of a turn.
+func TestLockout_isOneAlarmAboutTheServer(t *testing.T) {
+	for _, agents := range []int{2, 3, 8, 30} {
+		for seed := range testaid.SeedRange(t, testaid.Seeds(t, 4)) {
+			if agents > 8 && (seed > 1 || testing.Short()) {
+				continue
+			}
+			locked := []string{"n1", "n2"}[seed%2]
+			t.Run(fmt.Sprint(agents, " agents, seed ", seed), func(t *testing.T) {
+				t.Parallel()
+				withPhone(t, sim.Options{Agents: agents, Seed: seed}, func(w *sim.World, p *sim.Service) {
+					w.Advance(time.Duration(seed*4%15) * time.Second)
+					setLockedOut(w, locked, true)
+					alarms := p.Take(lockoutToldWithin)
+					if len(alarms) != 1 || !strings.Contains(alarms[0].Title, locked) || alarms[0].Agent == locked {
+						t.Errorf("the phone has %v, want one alarm from another agent about %s", alarms, locked)
+					}
+					for range 12 {
+						wantLockedOut(t, w, locked)
+						p.Want(10 * time.Second)
+					}
+					setLockedOut(w, locked, false)
+					p.Want(40*time.Second, "n*: *"+locked+"*")
+					p.Want(5 * time.Minute)
+					wantAllOK(t, w)
+				})
+			})
+		}
+	}
+}
+
+// wantLockedOut asserts that the first agents report a server that accepts no connection, and nothing else.
+func wantLockedOut(t *testing.T, w *sim.World, locked string) {
+	t.Helper()
+	want := awa.Offline
+	if len(w.Names()) == 2 {
+		want = awa.Unreachable
+	}
+	for _, agent := range w.Names()[:min(3, len(w.Names()))] {
+		r := w.Check(agent, sim.Usual)
+		wantBroken(t, r)
+		if r.State == report.OK {
+			t.Errorf("%s says %s, want a problem", agent, r.Text())
+		}
+		for _, n := range r.Status.Nodes {
+			if n.Node.Name == locked && agent != locked && n.Verdict != want {
+				t.Errorf("%s calls %s %s, want %s", agent, locked, n.Verdict, want)
+			}
+		}
+	}
+}
+
+// An outbound-only agent has open connections to its contacts too, and may be the only one that can knock.
+func TestLockout_ofTheOnlyContact(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 2, OutboundOnly: 1}, func(w *sim.World, p *sim.Service) {
+		w.BlockNew("n2", "n1", true)
+		p.Want(2*time.Minute, "n2: *n1*")
+		w.BlockNew("n2", "n1", false)
+		p.Want(2*time.Minute, "n2: *n1*")
+		wantAllOK(t, w)
+	})
+}
+
+func TestLockout_ofOneAgentIsABrokenPath(t *testing.T) {
+	for _, agents := range []int{3, 12} {
+		withPhone(t, sim.Options{Agents: agents}, func(w *sim.World, p *sim.Service) {
+			alarm := say.BrokenPath("n2", "n3")
+			w.BlockNew("n2", "n3", true)
+			p.Want(lockoutToldWithin+time.Duration(agents)*15*time.Second, "n*: "+alarm.Headline("")+" / *")
+			p.Want(5 * time.Minute)
+			wantBroken(t, w.Check("n1", sim.Usual), "n2", "n3")
+			w.BlockNew("n2", "n3", false)
+			p.Want(2*time.Minute, "n*: "+alarm.End("")+"*")
+			wantAllOK(t, w)
+		})
+	}
+}
+
+func TestLockout_ofHalfAMinuteIsQuiet(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		for range 5 {
+			setLockedOut(w, "n2", true)
+			p.Want(30 * time.Second)
+			setLockedOut(w, "n2", false)
+			p.Want(97 * time.Second)
+		}
+	})
+}
+
+func TestConnectionLimit_usedUpByAnotherProgramIsQuiet(t *testing.T) {
+	for _, agents := range []int{2, 3} {
+		withPhone(t, sim.Options{Agents: agents}, func(w *sim.World, p *sim.Service) {
+			w.LimitConnections("n2")
+			for range 5 {
+				for w.Connect("n1", "n2") {
+				}
+				p.Want(97 * time.Second)
+				if !w.Connect("n1", "n2") {
+					t.Error("n2 still rejects n1 after 97 s")
+				}
+			}
+			wantAllOK(t, w)
+		})
+	}
+}
+
+// The pings to a stopped agent use up the limit, and would keep it exceeded after the agent is back.
+func TestConnectionLimit_isNotKeptShut(t *testing.T) {
+	for _, o := range []sim.Options{{Agents: 2}, {Agents: 5}, {Agents: 3, OutboundOnly: 1}} {
+		withPhone(t, o, func(w *sim.World, p *sim.Service) {
+			w.LimitConnections("n2")
+			w.Kill("n2")
+			w.Advance(time.Minute)
+			w.Start("n2")
+			w.Advance(3 * time.Minute)
+			wantAllOK(t, w)
+			for _, agent := range w.Names() {
+				if !w.Connect(agent, "n2") {
+					t.Errorf("n2 still rejects %s", agent)
+				}
+			}
+		})
+	}
+}
