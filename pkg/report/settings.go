@@ -185,7 +185,7 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 	if s.Ready {
 		for _, code := range known {
 			r.Health[code] = OK
-			if keepsAgentOut(code) {
+			if code.BlocksReady() {
 				r.Health[code] = worse(Warning, stateOf(code.Severity()))
 			}
 		}
