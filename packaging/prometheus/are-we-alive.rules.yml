@@ -256,6 +256,30 @@ groups:
           summary: 'The disk of {{ $labels.node }} is not writable.'
           description: 'Check its disk and its mounts. The agent recovers when it can write.'
 
+      - alert: AwaFilesystemFailed
+        expr: |
+          max without (instance, job) (awa_health{code="FILESYSTEM_FAILED"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
+        for: 15s
+        labels:
+          severity: critical
+          code: FILESYSTEM_FAILED
+        annotations:
+          summary: 'A file system of {{ $labels.node }} is broken.'
+          description: 'check_awa names it. On that server, run journalctl -k -e.'
+
+      - alert: AwaFilesystemFull
+        expr: |
+          max without (instance, job) (awa_health{code="FILESYSTEM_FULL"}) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
+        for: 15s
+        labels:
+          severity: warning
+          code: FILESYSTEM_FULL
+        annotations:
+          summary: 'A file system of {{ $labels.node }} is full.'
+          description: 'check_awa names it. Free disk space.'
+
       - alert: AwaNotReached
         expr: |
           max without (instance, job) (awa_health{code="NOT_REACHED"}) > 0

@@ -82,6 +82,7 @@ const (
 	LosesPackets       = Cause(awa.PacketLoss)
 	LossyPath    Cause = "lossy_path"
 	BrokenPath         = Cause(awa.PathBroken)
+	FullVolume         = Cause(awa.FileSystemFull)
 )
 
 // Causes returns all causes that this version knows, including the health codes, in alphabetical order.
@@ -275,6 +276,8 @@ var wordings = map[Cause]wording{
 		why: "{loss}", do: "check the route {worstPath}, then the cable and switch port at both ends"},
 	BrokenPath: {title: title{"The {brokenPaths} [is|are] {still}broken", "The {brokenPaths} [works|work] again",
 		"The {brokenPaths} [was|were] broken"}, why: "other agents reach both ends"},
+	FullVolume: {title: title{"[A file system|File systems] of {nodes} [is|are] {still}full",
+		"{Nodes} no longer [has|have] a full file system", ""}, why: "{detail}", do: "free disk space on {nodes}"},
 
 	// The details and advice of any other health code come with its awa.Condition.
 	Cause(awa.OtherCluster): code("{Nodes} {still}[belongs|belong] to another cluster",
@@ -288,8 +291,10 @@ var wordings = map[Cause]wording{
 		"{Nodes} [has|have] only one agent again"),
 	Cause(awa.DiskFull): code("[Disk|Disks] of {nodes} [is|are] {still}full",
 		"[Disk|Disks] of {nodes} [has|have] space again"),
-	Cause(awa.DiskReadOnly): code("[Disk|Disks] of {nodes} [is|are] {still}read-only",
+	Cause(awa.DiskReadOnly): code("[Disk|Disks] of {nodes} [is|are] {still}not writable",
 		"[Disk|Disks] of {nodes} [is|are] writable again"),
+	Cause(awa.FileSystemFailed): code("[A file system|File systems] of {nodes} [is|are] {still}broken",
+		"{Nodes} no longer [has|have] a broken file system"),
 	Cause(awa.NoMajority): {title: readOnly, why: "{detail}"},
 	Cause(awa.NoLeader):   {title: readOnly, why: "{detail}"},
 	Cause(awa.NotReached): code("Other agents {still}can't reach {nodes}", "Other agents reach {nodes} again"),

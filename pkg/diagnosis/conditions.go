@@ -59,6 +59,9 @@ func (a Agent) Facts() []awa.Condition {
 		}
 		for _, code := range a.codesOf(n) {
 			c := code.Condition(n.Node.Name)
+			if detail := n.Disks[code]; detail != "" {
+				c = DiskCondition(code, n.Node.Name, detail)
+			}
 			if code == awa.SetAside {
 				c.Since = savedAt(n)
 			}

@@ -15,8 +15,8 @@
 //
 // For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
 //
-// Three health codes are never in a status, because released programs would warn of them: Diagnose derives
-// awa.UnexpectedReboot, awa.PacketLoss and awa.PathBroken from the fields of each node.
+// Four health codes are never in a status, because released programs would warn of them: Diagnose derives
+// awa.UnexpectedReboot, awa.PacketLoss, awa.PathBroken and awa.FileSystemFull from the fields of each node.
 //
 // # Invariants
 //

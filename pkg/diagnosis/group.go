@@ -88,7 +88,7 @@ func keyOf(f Finding) groupKey {
 		key.detail = string(f.FlapCause)
 	case f.IsNotChecked():
 		key.detail = f.WatchFrom + f.Detail + strings.Join(f.Watchers, " ")
-	case f.Verdict != "":
+	case f.Verdict != "", f.isAboutVolumes():
 		key.detail = f.Detail
 	}
 	if f.Cause == NoNetwork || f.Cause == NoNameServer || f.Cause == CantConnect { // the advice is about that agent

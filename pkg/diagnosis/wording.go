@@ -125,7 +125,7 @@ func (f Finding) repeatsHeadline() bool {
 }
 
 // Line is the problem in one short line: "db1 is offline: no answer". Of an awa.Condition it has only the headline,
-// unless that can't say which agent or how much.
+// unless that can't say which agent, which file system or how much.
 func (f Finding) Line() string {
 	isCondition := f.isCondition()
 	isAboutVoters := f.title() == readOnly || f.Code == awa.LastMajority
@@ -133,6 +133,8 @@ func (f Finding) Line() string {
 	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent
 	why := f.Why()
 	switch {
+	case f.isAboutVolumes() && why != "" && !f.repeatsHeadline():
+		return f.Headline() + ": " + why
 	case why == "", isCondition && !needsDetail:
 		return f.Headline()
 	case isCondition:

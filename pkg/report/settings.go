@@ -179,6 +179,7 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 	}
 	if s.IgnorePast {
 		r.Health[awa.PathBroken] = OK
+		r.Health[awa.FileSystemFull] = OK // the logs of all servers behind a load balancer fill up together
 		r.Health[diagnosis.FlappingCode] = OK
 	}
 	known := append(awa.HealthCodes(), diagnosis.FlappingCode)

@@ -204,6 +204,10 @@ tests:
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DISK_FULL"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="DISK_READONLY"}', values: '1x120'}
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="DISK_READONLY"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="FILESYSTEM_FAILED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="FILESYSTEM_FAILED"}', values: '1x120'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="FILESYSTEM_FULL"}', values: '1x120'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="FILESYSTEM_FULL"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="NOT_REACHED"}', values: '1x120'}
       - {series: 'awa_health{instance="web2", awa_cluster="c", node="db1", code="NOT_REACHED"}', values: '1x120'}
       - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="UNLISTED"}', values: '1x120'}
@@ -223,6 +227,8 @@ tests:
           - {labels: 'ALERTS{alertname="AwaDataDamaged", alertstate="firing", severity="critical", code="DATA_DAMAGED", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaDiskFull", alertstate="firing", severity="critical", code="DISK_FULL", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaDiskReadonly", alertstate="firing", severity="critical", code="DISK_READONLY", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaFilesystemFailed", alertstate="firing", severity="critical", code="FILESYSTEM_FAILED", awa_cluster="c", node="db1"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaFilesystemFull", alertstate="firing", severity="warning", code="FILESYSTEM_FULL", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNotReached", alertstate="firing", severity="warning", code="NOT_REACHED", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaUnlisted", alertstate="firing", severity="warning", code="UNLISTED", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaLastMajority", alertstate="firing", severity="info", code="LAST_MAJORITY", awa_cluster="c", node="db1"}', value: 1}

@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// derivedFindings returns the unexpected reboots, lossy links, and lossy or broken paths that maintenance doesn't silence.
+// derivedFindings returns the findings with a derived health code that maintenance doesn't silence.
 func derivedFindings(findings []diagnosis.Finding) (all []diagnosis.Finding) {
 	for _, f := range findings {
 		if f.Code.Derived() && !f.Maintained {

@@ -90,6 +90,8 @@ type NodeStatus struct {
 	Why       *Why              `json:"why,omitempty"`
 	// BrokenPaths are the paths of its agent that have worked and no longer do.
 	BrokenPaths []awa.BrokenPath `json:"broken_paths,omitempty"`
+	// Disks says what is wrong with its file systems, by health code.
+	Disks map[awa.HealthCode]string `json:"disks,omitempty"`
 	// OutboundOnly is set if its agent reports instead of being pinged. AgeMS is then the age of the report.
 	OutboundOnly bool `json:"outbound_only,omitempty"`
 
@@ -148,7 +150,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 		Background: n.Background, Why: newWhy(n.Why), OutboundOnly: n.Node.IsOutboundOnly(),
-		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths,
+		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths, Disks: n.Disks,
 	}
 }
 
@@ -180,6 +182,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
 			Background: n.Background, Why: n.Why.explanation(), AnswerTime: fromMS(n.AnswerMS), BrokenPaths: n.BrokenPaths,
+			Disks: n.Disks,
 		}
 	}
 	return s

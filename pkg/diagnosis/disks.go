@@ -1,0 +1,43 @@
+package diagnosis
+
+import "are-we-alive/pkg/awa"
+
+// DiskCondition returns the condition for an entry of an agent's awa.Self.Disks.
+func DiskCondition(code awa.HealthCode, agent, detail string) awa.Condition {
+	usual := code.Condition(agent)
+	c := awa.NewCondition(code, agent, awa.CleanText(usual.Detail+" ("+detail+")"), usual.Do)
+	c.Detail = awa.CleanText(detail) // it follows a headline that has the rest
+	return c
+}
+
+// ofFullVolumes returns the finding about a node's full system volumes, if it has any.
+func (v *view) ofFullVolumes(n *awa.NodeStatus) []Finding {
+	detail := n.Disks[awa.FileSystemFull]
+	if detail == "" {
+		return nil
+	}
+	f := v.newWarning(n.Node, FullVolume)
+	f.Code = awa.FileSystemFull
+	f.Detail = awa.CleanText(detail)
+	return []Finding{f.withText()}
+}
+
+// isAboutVolumes reports whether the finding's Detail names mount points, without which nobody can act on it.
+func (f Finding) isAboutVolumes() bool {
+	return f.Code == awa.FileSystemFailed || f.Code == awa.FileSystemFull
+}
+
+// explainByDisks suppresses the alarm about the old list of an agent that can't write to its disk.
+func (s *Survey) explainByDisks() {
+	cantWrite := map[string]bool{}
+	for _, c := range s.Health {
+		if c.Code == awa.DiskFull || c.Code == awa.DiskReadOnly {
+			cantWrite[c.Agent] = true
+		}
+	}
+	for i := range s.Alarms {
+		if f := &s.Alarms[i]; f.Code == awa.OldList && cantWrite[f.Name()] {
+			f.IsExplained = true
+		}
+	}
+}
