@@ -56,7 +56,8 @@ func showsProblem(self *awa.Self) bool {
 	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
 	hasCrashed := self.Crash.Warns(time.Unix(self.Time, 0))
 	hasBadPath := self.Loss.IsLossy() || len(self.BrokenPaths) > 0
-	return hasCrashed || hasBadPath || len(self.Health) > 0 || slices.ContainsFunc(self.Checks, notOK)
+	hasCode := len(self.Health) > 0 || len(self.Disks) > 0
+	return hasCrashed || hasBadPath || hasCode || slices.ContainsFunc(self.Checks, notOK)
 }
 
 // Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.

@@ -149,6 +149,24 @@ func TestMonitor_Run_share_ailing(t *testing.T) {
 	})
 }
 
+// A full volume is not in the health of an answer, but spreads like a health code.
+func TestMonitor_Run_share_fullVolume(t *testing.T) {
+	withCluster(t, 500, func(s *scene) {
+		mine, outside := s.resetReports()
+		full := outside[:50] // more than one sweep pings
+		s.editAnswer(mine[0], func(a *awa.Self) { a.Ailing = ids(full) })
+		for _, n := range append(slices.Clone(full), mine[1]) {
+			s.editAnswer(n, func(a *awa.Self) { a.Disks = map[awa.HealthCode]string{awa.FileSystemFull: "/tmp"} })
+		}
+		known := 0
+		for _, st := range s.runFor(10 * time.Second).Nodes {
+			known += len(st.Disks)
+		}
+		s.want("known to be full", known, len(full)+1)
+		s.want("reported as ailing", slices.Contains(s.w.Rumors().Ailing, mine[1].ID), true)
+	})
+}
+
 // A goodbye from a restart doesn't explain an outage minutes later, unless the same process was still answering.
 func TestMonitor_Run_share_goodbye(t *testing.T) {
 	for name, test := range map[string]struct {

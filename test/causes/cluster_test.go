@@ -229,6 +229,9 @@ func (a *agent) known() diagnosis.Agent {
 		if code == awa.SetAside {
 			c.Since = self.SavedAt
 		}
+		if detail := self.Disks[code]; detail != "" {
+			c = diagnosis.DiskCondition(code, a.node.Name, detail)
+		}
 		known.Found = append(known.Found, c)
 	}
 	known.Status = st

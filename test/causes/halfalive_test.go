@@ -17,6 +17,15 @@ func halfAliveFailures() []failure {
 			crash := awa.Crash{At: o.now().Add(-4 * time.Minute).Unix(), Back: o.now().Unix()}
 			o.db1.set(fault{seenAs: func(n *awa.NodeStatus) { n.Crash = &crash }})
 		}},
+		{cause: diagnosis.FullVolume, story: "/var/log of db1 is full", doctor: ownWords,
+			begin: db1Says(func(self *awa.Self) {
+				self.Disks = map[awa.HealthCode]string{awa.FileSystemFull: "/var/log has no space left"}
+			})},
+		{cause: diagnosis.Cause(awa.FileSystemFailed), story: "/srv/db of db1 has failed", doctor: agreesOnDB1,
+			begin: db1Says(func(self *awa.Self) {
+				self.Health = []awa.HealthCode{awa.FileSystemFailed}
+				self.Disks = map[awa.HealthCode]string{awa.FileSystemFailed: "/srv/db became read-only after an error"}
+			})},
 		{cause: diagnosis.LosesPackets, story: "the link of db1 loses packets", doctor: ownWords,
 			begin: losing(awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 2, Of: 2}})},
 		{cause: diagnosis.BrokenPath, story: "db1 no longer reaches web2", doctor: ownWords, begin: func(o *observer) {

@@ -63,6 +63,7 @@ func (h *Node) AddAilments(st *awa.NodeStatus) {
 	st.BrokenPaths = BrokenPathsBy(h.self.BrokenPaths, skew)
 	st.Crash = h.crash.last
 	st.Checks = h.self.Checks
+	st.Disks = h.self.Disks
 	st.SavedAt = h.self.SavedAtBy(skew)
 }
 
