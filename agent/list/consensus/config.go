@@ -101,4 +101,7 @@ type Config struct {
 	Name   func(uid string) string
 	Timing Timing
 	Log    *slog.Logger
+	// DiskFault returns awa.DiskFull or awa.DiskReadOnly if the disk is known to have that fault before a write of Raft
+	// has failed, and otherwise "". It must not block. nil means never.
+	DiskFault func() awa.HealthCode
 }

@@ -82,7 +82,7 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return err
 	}
-	streams := newStreamLayer(c.uid, c.Disk.hangs, c.cfg.Dial)
+	streams := newStreamLayer(c.uid, c.isDiskUnusable, c.cfg.Dial)
 	r := &run{streams: streams, entries: cache, started: time.Now(), upToDateAt: time.Now()}
 	r.appending = semaphore.NewWeighted(1)
 	r.transport = newTransport(c, r.streams, logger)

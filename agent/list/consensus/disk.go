@@ -19,7 +19,8 @@ import (
 //
 // A write that hangs can block Raft's main loop and the caller of Maintain, so neither can be relied on to
 // give up the leadership. Instead the agent's Raft streams fail (see streamLayer), and the other voters
-// elect a leader as if it had stopped.
+// elect a leader as if it had stopped. They also fail if Config.DiskFault says that no write can succeed,
+// because a handover would have to store the new term, and an I/O error would stop the agent.
 
 // Disk tracks whether the data directory is writable. Its methods are safe for concurrent use.
 type Disk struct {

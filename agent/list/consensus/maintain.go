@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"slices"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Maintain does this agent's periodic Raft housekeeping. Call it once per tick, even while Raft is
@@ -34,8 +36,13 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	return c.retireIfRemoved(ctx, r, claimed)
 }
 
-// sidelined reports whether the other voters continue without this agent because its disk hangs. Raft's
-// state is then out of date, and may still say that this agent leads. A sole voter is never sidelined.
+// sidelined reports whether the other voters continue without this agent because its disk is unusable.
+// Raft's state is then out of date, and may still say that this agent leads. A sole voter is never sidelined.
 func (c *Consensus) sidelined(r *run) bool {
-	return c.Disk.hangs() && !slices.Equal(r.voters(), []string{c.uid})
+	return c.isDiskUnusable() && !slices.Equal(r.voters(), []string{c.uid})
+}
+
+// isDiskUnusable reports whether the disk hangs, or is known to be read-only or to have failed.
+func (c *Consensus) isDiskUnusable() bool {
+	return c.Disk.hangs() || (c.cfg.DiskFault != nil && c.cfg.DiskFault() == awa.DiskReadOnly)
 }

@@ -14,27 +14,29 @@ import (
 // the API's port. A server's address is its agent's uid, so that a changed
 // host or port needs no change of the configuration.
 //
-// While this agent's disk hangs, no stream opens and none sends anything. Raft
+// While this agent's disk is unusable, no stream opens and none sends anything. Raft
 // sends heartbeats from goroutines that never touch the disk, so a leader that
 // can't decide any edit would otherwise keep the lead.
 type streamLayer struct {
-	uid      string
-	dial     func(ctx context.Context, uid string) (net.Conn, error)
-	hangs    func() bool // reports whether the disk hangs
-	incoming chan net.Conn
-	ctx      context.Context
-	cancel   context.CancelFunc
+	uid            string
+	dial           func(ctx context.Context, uid string) (net.Conn, error)
+	isDiskUnusable func() bool
+	incoming       chan net.Conn
+	ctx            context.Context
+	cancel         context.CancelFunc
 
 	mu    sync.Mutex
 	open  map[*stream]bool // closed by Close, because raft leaves inbound streams open
 	drops int              // how often drop was called
 }
 
-// errDiskHangs is the error of all streams while the disk hangs.
-var errDiskHangs = errors.New("the local disk hangs")
+// errDiskUnusable is the error of all streams while the disk is unusable.
+var errDiskUnusable = errors.New("the local disk hangs or has failed")
 
-func newStreamLayer(uid string, hangs func() bool, dial func(context.Context, string) (net.Conn, error)) *streamLayer {
-	s := &streamLayer{uid: uid, dial: dial, hangs: hangs, incoming: make(chan net.Conn), open: map[*stream]bool{}}
+func newStreamLayer(uid string, isDiskUnusable func() bool,
+	dial func(context.Context, string) (net.Conn, error)) *streamLayer {
+	s := &streamLayer{uid: uid, dial: dial, isDiskUnusable: isDiskUnusable, incoming: make(chan net.Conn),
+		open: map[*stream]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -45,10 +47,10 @@ type stream struct {
 	layer *streamLayer
 }
 
-// Write writes to the connection, unless the disk hangs.
+// Write writes to the connection, unless the disk is unusable.
 func (c *stream) Write(b []byte) (int, error) {
-	if c.layer.hangs() {
-		return 0, errDiskHangs
+	if c.layer.isDiskUnusable() {
+		return 0, errDiskUnusable
 	}
 	return c.Conn.Write(b)
 }
@@ -83,7 +85,7 @@ func (s *streamLayer) track(conn net.Conn, drops int) (net.Conn, error) {
 
 // accept hands in a connection that another agent opened.
 func (s *streamLayer) accept(conn net.Conn) {
-	if s.hangs() { // its requests would pile up behind Raft's main loop
+	if s.isDiskUnusable() { // its requests would pile up behind Raft's main loop
 		conn.Close()
 		return
 	}
@@ -110,8 +112,8 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 
 // Dial implements raft.StreamLayer.
 func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if s.hangs() {
-		return nil, errDiskHangs
+	if s.isDiskUnusable() {
+		return nil, errDiskUnusable
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()

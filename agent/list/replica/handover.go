@@ -43,6 +43,23 @@ func (r *Replica) handOverIfCut(ctx context.Context) {
 	r.raft.HandOver(best)
 }
 
+// handOverIfFull passes the leadership to a voter with a working disk if this leader's disk is full. Without such a voter,
+// this agent leads for as long as its writes succeed.
+func (r *Replica) handOverIfFull() {
+	isFull := r.cfg.DiskFault != nil && r.cfg.DiskFault() == awa.DiskFull
+	if !isFull || !r.IsLeader() || time.Now().Before(r.nextHandOverTry) {
+		return
+	}
+	voters := r.list.Meta().Voters.UIDs
+	i := slices.IndexFunc(voters, func(uid string) bool {
+		return uid != r.uid && r.isOnline(uid) && r.peer(uid).diskFailedAt.IsZero()
+	})
+	if i >= 0 {
+		r.nextHandOverTry = time.Now().Add(5 * r.cfg.Timing.Tick) // Raft refuses edits during each try
+		r.raft.HandOver(voters[i])
+	}
+}
+
 // isMissedByMajority reports whether so many voters have failed to reach this agent for Timing.Settle that the rest are
 // no majority.
 func (r *Replica) isMissedByMajority(voters []string) bool {

@@ -27,6 +27,7 @@ func (r *Replica) manageRaft(ctx context.Context) error {
 			r.logLeader(leader)
 		}
 		lastLeader = leader
+		r.handOverIfFull()
 		r.handOverIfCut(ctx)
 		r.adjustVoters(ctx)
 	}

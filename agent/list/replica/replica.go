@@ -96,6 +96,8 @@ type Config struct {
 	Seen func(awa.Node) (seen Seen, ok bool)
 	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.
 	WhyNoLeader func() string
+	// DiskFault is as in consensus.Config.
+	DiskFault func() awa.HealthCode
 	// Contacts are addresses of agents that may know the cluster.
 	Contacts []string
 	// ClusterName is the name to give the cluster if it has none. "" leaves it unnamed.
@@ -198,6 +200,7 @@ func New(cfg Config) *Replica {
 	r.loadCopyMark()
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.pingAgents, Name: r.nameOf, Timing: cfg.Timing.Timing, Log: cfg.Log,
+		DiskFault: cfg.DiskFault,
 	})
 	return r
 }
