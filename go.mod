@@ -13,6 +13,7 @@ require (
 	// It adds RestoreCommittedLogs, drops armon/go-metrics, and logs no error when a snapshot has nothing new.
 	github.com/hashicorp/raft v1.7.3
 	github.com/influxdata/line-protocol/v2 v2.2.1
+	github.com/moby/sys/mountinfo v0.7.2
 	// Not v0.22.0 or later: those need Go 1.27, and bring XMPP and MQTT along.
 	github.com/nicholas-fedor/shoutrrr v0.13.2
 	github.com/prometheus/client_golang v1.25.0

@@ -1,0 +1,174 @@
+// Package disks finds the file systems that keep a server from working although it answers pings: the agent's own, those
+// that the kernel has given up on, and full system volumes. It keeps no figures.
+//
+// A look collects evidence, and the pure function judge turns that into health codes. The package only reports: what a
+// code means for votes and alarms is decided elsewhere. It is for the agent only.
+//
+// # Invariants
+//
+//   - A healthy disk gets no write. A test write runs only if there is another sign that writes fail.
+//   - Network and FUSE mounts are never touched, unless the data directory is on one.
+//   - No caller waits for a disk for longer than a look allows. A file system that hangs keeps its last evidence, and
+//     holds one goroutine until it answers.
+//   - Evidence that can't be read never raises a code.
+package disks
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	defaultInterval = 10 * time.Second
+	// confirmations is how many looks in a row raise or clear a code.
+	confirmations = 3
+)
+
+// Store is the agent's data file.
+type Store interface {
+	// WriteFailed reports whether the last regular write failed. An idle agent makes one every minute.
+	WriteFailed() bool
+	// Room makes a test write in the data directory.
+	Room() error
+}
+
+// Config configures a Monitor. With the zero Config, it looks only at the disk of the data directory.
+type Config struct {
+	// AllMounts makes the Monitor look at the server's other file systems too.
+	AllMounts bool
+	// Interval is the time between two looks, 10 s when 0.
+	Interval time.Duration
+	// Fake replaces the real disks in tests: it returns what a look sees.
+	Fake func() Faults
+}
+
+// Faults says what is wrong, by health code. See awa.Self.Disks.
+type Faults = map[awa.HealthCode]string
+
+// Monitor watches the disks of a server. It is safe for concurrent use, but Begin and Run must not overlap.
+type Monitor struct {
+	cfg       Config
+	log       *slog.Logger
+	collector *collector
+	// contrary counts, for each code, the looks in a row that disagreed with active.
+	contrary map[awa.HealthCode]int
+
+	mu      sync.Mutex
+	active  Faults // replaced, and never modified
+	ignored []string
+}
+
+// New returns a Monitor that has not looked yet. store is in dataDir.
+func New(cfg Config, dataDir string, store Store, log *slog.Logger) *Monitor {
+	cfg.Interval = cmp.Or(cfg.Interval, defaultInterval)
+	return &Monitor{
+		cfg:       cfg,
+		log:       log,
+		collector: newCollector(dataDir, store, cfg.AllMounts),
+		contrary:  map[awa.HealthCode]int{},
+	}
+}
+
+// Ignore sets the patterns of the mount points to leave out, from the next look on. CheckPatterns must accept them.
+func (m *Monitor) Ignore(patterns []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ignored = patterns
+}
+
+// Faults returns the active faults, or nil. The map must not be modified. It never waits for a disk.
+func (m *Monitor) Faults() Faults {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.active
+}
+
+// Begin takes the first look, which needs no confirmation. Call it before the agent answers pings, or a restart would
+// look like a recovery. It takes at most a second.
+func (m *Monitor) Begin(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	m.look(ctx, 1)
+}
+
+// Run looks at the disks until ctx ends. It doesn't wait for a system call that hangs.
+func (m *Monitor) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(m.cfg.Interval):
+			m.look(ctx, confirmations)
+		}
+	}
+}
+
+// look updates the active faults. needed is how many looks in a row it takes to raise or clear one.
+func (m *Monitor) look(ctx context.Context, needed int) {
+	before := m.Faults()
+	after := m.confirm(before, m.see(ctx), needed)
+	m.mu.Lock()
+	m.active = after
+	m.mu.Unlock()
+	m.logChanges(before, after)
+}
+
+// see returns the faults that the disks have right now.
+func (m *Monitor) see(ctx context.Context) Faults {
+	if m.cfg.Fake != nil {
+		return m.cfg.Fake()
+	}
+	m.mu.Lock()
+	ignored := m.ignored
+	m.mu.Unlock()
+	return judge(m.collector.collect(ctx), ignored)
+}
+
+// confirm returns the faults that are active after a look that has seen some.
+func (m *Monitor) confirm(active, seen Faults, needed int) Faults {
+	next := Faults{}
+	for _, code := range codes {
+		wasActive, isSeen := active[code] != "", seen[code] != ""
+		m.contrary[code]++
+		detail := active[code]
+		if wasActive == isSeen || m.contrary[code] >= needed {
+			m.contrary[code] = 0
+			detail = seen[code]
+		}
+		if detail != "" {
+			next[code] = detail
+		}
+	}
+	if len(next) == 0 {
+		return nil
+	}
+	return next
+}
+
+func (m *Monitor) logChanges(before, after Faults) {
+	for _, code := range codes {
+		switch {
+		case before[code] == after[code]:
+		case after[code] == "":
+			m.log.Info("a file system has recovered", "health", string(code))
+		default:
+			m.log.Warn("a file system is full or has failed", "health", string(code), "detail", after[code])
+		}
+	}
+}
+
+// Describe adds the active faults to a ping answer.
+func (m *Monitor) Describe(self *awa.Self) {
+	self.Disks = m.Faults()
+	for _, code := range codes {
+		if self.Disks[code] != "" && !code.Derived() && !slices.Contains(self.Health, code) {
+			self.Health = append(self.Health, code)
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package disks
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// mount is a line of the kernel's mount table.
+type mount struct {
+	device      string // "major:minor", the same for all mounts of a file system
+	point, kind string
+	isReadOnly  bool
+	options     []string // of the file system
+}
+
+// localKinds are the only file systems that are judged. Others can hang with their server, or are always full.
+var localKinds = []string{"ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "tmpfs"}
+
+// guestDirs have removable media and the volumes of containers, which can vanish without harm to the server.
+var guestDirs = []string{"/media", "/run", "/var/lib/containers", "/var/lib/docker", "/var/lib/kubelet"}
+
+// fileSystemsOf returns the local file systems of a mount table, with what the table says about them. dataDir is an
+// absolute path without symbolic links.
+func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
+	visible := map[string]*mount{} // by mount point: a later mount hides an earlier one
+	onDemand := map[string]bool{}  // asking these would keep the automounter from unmounting them
+	for i, m := range table {
+		visible[m.point] = &table[i]
+		if m.kind == "autofs" {
+			onDemand[m.point] = true
+		}
+	}
+	for visible[dataDir] == nil && dataDir != filepath.Dir(dataDir) {
+		dataDir = filepath.Dir(dataDir)
+	}
+	index := map[string]int{}
+	for i := range table {
+		m := &table[i]
+		hasData := m == visible[dataDir]
+		if !slices.Contains(localKinds, m.kind) || (isGuest(m.point) && !hasData) {
+			continue
+		}
+		if _, isKnown := index[m.device]; !isKnown {
+			index[m.device] = len(all)
+			all = append(all, fileSystem{device: m.device, kind: m.kind, options: m.options})
+		}
+		fs := &all[index[m.device]]
+		fs.points = append(fs.points, m.point)
+		fs.hasData = fs.hasData || hasData
+		fs.hasReadOnlyMount = fs.hasReadOnlyMount || m.isReadOnly
+
+		// Neither the options nor the free space of an XFS show that it was shut down, so each one is asked.
+		isNeeded := (m.kind == "xfs" && fs.touch == "") || (isSystemVolume(m.point) && !isSystemVolume(fs.touch))
+		if isNeeded && visible[m.point] == m && !onDemand[m.point] && hasLocalPath(m.point, visible) {
+			fs.touch = m.point
+		}
+	}
+	return all
+}
+
+func isGuest(point string) bool {
+	return slices.ContainsFunc(guestDirs, func(dir string) bool { return strings.HasPrefix(point, dir+"/") })
+}
+
+// hasLocalPath reports whether the path to a mount point leads only through local file systems, apart from the root. A
+// path through NFS or FUSE can hang.
+func hasLocalPath(point string, visible map[string]*mount) bool {
+	for ; point != filepath.Dir(point); point = filepath.Dir(point) {
+		if m := visible[point]; m != nil && !slices.Contains(localKinds, m.kind) {
+			return false
+		}
+	}
+	return true
+}
