@@ -114,7 +114,7 @@ func TestConfig_everyFlagIsAKey(t *testing.T) {
 	t.Chdir(t.TempDir())
 	samples := map[string]string{"notify-url": "ntfy://a.example/ops", "heartbeat-url": "https://a.example/beat",
 		"checks": `{"up": "true"}`, "label": "role=db", "web-nodes": "own", "log-format": "json", "log-level": "warn",
-		"ping-timeout": "7s"}
+		"ping-timeout": "7s", "ignore-mounts": "/mnt/*"}
 	defaults := parseWith(t, "{}").texts
 	for _, f := range allFlags() {
 		if f.Name == "config" {

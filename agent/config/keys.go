@@ -62,6 +62,8 @@ type Settings struct {
 
 	Checks checks.Config `placeholder:"JSON" entries:"" reload:"" accepts:"an object" help:"${help_checks}"`
 
+	IgnoreMounts []string `placeholder:"DIR" env:"AWA_IGNORE_MOUNTS" reload:"" help:"${help_ignore_mounts}"`
+
 	Label map[string]string `placeholder:"K=V" mapsep:"none" key:"labels" entries:"" help:"${help_label}"`
 }
 
@@ -124,6 +126,7 @@ func vars() kong.Vars {
 			"configuration file: other users can see a command line.",
 		"help_heartbeat_url": "URL that one agent calls every minute, for an outside watchdog. Set it on all agents.",
 		"help_checks":        `Commands that check this server, by name: {"sshd": "systemctl is-active ssh"}.`,
+		"help_ignore_mounts": "Mount points that are not reported when they are full or have failed, such as /mnt/*.",
 		"help_log_format":    "Log format on stderr: text or json (" + logFormat + ").",
 		"help_log_level":     "Log level: debug, info, warn or error (" + logLevel + ").",
 	}
@@ -156,6 +159,7 @@ func (c *Config) Daemon() daemon.Config {
 		Notify:        c.Notify.Targets,
 		Heartbeat:     c.HeartbeatURL,
 		Checks:        c.Checks.Checks,
+		IgnoreMounts:  c.IgnoreMounts,
 	}
 	if c.MyHost == "" {
 		cfg.HostName = hostName

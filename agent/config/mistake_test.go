@@ -24,6 +24,7 @@ func startWithFile(t *testing.T) (*Config, string) {
 func entries(c *Config) string {
 	cfg := c.Daemon()
 	all := []string{cfg.OnEvent, cfg.Heartbeat.String()}
+	all = append(all, cfg.IgnoreMounts...)
 	for _, t := range cfg.Notify {
 		all = append(all, t.URL.String())
 	}
@@ -92,6 +93,7 @@ func TestReload_keepsLastGoodForm(t *testing.T) {
 		{`"notify": ["x", "ntfy://a/t"]`, `"notify": ["x"]`, "", "notify (entry 1)"},
 		{checks, `"checks": {"a": "", "c": "q"}`, "a=p c=q", "checks (a)"},
 		{checks, `"checks": {"a": "p", "a": "q"}`, "a=p", "checks (a)"},
+		{`"ignore_mounts": ["/a", "/b/*"]`, `"ignore_mounts": ["/a", "b"]`, "/a /b/*", "ignore_mounts"},
 		{checks, `"check": {}`, "a=p b=p", "check (write checks)"},
 		{`"on_event": "/a", "heartbeat_url": "http://a"`, `"on_event": 1, "heartbeat_url": "a"`, "/a http://a",
 			"heartbeat_url, on_event"},

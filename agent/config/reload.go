@@ -41,6 +41,10 @@ func (c *Config) keep(m Mistake, old *Config) {
 		c.OnEventRepeat = cmp.Or(c.OnEventRepeat, old.OnEventRepeat)
 	case "heartbeat_url":
 		c.HeartbeatURL = cmp.Or(c.HeartbeatURL, old.HeartbeatURL)
+	case "ignore_mounts":
+		if c.IgnoreMounts == nil {
+			c.IgnoreMounts = old.IgnoreMounts
+		}
 	case "notify": // a channel has no name, so the wrong entry can be any that is missing
 		for _, t := range old.Notify.Targets {
 			if !slices.ContainsFunc(c.Notify.Targets, func(o notify.Target) bool { return o.URL.ID() == t.URL.ID() }) {

@@ -52,6 +52,7 @@ func (a *agent) Self() awa.Self {
 	if self.Refusal != "" {
 		self.Health = append(self.Health, awa.NotReloaded)
 	}
+	a.disks.Describe(&self)
 	a.crashes.Describe(&self)
 	a.dispatcher.Describe(&self)
 	return self

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/checks"
+	"are-we-alive/agent/disks"
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
@@ -84,6 +85,9 @@ type Config struct {
 	Heartbeat delivery.URL
 	// Checks are the local checks of this server, sorted by name.
 	Checks []checks.Check
+	// Disks says which file systems the agent reports on. IgnoreMounts has patterns of mount points to leave out.
+	Disks        disks.Config
+	IgnoreMounts []string
 	// BootID identifies the current boot of the server. If it is "", the kernel's id is used.
 	BootID string
 	// EndedFile is where systemd notes that the agent's process has ended (see package crash), or "".
@@ -151,6 +155,9 @@ func (c Config) WrongOption() (key string, err error) {
 	if _, err := c.webAddr(); err != nil {
 		return "web", err
 	}
+	if err := disks.CheckPatterns(c.IgnoreMounts); err != nil {
+		return "ignore_mounts", err
+	}
 	if err := c.Heartbeat.CheckHTTP(); err != nil {
 		return "heartbeat_url", fmt.Errorf("it %w", err)
 	}
@@ -172,9 +179,11 @@ func isZeroOrBetween(d, least, most time.Duration) bool {
 	return d == 0 || (least <= d && d <= most)
 }
 
-// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields.
+// Reconfigure applies the Checks, IgnoreMounts, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other
+// fields.
 func (d *Daemon) Reconfigure(cfg Config) {
 	d.checks.Set(cfg.Checks)
+	d.disks.Ignore(cfg.IgnoreMounts)
 	d.setChannelHosts(cfg)
 	d.tester.configure(cfg)
 }

@@ -21,6 +21,7 @@ import (
 
 	"are-we-alive/agent/checks"
 	"are-we-alive/agent/crash"
+	"are-we-alive/agent/disks"
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
@@ -80,6 +81,7 @@ type Daemon struct {
 	mesh       *status.MeshCollector
 	checks     *checks.Runner
 	crashes    *crash.Detector
+	disks      *disks.Monitor
 	events     *events.Log
 	recorder   *events.Recorder
 	dispatcher *notify.Dispatcher
@@ -226,6 +228,7 @@ func (d *Daemon) wire() {
 		Dir: d.cfg.DataDir, EndedFile: d.cfg.EndedFile, Boot: d.boot, Machine: host.MachineID(), Instance: d.instance,
 		Store: d.store, Clock: d.cfg.Clock, Log: d.log,
 	})
+	d.disks = disks.New(d.cfg.Disks, d.cfg.DataDir, d.store, d.log)
 	d.webPort = d.pagePort()
 	d.agent = &agent{Daemon: d}
 	d.watch = watch.New(watch.Config{
@@ -296,7 +299,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 	return replica.Config{
 		List: d.store, Peers: peers{d.client, d.watch}, Dir: d.cfg.DataDir, Instance: d.instance,
 		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost,
-		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(),
+		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(), DiskFault: d.disks.OwnFault,
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }

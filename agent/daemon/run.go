@@ -17,6 +17,7 @@ import (
 // over leadership, lets requests in progress finish and closes the port, all within 3 s.
 func (d *Daemon) Run(ctx context.Context) error {
 	d.crashes.Begin()
+	d.disks.Begin(ctx)
 	d.loadAddresses()
 	d.names.Keep(d.hostNames)
 	ending, end := context.WithCancel(ctx)
@@ -28,7 +29,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
-		d.saveAddresses, d.refreshChannels, d.events.Run, d.dispatcher.Run, d.checks.Run,
+		d.saveAddresses, d.refreshChannels, d.events.Run, d.dispatcher.Run, d.checks.Run, d.disks.Run,
 		func(working context.Context) error { return d.runListParts(ctx, working) },
 	} {
 		parts.Go(func() error {

@@ -1,6 +1,9 @@
 package daemon
 
 import (
+	"maps"
+	"slices"
+
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/watch"
@@ -46,6 +49,7 @@ func (d *Daemon) ownState() diagnosis.Agent {
 	notReached := d.watch.NotReached()
 	notReached.Foreign = host.IsForeign(notReached.Addr)
 	found := append(d.replica.Conditions(), d.notNotified(), d.notReloaded(), d.replica.Acknowledged().Missing)
+	found = append(found, d.diskConditions()...)
 	return diagnosis.Agent{
 		Status: s, UID: m.UID, HasKey: d.keys != nil, Found: found,
 		NotReached: notReached, Leaderless: d.replica.Leaderless(), Compare: d.replica.Compare,
@@ -63,6 +67,17 @@ func (d *Daemon) ownPaths() []awa.Path {
 		paths[i].Broken = isBroken[p.To] && !p.Reachable && !p.Closed
 	}
 	return paths
+}
+
+// diskConditions returns the conditions for the faults of this server's file systems, except for derived codes.
+func (d *Daemon) diskConditions() (all []awa.Condition) {
+	faults := d.disks.Faults()
+	for _, code := range slices.Sorted(maps.Keys(faults)) {
+		if !code.Derived() {
+			all = append(all, diagnosis.DiskCondition(code, d.listedName(), faults[code]))
+		}
+	}
+	return all
 }
 
 // notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.

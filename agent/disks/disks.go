@@ -89,6 +89,17 @@ func (m *Monitor) Faults() Faults {
 	return m.active
 }
 
+// OwnFault returns awa.DiskReadOnly or awa.DiskFull if that fault is active, and otherwise "".
+func (m *Monitor) OwnFault() awa.HealthCode {
+	faults := m.Faults()
+	for _, code := range []awa.HealthCode{awa.DiskReadOnly, awa.DiskFull} {
+		if faults[code] != "" {
+			return code
+		}
+	}
+	return ""
+}
+
 // Begin takes the first look, which needs no confirmation. Call it before the agent answers pings, or a restart would
 // look like a recovery. It takes at most a second.
 func (m *Monitor) Begin(ctx context.Context) {

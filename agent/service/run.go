@@ -138,6 +138,8 @@ func (c *Service) open(ctx context.Context, log *slog.Logger) (*daemon.Daemon, e
 	if conf.IsHere(c.File.Path) {
 		cfg.CommandHere = conf.CommandHere
 	}
+	// Only the installed agent speaks for its server. Those of the demo, a trial or a test don't.
+	cfg.Disks.AllMounts = c.File.Path == awa.ConfigFile || cfg.DataDir == awa.DataDir
 	cfg.BootID = os.Getenv(envBootID)
 	cfg.EndedFile = os.Getenv(envEnded)
 	reboots, _ := countReboots(cfg.DataDir) // its timer ends with the process

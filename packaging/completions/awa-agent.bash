@@ -36,7 +36,7 @@ _awa_agent() {
         --node)
             mapfile -t COMPREPLY < <(compgen -W "$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }')" -- "$cur")
             return ;;
-        --data-dir|--out)
+        --data-dir|--ignore-mounts|--out)
             compopt -o dirnames
             return ;;
         --web-nodes)
@@ -63,7 +63,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -121,7 +121,7 @@ _awa_agent() {
             'doctor') words='-h --help -V --version --config --notify' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
             'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
-            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
+            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --ignore-mounts --label' ;;
             'notify') words='-h --help -V --version' ;;
             'notify add') words='-h --help -V --version --config' ;;
             'notify remove') words='-h --help -V --version --config' ;;

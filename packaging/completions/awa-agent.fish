@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
@@ -203,6 +203,7 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l on-event-repeat -x -d 'While 
 complete -c awa-agent -n "__awa_agent_at 'run'" -l notify-url -x -d 'Where to send notifications, such as ntfy://ntfy.sh/TOPIC'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l heartbeat-url -x -d 'URL that one agent calls every minute, for an outside watchdog'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l checks -x -d 'Commands that check this server, by name'
+complete -c awa-agent -n "__awa_agent_at 'run'" -l ignore-mounts -x -a '(__fish_complete_directories)' -d 'Mount points that are not reported when they are full or have failed, such as /mnt/*'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label for this node'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a add -d 'Test the URL of a chat, pager or mail server, and send alarms there'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a remove -d 'Stop sending alarms to a URL'

@@ -299,6 +299,7 @@ _awa-agent_run() {
         '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
         '--heartbeat-url=[URL that one agent calls every minute, for an outside watchdog]:URL: ' \
         '--checks=[Commands that check this server, by name]:JSON: ' \
+        '*--ignore-mounts=[Mount points that are not reported when they are full or have failed, such as /mnt/*]:DIR:_files -/' \
         '*--label=[Label for this node]:K=V: '
 }
 
