@@ -147,7 +147,7 @@ func allInspections() []inspection {
 		{"settings", pendingSettings}, {"node list", nodeList}, {"other agents", others}, {"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
-		{"check keys", keyCopies}, {"reboot and loss", rebootAndLoss}, {"short and full names", listedTwice},
+		{"check keys", keyCopies}, {"warnings", derivedCodes}, {"short and full names", listedTwice},
 	}
 }
 

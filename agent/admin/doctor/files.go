@@ -15,6 +15,7 @@ import (
 	"strings"
 	"syscall"
 
+	"are-we-alive/agent/disks"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -153,9 +154,6 @@ func ownerOf(info fs.FileInfo) string {
 	return "user " + uid
 }
 
-// fullBelow is the free space, in bytes, below which a disk counts as full.
-const fullBelow = 1 << 20
-
 // disk checks that the agent can write to its data directory.
 func disk(_ context.Context, e *exam) []Finding { return e.diskIs() }
 
@@ -163,6 +161,10 @@ func (e *exam) inspectDisk() []Finding {
 	dir := e.DataDir
 	for !exists(dir) && dir != filepath.Dir(dir) { // the agent creates missing directories
 		dir = filepath.Dir(dir)
+	}
+	if failure := disks.Failure(dir); failure != "" {
+		return Fault("The disk of "+e.DataDir+" "+failure, "Check the disk, and repair its file system. This shows the error",
+			"journalctl -k -e")
 	}
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {
@@ -174,7 +176,7 @@ func (e *exam) inspectDisk() []Finding {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
 		return Fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
 			"mount -o remount,rw "+mount)
-	case free < fullBelow:
+	case disks.IsFull(dir):
 		return Fault(fmt.Sprintf("The disk of %s is full (%s free)", e.DataDir, size(free)),
 			"Delete what you don't need. The agent then recovers. This lists the largest directories",
 			"du -xh "+mount+" | sort -h | tail -n 20")

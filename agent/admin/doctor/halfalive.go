@@ -10,9 +10,9 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// rebootAndLoss reports this server's unexpected reboot, and the packet loss of its link and its paths. The reboot is
-// only a warning, because nothing is left to fix.
-func rebootAndLoss(_ context.Context, e *exam) (found []Finding) {
+// derivedCodes reports this server's full volumes, its unexpected reboot, and the packet loss of its link and its paths.
+// The reboot is only a warning, because nothing is left to fix.
+func derivedCodes(_ context.Context, e *exam) (found []Finding) {
 	st := e.status()
 	isOwn := func(n awa.Node) bool { return n.Key() == awa.NameKey(st.Agent) }
 	own := slices.DeleteFunc(diagnosis.Diagnose(st, time.Now()), func(f diagnosis.Finding) bool {
@@ -21,11 +21,15 @@ func rebootAndLoss(_ context.Context, e *exam) (found []Finding) {
 	for _, f := range diagnosis.Group(own, nil) {
 		text := fmt.Sprintf("%s (%s): %s", f.Headline(), f.Code, f.Why())
 		remedy := remedyOf(f.Advice())
-		if f.Cause == diagnosis.Crashed {
+		switch f.Cause {
+		case diagnosis.Crashed:
 			found = append(found, Warning(text, remedy, commandsOf(f)...)...)
-			continue
+		case diagnosis.FullVolume:
+			found = append(found, Fault(text, remedy+". This shows the free space and inodes",
+				"df -lh --output=target,avail,iavail")...)
+		default:
+			found = append(found, Fault(text, remedy+". This shows the errors of each interface", "ip -s link")...)
 		}
-		found = append(found, Fault(text, remedy+". This shows the errors of each interface", "ip -s link")...)
 	}
 	return found
 }

@@ -20,7 +20,7 @@ func (w withNodes) ClusterStatus(context.Context, string, bool, ...string) (awa.
 	return awa.ClusterStatus{Agent: "web1", Nodes: w.nodes}, nil
 }
 
-func TestLook_rebootAndLoss(t *testing.T) {
+func TestLook_derivedCodes(t *testing.T) {
 	crash := &awa.Crash{Back: time.Now().Unix()}
 	link := &awa.Loss{Percent: 16, Link: &awa.LossyLink{SeenBy: 3, Of: 3}}
 	path := &awa.Loss{Percent: 4, Paths: []awa.LossyPath{{From: "web1", Percent: 16}}}
@@ -36,6 +36,9 @@ func TestLook_rebootAndLoss(t *testing.T) {
 				say.LosesPackets.Advice("web1")},
 		"a path from it": {other: awa.NodeStatus{Loss: path},
 			want: say.Path("web1", "db1").Headline("") + " (PACKET_LOSS): about 16% ✗ " + say.Path("web1", "db1").Advice("")},
+		"a full volume": {own: awa.NodeStatus{Disks: map[awa.HealthCode]string{awa.FileSystemFull: "/tmp is full"}},
+			want: say.Of(awa.FileSystemFull).Headline("web1") + " (FILESYSTEM_FULL): /tmp is full ✗ " +
+				say.Of(awa.FileSystemFull).Advice("web1") + ". This shows the free space"},
 		"another server":    {other: awa.NodeStatus{Crash: crash, Loss: link}},
 		"under maintenance": {own: awa.NodeStatus{Node: maintained, Crash: crash, Loss: link}},
 	} {
@@ -48,7 +51,7 @@ func TestLook_rebootAndLoss(t *testing.T) {
 			w := newWorld(1)
 			s := w.server(t)
 			s.Ask = withNodes{w, nodes}
-			got := print(run(t.Context(), s, []inspection{{"reboot and loss", rebootAndLoss}}, Within))
+			got := print(run(t.Context(), s, []inspection{{"warnings", derivedCodes}}, Within))
 			if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
