@@ -154,7 +154,7 @@ upgrade-test:
 	$(SYSTEM_TEST) -tags system -timeout 40m -p 1 -parallel 4 $(SHOW_SKIPS) ./test/compat ./test/upgrade
 
 fault-test:
-	test/install-debian.sh iproute2 iptables nftables
+	test/install-debian.sh btrfs-progs e2fsprogs iproute2 iptables nftables xfsprogs
 	$(SYSTEM_TEST) -tags system -timeout 60m -parallel 8 $(SHOW_SKIPS) ./test/faults -duration $(SOAK)
 
 chaos-test:
