@@ -138,7 +138,7 @@ system-test:
 hostile-test:
 	$(SYSTEM_TEST) -tags system -timeout 20m $(SHOW_SKIPS) ./test/hostile
 
-PACKAGE_TOOLS = debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
+PACKAGE_TOOLS = debootstrap systemd-container lintian rpm rpmlint cpio shellcheck iproute2 nftables e2fsprogs
 
 package-test:
 	test/install-debian.sh
@@ -147,7 +147,7 @@ package-test:
 
 # The sites share the booted systems of package-test, which plays the pair too. SITE=NAME plays one.
 site-test:
-	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core iproute2 nftables
+	test/install-debian.sh $(PACKAGE_TOOLS) ansible-core
 	$(SYSTEM_TEST) -tags system,site -timeout 60m -parallel 2 -v -run '^TestSite_$(SITE)' ./test/packages
 
 upgrade-test:
