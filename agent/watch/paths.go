@@ -11,8 +11,9 @@ const (
 	// brokenAfterSweeps is for how many sweep intervals only other agents must reach an agent, before this agent reports
 	// the path as broken. A server that has just died or returned looks like that for a moment.
 	brokenAfterSweeps = 2
-	// roundTripWindow is how long a short round trip hides the longer ones that follow it.
+	// roundTripWindow is how long a round trip counts, and mostRoundTrips how many fit into that time.
 	roundTripWindow = 55 * time.Second
+	mostRoundTrips  = int(roundTripWindow/time.Second) + 1
 )
 
 // Paths returns the paths from this agent to the other agents that accept pings, as of the last background sweep.
@@ -77,8 +78,8 @@ func (l *nodeList) isPathClosed(to *awa.Node) bool {
 	return isClosed
 }
 
-// roundTrips has a node's recent round trips that can still become the shortest one, the oldest and shortest first.
-// Queues and busy processors only add to a round trip, so the shortest is the closest to the network's.
+// roundTrips has a node's recent round trips, the oldest first. Their median ignores a moment in which a server was busy,
+// and rises on a line that is congested most of the time.
 type roundTrips []roundTrip
 
 type roundTrip struct {
@@ -86,9 +87,20 @@ type roundTrip struct {
 	endedAt time.Time
 }
 
-// add records a round trip, and returns the shortest one within roundTripWindow.
+// add records a round trip, and returns the median within roundTripWindow. Of the round trips within a second it keeps
+// the shortest, so that a burst of checks doesn't outweigh the rest of the window.
 func (r *roundTrips) add(took time.Duration, endedAt time.Time) time.Duration {
-	isObsolete := func(old roundTrip) bool { return old.took >= took || endedAt.Sub(old.endedAt) > roundTripWindow }
-	*r = append(slices.DeleteFunc(*r, isObsolete), roundTrip{took, endedAt})
-	return (*r)[0].took
+	all := slices.DeleteFunc(*r, func(old roundTrip) bool { return endedAt.Sub(old.endedAt) > roundTripWindow })
+	if last := len(all) - 1; last >= 0 && endedAt.Sub(all[last].endedAt) < time.Second {
+		all[last].took = min(all[last].took, took)
+	} else {
+		all = append(all, roundTrip{took, endedAt})
+	}
+	*r = all
+	sorted := make([]time.Duration, 0, mostRoundTrips)
+	for _, trip := range all {
+		sorted = append(sorted, trip.took)
+	}
+	slices.Sort(sorted)
+	return sorted[(len(sorted)-1)/2]
 }

@@ -141,7 +141,7 @@ var nodePoints = measurement[*awa.NodeStatus]{
 			func(_ *Result, n *awa.NodeStatus) (int, bool) { return int(n.Node.Port), n.Node.Kind().UsesPort() }),
 		optional("result_age", "the age of a probe's result or of an outbound-only server's report; omitted if new",
 			func(r *Result, n *awa.NodeStatus) (time.Duration, bool) { return r.age(*n), r.age(*n) > 0 }),
-		optional("rtt", "the network's round trip, if it is online; for an agent, the shortest of the last minute",
+		optional("rtt", "the network's round trip, if it is online; for an agent, the median of the last minute",
 			func(_ *Result, n *awa.NodeStatus) (time.Duration, bool) { return n.RTT, showsRTT(n) }),
 		optional("behind", "changes that its node list lacks, if it is online",
 			func(_ *Result, n *awa.NodeStatus) (uint64, bool) { return n.Behind, n.Verdict == awa.Online }),

@@ -54,7 +54,7 @@ func (s *twinSite) playDelay() {
 	defer undo()
 	began := time.Now()
 	s.awaitRoundTrip("far1", delay)
-	// A round trip is the shortest of the last minute, and Telegraf asks for it once in an interval.
+	// A round trip is the median of the last minute, and Telegraf asks for it once in an interval.
 	if took, most := time.Since(began), time.Minute+2*telegrafInterval; took > testaid.Stretch(most) {
 		s.t.Errorf("the delay showed after %v, want at most %v", took, most)
 	}
