@@ -70,7 +70,8 @@ func (r Result) Matrix() (m Matrix) {
 	}
 	ends := r.pathEnds()
 	selected := filter(r.Status.Nodes, hasPaths)
-	isWhole := len(selected) <= maxMatrixAgents
+	isInstalled := func(n awa.NodeStatus) bool { return n.Node.UID != "" || n.Verdict == awa.Online }
+	isWhole := count(selected, isInstalled) <= maxMatrixAgents
 	isWanted := func(from, to *pathEnd) bool {
 		return (from.isSelected && to.isSelected) || (len(selected) == 1 && (from.isSelected || to.isSelected))
 	}
@@ -86,6 +87,9 @@ func (r Result) Matrix() (m Matrix) {
 			continue
 		}
 		total++
+		if r.reportsBroken(from, to) {
+			path = awa.Path{From: path.From, To: path.To, Closed: path.Closed, Broken: !path.Closed}
+		}
 		switch p := judgePath(path, from, to); {
 		case isWhole:
 			m.Paths = append(m.Paths, p)
@@ -180,6 +184,14 @@ func (r Result) knownPaths(ends map[string]*pathEnd) iter.Seq[awa.Path] {
 			}
 		}
 	}
+}
+
+// reportsBroken reports whether the status has a path as broken. That takes precedence over the mesh, which is from
+// another moment, so that the matrix agrees with the findings.
+func (r Result) reportsBroken(from, to *pathEnd) bool {
+	isBack := from.Node.Name == r.Status.Agent && to.Verdict == awa.Online
+	leadsThere := func(p awa.BrokenPath) bool { return !p.Reversed && awa.NameKey(p.Peer) == to.Node.Key() }
+	return !isBack && slices.ContainsFunc(from.BrokenPaths, leadsThere)
 }
 
 // judgePath returns a path with its state. The verdict on its end is newer than the path's figures, so it takes precedence.

@@ -130,3 +130,33 @@ func TestMatrix_forPrograms(t *testing.T) {
 		assertMatch(t, render(t, c.format, c.r, report.Options{Mesh: true}), "…"+c.want+"…")
 	}
 }
+
+// Five agents run. The other servers were imported, and have no agent yet.
+func TestMatrix_countsOnlyServersWithAnAgent(t *testing.T) {
+	r := judgeMesh(t, allSeeing(cluster(5)), "", nil)
+	mesh := r.Mesh
+	r = judge(t, cluster(60).withRange(1, 5, both(registered, notSeeing())).withRange(6, 60, refusing), "")
+	r.Mesh = mesh
+	if m := r.Matrix(); len(m.Paths) != 20 || m.LeftOut != 0 || m.Grid() == nil {
+		t.Errorf("the matrix has %d paths, and %d are left out; want a grid of all 20", len(m.Paths), m.LeftOut)
+	}
+}
+
+func TestMatrix_agreesWithTheFirstLine(t *testing.T) {
+	reportsIt := func(n *node) { n.BrokenPaths = []awa.BrokenPath{{Peer: "n2"}} }
+	st := allSeeing(cluster(3)).with(both(notSeeing(2), reportsIt), 3)
+	withoutRow := judgeMesh(t, st, "", nil)
+	withoutRow.Mesh[2] = awa.MeshRow{ID: 3, Agent: "n3", Missing: awa.RowNoAnswer}
+	for name, r := range map[string]report.Result{
+		"n3 gives no row":        withoutRow,
+		"its row is a bit older": judgeMesh(t, st, "", map[string]awa.Path{"n3 n2": {}}),
+		"its row is a bit newer": judgeMesh(t, st, "", nil),
+	} {
+		for _, p := range r.Matrix().Paths {
+			want := p.From == "n3" && p.To == "n2"
+			if p.Broken != want || (p.State == report.PathBroken) != want || r.State != report.Warning {
+				t.Errorf("%s: the path from %s to %s is %v, and the check says %s", name, p.From, p.To, p.State, r.Text())
+			}
+		}
+	}
+}
