@@ -246,7 +246,7 @@ func BenchmarkPages(b *testing.B) {
 		b.Run(fmt.Sprint("metrics/", nodes), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				_, err := metrics.Text(s.ClusterStatus, s.now, metrics.AllNodes)
+				_, err := metrics.Text(s.ClusterStatus, s.now, metrics.Options{Scope: metrics.AllNodes})
 				testaid.NoError(b, err)
 			}
 		})

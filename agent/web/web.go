@@ -77,6 +77,7 @@ type pages struct {
 	snapshot        cached[*snapshot]
 	overviews       map[page.Range]*cached[*overview]
 	scrape, targets cached[server.Content]
+	plainScrape     cached[server.Content] // without the nodes' labels
 	sweep, pinged   cached[awa.ClusterStatus]
 	mesh            cached[awa.Mesh]
 	health          cached[server.Content]
@@ -141,9 +142,22 @@ func (c *cached[T]) get(ttl func(took time.Duration) time.Duration, create func(
 // scrapeTTL lets repeated requests use a tenth of a processor, as long as Prometheus gets no stale data.
 func scrapeTTL(took time.Duration) time.Duration { return min(10*took, 2*time.Second) }
 
-func (p *pages) metrics([]server.Param) (server.Content, error) {
-	return p.scrape.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
-		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), metrics.Scope(p.agent.Nodes))
+func (p *pages) metrics(query []server.Param) (server.Content, error) {
+	options := metrics.Options{Scope: metrics.Scope(p.agent.Nodes)}
+	scrape := &p.scrape
+	for _, param := range query {
+		if param.Name != "labels" {
+			continue
+		}
+		if param.Value != "none" {
+			return server.Content{}, awa.Faultf(awa.ErrBadInput, "labels is %q: use labels=none, or leave it out",
+				awa.Clip(param.Value))
+		}
+		options.OmitsLabels = true
+		scrape = &p.plainScrape
+	}
+	return scrape.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
+		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), options)
 		return server.Content{Body: body, Type: metrics.ContentType}, err
 	})
 }

@@ -46,6 +46,25 @@ func TestMetrics_cached(t *testing.T) {
 }
 
 // A self-check that hangs is not started again, and its late result is not shown.
+func TestMetrics_withoutLabels(t *testing.T) {
+	device := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "nas", Labels: map[string]string{"role": "disk"}}.WithPing(),
+		Verdict: awa.Online, RTT: time.Millisecond, ReportedBy: []string{"web2"}}
+	metrics := New(Config{Clock: time.Now, Last: func() awa.ClusterStatus {
+		return awa.ClusterStatus{Agent: "web1", SweptAt: time.Now(), Nodes: []awa.NodeStatus{device}}
+	}})["/metrics"]
+	for want, query := range map[string][]server.Param{
+		`awa_node_rtt_seconds{label_role="disk",measured_by="web2",node="nas"}`: nil,
+		`awa_node_rtt_seconds{node="nas"}`: {{Name: "labels", Value: "none"}},
+	} {
+		if page, err := metrics(query); err != nil || !strings.Contains(string(page.Body), want) {
+			t.Errorf("the metrics for %v lack %s: %v", query, want, err)
+		}
+	}
+	if _, err := metrics([]server.Param{{Name: "labels", Value: "no"}}); !errors.Is(err, awa.ErrBadInput) {
+		t.Errorf("labels=no returns %v, want bad input", err)
+	}
+}
+
 func TestHealthz_hangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var selfChecks atomic.Int32

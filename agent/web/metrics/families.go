@@ -178,7 +178,7 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		case n.Node.IsOutboundOnly(): // nobody pings it
 			behind.set(float64(n.Behind), name)
 		case n.Told == 0 && !lacksRTT:
-			rtt.setWith(measuredBy(n), n.RTT.Seconds(), name)
+			rtt.setWith(s.measuredBy(n), n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)
 		}
 		if n.AnswerTime > 0 {
@@ -196,8 +196,8 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 }
 
 // measuredBy returns the label that names the agent that measured a node's round trip, or nil if this agent did.
-func measuredBy(n awa.NodeStatus) map[string]string {
-	if len(n.ReportedBy) == 0 {
+func (s scrape) measuredBy(n awa.NodeStatus) map[string]string {
+	if len(n.ReportedBy) == 0 || s.OmitsLabels {
 		return nil
 	}
 	return map[string]string{"measured_by": n.ReportedBy[0]}

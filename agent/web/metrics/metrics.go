@@ -46,20 +46,27 @@ func (s scrape) exportedNodes(findings []diagnosis.Finding) (nodes []awa.NodeSta
 		}
 	}
 	for _, n := range s.Nodes {
-		if n.Verdict != awa.Online || hasFinding[n.Node.ID] || s.scope.includes(n.Node, s.Agent) {
+		if n.Verdict != awa.Online || hasFinding[n.Node.ID] || s.Scope.includes(n.Node, s.Agent) {
 			nodes = append(nodes, n)
 		}
 	}
 	return nodes
 }
 
+// Options select what Text exports.
+type Options struct {
+	Scope Scope
+	// OmitsLabels leaves out the nodes' own labels and measured_by, so that a node's series differ only in "node".
+	OmitsLabels bool
+}
+
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
 // and of the process. The Cluster of status is "" while the agent has no list, and its SweptAt is zero until the first
 // sweep ends. now decides whether a maintenance has ended.
-func Text(status awa.ClusterStatus, now time.Time, scope Scope) ([]byte, error) {
+func Text(status awa.ClusterStatus, now time.Time, o Options) ([]byte, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
-		scrape{ClusterStatus: status, now: now, scope: scope},
+		scrape{ClusterStatus: status, Options: o, now: now},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -79,9 +86,9 @@ func Text(status awa.ClusterStatus, now time.Time, scope Scope) ([]byte, error) 
 // scrape is a status, the time at which it is shown, and where its metrics go.
 type scrape struct {
 	awa.ClusterStatus
-	now   time.Time
-	scope Scope
-	to    chan<- prometheus.Metric
+	Options
+	now time.Time
+	to  chan<- prometheus.Metric
 	// nodeLabels has the result of labelsOf, by node name.
 	nodeLabels map[string]prometheus.Labels
 }
@@ -94,7 +101,9 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.to = to
 	s.nodeLabels = map[string]prometheus.Labels{}
 	for _, n := range s.Nodes {
-		s.nodeLabels[n.Node.Name] = labelsOf(n.Node)
+		if !s.OmitsLabels {
+			s.nodeLabels[n.Node.Name] = labelsOf(n.Node)
+		}
 	}
 	s.agent()
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)

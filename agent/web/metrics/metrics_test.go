@@ -123,7 +123,7 @@ func halfAlive() awa.ClusterStatus {
 // awaMetrics returns the awa_ metrics for st, without the Go and process metrics.
 func awaMetrics(t *testing.T, st awa.ClusterStatus) string {
 	t.Helper()
-	text, err := metrics.Text(st, now, metrics.AllNodes)
+	text, err := metrics.Text(st, now, metrics.Options{Scope: metrics.AllNodes})
 	testaid.NoError(t, err)
 	var b strings.Builder
 	for line := range strings.Lines(string(text)) {
@@ -150,7 +150,7 @@ func TestText_golden(t *testing.T) {
 func TestText_lint(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
-			text, err := metrics.Text(st, now, metrics.AllNodes)
+			text, err := metrics.Text(st, now, metrics.Options{Scope: metrics.AllNodes})
 			testaid.NoError(t, err)
 			problems, err := promlint.New(bytes.NewReader(text)).Lint()
 			if err != nil || len(problems) > 0 {
@@ -170,7 +170,7 @@ func TestText_lint(t *testing.T) {
 func TestText_twice(t *testing.T) {
 	st := cluster(2)
 	st.Nodes[1].Node.Name = "n1"
-	if text, err := metrics.Text(st, now, metrics.AllNodes); err == nil {
+	if text, err := metrics.Text(st, now, metrics.Options{Scope: metrics.AllNodes}); err == nil {
 		t.Errorf("no error, but\n%s", text)
 	}
 }
@@ -180,7 +180,7 @@ func BenchmarkText(b *testing.B) {
 	b.ReportAllocs()
 	size := 0
 	for b.Loop() {
-		text, err := metrics.Text(st, now, metrics.AllNodes)
+		text, err := metrics.Text(st, now, metrics.Options{Scope: metrics.AllNodes})
 		testaid.NoError(b, err)
 		size = len(text)
 	}
@@ -191,7 +191,7 @@ func BenchmarkText(b *testing.B) {
 func TestText_of(t *testing.T) {
 	for of, want := range map[metrics.Scope]int{metrics.AllNodes: 3, metrics.OwnNode: 1, metrics.NoNodes: 0} {
 		st := cluster(3)
-		text, err := metrics.Text(st, now, of)
+		text, err := metrics.Text(st, now, metrics.Options{Scope: of})
 		testaid.NoError(t, err)
 		if n := bytes.Count(text, []byte("\nawa_node_online{")); n != want {
 			t.Errorf("%s: %d nodes\n%s", of, n, text)
@@ -212,7 +212,7 @@ func TestText_one_code_twice(t *testing.T) {
 		{Code: awa.Unlisted, Text: "n8 at 10.0.0.8:25483 is not on the list"},
 		{Code: awa.Unlisted, Text: "n9 at 10.0.0.9:25483 is not on the list"},
 	}
-	b, err := metrics.Text(st, now, metrics.AllNodes)
+	b, err := metrics.Text(st, now, metrics.Options{Scope: metrics.AllNodes})
 	if err != nil || strings.Count(string(b), `awa_health{code="UNLISTED",node=""} 1`) != 1 {
 		t.Errorf("Text: %v, want UNLISTED exactly once in\n%.300s", err, b)
 	}
@@ -239,7 +239,7 @@ func TestText_deadNodeInEveryScope(t *testing.T) {
 	st := cluster(4)
 	setVerdict(st, 3, awa.Offline)
 	for _, scope := range []metrics.Scope{metrics.OwnNode, metrics.NoNodes} {
-		got, err := metrics.Text(st, now, scope)
+		got, err := metrics.Text(st, now, metrics.Options{Scope: scope})
 		testaid.NoError(t, err)
 		if !bytes.Contains(got, []byte(`awa_node_online{node="n4"} 0`)) || bytes.Contains(got, []byte(`node="n2"`)) {
 			t.Errorf("Text(%s) = %s, want the dead n4 and not the healthy n2", scope, got)
@@ -263,7 +263,7 @@ func TestText_plannedStop(t *testing.T) {
 		setVerdict(st, 3, awa.Offline)
 		st.Nodes[3].Node.Ephemeral = test.ephemeral
 		st.Nodes[3].Goodbye = &awa.Goodbye{At: now.Add(-test.ago), Reason: test.why}
-		got, err := metrics.Text(st, now, metrics.OwnNode)
+		got, err := metrics.Text(st, now, metrics.Options{Scope: metrics.OwnNode})
 		testaid.NoError(t, err)
 		if bytes.Contains(got, []byte(`awa_node_planned_stop{node="n4"} 1`)) != test.isPlanned {
 			t.Errorf("%s: Text = %s, want a planned stop: %v", name, got, test.isPlanned)
