@@ -47,5 +47,6 @@ func TestConnectionLimit_endsAfterARestart(t *testing.T) {
 		}
 		return nil
 	})
+	c.awaitVoters(3, reopensWithin) // Raft's new connections can exceed the limit once more
 	c.awaitEdit(limited, "after-the-limit")
 }
