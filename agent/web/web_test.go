@@ -54,7 +54,7 @@ func TestMetrics_withoutLabels(t *testing.T) {
 	}})["/metrics"]
 	for want, query := range map[string][]server.Param{
 		`awa_node_rtt_seconds{label_role="disk",measured_by="web2",node="nas"}`: nil,
-		`awa_node_rtt_seconds{node="nas"}`: {{Name: "labels", Value: "none"}},
+		`awa_node_rtt_seconds{node="nas"}`:                                      {{Name: "labels", Value: "none"}},
 	} {
 		if page, err := metrics(query); err != nil || !strings.Contains(string(page.Body), want) {
 			t.Errorf("the metrics for %v lack %s: %v", query, want, err)
