@@ -102,6 +102,18 @@ func TestLockout_ofOneAgentIsABrokenPath(t *testing.T) {
 	}
 }
 
+// The agent's own firewall lets no new connection out, so its knocks fail at one server after the other.
+func TestLockout_ofAllOthersIsOneAlarm(t *testing.T) {
+	for seed := range uint64(3) {
+		withPhone(t, sim.Options{Agents: 6, Seed: seed}, func(w *sim.World, p *sim.Service) {
+			for _, other := range w.Names()[:5] {
+				w.BlockNew("n6", other, true)
+			}
+			p.Want(5*time.Minute, "n6: n6 can't reach *")
+		})
+	}
+}
+
 func TestLockout_ofHalfAMinuteIsQuiet(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		for range 5 {

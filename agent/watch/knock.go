@@ -17,6 +17,7 @@ import (
 //     answered.
 //  3. If another agent has just lost the node, this agent knocks out of turn, and one failure is enough. So all agents
 //     lose a locked-out server together, and the alarm is about that server and not about each path to it.
+//  4. The same goes for all nodes if only this agent has lost one by knocks, because its own firewall may be the cause.
 
 // knockEvery is the length of a turn. A knock costs three packets, whereas a ping over a new connection costs as much as
 // seven pings.
@@ -26,25 +27,26 @@ const knockEvery = 15 * time.Second
 type knocks struct {
 	triedAt  time.Time // when the last knock began, or a ping last failed
 	failures int       // in a row
-	// missedBy is how many other agents don't reach the node. missedBefore is the fewest since a knock has succeeded.
-	missedBy, missedBefore int
+	// signs counts the paths that are shut to the node or from this agent. signsBefore is the fewest since a knock has
+	// succeeded.
+	signs, signsBefore int
 }
 
-// isDisputed reports whether another agent has lost the node since a knock last succeeded.
-func (k *knocks) isDisputed() bool { return k.missedBy > k.missedBefore }
+// isDisputed reports whether a related path was shut since a knock last succeeded.
+func (k *knocks) isDisputed() bool { return k.signs > k.signsBefore }
 
 // needsNewConn reports whether only an answer over a new connection counts.
 func (k *knocks) needsNewConn() bool { return k.failures > 1 || (k.failures == 1 && k.isDisputed()) }
 
-func (k *knocks) noteMissedBy(agents int) {
-	k.missedBy = agents
-	k.missedBefore = min(k.missedBefore, agents)
+func (k *knocks) noteSigns(signs int) {
+	k.signs = signs
+	k.signsBefore = min(k.signsBefore, signs)
 }
 
 // noteOpen records that a new connection was accepted.
 func (k *knocks) noteOpen() {
 	k.failures = 0
-	k.missedBefore = k.missedBy
+	k.signsBefore = k.signs
 }
 
 // isDue reports whether to knock now. hasTurn is set if this agent's turn at the node has just begun.
@@ -102,13 +104,20 @@ func (m *Monitor) startKnocks(ctx context.Context, statuses []awa.NodeStatus) {
 	defer m.mu.Unlock()
 	isNewTurn := turn != m.knockTurn
 	m.knockTurn = turn
+	shutOnlyHere := 0
+	for id, n := range m.nodes {
+		isOther := func(agent uint64) bool { return agent != own.ID }
+		if n.knocks.needsNewConn() && !slices.ContainsFunc(knockers.missing[id], isOther) {
+			shutOnlyHere++
+		}
+	}
 	for i := range statuses {
 		st := &statuses[i]
 		n := m.nodeOf(&st.Node)
 		switch {
 		case n == nil, st.Node.ID == own.ID, n.knocks.needsNewConn():
 		case hasAnswered(st):
-			n.knocks.noteMissedBy(len(knockers.missing[st.Node.ID]))
+			n.knocks.noteSigns(len(knockers.missing[st.Node.ID]) + shutOnlyHere)
 			if n.knocks.isDue(isNewTurn && knockers.inTurn(st.Node.ID, turn) == own.ID) {
 				m.startKnock(ctx, n, st.Node.Addr())
 			}
