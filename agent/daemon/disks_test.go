@@ -79,8 +79,11 @@ func TestDisks_fullVolumeIsOneAlarmAndStopsNothing(t *testing.T) {
 				t.Errorf("/check ignores the state that was set: %s", text)
 			}
 
+			fake.set(1, disks.Faults{awa.FileSystemFull: "/var/log has no space left, /home has no space left"})
+			twice := alarm.Headline("n1") + "; " + alarm.Headline("n1")
+			chat.awaitTitles(c, twice)
 			fake.set(1, nil)
-			chat.awaitTitles(c, alarm.Headline("n1")+"; "+alarm.End("n1"))
+			chat.awaitTitles(c, twice+"; "+alarm.End("n1"))
 		})
 	}
 }

@@ -26,7 +26,7 @@ import (
 
 const (
 	defaultInterval = 10 * time.Second
-	// confirmations is how many looks in a row raise or clear a code.
+	// confirmations is how many looks in a row raise, change or clear a code.
 	confirmations = 3
 )
 
@@ -145,10 +145,9 @@ func (m *Monitor) see(ctx context.Context) Faults {
 func (m *Monitor) confirm(active, seen Faults, needed int) Faults {
 	next := Faults{}
 	for _, code := range codes {
-		wasActive, isSeen := active[code] != "", seen[code] != ""
 		m.contrary[code]++
 		detail := active[code]
-		if wasActive == isSeen || m.contrary[code] >= needed {
+		if detail == seen[code] || m.contrary[code] >= needed {
 			m.contrary[code] = 0
 			detail = seen[code]
 		}

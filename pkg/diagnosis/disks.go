@@ -22,8 +22,8 @@ func (v *view) ofFullVolumes(n *awa.NodeStatus) []Finding {
 	return []Finding{f.withText()}
 }
 
-// isAboutVolumes reports whether the finding's Detail names mount points, without which nobody can act on it.
-func (f Finding) isAboutVolumes() bool {
+// IsAboutVolumes reports whether the finding's Detail names mount points, without which nobody can act on it.
+func (f Finding) IsAboutVolumes() bool {
 	return f.Code == awa.FileSystemFailed || f.Code == awa.FileSystemFull
 }
 

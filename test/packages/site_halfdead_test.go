@@ -3,10 +3,13 @@
 package packages
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/test/support/testaid"
 )
 
 // Three of four servers still answer over their open connections, but can't work: one root file system is read-only,
@@ -68,7 +71,10 @@ func statefulFirewall(policy string) string {
 // moveToOwnDisk puts the root of a server that is down on a small ext4, and returns the name of its loop device. /usr stays
 // where it is.
 func (m *server) moveToOwnDisk() (device string) {
-	image, root := filepath.Join(m.t.TempDir(), "image"), m.t.TempDir()
+	image := filepath.Join(m.t.TempDir(), "image")
+	root, err := os.MkdirTemp("/run", "awa-test-") // where the agents of other tests ignore a failed file system
+	testaid.NoError(m.t, err)
+	m.t.Cleanup(func() { os.Remove(root) })
 	must(m.t, "truncate", "-s", "200M", image)
 	must(m.t, "mkfs.ext4", "-q", "-e", "remount-ro", "-N", "20000", image)
 	must(m.t, "mount", "-o", "loop", image, root)
