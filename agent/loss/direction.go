@@ -14,7 +14,7 @@ type direction struct {
 	outliers int
 	pooled   count // of paths
 
-	// open counts the paths, including outliers, whose other end is not blamed. lossy counts those with someLost.
+	// open counts the paths, including outliers, whose loss is not explained. lossy counts those with someLost.
 	open, lossy int
 }
 
@@ -30,7 +30,7 @@ func measure(paths []Path, samplesOf func(*Path) awa.Samples) direction {
 			continue
 		}
 		d.paths = append(d.paths, s)
-		if paths[i].AgentBlamed {
+		if paths[i].isExplained() {
 			continue
 		}
 		d.open++

@@ -1,5 +1,5 @@
-// Package loss measures packet loss, and decides whether a server's link or a single path is to blame. It sends no
-// packet of its own. This package is for the agent only.
+// Package loss measures packet loss, and decides whether a server's link, a single path or the line between two
+// sites is to blame. It sends no packet of its own. This package is for the agent only.
 //
 // # Samples
 //
@@ -19,6 +19,9 @@
 //     paths, and on two at least. That ends below 1.5 %.
 //   - A path is blamed if it has had 10 lost samples for two minutes while neither end's link was blamed. That ends
 //     at 2. A node with one path has no link to blame, and needs no wait.
+//   - An agent reports another site if one direction of its paths there has lost at least 10 samples and 4 %, in the last
+//     two or ten minutes, and some on most paths. That ends below 1.5 %. If most agents of a site agree, the line is blamed
+//     in place of its paths and links (lines.go).
 //
 // The times are for the default of a background check every 5 s, and scale with that setting.
 package loss

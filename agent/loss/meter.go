@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Meter collects the samples of one agent, and applies the rule to them. It is safe for concurrent use.
@@ -20,6 +21,8 @@ type Meter struct {
 	received map[string]received // by the caller's uid
 	blamed   map[string]bool     // the uids of the agents that last said that they blame their own link
 	own      Verdict
+	sites    []Site
+	lines    lines
 	verdicts map[uint64]Verdict // of the nodes that are watched by ping, by id
 
 	// The results of the last Update, as they are published.
@@ -98,6 +101,20 @@ func (m *Meter) Of(node uint64) *awa.Loss {
 	return m.losses[node]
 }
 
+// WithLines returns the loss that an agent has reported, with the lines that were blamed at the last Update. loss may be nil.
+func (m *Meter) WithLines(loss *awa.Loss, agent *awa.Node) *awa.Loss {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lines.addTo(loss, agent)
+}
+
+// LosesOnLine reports whether the line between the sites of this agent and another is blamed.
+func (m *Meter) LosesOnLine(own, agent *awa.Node) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lines.has(diagnosis.SiteOf(own), diagnosis.SiteOf(agent))
+}
+
 // To returns the percentage of this agent's packets to another agent that were lost, or nil if it has too few samples.
 // If the loss is high enough to be blamed, it is counted from its beginning, like the figures of Own.
 func (m *Meter) To(node uint64) *float64 {
@@ -115,8 +132,15 @@ func (m *Meter) Update(own awa.Node, nodes []awa.NodeStatus) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.forget()
-	m.own = Judge(m.own, m.ownPaths(own, nodes), time.Now(), waitChecks*m.interval)
+	m.lines = linesOf(nodes)
+	paths := m.ownPaths(own, nodes)
+	m.own = Judge(m.own, paths, time.Now(), waitChecks*m.interval)
+	m.sites = judgeSites(m.sites, paths, diagnosis.SiteOf(&own), time.Now())
 	m.ownLoss = m.publish(m.own)
+	for _, s := range m.sites[:min(len(m.sites), awa.MaxLossySites)] {
+		report := awa.LossySite{Site: s.Name, In: toTenths(s.In), Out: toTenths(s.Out), Since: m.unix(s.Since)}
+		m.ownLoss.Sites = append(m.ownLoss.Sites, report)
+	}
 	isWarmingUp := time.Since(m.started) < (minSamples+slotChecks)*m.interval
 	if isWarmingUp && !m.ownLoss.IsLossy() { // a restart must not look like the end of an outbound loss
 		m.ownLoss = nil
@@ -137,6 +161,8 @@ func (m *Meter) ownPaths(own awa.Node, nodes []awa.NodeStatus) []Path {
 			m.blamed[uid] = st.Self.Loss != nil && st.Self.Loss.Link != nil
 		}
 		p := Path{Agent: st.Node.Name, In: m.received[uid].samples, Out: m.sentTo(st.Node.ID), AgentBlamed: m.blamed[uid]}
+		p.Site = diagnosis.SiteOf(&st.Node)
+		p.LineBlamed = m.lines.has(diagnosis.SiteOf(&own), p.Site)
 		if p.In.Len() > 0 || p.Out.Len() > 0 {
 			paths = append(paths, p)
 		}

@@ -26,7 +26,13 @@ type Path struct {
 	In, Out awa.Samples
 	// AgentBlamed is set while the agent blames its own link.
 	AgentBlamed bool
+	// Site is the agent's site, or "". LineBlamed is set while the line to that site is blamed.
+	Site       string
+	LineBlamed bool
 }
+
+// isExplained reports whether the path's loss is blamed on something other than the judged node or the path itself.
+func (p *Path) isExplained() bool { return p.AgentBlamed || p.LineBlamed }
 
 // Verdict is the result of Judge. The zero Verdict means that the loss is not measured.
 type Verdict struct {
@@ -86,7 +92,7 @@ func suspects(before []Suspect, paths []Path, now time.Time, wait time.Duration)
 	var all []Suspect
 	for i := range paths {
 		p := &paths[i]
-		if p.AgentBlamed || p.In.Len() < minSamples || p.In.Lost() <= pathEndLost {
+		if p.isExplained() || p.In.Len() < minSamples || p.In.Lost() <= pathEndLost {
 			continue
 		}
 		s := Suspect{Agent: p.Agent, Since: now}
