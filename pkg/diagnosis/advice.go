@@ -51,6 +51,7 @@ func (f Finding) advice() wording {
 		w.do = "check what they share: switch, uplink"
 	case f.Cause == LosesPackets && f.Loss.MaybeElsewhere:
 		w.do += ", then the network between [it|them] and the agents"
+	case f.isLine():
 	case f.Cause == BrokenPath:
 		w = f.brokenPathAdvice()
 	case f.Cause == LossyPath && len(f.Paths) > 1:
@@ -65,6 +66,9 @@ func (f Finding) advice() wording {
 	}
 	if f.Cause == Unreachable && f.canLimitWatchers() {
 		w = f.withWatcherLimit(w)
+	}
+	if f.Cause == Unreachable && len(f.unreachableAgents()) > 0 {
+		w.do += ifClosedOnPurpose
 	}
 	return w
 }

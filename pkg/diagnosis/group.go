@@ -71,13 +71,15 @@ type groupKey struct {
 	lapse      Lapse
 	queue      Queue
 	prober     string
+	sites      Sites
 	// maybeElsewhere keeps the nodes whose links are blamed apart from those that may only have lossy peers.
 	maybeElsewhere bool
 }
 
 func keyOf(f Finding) groupKey {
 	key := groupKey{cause: f.Cause, severity: f.Severity, verdict: f.Verdict, code: f.Code, checkState: f.CheckState,
-		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapse: f.Lapse, queue: f.Queue, maybeElsewhere: f.Loss.MaybeElsewhere}
+		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapse: f.Lapse, queue: f.Queue, maybeElsewhere: f.Loss.MaybeElsewhere,
+		sites: f.Sites}
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()
@@ -88,7 +90,7 @@ func keyOf(f Finding) groupKey {
 		key.detail = string(f.FlapCause)
 	case f.IsNotChecked():
 		key.detail = f.WatchFrom + f.Detail + strings.Join(f.Watchers, " ")
-	case f.Verdict != "", f.isAboutVolumes():
+	case f.Verdict != "", f.IsAboutVolumes():
 		key.detail = f.Detail
 	}
 	if f.Cause == NoNetwork || f.Cause == NoNameServer || f.Cause == CantConnect { // the advice is about that agent

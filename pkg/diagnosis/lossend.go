@@ -115,7 +115,8 @@ func (s *Survey) endingOfLoss(key Subject, f Finding) Finding {
 		f.Paths = []Path{{A: awa.Node{Name: key.Peer}, B: awa.Node{Name: key.Name}}}
 	}
 	f.Lapse = s.lapseOfLoss(key)
-	f.Redundant = key.Cluster != s.ClusterName // if it lasts, it is raised under the new name
+	f.Sites = s.endedLine(f)
+	f.Redundant = f.Redundant || key.Cluster != s.ClusterName // if it lasts, it is raised under the new name
 	return f
 }
 

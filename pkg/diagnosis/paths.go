@@ -99,7 +99,16 @@ func withPaths(loss awa.Loss, paths []awa.LossyPath) *awa.Loss {
 
 // Path is the two ends of a lossy or broken path, in the order of the list. B is the subject of the finding, whichever
 // direction fails. An end that the status lacks is A, and has only its Name.
-type Path struct{ A, B awa.Node }
+type Path struct {
+	A, B awa.Node
+	// failsFromA and failsFromB are set for the ends of a broken path that report that they can't reach the other.
+	failsFromA, failsFromB bool
+}
+
+// failsFrom reports whether the path is known to fail from one of the named nodes.
+func (p Path) failsFrom(names []string) bool {
+	return (p.failsFromA && slices.Contains(names, p.A.Name)) || (p.failsFromB && slices.Contains(names, p.B.Name))
+}
 
 // String returns "between web1 and db1".
 func (p Path) String() string { return "between " + p.A.Name + " and " + p.B.Name }

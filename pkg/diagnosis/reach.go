@@ -35,7 +35,11 @@ func (a Agent) unreached() awa.Condition {
 		return s.Node.UID == a.UID && s.Stage == awa.StageConnect
 	})
 	detail := fmt.Sprintf("%s can't reach %s at %s (%s: %s)", words.Some(n.By), own, n.Addr, n.Stage, n.Error)
-	return awa.NewCondition(awa.NotReached, own, detail, reachAdvice(own, n, missesItself))
+	do := reachAdvice(own, n, missesItself)
+	if len(n.By) < n.Of {
+		do += ". If those paths were closed on purpose, run `" + shortAcceptCommand(own, n.By) + "`"
+	}
+	return awa.NewCondition(awa.NotReached, own, detail, do)
 }
 
 // reachAdvice returns the advice for an agent that others can't reach. missesItself is set if the agent can't connect

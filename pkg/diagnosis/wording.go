@@ -26,6 +26,9 @@ func (f Finding) EndHeadline(lasted time.Duration) string {
 	if f.Cause == CheckRemoved {
 		return f.expand(checkRemoved, "")
 	}
+	if f.Lapse != NoLapse && f.isLine() {
+		return words.Capitalize(f.expand(lineLapseTitles[f.Lapse], ""))
+	}
 	if f.Lapse != NoLapse {
 		return f.expand(lapseTitles[f.Lapse], "")
 	}
@@ -133,7 +136,7 @@ func (f Finding) Line() string {
 	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent
 	why := f.Why()
 	switch {
-	case f.isAboutVolumes() && why != "" && !f.repeatsHeadline():
+	case f.IsAboutVolumes() && why != "" && !f.repeatsHeadline():
 		return f.Headline() + ": " + why
 	case why == "", isCondition && !needsDetail:
 		return f.Headline()
@@ -170,6 +173,8 @@ func (f Finding) wording() wording {
 		return listenersAway
 	case f.Cause == NoWatcher && f.WatchFrom == "":
 		return witnessAway
+	case f.isLine():
+		return lineWordings[f.Cause]
 	case f.Queue != NoQueue:
 		w.why = queueWordings[f.Queue]
 		w.do = "ask again in {queueTime}"
@@ -298,6 +303,12 @@ func (f Finding) field(name string) string {
 		return f.brokenPaths()
 	case "pathEnd":
 		return f.pathEnd().Name
+	case "pathTarget":
+		return f.pathTarget().Name
+	case "pathCount":
+		return f.pathCount()
+	case "sites":
+		return f.Sites.String()
 	case "acceptPaths":
 		return f.acceptCommand()
 	case "check":

@@ -94,6 +94,17 @@ func BrokenPath(from string, to ...string) Alarm {
 	return a
 }
 
+// Line returns the alarm for the broken or lossy line between two sites.
+func Line(cause diagnosis.Cause, site, other string) Alarm {
+	a := Of(cause)
+	a.finding.Sites = diagnosis.Sites{site, other}
+	for _, number := range []string{"1", "2"} {
+		ends := diagnosis.Path{A: awa.Node{Name: site + number}, B: awa.Node{Name: other + number}}
+		a.finding.Paths = append(a.finding.Paths, ends)
+	}
+	return a
+}
+
 // Lapsed returns the alarm that ends for a reason, although its problem may last.
 func (a Alarm) Lapsed(why diagnosis.Lapse) Alarm {
 	a.finding.Lapse = why
