@@ -44,7 +44,7 @@
 // An agent shows signs of loss if
 //
 //   - two of its last 16 answers came at least 200 ms late, as a resent packet does, and not at the end of a silence, or
-//   - package loss blames its link, this agent's link, or the path between them.
+//   - package loss blames its link, this agent's link, or the path or line between them.
 //
 // While its silence is excused (verdict.LossGrace), Run pings it four times a second (followup.go). To find the first sign
 // soon, Run also pings a node that often for 3 s after a silence begins and after it ends.

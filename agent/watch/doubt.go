@@ -134,7 +134,7 @@ func (s *sweep) showsLoss(t *task) bool {
 	}
 	theirs := t.node.evidence.Answer().Self.Loss
 	isMeasured := losesPacketsFrom(theirs, s.self.Name) || losesPacketsFrom(s.self.Loss, t.entry.Name)
-	return isMeasured || t.node.evidence.AnswersLate()
+	return isMeasured || s.m.loss.LosesOnLine(s.ownEntry, t.entry) || t.node.evidence.AnswersLate()
 }
 
 // losesPacketsFrom reports whether a node's measurements, loss, show packet loss on its own link or on the path from

@@ -17,8 +17,8 @@ type nodeList struct {
 	pingableAgents []*awa.Node           // the registered agents that accept connections
 	byKey          func() map[string]int // the indexes of the nodes, by awa.NameKey
 
-	closedPaths     []uint64        // the sorted ids of the nodes that this agent is not expected to reach
-	hasClosedPathTo map[uint64]bool // the ids of the nodes that any agent is not expected to reach
+	// closedFrom has, by the id of a node, the sorted ids of the agents that are not expected to reach it.
+	closedFrom map[uint64][]uint64
 
 	outboundOnlyAgents []*awa.Node // the agents that accept no connections
 	isOutboundOnly     bool        // this agent is outbound-only, or is about to be listed so
@@ -34,7 +34,7 @@ func (m *Monitor) currentList(uid string) *nodeList {
 	if l != nil && l.uid == uid && len(nodes) > 0 && len(l.nodes) == len(nodes) && &l.nodes[0] == &nodes[0] {
 		return l
 	}
-	l = &nodeList{nodes: nodes, uid: uid, isOutboundOnly: m.cfg.OutboundOnly, hasClosedPathTo: map[uint64]bool{}}
+	l = &nodeList{nodes: nodes, uid: uid, isOutboundOnly: m.cfg.OutboundOnly, closedFrom: map[uint64][]uint64{}}
 	for i := range nodes {
 		if nodes[i].UID == "" {
 			continue
@@ -45,10 +45,9 @@ func (m *Monitor) currentList(uid string) *nodeList {
 			l.pingableAgents = append(l.pingableAgents, &nodes[i])
 		}
 		for _, id := range nodes[i].ClosedPaths() {
-			l.hasClosedPathTo[id] = true
+			l.closedFrom[id] = append(l.closedFrom[id], nodes[i].ID)
 		}
 		if nodes[i].UID == uid {
-			l.closedPaths = nodes[i].ClosedPaths()
 			l.own = &nodes[i]
 			l.isOutboundOnly = l.own.IsOutboundOnly()
 		}

@@ -84,7 +84,7 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 			// Include the time since the lookup, because the pings of other nodes may have delayed this reply.
 			o.Age = e.Age + time.Since(e.Ended)
 		}
-		if t.IsOutboundOnly || s.list.hasClosedPathTo[t.entry.ID] {
+		if t.IsOutboundOnly || len(s.list.closedFrom[t.entry.ID]) > 0 {
 			o.Self = e.Self
 		}
 		return o

@@ -35,7 +35,7 @@ func (m *Monitor) Paths() (paths []awa.Path) {
 			path.RTT = own.RTT
 			path.Loss = m.loss.To(agent.ID)
 		} else {
-			path.Closed = list.isPathClosed(agent)
+			path.Closed = list.isPathClosed(list.own, agent)
 		}
 		paths = append(paths, path)
 	}
@@ -72,9 +72,9 @@ func (s *sweep) failingPaths() (broken []awa.BrokenPath, neverReached []uint64) 
 	return broken, neverReached
 }
 
-// isPathClosed reports whether an administrator has accepted that this agent doesn't reach a node.
-func (l *nodeList) isPathClosed(to *awa.Node) bool {
-	_, isClosed := slices.BinarySearch(l.closedPaths, to.ID)
+// isPathClosed reports whether an administrator has accepted that an agent doesn't reach a node.
+func (l *nodeList) isPathClosed(from, to *awa.Node) bool {
+	_, isClosed := slices.BinarySearch(l.closedFrom[to.ID], from.ID)
 	return isClosed
 }
 

@@ -107,6 +107,9 @@ func (s *sweep) sortedPeers() []peer {
 // also asks nobody if enough agents already report the node as not online, unless its verdict was awa.Unreachable.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
+	if len(s.list.closedFrom[t.entry.ID]) > 0 { // a failure over a closed path is no opinion
+		peers = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return s.list.isPathClosed(p.entry, t.entry) })
+	}
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
 	mayReuse := s.scope.background && len(peers) > 0
@@ -117,7 +120,7 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 		return nil
 	}
 	add := func(agent *awa.Node) {
-		if agent != nil && (s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked) {
+		if agent != nil && !s.list.isPathClosed(agent, t.entry) && (s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked) {
 			s.choices.isAsked[agent] = true
 			chosen = append(chosen, agent)
 		}
@@ -155,10 +158,10 @@ func (s *sweep) withdrawOpinions(t *task) {
 }
 
 // isWithdrawn reports whether another agent's earlier opinion e no longer counts. That is so if the agent has stopped
-// answering, or if it had reached the node and now reports it as missing.
+// answering, if its path to the node is closed, or if it had reached the node and now reports it as missing.
 func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 	agent := s.list.nodeNamed(e.By)
-	if agent == nil {
+	if agent == nil || s.list.isPathClosed(agent, t.entry) {
 		return true
 	}
 	self, answers := s.lastAnswerOf(agent)

@@ -67,7 +67,7 @@ func (s *sweep) newTasks() {
 		}
 		t.AcceptsPings = t.kind == awa.KindAgent
 		if t.AcceptsPings {
-			t.IsPathClosed = s.list.isPathClosed(entry)
+			t.IsPathClosed = s.list.isPathClosed(s.ownEntry, entry)
 			t.needsNewConn = t.node.knocks.needsNewConn()
 			t.opensConn = t.needsNewConn || t.node.evidence.Own().IsFailure()
 			t.isPaused = t.opensConn && s.m.refusals.isPaused(entry.Addr(), rateLimitTime)

@@ -132,8 +132,8 @@ func (s *sweep) absentWitness(t *task) string {
 	last := t.node.evidence.CheckIn()
 	witness := s.witnessOf(t)
 	switch {
-	case t.IsPathClosed && len(t.Opinions) == 0 && s.isGone(witness): // this agent's own failure says nothing
-		return witness
+	case t.IsPathClosed && len(t.Opinions) == 0: // this agent's own failure says nothing
+		return s.absentAgentWithPath(t, witness)
 	case t.AcceptsPings:
 		return ""
 	case last != nil && s.isGone(witness) && !s.hasLiveContact(last.Self):
@@ -150,6 +150,25 @@ func (s *sweep) absentWitness(t *task) string {
 		}
 	}
 	return ""
+}
+
+// absentAgentWithPath returns the name of an agent that would tell this agent about a node past a closed path, if none
+// of those agents answers. It prefers witness. It returns "" if one answers, or if there is none and so never will be
+// an opinion.
+func (s *sweep) absentAgentWithPath(t *task, witness string) (name string) {
+	for _, agent := range s.list.pingableAgents {
+		isClosed := s.list.isPathClosed(agent, t.entry) || s.list.isPathClosed(s.ownEntry, agent)
+		if isClosed || agent == t.entry {
+			continue
+		}
+		if _, answers := s.lastAnswerOf(agent); answers {
+			return ""
+		}
+		if name == "" || agent.Name == witness {
+			name = agent.Name
+		}
+	}
+	return name
 }
 
 // isGone reports whether the named agent is on the list, and no agent reaches it.

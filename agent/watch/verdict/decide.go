@@ -216,7 +216,7 @@ func (f facts) answerPastClosedPath() *Evidence {
 
 func (f facts) onlyCalls() (d Decision) {
 	hasOpinion := len(f.opinions) > 0 || f.round.Report.IsFailure()
-	if failure := f.ownFailure(); failure != nil && f.round.Call != nil && !hasOpinion {
+	if failure := f.ownFailure(); failure != nil && f.round.Call != nil && !hasOpinion && f.round.AbsentWitness == "" {
 		return f.withOpinions(awa.Unreachable, failure)
 	}
 	return d
@@ -224,7 +224,7 @@ func (f facts) onlyCalls() (d Decision) {
 
 // witnessAway takes no failure for a death, because those agents failed while the node was alive too.
 func (f facts) witnessAway() (d Decision) {
-	if f.round.AbsentWitness == "" || f.isDown {
+	if f.round.AbsentWitness == "" || (f.isDown && !f.round.IsPathClosed) {
 		return d
 	}
 	basis := &Evidence{By: f.round.AbsentWitness, Symptom: noWatcher.Symptom, Error: noWatcher.Error}

@@ -34,7 +34,7 @@
 // (d) It is online if only others reach it, and not checked if no contact answers; see [OfContact].
 //
 // (e) An administrator has accepted that this agent doesn't reach it. Rule 5 then doesn't apply, provided that the other
-// agent passes on the node's ping answer.
+// agent passes on the node's ping answer. No agent is asked over such a path, and rule 8 applies while no other answers.
 //
 // So "I couldn't try" and "I didn't wait" never outrank an agent that did, and only rule 4 lets an older answer stand in
 // for an agent's silence. It lasts up to 2 min for a node that is watched by ping, while all opinions get lost. In a
