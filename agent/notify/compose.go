@@ -173,6 +173,11 @@ func (s situation) recordOf(c change, e Event) record {
 	r.CutOff = f.CutOff
 	r.Changes = f.Changes
 	r.Redundant = f.Redundant
+	r.Sites = f.Sites
+	r.Episode = c.episode
+	if f.IsAboutVolumes() {
+		r.Volumes = f.Detail
+	}
 	if r.isAlarm() {
 		r.Stable = s.requiredStableTime(c).Milliseconds()
 	}
@@ -285,7 +290,7 @@ func (s situation) endOf(c change, e Event) end {
 // infers one for their records.
 func (r record) finding() diagnosis.Finding {
 	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
-		CutOff: r.CutOff, Redundant: r.Redundant}
+		CutOff: r.CutOff, Redundant: r.Redundant, Sites: r.Sites}
 	if f.Cause != "" {
 		return f
 	}

@@ -30,6 +30,8 @@ type situation struct {
 	retryAt      time.Time
 	// channelFailed is set if the channel is failing, or failed less than failureLingers before the sweep.
 	channelFailed bool
+	// episodes is derived from the ledger and the view, by decide.
+	episodes episodes
 }
 
 // options are a channel's settings.
@@ -37,9 +39,9 @@ type options struct {
 	after  time.Duration // how long a problem must last
 	repeat time.Duration // the time between reminders, 0 for none
 	routes Routes        // which alarms the channel gets
-	// noDeputies is set if an agent that fails to deliver can't ask other agents to deliver for it. The next agent in
-	// turn then sends the message itself.
-	noDeputies bool
+	// isScript is set for on_event. An agent that fails to run it can't ask other agents to deliver for it, so the next
+	// agent in turn sends the message itself.
+	isScript bool
 }
 
 // reason says why a message is sent to a channel now, or why none is.
@@ -78,12 +80,14 @@ type change struct {
 	observation
 	// maybeSent is set if a failed attempt or another agent may have delivered this change already.
 	maybeSent bool
+	episode   int64 // of a path; see record.Episode
 }
 
 // decide returns what a channel must be sent now.
 func decide(s situation) decision {
 	d := decision{reason: upToDate, waiting: map[subject]standbyWait{}}
 	var changes []change
+	s.episodes = s.openEpisodes()
 	for _, key := range s.subjects() {
 		if c, differs := s.compare(key); differs {
 			changes = append(changes, c)
@@ -170,9 +174,13 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	}
 	_, tried := s.ledger.attempted[key]
 	isOpen := sent.state() != fine
-	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c)
+	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c) && !c.hasMoreVolumes(sent)
 	if c.hasOccurrence() {
 		isSame = !s.isUnsent(c)
+	}
+	if s.isInEpisode(key) {
+		c.episode, c.finding.Redundant = s.episodeOf(c)
+		isSame = isSame && (c.finding.Redundant || !sent.Redundant)
 	}
 	c.maybeSent = tried || isSame || sent.replacedOtherMessage || s.othersMayHaveSent(c)
 	switch {
@@ -199,6 +207,12 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, true
 	}
 	return c, s.team.onDuty() && s.isNewsWithoutAlarm(c)
+}
+
+// hasMoreVolumes reports whether a finding lists more file systems than its open alarm did. A list that gets shorter is no
+// news, so a volume that comes and goes is told once.
+func (c change) hasMoreVolumes(alarm record) bool {
+	return c.finding.IsAboutVolumes() && len(c.finding.Detail) > len(alarm.Volumes)
 }
 
 // isToldAsOutage reports whether a change says that an agent is not reached, and a teammate will tell people that as an

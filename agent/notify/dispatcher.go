@@ -116,7 +116,7 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 		if n == nil {
 			n = newNotifier(c.ID, c.oldReleaseStorageKey(), d.agent, d.latest)
 		}
-		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, noDeputies: c.IsScript})
+		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript})
 		notifiers = append(notifiers, n)
 	}
 	d.mu.Lock()

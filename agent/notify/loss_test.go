@@ -42,18 +42,19 @@ func TestLoss_ofALink(t *testing.T) {
 	})
 }
 
-func TestLoss_eachPathIsOneAlarm(t *testing.T) {
+func TestLoss_unrelatedPathIsAnotherAlarm(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", "n2")
 		first := p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / About *")[0]
 		w.ReportLoss("n2", "n4")
-		p.Want(time.Minute)
-		w.ReportLoss("n4", "n3")
+		p.Want(30 * time.Minute)
+		w.ReportLoss("n3", "n1")
 		second := p.Want(time.Minute,
-			"n1: "+say.Path("n3", "n4").Headline("")+" / * / Still open: * between n2 and n4*")[0]
+			"n1: "+say.Path("n1", "n3").Headline("")+" / * / Still open: * between n2 and n4*")[0]
 		w.ReportLoss("n2", sim.NoLoss)
+		w.ReportLoss("n4", sim.NoLoss)
 		end := p.Want(time.Minute,
-			"n1: "+say.Path("n2", "n4").End("")+" / Still open: * n3 and n4*")[0]
+			"n1: "+say.Path("n2", "n4").End("")+" / Still open: * n1 and n3*")[0]
 		incident := func(d sim.Arrival) string { return d.TextsFor(incidentTarget(t))[0].Incident }
 		if incident(first) != incident(end) || incident(first) == incident(second) {
 			t.Errorf("the incidents are %s and %s, and %s ends; want two different ones, and the end of the first",
@@ -64,8 +65,46 @@ func TestLoss_eachPathIsOneAlarm(t *testing.T) {
 		}
 		w.Maintain("n3", time.Minute)
 		p.Want(soon, "n1: n3 is under maintenance / *")
+		w.ReportLoss("n3", sim.NoLoss)
+		p.Want(soon, "n1: "+say.Path("n1", "n3").End("")+" / *")
+	})
+}
+
+func TestLoss_relatedPathsAreOneAlarm(t *testing.T) {
+	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
+		w.ReportLoss("n4", "n2")
+		p.Want(time.Hour, "n1: "+say.Path("n2", "n4").Headline("")+" / *")
+		w.ReportLoss("n3", "n2") // it shares an end
+		p.Want(10 * time.Minute)
+		w.ReportLoss("n4", "n1") // it comes soon after, while the first path recovers
+		p.Want(10 * time.Minute)
+		w.ReportLoss("n3", sim.NoLoss)
+		p.Want(time.Minute)
 		w.ReportLoss("n4", sim.NoLoss)
-		p.Want(soon, "n1: "+say.Path("n3", "n4").End("")+" / *")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").End("")+" / All 4 online.")
+	})
+}
+
+// The path that people know of has left the episode, so they get the one that remains.
+func TestLoss_episodeOutlastsItsAlarm(t *testing.T) {
+	withMeasuredLoss(t, sim.Channel{}, func(w *sim.World, p *sim.Service) {
+		w.ReportLoss("n4", "n2")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / *")
+		w.ReportLoss("n3", "n2")
+		p.Want(time.Minute)
+		w.Maintain("n4", time.Hour)
+		p.Want(time.Minute, "n1: n4 is under maintenance / *", "n1: "+say.Path("n2", "n3").Headline("")+" / *")
+	})
+}
+
+func TestLoss_scriptGetsEachPathInItsTime(t *testing.T) {
+	withMeasuredLoss(t, sim.Channel{IsScript: true}, func(w *sim.World, p *sim.Service) {
+		w.ReportLoss("n4", "n2")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").Headline("")+" / *")
+		w.ReportLoss("n3", "n2")
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n3").Headline("")+" / *")
+		w.ReportLoss("n4", sim.NoLoss)
+		p.Want(time.Minute, "n1: "+say.Path("n2", "n4").End("")+" / *")
 	})
 }
 

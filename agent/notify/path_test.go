@@ -3,6 +3,7 @@ package notify_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,7 +60,14 @@ func TestBrokenPath_isOneAlarmAndOneAnswer(t *testing.T) {
 					for _, path := range blocked {
 						w.Block(path[0], path[1], true)
 					}
-					p.Want(soon, "n*: "+alarm.Headline("")+" / * / "+alarm.Advice(ends[1])+" / *")
+					told := p.Want(soon, "n*: "+alarm.Headline("")+" / *")
+					namesFailingDirection := func(path [2]string) bool {
+						repair, _, _ := strings.Cut(say.BrokenPath(path[0], path[1]).Advice(path[1]), ". ")
+						return strings.Contains(told[0].Body, repair)
+					}
+					if !slices.ContainsFunc(blocked, namesFailingDirection) {
+						t.Errorf("the advice names a direction that works: %s", told[0].Body)
+					}
 					p.Want(2 * time.Minute)
 					for _, agent := range w.Names() {
 						wantBroken(t, w.Check(agent, 0), ends...)

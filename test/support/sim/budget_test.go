@@ -40,6 +40,7 @@ var causes = []struct {
 	{"power cut of a site", (*night).powerCut, 2, 2, 2},
 	{"broken path", func(n *night) { n.breakPaths(n.onePath) }, 2, 2, 3},
 	{"broken paths with one end", func(n *night) { n.breakPaths(n.starOfPaths) }, 2, 2, 3},
+	{"broken line", func(n *night) { n.breakPaths(n.sitePaths) }, 2, 2, 5},
 	{"accepted path", (*night).acceptPath, 2, 2, 3},
 	{"broken path to a temporary server", (*night).breakTemporaryPath, 0, 4, 3}, // both ends can send
 	{"locked-out server", (*night).lockOut, 2, 2, 2},

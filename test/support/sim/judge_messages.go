@@ -230,7 +230,8 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	}
 	for _, e := range a.Events {
 		isMentioned := strings.Contains(text, e.Node) || countsNodes.MatchString(text)
-		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !isMentioned && !j.restatesPath(a, e) {
+		isCovered := e.Code == awa.NotReached || j.restatesPath(a, e) || j.isInAlarmOfPaths(s, e, text)
+		if e.Severity != awa.SeverityOK && !isMentioned && !isCovered {
 			j.fail("the text neither names nor counts %s: %q", EventsText(e), text)
 		}
 		j.checkEndTold(s, a, e, isMentioned)

@@ -191,6 +191,32 @@ func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
 		j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed).ever(isSilenced))
 }
 
+// isInAlarmOfPaths reports whether people need not hear the ends of a path: the text names its line, or the service has an
+// open alarm about another path with the same problem. A broken path must be on the same line.
+func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string) bool {
+	if e.Peer == "" {
+		return false
+	}
+	lineOf := func(a, b string) diagnosis.Sites {
+		first, second := j.now().of(j.named(a)).site(), j.now().of(j.named(b)).site()
+		return diagnosis.Sites{min(first, second), max(first, second)}
+	}
+	line := lineOf(e.Node, e.Peer)
+	if strings.Contains(text, line.String()) {
+		return true
+	}
+	for other, t := range j.received {
+		isOtherPath := other.service == s && other.code == e.Code && other.peer != "" && other != topicOf(s, e)
+		if !isOtherPath || t.last.Severity == awa.SeverityOK {
+			continue
+		}
+		if e.Code == awa.PacketLoss || (line[0] != line[1] && lineOf(other.name, other.peer) == line) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkEndTold checks that people hear the end of a node's alarm, even if an event for scripts has replaced the alarm.
 // isMentioned says whether the text for people has the event. The end of another agent's alarm is left to checkEnded.
 func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned bool) {

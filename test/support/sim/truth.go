@@ -136,7 +136,9 @@ func (m *moment) lossOf(from, to *server) float64 {
 func (m *moment) isLossy(a, b *server) bool { return m.lossOf(a, b)+m.lossOf(b, a) > 0 }
 
 // isUnreliable reports whether a probe can fail although one server reaches the other.
-func (m *moment) isUnreliable(from, to *server) bool { return m.isLossy(from, to) || m.isShut(from, to) }
+func (m *moment) isUnreliable(from, to *server) bool {
+	return m.isLossy(from, to) || m.isShut(from, to)
+}
 
 // mayTry reports whether an agent is able and allowed to probe a node.
 func (m *moment) mayTry(agent, node *server) bool {
