@@ -1,15 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
+	"strings"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // pathCmd is awa-agent path.
@@ -28,6 +31,8 @@ type pathAcceptCmd struct {
 type acceptedPaths struct {
 	Change uint64      `json:"id,omitempty"` // of the last edit; 0 if all paths were accepted already
 	Paths  [][2]string `json:"paths"`
+	// NeverWorked are the paths that --all has left out.
+	NeverWorked [][2]string `json:"never_worked,omitempty"`
 }
 
 // Run accepts the paths.
@@ -41,15 +46,43 @@ func (c *pathAcceptCmd) Run(ctx context.Context, std streams) error {
 		return err
 	case c.Output == "json":
 		return printJSON(std.out, result)
-	case len(result.Paths) == 0:
-		return printf(std.out, "No path is broken: nothing was changed.\n")
 	}
-	for _, ends := range result.Paths {
-		if err := printf(std.out, "The path between %s and %s is accepted as closed.\n", ends[0], ends[1]); err != nil {
-			return err
+	return printf(std.out, "%s", result.text())
+}
+
+// text returns the result for people.
+func (r acceptedPaths) text() string {
+	var text strings.Builder
+	for _, ends := range r.Paths {
+		fmt.Fprintf(&text, "The path between %s and %s is accepted as closed.\n", ends[0], ends[1])
+	}
+	if len(r.Paths) == 0 {
+		text.WriteString("No path is broken: nothing was changed.\n")
+	} else {
+		text.WriteString("Once a path works again, it is watched again.\n")
+	}
+	if len(r.NeverWorked) > 0 {
+		fmt.Fprintf(&text, "\nLeft out: %s that never worked. If that is on purpose, run:\n",
+			words.Count(len(r.NeverWorked), "path"))
+		text.WriteString(strings.Join(acceptCommands(r.NeverWorked), "\n") + "\n")
+	}
+	return text.String()
+}
+
+// acceptCommands returns few commands that accept some paths. Each begins with the node that has the most of them.
+func acceptCommands(paths [][2]string) (commands []string) {
+	for len(paths) > 0 {
+		others := map[string][]string{}
+		for _, ends := range paths {
+			others[ends[0]] = append(others[ends[0]], ends[1])
+			others[ends[1]] = append(others[ends[1]], ends[0])
 		}
+		hasFewer := func(a, b string) int { return cmp.Compare(len(others[a]), len(others[b])) }
+		node := slices.MaxFunc(slices.Sorted(maps.Keys(others)), hasFewer)
+		commands = append(commands, diagnosis.AcceptCommand(node, others[node]))
+		paths = slices.DeleteFunc(slices.Clone(paths), func(ends [2]string) bool { return slices.Contains(ends[:], node) })
 	}
-	return printf(std.out, "Once a path works again, it is watched again.\n")
+	return commands
 }
 
 // accept adds the paths to the closed paths of their ends. It checks all paths before its first edit.
@@ -63,13 +96,18 @@ func (c *pathAcceptCmd) accept(ctx context.Context, client *api.Client, addr str
 	if err != nil {
 		return result, err
 	}
+	addAnswersOfWitnesses(ctx, client, st)
+	if c.All {
+		_, neverWorked := failingPaths(st)
+		result.NeverWorked = namesOfPaths(neverWorked)
+	}
 	paths, err := c.selectPaths(st)
 	if err != nil {
 		return result, err
 	}
 	closed := map[uint64][]uint64{} // the ids of the nodes that each node doesn't reach
+	result.Paths = append(result.Paths, namesOfPaths(paths)...)
 	for _, p := range paths {
-		result.Paths = append(result.Paths, [2]string{p[0].Node.Name, p[1].Node.Name})
 		for i, from := range p {
 			if to := p[1-i]; !isKnownToReach(from, to) {
 				closed[from.Node.ID] = append(closed[from.Node.ID], to.Node.ID)
@@ -97,17 +135,13 @@ func (c *pathAcceptCmd) accept(ctx context.Context, client *api.Client, addr str
 
 // selectPaths returns the ends of the paths that the command names.
 func (c *pathAcceptCmd) selectPaths(st awa.ClusterStatus) (paths [][2]*awa.NodeStatus, err error) {
+	if c.All {
+		paths, _ = failingPaths(st)
+		return paths, nil
+	}
 	nodes := map[string]*awa.NodeStatus{}
 	for i := range st.Nodes {
 		nodes[st.Nodes[i].Node.Key()] = &st.Nodes[i]
-	}
-	if c.All {
-		for _, f := range diagnosis.Diagnose(st, time.Now()) {
-			if f.IsBrokenPath() {
-				paths = append(paths, [2]*awa.NodeStatus{nodes[f.Paths[0].A.Key()], nodes[f.Paths[0].B.Key()]})
-			}
-		}
-		return paths, nil
 	}
 	for _, name := range c.Names {
 		if err := checkPathEnd(name, nodes[awa.NameKey(name)]); err != nil {
@@ -128,6 +162,13 @@ func (c *pathAcceptCmd) selectPaths(st awa.ClusterStatus) (paths [][2]*awa.NodeS
 		}
 	}
 	return paths, nil
+}
+
+func namesOfPaths(paths [][2]*awa.NodeStatus) (names [][2]string) {
+	for _, p := range paths {
+		names = append(names, [2]string{p[0].Node.Name, p[1].Node.Name})
+	}
+	return names
 }
 
 // checkPathEnd returns an error unless n, the node with a name or nil, is an agent that other agents ping.

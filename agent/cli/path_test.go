@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -20,6 +21,37 @@ func pathStatus() awa.ClusterStatus {
 	st.Nodes[0].BrokenPaths = []awa.BrokenPath{{Peer: "db1"}}
 	st.Nodes[3].Node = st.Nodes[3].Node.WithOutboundOnly(true)
 	return st
+}
+
+// A path counts as soon as an end misses the other, although that end reports it as broken only some seconds later.
+func TestPathAccept_allLeavesOutWhatNeverWorked(t *testing.T) {
+	t.Parallel()
+	st := awa.ClusterStatus{Agent: "n1"}
+	for i, self := range []awa.Self{
+		{Sees: []uint64{4, 5, 6}, NeverReached: []uint64{5}, BrokenPaths: []awa.BrokenPath{{Peer: "n4"}}},
+		{Sees: []uint64{4, 5, 6}, NeverReached: []uint64{5}},
+		{Sees: []uint64{6}},
+		{Sees: []uint64{1, 6}},
+		{Sees: []uint64{1, 6}, NeverReached: []uint64{1}},
+		{},
+	} {
+		name := fmt.Sprint("n", i+1)
+		st.Nodes = append(st.Nodes,
+			awa.NodeStatus{Node: awa.Node{ID: uint64(i + 1), Name: name, UID: name}, Verdict: awa.Online, Self: &self})
+	}
+	st.Nodes[5].Verdict = awa.Offline
+	broken, neverWorked := failingPaths(st)
+	got := acceptedPaths{Paths: namesOfPaths(broken), NeverWorked: namesOfPaths(neverWorked)}.text()
+	const want = `The path between n1 and n4 is accepted as closed.
+The path between n2 and n4 is accepted as closed.
+Once a path works again, it is watched again.
+
+Left out: 2 paths that never worked. If that is on purpose, run:
+awa-agent path accept n5 n1 n2
+`
+	if got != want {
+		t.Errorf("path accept --all prints\n%swant\n%s", got, want)
+	}
 }
 
 func TestPathAccept_selectsPaths(t *testing.T) {
