@@ -153,8 +153,9 @@ func (s *twinSite) drop(host, match string) (undo func()) {
 	return func() { nft("delete table ip fault") }
 }
 
-// delay delays everything that a host sends until undo is called. It relays the frames, because many kernels lack netem.
-func (s *twinSite) delay(host string, by time.Duration) (undo func()) {
+// delay delays everything that a host sends until undo is called. It calls by for each frame.
+// It relays the frames, because many kernels lack netem.
+func (s *twinSite) delay(host string, by func() time.Duration) (undo func()) {
 	s.ip("link add slow0 up type veth peer name slow1")
 	s.ip("link set slow1 master br0 up")
 	near, err := rig.Tap(host)
@@ -164,7 +165,7 @@ func (s *twinSite) delay(host string, by time.Duration) (undo func()) {
 	s.ip("link set " + host + " nomaster")
 	var relays sync.WaitGroup
 	relays.Go(func() { rig.ForwardFrames(far, near, 0) })
-	relays.Go(func() { rig.ForwardFrames(near, far, by) })
+	relays.Go(func() { rig.ForwardFramesUnevenly(near, far, by) })
 	return func() {
 		near.Close()
 		far.Close()

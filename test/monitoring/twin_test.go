@@ -29,8 +29,9 @@ func TestRelease_twins(t *testing.T) {
 		t.Cleanup(func() { os.Unsetenv(envTelegraf) })
 	}
 	for name, acts := range map[string][]func(*twinSite){
-		"quality": {(*twinSite).playDelay, (*twinSite).playLoss},
-		"outages": {(*twinSite).playBrokenPaths, (*twinSite).playDeath, (*twinSite).playCutOff},
+		"quality":    {(*twinSite).playDelay, (*twinSite).playLoss},
+		"congestion": {(*twinSite).playCongestion},
+		"outages":    {(*twinSite).playBrokenPaths, (*twinSite).playDeath, (*twinSite).playCutOff},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !rig.OwnHost(t, "prometheus", "prometheus-blackbox-exporter", "influxd", "nft") {
@@ -50,7 +51,7 @@ func (s *twinSite) playDelay() {
 		s.awaitRoundTrip(node, 0)
 	}
 	const delay = 50 * time.Millisecond
-	undo := s.delay("far1", delay)
+	undo := s.delay("far1", func() time.Duration { return delay })
 	defer undo()
 	began := time.Now()
 	s.awaitRoundTrip("far1", delay)
@@ -72,6 +73,30 @@ func (s *twinSite) awaitRoundTrip(node string, delay time.Duration) {
 		prometheus: `1000 * awa_node_rtt_seconds{instance="web1", node="` + node + `"}`,
 		blackbox:   `1000 * min_over_time((probe_icmp_duration_seconds{phase="rtt", node="` + node + `"} > 0)[30s:2s])`,
 	})
+}
+
+// playCongestion fills the line to far1, except for a short pause in each cycle. Our lowest figure of a whole cycle
+// must be near the twins' average of two cycles, so a pause must not hide the congestion.
+func (s *twinSite) playCongestion() {
+	const delay, cycle, pause = 300 * time.Millisecond, 35 * time.Second, 7 * time.Second
+	began := time.Now()
+	undo := s.delay("far1", func() time.Duration {
+		if time.Since(began)%cycle < pause {
+			return 0
+		}
+		return delay
+	})
+	defer undo()
+	agree := func(ours, twin float64) bool {
+		return twin >= float64(delay.Milliseconds())/2 && math.Abs(ours-twin) <= twin/2
+	}
+	s.awaitFigures("round trip on a congested line in ms", agree, figureQueries{
+		influx:     `SELECT MIN(rtt) * 1000 FROM awa_node WHERE node = 'far1' AND time > now() - 35s`,
+		ping:       `SELECT MEAN(average_response_ms) FROM ping WHERE url = 'far1' AND time > now() - 70s`,
+		prometheus: `1000 * min_over_time(awa_node_rtt_seconds{instance="web1", node="far1"}[35s])`,
+		blackbox:   `1000 * avg_over_time(probe_icmp_duration_seconds{phase="rtt", node="far1"}[70s])`,
+	})
+	s.awaitPrometheus(everDown, "node", "")
 }
 
 func (s *twinSite) playLoss() {

@@ -36,6 +36,11 @@ func Tap(name string) (*os.File, error) {
 
 // ForwardFrames forwards each frame after a delay, until from is closed.
 func ForwardFrames(from, to *os.File, delay time.Duration) {
+	ForwardFramesUnevenly(from, to, func() time.Duration { return delay })
+}
+
+// ForwardFramesUnevenly is like ForwardFrames, but calls delay for each frame. The frames keep their order.
+func ForwardFramesUnevenly(from, to *os.File, delay func() time.Duration) {
 	type frame struct {
 		due  time.Time
 		data []byte
@@ -56,6 +61,6 @@ func ForwardFrames(from, to *os.File, delay time.Duration) {
 		if err != nil {
 			return
 		}
-		frames <- frame{time.Now().Add(delay), append([]byte(nil), buf[:n]...)}
+		frames <- frame{time.Now().Add(delay()), append([]byte(nil), buf[:n]...)}
 	}
 }
