@@ -3,6 +3,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -62,21 +63,35 @@ func (db influxDB) store(t *testing.T, start time.Time, moments ...string) {
 	db.post(t, "/write?db=telegraf", lines.String())
 }
 
+// influxPanel is a panel of the dashboard for InfluxDB.
+type influxPanel struct {
+	Title         string
+	TimeFrom      string // replaces the dashboard's period
+	MaxDataPoints int
+	Targets       []struct{ Query string }
+}
+
+func influxPanels(t *testing.T) []influxPanel {
+	t.Helper()
+	var d struct{ Panels []influxPanel }
+	text := rig.FileText(t, "../../packaging/grafana/are-we-alive-influxdb.json")
+	testaid.NoError(t, json.Unmarshal([]byte(text), &d))
+	return d.Panels
+}
+
+// query returns the panel's query for a time condition, with one value for each step.
+func (p influxPanel) query(period string, step time.Duration) string {
+	variables := strings.NewReplacer("$cluster", "c", "$timeFilter", period, "${telegraf_interval}", "10",
+		"$__interval", fmt.Sprint(step.Milliseconds(), "ms"))
+	return variables.Replace(p.Targets[0].Query)
+}
+
 // panelQueries returns the queries of the dashboard for InfluxDB by the titles of their panels, for a time condition.
 func panelQueries(t *testing.T, period string) map[string]string {
 	t.Helper()
-	var d struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Query string }
-		}
-	}
-	text := rig.FileText(t, "../../packaging/grafana/are-we-alive-influxdb.json")
-	testaid.NoError(t, json.Unmarshal([]byte(text), &d))
-	variables := strings.NewReplacer("$cluster", "c", "$timeFilter", period, "${interval}", "10", "$__interval", "1h")
 	queries := map[string]string{}
-	for _, p := range d.Panels {
-		queries[p.Title] = variables.Replace(p.Targets[0].Query)
+	for _, p := range influxPanels(t) {
+		queries[p.Title] = p.query(period, time.Hour)
 	}
 	return queries
 }
@@ -91,20 +106,26 @@ func TestInfluxDB_uptime(t *testing.T) {
 	for name, test := range map[string]struct {
 		moments                                 string // four, with commas between
 		percent, changes, mostDown, notRecorded string // rows, with commas between
+		panelPercent                            string // if the dashboard's differs from percent
+		timeline                                string // each node's worst state, if any was down
+		panelNotRecorded                        string // seconds, if not 0
 	}{
 		"one bad link": {moments: "ooo,oou,oou,ooo", percent: "n1 100,n2 100,n3 100"},
 		"maintenance":  {moments: "ooo,oom,oom,ooo", percent: "n1 100,n2 100,n3 100"},
 		"Telegraf's server is cut off": {moments: "ooo,oxx,oxx,ooo", percent: "n1 100,n2 100,n3 100",
-			notRecorded: "n1 20,n2 20,n3 20"},
+			notRecorded: "n1 20,n2 20,n3 20", panelNotRecorded: "20"},
 		"Telegraf stops": {moments: "ooo,-,oox,oox", percent: "n1 100,n2 100,n3 33.3.*", changes: "n3 -1", mostDown: " 1",
-			notRecorded: "n1 10,n2 10,n3 10"},
-		"a death in a pair": {moments: "oo,ox,ox,oo", percent: "n1 100,n2 50", changes: "n2 -1,n2 1", mostDown: " 1"},
+			notRecorded: "n1 10,n2 10,n3 10", panelNotRecorded: "10", timeline: "n1 1,n2 1,n3 0"},
+		"a death in a pair": {moments: "oo,ox,ox,oo", percent: "n1 100,n2 50", changes: "n2 -1,n2 1", mostDown: " 1",
+			timeline: "n1 1,n2 0"},
+		"one of two Telegrafs has a bad link": {moments: "ooo ooo,oou ooo,oou ooo,ooo ooo", percent: "n1 100,n2 100,n3 100"},
 		"two Telegrafs see a death": {moments: "ooo ooo,oox oox,ooo -,ooo -", percent: "n1 100,n2 100,n3 75",
-			changes: "n3 -1,n3 1", mostDown: " 1"},
+			changes: "n3 -1,n3 1", mostDown: " 1", panelPercent: "n1 100,n2 100,n3 66.6.*", timeline: "n1 1,n2 1,n3 0"},
 		"one of two Telegrafs is cut off": {moments: "ooo ooo,oxx xoo,oxx xoo,ooo ooo", percent: "n1 50,n2 100,n3 100",
-			changes: "n1 -1,n1 1", mostDown: " 1"},
+			changes: "n1 -1,n1 1", mostDown: " 1", panelPercent: "n1 66.6.*,n2 100,n3 100", timeline: "n1 0,n2 1,n3 1"},
 		"a Telegraf can't vouch for its own server": {moments: "oooo oooo,oxxo xoox,oooo oooo,oooo oooo",
-			percent: "n1 75,n2 75,n3 100,n4 100", changes: "n1 -1,n1 1,n2 -1,n2 1", mostDown: " 2"},
+			percent: "n1 75,n2 75,n3 100,n4 100", changes: "n1 -1,n1 1,n2 -1,n2 1", mostDown: " 2",
+			panelPercent: "n1 87.5,n2 87.5,n3 87.5,n4 87.5", timeline: "n1 0,n2 0,n3 0,n4 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.post(t, "/query?db=telegraf&q=DELETE+FROM+/awa_/", "")
@@ -117,11 +138,12 @@ func TestInfluxDB_uptime(t *testing.T) {
 			if hasOneTelegraf := !strings.Contains(test.moments, " "); hasOneTelegraf {
 				want(queries[queryPercentOfOne], test.percent)
 			}
-			want(panels["Availability"], test.percent)
+			want(panels["Availability"], cmp.Or(test.panelPercent, test.percent))
+			want(panels["Who was down when"], cmp.Or(test.timeline, "n1 1,n2 1,n3 1"))
 			want(queries[queryChanges], test.changes)
 			want(queries[queryMostDown], test.mostDown)
 			want(strings.Replace(queries[queryNotRecorded], "time > now() - 30d", period, 1), test.notRecorded)
-			want(panels["Not recorded"], test.notRecorded)
+			want(panels["Not recorded"], " "+cmp.Or(test.panelNotRecorded, "0"))
 		})
 	}
 }
@@ -134,17 +156,20 @@ func TestInfluxDB_panels(t *testing.T) {
 	db.store(t, start, "oobx")
 	db.post(t, "/write?db=telegraf", fmt.Sprint("awa_path,cluster=c,from=n1,to=n2 rtt=0.25,loss_percent=6 ", start.UnixNano()))
 	db.post(t, "/write?db=telegraf", fmt.Sprint("awa_node,cluster=c,node=n3 loss_percent=5 ", start.UnixNano()))
+	db.post(t, "/write?db=telegraf", fmt.Sprint("awa_cluster,cluster=c rtt_max=0.5 ", start.UnixNano()))
 	db.want(t, guideQueries(t)[queryBrokenPaths], "n2 1", "n3 1")
 	db.want(t, guideQueries(t)[queryPaths], " 0.25 6")
 
 	want := map[string][]string{
-		"Down":              {" 1"},
-		"Broken paths":      {" 1"},
-		"Who was down when": {"n1 1", "n2 1", "n3 1", "n4 0"},
-		"Availability":      {"n1 100", "n2 100", "n3 100", "n4 0"},
-		"Paths that broke":  {"n3 .*between n2 and n3.*"},
-		"Round trips":       {" 0.25"},
-		"Packet loss":       {"n3 5"},
+		"Down":               {" 1"},
+		"Broken paths":       {" 1"},
+		"Who was down when":  {"n1 1", "n2 1", "n3 1", "n4 0"},
+		"Availability":       {"n1 100", "n2 100", "n3 100", "n4 0"},
+		"Paths that broke":   {"n3 .*between n2 and n3.*"},
+		"Not recorded":       {" 0"},
+		"Longest round trip": {" 0.5"},
+		"Round trips":        {" 0.25"},
+		"Packet loss":        {"n3 5"},
 	}
 	period := fmt.Sprintf("time >= %d AND time < %d", start.UnixNano(), start.Add(telegrafInterval).UnixNano())
 	for title, query := range panelQueries(t, period) {
