@@ -113,7 +113,9 @@ func startInfluxDB(t *testing.T) influxDB {
 
 func (db influxDB) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	b, err := rig.BodyOf(rig.Client.Post(db.address+path, "text/plain", strings.NewReader(body)))
+	client := *rig.Client
+	client.Timeout = 3 * time.Minute // a query over a whole day can be slow
+	b, err := rig.BodyOf(client.Post(db.address+path, "text/plain", strings.NewReader(body)))
 	testaid.NoError(t, err)
 	return b
 }
