@@ -19,6 +19,9 @@ type site struct {
 	// loses reports whether every fifth sample from an agent to a node is lost. Agents have their index as their id.
 	loses func(from, to int) bool
 	dead  map[int]bool
+	// dropsAtRandom reports whether a further sample is lost, and labels are those of each agent. Both may be nil.
+	dropsAtRandom func(from, to int) bool
+	labels        map[int]map[string]string
 }
 
 func newSite(agents int) *site {
@@ -29,8 +32,8 @@ func newSite(agents int) *site {
 	return s
 }
 
-func agentNode(i int) awa.Node {
-	return awa.Node{ID: uint64(i), Name: fmt.Sprint("n", i), UID: fmt.Sprint("uid", i)}
+func (s *site) agentNode(i int) awa.Node {
+	return awa.Node{ID: uint64(i), Name: fmt.Sprint("n", i), UID: fmt.Sprint("uid", i), Labels: s.labels[i]}
 }
 
 // run makes all living agents check all nodes for some minutes.
@@ -48,12 +51,15 @@ func (s *site) run(minutes int) {
 
 func (s *site) sweep(from int) {
 	m := s.meters[from]
-	sample := func(to int) { m.Add(uint64(to), s.loses(from, to) && s.check%5 == 0) }
+	sample := func(to int) {
+		isDropped := s.dropsAtRandom != nil && s.dropsAtRandom(from, to)
+		m.Add(uint64(to), isDropped || (s.loses(from, to) && s.check%5 == 0))
+	}
 	var nodes []awa.NodeStatus
 	for to, other := range s.meters {
-		st := awa.NodeStatus{Node: agentNode(to), Verdict: awa.Offline}
+		st := awa.NodeStatus{Node: s.agentNode(to), Verdict: awa.Offline}
 		if !s.dead[to] && to != from {
-			other.Heard(agentNode(from).UID, m.Report(uint64(to)))
+			other.Heard(s.agentNode(from).UID, m.Report(uint64(to)))
 			sample(to)
 			st.Verdict = awa.Online
 			st.Self = &awa.Self{}
@@ -63,7 +69,7 @@ func (s *site) sweep(from int) {
 	}
 	sample(printer)
 	byPing := awa.Node{ID: printer, Name: "printer"}.WithMarks(awa.KindPing.Marks())
-	m.Update(agentNode(from), append(nodes, awa.NodeStatus{Node: byPing, Verdict: awa.Online}))
+	m.Update(s.agentNode(from), append(nodes, awa.NodeStatus{Node: byPing, Verdict: awa.Online}))
 }
 
 // expect compares what each agent says about itself, and what the first one says about the printer.
