@@ -101,7 +101,7 @@ func (m *Meter) Of(node uint64) *awa.Loss {
 	return m.losses[node]
 }
 
-// WithLines returns the loss that an agent has reported, with the lines that were blamed at the last Update. loss may be nil.
+// WithLines returns the loss that an agent has reported, which may be nil, with the lines that the last Update blamed.
 func (m *Meter) WithLines(loss *awa.Loss, agent *awa.Node) *awa.Loss {
 	m.mu.Lock()
 	defer m.mu.Unlock()

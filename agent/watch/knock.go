@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A knock is a bare TCP connect to another agent's port. It is no evidence: it only decides whether pings may use an open
-// connection.
+// A knock is a bare TCP connect to another agent's port. It changes no verdict: it only decides whether pings may use an
+// open connection.
 //
 //  1. Each agent gets one knock in each turn. The agents that reach it take turns by the clock.
 //  2. A failed knock is repeated after rateLimitTime. If that fails too, pings need a new connection until one is

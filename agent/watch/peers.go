@@ -107,7 +107,7 @@ func (s *sweep) sortedPeers() []peer {
 // also asks nobody if enough agents already report the node as not online, unless its verdict was awa.Unreachable.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
-	if len(s.list.closedFrom[t.entry.ID]) > 0 { // a failure over a closed path is no opinion
+	if len(s.list.closedFrom[t.entry.ID]) > 0 { // a failure over a closed path says nothing
 		peers = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return s.list.isPathClosed(p.entry, t.entry) })
 	}
 	s.withdrawOpinions(t)
@@ -120,7 +120,10 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 		return nil
 	}
 	add := func(agent *awa.Node) {
-		if agent != nil && !s.list.isPathClosed(agent, t.entry) && (s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked) {
+		if agent == nil || s.list.isPathClosed(agent, t.entry) {
+			return
+		}
+		if s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked {
 			s.choices.isAsked[agent] = true
 			chosen = append(chosen, agent)
 		}

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// limitConnections gives the agent's port the rules of "ufw limit", for the connections of some hosts.
+// limitConnections applies the rules of "ufw limit" to the agent's port, for the connections of some hosts.
 func (h *host) limitConnections(from ...*host) {
 	for _, other := range from {
 		isNew := []string{"-A", "INPUT", "-s", other.addr, "-p", "tcp", "--dport", port, "--syn", "-m", "recent"}

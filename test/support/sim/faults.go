@@ -145,7 +145,7 @@ func (w *World) blockShutRoutes() {
 	}
 }
 
-// LimitConnections gives a server the firewall rule "ufw limit" for its agent's port.
+// LimitConnections applies the firewall rule "ufw limit" to the agent's port of a server.
 func (w *World) LimitConnections(name string) {
 	w.tell("LimitConnections", name)
 	w.set(w.named(name), func(st *state) { st.limitsConnections = true })
