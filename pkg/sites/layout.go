@@ -1,0 +1,68 @@
+package sites
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Layout is how people see the agents of a matrix: site by site, and without the domain that all of them share.
+type Layout struct {
+	Sites  []Site
+	Domain string // ".example.net", or "" if the names have none in common
+}
+
+// Site is the agents of a matrix that are at one site.
+type Site struct {
+	Name   string // "" for the agents without a site
+	Agents []Agent
+}
+
+// Agent is an agent of a matrix.
+type Agent struct {
+	Name, ShortName string
+	Index           int // in the argument of Pool.Layout
+}
+
+// Title returns the site's name for a heading.
+func (s Site) Title() string { return cmp.Or(s.Name, "no site") }
+
+// Layout groups the named agents by site. Within a site, they keep their order.
+func (p *Pool) Layout(agents []string) Layout {
+	l := Layout{Domain: commonDomain(agents)}
+	all := make([]Site, len(p.sites))
+	for i, name := range agents {
+		at := p.ends[name].site
+		all[at].Name = p.sites[at]
+		all[at].Agents = append(all[at].Agents, Agent{Name: name, ShortName: strings.TrimSuffix(name, l.Domain), Index: i})
+	}
+	l.Sites = slices.DeleteFunc(all, func(s Site) bool { return len(s.Agents) == 0 })
+	return l
+}
+
+// Agents returns the agents of all sites, in the order of the rows and columns.
+func (l Layout) Agents() (all []Agent) {
+	for _, site := range l.Sites {
+		all = append(all, site.Agents...)
+	}
+	return all
+}
+
+// commonDomain returns the longest ending that starts with a dot and that all names have. An IP address has no domain.
+func commonDomain(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	first := names[0]
+	if _, err := netip.ParseAddr(first); err == nil {
+		return ""
+	}
+	for i := 1; i < len(first); i++ {
+		lacksEnding := func(name string) bool { return !strings.HasSuffix(name, first[i:]) }
+		if first[i] == '.' && !slices.ContainsFunc(names, lacksEnding) {
+			return first[i:]
+		}
+	}
+	return ""
+}
