@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/sites"
 	"are-we-alive/pkg/words"
 )
 
@@ -35,7 +36,8 @@ type Matrix struct {
 	// Notes are sentences about the agents whose paths or figures are missing.
 	Notes []string
 
-	missing []string // the living agents without figures
+	missing []string    // the living agents without figures
+	pool    *sites.Pool // has all paths, also those that are left out
 }
 
 // MatrixPath is a path with its state.
@@ -64,33 +66,20 @@ func (s PathState) String() string {
 
 // Matrix returns the paths of Result.Mesh. For an agent without a row, it has what the ping answer says, without figures.
 func (r Result) Matrix() (m Matrix) {
-	wasAsked := r.Mesh != nil || r.MeshErr != nil
-	if r.Status == nil || !wasAsked {
+	m.pool = sites.NewPool(r.all)
+	if !r.isMeshAsked() {
 		return m
 	}
 	ends := r.pathEnds()
 	selected := filter(r.Status.Nodes, hasPaths)
 	isInstalled := func(n awa.NodeStatus) bool { return n.Node.UID != "" || n.Verdict == awa.Online }
 	isWhole := count(selected, isInstalled) <= maxMatrixAgents
-	isWanted := func(from, to *pathEnd) bool {
-		return (from.isSelected && to.isSelected) || (len(selected) == 1 && (from.isSelected || to.isSelected))
-	}
 	var slowest []MatrixPath
 	total := 0
-	var from *pathEnd
-	for path := range r.knownPaths(ends) {
-		if from == nil || from.Node.Name != path.From { // the paths come row by row
-			from = ends[path.From]
-		}
-		to := ends[path.To]
-		if from == nil || to == nil || from.isDead || !isWanted(from, to) {
-			continue
-		}
+	for p := range r.Paths() {
 		total++
-		if r.reportsBroken(from, to) {
-			path = awa.Path{From: path.From, To: path.To, Closed: path.Closed, Broken: !path.Closed}
-		}
-		switch p := judgePath(path, from, to); {
+		m.pool.Add(p.Path, p.State == PathLossy)
+		switch {
 		case isWhole:
 			m.Paths = append(m.Paths, p)
 		case p.State == PathUp:
@@ -109,6 +98,39 @@ func (r Result) Matrix() (m Matrix) {
 	r.noteMissing(&m, ends, len(selected) == 1)
 	return m
 }
+
+// Paths yields the paths of Matrix and those that it leaves out, in no particular order.
+func (r Result) Paths() iter.Seq[MatrixPath] {
+	return func(yield func(MatrixPath) bool) {
+		if !r.isMeshAsked() {
+			return
+		}
+		ends := r.pathEnds()
+		isOneSelected := count(r.Status.Nodes, hasPaths) == 1
+		isWanted := func(from, to *pathEnd) bool {
+			return (from.isSelected && to.isSelected) || (isOneSelected && (from.isSelected || to.isSelected))
+		}
+		var from *pathEnd
+		for path := range r.knownPaths(ends) {
+			if from == nil || from.Node.Name != path.From { // the paths come row by row
+				from = ends[path.From]
+			}
+			to := ends[path.To]
+			if from == nil || to == nil || from.isDead || !isWanted(from, to) {
+				continue
+			}
+			if r.reportsBroken(from, to) {
+				path = awa.Path{From: path.From, To: path.To, Closed: path.Closed, Broken: !path.Closed}
+			}
+			if !yield(judgePath(path, from, to)) {
+				return
+			}
+		}
+	}
+}
+
+// isMeshAsked reports whether an agent has answered, and was asked for the mesh.
+func (r Result) isMeshAsked() bool { return r.Status != nil && (r.Mesh != nil || r.MeshErr != nil) }
 
 // hasPaths reports whether a node has an agent that the others ping.
 func hasPaths(n awa.NodeStatus) bool {

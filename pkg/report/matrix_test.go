@@ -85,8 +85,8 @@ func TestMatrix_terminal(t *testing.T) {
 				"n3    n1  41 ms       6%\n" +
 				"n1    n3  0.2 ms      0%\n" +
 				"n2    n1  closed\n"},
-		"long names are numbered": {judgeMesh(t, allSeeing(site("web%d.example.com", 8)), "", nil),
-			title + "From/to             1    2    3…\n1 web1.example.com  -    0.2…"},
+		"long names are numbered": {judgeMesh(t, allSeeing(site("web-of-the-shop-%d", 8)), "", nil),
+			title + "From/to              1    2    3…\n1 web-of-the-shop-1  -    0.2…"},
 		"too wide": {judgeMesh(t, allSeeing(cluster(30)), "", badPaths),
 			"The broken, lossy and slowest of 870 paths\n…n1    n2   broken\n…\nThe matrix does not fit: select fewer…"},
 		"above 50 agents": {judgeMesh(t, allSeeing(cluster(51)), "", badPaths),

@@ -1,6 +1,10 @@
 package report
 
-import "time"
+import (
+	"time"
+
+	"are-we-alive/pkg/sites"
+)
 
 // This file has the paths in the outputs for programs.
 
@@ -34,10 +38,30 @@ var pathPoints = measurement[*MatrixPath]{
 	},
 }
 
+var linePoints = measurement[*sites.Line]{
+	name: "awa_line",
+	help: "With `--mesh`, one point for each [line](#sites) and direction, with any number of agents.",
+	columns: []column[*sites.Line]{
+		tag("from_site", "the site that has measured it; omitted for agents without a site",
+			func(_ *Result, l *sites.Line) string { return l.From }),
+		tag("to_site", "the site at its other end, likewise", func(_ *Result, l *sites.Line) string { return l.To }),
+		field("paths", "its known paths, also those to offline agents", func(_ *Result, l *sites.Line) int { return l.Paths }),
+		field("reachable", "the paths that work", func(_ *Result, l *sites.Line) int { return l.Reachable }),
+		field("broken", "the broken paths", func(_ *Result, l *sites.Line) int { return l.Broken }),
+		optional("rtt", "the median round trip, if any is measured",
+			func(_ *Result, l *sites.Line) (time.Duration, bool) { return l.RTT, l.RTT > 0 }),
+		optional("loss_percent", "the mean packet loss, if any is measured",
+			func(_ *Result, l *sites.Line) (float64, bool) { return ifSet(l.Loss) }),
+	},
+}
+
 func (e *encoder) writeMatrix(m Matrix) {
 	meshPoints.write(e, &m, nil)
 	for i := range m.Paths {
 		pathPoints.write(e, &m.Paths[i], nil)
+	}
+	for _, line := range m.pool.Lines() {
+		linePoints.write(e, &line, nil)
 	}
 }
 
@@ -52,6 +76,17 @@ type objectMatrixPath struct {
 	Loss      *float64 `json:"loss_percent,omitempty"`
 }
 
+// objectLine is a sites.Line in the output of JSON.
+type objectLine struct {
+	From      string   `json:"from_site"`
+	To        string   `json:"to_site"`
+	Paths     int      `json:"paths"`
+	Reachable int      `json:"reachable"`
+	Broken    int      `json:"broken"`
+	RTTS      float64  `json:"rtt_s,omitempty"`
+	Loss      *float64 `json:"loss_percent,omitempty"`
+}
+
 // meshWithPaths returns the value of the JSON key mesh.
 func (r Result) meshWithPaths() *mesh {
 	matrix := r.Matrix()
@@ -59,6 +94,10 @@ func (r Result) meshWithPaths() *mesh {
 	m.Paths = each(matrix.Paths, func(p MatrixPath) objectMatrixPath {
 		return objectMatrixPath{From: p.From, To: p.To, Reachable: p.Reachable, Broken: p.Broken, Closed: p.Closed,
 			RTTS: p.RTT.Seconds(), Loss: p.Loss}
+	})
+	m.Lines = each(matrix.pool.Lines(), func(l sites.Line) objectLine {
+		return objectLine{From: l.From, To: l.To, Paths: l.Paths, Reachable: l.Reachable, Broken: l.Broken,
+			RTTS: l.RTT.Seconds(), Loss: l.Loss}
 	})
 	m.LeftOut = matrix.LeftOut
 	m.Missing = matrix.missing

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"are-we-alive/pkg/sites"
 )
 
 // maxListedPaths limits the paths with a problem that a terminal lists.
@@ -48,18 +50,12 @@ func (r Result) viewsSayMore() bool {
 	})
 }
 
-// paths adds the matrix if it fits, and otherwise a list.
+// paths adds the first of these that fits: the matrix of agents, the matrix of sites, and a list.
 func (t *table) paths(m Matrix) {
 	grid := m.Grid()
-	if grid != nil {
-		for _, isNumbered := range []bool{false, true} {
-			rows := matrixRows(m.Agents, grid, isNumbered)
-			if t.o.Width == 0 || rows.width() <= t.o.Width {
-				t.addSentence("", "Round trip in ms, and packet loss")
-				t.addRows(rows)
-				return
-			}
-		}
+	layout := m.pool.Layout(m.Agents)
+	if t.agentMatrix(grid, layout) || t.siteMatrix(m, layout) {
+		return
 	}
 	title, paths := m.List(maxListedPaths)
 	if len(paths) == 0 {
@@ -77,26 +73,63 @@ func (t *table) paths(m Matrix) {
 	}
 }
 
+// agentMatrix adds the matrix of agents, and reports whether there is one and it fits.
+func (t *table) agentMatrix(grid [][]*MatrixPath, layout sites.Layout) bool {
+	if grid == nil {
+		return false
+	}
+	agents := layout.Agents()
+	var cells textRows
+	for i, from := range agents {
+		cells = append(cells, each(agents, func(to sites.Agent) textCell { return matrixCell(grid[from.Index][to.Index]) }))
+		cells[i][i].text = "-"
+	}
+	names := each(agents, func(a sites.Agent) string { return a.ShortName })
+	rows := t.fitMatrix(names, names, cells)
+	if rows == nil {
+		return false
+	}
+	title := "Round trip in ms, and packet loss"
+	if layout.Domain != "" {
+		title += " (names end in " + layout.Domain + ")"
+	}
+	t.addSentence("", title)
+	if len(layout.Sites) > 1 {
+		t.addRowsBySite(rows, layout)
+	} else {
+		t.addRows(rows)
+	}
+	return true
+}
+
 // textCell is a cell of the matrix or of the list.
 type textCell struct{ text, color string }
 
 // textRows are the rows of the matrix or of the list, the heads first. All have the same length.
 type textRows [][]textCell
 
-// matrixRows returns the matrix. With isNumbered, the columns have the numbers of the rows in place of names.
-func matrixRows(agents []string, grid [][]*MatrixPath, isNumbered bool) textRows {
+// fitMatrix returns cells with the names of their rows and the heads of their columns. If that is too wide, numbers
+// replace the heads. If it is still too wide, fitMatrix returns nil.
+func (t *table) fitMatrix(names, heads []string, cells textRows) textRows {
+	for _, isNumbered := range []bool{false, true} {
+		if rows := matrixRows(names, heads, cells, isNumbered); t.o.Width == 0 || rows.width() <= t.o.Width {
+			return rows
+		}
+	}
+	return nil
+}
+
+func matrixRows(names, heads []string, cells textRows, isNumbered bool) textRows {
 	rows := textRows{{{text: "From/to"}}}
-	digits := len(strconv.Itoa(len(agents)))
-	for from, name := range agents {
-		head := name
+	digits := len(strconv.Itoa(len(names)))
+	for i, name := range names {
+		head := heads[i]
 		if isNumbered {
-			head = strconv.Itoa(from + 1)
-			name = fmt.Sprintf("%*d %s", digits, from+1, name)
+			head = strconv.Itoa(i + 1)
+			name = fmt.Sprintf("%*d %s", digits, i+1, name)
 		}
 		rows[0] = append(rows[0], textCell{text: head})
-		row := append([]textCell{{text: name}}, each(grid[from], matrixCell)...)
-		row[1+from].text = "-"
-		rows = append(rows, row)
+		rows = append(rows, append([]textCell{{text: name}}, cells[i]...))
 	}
 	return rows
 }
@@ -169,7 +202,9 @@ func (rows textRows) width() int {
 	return total
 }
 
-func (t *table) addRows(rows textRows) {
+func (t *table) addRows(rows textRows) { t.lines = append(t.lines, t.linesOf(rows)...) }
+
+func (t *table) linesOf(rows textRows) (lines []string) {
 	widths := rows.widths()
 	for _, row := range rows {
 		var line strings.Builder
@@ -179,6 +214,7 @@ func (t *table) addRows(rows textRows) {
 			}
 			line.WriteString(strings.Repeat(" ", widths[column]-displayWidth(cell.text)) + gap)
 		}
-		t.addLine(strings.TrimRight(line.String(), " "))
+		lines = append(lines, strings.TrimRight(line.String(), " "))
 	}
+	return lines
 }

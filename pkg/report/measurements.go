@@ -15,7 +15,7 @@ import (
 // measurements lists the measurements in the order of the reference.
 var measurements = []schema{
 	clusterPoints.schema(), healthPoints.schema(), nodePoints.schema(), checkPoints.schema(),
-	pathPoints.schema(), meshPoints.schema(),
+	pathPoints.schema(), linePoints.schema(), meshPoints.schema(),
 }
 
 // commonColumns start every point, unless no agent answered.

@@ -21,6 +21,7 @@ type mesh struct {
 	Paths   []objectMatrixPath `json:"paths,omitempty"`
 	LeftOut int                `json:"paths_left_out,omitempty"`
 	Missing []string           `json:"missing,omitempty"`
+	Lines   []objectLine       `json:"lines,omitempty"`
 }
 
 // meshRow is a group of agents that miss the same nodes.
