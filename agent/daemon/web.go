@@ -87,7 +87,7 @@ func (d *Daemon) WebAddr() string {
 func (d *Daemon) pages() map[string]server.Page {
 	return web.New(web.Config{
 		Name: d.listedName, Ready: d.requireSweep, Live: d.agent.Status, Last: d.status.Last, Mesh: d.mesh.All,
-		Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
+		Paths: d.ownPaths, Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
 		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), d.watch.Last().Shortage) },
 		List:  d.store, Events: d.events, Clock: d.cfg.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
 		Here: web.NewDirectory(d.cfg.CommandHere),

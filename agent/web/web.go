@@ -16,8 +16,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Mesh, Edits and HasEdits
-// must be set.
+// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Mesh, Paths, Edits and
+// HasEdits must be set.
 type Config struct {
 	Name func() string
 	// Ready returns an error until the agent has swept the nodes.
@@ -27,6 +27,8 @@ type Config struct {
 	Last func() awa.ClusterStatus
 	// Mesh asks all agents for their paths.
 	Mesh func() awa.Mesh
+	// Paths returns the agent's own paths, without asking any other.
+	Paths func() []awa.Path
 	// Edits counts the edits that the agent has acknowledged. A page from before an edit is not served after it.
 	Edits func() uint64
 	// HasEdits returns an error while List lacks one of those edits.
@@ -97,6 +99,9 @@ func New(a Config) map[string]server.Page {
 	if a.Mesh == nil {
 		a.Mesh = func() awa.Mesh { return nil }
 	}
+	if a.Paths == nil {
+		a.Paths = func() []awa.Path { return nil }
+	}
 	p := &pages{agent: a, overviews: map[page.Range]*cached[*overview]{}}
 	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,
 		"/healthz": p.healthz}
@@ -157,6 +162,7 @@ func (p *pages) metrics(query []server.Param) (server.Content, error) {
 		scrape = &p.plainScrape
 	}
 	return scrape.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
+		options.Paths = p.agent.Paths()
 		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), options)
 		return server.Content{Body: body, Type: metrics.ContentType}, err
 	})

@@ -58,6 +58,8 @@ type Options struct {
 	Scope Scope
 	// OmitsLabels leaves out the nodes' own labels and measured_by, so that a node's series differ only in "node".
 	OmitsLabels bool
+	// Paths are the agent's own paths, which give the metrics of the lines between sites.
+	Paths []awa.Path
 }
 
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
@@ -113,6 +115,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.health(derived)
 	s.blamed(derived)
 	s.brokenPaths(derived)
+	s.lines()
 	s.cluster()
 	nodes := s.exportedNodes(findings)
 	s.statuses(nodes)
