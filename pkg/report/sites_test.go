@@ -130,7 +130,8 @@ func TestSites_forPrograms(t *testing.T) {
 	} {
 		assertMatch(t, render(t, c.format, c.r, report.Options{Mesh: true}), "…"+c.want+"…")
 	}
-	if text := render(t, "influx", judgeMesh(t, onSites(3, ""), "", nil), report.Options{}); strings.Contains(text, "awa_line") {
+	text := render(t, "influx", judgeMesh(t, onSites(3, ""), "", nil), report.Options{})
+	if strings.Contains(text, "awa_line") {
 		t.Errorf("agents without sites have lines:\n%s", text)
 	}
 }

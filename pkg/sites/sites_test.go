@@ -34,7 +34,8 @@ func TestPool_Lines(t *testing.T) {
 	if len(lines) != 1 || lines[0].Loss == nil || *lines[0].Loss != 4.5 {
 		t.Fatalf("the lines are %+v, want one with 4.5%% loss", lines)
 	}
-	want := sites.Line{From: "fra", To: "nyc", Paths: 5, Reachable: 3, Broken: 1, Closed: 1, Lossy: 1, RTT: 80, Loss: lines[0].Loss}
+	want := sites.Line{From: "fra", To: "nyc", Paths: 5, Reachable: 3, Broken: 1, Closed: 1, Lossy: 1,
+		RTT: 80, Loss: lines[0].Loss}
 	if lines[0] != want {
 		t.Errorf("the line is %+v, want %+v", lines[0], want)
 	}
