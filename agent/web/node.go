@@ -57,7 +57,7 @@ func (p *pages) nodePage(s *snapshot, q page.Query) ([]byte, error) {
 	data := page.NodeData{Frame: frame, Result: result, History: history.Nodes[n.ID], ReadOnly: s.result.IsReadOnly()}
 	isLongList := awa.CountAgents(status.Nodes) > awa.WatchAllMost // not worth a call to every agent
 	if n.Kind() == awa.KindAgent && !isLongList {
-		data.Paths = p.matrixOf(result).Paths
+		data.Paths = p.withMesh(result).Matrix().Paths
 	}
 	return page.RenderNode(data)
 }

@@ -4,12 +4,14 @@ import (
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/sites"
 )
 
 // pathsPage returns the page of the paths between the agents that match the filter.
 func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
 	data := page.PathsData{Frame: s.frame(q, s.result.State, s.result.Title())}
 	data.Aside = otherProblems(s.result.Explanations())
+	data.Pool = sites.NewPool(s.status.Nodes)
 	result := s.result
 	if q.Filter != "" {
 		names := page.Matching(s.status.Nodes, q.Filter)
@@ -19,12 +21,16 @@ func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
 		rules, _, _ := report.Settings{}.Parse() // the defaults are valid
 		result = report.Evaluate(s.status, report.Selection{Names: names}, rules, s.now)
 	}
-	data.Matrix = p.matrixOf(result)
+	result = p.withMesh(result)
+	data.Matrix = result.Matrix()
+	for path := range result.Paths() {
+		data.Pool.Add(path.Path, path.State == report.PathLossy)
+	}
 	return page.RenderPaths(data)
 }
 
-// matrixOf returns the paths of a result's nodes.
-func (p *pages) matrixOf(result report.Result) report.Matrix {
+// withMesh returns a result with the paths between all agents.
+func (p *pages) withMesh(result report.Result) report.Result {
 	result.Mesh, _ = p.mesh.get(pageTTL, func() (awa.Mesh, error) { return p.agent.Mesh(), nil })
-	return result.Matrix()
+	return result
 }

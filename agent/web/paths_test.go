@@ -1,6 +1,7 @@
 package web
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -53,5 +54,49 @@ func TestPaths(t *testing.T) {
 		}, []string{"Yes", "not measured"}},
 	} {
 		t.Run(name, func(t *testing.T) { assertNodePage(t, test.scene.serve(t)(test.query), test.want, test.not) })
+	}
+}
+
+// onSites adds a domain to the agents' names, and spreads the agents over the sites in turn.
+func (s *nodeScene) onSites(sites ...string) *nodeScene {
+	for i := range s.status.Nodes {
+		n := &s.status.Nodes[i].Node
+		n.Name += ".example.net"
+		n.Labels = map[string]string{"site": sites[i%len(sites)]}
+	}
+	s.status.Agent += ".example.net"
+	s.status.Leader = s.status.Agent
+	s.status.Voters = []string{s.status.Agent}
+	return s
+}
+
+func TestPaths_sites(t *testing.T) {
+	scene := func(agents int) *nodeScene {
+		return newNodeScene(agents, page.Day).onSites("nyc", "<b>R&D").measure(map[string]awa.Path{
+			"web1.example.net db2.example.net": {Broken: true},
+			"db2.example.net web1.example.net": {Reachable: true, RTT: 81 * time.Millisecond, Loss: new(0.0)},
+		})
+	}
+	for name, test := range map[string]struct {
+		agents    int
+		query     string
+		want, not []string
+	}{
+		"few agents have both matrixes": {4, "view=paths", []string{
+			"nyc (2) 0.3 1 broken 0.3", "app2 db2 app1 web1 <b>R&D app2 – 0.3 0.3 0.3 db2 0.3 – 0.3 81 nyc app1",
+			"end in .example.net",
+		}, []string{"Single paths"}},
+		"many agents have the sites": {200, "view=paths", []string{
+			"<b>R&D (100) 0.3 0.3 nyc (100) 0.3 1 broken 0.3", "Single paths", "web1.example.net db2.example.net broken",
+		}, []string{"slowest"}},
+		"a filter opens one site": {60, "view=paths&q=site=nyc", []string{"From/to app1 app3"}, []string{"(30)"}},
+	} {
+		t.Run(name, func(t *testing.T) { assertNodePage(t, scene(test.agents).serve(t)(test.query), test.want, test.not) })
+	}
+	body := string(scene(4).serve(t)("view=paths").Body)
+	for _, want := range []string{`<td data-shade="1">0.3`, `<td data-shade="3">81`, `href="?q=site%3Dnyc&amp;view=paths"`} {
+		if !strings.Contains(body, want) {
+			t.Errorf("the page lacks %s", want)
+		}
 	}
 }
