@@ -21,6 +21,7 @@ type fleetConfig struct {
 	tls   bool
 	port  awa.Port // of the other nodes; 0 for fakes that answer
 	flags []string // for the agent
+	sites int      // how many sites the nodes are spread over; 0 for none
 	// prepare, if not nil, gets the agent's data directory before the agent starts.
 	prepare func(dataDir string) error
 }
@@ -65,6 +66,11 @@ func (b *bench) startFleet(ctx context.Context, v version, cfg fleetConfig) (_ *
 	f.list, err = longList(cfg.nodes, cfg.port)
 	if err != nil {
 		return nil, err
+	}
+	if cfg.sites > 0 {
+		for i := range f.list {
+			f.list[i].Labels = map[string]string{"site": fmt.Sprint("site", i%cfg.sites)}
+		}
 	}
 	dir, err := os.MkdirTemp(b.dir, "fleet")
 	if err != nil {

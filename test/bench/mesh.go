@@ -13,8 +13,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// meshAgents is the size of the cluster whose paths are fetched.
-const meshAgents = 200
+// The size of the cluster whose paths are fetched.
+const (
+	meshAgents = 200
+	meshSites  = 4
+)
 
 // meshShared is longer than an agent shares the paths that it has collected.
 const meshShared = 1100 * time.Millisecond
@@ -25,7 +28,7 @@ func mesh(ctx context.Context, b *bench) (err error) {
 	if err != nil {
 		return err
 	}
-	cfg := fleetConfig{nodes: meshAgents, tls: true, flags: []string{"--watch", "1h"}}
+	cfg := fleetConfig{nodes: meshAgents, sites: meshSites, tls: true, flags: []string{"--watch", "1h"}}
 	f, err := b.startFleet(ctx, versions[today], cfg)
 	if err != nil {
 		return err
@@ -35,8 +38,11 @@ func mesh(ctx context.Context, b *bench) (err error) {
 		return err
 	}
 	out, err := f.checkCommand(ctx, patient, "--mesh").Output()
-	if want := fmt.Sprint(meshAgents*(meshAgents-1), " paths"); !strings.Contains(string(out), want) {
+	if want := fmt.Sprintf("site0 (%d)", meshAgents/meshSites); !strings.Contains(string(out), want) {
 		return errors.Join(err, fmt.Errorf("--mesh does not have %s: %s", want, out))
+	}
+	if strings.Contains(string(out), "No figures") {
+		return fmt.Errorf("--mesh lacks some paths: %s", out)
 	}
 	var plain, withMesh costs
 	for range warmTurns(meshAgents) {
