@@ -18,13 +18,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestScreenshots takes the README's screenshots from real clusters.
+// TestScreenshots takes the documents' screenshots.
 func TestScreenshots(t *testing.T) {
 	if *picturesDir == "" && *galleryDir == "" {
 		t.Skip("needs -pictures or -gallery")
 	}
 	t.Parallel()
 	t.Run("terminal", screenshotTerminal)
+	t.Run("sites", screenshotSites)
 	t.Run("history", func(t *testing.T) {
 		web1 := startShowcase(t)
 		web1.AwaitOutput("/metrics", `awa_voters_alive 5\n`)
@@ -73,7 +74,7 @@ func (b *browser) gallery(name, address string) {
 	testaid.NoError(b.t, os.MkdirAll(dir, 0o755))
 	b.do(chromedp.Navigate(address))
 	for _, scheme := range []string{"light", "dark"} {
-		for _, width := range []int64{390, 1200} {
+		for _, width := range []int64{390, 1280} {
 			b.emulate(width, scheme)
 			b.saveScreenshot(dir, fmt.Sprintf("%s-%d-%s.png", name, width, scheme), chromedp.FullScreenshot(100))
 		}
