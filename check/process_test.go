@@ -234,5 +234,8 @@ func TestProcess_fixedLabels(t *testing.T) {
 		if !regexp.MustCompile(`^[^|]* \| ` + fixedLabels + `$`).Match(out) {
 			t.Errorf("check_awa --perfdata fixed %s lacks a label: %s", args, out)
 		}
+		if regexp.MustCompile(`=U(;[^;\s]*){4}`).Match(out) {
+			t.Errorf("check_awa --perfdata fixed %s has a maximum for an unknown value: %s", args, out)
+		}
 	}
 }

@@ -91,6 +91,9 @@ func (r Result) perfdata(figures Figures) string {
 		if value == unknownValue && figures == KnownFigures {
 			return
 		}
+		if value == unknownValue {
+			most = "" // Icinga DB Web 1.0 would draw a pie chart, and crash
+		}
 		n := r.Counts.Nodes
 		fields := []string{value, l.Warning.Absolute(n), l.Critical.Absolute(n), "0", most}
 		values = append(values, label+"="+strings.TrimSuffix(strings.Join(fields, ";"), ";"))
