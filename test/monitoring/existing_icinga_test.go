@@ -181,7 +181,7 @@ func newIcingaSite(t *testing.T) *existingSite {
 	rig.Write(t, icingaConfD+"hosts.conf", hosts)
 	edit(t, icingaConf+"/constants.conf", `(?m)^.*const NodeName.*$`, `const NodeName = "`+fullName(monitor)+`"`)
 	s.followGuide("Your hosts in Icinga")
-	s.file = icingaConfD + "awa-existing-hosts.conf"
+	s.file = icingaConf + "/zones.d/global-templates/awa-existing-hosts.conf"
 	s.removeLine = func() { edit(t, icingaConfD+"hosts.conf", `import "awa-host"`, "") }
 	return s
 }

@@ -185,9 +185,15 @@ func (s *existingSite) followGuide(section string) {
 	if count := len(strings.Split(strings.TrimSpace(commands), "\n")); count > 3 {
 		s.t.Errorf("the set-up takes %d commands, want at most 3", count)
 	}
+	runGuide(s.t, commands)
+}
+
+// runGuide runs commands of the guide, except for systemctl.
+func runGuide(t *testing.T, commands string) {
+	t.Helper()
 	commands = strings.ReplaceAll(commands, "/usr/share/are-we-alive", "../../packaging")
 	bin := filepath.Dir(program.Path("awa-agent"))
-	rig.Must(s.t, "sh", "-ec", "PATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
+	rig.Must(t, "sh", "-ec", "PATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
 }
 
 // route adds or deletes a rule that makes a host unreachable.

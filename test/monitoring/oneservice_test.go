@@ -3,9 +3,7 @@
 package monitoring
 
 import (
-	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -25,8 +23,7 @@ func followOneService(t *testing.T, section string, write func(objects string)) 
 	rig.Install(t, s["web1"].Key, awa.ClusterKeyFile, "600")
 	blocks := rig.Documents(t)["docs/icinga-and-nagios.md"].CodeOf(section)
 	write(blocks[0])
-	commands := strings.ReplaceAll(blocks[1], "/usr/share/are-we-alive", "../../packaging")
-	rig.Must(t, "sh", "-ec", "PATH="+filepath.Dir(program.Path("awa-agent"))+":$PATH\nsystemctl() { :; }\n"+commands)
+	runGuide(t, blocks[1])
 	return s
 }
 
