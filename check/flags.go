@@ -49,11 +49,11 @@ type flags struct {
 	Timeout *string `short:"t" group:"Connection:"`
 	KeyFile *string `short:"k" env:"AWA_KEY_FILE,AWA_CHECK_KEY" group:"Connection:"`
 
-	Problems bool   `group:"Output:"`
-	Sort     string `default:"${sort}" group:"Output:"`
-	Mesh     bool   `group:"Output:"`
-	Color    string `default:"auto" group:"Output:"`
-	Perfdata string `default:"cluster" group:"Output:"`
+	Problems bool    `group:"Output:"`
+	Sort     string  `default:"${sort}" group:"Output:"`
+	Mesh     bool    `group:"Output:"`
+	Color    string  `default:"auto" group:"Output:"`
+	Perfdata *string `group:"Output:"`
 
 	Warning             string `short:"w" group:"Thresholds:"`
 	Critical            string `short:"c" group:"Thresholds:"`
@@ -265,17 +265,18 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 
 // parseOutput parses the flags that say how the result is shown.
 func (f flags) parseOutput(c *config, bad *usageError) {
-	c.tableOnTerminal = f.Output == "" && f.Perfdata == perfdataCluster
+	perfdata := f.perfdata()
+	c.tableOnTerminal = f.Output == "" && perfdata == perfdataCluster
 	c.format = parseFlag(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
 	c.color = f.Color
 	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems, Figures: f.figures(),
-		NodePerfdata: f.Perfdata == perfdataNodes, Order: parseFlag(bad, "--sort", f.Sort, report.ParseOrder)}
+		NodePerfdata: perfdata == perfdataNodes, Order: parseFlag(bad, "--sort", f.Sort, report.ParseOrder)}
 	unsupported := fmt.Errorf("the format %s doesn't support it, so leave out one of the two", c.format.Name)
 	switch {
 	case f.Color != "auto" && f.Color != "always" && f.Color != "never":
 		bad.record("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))
-	case !slices.Contains([]string{perfdataCluster, perfdataFixed, perfdataNodes}, f.Perfdata):
-		bad.record("--perfdata", fmt.Errorf("%q is not one of cluster, fixed or nodes", f.Perfdata))
+	case !slices.Contains([]string{perfdataCluster, perfdataFixed, perfdataNodes}, perfdata):
+		bad.record("--perfdata", fmt.Errorf("%q is not one of cluster, fixed or nodes", perfdata))
 	case f.Mesh && !c.format.ShowsMesh():
 		bad.record("--mesh", unsupported)
 	case f.Problems && !c.format.ShowsRows():
@@ -285,10 +286,18 @@ func (f flags) parseOutput(c *config, bad *usageError) {
 	}
 }
 
+// perfdata returns the value of --perfdata, or its default.
+func (f flags) perfdata() string {
+	if f.Perfdata == nil {
+		return perfdataCluster
+	}
+	return *f.Perfdata
+}
+
 // figures returns which of the cluster's performance data are printed.
 func (f flags) figures() report.Figures {
 	switch {
-	case f.Perfdata != perfdataFixed:
+	case f.perfdata() != perfdataFixed:
 		return report.KnownFigures
 	case role(f.As) == roleHost, role(f.As) == roleCluster: // a host keeps exactly the values of its ping
 		return report.NoFigures
@@ -321,10 +330,11 @@ func (f flags) parseHost(c *config, bad *usageError) {
 			critical: parseFlag(bad, "--ping-critical", cmp.Or(f.PingCritical, defaultPingCritical), parsePingLimit),
 			packets:  parseFlag(bad, "--ping-packets", cmp.Or(f.PingPackets, "1"), parsePingPackets),
 		},
-		wasOutbound: hasOutboundMark(f.LastOutput, f.LastPerfdata),
-		wantsHold:   parseFlag(bad, "--hold", cmp.Or(f.Hold, "true"), parseSwitch),
-		isMuted:     f.Muted,
-		downtime:    downtime{commandFile: f.CommandFile, length: defaultDowntime},
+		wasOutbound:  hasOutboundMark(f.LastOutput, f.LastPerfdata),
+		wantsHold:    parseFlag(bad, "--hold", cmp.Or(f.Hold, "true"), parseSwitch),
+		isMuted:      f.Muted,
+		hasEarlyFile: f.Perfdata == nil,
+		downtime:     downtime{commandFile: f.CommandFile, length: defaultDowntime},
 	}
 	if f.Downtime != "" {
 		c.host.downtime.length = parseFlag(bad, "--downtime", f.Downtime, timeBetween(time.Second, time.Hour))

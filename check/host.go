@@ -36,6 +36,9 @@ type host struct {
 	wantsHold   bool // its notifications are to be held back during planned work
 	isMuted     bool // the monitoring system does that by itself
 	downtime    downtime
+
+	// hasEarlyFile is set if its commands pass no --perfdata, like those in the first released files for existing hosts.
+	hasEarlyFile bool
 }
 
 // hostCheck is one run of check_awa --as.
@@ -147,8 +150,8 @@ func (c hostCheck) asService(ctx context.Context) report.Result {
 		return base.Restated(state, s.marks()+text, s.plannedValue())
 	}
 	unchanged := func(because string) report.Result {
-		var figures report.Result // released copies of the files for existing hosts get none here
-		if c.cfg.hasFixedLabels() {
+		var figures report.Result // the first released files for existing hosts get none here
+		if !c.cfg.host.hasEarlyFile {
 			figures = s.result
 		}
 		return restated(figures, c.cfg.last.state, "state unchanged, because "+because+s.result.Text())

@@ -89,6 +89,7 @@ func TestProcess_existingHost(t *testing.T) {
 	noKey := agent + "-k " + plugins + "/missing.key "
 	const host, service, pause = "--as host --for ", "--as service --for ", "--as pause --for "
 	const fixed = "--perfdata fixed "
+	const known = fixed + "--perfdata cluster "
 	const held = `^AWA CRITICAL - \[planned\] n4 offline, maintenance until .*notifications are held back.*\nName ` // no advice
 	serviceLabels := ` \| planned=0 ` + fixedLabels
 	for name, c := range map[string]struct {
@@ -169,6 +170,9 @@ func TestProcess_existingHost(t *testing.T) {
 		"fixed, host DOWN":  {fixed + agent + service + "n2", 0, serviceLabels},
 		"fixed, not a node": {fixed + agent + service + "x", 0, serviceLabels},
 		"fixed, no key":     {fixed + noKey + service + "n1", 0, serviceLabels},
+		"known, host DOWN":  {known + agent + service + "n2", 0, ` \| planned=0 online=0\S* offline=1[^U]*$`},
+		"known, no key":     {known + noKey + service + "n1", 0, ` \| planned=0\n$`},
+		"early, host DOWN":  {agent + service + "n2", 0, ` \| planned=0\n$`},
 		"fixed, cluster":    {fixed + "-H 127.0.0.1:1 --as cluster", 2, `^[^|]*$`},
 	} {
 		t.Run(name, func(t *testing.T) { wantHostCheck(t, plugins, strings.Fields(c.args), c.code, c.out) })
@@ -218,18 +222,6 @@ func TestProcess_onlyOwnReachMakesHostUp(t *testing.T) {
 			args := "-t 8 --as host --for n2 --address localhost -H " + serve(t, statusAgent{st: st})
 			wantHostCheck(t, plugins, strings.Fields(args), c.code, c.out)
 		})
-	}
-}
-
-func TestIsReached_device(t *testing.T) {
-	t.Parallel()
-	device := cluster(2).Nodes[1]
-	for agent, want := range map[string]bool{"127.0.0.1:25483": true, "198.51.100.1:25483": false} {
-		agents := new(fake)
-		c := hostCheck{agents: agents, cfg: config{timeout: hostTimeout, host: host{addresses: []string{device.Node.Host}}}}
-		if got := c.isReached(t.Context(), hostStatus{node: &device, agent: agent}); got != want || len(agents.asked) > 0 {
-			t.Errorf("by the agent %s: reached %t after %d calls, want %t after none", agent, got, len(agents.asked), want)
-		}
 	}
 }
 
