@@ -91,9 +91,9 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 	}
 
 	// Once a ping has taken this long, it is only needed if nothing else decides the host's state.
-	isReached := sync.OnceValue(func() bool { return c.isReached(ctx, s) })
+	own := sync.OnceValue(func() reach { return c.findReach(ctx, s) })
 	slow := time.AfterFunc(time.Until(c.cfg.started.Add(c.cfg.host.ping.patience())), func() {
-		if s.isOutbound || isReached() {
+		if s.isOutbound || own().isReached {
 			endPing()
 		}
 	})
@@ -108,11 +108,13 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 	case s.node == nil:
 		text = ping.text + " (ping only, because " + s.result.Text() + ")"
 	case ping.isAnswered(), ping.isOverLimit():
-	case isReached():
+	case own().isReached:
 		state = report.OK
 		text = s.result.Text() + " (its port answers, but a ping doesn't: " + ping.text + ")"
 	case s.isDead():
 		text = s.result.Text() + " (" + ping.text + ")"
+	case own().advice != "":
+		text += ". " + own().advice
 	}
 	switch {
 	case notMuted != nil && !isUp(state):
@@ -178,7 +180,7 @@ func (c hostCheck) isDown(ctx context.Context, s hostStatus) bool {
 	if s.isOutbound {
 		return s.isDead()
 	}
-	return !c.isReached(ctx, s) && !c.cfg.host.ping.run(ctx, c.cfg.host.addresses[0]).isAnswered()
+	return !c.findReach(ctx, s).isReached && !c.cfg.host.ping.run(ctx, c.cfg.host.addresses[0]).isAnswered()
 }
 
 // asPause returns WARNING during planned work.
