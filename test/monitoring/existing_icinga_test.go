@@ -26,6 +26,7 @@ template Host "site-host" {
 template Host "our-host" {
 	import "site-host"
 	import "awa-host"
+	vars.awa_perfdata = "fixed"
 }
 apply Service for (service_name => port in { ssh = 22, http = 80 }) {
 	import "generic-service"
