@@ -397,14 +397,8 @@ func (i *icinga) perfdata(name string) (map[string]string, error) {
 func (i *icinga) await(all []icingaWant) {
 	i.t.Helper()
 	testaid.Await(i.t, time.Minute, func() error {
-		if time.Since(i.forced) > time.Second {
-			for _, kind := range []string{"Host", "Service"} {
-				if err := i.ask("actions/reschedule-check", `{"type":"`+kind+`","filter":"true","force":true}`,
-					new([]any)); err != nil {
-					return err
-				}
-			}
-			i.forced = time.Now()
+		if err := i.forceChecks(); err != nil {
+			return err
 		}
 		for _, w := range all {
 			if err := i.compare(w); err != nil {
@@ -413,6 +407,21 @@ func (i *icinga) await(all []icingaWant) {
 		}
 		return nil
 	})
+}
+
+// forceChecks asks for a check of all hosts and services, at most once a second.
+func (i *icinga) forceChecks() error {
+	if time.Since(i.forced) <= time.Second {
+		return nil
+	}
+	for _, kind := range []string{"Host", "Service"} {
+		err := i.ask("actions/reschedule-check", `{"type":"`+kind+`","filter":"true","force":true}`, new([]any))
+		if err != nil {
+			return err
+		}
+	}
+	i.forced = time.Now()
+	return nil
 }
 
 // compare returns an error that describes how Icinga's record differs from w.
