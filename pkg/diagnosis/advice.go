@@ -68,6 +68,7 @@ func (f Finding) advice() wording {
 		w = f.withWatcherLimit(w)
 	}
 	if f.Cause == Unreachable && len(f.unreachableAgents()) > 0 {
+		w.on = "{observer}"
 		w.do += ifClosedOnPurpose
 	}
 	return w

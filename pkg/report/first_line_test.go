@@ -275,7 +275,8 @@ func TestResult_Title(t *testing.T) {
 }
 
 func TestResult_Causes(t *testing.T) {
-	st := app(18).withRange(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).with(unreachable(1), 2)
+	st := app(18).withRange(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).
+		with(both(registered, unreachable(1)), 2)
 	assertMatch(t, fmt.Sprint(judge(t, st, "").Causes()),
 		"[{CRITICAL app013-app015 rack=r2 Offline 1 min to 1 h 2026-11-23 17:00"+
 			"… "+say.NoAnswer.Why()+

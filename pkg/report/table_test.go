@@ -164,12 +164,13 @@ func TestTable_commandsStayWhole(t *testing.T) {
 }
 
 func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
-	st := web(9).with(refusing, 2).with(silent, 3).with(nameUnknown, 4).with(otherKey, 5).with(unreachable(1), 6)
+	st := web(9).with(refusing, 2).with(silent, 3).with(nameUnknown, 4).with(otherKey, 5).
+		with(both(registered, unreachable(1)), 6)
 	r := judge(t, st, "")
 	assertMatch(t, render(t, "table", r, report.Options{}),
 		"…\nand advice for 2 more problems (-vv shows all)\nName …")
 	assertMatch(t, render(t, "table", r, report.Options{Verbose: 2}),
-		"…\nweb6: "+say.Unreachable.From("web1").Advice("web6")+"…\nName …")
+		"…\n"+say.Unreachable.From("web1").Advice("web6")+"…\nName …")
 }
 
 // Many agents with one health code share a line, except for the queried agent, whose text has details.
