@@ -16,8 +16,6 @@ const (
 	// settling is how long after a start the clock is expected to be set. A clock that contradicts the stored events by more
 	// than that was wrong, however late it is set.
 	settling = 15 * time.Minute
-	// expireAfter is how long an agent runs before it deletes events for their age.
-	expireAfter = 24 * time.Hour
 )
 
 // era is a time in which the clock was not stepped, except for corrections.
@@ -137,20 +135,4 @@ func (l *Log) correct() (hasCorrected bool, err error) {
 		l.corrections = l.corrections[1:]
 		l.mu.Unlock()
 	}
-}
-
-// oldestKept returns the time before which events may be deleted. Only the time that this agent has run makes them older,
-// so that a clock that is ahead deletes none.
-func (l *Log) oldestKept() time.Time {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	elapsed := l.Elapsed()
-	if l.trustedStart.IsZero() || elapsed < expireAfter {
-		return time.Time{}
-	}
-	now := l.clock()
-	if trusted := l.trustedStart.Add(elapsed); trusted.Before(now) {
-		now = trusted
-	}
-	return now.Add(-MaxAge)
 }

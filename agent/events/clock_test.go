@@ -164,19 +164,37 @@ func TestLog_sleepIsNotRecorded(t *testing.T) {
 	}
 }
 
+// keptAge returns the true age up to which the Log keeps events, after an outage has made it write.
+func (c *computer) keptAge() time.Duration {
+	c.outage()
+	c.store.mu.Lock()
+	defer c.store.mu.Unlock()
+	return time.Since(c.store.oldest)
+}
+
 func TestLog_onlyRunningTimeDeletesEvents(t *testing.T) {
-	withComputer(t, "a year ahead", func(c *computer) {
+	restart := func(c *computer, ahead time.Duration, kind awa.EventKind) {
 		c.stop()
-		c.start(year, awa.EventRebooted)
-		for _, ran := range []time.Duration{time.Minute, 2 * day} {
-			<-time.After(ran)
-			c.outage()
-			c.store.mu.Lock()
-			age := time.Since(c.store.oldest)
-			c.store.mu.Unlock()
-			if age < events.MaxAge || (ran > day && age > events.MaxAge+time.Hour) {
-				c.t.Errorf("after %v, it deletes what is older than %v", ran, age)
+		c.start(ahead, kind)
+	}
+	for name, begin := range map[string]func(c *computer){
+		"a right clock": func(*computer) {},
+		"a year ahead":  func(c *computer) { restart(c, year, awa.EventRebooted) },
+		"set ahead":     func(c *computer) { c.setClock(year) },
+		"set ahead just after the boot": func(c *computer) {
+			restart(c, 0, awa.EventRebooted)
+			c.setClock(year)
+		},
+	} {
+		withComputer(t, name, func(c *computer) {
+			begin(c)
+			for restarts, ran := range []time.Duration{time.Minute, 25 * time.Hour, 20 * time.Hour, 20 * time.Hour} {
+				c.run(ran)
+				if age := c.keptAge(); age < events.MaxAge || age > events.MaxAge+time.Hour {
+					c.t.Errorf("after %d restarts, it deletes what is older than %v", restarts, age)
+				}
+				restart(c, time.Duration(c.ahead.Load()), awa.EventRestarted)
 			}
-		}
-	})
+		})
+	}
 }

@@ -68,6 +68,8 @@ type Log struct {
 	hasSwept     bool
 	origin       time.Time // the clock at which Elapsed was 0, as last computed
 	trustedStart time.Time // the latest time that is known not to be after this agent's start
+	absences     []absence // before trustedStart
+	mayExpire    bool      // absences is complete
 	era          era
 	corrections  []correction // that are not stored yet
 }

@@ -87,14 +87,18 @@ func (r *Recorder) Begin(name string) {
 }
 
 // LoadActive loads the health codes that were active when this agent stopped, so that they are not raised again. Swept
-// does nothing before that. It also adds an event for each maintenance that has none.
+// does nothing before that. It also adds an event for each maintenance that has none, and lets old events expire.
 func (r *Recorder) LoadActive() {
 	active := map[conditionKey]*condition{}
 	maintenances := map[uint64]awa.Event{} // the last event of each that has not ended
 	cut := cutOff{silentSince: map[uint64]time.Time{}}
 	own, _ := r.list.Agent(r.list.Meta().UID)
+	var absences []absence
 	err := r.log.Each(time.Time{}, func(e awa.Event) {
 		cut.recall(e, own.Name, r.began)
+		if a, ok := absenceOf(e); ok {
+			absences = append(absences, a)
+		}
 		key := conditionKey{e.Code, e.Node}
 		switch e.Kind {
 		case awa.EventRaised:
@@ -109,6 +113,8 @@ func (r *Recorder) LoadActive() {
 	})
 	if err != nil {
 		r.log.log.Warn("can't read the events", "error", err)
+	} else {
+		r.log.allowExpiry(absences)
 	}
 	r.resumeMaintenances(maintenances)
 	r.mu.Lock()
