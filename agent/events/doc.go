@@ -16,12 +16,12 @@
 //   - A wrong clock deletes no event. Setting it corrects the recent events' times, the only change to a stored event.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Maintenance, and time in which the agent was not watching, count neither as uptime nor as downtime.
-//     But an unplanned outage that began before its maintenance counts to its end.
+//     But an unplanned outage that began before its maintenance counts to its end, and so does a crash in a gap.
 //   - A History is computed from the events on each call, so it costs nothing until somebody asks.
 //
 // # How a History is made
 //
 // A record reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
-// announced stops, maintenance and problems. Laying them over each other yields pieces, and a summary makes all sums,
-// spans and outages from those. A Reader turns the same pieces into an awa.Record.
+// announced stops, reported crashes, maintenance and problems. Laying them over each other yields pieces, and a summary
+// makes all sums, spans and outages from those. A Reader turns the same pieces into an awa.Record.
 package events

@@ -27,6 +27,7 @@ func (t *track) pieces(all []piece, u unwatched) []piece {
 	absences := cursor[*gap]{rest: u.absences}
 	cuts := cursor[*gap]{rest: u.cuts}
 	splits := cursor[*gap]{rest: t.splits}
+	crashes := cursor[*episode]{rest: t.crashes}
 	planned := cursor[bool]{rest: t.planned}
 	maintained := cursor[*maintenance]{rest: t.maintained}
 	problems := cursor[*problem]{rest: t.problems}
@@ -37,16 +38,20 @@ func (t *track) pieces(all []piece, u unwatched) []piece {
 	for at := t.floor; at < 0; {
 		stateEnds := min(0, states.seek(at))
 		to := min(stateEnds, absences.seek(at), cuts.seek(at), splits.seek(at), planned.seek(at), maintained.seek(at),
-			problems.seek(at))
-		p := piece{from: at, to: to, kind: states.value.kind, state: states.value}
+			problems.seek(at), crashes.seek(at))
+		p := piece{from: at, to: to, state: states.value}
+		if absences.value != nil && crashes.value != nil {
+			p.state = state{kind: Down, episode: crashes.value, isHindsight: true}
+		}
+		p.kind = p.state.kind
 		isStillDown := p.kind == Down && p.state.episode == unplanned
 		switch {
 		case maintained.value != nil && !isStillDown:
 			p.kind = Maintenance
 			p.maintenance = maintained.value
-		case absences.value != nil && !p.state.isOwnBoot, splits.value.explains(p.state):
+		case absences.value != nil && !p.state.isHindsight, splits.value.explains(p.state):
 			p.kind = Unwatched
-		case cuts.value != nil && !p.state.isOwnBoot:
+		case cuts.value != nil && !p.state.isHindsight:
 			p.kind = Unwatched
 			p.cut = cuts.value
 		case p.kind == Online && problems.value != nil:

@@ -19,8 +19,9 @@ const (
 type track struct {
 	*record
 	states  steps[state]
-	planned steps[bool]  // whether a stop was announced, and the agent was neither back nor overdue
-	stop    *awa.Goodbye // nil unless the agent has announced a stop and is not back
+	planned steps[bool]     // whether a stop was announced, and the agent was neither back nor overdue
+	crashes steps[*episode] // as the node has reported them; they count only in gaps
+	stop    *awa.Goodbye    // nil unless the agent has announced a stop and is not back
 	faults  []fault
 	joined  *moment // nil unless an event has it
 	maintenances
@@ -34,8 +35,8 @@ type state struct {
 	// away is how long a flapping node was not online until the next step. It is unknown unless measured is set.
 	away     time.Duration
 	measured bool
-	// isOwnBoot is set if this agent's own server was down, which it knows without having watched.
-	isOwnBoot bool
+	// isHindsight is set if this agent knows of an outage without having watched: its own server's, or a crash.
+	isHindsight bool
 }
 
 // episode is the time from a node's failure to its return, or from the start of its flapping to the end.
@@ -60,7 +61,7 @@ type cause struct {
 type fault struct {
 	at              moment
 	crashed, killed bool
-	unseen          bool // no ping missed the node
+	unseen          bool // its downtime is unknown
 }
 
 // add adds the node's next event.
@@ -116,7 +117,8 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 		t.fail(&awa.Event{Verdict: awa.Offline, StopReason: e.StopReason}, max(at-time.Duration(e.Away), min(last.at, at)))
 	}
 	if e.Crashed || e.Killed != nil {
-		t.faults = append(t.faults, fault{at, e.Crashed, e.Killed != nil, t.states.last().value.kind != Down})
+		hasDowntime := t.addCrash(e, at) || t.states.last().value.kind == Down
+		t.faults = append(t.faults, fault{at, e.Crashed, e.Killed != nil, !hasDowntime})
 	}
 	if e.Verdict == awa.Online {
 		t.comeBack(e, at)
@@ -130,18 +132,6 @@ func (t *track) addVerdict(e *awa.Event, at moment) {
 	default:
 		t.fail(e, at)
 	}
-}
-
-// addOwnBoot makes the last gap an outage, if an event says that it has ended with a boot of this agent's own server. So
-// does a process that has vanished without systemd's noticing, which all other agents count as downtime too.
-func (t *track) addOwnBoot(e *awa.Event) {
-	g := t.lastGap()
-	wasDown := e.Kind == awa.EventRebooted || (e.Killed != nil && e.Killed.Result == "")
-	if !wasDown || g.nodeID != e.NodeID || g.isSameProcess || g.from >= g.to {
-		return
-	}
-	t.fail(&awa.Event{Verdict: awa.Offline}, max(g.from, t.states.last().at))
-	t.states[len(t.states)-1].value.isOwnBoot = true
 }
 
 // endAtGap ends flapping with this agent's first restart in it, because a new process doesn't know of it.

@@ -87,6 +87,8 @@ type Event struct {
 	StopReason StopReason `json:"stop_reason,omitempty"`
 	// Crashed is set on an EventRebooted that followed a crash or a power loss.
 	Crashed bool `json:"crashed,omitempty"`
+	// Crash has the times of that crash by this agent's clock, if its start is known. Older builds don't set it.
+	Crash *Crash `json:"crash,omitempty"`
 	// Killed is set on an EventRestarted or EventRebooted if the agent's previous process was killed.
 	Killed *Kill `json:"killed,omitempty"`
 	// Added is set on an EventJoined if the node has no agent, and so didn't join by itself. Released versions don't set it.
@@ -113,7 +115,7 @@ func (e Event) Check() error {
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
 		checkWord("cause", e.Cause, true), checkWord("check_state", string(e.State), true),
-		checkWord("stop_reason", string(e.StopReason), true), e.Killed.Check(),
+		checkWord("stop_reason", string(e.StopReason), true), e.Killed.Check(), e.Crash.check(),
 		checkNameIn("node", e.Node, true), checkEach("seen_by", e.SeenBy, CheckName),
 	)
 }
@@ -206,6 +208,9 @@ type Share struct {
 	// Maintenance is the time under maintenance, which is in none of the other times. Released agents don't send it, and
 	// count it like any other time.
 	Maintenance Seconds `json:"maintenance_s,omitempty"`
+	// CutOff is the part of Online in which all agents that reached the node were cut off from at least half of the running
+	// agents. Only a combined Availability has it.
+	CutOff Seconds `json:"cut_off_s,omitempty"`
 	// Crashes and Kills count the events with Event.Crashed and Event.Killed.
 	Crashes int `json:"crashes,omitempty"`
 	Kills   int `json:"kills,omitempty"`
@@ -231,8 +236,8 @@ func (s Share) check() error {
 	if s.Online < 0 || s.Online > s.Watched {
 		return errors.New("online_s must be from 0 to watched_s")
 	}
-	if min(s.Planned, s.Unplanned, s.Maintenance) < 0 || min(s.Crashes, s.Kills) < 0 {
-		return errors.New("planned_s, unplanned_s, maintenance_s, crashes and kills must not be negative")
+	if min(s.Planned, s.Unplanned, s.Maintenance, s.CutOff) < 0 || min(s.Crashes, s.Kills) < 0 {
+		return errors.New("planned_s, unplanned_s, maintenance_s, cut_off_s, crashes and kills must not be negative")
 	}
 	return nil
 }

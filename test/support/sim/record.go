@@ -48,6 +48,9 @@ func (p *process) byWallClock(nodes []awa.NodeStatus) []awa.NodeStatus {
 func (p *process) recordEvents(all []awa.Event) {
 	for _, e := range all {
 		e.At = e.At.Add(p.state().skew)
+		if skew := int64(p.state().skew.Seconds()); e.Crash != nil {
+			e.Crash = &awa.Crash{At: e.Crash.At + skew, Back: e.Crash.Back + skew}
+		}
 		p.recorder.log.Add(e)
 	}
 }
