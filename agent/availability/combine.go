@@ -11,36 +11,37 @@ import (
 
 // Records are the records for one report. The zero value has none. It is not safe for concurrent use.
 type Records struct {
-	witnesses []witness                  // the oldest agent first
+	observers []observer                 // the oldest agent first
 	own       map[uint64]*awa.NodeRecord // what each agent has recorded of its own node, by id
 }
 
-// witness is an agent's record of all nodes.
-type witness struct {
+// observer is an agent's record of all nodes.
+type observer struct {
 	id    uint64
 	nodes map[uint64]*awa.NodeRecord // by id
-	// index is its position among the witnesses, and contacts has the last result of reached for each of them.
-	index    int
-	contacts []contact
+	// index is its position among the observers, and lookups has the last result of stateOf for each of them.
+	index   int
+	lookups []lookup
+	cutOff  periods // see findCutOffs
 }
 
-// contact says whether one witness recorded another as up between two times.
-type contact struct {
-	from, to int64
-	isUp     bool
+// lookup is what one observer has recorded of another in a period.
+type lookup struct {
+	period
+	state awa.RecordState
 }
 
 // Add adds an agent's record of all nodes.
 func (r *Records) Add(record awa.Record) {
-	w := witness{id: record.AgentID, nodes: make(map[uint64]*awa.NodeRecord, len(record.Nodes))}
+	w := observer{id: record.AgentID, nodes: make(map[uint64]*awa.NodeRecord, len(record.Nodes))}
 	for i := range record.Nodes {
 		w.nodes[record.Nodes[i].ID] = &record.Nodes[i]
 	}
-	at := sort.Search(len(r.witnesses), func(i int) bool { return r.witnesses[i].id > w.id })
-	r.witnesses = slices.Insert(r.witnesses, at, w)
-	for i := range r.witnesses {
-		r.witnesses[i].index = i
-		r.witnesses[i].contacts = make([]contact, len(r.witnesses))
+	at := sort.Search(len(r.observers), func(i int) bool { return r.observers[i].id > w.id })
+	r.observers = slices.Insert(r.observers, at, w)
+	for i := range r.observers {
+		r.observers[i].index = i
+		r.observers[i].lookups = make([]lookup, len(r.observers))
 	}
 	r.addOwn(record)
 }
@@ -58,16 +59,28 @@ func (r *Records) addOwn(record awa.Record) {
 // span is a time in which no record of a node changes.
 type span struct {
 	from, to int64
-	// witnessed is what the witnesses agree on, and own is what the node's own agent says.
-	witnessed, own awa.RecordStep
+	// observed is what the observers agree on, and own is what the node's own agent says.
+	observed, own awa.RecordStep
+	// views is what each observer says. The next span overwrites it.
+	views []cursor
+}
+
+// reachedBy returns how many observers have the node up.
+func (s span) reachedBy() (count int) {
+	for i := range s.views {
+		if s.views[i].State == awa.RecordedUp {
+			count++
+		}
+	}
+	return count
 }
 
 // step returns what counts.
 func (s span) step() awa.RecordStep {
-	if s.witnessed.State == awa.NotRecorded {
+	if s.observed.State == awa.NotRecorded {
 		return s.own
 	}
-	return s.witnessed
+	return s.observed
 }
 
 // never is later than any step.
@@ -75,7 +88,7 @@ const never = math.MaxInt64
 
 // cursor reads the steps of one record of a node, from the past to the present.
 type cursor struct {
-	by *witness // nil for the node's own record
+	by *observer // nil for the node's own record
 	awa.RecordStep
 	rest []awa.RecordStep
 }
@@ -100,12 +113,12 @@ func (r *Records) spans(id uint64) iter.Seq[span] {
 			own.rest = n.Steps
 		}
 		var others []cursor
-		for i := range r.witnesses {
-			if w := &r.witnesses[i]; w.id != id && w.nodes[id] != nil {
+		for i := range r.observers {
+			if w := &r.observers[i]; w.id != id && w.nodes[id] != nil {
 				others = append(others, cursor{by: w, rest: w.nodes[id].Steps})
 			}
 		}
-		// Two witnesses with different clocks are a tie at each outage, which must count neither twice nor not at all.
+		// Two observers with different clocks are a tie at each outage, which must count neither twice nor not at all.
 		arbiter := &own
 		if r.own[id] == nil && len(others) > 0 {
 			arbiter = withMostDowntime(others)
@@ -115,7 +128,7 @@ func (r *Records) spans(id uint64) iter.Seq[span] {
 			for i := range others {
 				to = min(to, others[i].seek(at))
 			}
-			if to == never || !yield(span{at, to, decide(others, arbiter.State, at), own.RecordStep}) {
+			if to == never || !yield(span{at, to, decide(others, arbiter.State, at), own.RecordStep, others}) {
 				return
 			}
 			at = to
@@ -139,13 +152,13 @@ func withMostDowntime(all []cursor) *cursor {
 	return &all[most]
 }
 
-// decide returns what the witnesses of a node agree on at a time. A tie counts as down, unless the arbiter has it up.
-func decide(witnesses []cursor, arbiter awa.RecordState, at int64) awa.RecordStep {
+// decide returns what the observers of a node agree on at a time. A tie counts as down, unless the arbiter has it up.
+func decide(observers []cursor, arbiter awa.RecordState, at int64) awa.RecordStep {
 	var votes [awa.RecordedCutOff + 1]int
 	flapping := awa.RecordStep{State: awa.RecordedUnmeasured}
-	for i := range witnesses {
-		c := &witnesses[i]
-		if c.State == awa.NotRecorded || (c.State != awa.RecordedUp && wasCutOffFromUp(c.by, witnesses, at)) {
+	for i := range observers {
+		c := &observers[i]
+		if c.State == awa.NotRecorded || (c.State != awa.RecordedUp && isOutweighed(c.by, observers, at)) {
 			continue
 		}
 		votes[c.State]++
@@ -171,35 +184,46 @@ func decide(witnesses []cursor, arbiter awa.RecordState, at int64) awa.RecordSte
 	return awa.RecordStep{State: awa.RecordedUnplanned}
 }
 
-// wasCutOffFromUp reports whether w was cut off from a witness that recorded the node as up. Both records must show the
-// cut, because an agent with a wrong clock can claim to have seen the others while it was switched off.
-func wasCutOffFromUp(w *witness, witnesses []cursor, at int64) bool {
-	for i := range witnesses {
-		if c := &witnesses[i]; c.State == awa.RecordedUp && !w.reached(c.by, at) && !c.by.reached(w, at) {
+// isOutweighed reports whether another observer recorded the node as up, while w was switched off and only heard of a
+// crash later, or was cut off from that observer. Both records must show a cut, because an agent with a wrong clock can
+// claim to have seen the others while it was switched off.
+func isOutweighed(w *observer, observers []cursor, at int64) bool {
+	for i := range observers {
+		c := &observers[i]
+		if c.State != awa.RecordedUp {
+			continue
+		}
+		wasCutOff := w.stateOf(c.by, at) != awa.RecordedUp && c.by.stateOf(w, at) != awa.RecordedUp
+		if wasCutOff || isAway(w.stateOf(w, at)) {
 			return true
 		}
 	}
 	return false
 }
 
-// reached reports whether w recorded other as up at the given time.
-func (w *witness) reached(other *witness, at int64) bool {
-	c := &w.contacts[other.index]
-	if c.from <= at && at < c.to {
-		return c.isUp
+// isAway reports whether a record has a node down, or not at all.
+func isAway(s awa.RecordState) bool {
+	return s == awa.NotRecorded || s == awa.RecordedPlanned || s == awa.RecordedUnplanned
+}
+
+// stateOf returns what w has recorded of an observer at a time.
+func (w *observer) stateOf(other *observer, at int64) awa.RecordState {
+	l := &w.lookups[other.index]
+	if l.from <= at && at < l.to {
+		return l.state
 	}
 	var steps []awa.RecordStep
 	if n := w.nodes[other.id]; n != nil {
 		steps = n.Steps
 	}
-	*c = contact{to: never}
+	*l = lookup{period: period{to: never}}
 	next := sort.Search(len(steps), func(i int) bool { return steps[i].At > at })
 	if next > 0 {
-		c.from = steps[next-1].At
-		c.isUp = steps[next-1].State == awa.RecordedUp
+		l.from = steps[next-1].At
+		l.state = steps[next-1].State
 	}
 	if next < len(steps) {
-		c.to = steps[next].At
+		l.to = steps[next].At
 	}
-	return c.isUp
+	return l.state
 }

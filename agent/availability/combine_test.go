@@ -1,8 +1,11 @@
 package availability_test
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/availability"
+	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
 
@@ -42,7 +46,7 @@ func recordOf(agent uint64, texts ...string) awa.Record {
 func TestRecords_Availability(t *testing.T) {
 	type minutes struct{ online, planned, unplanned, maintenance float64 }
 	for name, c := range map[string]struct {
-		records [][]string // of the agents 1, 2 and 3, each about the nodes 1, 2 and 3
+		records [][]string // of the agents from 1 on, each about the nodes from 1 on
 		want    minutes    // of node 1
 	}{
 		"each saw a part":           {[][]string{{"...."}, {".x  "}, {"  x."}}, minutes{2, 0, 2, 0}},
@@ -58,6 +62,8 @@ func TestRecords_Availability(t *testing.T) {
 		"the oldest total of flapping": {[][]string{{"...."}, {"ffff"}, {"FFFF"}}, minutes{2, 0, 2, 0}},
 		"flapping is never up": {[][]string{{"...."}, {"ff??", "....", "...."}, {"....", "....", "...."}},
 			minutes{1, 0, 1, 0}},
+		"two only heard of a crash": {[][]string{{".x."}, {".x.", ".x.", ".x.", ". ."}, {".x.", ".x.", ".x.", ". ."},
+			{"...", "...", "...", "..."}}, minutes{3, 0, 0, 0}},
 		"one missed a maintenance's end": {[][]string{{"m. "}, {"mmm", "   ", "   "}, {"m.x", "   ", "..."}},
 			minutes{1, 0, 1, 1}},
 	} {
@@ -75,14 +81,55 @@ func TestRecords_Availability(t *testing.T) {
 	}
 }
 
-// collectorOf returns a Collector for agents that were always up, and are named by letters. fetching sees each request, and
-// returns why the record is missing.
-func collectorOf(agents int, fetching func(ctx context.Context, agent string) (missing string)) *availability.Collector {
-	var nodes []awa.Node
-	for i := range agents {
+func TestRecords_cutOff(t *testing.T) {
+	const up, away = "...", ". ."
+	island, rest := []string{up, up, away, away, away}, []string{away, away, up, up, up}
+	for name, c := range map[string]struct {
+		records [][]string // of the first of five agents
+		closed  string     // the accepted paths of the agents 1 and 2
+		want    string     // each node's minutes
+	}{
+		"an island":           {records: [][]string{island, island, rest, rest, rest}, want: "11000"},
+		"few records":         {records: [][]string{island, island, rest}, want: "11000"},
+		"accepted paths":      {records: [][]string{island, island, rest}, closed: "[3,4,5]", want: "00000"},
+		"the others were off": {records: [][]string{island, island, {away, away, away, away, away}}, want: "00000"},
+		"one reaches both":    {records: [][]string{island, island, {up, up, up, up, up}, rest}, want: "00000"},
+		"two halves": {records: [][]string{island, island, {away, away, up, up, away}, {away, away, up, up, away}},
+			want: "11110"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var records availability.Records
+			for i, texts := range c.records {
+				records.Add(recordOf(uint64(i+1), texts...))
+			}
+			listed := agentsOf(5)
+			for i := range 2 {
+				listed[i].Extra = map[string]json.RawMessage{awa.KeyClosedPaths: []byte(cmp.Or(c.closed, "[]"))}
+			}
+			got := ""
+			for _, n := range records.Availability(listed, query) {
+				got += fmt.Sprint(time.Duration(n.Uptimes[0].CutOff).Minutes())
+			}
+			if got != c.want {
+				t.Errorf("the nodes were cut off for %s minutes, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// agentsOf returns agents that are named by letters.
+func agentsOf(count int) (nodes []awa.Node) {
+	for i := range count {
 		name := string(rune('a' + i))
 		nodes = append(nodes, awa.Node{ID: uint64(i + 1), Name: name, UID: name})
 	}
+	return nodes
+}
+
+// collectorOf returns a Collector for agents that were always up. fetching sees each request, and returns why the record
+// is missing.
+func collectorOf(agents int, fetching func(ctx context.Context, agent string) (missing string)) *availability.Collector {
+	nodes := agentsOf(agents)
 	fetch := func(ctx context.Context, agent awa.Node, _ awa.RecordQuery) awa.Record {
 		record := recordOf(agent.ID, slices.Repeat([]string{"..."}, agents)...)
 		record.Missing = fetching(ctx, agent.Name)
@@ -111,6 +158,39 @@ func TestCollector_namesItsRecords(t *testing.T) {
 			t.Errorf("got %s (%v) after %v, want %s after one timeout", got, err, time.Since(began), want)
 		}
 	})
+}
+
+// From the seventh on, the agents give their short records, and then stall. Other callers wait meanwhile.
+func TestCollector_endsBeforeItsClients(t *testing.T) {
+	for name, stall := range map[string]func(ctx context.Context){
+		"until the timeout": func(ctx context.Context) { <-ctx.Done() },
+		"beyond it":         func(context.Context) { <-time.After(2 * api.MaxTime) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				collector := collectorOf(12, func(ctx context.Context, agent string) string {
+					if end, _ := ctx.Deadline(); time.Until(end) > time.Second && agent >= "g" {
+						stall(ctx)
+						return awa.RowNoAnswer
+					}
+					return ""
+				})
+				began := time.Now()
+				var callers sync.WaitGroup
+				for range 3 {
+					callers.Go(func() {
+						report, err := collector.Availability(query)
+						isPartial := len(report.Records) == 6 && slices.Contains(report.Unanswered, "g")
+						if took := time.Since(began); took >= api.MaxTime || !(isPartial || errors.Is(err, awa.ErrShortage)) {
+							t.Errorf("after %v, it has %v and lacks %v: %v", took, report.Records, report.Unanswered, err)
+						}
+					})
+				}
+				callers.Wait()
+				<-time.After(2 * api.MaxTime) // for the stalled calls
+			})
+		})
+	}
 }
 
 func TestCollector_limitsItsWork(t *testing.T) {

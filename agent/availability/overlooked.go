@@ -23,7 +23,7 @@ type outage struct {
 func areTogether(a, b int64) bool { return time.Duration(a-b).Abs() <= detection }
 
 // doubtful returns the agents whose own records are worth asking for: those whose state is unknown for a while, and those
-// that left and returned together with another, as behind a cut. A server that fails alone has no other witness.
+// that left and returned together with another, as behind a cut. A server that fails alone has no other observer.
 func (r *Records) doubtful(agents []awa.Node, q awa.RecordQuery) []awa.Node {
 	var outages []outage
 	isDoubtful := map[uint64]bool{}
@@ -49,14 +49,19 @@ func (r *Records) doubtful(agents []awa.Node, q awa.RecordQuery) []awa.Node {
 	return filter(agents, func(n awa.Node) bool { return isDoubtful[n.ID] })
 }
 
-// outages returns what the witnesses say of a node: its unplanned outages, and the longest stretch between two times in
-// which it was flapping or not recorded.
+// outages returns what the observers say of a node: its unplanned outages, and the longest stretch between two times in
+// which it was flapping, not recorded, or reached by only one of them. In that time, it can be the only agent that reached
+// that observer.
 func (r *Records) outages(id uint64, since, until int64) (all []outage, longestUnknown time.Duration) {
 	knownUntil := since
 	for s := range r.spans(id) {
-		switch s.witnessed.State {
+		switch s.observed.State {
 		case awa.NotRecorded, awa.RecordedFlapping, awa.RecordedUnmeasured:
 			continue
+		case awa.RecordedUp:
+			if s.reachedBy() == 1 {
+				continue
+			}
 		case awa.RecordedUnplanned:
 			if len(all) == 0 || all[len(all)-1].to != s.from {
 				all = append(all, outage{from: s.from, id: id})
@@ -69,9 +74,9 @@ func (r *Records) outages(id uint64, since, until int64) (all []outage, longestU
 	return all, max(longestUnknown, time.Duration(until-knownUntil))
 }
 
-// joined returns when the first witness saw a node join, or 0 if none did.
+// joined returns when the first observer saw a node join, or 0 if none did.
 func (r *Records) joined(id uint64) (at int64) {
-	for _, w := range r.witnesses {
+	for _, w := range r.observers {
 		if n := w.nodes[id]; n != nil && n.Joined != 0 && (at == 0 || n.Joined < at) {
 			at = n.Joined
 		}
@@ -79,14 +84,14 @@ func (r *Records) joined(id uint64) (at int64) {
 	return at
 }
 
-// wasOverlooked reports whether an agent was watching at a time when the witnesses didn't have it up. Then it can tell
+// wasOverlooked reports whether an agent was watching at a time when not even two observers had it up. Then it can tell
 // what they have missed.
 func (r *Records) wasOverlooked(id uint64) bool {
 	var lasted int64
 	for s := range r.spans(id) {
 		lasted += s.to - s.from
 		wasWatching := s.own.State == awa.RecordedUp || s.own.State == awa.RecordedCutOff
-		if !wasWatching || s.witnessed.State == awa.RecordedUp {
+		if !wasWatching || (s.observed.State == awa.RecordedUp && s.reachedBy() > 1) {
 			lasted = 0
 		}
 		if time.Duration(lasted) > detection {

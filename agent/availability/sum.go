@@ -10,8 +10,9 @@ import (
 
 // Availability returns the uptimes of the listed nodes, and then of the removed nodes that have recorded time.
 func (r *Records) Availability(listed []awa.Node, q awa.AvailabilityQuery) (all []awa.NodeAvailability) {
+	r.findCutOffs(listed)
 	removed := map[uint64]string{} // their names
-	for _, w := range slices.Backward(r.witnesses) {
+	for _, w := range slices.Backward(r.observers) {
 		for id, n := range w.nodes {
 			removed[id] = n.Name
 		}
@@ -34,14 +35,17 @@ func (r *Records) uptimes(id uint64, q awa.AvailabilityQuery) []awa.Uptime {
 	uptimes := make([]awa.Uptime, len(q.Since))
 	until := q.Until.UnixNano()
 	for s := range r.spans(id) {
+		cutOff := r.cutOff(id, s)
 		for i, since := range q.Since {
-			if length := min(s.to, until) - max(s.from, since.UnixNano()); length > 0 {
-				count(&uptimes[i], s.step(), time.Duration(length))
+			asked := period{since.UnixNano(), until}
+			count(&uptimes[i], s.step(), asked.overlap(period{s.from, s.to}))
+			for _, part := range cutOff {
+				uptimes[i].CutOff += awa.Seconds(asked.overlap(part))
 			}
 		}
 	}
 	records := []*awa.NodeRecord{r.own[id]}
-	for _, w := range r.witnesses {
+	for _, w := range r.observers {
 		records = append(records, w.nodes[id])
 	}
 	for _, n := range records {

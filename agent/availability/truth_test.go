@@ -34,8 +34,12 @@ type truth struct {
 	// byFlapping is how much more than the detection time any report may be off.
 	byFlapping    time.Duration
 	isSwitchedOff bool // the victims' own records know of it, but not of its exact start
+	isUnwatched   bool // no other agent knows its exact start either
 	// mayBeUnseen is set if the combined report may say that the time is not recorded.
 	mayBeUnseen bool
+	// cutOff are the nodes that were up for cutOffFor, but only for agents that missed half of the running ones.
+	cutOff    []string
+	cutOffFor time.Duration
 }
 
 // fault is a fault that lasts for d, in a cluster whose agents are split by their kind.
@@ -130,7 +134,7 @@ func (f fault) silenceOf(victims ...string) truth {
 	return is
 }
 
-// line cuts off site b. If that has ordinary agents, both parts work on, and nobody was down.
+// line cuts off site b. If that has ordinary agents, it is an island that works on, and nobody was down.
 func (f fault) line() truth {
 	if len(f.outbound) == 0 && len(f.ordinary) < 4 {
 		return f.cable()
@@ -139,7 +143,7 @@ func (f fault) line() truth {
 	f.Advance(f.d)
 	f.CutSites(false)
 	if len(f.outbound) == 0 {
-		return truth{unsure: f.Names()}
+		return truth{unsure: f.Names(), cutOff: f.ordinary[len(f.ordinary)-2:], cutOffFor: f.d}
 	}
 	f.victim = f.outbound[0]
 	return f.silenceOf(f.outbound...)
@@ -156,6 +160,24 @@ func (f fault) reinstall() truth {
 	f.PowerOn(f.victim)
 	// In a pair, only its own record has the other server.
 	return truth{victims: []string{f.victim}, unplanned: f.d, unsure: []string{f.victim}, mayBeUnseen: len(f.ordinary) == 1}
+}
+
+// blackout is a power cut of all servers. One of them is reinstalled later, and so forgets it.
+func (f fault) blackout() truth {
+	f.PowerOff(f.Names()...)
+	f.Advance(f.d)
+	for _, name := range f.Names() {
+		f.PowerOn(name)
+		f.Advance(time.Second)
+	}
+	f.Advance(2 * time.Minute)
+	if !f.isOnlyOrdinary() {
+		f.PowerOff(f.victim)
+		f.WipeDisk(f.victim)
+		f.PowerOn(f.victim)
+	}
+	// In a pair, the other server still has both in its record.
+	return truth{victims: f.Names(), unplanned: f.d, unsure: f.Names(), byOneRecord: ownCrash, isUnwatched: true}
 }
 
 // patchNight reboots all servers, one after the other.
@@ -227,7 +249,7 @@ var faults = map[string]func(fault) truth{
 	"death": fault.death, "reboot": fault.reboot, "maintenance": fault.maintenance, "stop": fault.agentStop,
 	"pause": fault.pause, "cable": fault.cable, "line": fault.line, "reset": fault.reset, "reinstall": fault.reinstall,
 	"patch night": fault.patchNight, "flapping": fault.flapping, "wrong date": fault.wrongDate,
-	"wrong clock": fault.deathBesideWrongClock,
+	"wrong clock": fault.deathBesideWrongClock, "blackout": fault.blackout,
 }
 
 // All agents give the same report, which is exact except for detection delays, flapping, and time that no agent could
@@ -253,6 +275,7 @@ func playFaults(t *testing.T, w *sim.World, o sim.Options) {
 	f := fault{World: w, ordinary: agents[:o.Agents-o.OutboundOnly], outbound: agents[o.Agents-o.OutboundOnly:]}
 	w.Label("site", "a", agents...)
 	w.Label("site", "b", agents[o.Agents-cmp.Or(o.OutboundOnly, 2):]...)
+	w.NoteCrashes(agents...)
 	w.Begin()
 	kinds := slices.Sorted(maps.Keys(faults))
 	for _, i := range random.Perm(len(kinds)) {
@@ -267,10 +290,10 @@ func playFaults(t *testing.T, w *sim.World, o sim.Options) {
 		report := w.Report(agents[0], q)
 		for _, n := range report.Nodes {
 			margin := detection + is.byFlapping
-			if is.isSwitchedOff && f.isOnlyOrdinary() {
+			if is.isUnwatched || (is.isSwitchedOff && f.isOnlyOrdinary()) {
 				margin = ownCrash
 			}
-			if !is.allows(n, q, margin, is.mayBeUnseen) {
+			if !is.allows(n, q, margin, is.mayBeUnseen) || !is.shows(n, q) {
 				t.Errorf("%s: the report has %+v, and the truth is %+v", story, n, is)
 			}
 		}
@@ -285,6 +308,22 @@ func playFaults(t *testing.T, w *sim.World, o sim.Options) {
 			}
 		}
 	}
+}
+
+// shows reports whether a node's row in the combined report has its time on an island, and differs from that of a node
+// without a fault if it should.
+func (is truth) shows(n awa.NodeAvailability, q awa.AvailabilityQuery) bool {
+	u := n.Uptimes[0]
+	var cutOff time.Duration
+	if slices.Contains(is.cutOff, n.Name) {
+		cutOff = is.cutOffFor - time.Duration(u.Unplanned)
+	}
+	if (time.Duration(u.CutOff)-cutOff).Abs() > detection || (cutOff == 0 && u.CutOff > 0) {
+		return false
+	}
+	spotless := time.Duration(u.Online - u.CutOff)
+	hadFault := slices.Contains(is.victims, n.Name) || cutOff > 0
+	return !hadFault || spotless < q.Until.Sub(q.Since[0])-detection
 }
 
 // allowsOwn reports whether a node in one agent's record agrees with the truth.
@@ -331,7 +370,7 @@ func TestReport_ofThirtyServersOnTwoSites(t *testing.T) {
 				w.CutSites(true)
 				w.Advance(d)
 				w.CutSites(false)
-			}, truth{}},
+			}, truth{cutOff: cloud, cutOffFor: d}},
 			{"the office loses power", func() {
 				w.PowerOff(office...)
 				w.Advance(d)
@@ -345,7 +384,7 @@ func TestReport_ofThirtyServersOnTwoSites(t *testing.T) {
 				w.PowerOn(cloud[9])
 				w.Advance(d)
 				w.CutSites(false)
-			}, truth{victims: cloud[9:], unplanned: d}},
+			}, truth{victims: cloud[9:], unplanned: d, cutOff: cloud, cutOffFor: 3 * d}},
 		} {
 			began := time.Now()
 			w.Advance(90 * time.Second)
@@ -354,12 +393,36 @@ func TestReport_ofThirtyServersOnTwoSites(t *testing.T) {
 			q := awa.AvailabilityQuery{Since: []time.Time{began}, Until: time.Now()}
 			report := w.Report(office[0], q)
 			for _, n := range report.Nodes {
-				if !c.is.allows(n, q, detection, false) {
+				if !c.is.allows(n, q, detection, false) || !c.is.shows(n, q) {
 					t.Errorf("%s: the report has %+v", c.story, n)
 				}
 			}
 			if other := w.Report(cloud[5], q); !reflect.DeepEqual(other, report) {
 				t.Errorf("%s: the office reports %+v, and the cloud %+v", c.story, report, other)
+			}
+		}
+	})
+}
+
+// Only one of the two cloud servers is among the oldest seven.
+func TestReport_isTheSameForTheSamePast(t *testing.T) {
+	t.Parallel()
+	sim.Run(t, sim.Options{Agents: 8, Records: true}, func(w *sim.World) {
+		office, cloud := w.Names()[:6], w.Names()[6:]
+		w.Label("site", "a", office...)
+		w.Label("site", "b", cloud...)
+		w.Begin()
+		began := time.Now()
+		w.Advance(30 * time.Second)
+		w.CutSites(true)
+		w.Advance(time.Minute)
+		w.CutSites(false)
+		w.Advance(30 * time.Second)
+		q := awa.AvailabilityQuery{Since: []time.Time{began}, Until: time.Now()}
+		is := truth{cutOff: cloud, cutOffFor: time.Minute}
+		for _, n := range w.Report(office[0], q).Nodes {
+			if !is.allows(n, q, 10*time.Second, false) || !is.shows(n, q) {
+				t.Errorf("the report has %+v", n)
 			}
 		}
 	})

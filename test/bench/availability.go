@@ -62,7 +62,7 @@ func availability(ctx context.Context, b *bench) (err error) {
 		took[i] = ms(reports.medianTime())
 	}
 	b.columns()
-	b.bothAtMost("events --availability --since 90d", took, 3*took[released], "%.0f ms")
+	b.bothAtMost("events --availability --since 90d", took, 1.5*took[released], "%.0f ms")
 	return nil
 }
 
