@@ -65,7 +65,8 @@ func TestPercent(t *testing.T) {
 func TestPrintAvailability(t *testing.T) {
 	long := awa.Seconds(24*time.Hour - time.Minute)
 	whole := awa.Uptime{Online: long, Watched: long}
-	eventful := awa.Uptime{Online: long, Watched: 3 * long, Planned: long, Unplanned: long, Maintenance: long, Crashes: 2}
+	eventful := awa.Uptime{Online: long, Watched: 3 * long, Planned: long, Unplanned: long, Maintenance: long, Crashes: 2,
+		CutOff: long}
 	var out strings.Builder
 	testaid.NoError(t, printAvailability(&out, []awa.NodeAvailability{
 		{Name: "prod-db-replica", Uptimes: []awa.Uptime{whole, whole, whole}},
@@ -75,11 +76,26 @@ func TestPrintAvailability(t *testing.T) {
 prod-db-replica  100.000 %  100.000 %  100.000 %  23 h  -            -
 web1             -          100.000 %  33.333 %   2 d   23 h 59 min  23 h 59 min
 
-Name  Maintenance  Crashes  Agent killed
-web1  23 h 59 min  2        -
+Name  Maintenance  Crashes  Agent killed  Cut off
+web1  23 h 59 min  2        -             23 h 59 min
 `
 	if out.String() != want || strings.Index(want, "\n") > 80 {
 		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestFigures_printNotes(t *testing.T) {
+	f := figures{Availability: awa.Availability{Records: []string{"mon", "acme1", "mail"}, Unanswered: []string{"files"},
+		Nodes: []awa.NodeAvailability{{Name: "acme1", Uptimes: []awa.Uptime{{CutOff: 1}}}}}}
+	for isByLabel, want := range map[bool]string{false: "mon, acme1 and mail.", true: "acme1 and 2 other servers."} {
+		f.isByLabel = isByLabel
+		var out strings.Builder
+		testaid.NoError(t, f.printNotes(&out))
+		for _, part := range []string{"Cut off is time", "As recorded by " + want, "answer: files."} {
+			if !strings.Contains(out.String(), part) {
+				t.Errorf("got\n%swant %q", &out, part)
+			}
+		}
 	}
 }
 

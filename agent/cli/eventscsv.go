@@ -13,7 +13,7 @@ import (
 )
 
 const csvHeader = "name,labels,removed,since,until,percent,online_s,planned_s,unplanned_s,maintenance_s,unrecorded_s," +
-	"crashes,kills"
+	"crashes,kills,cut_off_s"
 
 // printCSV prints the report for spreadsheets.
 func (r periodReport) printCSV(w io.Writer) error {
@@ -26,12 +26,17 @@ func (r periodReport) printCSV(w io.Writer) error {
 		cells := []string{csvText(n.Name), csvText(labelText(n.Labels)), strconv.FormatBool(n.Removed),
 			r.Since.Format(time.RFC3339Nano), r.Until.Format(time.RFC3339Nano), percent}
 		for _, d := range []awa.Seconds{n.Online, n.Planned, n.Unplanned, n.Maintenance, n.Unrecorded} {
-			seconds, _ := d.MarshalJSON() // it can't fail
-			cells = append(cells, string(seconds))
+			cells = append(cells, csvSeconds(d))
 		}
-		err = cmp.Or(err, printf(w, "%s,%d,%d\n", strings.Join(cells, ","), n.Crashes, n.Kills))
+		cells = append(cells, strconv.Itoa(n.Crashes), strconv.Itoa(n.Kills), csvSeconds(n.CutOff))
+		err = cmp.Or(err, printf(w, "%s\n", strings.Join(cells, ",")))
 	}
 	return err
+}
+
+func csvSeconds(d awa.Seconds) string {
+	seconds, _ := d.MarshalJSON() // it can't fail
+	return string(seconds)
 }
 
 // notText matches what a spreadsheet may read as a formula, a number, a truth value or a date, even in quotes.

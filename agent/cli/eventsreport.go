@@ -19,6 +19,7 @@ type figures struct {
 	status awa.ClusterStatus // of the asked agent
 	// isOwn is set if they are from the asked agent's record alone, and isTooOld if that is because of its release.
 	isOwn, isTooOld bool
+	isByLabel       bool // --label has selected the nodes
 	// unlabeled names the removed nodes that --label has left out because their labels are unknown.
 	unlabeled []string
 }
@@ -27,7 +28,7 @@ type figures struct {
 // removed one. Removed nodes are left out unless withRemoved is set.
 func (c *eventsCmd) figures(ctx context.Context, q awa.AvailabilityQuery, withRemoved bool) (f figures, err error) {
 	err = c.read(ctx, func(bounded context.Context, client *api.Client, addr string) (err error) {
-		f = figures{isOwn: c.OwnRecord}
+		f = figures{isOwn: c.OwnRecord, isByLabel: len(c.Label) > 0}
 		if f.status, err = client.ClusterStatus(bounded, addr, true); err != nil {
 			return err
 		}

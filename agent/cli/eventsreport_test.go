@@ -100,20 +100,20 @@ Name           Online     Planned  Unplanned  Not recorded
 db1            -          -        -          24 h
 db1 (removed)  100.000 %  -        -          12 h
 
-Name  Maintenance  Crashes  Agent killed
-007   -            1        -
+Name  Maintenance  Crashes  Agent killed  Cut off
+007   -            1        -             -
 
 As recorded by web1.
 `,
 		"-o csv --label rack=1": csvHeader + `
-"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
+"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0,0
 `,
 		"-o csv --node 007": csvHeader + `
-"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0
+"'007","customer==cmd;""x"" rack=1",false,` + period + `,95.833,82800,0,3600,0,0,1,0,0
 `,
 		"-o csv --node DB1": csvHeader + `
-"db1","",false,` + period + `,,0,0,0,0,86400,0,0
-"db1","rack=2",true,` + period + `,100,43200,0,0,0,43200,0,0
+"db1","",false,` + period + `,,0,0,0,0,86400,0,0,0
+"db1","rack=2",true,` + period + `,100,43200,0,0,0,43200,0,0,0
 `,
 	} {
 		if out, errs := day.run(t, 0, "--availability --own-record "+flags); out != want || errs != "" {

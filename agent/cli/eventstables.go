@@ -146,9 +146,31 @@ func shownName(name string, isRemoved bool) string {
 	return name
 }
 
+const cutOffNote = "Cut off is time in which a node ran, but at least half of the servers had no connection to it. " +
+	"It counts as online, because either side's line may have failed."
+
+// recorders returns the names of the agents whose records were used. A report for a customer only counts the others'.
+func (f figures) recorders() []string {
+	if !f.isByLabel {
+		return f.Records
+	}
+	names := slices.DeleteFunc(slices.Clone(f.Records), func(name string) bool {
+		return !slices.ContainsFunc(f.Nodes, func(n awa.NodeAvailability) bool { return n.Name == name && !n.Removed })
+	})
+	if others := len(f.Records) - len(names); others > 0 {
+		names = append(names, words.Count(others, "other server"))
+	}
+	return names
+}
+
 // printNotes says below the tables whose records they are from, and what may be missing.
 func (f figures) printNotes(w io.Writer) error {
-	lines := wrap("", "  ", "As recorded by "+awa.Series(f.Records, "and")+".")
+	var lines []string
+	wasCutOff := func(n awa.NodeAvailability) bool { return n.Uptimes[len(n.Uptimes)-1].CutOff > 0 }
+	if slices.ContainsFunc(f.Nodes, wasCutOff) {
+		lines = wrap("", "  ", cutOffNote)
+	}
+	lines = append(lines, wrap("", "  ", "As recorded by "+awa.Series(f.recorders(), "and")+".")...)
 	for _, doubt := range f.doubts() {
 		lines = append(lines, wrap("", "  ", doubt)...)
 	}
@@ -210,13 +232,14 @@ func printAvailability(w io.Writer, all []awa.NodeAvailability) error {
 	return cmp.Or(err, printEventful(w, all, read))
 }
 
-// printEventful prints a table of the nodes that had a maintenance, a crash or a killed agent, if there are any. These
-// columns would not fit into the first table at 80 columns.
+// printEventful prints a table of the nodes that were cut off or had a maintenance, a crash or a killed agent, if there
+// are any. These columns would not fit into the first table at 80 columns.
 func printEventful[Node any](w io.Writer, all []Node, read func(Node) (name string, u awa.Uptime)) error {
 	var rows [][]string
 	for _, n := range all {
-		if name, u := read(n); u.Maintenance > 0 || u.Crashes > 0 || u.Kills > 0 {
-			rows = append(rows, []string{name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills)})
+		if name, u := read(n); u.Maintenance > 0 || u.Crashes > 0 || u.Kills > 0 || u.CutOff > 0 {
+			rows = append(rows, []string{name, downtimeText(u.Maintenance), countText(u.Crashes), countText(u.Kills),
+				downtimeText(u.CutOff)})
 		}
 	}
 	if len(rows) == 0 {
@@ -225,7 +248,7 @@ func printEventful[Node any](w io.Writer, all []Node, read func(Node) (name stri
 	if err := printf(w, "\n"); err != nil {
 		return err
 	}
-	return table(w, "Name\tMaintenance\tCrashes\tAgent killed", rows, slices.Clone)
+	return table(w, "Name\tMaintenance\tCrashes\tAgent killed\tCut off", rows, slices.Clone)
 }
 
 // percentDecimals is the precision of an availability.
