@@ -108,6 +108,9 @@ func (c hostCheck) asHost(ctx context.Context) report.Result {
 	case s.node == nil:
 		text = ping.text + " (ping only, because " + s.result.Text() + ")"
 	case ping.isAnswered(), ping.isOverLimit():
+	case own().isReached && s.node.Node.Kind() == awa.KindPing:
+		state = report.OK
+		text = s.result.Text() + " (the agent reaches it, but a ping doesn't: " + ping.text + ")"
 	case own().isReached:
 		state = report.OK
 		text = s.result.Text() + " (its port answers, but a ping doesn't: " + ping.text + ")"

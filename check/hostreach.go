@@ -60,10 +60,12 @@ func (c hostCheck) deviceReach(ctx context.Context, s hostStatus) reach {
 	case s.node.Node.Kind() == awa.KindPing:
 		return reach{}
 	case local != nil:
-		const text = "If it drops ping, allow ping, or let the local agent probe it: awa-agent node set %s --from KEY=VALUE"
+		// With fewer, it would be "not checked" too easily. With more, the local agent may not be among those that probe it.
+		const text = "If it drops ping, allow ping. Or label three agents, including each monitoring host, " +
+			"and use awa-agent node set %s --from KEY=VALUE"
 		return reach{advice: fmt.Sprintf(text, s.node.Node.Name)}
 	}
-	return reach{advice: "If it drops ping, allow ping, or run an agent on the monitoring host"}
+	return reach{advice: "If it drops ping, allow ping, or run an agent on the monitoring host and let it probe the node"}
 }
 
 // isOwnProbe reports whether the asked agent has probed a node itself. Only a few agents probe each device.

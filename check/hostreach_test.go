@@ -60,6 +60,7 @@ func TestHost_deviceThatDropsPing(t *testing.T) {
 		"another address":               {args: current + " --address 10.0.1.2", remote: reaches, configured: reaches, want: down},
 
 		"early file":                      {args: early, remote: reaches, want: up},
+		"early file, ping node":           {args: early, remote: pinged, want: `^AWA OK .*the agent reaches it`},
 		"early file, local doesn't probe": {args: early, remote: reaches, configured: relays, want: up},
 		"early file, local misses it":     {args: early, remote: reaches, configured: misses, want: down},
 		"early file, secondhand":          {args: early, remote: relays, want: runAgent},
