@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
-	"strings"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -47,26 +47,29 @@ func (c *pathAcceptCmd) Run(ctx context.Context, std streams) error {
 	case c.Output == "json":
 		return printJSON(std.out, result)
 	}
-	return printf(std.out, "%s", result.text())
+	return result.print(std.out)
 }
 
-// text returns the result for people.
-func (r acceptedPaths) text() string {
-	var text strings.Builder
+// print prints the result for people.
+func (r acceptedPaths) print(w io.Writer) (err error) {
+	var lines []string
 	for _, ends := range r.Paths {
-		fmt.Fprintf(&text, "The path between %s and %s is accepted as closed.\n", ends[0], ends[1])
+		lines = append(lines, fmt.Sprintf("The path between %s and %s is accepted as closed.", ends[0], ends[1]))
 	}
 	if len(r.Paths) == 0 {
-		text.WriteString("No path is broken: nothing was changed.\n")
+		lines = append(lines, "No path is broken: nothing was changed.")
 	} else {
-		text.WriteString("Once a path works again, it is watched again.\n")
+		lines = append(lines, "Once a path works again, it is watched again.")
 	}
 	if len(r.NeverWorked) > 0 {
-		fmt.Fprintf(&text, "\nLeft out: %s that never worked. If that is on purpose, run:\n",
-			words.Count(len(r.NeverWorked), "path"))
-		text.WriteString(strings.Join(acceptCommands(r.NeverWorked), "\n") + "\n")
+		count := words.Count(len(r.NeverWorked), "path")
+		lines = append(lines, "", "Left out: "+count+" that never worked. If that is on purpose, run:")
+		lines = append(lines, acceptCommands(r.NeverWorked)...)
 	}
-	return text.String()
+	for _, line := range lines {
+		err = cmp.Or(err, printf(w, "%s\n", line))
+	}
+	return err
 }
 
 // acceptCommands returns few commands that accept some paths. Each begins with the node that has the most of them.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // pathStatus has the agents app1, db1 and web1, of which app1 doesn't reach db1, and two other nodes.
@@ -41,7 +42,8 @@ func TestPathAccept_allLeavesOutWhatNeverWorked(t *testing.T) {
 	}
 	st.Nodes[5].Verdict = awa.Offline
 	broken, neverWorked := failingPaths(st)
-	got := acceptedPaths{Paths: namesOfPaths(broken), NeverWorked: namesOfPaths(neverWorked)}.text()
+	var out strings.Builder
+	testaid.NoError(t, acceptedPaths{Paths: namesOfPaths(broken), NeverWorked: namesOfPaths(neverWorked)}.print(&out))
 	const want = `The path between n1 and n4 is accepted as closed.
 The path between n2 and n4 is accepted as closed.
 Once a path works again, it is watched again.
@@ -49,7 +51,7 @@ Once a path works again, it is watched again.
 Left out: 2 paths that never worked. If that is on purpose, run:
 awa-agent path accept n5 n1 n2
 `
-	if got != want {
+	if got := out.String(); got != want {
 		t.Errorf("path accept --all prints\n%swant\n%s", got, want)
 	}
 }
