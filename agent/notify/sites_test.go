@@ -72,7 +72,7 @@ func TestSites_cutLineIsNamed(t *testing.T) {
 				}
 			}
 			w.setCut(false)
-			w.phone.Want(2*time.Minute, "n1: "+brokenLine.End("")+" after * / *")
+			w.phone.Want(2*time.Minute, "n1: "+brokenLine.End("")+"* / *") // it has no duration if the paths differ in theirs
 		})
 	}
 }
@@ -218,14 +218,16 @@ func TestPath_thatNeverWorkedAdvisesToAcceptIt(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
 		setPathBlocked(w, "n4", "n2", true)
 		setPathBlocked(w, "n4", "n3", true)
+		phone := w.AddChannel(sim.Channel{Name: "phone"}, "n4")
 		w.Begin()
+		phone.Want(2*time.Minute, "n4: *reach*")
 		const command = "`awa-agent path accept n4 n2 n3`"
 		if found := w.Check("n4", sim.Usual).Findings(); !strings.HasSuffix(found[0].Advice.Do, command) {
 			t.Errorf("n4 advises %q, want %s at the end", found[0].Advice.Do, command)
 		}
 		w.AcceptPath("n4", "n2")
 		w.AcceptPath("n4", "n3")
-		w.Advance(time.Minute)
+		phone.Want(2*time.Minute, "n4: The paths from n4 to n2 and n3 are accepted as closed*")
 		wantAllOK(t, w)
 	})
 }

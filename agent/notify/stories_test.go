@@ -250,7 +250,7 @@ func TestAlarm_seenByOthers(t *testing.T) {
 		}
 		cut(true)
 		p.Want(70*time.Second, "n2: "+say.Unreachable.From("n2").Headline("t1")+" / * / "+
-			say.Unreachable.From("n2").Advice("t1")+". * / *")
+			"Check routes and firewalls from n2 to t1. * / *")
 		p.Want(5 * time.Minute)
 		cut(false)
 		p.Want(2*time.Minute, "n2: "+say.Unreachable.From("n2").End("t1")+" after * min / *")

@@ -67,9 +67,12 @@ func (f Finding) advice() wording {
 	if f.Cause == Unreachable && f.canLimitWatchers() {
 		w = f.withWatcherLimit(w)
 	}
-	if f.Cause == Unreachable && len(f.unreachableAgents()) > 0 {
+	switch {
+	case f.Cause == BrokenPath:
+		w.do += f.ifClosedOnPurpose()
+	case f.Cause == Unreachable && len(f.unreachableAgents()) > 0:
 		w.on = "{observer}"
-		w.do += ifClosedOnPurpose
+		w.do += f.ifClosedOnPurpose()
 	}
 	return w
 }

@@ -204,3 +204,18 @@ func TestWordings(t *testing.T) {
 		}
 	}
 }
+
+// Only the code of n2 reaches the other agents, without its advice.
+func TestNotReached_advisesToAcceptOnEveryAgent(t *testing.T) {
+	st := statusOf(online("n2"), online("n3"), online("n4"))
+	for i := range st.Nodes {
+		st.Nodes[i].Node.ID = uint64(i + 1)
+	}
+	st.Nodes[2].Self = &awa.Self{Sees: []uint64{2}}
+	st.Nodes[3].Self = &awa.Self{Sees: []uint64{2}}
+	st.Health = []awa.Condition{awa.NotReached.Condition("n2")}
+	const want = "run `awa-agent path accept n2 n3 n4`"
+	if found := Diagnose(st, now); len(found) != 1 || !strings.HasSuffix(found[0].Advice().Do, want) {
+		t.Errorf("the findings are %+v, want one whose advice ends with %s", found, want)
+	}
+}

@@ -37,9 +37,29 @@ func (a Agent) unreached() awa.Condition {
 	detail := fmt.Sprintf("%s can't reach %s at %s (%s: %s)", words.Some(n.By), own, n.Addr, n.Stage, n.Error)
 	do := reachAdvice(own, n, missesItself)
 	if len(n.By) < n.Of {
-		do += ". If those paths were closed on purpose, run `" + shortAcceptCommand(own, n.By) + "`"
+		do += ifThoseAreClosed(own, n.By)
 	}
 	return awa.NewCondition(awa.NotReached, own, detail, do)
+}
+
+// ifThoseAreClosed returns the sentence that follows the advice for a node that only some agents miss.
+func ifThoseAreClosed(node string, missedBy []string) string {
+	if len(missedBy) == 0 {
+		return ""
+	}
+	return ". If those paths were closed on purpose, run `" + shortAcceptCommand(node, missedBy) + "`"
+}
+
+// missing returns the names of the agents that say that they miss a node, unless that is accepted.
+func (v *view) missing(n *awa.NodeStatus) (agents []string) {
+	for i := range v.Nodes {
+		agent := &v.Nodes[i]
+		misses := agent.Self != nil && slices.Contains(agent.Self.NotOnline(), n.Node.ID)
+		if misses && agent.Node.ID != n.Node.ID && acceptsCalls(&agent.Node) && !isClosed(agent, n) {
+			agents = append(agents, agent.Node.Name)
+		}
+	}
+	return agents
 }
 
 // reachAdvice returns the advice for an agent that others can't reach. missesItself is set if the agent can't connect

@@ -90,6 +90,7 @@ const (
 	Elsewhere         // it is blamed on a path of the link's node, or on the link of one of the path's ends
 	Accepted          // an administrator has accepted a broken path as closed
 	Unwatched         // an end of a broken path was removed or renamed, or has become temporary or outbound-only
+	NotExpected       // an administrator has accepted that the observer can't reach a node
 )
 
 var lapseTitles = map[Lapse]string{
@@ -98,6 +99,7 @@ var lapseTitles = map[Lapse]string{
 	Elsewhere:   "Packet loss is no longer traced to {lossPlace}",
 	Accepted:    "The {brokenPaths} [is|are] accepted as closed",
 	Unwatched:   "The {brokenPaths} [is|are] no longer watched",
+	NotExpected: "The [path|paths] from {observer} to {nodes} [is|are] accepted as closed",
 }
 
 // Ending completes what is remembered of an alarm, for the words of its end.
@@ -117,6 +119,8 @@ func (s *Survey) Ending(key Subject, f Finding) Finding {
 		return s.endingOfBrokenPath(key, f)
 	case key.Code == awa.SetAside && s.hasCondition(key):
 		f.Lapse = StillInFile
+	case f.Verdict == awa.Unreachable && n != nil && s.nodes[f.Observer] != nil && isClosed(s.nodes[f.Observer], n):
+		f.Lapse = NotExpected
 	}
 	return f
 }

@@ -121,8 +121,7 @@ var lineWordings = map[Cause]wording{
 		title: title{"The line {sites} is {still}broken", "The line {sites} works again", "The line {sites} was broken"},
 		why:   "{pathCount} fail, and other agents reach both sites",
 		on:    "{pathEnd}",
-		do: "test the way to {pathTarget}, and check the routers, firewalls and VPN {sites}. " +
-			"If the line was closed on purpose, run `{acceptPaths}`"},
+		do:    "test the way to {pathTarget}, and check the routers, firewalls and VPN {sites}"},
 	LossyPath: {
 		title: title{"The line {sites} is {still}" + LosingPackets, "The line {sites} has stopped " + LosingPackets,
 			"The line {sites} was " + LosingPackets},
