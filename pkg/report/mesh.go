@@ -166,7 +166,7 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 func (r Result) Differs() bool { return len(r.mesh().Rows) > 0 }
 
 // splitMesh returns a remark if some nodes see each other, but only the queried agent sees them from outside. It
-// returns none for long lists, because no agent watches all their nodes.
+// returns none for broken or accepted paths, and none for long lists, because no agent watches all their nodes.
 func (r Result) splitMesh() []string {
 	if len(r.all) > awa.WatchAllMost || len(r.Status.Nodes) < len(r.all) || r.named {
 		return nil
@@ -182,6 +182,10 @@ func (r Result) splitMesh() []string {
 			continue
 		}
 		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(group.Agents, n.Node.Name) })
+		isExplained := func(n awa.NodeStatus) bool { return len(n.BrokenPaths)+len(n.Node.ClosedPaths()) > 0 }
+		if slices.ContainsFunc(nodes, isExplained) {
+			return nil
+		}
 		label := diagnosis.CommonLabel(each(nodes, func(n awa.NodeStatus) awa.Node { return n.Node }), r.all)
 		who := cmp.Or(label, namesText(nodes, maxNames))
 		if len(nodes) == 1 {
