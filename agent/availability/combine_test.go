@@ -92,6 +92,7 @@ func TestRecords_cutOff(t *testing.T) {
 		"an island":           {records: [][]string{island, island, rest, rest, rest}, want: "11000"},
 		"few records":         {records: [][]string{island, island, rest}, want: "11000"},
 		"accepted paths":      {records: [][]string{island, island, rest}, closed: "[3,4,5]", want: "00000"},
+		"some accepted paths": {records: [][]string{island, island, rest}, closed: "[4,5]", want: "11000"},
 		"the others were off": {records: [][]string{island, island, {away, away, away, away, away}}, want: "00000"},
 		"one reaches both":    {records: [][]string{island, island, {up, up, up, up, up}, rest}, want: "00000"},
 		"two halves": {records: [][]string{island, island, {away, away, up, up, away}, {away, away, up, up, away}},

@@ -48,28 +48,34 @@ func (all periods) within(others periods) (parts periods) {
 type shift struct {
 	at       int64
 	missedBy *observer // nil if the number of running agents changes
+	isClosed bool      // the observer's path to that agent is closed on purpose
 	by       int
 }
 
 // findCutOffs sets the cutOff of each observer: the periods in which it missed at least half of the running agents. An
-// agent runs while it counts as up. It isn't missed over a path that was closed on purpose.
+// agent runs while it counts as up. Paths that are closed on purpose count only while an open one fails too.
 func (r *Records) findCutOffs(listed []awa.Node) {
 	shifts := r.shifts(listed)
 	slices.SortFunc(shifts, func(a, b shift) int { return cmp.Compare(a.at, b.at) })
 	found := make([]periods, len(r.observers))
 	missed := make([]int, len(r.observers))
+	missedOpen := make([]int, len(r.observers))
 	running := 0
 	for i, s := range shifts {
-		if s.missedBy == nil {
+		switch {
+		case s.missedBy == nil:
 			running += s.by
-		} else {
+		case s.isClosed:
 			missed[s.missedBy.index] += s.by
+		default:
+			missed[s.missedBy.index] += s.by
+			missedOpen[s.missedBy.index] += s.by
 		}
 		if running == 0 || i+1 == len(shifts) || shifts[i+1].at == s.at {
 			continue
 		}
 		for index, count := range missed {
-			if 2*count >= running {
+			if 2*count >= running && missedOpen[index] > 0 {
 				found[index].add(period{s.at, shifts[i+1].at})
 			}
 		}
@@ -98,8 +104,8 @@ func (r *Records) shifts(listed []awa.Node) (all []shift) {
 	for _, n := range listed {
 		closed[n.ID] = n.ClosedPaths()
 	}
-	add := func(p period, missedBy *observer) {
-		all = append(all, shift{p.from, missedBy, 1}, shift{p.to, missedBy, -1})
+	add := func(p period, missedBy *observer, isClosed bool) {
+		all = append(all, shift{p.from, missedBy, isClosed, 1}, shift{p.to, missedBy, isClosed, -1})
 	}
 	for _, agent := range filter(listed, func(n awa.Node) bool { return n.UID != "" }) {
 		var running periods
@@ -109,13 +115,13 @@ func (r *Records) shifts(listed []awa.Node) (all []shift) {
 			}
 			running.add(period{s.from, s.to})
 			for i := range s.views {
-				if view := &s.views[i]; isAway(view.State) && !slices.Contains(closed[view.by.id], agent.ID) {
-					add(period{s.from, s.to}, view.by)
+				if view := &s.views[i]; isAway(view.State) {
+					add(period{s.from, s.to}, view.by, slices.Contains(closed[view.by.id], agent.ID))
 				}
 			}
 		}
 		for _, p := range running {
-			add(p, nil)
+			add(p, nil, false)
 		}
 	}
 	return all
