@@ -122,8 +122,9 @@ func TestHeadline(t *testing.T) {
 		{split(40, 13, 24), "",
 			"OK - 40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
 		{split(awa.WatchAllMost, 2, 2), "", "OK - 250 nodes online. app002 is cut off: only app001 sees it"},
-		{split(5, 2, 2).with(func(n *node) { n.Node.Extra = map[string]json.RawMessage{awa.KeyClosedPaths: []byte("[3,4,5]")} }, 2),
-			"", "OK - 5 nodes online"},
+		{split(5, 2, 2).with(func(n *node) {
+			n.Node.Extra = map[string]json.RawMessage{awa.KeyClosedPaths: []byte("[3,4,5]")}
+		}, 2), "", "OK - 5 nodes online"},
 		{split(5, 2, 3), "", "OK - 5 nodes online"},
 
 		// Maintenance.
