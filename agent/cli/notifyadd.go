@@ -25,12 +25,12 @@ type channelArgs struct {
 	Config string   `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
 }
 
-// load returns the channel, and the server to change.
-func (a channelArgs) load(ctx context.Context, std streams) (c channels.Channel, s doctor.Server, err error) {
+// load returns the channel, and the server to change. If takesID is set, the argument can be the id of a channel.
+func (a channelArgs) load(ctx context.Context, std streams, takesID bool) (c channels.Channel, s doctor.Server, err error) {
 	if len(a.URL) != 1 {
 		return c, s, usageError{errors.New("there are several arguments: give one URL, in quotes")}
 	}
-	loaded, _, err := loadTargets(a.Config)
+	loaded, targets, err := loadTargets(a.Config)
 	if err != nil {
 		return c, s, err
 	}
@@ -43,7 +43,12 @@ func (a channelArgs) load(ctx context.Context, std streams) (c channels.Channel,
 			return c, s, fmt.Errorf("the URL can't be read from standard input: %w", err)
 		}
 	}
-	if c, err = channels.Parse(text); err != nil {
+	if takesID && channels.IsID(text) {
+		c, err = channels.ByID(targets, text)
+	} else {
+		c, err = channels.Parse(text)
+	}
+	if err != nil {
 		return c, s, usageError{err}
 	}
 	s = doctor.Describe(loaded)
@@ -58,7 +63,7 @@ type notifyAddCmd struct{ channelArgs }
 
 // Run tests a channel, and gives it to this server's agent.
 func (a *notifyAddCmd) Run(ctx context.Context, std streams, end *ending) error {
-	c, s, err := a.load(ctx, std)
+	c, s, err := a.load(ctx, std, false)
 	if err != nil {
 		return err
 	}
@@ -118,7 +123,7 @@ type notifyRemoveCmd struct{ channelArgs }
 
 // Run takes a channel from this server's agent.
 func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
-	c, s, err := r.load(ctx, std)
+	c, s, err := r.load(ctx, std, true)
 	if err != nil {
 		return err
 	}
@@ -213,7 +218,10 @@ func (c channelChange) printOthers(w io.Writer, others []channels.Agent, isEvery
 		return err
 	}
 	names := strings.Join(wrap("", "  ", heading+strings.Join(behind, ", ")), "\n")
-	_, err := fmt.Fprintf(w, "\n%s\nOn each of them, run this as root and enter the same URL:\nawa-agent notify %s -\n",
-		names, verb)
+	step := "run this as root and enter the same URL:\nawa-agent notify " + verb + " -"
+	if !c.isAdded && len(c.Targets) == 1 {
+		step = "run this as root:\nawa-agent notify remove " + channels.ShortID(c.Targets[0].URL.ID())
+	}
+	_, err := fmt.Fprintf(w, "\n%s\nOn each of them, %s\n", names, step)
 	return err
 }

@@ -84,6 +84,7 @@ _awa_agent() {
                         'run') path='run' ;;
                         'notify') path='notify' ;;
                         'notify add') path='notify add' ;;
+                        'notify list') path='notify list' ;;
                         'notify remove') path='notify remove' ;;
                         'notify test') path='notify test' ;;
                         'notify drill') path='notify drill' ;;
@@ -124,6 +125,7 @@ _awa_agent() {
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --ignore-mounts --label' ;;
             'notify') words='-h --help -V --version' ;;
             'notify add') words='-h --help -V --version --config' ;;
+            'notify list') words='-h --help -V --version --key-file --agent -o --output --config' ;;
             'notify remove') words='-h --help -V --version --config' ;;
             'notify test') words='-h --help -V --version --config' ;;
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
@@ -149,7 +151,7 @@ _awa_agent() {
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'path':0) words='accept' ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
-            'notify':0) words='add remove test drill' ;;
+            'notify':0) words='add list remove test drill' ;;
             'key':0) words='new new-check refresh cert' ;;
             'key new':0) compopt -o default; return ;;
             'key new-check':0) compopt -o default; return ;;

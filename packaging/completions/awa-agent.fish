@@ -19,7 +19,7 @@ function __awa_agent_at
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify list' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -39,7 +39,7 @@ complete -c awa-agent -n "__awa_agent_at '' 0" -a doctor -d 'Show why the agent 
 complete -c awa-agent -n "__awa_agent_at '' 0" -a init -d 'Set up the first server of a cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a join -d 'Set up another server, which joins the cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a run -d 'Run the agent of this server'
-complete -c awa-agent -n "__awa_agent_at '' 0" -a notify -d 'Test the configured notifications'
+complete -c awa-agent -n "__awa_agent_at '' 0" -a notify -d 'Add, list, remove and test the channels for alarms'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a key -d 'Create cluster keys, check keys and certificates'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a cluster -d 'Name the cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a backup -d 'Save the node list of a running agent to a file'
@@ -206,6 +206,7 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l checks -x -d 'Commands that c
 complete -c awa-agent -n "__awa_agent_at 'run'" -l ignore-mounts -x -a '(__fish_complete_directories)' -d 'Mount points that are not reported when they are full or have failed, such as /mnt/*'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label for this node'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a add -d 'Test the URL of a chat, pager or mail server, and send alarms there'
+complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a list -d 'Show each channel of the cluster, and the servers that have it'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a remove -d 'Stop sending alarms to a URL'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each URL of notify, and call heartbeat_url'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a drill -d 'Send the messages for a node\'s outage and return, marked DRILL'
@@ -214,6 +215,12 @@ complete -c awa-agent -n "__awa_agent_at 'notify'" -l version -s V -d 'Show the 
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l config -r -F -d 'Configuration file with notify'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l key-file -r -F -d 'Key file'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l output -s o -x -a 'table json' -d 'Output format'
+complete -c awa-agent -n "__awa_agent_at 'notify list'" -l config -r -F -d 'Configuration file with notify'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l config -r -F -d 'Configuration file with notify'

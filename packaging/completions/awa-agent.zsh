@@ -13,7 +13,7 @@ _awa-agent() {
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
         'run:Run the agent of this server'
-        'notify:Test the configured notifications'
+        'notify:Add, list, remove and test the channels for alarms'
         'key:Create cluster keys, check keys and certificates'
         'cluster:Name the cluster'
         'backup:Save the node list of a running agent to a file'
@@ -308,6 +308,7 @@ _awa-agent_notify() {
     local -A opt_args
     local -a commands=(
         'add:Test the URL of a chat, pager or mail server, and send alarms there'
+        'list:Show each channel of the cluster, and the servers that have it'
         'remove:Stop sending alarms to a URL'
         'test:Send a test message to each URL of notify, and call heartbeat_url'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
@@ -323,6 +324,7 @@ _awa-agent_notify() {
             curcontext="${curcontext%:*}-$line[1]:"
             case $line[1] in
                 add) _awa-agent_notify_add ;;
+                list) _awa-agent_notify_list ;;
                 remove) _awa-agent_notify_remove ;;
                 test) _awa-agent_notify_test ;;
                 drill) _awa-agent_notify_drill ;;
@@ -336,6 +338,16 @@ _awa-agent_notify_add() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--config=[Configuration file with notify]:FILE:_files' \
         '*:URL:( )'
+}
+
+_awa-agent_notify_list() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '--config=[Configuration file with notify]:FILE:_files'
 }
 
 _awa-agent_notify_remove() {

@@ -74,11 +74,13 @@ func Reload(ctx context.Context, s doctor.Server, isDone func(awa.Self) bool) er
 	return errors.New("the agent was reloaded, but hasn't applied the change: awa-agent doctor shows why")
 }
 
-// Agent is what is known of the channels of another agent.
+// Agent is what is known of the channels of an agent.
 type Agent struct {
 	Name string
 	// Self is nil if its channels are unknown: it is offline, or has some and can't be called from here.
 	Self *awa.Self
+	// Notifies is set if it is known to have a channel.
+	Notifies bool
 }
 
 // Others returns the agents besides the one at addr.
@@ -89,35 +91,52 @@ func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error)
 	if err != nil {
 		return nil, err
 	}
-	nodes := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool {
-		return n.Node.UID == "" || n.Node.Name == status.Agent
-	})
+	status.Nodes = slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == status.Agent })
+	return AgentsOf(ctx, ask, addr, status), nil
+}
+
+// AgentsOf returns the agents in the status of the agent at addr. It pings them, because a status has no channels.
+func AgentsOf(ctx context.Context, ask doctor.Asker, addr string, status awa.ClusterStatus) []Agent {
+	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n awa.NodeStatus) bool { return n.Node.UID == "" })
 	all := make([]Agent, len(nodes))
 	var pings errgroup.Group
 	pings.SetLimit(concurrentPings)
 	for i, n := range nodes {
 		pings.Go(func() error {
-			all[i] = Agent{n.Node.Name, selfOf(ctx, ask, n)}
+			switch {
+			case n.Node.Name == status.Agent:
+				n.Self = answerAt(ctx, ask, addr, n)
+			case n.Self != nil && !n.Node.IsOutboundOnly():
+				n.Self = answerAt(ctx, ask, n.Node.Addr(), n)
+			}
+			all[i] = agentOf(n)
 			return nil
 		})
 	}
-	return all, pings.Wait()
+	pings.Wait()
+	return all
 }
 
-// selfOf returns an answer that has a node's channels, or nil. A status says only whether the node has URLs.
-func selfOf(ctx context.Context, ask doctor.Asker, n awa.NodeStatus) *awa.Self {
-	answer := n.Self
-	if answer != nil && !n.Node.IsOutboundOnly() {
-		ctx, cancel := context.WithTimeout(ctx, askWithin)
-		defer cancel()
-		if self, err := ask.Ping(ctx, n.Node.Addr(), false); err == nil && self.UID == n.Node.UID {
-			answer = &self
-		}
+// answerAt returns the answer of a node's agent at addr, or else the one in its status.
+func answerAt(ctx context.Context, ask doctor.Asker, addr string, n awa.NodeStatus) *awa.Self {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	if self, err := ask.Ping(ctx, addr, false); err == nil && self.UID == n.Node.UID {
+		return &self
 	}
-	if answer != nil && answer.NotifyURLs && answer.Channels == nil {
-		return nil
+	return n.Self
+}
+
+func agentOf(n awa.NodeStatus) Agent {
+	a := Agent{Name: n.Node.Name, Self: n.Self}
+	if n.Self == nil {
+		return a
 	}
-	return answer
+	a.Notifies = n.Self.NotifyURLs || n.Self.Notifies
+	if n.Self.NotifyURLs && n.Self.Channels == nil {
+		a.Self = nil
+	}
+	return a
 }
 
 // HasMoreThan reports whether the agent uses notify URLs and has a channel that other lacks.

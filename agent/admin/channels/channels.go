@@ -5,6 +5,7 @@ package channels
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,6 +35,21 @@ func Parse(text string) (Channel, error) {
 		return Channel{}, fmt.Errorf("the address %w", errors.Unwrap(wrong.Err))
 	}
 	return Channel{parsed.Targets, entry}, nil
+}
+
+// idPattern matches the id of a channel, or its start as ShortID returns it.
+var idPattern = regexp.MustCompile(`^[0-9a-f]{8,32}$`)
+
+// IsID reports whether the user has typed an id in place of a URL.
+func IsID(text string) bool { return idPattern.MatchString(strings.ToLower(text)) }
+
+// ByID returns the channel among some targets whose id starts with a text. It can be removed, but not added.
+func ByID(targets []notify.Target, text string) (Channel, error) {
+	i := slices.IndexFunc(targets, func(t notify.Target) bool { return strings.HasPrefix(t.URL.ID(), strings.ToLower(text)) })
+	if i < 0 {
+		return Channel{}, fmt.Errorf("no URL in this server's notify has the id %s: awa-agent notify list shows who has it", text)
+	}
+	return Channel{Targets: targets[i : i+1]}, nil
 }
 
 // String returns the URL without its secrets.

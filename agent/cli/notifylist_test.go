@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"are-we-alive/agent/admin/channels"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
+)
+
+func agentWith(name string, all ...awa.Channel) channels.Agent {
+	return channels.Agent{Name: name, Self: &awa.Self{Channels: all}, Notifies: len(all) > 0}
+}
+
+var (
+	chat  = awa.Channel{ID: "aaaaaaaa11"}
+	pager = awa.Channel{ID: "bbbbbbbb22"}
+)
+
+func TestNotifyList_print(t *testing.T) {
+	failing := chat
+	failing.State = awa.ChannelFailing
+	agents := []channels.Agent{agentWith("web1", chat), agentWith("web2", failing, pager), {Name: "db1"}}
+	var out strings.Builder
+	testaid.NoError(t, newChannelList(agents, map[string]string{chat.ID: "ntfy://ntfy.sh"}).print(&out))
+	const want = `ID        Service         State          Servers
+aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
+bbbbbbbb  ?               ok             web2
+Only web2 has bbbbbbbb, so nothing is sent there if it dies. Run awa-agent
+  notify add on the other servers.
+To see the service behind a ?, run this command as root on a server that has the
+  channel.
+This server can't see the channels of db1.
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestWarnOfLostChannels(t *testing.T) {
+	shared := chat
+	shared.Others = 1
+	dead, behindNAT := channels.Agent{Name: "web1"}, channels.Agent{Name: "till", Notifies: true}
+	const lost, unknown = "only web1 had the channel aaaaaaaa", "channels of web1 are unknown"
+	for name, c := range map[string]struct {
+		agents []channels.Agent // web1 is removed
+		want   string
+	}{
+		"its last server":                   {[]channels.Agent{agentWith("web1", chat), agentWith("web2", pager)}, lost},
+		"another has it":                    {[]channels.Agent{agentWith("web1", shared), agentWith("web2", shared)}, ""},
+		"the other was just removed":        {[]channels.Agent{agentWith("web1", shared), agentWith("web2")}, lost},
+		"a server behind NAT has it":        {[]channels.Agent{agentWith("web1", shared), behindNAT}, ""},
+		"a server behind NAT has another":   {[]channels.Agent{agentWith("web1", chat), behindNAT}, lost},
+		"nobody has a channel":              {[]channels.Agent{agentWith("web1"), agentWith("web2")}, ""},
+		"it is dead, and another notifies":  {[]channels.Agent{dead, agentWith("web2", chat)}, ""},
+		"it is dead, and no other notifies": {[]channels.Agent{dead, agentWith("web2")}, unknown},
+	} {
+		var out strings.Builder
+		warnOfLostChannels(&out, c.agents, []string{"web1"})
+		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: it says %q, want %q", name, got, c.want)
+		}
+	}
+}
