@@ -59,7 +59,8 @@ func (c config) failureResult(errs []error) (r report.Result) {
 		return r
 	case c.unconfigured && c.forPerson && awa.CauseOf(errs[0]) == awa.CauseRefused:
 		refused := report.NoAnswer(failed, c.noAnswer, now).Text()
-		r = report.NoResult(refused+". No agent is set up on this server or in this directory: name one with -H", now)
+		r = report.NoResult(refused+". No agent is set up on this server or in this directory: name one with -H, or start "+
+			"one with awa-agent init, or without root with awa-agent init --here", now)
 		r.Failures = failed
 		r.State = c.noAnswer
 		return r

@@ -43,6 +43,9 @@ func hintFor(args []string) string {
 		switch {
 		case awa.ShellWord(arg) != arg: // a plugin line can't have quotes
 			return ""
+		case arg == "--json":
+			add("-o")
+			add("json")
 		case strings.HasPrefix(arg, "-") || parses(meant, arg):
 			add(arg)
 		case slices.Contains(statusWords, arg):

@@ -10,6 +10,7 @@ func TestHint(t *testing.T) {
 	tests := map[string]string{ // the arguments, and how the answer ends
 		"status":              ": check_awa",
 		"status -o json":      ": check_awa -o json",
+		"--json -t 5":         ": check_awa -o json -t 5",
 		"watch":               ": check_awa --watch",
 		"10.0.0.2":            ": check_awa -H 10.0.0.2",
 		"-t 5 web1 10.0.0.2":  ": check_awa -t 5 -H web1 -H 10.0.0.2",

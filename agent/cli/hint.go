@@ -30,6 +30,7 @@ var synonyms = []synonym{
 	{words: "watch top", purpose: "watch the nodes", command: "check_awa --watch"},
 	{words: "version -v -version", purpose: "see the version", command: "awa-agent --version"},
 	{words: "ls ps nodes members hosts peers show get inspect", command: "awa-agent node list"},
+	{words: "ls show status channels", command: "awa-agent notify list"},
 	{words: "create register", command: "awa-agent node add"},
 	{words: "update edit rename label tags", command: "awa-agent node set"},
 	{words: "rm del delete deregister unregister leave force-leave", command: "awa-agent node remove"},
@@ -94,7 +95,28 @@ func withHint(err error, root *kong.Node, args []string) error {
 	if flag := flagWithoutValue(command, args[known:]); flag != nil {
 		err = fmt.Errorf("--%s needs a value: write --%[1]s=%s", flag.Name, placeholderOf(flag))
 	}
+	if instead := hintForFlag(command, args[known:]); instead != "" {
+		return fmt.Errorf("%w: %s", err, instead)
+	}
 	return fmt.Errorf("%w (see %s)", err, helpCommand(root, args))
+}
+
+// hintForFlag returns what a command has in place of a flag of other programs, or "".
+func hintForFlag(command *kong.Node, args []string) string {
+	hasJSON := func(f *kong.Flag) bool { return f.Name == "output" && slices.Contains(f.EnumSlice(), "json") }
+	switch {
+	case slices.Contains(args, "--json") && slices.ContainsFunc(command.Flags, hasJSON):
+		return "use -o json"
+	case !slices.Contains(args, "--dry-run"):
+		return ""
+	case command.Name == "import":
+		return "leave out --yes to see a preview before anything changes"
+	case command.Name == "drill" || command.Name == "test":
+		return "to see the channels without a message, run awa-agent notify list"
+	case command.Parent != nil && command.Parent.Name == "node":
+		return "to see the nodes that a name or a label selects, use check_awa --node or --label"
+	}
+	return ""
 }
 
 // flagWithoutValue returns the first flag of command in args that needs a value and has none, or nil.
