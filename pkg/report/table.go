@@ -98,12 +98,13 @@ func (r Result) hasListProblem() bool {
 		slices.ContainsFunc(r.health, isAboutList)
 }
 
-// Notes writes a line for each health code that needs no action.
+// Notes writes a line for each health code that needs no action, and for each local check.
 // It adds the rule and the evidence for each node that has them.
 func Notes(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	t.conditions(r, finding.isQuiet)
 	if r.Status != nil {
+		t.localChecks(r)
 		for _, n := range r.Status.Nodes {
 			t.why(r, n)
 		}
