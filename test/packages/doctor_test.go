@@ -125,7 +125,6 @@ var breakages = []breakage{
 		breaks: "block; echo nameserver 10.25.0.99 >/etc/resolv.conf; sed -i '/web[13]/d' /etc/hosts"},
 	{name: "the clock of web3 is wrong", breaks: "web3: ahead", person: "web3: restart"},
 	{name: "the clock of web2 is wrong", breaks: "web1: ahead\nweb3: ahead", person: "web1: restart\nweb3: restart"},
-	{name: "a server in join that is gone", breaks: `echo '{"join": ["web1", "10.25.0.77"]}' >$C`, person: "usual"},
 
 	{name: "a blocked port", breaks: "block 'tcp dport 25483'", undo: "open"},
 	{name: "an old address", breaks: `setting '"my_host": "10.25.0.22"'; restart`, undo: "found"},

@@ -350,8 +350,11 @@ func TestLook(t *testing.T) {
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent
-		}, []string{"3 of 3 agents answer\n", "127.9.9.9 is in join, not on the node list, and does " +
-			"not answer ✗ "}, "ssh"},
+		}, []string{"3 of 3 agents answer\n", "127.9.9.9 is in join, not on the node list, and does not answer. "}, "✗"},
+		"an address in join that is gone, like all agents": {2, func(w *world, s *Server) {
+			s.Join = []string{"127.9.9.9:7"}
+			w.fails[""], w.fails["web2"] = silent, silent
+		}, []string{"127.9.9.9 is in join, not on the node list, and does not answer ✗ "}, "needs join only"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(test.nodes)

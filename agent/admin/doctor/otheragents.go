@@ -85,6 +85,10 @@ func (e *exam) spareFailures() []Finding {
 	}
 	text := fmt.Sprintf("%s %s in join, not on the node list, and %s not answer", names(nodes),
 		verb(len(nodes), "is", "are"), does)
+	others := slices.DeleteFunc(slices.Clone(e.answers()), func(a answer) bool { return a.own || a.joining })
+	if len(others) == 0 || slices.ContainsFunc(others, e.isWell) {
+		return Fine(text + ". The agent needs join only without a node list")
+	}
 	return Fault(text, "List running agents in join", e.Open())
 }
 
