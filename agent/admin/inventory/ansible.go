@@ -125,6 +125,7 @@ func (a *ansible) finish() {
 		}
 		a.list.add(s.Server, s.port)
 	}
+	a.list.excuseFullNames() // Ansible connects to them as they are
 	for _, note := range a.notes {
 		if len(servers) == 0 { // there will be no preview, so the error must show the cause
 			a.list.problem(note.line, "ignored %s", note.what)

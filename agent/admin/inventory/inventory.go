@@ -152,6 +152,7 @@ func (l *List) add(s Server, ports string) {
 	if l.leavesOut(s) {
 		return
 	}
+	ports = withoutDecimals(ports)
 	if ports == "0" {
 		ports = ""
 		l.Ignored = append(l.Ignored, fmt.Sprint("port 0 in line ", s.Line))

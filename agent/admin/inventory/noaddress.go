@@ -46,6 +46,13 @@ func (l *List) leavesOut(s Server) bool {
 	return true
 }
 
+// excuseFullNames stops counting the full names among the rows without an address, unless they are left out.
+func (l *List) excuseFullNames() {
+	if !l.options.SkipNoAddress {
+		l.namesOnly = slices.DeleteFunc(l.namesOnly, func(name string) bool { return strings.Contains(name, ".") })
+	}
+}
+
 // canSkipNoAddress reports whether Options.SkipNoAddress would leave out some rows, but not all.
 func (l *List) canSkipNoAddress() bool {
 	return !l.options.SkipNoAddress && len(l.namesOnly) > 0 && l.hasAddresses

@@ -91,3 +91,18 @@ func TestRead_mistypedAddressIsNotMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestRead_fullNamesAreAnsiblesAddresses(t *testing.T) {
+	l, err := Read(strings.NewReader("[web]\nweb1.example.net\nweb2.example.net\ndb1 ansible_host=10.0.0.3"))
+	if err != nil || len(l.Servers) != 3 || len(l.Notes) > 0 {
+		t.Errorf("read %v, noted %q: %v", l.Servers, l.Notes, err)
+	}
+}
+
+func TestRead_portOfASpreadsheet(t *testing.T) {
+	for _, text := range []string{"name,ip,port\nweb1,10.0.0.1,22.0", "web1;10.0.0.1;22.00"} {
+		if l, err := Read(strings.NewReader(text)); err != nil || fmt.Sprint(l.Servers[0].Ports) != "[22]" {
+			t.Errorf("Read(%q) = %+v, %v, want port 22", text, l, err)
+		}
+	}
+}

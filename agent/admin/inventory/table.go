@@ -163,7 +163,7 @@ func (l *List) readBare(rows []row) {
 			cells = fields
 		}
 		for last := len(cells) - 1; last > 0 && isPorts(cells[last]); last-- {
-			ports = strings.TrimSuffix(cells[last]+","+ports, ",")
+			ports = strings.TrimSuffix(withoutDecimals(cells[last])+","+ports, ",")
 			cells = cells[:last]
 		}
 		title := i == 0 && len(r.cells) == 1 && len(rows[len(rows)-1].cells) > 1 && !hasDigit(cells[0]) // or a server?
@@ -187,7 +187,14 @@ func looksLikeHost(s string) bool { return strings.ContainsAny(strings.TrimRight
 
 func hasDigit(s string) bool { return strings.ContainsAny(s, "0123456789") }
 
-func isPorts(s string) bool { return hasDigit(s) && strings.Trim(s, "0123456789, ") == "" }
+func isPorts(s string) bool {
+	return hasDigit(s) && strings.Trim(withoutDecimals(s), "0123456789, ") == ""
+}
+
+// wholeNumber matches a whole number as a spreadsheet may write it: 22.0.
+var wholeNumber = regexp.MustCompile(`^(\d+)\.0+$`)
+
+func withoutDecimals(cell string) string { return wholeNumber.ReplaceAllString(cell, "$1") }
 
 // rowsOf splits a text at the separator that most of its lines have.
 func (l *List) rowsOf(text string) (rows []row) {
