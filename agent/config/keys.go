@@ -139,6 +139,7 @@ func (c *Config) Daemon() daemon.Config {
 	cfg := daemon.Config{
 		Name:          cmp.Or(c.MyName, hostName),
 		Host:          c.MyHost,
+		Lease:         c.lease(),
 		Labels:        c.Label,
 		Listen:        c.Listen,
 		First:         c.First,

@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/checks"
 	"are-we-alive/agent/disks"
+	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
@@ -24,6 +25,8 @@ type Config struct {
 	Port       awa.Port
 	// HostName is the server's host name if Host comes from DefaultHost, and "" if the user has set Host.
 	HostName string
+	// Lease is set if Host is a my_host that join has chosen, and that may change; see lease.go.
+	Lease *host.Lease
 	// Labels and Ephemeral are further fields of this node; see awa.Node.Configure.
 	Labels    map[string]string
 	Ephemeral string

@@ -133,6 +133,7 @@ func Open(cfg Config) (*Daemon, error) {
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
 	d.host.Store(&cfg.Host)
+	d.resumeLease()
 	err = d.budgetFiles()
 	if err == nil {
 		err = d.openKeys()

@@ -17,6 +17,7 @@ import (
 // ownAddress is an address of one of this server's interfaces.
 type ownAddress struct {
 	ip          netip.Addr
+	bits        int // the length of its subnet's prefix
 	device      net.Interface
 	isTemporary bool // a privacy address, which is replaced every day, or a floating one, which moves between servers
 }
@@ -82,7 +83,7 @@ func ownAddresses() (all []ownAddress) {
 			}
 		}
 		for _, p := range prefixes {
-			all = append(all, ownAddress{p.Addr(), device, temporary[p.Addr()] || isFloating(p, prefixes)})
+			all = append(all, ownAddress{p.Addr(), p.Bits(), device, temporary[p.Addr()] || isFloating(p, prefixes)})
 		}
 	}
 	return all

@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"os"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/conf"
 )
 
 // Join notes the values that it writes, in a file beside the configuration. A flag may correct a setting that still has
 // such a value. Any other value is an administrator's, and stays.
 
-func (s *Server) byJoinFile() string { return s.ConfigFile + ".by-join" }
+func (s *Server) byJoinFile() string { return config.ByJoinFile(s.ConfigFile) }
 
 // readByJoin returns the noted values by key. Without a usable file, all values are an administrator's.
 func (s *Server) readByJoin() map[string]json.RawMessage {
@@ -43,6 +44,9 @@ func (s *Server) noteWritten() error {
 		isExtendedByJoin := w.key == "join" && !s.maySet(w.key) // it still has an administrator's addresses
 		if !isExtendedByJoin {
 			noted[w.key] = json.RawMessage(w.value)
+		}
+		if w.key == "my_host" {
+			noted[config.LeaseKey], _ = json.Marshal(s.lease) // it can't fail
 		}
 	}
 	text, err := json.Marshal(noted)

@@ -23,6 +23,7 @@ import (
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
+	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -54,6 +55,7 @@ type Server struct {
 	file      *config.File // without variables, because the service doesn't get those of this shell
 	keys      []trust.Key  // nil if the key file doesn't exist
 	host      string       // name or address at which other servers reach this server
+	lease     *host.Lease  // of the host, if Join has chosen it
 	isHostSet bool         // by --my-host or my_host; otherwise host is the host name until Join chooses one
 	port      awa.Port
 	localAddr string            // HOST:PORT at which this server reaches its agent

@@ -27,6 +27,7 @@ type registrar struct {
 	*Replica
 	// rejoin and takeOver start as Config.Rejoin and Config.TakeOver, and are cleared once this agent is registered.
 	rejoin, takeOver bool
+	plannedAddr      string // this agent's own address at the last planRegistration
 	// silentAddr is the address of the list entry that this agent wants to claim, while no agent gets an answer there.
 	silentAddr  string
 	silentSince time.Time // since when no agent has got an answer at silentAddr
@@ -122,8 +123,8 @@ const (
 )
 
 // watchEntry keeps this agent's registration condition up to date. It returns when the agent may have to register
-// again: its entry was removed, it switched lists, or its outbound-only setting differs from the list. It does not undo
-// a manual address change, because the new address may be an alias of this server.
+// again: its entry was removed, it switched lists, its own address has changed, or its outbound-only setting differs
+// from the list. It does not undo a manual address change, because the new address may be an alias of this server.
 func (r *registrar) watchEntry(ctx context.Context) error {
 	want := r.cfg.Node()
 	initial := ownList(r.list)
@@ -151,7 +152,7 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 		want = r.cfg.Node()
 		switchedLists := r.list.State() < initial.State || r.compareLists(initial) != ""
 		switch {
-		case switchedLists, n.IsOutboundOnly() != want.IsOutboundOnly():
+		case switchedLists, want.Addr() != r.plannedAddr, n.IsOutboundOnly() != want.IsOutboundOnly():
 			return nil
 		case n.Addr() == want.Addr(), n.IsOutboundOnly():
 			if isNameOf(n, want) {
@@ -252,6 +253,7 @@ func (r *Replica) isUpToDate(ctx context.Context) bool {
 func (r *registrar) planRegistration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
 	nodes := r.list.Nodes()
 	want := r.cfg.Node()
+	r.plannedAddr = want.Addr()
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
 	byName := byUID
 	if byUID < 0 {

@@ -1,0 +1,44 @@
+package host
+
+import "net/netip"
+
+// Lease is an address of this server that DHCP may replace with another of the same interface and subnet.
+type Lease struct {
+	Interface string       `json:"interface"`
+	Address   netip.Prefix `json:"address"`
+}
+
+// LeaseOf returns the Lease of a host, or nil unless that is the only address of an interface in its subnet. Among several,
+// a new address can't be told from a floating one.
+func LeaseOf(host string) *Lease { return leaseOf(host, ownAddresses()) }
+
+func leaseOf(host string, all []ownAddress) *Lease {
+	for _, a := range all {
+		lease := Lease{a.device.Name, netip.PrefixFrom(a.ip, a.bits)}
+		if a.ip.String() == host && a.isUsable() && len(lease.among(all)) == 1 {
+			return &lease
+		}
+	}
+	return nil
+}
+
+// Began reports whether host is the address that the lease had at first. l may be nil.
+func (l *Lease) Began(host string) bool { return l != nil && l.Address.Addr().String() == host }
+
+// Covers reports whether host is an address in the lease's subnet.
+func (l Lease) Covers(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return err == nil && l.Address.Contains(ip)
+}
+
+// Addresses returns the addresses that the interface now has in the subnet.
+func (l Lease) Addresses() []string { return l.among(ownAddresses()) }
+
+func (l Lease) among(all []ownAddress) (found []string) {
+	for _, a := range all {
+		if a.isUsable() && a.device.Name == l.Interface && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
+			found = append(found, a.ip.String())
+		}
+	}
+	return found
+}
