@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -107,15 +106,14 @@ func TestWithoutRoot(t *testing.T) {
 	setUpJumpHost(t)
 	readme, err := manual.ReadDocument("../../README.md")
 	testaid.NoError(t, err)
-	block := strings.TrimSpace(readme.CodeOf("Try it on your own servers")[0])
-	if strings.Count(block, "\n") != 2 {
-		t.Errorf("the README needs other than three commands:\n%s", block)
-	}
+	steps := readme.CodeOf("Try it on your own servers")
 	rig.WantText(t, asGuest(t, "bin/awa-agent init"), "run: bin/awa-agent init --here\nexit 2$")
 	rig.WantText(t, asGuest(t, "bin/awa-agent join web1 -"), "needs root", "!--here", "exit 2$")
 	rig.WantText(t, asGuest(t, "AWA_AGENT=10.0.0.1 bin/awa-agent init --here"), "run unset AWA_AGENT\nexit 2$")
 
-	out := asGuest(t, "set -e\n"+block+" -o table") // a terminal gets the table without the flag
+	out := asGuest(t, "set -e\n"+steps[0])
+	rig.WantText(t, out, "AWA OK - 1 node online", "exit 0$")
+	out += asGuest(t, "set -e\n"+steps[1]+"\nbin/check_awa -o table") // a terminal gets the table without the flag
 	rig.WantText(t, out, "CRITICAL - "+say.PortClosed.Plugin("db1")+` \(2 of 3 online\)`, `\nweb1 +Online `,
 		"Next: bin/check_awa\n", "!packaged")
 	addr := groupOf(t, out, `background, at (\S+)\. `)

@@ -41,7 +41,9 @@ func TestDebian_checks(t *testing.T) {
 			return nil
 		})
 	}
-	first.follow(codeOf(t, "README.md", "Try it on your own servers")[0], "bin/", "", " --here", "")
+	for _, step := range codeOf(t, "README.md", "Try it on your own servers") {
+		first.follow(step, "bin/", "", " --here", "")
+	}
 	await(time.Minute, "OK - 3 nodes online |")
 	first.sh("awa-agent doctor")
 
