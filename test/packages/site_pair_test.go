@@ -5,7 +5,10 @@ package packages
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 	"testing"
+	"time"
 )
 
 // pair is two rented servers and three devices. No name server knows them. They report to a chat channel, and through
@@ -13,6 +16,7 @@ import (
 type pair struct {
 	*site
 	first, second *server
+	third         *server // replaces the first
 }
 
 // TestSite_pair plays the life of a pair.
@@ -46,6 +50,15 @@ func TestSite_pair(t *testing.T) {
 	p.play("the second server returns", p.second.powerOn, truth{
 		askOn: both, warnings: []string{"rent2"},
 		chat: []string{"rent2 ok"}, script: []string{"rent2 UP"},
+	})
+	p.play("a new URL", p.changeURL, truth{askOn: both, warnings: []string{"rent2"}})
+	p.play("the first server is replaced", p.replaceFirst, truth{askOn: secondOnly})
+	p.play("a new DHCP lease", p.changeLease, truth{
+		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
+	})
+	p.play("the new server dies", p.third.losePower, truth{
+		askOn: secondOnly, offline: []string{"rent3"},
+		chat: []string{"rent3 alarm"}, script: []string{"rent3 DOWN"},
 	})
 }
 
@@ -131,4 +144,48 @@ func (p *pair) changeKey() {
 			p.first.sh("setpriv --reuid games --regid games --init-groups check_awa -H " + m.address)
 		}
 	}
+}
+
+// newChatURL is another topic of the site's chat.
+var newChatURL = strings.Replace(chatURL, "/ops", "/oncall", 1)
+
+// changeURL follows the guide to notifications. The second server runs the command that the first advises.
+func (p *pair) changeURL() {
+	old := regexp.MustCompile(`(?m)^(\w+) +ntfy:`).FindStringSubmatch(p.first.do("awa-agent notify list"))
+	if old == nil {
+		p.t.Fatal("notify list lacks the chat")
+	}
+	for _, m := range p.agents {
+		m.do("awa-agent notify add '" + newChatURL + "'")
+	}
+	p.takeTestMessages(len(p.agents))
+	out := p.first.do("awa-agent notify remove " + old[1])
+	p.second.do(regexp.MustCompile(`(?m)^awa-agent notify remove.*`).FindString(out))
+	p.second.do("! awa-agent notify list | grep " + old[1])
+}
+
+// replaceFirst follows "Replace a server". The maintenance ends the warning about the second server's crash.
+func (p *pair) replaceFirst() {
+	p.second.do("awa-agent node maintain rent2 --for 1h && awa-agent node maintain rent2 --off")
+	p.third = p.addServer("rent3", 3, p.tree)
+	p.third.powerOn()
+	_, forOthers := setUpBlocks(p.t)
+	install, _, _ := strings.Cut(forOthers, "awa-agent join")
+	p.third.do(install + regexp.MustCompile(`awa-agent join .*`).FindString(p.second.do("awa-agent init --show-join")))
+	p.third.do("awa-agent notify add '" + newChatURL + "'")
+	p.takeTestMessages(1)
+	p.third.do("check_awa --wait 5m --ready")
+	remove := codeOf(p.t, "docs/when-servers-are-lost.md", "Replace a server")[0]
+	p.second.do(strings.Replace(remove, "old-name", "rent1", 1))
+	p.first.shutDown("poweroff")
+	p.second.do("awa-agent doctor") // it has joined through the first server
+}
+
+// changeLease moves the new server to another address, which it must register by itself.
+func (p *pair) changeLease() {
+	p.third.ip("address delete " + p.third.address + "/24 dev eth0")
+	p.third.address = subnet + "33"
+	p.addresses["rent3"] = p.third.address
+	p.third.ip("address add " + p.third.address + "/24 dev eth0")
+	p.second.do("timeout 120 sh -c 'until awa-agent node list | grep -F " + p.third.address + "; do sleep 1; done'")
 }
