@@ -15,7 +15,8 @@ import (
 func wholeEvent(text string) awa.Event {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 5e6, time.UTC)
 	return awa.Event{ID: 1, At: at, Kind: "k", NodeID: 2, Node: "n", Verdict: "v", Before: "b", Lasted: 15e8, Away: 1e6,
-		Why: text, Cause: "c", Detail: text, State: "s", StopReason: "r", Crashed: true, Killed: &awa.Kill{Result: "r"},
+		Why: text, Cause: "c", Detail: text, State: "s", StopReason: "r", Crashed: true, Crash: &awa.Crash{At: 1, Back: 2},
+		Killed: &awa.Kill{Result: "r"},
 		SeenBy: []string{"a", "b"}, Code: "C", Until: at, Reason: text, By: text, Added: true}
 }
 
