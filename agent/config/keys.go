@@ -139,7 +139,6 @@ func (c *Config) Daemon() daemon.Config {
 	cfg := daemon.Config{
 		Name:          cmp.Or(c.MyName, hostName),
 		Host:          c.MyHost,
-		Lease:         c.lease(),
 		Labels:        c.Label,
 		Listen:        c.Listen,
 		First:         c.First,
@@ -165,6 +164,8 @@ func (c *Config) Daemon() daemon.Config {
 	if c.MyHost == "" {
 		cfg.HostName = hostName
 		cfg.Host = daemon.DefaultHost(c.DataDir, hostName)
+	} else if c.File != nil && c.File.Path != "" {
+		cfg.Lease = LeaseOf(c.File.Path, c.MyHost)
 	}
 	cfg.Port, _ = awa.ParsePort(c.MyPort) // 0 for the default
 	if cfg.KeyFile == "" && c.KeyFile == nil {

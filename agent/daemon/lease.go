@@ -11,10 +11,14 @@ import (
 )
 
 // An address that join has chosen may be a DHCP lease. If it is gone, the agent takes the new address of that interface and
-// subnet as its host. Package replica then registers it like any other new host, and so keeps a clone from taking the node.
+// subnet as its host. Package replica then registers it like any other new host.
 
-// leasePoll is how often the agent looks at the addresses of its lease's interface.
-const leasePoll = 10 * time.Second
+const (
+	// leasePoll is how often the agent looks at the addresses of its lease's interface.
+	leasePoll = 5 * time.Second
+	// steadyPolls is how many polls must show a new address. At a boot, a floating one can come before the lease.
+	steadyPolls = 3
+)
 
 // lease returns the lease of the configured host, or nil if join hasn't chosen that host.
 func (d *Daemon) lease() *host.Lease {
@@ -36,18 +40,15 @@ func (d *Daemon) resumeLease() {
 // followLease follows the lease until ctx ends.
 func (d *Daemon) followLease(ctx context.Context) error {
 	lease := d.lease()
-	var beside []string // the addresses that the interface had together with the host, such as floating ones
+	var seen leaseAddresses
 	for !d.cfg.OutboundOnly && (lease != nil || d.cfg.HostName != "") {
 		current := *d.host.Load()
 		if lease == nil && current != d.cfg.Host { // a joining server has chosen it
 			lease = d.lease()
 		}
 		if lease != nil {
-			present := lease.Addresses()
-			if slices.Contains(present, current) {
-				beside = present
-			} else {
-				d.moveTo(ctx, slices.DeleteFunc(present, func(addr string) bool { return slices.Contains(beside, addr) }))
+			if next := seen.next(lease.First(), current, lease.Addresses()); next != current {
+				d.moveTo(ctx, next)
 			}
 		}
 		if err := backoff.Wait(ctx, leasePoll); err != nil {
@@ -57,15 +58,44 @@ func (d *Daemon) followLease(ctx context.Context) error {
 	return nil
 }
 
-// moveTo makes a new address the host, if it is the only one and another agent reaches this process there.
-func (d *Daemon) moveTo(ctx context.Context, fresh []string) {
-	if len(fresh) != 1 {
-		return
+// leaseAddresses is what the polls so far have shown of a lease's interface.
+type leaseAddresses struct {
+	beside []string // the addresses that it had together with the host, such as floating ones
+	fresh  string   // its only other address, since the host is gone
+	polls  int      // that have shown fresh
+}
+
+// next returns the host that the agent should have, given the lease's first address and the present ones.
+func (a *leaseAddresses) next(first, current string, present []string) string {
+	if slices.Contains(present, first) {
+		current = first
 	}
-	for reached := range d.askToReach(ctx, awa.Addr(fresh[0], d.cfg.Port)) {
+	if slices.Contains(present, current) {
+		*a = leaseAddresses{beside: present}
+		return current
+	}
+	fresh := slices.DeleteFunc(present, func(addr string) bool { return slices.Contains(a.beside, addr) })
+	if len(fresh) != 1 {
+		a.fresh = ""
+		return current
+	}
+	if fresh[0] != a.fresh {
+		a.fresh = fresh[0]
+		a.polls = 0
+	}
+	a.polls++
+	if a.polls < steadyPolls {
+		return current
+	}
+	return a.fresh
+}
+
+// moveTo makes an address the host, if another agent reaches this process there.
+func (d *Daemon) moveTo(ctx context.Context, addr string) {
+	for reached := range d.askToReach(ctx, awa.Addr(addr, d.cfg.Port)) {
 		if reached.Instance == d.instance {
-			d.log.Info("the address that join chose is gone: taking the new one", "host", fresh[0], "before", *d.host.Load())
-			d.host.Store(&fresh[0])
+			d.log.Info("following the lease of the address that join chose", "host", addr, "before", *d.host.Load())
+			d.host.Store(&addr)
 			return
 		}
 	}

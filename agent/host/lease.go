@@ -4,8 +4,10 @@ import "net/netip"
 
 // Lease is an address of this server that DHCP may replace with another of the same interface and subnet.
 type Lease struct {
-	Interface string       `json:"interface"`
-	Address   netip.Prefix `json:"address"`
+	Interface string `json:"interface"`
+	// MAC is the interface's hardware address. A clone gets another lease because it has another.
+	MAC     string       `json:"mac"`
+	Address netip.Prefix `json:"address"`
 }
 
 // LeaseOf returns the Lease of a host, or nil unless that is the only address of an interface in its subnet. Among several,
@@ -14,16 +16,16 @@ func LeaseOf(host string) *Lease { return leaseOf(host, ownAddresses()) }
 
 func leaseOf(host string, all []ownAddress) *Lease {
 	for _, a := range all {
-		lease := Lease{a.device.Name, netip.PrefixFrom(a.ip, a.bits)}
-		if a.ip.String() == host && a.isUsable() && len(lease.among(all)) == 1 {
+		lease := Lease{a.device.Name, a.device.HardwareAddr.String(), netip.PrefixFrom(a.ip, a.bits)}
+		if a.ip.String() == host && lease.MAC != "" && a.isUsable() && len(lease.among(all)) == 1 {
 			return &lease
 		}
 	}
 	return nil
 }
 
-// Began reports whether host is the address that the lease had at first. l may be nil.
-func (l *Lease) Began(host string) bool { return l != nil && l.Address.Addr().String() == host }
+// First returns the address that the lease had at first.
+func (l Lease) First() string { return l.Address.Addr().String() }
 
 // Covers reports whether host is an address in the lease's subnet.
 func (l Lease) Covers(host string) bool {
@@ -36,7 +38,8 @@ func (l Lease) Addresses() []string { return l.among(ownAddresses()) }
 
 func (l Lease) among(all []ownAddress) (found []string) {
 	for _, a := range all {
-		if a.isUsable() && a.device.Name == l.Interface && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
+		isOfInterface := a.device.Name == l.Interface && a.device.HardwareAddr.String() == l.MAC
+		if isOfInterface && a.isUsable() && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
 			found = append(found, a.ip.String())
 		}
 	}

@@ -14,14 +14,14 @@ func addressesOf(text string) (all []ownAddress) {
 		device, address, _ := strings.Cut(field, "=")
 		prefix := netip.MustParsePrefix(address)
 		all = append(all, ownAddress{ip: prefix.Addr(), bits: prefix.Bits(),
-			device: net.Interface{Name: device, Flags: net.FlagUp}})
+			device: net.Interface{Name: device, Flags: net.FlagUp, HardwareAddr: []byte(device)}})
 	}
 	return all
 }
 
 func TestLease(t *testing.T) {
 	lease := leaseOf("10.0.0.3", addressesOf("wg0=10.8.0.3/24 eth0=10.0.0.3/24 eth0=10.1.0.3/24"))
-	if !lease.Began("10.0.0.3") || lease.Began("10.0.0.4") {
+	if lease == nil || lease.First() != "10.0.0.3" {
 		t.Fatalf("the lease is %+v", lease)
 	}
 	for now, want := range map[string]string{
@@ -33,6 +33,11 @@ func TestLease(t *testing.T) {
 		if got := fmt.Sprint(lease.among(addressesOf(now))); got != want {
 			t.Errorf("of %s, it has %s, want %s", now, got, want)
 		}
+	}
+	clone := addressesOf("eth0=10.0.0.33/24")
+	clone[0].device.HardwareAddr = []byte("copy")
+	if got := lease.among(clone); got != nil {
+		t.Errorf("on a clone, it has %v", got)
 	}
 	for _, host := range []string{"10.0.0.3", "db1", "192.0.2.1"} {
 		if lease := leaseOf(host, addressesOf("eth0=10.0.0.3/24 eth0=10.0.0.100/24")); lease != nil {

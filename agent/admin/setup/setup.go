@@ -146,6 +146,11 @@ func (s *Server) readHost(myHost string) (err error) {
 			return fmt.Errorf("the host name is %s, which other servers can't reach: %s", host, config.SetName)
 		}
 	}
+	if lease := config.LeaseOf(s.ConfigFile, host); lease != nil && myHost == "" {
+		if present := lease.Addresses(); len(present) == 1 { // the agent has followed it
+			host = present[0]
+		}
+	}
 	s.host = host
 	s.isHostSet = isConfigured || myHost != ""
 	listen := s.file.Text("listen")
