@@ -61,20 +61,23 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 
 // askForChannels returns all agents with their channels.
 func askForChannels(ctx context.Context, agent askFlags) ([]channels.Agent, error) {
-	return ask(ctx, agent, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) ([]channels.Agent, error) {
-		status, err := client.ClusterStatus(ctx, addr, true)
+	return ask(ctx, agent, awa.RoleMember, func(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
+		status, err := c.ClusterStatus(ctx, addr, false)
 		if err != nil {
 			return nil, err
 		}
-		return channels.AgentsOf(ctx, client, addr, status), nil
+		return channels.AgentsOf(ctx, c, addr, status), nil
 	})
 }
+
+// heartbeatService names the heartbeat URL, which is meant to fall silent with its servers.
+const heartbeatService = "heartbeat_url"
 
 // servicesOf returns a name without secrets for each channel of a configuration, by id.
 func servicesOf(loaded *config.Config) map[string]string {
 	names := map[string]string{
 		delivery.ScriptID(loaded.OnEvent): "on_event",
-		loaded.HeartbeatURL.ID():          "heartbeat_url",
+		loaded.HeartbeatURL.ID():          heartbeatService,
 	}
 	for _, t := range loaded.Notify.Targets {
 		names[t.URL.ID()] = t.URL.String()
@@ -104,9 +107,9 @@ func (l channelList) print(w io.Writer) (err error) {
 		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL on each server.")
 	}
 	for _, c := range l.Channels {
-		if c.isOnlyThere {
+		if c.isOnlyThere && c.Service != heartbeatService {
 			notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies. "+
-				"Run awa-agent notify add on the other servers.")
+				"Add it on the other servers.")
 		}
 	}
 	if slices.ContainsFunc(l.Channels, func(c listedChannel) bool { return c.Service == "" }) {

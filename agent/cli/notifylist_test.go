@@ -27,14 +27,25 @@ func TestNotifyList_print(t *testing.T) {
 	const want = `ID        Service         State          Servers
 aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
 bbbbbbbb  ?               ok             web2
-Only web2 has bbbbbbbb, so nothing is sent there if it dies. Run awa-agent
-  notify add on the other servers.
+Only web2 has bbbbbbbb, so nothing is sent there if it dies. Add it on the other
+  servers.
 To see the service behind a ?, run this command as root on a server that has the
   channel.
 This server can't see the channels of db1.
 `
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestNotifyList_failingHeartbeat(t *testing.T) {
+	web1 := agentWith("web1", chat, pager)
+	web1.Self.Health = []awa.HealthCode{awa.NotNotified}
+	var out strings.Builder
+	services := map[string]string{chat.ID: "ntfy://ntfy.sh", pager.ID: heartbeatService}
+	testaid.NoError(t, newChannelList([]channels.Agent{web1, agentWith("web2", chat)}, services).print(&out))
+	if got := out.String(); !strings.HasSuffix(got, "heartbeat_url   fails on web1  web1\n") {
+		t.Errorf("got\n%swant a failing heartbeat, and no note", got)
 	}
 }
 
@@ -58,7 +69,8 @@ func TestWarnOfLostChannels(t *testing.T) {
 	} {
 		var out strings.Builder
 		warnOfLostChannels(&out, c.agents, []string{"web1"})
-		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		got := strings.Join(strings.Fields(out.String()), " ")
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: it says %q, want %q", name, got, c.want)
 		}
 	}

@@ -47,7 +47,8 @@ func IsID(text string) bool { return idPattern.MatchString(strings.ToLower(text)
 func ByID(targets []notify.Target, text string) (Channel, error) {
 	i := slices.IndexFunc(targets, func(t notify.Target) bool { return strings.HasPrefix(t.URL.ID(), strings.ToLower(text)) })
 	if i < 0 {
-		return Channel{}, fmt.Errorf("no URL in this server's notify has the id %s: awa-agent notify list shows who has it", text)
+		return Channel{}, fmt.Errorf("no URL in this server's notify has the id %s: run this on a server that has it, or for "+
+			"on_event and heartbeat_url, edit the configuration", text)
 	}
 	return Channel{Targets: targets[i : i+1]}, nil
 }

@@ -32,11 +32,12 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 			unknown = append(unknown, a.Name)
 			continue
 		}
+		failing := failingIn(*a.Self)
 		for _, c := range a.Self.Channels {
 			s := byID[c.ID]
 			s.ID = c.ID
 			s.Servers = append(s.Servers, a.Name)
-			if c.State == awa.ChannelFailing || c.State == awa.ChannelUnusable {
+			if slices.Contains(failing, c.ID) {
 				s.Failing = append(s.Failing, a.Name)
 			}
 			byID[c.ID] = s
@@ -48,6 +49,19 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 		all[i].IsElsewhere = len(unknown) > 0 && heardOf[all[i].ID] > len(all[i].Servers)
 	}
 	return all, unknown
+}
+
+// failingIn returns the ids of an agent's failing channels. The heartbeat URL has no state, and comes last.
+func failingIn(self awa.Self) (ids []string) {
+	for _, c := range self.Channels {
+		if c.State == awa.ChannelFailing || c.State == awa.ChannelUnusable {
+			ids = append(ids, c.ID)
+		}
+	}
+	if ids == nil && len(self.Channels) > 0 && slices.Contains(self.Health, awa.NotNotified) {
+		return []string{self.Channels[len(self.Channels)-1].ID}
+	}
+	return ids
 }
 
 // Loss is what a cluster loses with some of its servers.
