@@ -213,7 +213,7 @@ func (s *Store) Room() (err error) {
 func (s *Store) view(f func(tx *bolt.Tx) error) error {
 	isUpgrading, err := s.withUpgrade(f)
 	if !isUpgrading {
-		err = s.db.View(f)
+		err = s.db.View(func(tx *bolt.Tx) error { return catchFault(tx, f) })
 	}
 	return s.wrap("read", err)
 }
@@ -245,7 +245,7 @@ func (s *Store) transact(f func(tx *bolt.Tx) error) error {
 	id := 0 // stays 0 if the file is closed
 	err := s.db.Update(func(tx *bolt.Tx) error {
 		id = tx.ID()
-		return f(tx)
+		return catchFault(tx, f)
 	})
 	if err != nil && id != 0 && s.visible(id) {
 		// Don't wrap err: freeing disk space doesn't fix this, so it must not be retried.
