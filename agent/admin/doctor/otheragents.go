@@ -112,7 +112,6 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 	text := f.Line()
 	remedy := remedyOf(f.Advice())
 	first := f.Nodes[0]
-	ifPingAnswers := "If a ping is answered, a firewall blocks TCP port " + first.Port.String()
 	if f.CutOff != "" {
 		commands := []string{"ip -brief address", "ip route"}
 		if f.Cause == diagnosis.NoNameServer {
@@ -130,10 +129,9 @@ func (e *exam) explain(f diagnosis.Finding) []Finding {
 		return Fault(text, remedy, e.sendKey(f)...)
 	case diagnosis.Unresolved, diagnosis.NameUnknown, diagnosis.NoNameServer:
 		return e.explainLookup(f)
-	case diagnosis.NoAnswer, diagnosis.StoppedSilent, diagnosis.RebootOverdue:
-		return Fault(text, remedy+". "+ifPingAnswers, "ping -c 3 "+first.Host)
-	case diagnosis.Unreachable: // its remedy ends with a command
-		return Fault(text, ifPingAnswers+". "+remedy, "ping -c 3 "+first.Host)
+	case diagnosis.NoAnswer, diagnosis.Unreachable, diagnosis.StoppedSilent, diagnosis.RebootOverdue:
+		return Fault(text, remedy+". If a ping is answered, a firewall blocks TCP port "+first.Port.String(),
+			"ping -c 3 "+first.Host)
 	case diagnosis.NoNetwork:
 		return Fault(text, remedy, "ip route")
 	case diagnosis.NotAgent:
