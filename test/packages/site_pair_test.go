@@ -51,7 +51,7 @@ func TestSite_pair(t *testing.T) {
 		askOn: both, warnings: []string{"rent2"},
 		chat: []string{"rent2 ok"}, script: []string{"rent2 UP"},
 	})
-	p.play("a new URL", p.changeURL, truth{askOn: both, warnings: []string{"rent2"}})
+	p.play("a new URL", p.changeURL, truth{askOn: both})
 	p.play("the first server is replaced", p.replaceFirst, truth{askOn: secondOnly})
 	p.play("a new DHCP lease", p.changeLease, truth{
 		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
@@ -151,6 +151,9 @@ var newChatURL = strings.Replace(chatURL, "/ops", "/oncall", 1)
 
 // changeURL follows the guide to notifications. The second server runs the command that the first advises.
 func (p *pair) changeURL() {
+	// A maintenance ends the warning about the second server's crash, of which a new channel would be told.
+	p.first.do("awa-agent node maintain rent2 --for 1h && awa-agent node maintain rent1 rent2 --off")
+	p.pass(oneCheck)
 	old := regexp.MustCompile(`(?m)^(\w+) +ntfy:`).FindStringSubmatch(p.first.do("awa-agent notify list"))
 	if old == nil {
 		p.t.Fatal("notify list lacks the chat")
@@ -164,9 +167,8 @@ func (p *pair) changeURL() {
 	p.second.do("! awa-agent notify list | grep " + old[1])
 }
 
-// replaceFirst follows "Replace a server". The maintenance ends the warning about the second server's crash.
+// replaceFirst follows "Replace a server".
 func (p *pair) replaceFirst() {
-	p.second.do("awa-agent node maintain rent2 --for 1h && awa-agent node maintain rent2 --off")
 	p.third = p.addServer("rent3", 3, p.tree)
 	p.third.powerOn()
 	_, forOthers := setUpBlocks(p.t)
