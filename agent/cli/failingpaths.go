@@ -41,7 +41,7 @@ func addAnswersOfWitnesses(ctx context.Context, client *api.Client, st awa.Clust
 // isPathEnd reports whether a node is a permanent agent that some other agent reaches.
 func isPathEnd(n *awa.NodeStatus) bool {
 	isReached := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
-	return isReached && n.Node.UID != "" && !n.Node.IsOutboundOnly() && n.Node.Ephemeral == ""
+	return isReached && n.Node.AcceptsCalls() && n.Node.Ephemeral == ""
 }
 
 // failingPaths returns the paths that fail between running agents and are not accepted, with their ends in the order of

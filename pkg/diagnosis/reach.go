@@ -55,7 +55,7 @@ func (v *view) missing(n *awa.NodeStatus) (agents []string) {
 	for i := range v.Nodes {
 		agent := &v.Nodes[i]
 		misses := agent.Self != nil && slices.Contains(agent.Self.NotOnline(), n.Node.ID)
-		if misses && agent.Node.ID != n.Node.ID && acceptsCalls(&agent.Node) && !isClosed(agent, n) {
+		if misses && agent.Node.ID != n.Node.ID && agent.Node.AcceptsCalls() && !isClosed(agent, n) {
 			agents = append(agents, agent.Node.Name)
 		}
 	}

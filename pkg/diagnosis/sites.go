@@ -74,7 +74,7 @@ func (v *view) isMostOfLine(sites Sites, affected map[[2]uint64]bool) bool {
 		n := &v.Nodes[i]
 		side := slices.Index(sites[:], SiteOf(&n.Node))
 		isReached := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
-		if side < 0 || !isReached || !acceptsCalls(&n.Node) {
+		if side < 0 || !isReached || !n.Node.AcceptsCalls() {
 			continue
 		}
 		ends[side] = append(ends[side], n.Node.ID)
