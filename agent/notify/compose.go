@@ -286,8 +286,8 @@ func (s situation) endOf(c change, e Event) end {
 	return result
 }
 
-// finding rebuilds enough of an alarm's finding to word its recovery message. Older releases stored no cause, so it
-// infers one for their records.
+// finding rebuilds enough of an alarm's finding to word its recovery message.
+// Compat: a build without Event.Cause stored none, so it infers one.
 func (r record) finding() diagnosis.Finding {
 	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
 		CutOff: r.CutOff, Redundant: r.Redundant, Sites: r.Sites}

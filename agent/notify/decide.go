@@ -236,7 +236,7 @@ func (s situation) isToldAsOutage(c change) bool {
 // crash.
 func (s situation) isUnsent(c change) bool {
 	sent := s.ledger.sent[c.subject]
-	// Older releases don't always record which one-off event they sent, so compare the times instead.
+	// Compat: a build without Occurrence doesn't record which one-off event it sent, so compare the times instead.
 	if sent.Occurrence == nil {
 		return !sent.isAlarm() || c.finding.Since.After(time.UnixMilli(sent.Stamp))
 	}

@@ -72,8 +72,9 @@ type Channel struct {
 	IsScript bool
 }
 
-// oldReleaseStorageKey returns the storage key under which older releases kept the channel's open problems.
-func (c Channel) oldReleaseStorageKey() string {
+// preLedgerKey returns the storage key of the channel's open problems.
+// Compat: only a build without ledgers writes it.
+func (c Channel) preLedgerKey() string {
 	if c.IsScript {
 		return ""
 	}
@@ -114,7 +115,7 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 	for _, c := range channels {
 		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.ID, c.oldReleaseStorageKey(), d.agent, d.latest)
+			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest)
 		}
 		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript})
 		notifiers = append(notifiers, n)

@@ -86,8 +86,8 @@ func anyChannelFails(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const successText = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx, d.agent.Dial)
-	// If the monitor doesn't know the URL, don't ask other agents, because an older release would take that answer for
-	// a success.
+	// Compat: an agent without delivery.ErrUnknownCheck would take that answer for a success, so don't ask others if the
+	// monitor doesn't know the URL.
 	isRefused := errors.Is(err, delivery.ErrUnknownCheck)
 	if err != nil && !isRefused && ctx.Err() == nil {
 		if d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText) == nil {

@@ -86,8 +86,8 @@ type reachCheck struct {
 	reached time.Time
 }
 
-// newNotifier returns the notifier of a channel. Call configure before send. oldReleaseStorageKey is the storage key
-// under which older releases kept the channel's open problems.
+// newNotifier returns the notifier of a channel. Call configure before send. preLedgerKey is the storage key
+// under which a build without ledgers kept the channel's open problems.
 func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
 	n := &notifier{id: id, agent: agent, latest: latest, sendLock: make(chan struct{}, 1)}
 	if err := n.loadLedger(releasedKey); err != nil {
@@ -410,13 +410,14 @@ const (
 	ledgerFetchTimeout = 2 * time.Second
 )
 
-// loadLedger reads the channel's stored ledger. If an older release has stored open problems under oldReleaseStorageKey, it
-// converts them instead, and empties that key so that they are converted only once.
+// loadLedger reads the channel's stored ledger.
+// Compat: if a build without ledgers has stored open problems under preLedgerKey, it converts them instead, and
+// empties that key so that they are converted only once.
 func (n *notifier) loadLedger(releasedKey string) error {
 	store := n.agent.Store
 	released, err := store.Notified(releasedKey)
 	if err == nil && len(released) > len("[]\n") {
-		n.ledger, err = decodeOldReleaseLedger(released)
+		n.ledger, err = decodePreLedger(released)
 		if err == nil {
 			storeErr := store.SaveNotified(ledgerKeyPrefix+n.id, n.ledger.encode())
 			emptyErr := store.SaveNotified(releasedKey, []byte("[]\n"))

@@ -48,10 +48,11 @@ func (s *sweep) rosterOf(t *task) *roster {
 // newRoster returns the roster for a kind of node that is watched from these labels.
 //
 // A watcher that only this agent can't reach still counts as a watcher, because otherwise the node would get an extra
-// one. Older releases probe ports without a rate limit, so their agents are only spares.
+// one.
+// Compat: an agent without Self.Ping probes ports without a rate limit, so it is only a spare.
 func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	var r roster
-	var released []*awa.Node
+	var unpaced []*awa.Node
 	places := probe.Watchers
 	for agent := range s.eachAgent {
 		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSparesToAsk() {
@@ -71,7 +72,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 				places--
 			}
 		case self != nil && !self.Ping && agent != s.ownEntry:
-			released = append(released, agent)
+			unpaced = append(unpaced, agent)
 		case places > 0:
 			r.watchers = append(r.watchers, agent)
 			places--
@@ -83,7 +84,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		promoted := min(probe.Watchers, len(r.spares))
 		r.watchers, r.spares = r.spares[:promoted], r.spares[promoted:]
 	}
-	r.spares = append(r.spares, released...)
+	r.spares = append(r.spares, unpaced...)
 	r.relays = r.relays[:min(len(r.relays), agentsAsked)]
 	if len(r.watchers) > 0 {
 		r.relays = nil

@@ -25,7 +25,8 @@ type base struct {
 	// Servers is the configuration at At, and ServersIndex is the entry that made it.
 	Servers      []raft.Server `json:"servers"`
 	ServersIndex uint64        `json:"servers_index"`
-	// VotersSince is the entry at which the voters among Servers last changed. Released versions leave it 0.
+	// VotersSince is the entry at which the voters among Servers last changed.
+	// Compat: a build without VoterSet.Since stores 0.
 	VotersSince uint64 `json:"voters_since,omitempty"`
 	// Dropped is the end of the log that this agent last dropped.
 	Dropped place `json:"dropped"`

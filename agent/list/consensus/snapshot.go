@@ -26,7 +26,8 @@ type snapshotHead struct {
 	// neither of them, and no digest.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	// VotersSince belongs to the snapshot's configuration; see base. Released versions don't send it.
+	// VotersSince belongs to the snapshot's configuration; see base.
+	// Compat: a leader without VoterSet.Since doesn't send it.
 	VotersSince uint64 `json:"voters_since,omitempty"`
 }
 

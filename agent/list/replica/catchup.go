@@ -28,7 +28,8 @@ import (
 // doesn't count as newer.
 
 // isNewerThan reports whether l has changes, voters or a history that own lacks. It is false for a list of another
-// cluster, and for a list from the first release, which has no digest to compare.
+// cluster.
+// Compat: it is also false for the list of an agent without Self.Digest, which can't be compared.
 func (l peerList) isNewerThan(own peerList) bool {
 	switch {
 	case l.cluster != own.cluster, l.Digest == awa.Digest{}:

@@ -16,8 +16,9 @@ func (r *Replica) Compare(self awa.Self) awa.HealthCode {
 	return r.compareLists(listFromAnswer(self, ""))
 }
 
-// compareLists returns the health code for a conflict between another agent's list l and ours, or "" if it finds none.
-// It can't detect diverged changes if l is longer, or comes from a release without digests.
+// compareLists returns the health code for a conflict between another agent's list l and ours, or "" if it finds none. It
+// can't detect diverged changes if l is longer.
+// Compat: nor can it for an agent without Self.Digest.
 func (r *Replica) compareLists(l peerList) awa.HealthCode {
 	m := r.list.Meta()
 	switch {

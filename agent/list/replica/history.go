@@ -92,7 +92,8 @@ func (r *Replica) mayHaveToSwitchTo(l peerList) bool {
 }
 
 // pingAgentOfHistory pings the agent that reported l, a list of another history. It returns false if the agent doesn't
-// answer, has left that history, or runs the first release, which sends no digest.
+// answer, or has left that history.
+// Compat: it also returns false for an agent without Self.Digest.
 func (r *Replica) pingAgentOfHistory(ctx context.Context, l peerList) (awa.Self, bool) {
 	if l.addr == "" {
 		return awa.Self{}, false

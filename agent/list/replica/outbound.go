@@ -33,8 +33,8 @@ func (r *Replica) contactAnswerWithLeader() answer {
 	return answer{}
 }
 
-// RefuseOutboundOnly returns an error if the cluster has running agents of an older release, which would report an
-// outbound-only node as offline.
+// RefuseOutboundOnly returns an error if the cluster has running agents that are too old.
+// Compat: an agent without KindOutboundOnly in Self.Kinds would report an outbound-only node as offline.
 func RefuseOutboundOnly(st awa.ClusterStatus) error {
 	var older []string
 	for _, n := range st.Nodes {

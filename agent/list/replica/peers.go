@@ -223,7 +223,7 @@ func (r *Replica) RecordRequest(from awa.Caller) {
 		if moved {
 			p.otherAddr = from.Addr
 		}
-		if !hasUsableAddr || from.Instance == "" { // the first release sends no instance id
+		if !hasUsableAddr || from.Instance == "" { // Compat: an agent without Caller.Instance sends none.
 			return
 		}
 		mayBeSameProcess := p.answer.at.IsZero() || p.answer.instance == from.Instance

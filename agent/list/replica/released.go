@@ -8,18 +8,18 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// Restoring a snapshot of a whole server also brings back its old program. An older release does not report since when
-// its set of voters has been unchanged, and a sole voter raises the index of that set by itself. The voters of such an
-// agent can therefore look newer than they are.
+// Compat: an agent without VoterSet.Since does not report since when its set of voters has been unchanged, and a sole
+// voter raises the index of that set by itself. The voters of such an agent can therefore look newer than they are.
+// Restoring a snapshot of a whole server can bring back such a build.
 
-// isFalseSoleVoter reports whether a ping answer is from an older release that claims to be the only voter, although
-// several voters have a leader. The claim is accepted if the same process was that leader, because it may have taken
-// the other votes away.
+// isFalseSoleVoter reports whether a ping answer is from an agent without VoterSet.Since that claims to be the only
+// voter, although several voters have a leader. The claim is accepted if the same process was that leader, because it may
+// have taken the other votes away.
 func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	voters := self.VoterSet()
-	isReleased := voters.Since == 0
+	lacksSince := voters.Since == 0
 	claimsAlone := slices.Equal(voters.UIDs, []string{self.UID})
-	if !isReleased || !claimsAlone || len(r.list.Meta().Voters.UIDs) < 2 {
+	if !lacksSince || !claimsAlone || len(r.list.Meta().Voters.UIDs) < 2 {
 		return false
 	}
 	before := r.peer(self.UID).answer
@@ -27,8 +27,8 @@ func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	return !hasLed && r.Leaderless() <= diagnosis.MaxElectionTime
 }
 
-// hasOlderVoters reports whether a calling agent knows only an older set of voters than this agent. An older release
-// doesn't send its voters with a request, so it is pinged. If it doesn't answer, the result is false.
+// hasOlderVoters reports whether a calling agent knows only an older set of voters than this agent.
+// Compat: an agent without Caller.Voters is pinged. If it doesn't answer, the result is false.
 func (r *Replica) hasOlderVoters(from awa.Caller) bool {
 	if from.Voters != (awa.VoterMark{}) {
 		return r.list.Meta().Voters.Mark().After(from.Voters)

@@ -80,7 +80,7 @@ type Config struct {
 	List  List
 	Peers Peers
 	// Dir is the data directory. It has the files of conflicting changes, the leader periods, the marker files about
-	// clones, and the Raft snapshots of older releases.
+	// clones, and the Raft snapshots that consensus.Upgrade converts.
 	Dir string
 	// Node returns this agent's node as configured. Only the host may differ between calls.
 	Node func() awa.Node
@@ -270,7 +270,7 @@ func (r *Replica) Describe(self *awa.Self) {
 	self.Led = uint64(r.leaderKnownFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
-		// Always send a nonzero Since, because other agents take 0 as the sign of an older release.
+		// Compat: other agents take 0 as the sign of a build without VoterSet.Since, so never send it.
 		v.Since = v.Mark().Since
 		if r.IsLeader() {
 			_, v.Term, _ = r.raft.Leader()

@@ -55,7 +55,7 @@ func (r *Replica) syncSources() (all []string) {
 	for _, l := range ahead[:min(len(ahead), maxSources)] {
 		all = append(all, cmp.Or(r.addrOf(l.uid), l.addr))
 	}
-	if slices.Contains(all, "") { // a new agent of the first release, which states no address
+	if slices.Contains(all, "") { // Compat: a new agent with data format 1 states no address.
 		all = append(all, r.cfg.Contacts...)
 	}
 	if len(all) == 0 {
@@ -142,7 +142,8 @@ func pullChanges(ctx context.Context, cfg Config, addr string) error {
 	}
 }
 
-// toCurrentFormat converts changes sent by a release without digests to the current format.
+// toCurrentFormat converts changes to the current format.
+// Compat: an agent without ChangeSet.Digest sends them in data format 1.
 func toCurrentFormat(list List, set awa.ChangeSet) awa.ChangeSet {
 	if set.Digest != (awa.Digest{}) {
 		return set

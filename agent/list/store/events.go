@@ -18,7 +18,7 @@ import (
 const (
 	bucketEvents   = "events"   // event id → awa.Event in JSON; ids are without gaps
 	bucketWatched  = "watched"  // keyUntil → RFC 3339
-	bucketNotified = "notified" // keyOpen + notification channel → data of package events; older agents wrote other keys
+	bucketNotified = "notified" // keyOpen + notification channel → data of package events; other keys are ignored
 
 	keyUntil = "until"
 	keyOpen  = "open"

@@ -61,9 +61,9 @@ const (
 	keySum     = "sum"    // checksum of all other keys, see metaSum
 )
 
-// provenValue records how far this agent's own Raft has applied the list: all of it, or nothing on an
-// agent without a log. Older releases update only keyIndex, so the value is valid only while Of equals
-// keyIndex.
+// provenValue records how far this agent's own Raft has applied the list: all of it, or nothing on an agent without a
+// log.
+// Compat: a build without keyProven updates only keyIndex, so the value is valid only while Of equals keyIndex.
 type provenValue struct {
 	Of    uint64 `json:"of"`
 	Index uint64 `json:"index"`
@@ -215,7 +215,8 @@ func metaJSON(v any) string {
 	return string(b)
 }
 
-// unproven is the state that getMeta returns if the file, from an older release, does not record it.
+// unproven is the state that getMeta returns if the file does not record it.
+// Compat: a build without keyProven leaves such a file.
 const unproven = math.MaxUint64
 
 // getMeta reads what putMeta wrote.

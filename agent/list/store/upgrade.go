@@ -9,9 +9,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// A file of version 1 or 2 is converted in one transaction. That must precede all other writes, because not all of them
-// store the version. On a full disk the transaction stays open: reads go through it, so the agent can answer, and each
-// write first tries to commit it.
+// Compat: a file of version 1 or 2 lacks the layout of format.go, and is converted in one transaction. That must precede
+// all other writes, because not all of them store the version. On a full disk the transaction stays open: reads go
+// through it, so the agent can answer, and each write first tries to commit it.
 
 // upgrade converts the file if it has an earlier format. A full disk is not an error.
 func (s *Store) upgrade() error {
