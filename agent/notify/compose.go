@@ -11,7 +11,7 @@ import (
 
 // compose builds the message that d calls for. changed has a ledger record for each subject whose new state the message
 // tells, and repeated has one for each open alarm that the message mentions again.
-func (s situation) compose(d decision) (m Message, changed, repeated []record) {
+func (s situation) compose(d decision) (m Message, changed, repeated []sentEvent) {
 	clusterName := s.view.ClusterName
 	st := content{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
 		escalated: map[subject]bool{}, warnedIncidents: s.warnedIncidents}
@@ -44,7 +44,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		r.LastTold = s.ledger.sent[c.subject].lastTold()
 		changed = append(changed, r)
 	}
-	open := slices.DeleteFunc(slices.Clone(changed), func(r record) bool { return !r.isAlarm() })
+	open := slices.DeleteFunc(slices.Clone(changed), func(r sentEvent) bool { return !r.isAlarm() })
 	for _, r := range sortedRecords(s.ledger.sent) {
 		key := r.subject()
 		if !r.isAlarm() || inMessage[key] || key.Cluster != clusterName {
@@ -77,10 +77,10 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 }
 
 // eventsOf returns the events of records. If there are too many for a message, the worst come first.
-func eventsOf(records []record) []Event {
-	slices.SortFunc(records, func(a, b record) int { return compareSubjects(a.subject(), b.subject()) })
+func eventsOf(records []sentEvent) []Event {
+	slices.SortFunc(records, func(a, b sentEvent) int { return compareSubjects(a.subject(), b.subject()) })
 	if len(records) > MaxEvents {
-		slices.SortStableFunc(records, func(a, b record) int { return diagnosis.CompareSeverity(b.Severity, a.Severity) })
+		slices.SortStableFunc(records, func(a, b sentEvent) int { return diagnosis.CompareSeverity(b.Severity, a.Severity) })
 	}
 	events := make([]Event, len(records))
 	for i, r := range records {
@@ -91,14 +91,14 @@ func eventsOf(records []record) []Event {
 
 // alarmOf returns the record of the open alarm about a subject, whether it was delivered or only attempted. It returns
 // the zero record if there is none.
-func (s situation) alarmOf(key subject) record {
+func (s situation) alarmOf(key subject) sentEvent {
 	if sent := s.ledger.sent[key]; sent.state() != fine {
 		return sent
 	}
 	if tried := s.ledger.attempted[key]; tried.isAlarm() {
 		return tried
 	}
-	return record{}
+	return sentEvent{}
 }
 
 // escalates reports whether an alarm must alert people again although its incident is already open, for example because
@@ -149,8 +149,8 @@ func (s situation) eventOf(c change) Event {
 }
 
 // recordOf returns the ledger record for a change that is sent with the event e.
-func (s situation) recordOf(c change, e Event) record {
-	r := record{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.nextStamp(c.subject, s.now)}
+func (s situation) recordOf(c change, e Event) sentEvent {
+	r := sentEvent{Event: e, Cluster: c.Cluster, By: s.team.own, Stamp: s.ledger.nextStamp(c.subject, s.now)}
 	r.Occurrence = s.ledger.sent[c.subject].Occurrence
 	if c.hasOccurrence() {
 		next := c.finding.Occurrence
@@ -189,7 +189,7 @@ func (s situation) recordOf(c change, e Event) record {
 
 // repeatedRecord returns the new record of an open alarm that a message mentions again. It gets a new stamp, so that it
 // outranks a recovery that another agent may have sent meanwhile: the receiver now considers the problem open again.
-func (s situation) repeatedRecord(r record, reminder bool) record {
+func (s situation) repeatedRecord(r sentEvent, reminder bool) sentEvent {
 	r.Stamp = s.ledger.nextStamp(r.subject(), s.now)
 	if s.isResponsible(r) {
 		r.By = s.team.own
@@ -201,7 +201,7 @@ func (s situation) repeatedRecord(r record, reminder bool) record {
 }
 
 // problemPeriod returns when the problem of an alarm began and ended. Each time is zero unless an agent saw it happen.
-func (s situation) problemPeriod(o observation, alarm record) (from, to time.Time) {
+func (s situation) problemPeriod(o observation, alarm sentEvent) (from, to time.Time) {
 	if alarm.Kind == "" { // no alarm was sent
 		alarm.Verdict = o.worstFinding.Verdict
 		alarm.CutOff = o.worstFinding.CutOff
@@ -224,7 +224,7 @@ func (s situation) problemPeriod(o observation, alarm record) (from, to time.Tim
 // isStoredStartValid reports whether the start time stored in an alarm applies to the present problem, which began before
 // this process started. Package watch must remember the same start time, and no other agent may have sent an unknown
 // message since the alarm.
-func (s situation) isStoredStartValid(o observation, alarm record) bool {
+func (s situation) isStoredStartValid(o observation, alarm sentEvent) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worstFinding.Since).Abs() <= ledgerSyncTime
 	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm, s.now)
 }
@@ -239,7 +239,7 @@ func durationOf(from, to time.Time) time.Duration {
 
 // findingOf returns the present finding of an open alarm. Except for a one-off event, its Since is when an agent saw
 // the problem begin, or zero if that is unknown.
-func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
+func (s situation) findingOf(o observation, alarm sentEvent) diagnosis.Finding {
 	f := o.finding
 	if o.isOneOff() { // the node's own agent knows when it happened
 		return f
@@ -288,7 +288,7 @@ func (s situation) endOf(c change, e Event) end {
 
 // finding rebuilds enough of an alarm's finding to word its recovery message.
 // Compat: a build without Event.Cause stored none, so it infers one.
-func (r record) finding() diagnosis.Finding {
+func (r sentEvent) finding() diagnosis.Finding {
 	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
 		CutOff: r.CutOff, Redundant: r.Redundant, Sites: r.Sites}
 	if f.Cause != "" {

@@ -80,7 +80,7 @@ type change struct {
 	observation
 	// maybeSent is set if a failed attempt or another agent may have delivered this change already.
 	maybeSent bool
-	episode   int64 // of a path; see record.Episode
+	episode   int64 // of a path; see sentEvent.Episode
 }
 
 // decide returns what a channel must be sent now.
@@ -211,7 +211,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 
 // hasMoreVolumes reports whether a finding lists more file systems than its open alarm did. A list that gets shorter is no
 // news, so a volume that comes and goes is told once.
-func (c change) hasMoreVolumes(alarm record) bool {
+func (c change) hasMoreVolumes(alarm sentEvent) bool {
 	return c.finding.IsAboutVolumes() && len(c.finding.Detail) > len(alarm.Volumes)
 }
 
@@ -350,7 +350,7 @@ func (s situation) wasLastSender(key subject) bool {
 }
 
 // isResponsible reports whether this agent is the one to repeat and end an alarm.
-func (s situation) isResponsible(r record) bool {
+func (s situation) isResponsible(r sentEvent) bool {
 	inherits := s.team.onDuty() && !s.team.hasRunningSender(r)
 	return r.By == s.team.own || inherits
 }
@@ -358,7 +358,7 @@ func (s situation) isResponsible(r record) bool {
 // listsAsOpen reports whether this agent's messages list an alarm as still open. Another agent may have ended the alarm
 // without this agent knowing. So this agent must still see the problem, or be responsible for the alarm and not cut
 // off. It never lists its own node as offline.
-func (s situation) listsAsOpen(r record) bool {
+func (s situation) listsAsOpen(r sentEvent) bool {
 	isOwnAbsence := r.Verdict != "" && r.Node == s.view.Agent
 	inCharge := s.isResponsible(r) && !s.view.Partition.Exists() && !isOwnAbsence
 	return inCharge || r.hasState(s.view.observationOf(r.subject()).state)
@@ -386,7 +386,7 @@ func (s situation) reminderIsDue() bool {
 
 // isReminderOverdue reports whether the sender of an alarm has failed to repeat it in time. That happens when the
 // sender no longer sees the problem.
-func (s situation) isReminderOverdue(r record) bool {
+func (s situation) isReminderOverdue(r sentEvent) bool {
 	return s.options.repeat > 0 && r.isAlarm() && s.now.Sub(time.UnixMilli(r.Reminded)) > s.options.repeat+ledgerSyncTime
 }
 

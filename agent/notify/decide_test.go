@@ -131,14 +131,14 @@ func TestAgain_reopenedAlarm(t *testing.T) {
 	recovered := bigCluster(3, "n1")
 	recovered.Nodes[2].Verdict = awa.Online
 	s, _ = decideAfter(6, recovered)
-	s.ledger = s.ledger.withSent([]record{alarm}, alarm.At)
+	s.ledger = s.ledger.withSent([]sentEvent{alarm}, alarm.At)
 	m, end, _ := s.compose(decide(s))
 	if len(end) != 1 || m.Again {
 		t.Fatalf("the first end is %+v, want one end without Again", m)
 	}
 
 	alarm.Stamp = end[0].Stamp + 1
-	s.ledger = s.ledger.withSent(end, alarm.At).withSent([]record{alarm}, alarm.At)
+	s.ledger = s.ledger.withSent(end, alarm.At).withSent([]sentEvent{alarm}, alarm.At)
 	if m, end, _ = s.compose(decide(s)); len(end) != 1 || !m.Again {
 		t.Errorf("the second end is %+v, want one end with Again", m)
 	}
@@ -146,7 +146,7 @@ func TestAgain_reopenedAlarm(t *testing.T) {
 
 func TestSituation_isUnsent(t *testing.T) {
 	key := subject{Code: awa.UnexpectedReboot, Name: "db1"}
-	before := ledger{sent: map[subject]record{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
+	before := ledger{sent: map[subject]sentEvent{key: {Occurrence: &diagnosis.Occurrence{ID: "a", At: 1000}}}}
 	for name, test := range map[string]struct {
 		crash diagnosis.Occurrence
 		want  bool
@@ -161,7 +161,7 @@ func TestSituation_isUnsent(t *testing.T) {
 		if got := s.isUnsent(c); got != test.want {
 			t.Errorf("%s: isUnsent = %v, want %v", name, got, test.want)
 		}
-		s.ledger = before.withSent([]record{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
+		s.ledger = before.withSent([]sentEvent{s.recordOf(c, Event{Event: awa.Event{Node: key.Name, Code: key.Code},
 			Severity: awa.SeverityWarning})}, time.Now())
 		if s.isUnsent(c) {
 			t.Errorf("%s: it would be sent again and again", name)
@@ -173,9 +173,9 @@ func TestSituation_isUnsent(t *testing.T) {
 func TestLedger_keepsTheLatestCrash(t *testing.T) {
 	e := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "db1", Code: awa.UnexpectedReboot},
 		Severity: awa.SeverityWarning}
-	second := record{Event: e, Stamp: 1, Occurrence: &diagnosis.Occurrence{At: 2000}}
-	first := record{Event: e, Stamp: 2, Occurrence: &diagnosis.Occurrence{At: 1000}}
-	for _, records := range [][]record{{first, second}, {second, first}} {
+	second := sentEvent{Event: e, Stamp: 1, Occurrence: &diagnosis.Occurrence{At: 2000}}
+	first := sentEvent{Event: e, Stamp: 2, Occurrence: &diagnosis.Occurrence{At: 1000}}
+	for _, records := range [][]sentEvent{{first, second}, {second, first}} {
 		got := ledger{}.withSent(records, time.Now()).sent[first.subject()]
 		if got.Stamp != first.Stamp || got.Occurrence != second.Occurrence {
 			t.Errorf("withSent keeps the stamp %d and the crash %v, want the later of each", got.Stamp, got.Occurrence)

@@ -60,7 +60,7 @@ func (s situation) openEpisodes() episodes {
 }
 
 // of returns the episode of an open alarm about a path.
-func (all episodes) of(alarm record) *episode { return all[episodeID{alarm.Code, alarm.Episode}] }
+func (all episodes) of(alarm sentEvent) *episode { return all[episodeID{alarm.Code, alarm.Episode}] }
 
 // episodeOf returns when the episode of a path was opened. isTold is set if people have an alarm about other paths of
 // that episode, and need none about this path.

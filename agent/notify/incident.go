@@ -63,7 +63,7 @@ func (s content) incidentParts(resolved bool) (parts []textPart) {
 		parts = append(parts, s.incidentClosingText(id, s.ends))
 	}
 	for _, e := range s.ends {
-		id := incidentOf(s.status.Cluster, record{Event: e.event, Cluster: s.status.ClusterName}.subject())
+		id := incidentOf(s.status.Cluster, sentEvent{Event: e.event, Cluster: s.status.ClusterName}.subject())
 		if !s.incidents.isOpen[id] && !slices.Contains(s.incidents.ended, id) {
 			parts = append(parts, s.incidentClosingText(id, []end{e}))
 		}
@@ -187,7 +187,7 @@ func (s situation) sharedPathIncidents(changes []change) map[subject]string {
 
 // incidents returns the ids of the shared incidents that contain the record's subject. The recovery of an alarm must
 // close them.
-func (r record) incidents() []string {
+func (r sentEvent) incidents() []string {
 	if r.Incident == "" {
 		return r.AlsoIn
 	}
@@ -196,7 +196,7 @@ func (r record) incidents() []string {
 
 // incidentsOf returns the ids of the shared incidents that a subject's delivered or attempted alarm is part of.
 func (s situation) incidentsOf(key subject) (ids []string) {
-	for _, r := range []record{s.ledger.sent[key], s.ledger.attempted[key]} {
+	for _, r := range []sentEvent{s.ledger.sent[key], s.ledger.attempted[key]} {
 		if r.state() != fine {
 			ids = append(ids, r.incidents()...)
 		}
@@ -205,7 +205,7 @@ func (s situation) incidentsOf(key subject) (ids []string) {
 }
 
 // withOtherIncidents returns a copy of the record with AlsoIn set to ids, except for the record's own incident.
-func (r record) withOtherIncidents(ids []string) record {
+func (r sentEvent) withOtherIncidents(ids []string) sentEvent {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	r.AlsoIn = slices.DeleteFunc(ids, func(id string) bool { return id == r.Incident })
 	return r
@@ -226,7 +226,7 @@ func (l ledger) withOrphanedIncidents(before ledger, now time.Time) ledger {
 			if r.isAlarm() && !isKnown[id] {
 				isKnown[id] = true
 				r.Stamp = l.nextStamp(r.subject(), now)
-				l = l.withAttempted([]record{r})
+				l = l.withAttempted([]sentEvent{r})
 			}
 		}
 	}
@@ -246,10 +246,10 @@ type incidents struct {
 
 // incidentsAfter returns which incidents are open, have grown or have ended once a message with the changed records is
 // sent.
-func (s situation) incidentsAfter(changed []record) incidents {
+func (s situation) incidentsAfter(changed []sentEvent) incidents {
 	all := incidents{shared: map[subject]string{}, isOpen: map[string]bool{}, hasGrown: map[string]bool{}}
 	wasOpen := map[string]bool{}
-	lasting := map[subject]record{}
+	lasting := map[subject]sentEvent{}
 	for key, r := range s.ledger.sent {
 		if r.isAlarm() {
 			wasOpen[cmp.Or(r.Incident, incidentOf(s.view.Cluster, key))] = true

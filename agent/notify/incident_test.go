@@ -11,8 +11,8 @@ import (
 // What happens to a pager's incidents if the messages of two agents cross.
 
 // told returns the record of a message about n9. second is when it was sent.
-func told(by string, second int64, severity awa.Severity, incident string) record {
-	r := record{By: by, Stamp: start.UnixMilli() + 1000*second, Incident: incident}
+func told(by string, second int64, severity awa.Severity, incident string) sentEvent {
+	r := sentEvent{By: by, Stamp: start.UnixMilli() + 1000*second, Incident: incident}
 	r.NodeID = 9
 	r.Node = "n9"
 	r.At = time.UnixMilli(r.Stamp)
@@ -22,8 +22,8 @@ func told(by string, second int64, severity awa.Severity, incident string) recor
 
 func TestLedger_unknownIncidentIsClosed(t *testing.T) {
 	alarm := told("n1", 1, awa.SeverityCritical, "cut")
-	before := ledger{}.withSent([]record{alarm}, start)
-	after := before.withSent([]record{told("n2", 2, awa.SeverityOK, "")}, start).withOrphanedIncidents(before, start)
+	before := ledger{}.withSent([]sentEvent{alarm}, start)
+	after := before.withSent([]sentEvent{told("n2", 2, awa.SeverityOK, "")}, start).withOrphanedIncidents(before, start)
 	if after.attempted[alarm.subject()].Incident != "cut" {
 		t.Errorf("n2 has ended the alarm without knowing its incident, and nobody will close that: %+v", after)
 	}
@@ -33,7 +33,7 @@ func TestLedger_repeatKeepsIncident(t *testing.T) {
 	theirs := told("n2", 2, awa.SeverityCritical, "")
 	repeat := theirs
 	repeat.Stamp++
-	l := ledger{}.withSent([]record{told("n1", 1, awa.SeverityCritical, "cut"), theirs, repeat}, start)
+	l := ledger{}.withSent([]sentEvent{told("n1", 1, awa.SeverityCritical, "cut"), theirs, repeat}, start)
 	if got := l.sent[theirs.subject()].incidents(); !slices.Contains(got, "cut") {
 		t.Errorf("after the reminder of n2, the end closes only %q", got)
 	}
@@ -41,7 +41,7 @@ func TestLedger_repeatKeepsIncident(t *testing.T) {
 
 func TestLedger_overtakenAttemptIsSentAgain(t *testing.T) {
 	attempt := told("n1", 1, awa.SeverityCritical, "")
-	l := ledger{}.withAttempted([]record{attempt}).withSent([]record{told("n2", 2, awa.SeverityWarning, "")}, start)
+	l := ledger{}.withAttempted([]sentEvent{attempt}).withSent([]sentEvent{told("n2", 2, awa.SeverityWarning, "")}, start)
 	if !l.sent[attempt.subject()].replacedOtherMessage {
 		t.Error("the attempt of n1 may have arrived, and the ledger has forgotten that")
 	}

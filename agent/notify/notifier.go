@@ -53,7 +53,7 @@ type notifier struct {
 	isLedgerConfirmed bool
 	// maybeRepeated has the open alarms that this agent may have raised again without the other agents' knowledge.
 	// That happens if a failed attempt was delivered after all, or if this agent is outbound-only.
-	maybeRepeated map[subject]record
+	maybeRepeated map[subject]sentEvent
 
 	mu           sync.Mutex
 	destination  Receiver
@@ -266,7 +266,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	// An outbound-only agent doesn't restamp other agents' alarms, because a new stamp would hide a recovery that their
 	// sender has sent. A reminder must still be recorded, or it would stay due.
 	if s.team.isOutboundOnly && d.reason != mustRemind {
-		repeated = slices.DeleteFunc(repeated, func(r record) bool { return r.By != s.team.own })
+		repeated = slices.DeleteFunc(repeated, func(r sentEvent) bool { return r.By != s.team.own })
 	}
 	n.updateLedger(func(l ledger) ledger {
 		now := n.agent.Clock()
@@ -279,7 +279,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 }
 
 // recordMaybeRepeated remembers the open alarms that a message may have repeated without the other agents' knowledge.
-func (n *notifier) recordMaybeRepeated(records []record) {
+func (n *notifier) recordMaybeRepeated(records []sentEvent) {
 	n.maybeRepeated = cloneRecords(n.maybeRepeated)
 	for _, r := range records {
 		n.maybeRepeated[r.subject()] = r
@@ -292,7 +292,7 @@ func (n *notifier) reopenMaybeRepeated() {
 	n.mu.Lock()
 	sent := n.ledger.sent
 	n.mu.Unlock()
-	var reopened []record
+	var reopened []sentEvent
 	for key, r := range n.maybeRepeated {
 		switch {
 		case sent[key].isNewerThan(r):
@@ -350,7 +350,7 @@ func (n *notifier) clearFailureIfIdle(why reason) {
 }
 
 // beginAttempt stores the records of a message as attempted, before the message is sent.
-func (n *notifier) beginAttempt(changed []record) {
+func (n *notifier) beginAttempt(changed []sentEvent) {
 	n.setSending(n.agent.Clock())
 	if len(changed) > 0 {
 		n.updateLedger(func(l ledger) ledger { return l.withAttempted(changed) })

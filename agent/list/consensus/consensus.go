@@ -239,7 +239,7 @@ func (c *Consensus) Last() (term, index uint64) {
 		return 0, 0
 	}
 	if r != nil {
-		if r.LastIndex() == 0 { // most agents, at every ping
+		if r.LastIndex() == 0 { // Fast path: most agents have no Raft log.
 			return 0, 0
 		}
 		var l raft.Log

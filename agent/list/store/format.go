@@ -54,17 +54,17 @@ const (
 	keyEpoch   = "epoch"     // highest epoch that was followed or seen, decimal
 	keyIndex   = "index"     // highest place in the Raft log of any change, decimal
 	keyTerm    = "term"      // its term, decimal
-	keyProven  = "proven"    // provenValue in JSON
+	keyProven  = "proven"    // appliedByOwnRaft in JSON
 	keyNext    = "next_node" // id that the next CREATE assigns, decimal
 	keyName    = "cluster_name"
 	keyVoters  = "voters" // awa.VoterSet in JSON
 	keySum     = "sum"    // checksum of all other keys, see metaSum
 )
 
-// provenValue records how far this agent's own Raft has applied the list: all of it, or nothing on an agent without a
+// appliedByOwnRaft records how far this agent's own Raft has applied the list: all of it, or nothing on an agent without a
 // log.
 // Compat: a build without keyProven updates only keyIndex, so the value is valid only while Of equals keyIndex.
-type provenValue struct {
+type appliedByOwnRaft struct {
 	Of    uint64 `json:"of"`
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -189,7 +189,7 @@ func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, high place) error {
 		keyEpoch:   metaJSON(m.Epoch),
 		keyIndex:   metaJSON(high.index),
 		keyTerm:    metaJSON(high.term),
-		keyProven:  metaJSON(&provenValue{high.index, m.Index, m.Term, m.State}),
+		keyProven:  metaJSON(&appliedByOwnRaft{high.index, m.Index, m.Term, m.State}),
 		keyNext:    metaJSON(head.NextID),
 		keyName:    head.ClusterName,
 		keyVoters:  metaJSON(m.Voters),
@@ -232,7 +232,7 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, nextID uint64, high place, err error) {
 	case (m.Cluster == "") != (m.History == awa.History{}):
 		return m, 0, high, damage("it has a cluster or a history, and not both")
 	}
-	var proven *provenValue
+	var proven *appliedByOwnRaft
 	fields := map[string]any{
 		keyFork:   &m.Fork,
 		keyEpoch:  &m.Epoch,
@@ -248,7 +248,7 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, nextID uint64, high place, err error) {
 		}
 	}
 	if proven == nil || proven.Of != high.index {
-		proven = &provenValue{State: unproven, Index: high.index, Term: high.term}
+		proven = &appliedByOwnRaft{State: unproven, Index: high.index, Term: high.term}
 	}
 	m.Epoch = max(m.Epoch, m.History.Epoch)
 	m.Index, m.Term, m.State = proven.Index, proven.Term, proven.State
