@@ -74,8 +74,11 @@ var breakages = []breakage{
 	{name: "an agent without a key", breaks: `rm $K $D/key-ids; setting '"insecure": true'; restart; usual; cp /root/key $K`},
 	{name: "a new cluster without a key", breaks: `away; rm $K; echo '{"first": true}' >$C; restart`, undo: "back"},
 
-	{name: "a full disk", breaks: `systemctl stop awa-agent; cp -aT $D /root/data; mount -t tmpfs -o size=8m,mode=700 tmpfs $D
-		cp -a /root/data/. $D; chown _awa-agent: $D; restart; cat /dev/zero >$D/filler 2>/dev/null || true`,
+	// The agent's spare blocks and test writes can hold 768 KiB while the disk fills, and give them back. That must stay
+	// below the 1% that counts as full.
+	{name: "a full disk", breaks: `systemctl stop awa-agent; cp -aT $D /root/data
+		mount -t tmpfs -o size=128m,mode=700 tmpfs $D; cp -a /root/data/. $D; chown _awa-agent: $D; restart
+		cat /dev/zero >$D/filler 2>/dev/null || true`,
 		person: "rm $D/filler"},
 	{name: "a disk that takes no more files",
 		breaks: "mount -o remount,nr_inodes=$(df --output=iused $D | sed 1d | tr -d ' ') $D",
