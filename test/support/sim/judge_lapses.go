@@ -38,7 +38,9 @@ func (j *Judge) lapse(format string, args ...any) {
 		j.fail(format, args...)
 	case j.Counts[Lapses] == 0:
 		j.Counts[Lapses] = 1
+		j.remarkLocked("LAPSE: "+format, args...)
 		j.t.Logf("a lapse at %.1f s: %s", time.Since(j.began).Seconds(), fmt.Sprintf(format, args...))
+		j.t.Log("The story so far:\n" + j.story.code(j.options))
 	}
 }
 
