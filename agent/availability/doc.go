@@ -12,4 +12,8 @@
 //
 // An outage is planned if any observer knew of the announcement. For a flapping node, the oldest agent's total counts.
 // Time that counts as up is also cut off if all who reached the node missed at least half of the running agents.
+//
+// The records come from the seven oldest agents that answer, and from up to twelve more for the time that those have
+// missed. Nobody can fetch the record of an outbound-only agent. An agent makes one report at a time, and in the long
+// run rests three times as long as it works.
 package availability

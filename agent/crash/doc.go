@@ -7,6 +7,8 @@
 //   - the agent was killed, if the boot is the same or systemd has noted the agent's end in that boot;
 //   - otherwise the server crashed or lost power. A restored snapshot of its disk looks the same.
 //
+// A container shares its server's boot id, so a killed container is a killed agent.
+//
 // # Invariants
 //
 //   - A record counts only in the file and on the server for which it was written, so a copy of it means nothing.

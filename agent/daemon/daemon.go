@@ -2,6 +2,9 @@
 // It decides the order in which they start and stop. From those parts it builds the agent's responses to pings and
 // clients, its systemd status, and the input for its notifications. It leaves HTTP to package server and health codes to
 // package diagnosis. This package is for the agent only.
+//
+// It also divides up the open-file limit (descriptors.go). An agent uses at most 10,240 files each for pings, their
+// second attempts and kept connections, and 9,990 for everything else.
 package daemon
 
 import (

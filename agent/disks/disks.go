@@ -4,6 +4,8 @@
 // A look collects evidence, and the pure function judge turns that into health codes. The package only reports: what a
 // code means for votes and alarms is decided elsewhere. It is for the agent only.
 //
+// The agent looks every 10 s, and three looks in a row raise or clear a code.
+//
 // # Invariants
 //
 //   - A healthy disk gets no write. A test write runs only if there is another sign that writes fail.

@@ -5,6 +5,8 @@
 // and notifications to package notify. Events do not go through Raft. Package availability combines the records of
 // several agents.
 //
+// After a power cut of the whole site, each agent records the crashes of the others, so a reinstall doesn't lose them.
+//
 // # Invariants
 //
 //   - Sweeps never block: Swept and Add only update memory.

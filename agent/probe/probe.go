@@ -1,6 +1,10 @@
 // Package probe finds out whether a node without an agent is alive. It has one Prober for each kind of such node, and
 // owns how often a server may be disturbed. Package watch decides which agents probe, and what a failure means.
 //
+// Between two probes of an open port, the agent pings the server, and probes the port at once if the answers stop. If
+// an open port suddenly refuses a connection, the cause may be a rate limit, so the port counts as closed only if it
+// refuses again 35 s later. A probe ends with a reset before the TCP handshake completes (pkg/api/quiet.go).
+//
 // To add a kind, write its Prober and add a row to NewTable. Its properties are in the table of kinds in package awa.
 // docs/dev/recipes.md has all steps.
 package probe

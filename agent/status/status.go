@@ -1,6 +1,8 @@
 // Package status puts an agent's answer to a check together: the result of a sweep, the edits since, and the agent's own
 // health. It also collects the paths that all agents have measured. It leaves verdicts to package watch, and causes to
 // package diagnosis. This package is for the agent only.
+//
+// An agent that only other agents reach is asked for its paths through one of them.
 package status
 
 import (

@@ -1,8 +1,11 @@
 // Package delta leaves out what two agents repeat to each other on a connection. The reader gets exactly the bytes that
 // were written, so all limits above this layer apply to the expanded bytes. It is internal to this project.
 //
+// Only two agents with the cluster key agree on [Protocol]. All other clients get plain HTTP/1.1 over TLS.
+//
 // Each direction remembers some messages in slots. A frame has the number of a slot, the length of a patch (two bytes,
-// big-endian), and the patch, which changes the slot's message into the new one.
+// big-endian), and the patch, which changes the slot's message into the new one. The slots hold only the first 64 KiB
+// of a long answer.
 //
 // It is not a general compressor, for two reasons. Deflate would add a third to the processor time of a ping. And its output
 // gets shorter with each byte of a secret that foreign text repeats, as a local check's output could do with the id of a

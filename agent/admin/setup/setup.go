@@ -7,6 +7,10 @@
 // Join writes nothing until it has checked the token and the cluster.
 //
 // For init --here, it keeps all files in the working directory, and starts the agent without a service.
+//
+// Join has its contact and up to 32 other agents try the hosts that the server could be listed under (hosts.go). If it
+// chooses an address, it notes the interface's MAC address in config.ByJoinFile, so that the agent can follow a new
+// lease and a clone can't.
 package setup
 
 import (
