@@ -50,10 +50,11 @@ func TestPage_sites(t *testing.T) {
 // screenshotSites shows the paths between three sites. The gallery gets each size and fault, also as text.
 func screenshotSites(t *testing.T) {
 	b := openCamera(t)
-	b.emulate(1000, "light")
+	const width = 680 // the matrix fills it, and a README shows it unscaled
+	b.emulate(width, "light")
 	b.do(chromedp.Navigate(newThreeSites(12, "lossy").savePage(t)))
 	end := evaluate[int64](b, `Math.round(document.querySelector("section").getBoundingClientRect().bottom)`)
-	b.do(chromedp.EmulateViewport(1000, end+20))
+	b.do(chromedp.EmulateViewport(width, end+20))
 	b.window("sites.png")
 	if *galleryDir == "" {
 		return
