@@ -63,16 +63,17 @@ type notifyAddCmd struct{ channelArgs }
 
 // Run tests a channel, and gives it to this server's agent.
 func (a *notifyAddCmd) Run(ctx context.Context, std streams, end *ending) error {
-	c, s, err := a.load(ctx, std, false)
+	c, local, err := a.load(ctx, std, false)
 	if err != nil {
 		return err
 	}
+	disconnect, _ := local.Connect() // without a key, the output says that the agent can't be asked
+	defer disconnect()
+	s := local.ForChannels()
 	isNew, err := channels.Try(s, c.AddTo)
 	if err != nil {
 		return err
 	}
-	disconnect, _ := s.Connect() // without a key, the output says that the agent can't be asked
-	defer disconnect()
 	change := channelChange{Channel: c, server: s, isAdded: true}
 	self, err := change.ping(ctx)
 	if isUnloaded := err == nil && !c.IsIn(self); isNew || isUnloaded {
@@ -123,10 +124,13 @@ type notifyRemoveCmd struct{ channelArgs }
 
 // Run takes a channel from this server's agent.
 func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
-	c, s, err := r.load(ctx, std, true)
+	c, local, err := r.load(ctx, std, true)
 	if err != nil {
 		return err
 	}
+	disconnect, _ := local.Connect() // without a key, the output says that the agent can't be asked
+	defer disconnect()
+	s := local.ForChannels()
 	isThere, err := channels.Try(s, c.RemoveFrom)
 	if err != nil {
 		return err
@@ -139,15 +143,13 @@ func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
 		result = "Removed %s from %s\n"
 	}
 	printf(std.out, result, c.String(), s.ConfigFile)
-	disconnect, _ := s.Connect() // without a key, the output says that the agent can't be asked
-	defer disconnect()
 	return channelChange{Channel: c, server: s}.finish(ctx, std)
 }
 
 // channelChange is a channel that a server's file has gained or lost.
 type channelChange struct {
 	channels.Channel
-	server  doctor.Server // connected
+	server  channels.Server
 	isAdded bool
 	// isReloaded is set if the agent was reloaded for the change.
 	isReloaded bool

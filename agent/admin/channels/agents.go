@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/notify"
@@ -24,6 +23,12 @@ const (
 	reloadWithin    = 10 * time.Second
 	concurrentPings = 200
 )
+
+// Asker asks agents for their channels, as *api.Client does.
+type Asker interface {
+	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
+	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
+}
 
 func has(self awa.Self, id string) bool {
 	return slices.ContainsFunc(self.Channels, func(c awa.Channel) bool { return c.ID == id })
@@ -40,16 +45,16 @@ var ErrCantReload = errors.New("the agent is not run by systemd")
 // errSignal is in the error of a reload that didn't reach the agent.
 var errSignal = errors.New("the agent can't be reloaded")
 
-func canReload(s doctor.Server) bool { return s.IsService() || (s.Here && system.HerePID() > 0) }
+func canReload(s Server) bool { return s.IsService || (s.Here && system.HerePID() > 0) }
 
 // signal tells a server's agent to read its configuration.
-func signal(ctx context.Context, s doctor.Server) error {
+func signal(ctx context.Context, s Server) error {
 	switch pid := system.HerePID(); {
 	case s.Here && pid > 0:
 		if err := syscall.Kill(pid, syscall.SIGHUP); err != nil {
 			return fmt.Errorf("%w: %w", errSignal, err)
 		}
-	case s.IsService():
+	case s.IsService:
 		if out, err := exec.CommandContext(ctx, "systemctl", "reload", "awa-agent").CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: systemctl reload awa-agent fails: %s", errSignal, bytes.TrimSpace(out))
 		}
@@ -60,7 +65,7 @@ func signal(ctx context.Context, s doctor.Server) error {
 }
 
 // Reload makes a server's agent read its configuration, and waits until its answer is as wanted.
-func Reload(ctx context.Context, s doctor.Server, isDone func(awa.Self) bool) error {
+func Reload(ctx context.Context, s Server, isDone func(awa.Self) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, reloadWithin)
 	defer cancel()
 	if err := signal(ctx, s); err != nil {
@@ -84,7 +89,7 @@ type Agent struct {
 }
 
 // Others returns the agents besides the one at addr.
-func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error) {
+func Others(ctx context.Context, ask Asker, addr string) ([]Agent, error) {
 	sweeping, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	status, err := ask.ClusterStatus(sweeping, addr, false) // the last sweep may be older than another server's change
@@ -96,7 +101,7 @@ func Others(ctx context.Context, ask doctor.Asker, addr string) ([]Agent, error)
 }
 
 // AgentsOf returns the agents in the status of the agent at addr. It pings them, because a status has no channels.
-func AgentsOf(ctx context.Context, ask doctor.Asker, addr string, status awa.ClusterStatus) []Agent {
+func AgentsOf(ctx context.Context, ask Asker, addr string, status awa.ClusterStatus) []Agent {
 	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n awa.NodeStatus) bool { return n.Node.UID == "" })
 	all := make([]Agent, len(nodes))
 	var pings errgroup.Group
@@ -118,7 +123,7 @@ func AgentsOf(ctx context.Context, ask doctor.Asker, addr string, status awa.Clu
 }
 
 // answerAt returns the answer of a node's agent at addr, or else the one in its status.
-func answerAt(ctx context.Context, ask doctor.Asker, addr string, n awa.NodeStatus) *awa.Self {
+func answerAt(ctx context.Context, ask Asker, addr string, n awa.NodeStatus) *awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	if self, err := ask.Ping(ctx, addr, false); err == nil && self.UID == n.Node.UID {

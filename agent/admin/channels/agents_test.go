@@ -5,13 +5,12 @@ import (
 	"errors"
 	"testing"
 
-	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
 // branchAgent can't call hq, which got its first channel after the last background sweep.
-type branchAgent struct{ doctor.Asker }
+type branchAgent struct{ Asker }
 
 func (branchAgent) ClusterStatus(_ context.Context, _ string, cached bool, _ ...string) (awa.ClusterStatus, error) {
 	hq := awa.NodeStatus{Node: awa.Node{Name: "hq", UID: "1"}, Self: &awa.Self{NotifyURLs: !cached}}

@@ -1,8 +1,9 @@
-// Package channels adds a notification URL to this server's configuration, or removes it, and finds out which other
-// agents have it. Its errors never quote the URL.
+// Package channels is the administrator's side of notification channels. It tests them, adds a URL to this server's
+// configuration or removes it, and finds out which other agents have it. Its errors never quote the URL.
 package channels
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -15,6 +16,20 @@ import (
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/conf"
 )
+
+// Server is the server whose channels are tested or changed.
+type Server struct {
+	Name       string
+	Addr       string // host:port where programs of this server reach the agent
+	Member     Tester // nil if this user can't read the cluster key
+	ConfigFile string
+	IsService  bool // systemd runs the agent with ConfigFile
+	Here       bool // the agent is that of the working directory
+
+	User        string // the user that runs the agent
+	UID, GID    int
+	UserCanRead func(ctx context.Context, path string) bool
+}
 
 // Channel is a URL of notify.
 type Channel struct {

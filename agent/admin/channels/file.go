@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/admin/jsonedit"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
@@ -22,7 +21,7 @@ import (
 type Edit func(config []byte) ([]byte, error)
 
 // Try reports whether an edit would change a server's configuration. It fails if this user can't make it.
-func Try(s doctor.Server, edit Edit) (changes bool, err error) {
+func Try(s Server, edit Edit) (changes bool, err error) {
 	const writable = 2
 	c, err := edited(s, edit)
 	if err != nil || !c.changes() {
@@ -44,7 +43,7 @@ type change struct {
 func (c change) changes() bool { return !bytes.Equal(c.before, c.after) }
 
 // edited returns the change that an edit would make.
-func edited(s doctor.Server, edit Edit) (c change, err error) {
+func edited(s Server, edit Edit) (c change, err error) {
 	if c.path, err = filepath.EvalSymlinks(s.ConfigFile); err != nil {
 		return c, err
 	}
@@ -59,7 +58,7 @@ func edited(s doctor.Server, edit Edit) (c change, err error) {
 }
 
 // lock makes a second command wait.
-func lock(s doctor.Server) (unlock func() error, err error) {
+func lock(s Server) (unlock func() error, err error) {
 	dir, err := os.Open(filepath.Dir(s.ConfigFile))
 	if err != nil {
 		return nil, err
@@ -69,7 +68,7 @@ func lock(s doctor.Server) (unlock func() error, err error) {
 }
 
 // Apply edits a server's configuration atomically. If hides is set, other users can't read the new file.
-func Apply(s doctor.Server, edit Edit, hides bool) error {
+func Apply(s Server, edit Edit, hides bool) error {
 	unlock, err := lock(s)
 	if err != nil {
 		return err
@@ -80,7 +79,7 @@ func Apply(s doctor.Server, edit Edit, hides bool) error {
 }
 
 // apply is Apply for a caller that has the lock.
-func apply(s doctor.Server, edit Edit, hides bool) (change, error) {
+func apply(s Server, edit Edit, hides bool) (change, error) {
 	c, err := edited(s, edit)
 	if err != nil {
 		return c, err
@@ -135,9 +134,9 @@ func accessOf(path string) (access, error) {
 }
 
 // onlyFor returns the access with which only the owner and a server's agent can read a file.
-func (a access) onlyFor(s doctor.Server) access {
-	if s.User.UID != a.uid {
-		return access{a.uid, s.User.GID, 0o640}
+func (a access) onlyFor(s Server) access {
+	if s.UID != a.uid {
+		return access{a.uid, s.GID, 0o640}
 	}
 	if service, err := user.Lookup(config.ServiceUser); err == nil && s.ConfigFile == awa.ConfigFile { // it has yet to run
 		_, gid := system.IDs(service)
@@ -149,8 +148,8 @@ func (a access) onlyFor(s doctor.Server) access {
 func (a access) set(f *os.File) error { return errors.Join(f.Chown(a.uid, a.gid), f.Chmod(a.mode)) }
 
 // publishAddr writes an unusual address of the agent where the monitoring users can still read it.
-func publishAddr(s doctor.Server) error {
-	agents := doctor.UnpublishedAgents(awa.CheckConfigFile, s.Addr)
+func publishAddr(s Server) error {
+	agents := UnpublishedAgents(awa.CheckConfigFile, s.Addr)
 	if s.ConfigFile != awa.ConfigFile || agents == "" || s.Addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort) {
 		return nil
 	}
@@ -162,4 +161,20 @@ func publishAddr(s doctor.Server) error {
 		return err
 	}
 	return conf.ReplaceDurably(awa.CheckConfigFile, jsonedit.Insert(text, "agents", agents), public.set)
+}
+
+// UnpublishedAgents returns the value of the key agents that the check.json at path needs for the agent at addr. It returns
+// "" if that file names agents already or is broken, or if addr is invalid.
+func UnpublishedAgents(path, addr string) string {
+	host, port, err := awa.ParseAddr(addr, awa.DefaultPort)
+	if err != nil {
+		return ""
+	}
+	if port == awa.DefaultPort {
+		addr = host // so that check_awa -p still selects the port
+	}
+	if fields, err := conf.Read(path, ""); fields["agents"] != nil || (err != nil && system.Exists(path)) {
+		return ""
+	}
+	return fmt.Sprintf("[%q]", addr)
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/list/backoff"
 )
 
@@ -22,7 +21,7 @@ var (
 // so the channel is saved and loaded first. The agent sends it no alarms until it has passed.
 type Trial struct {
 	Channel
-	Server doctor.Server // connected
+	Server Server
 	// IsSaved is set if the file already has the channel. Only the agent then tests it.
 	IsSaved bool
 	// OnChange is called before the file changes. From then on, the process must not end before Run has returned.
@@ -31,7 +30,7 @@ type Trial struct {
 
 // Run returns the results of the test, by target. Without an error, the file has the channel. With one, the file is as it
 // was, unless the error is a *RestoreError. If the agent can't test, this process does, and the agent is not reloaded.
-func (t Trial) Run(ctx context.Context) ([]doctor.Sent, error) {
+func (t Trial) Run(ctx context.Context) ([]Sent, error) {
 	unlock, err := lock(t.Server)
 	if err != nil {
 		return nil, err
@@ -43,11 +42,11 @@ func (t Trial) Run(ctx context.Context) ([]doctor.Sent, error) {
 		if !errors.Is(err, errSignal) {
 			return sent, err
 		}
-		obstacle = doctor.NoReload
+		obstacle = NoReload
 	}
-	var sent []doctor.Sent
+	var sent []Sent
 	if !t.IsSaved {
-		sent = t.Server.TestEachFromShell(ctx, t.Targets, obstacle)
+		sent = t.Server.testEachFromShell(ctx, t.Targets, obstacle)
 	}
 	if err := verdict(ctx, sent); err != nil {
 		return sent, err
@@ -57,25 +56,25 @@ func (t Trial) Run(ctx context.Context) ([]doctor.Sent, error) {
 }
 
 // begin makes the agent keep alarms from the channel, and returns the ids of its notify URLs, or why it can't test.
-func (t Trial) begin(ctx context.Context) (configured []string, _ doctor.Obstacle) {
-	if obstacle := t.Server.Obstacle(ctx); obstacle != "" {
+func (t Trial) begin(ctx context.Context) (configured []string, _ Obstacle) {
+	if obstacle := t.Server.obstacle(ctx); obstacle != "" {
 		return nil, obstacle
 	}
 	if !canReload(t.Server) {
-		return nil, doctor.NoReload
+		return nil, NoReload
 	}
 	configured, err := t.hold(ctx, t.ids())
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
-		return nil, doctor.TooOld
+		return nil, TooOld
 	case err != nil:
-		return nil, doctor.NoAnswer
+		return nil, NoAnswer
 	}
 	return configured, ""
 }
 
 // runOnAgent saves the channel and has the agent test it. If that fails, it returns to the file and the URLs of before.
-func (t Trial) runOnAgent(ctx context.Context, before []string) ([]doctor.Sent, error) {
+func (t Trial) runOnAgent(ctx context.Context, before []string) ([]Sent, error) {
 	t.OnChange()
 	lasting := context.WithoutCancel(ctx)
 	defer t.hold(lasting, nil) // if this fails, the hold expires
@@ -102,7 +101,7 @@ func (t Trial) runOnAgent(ctx context.Context, before []string) ([]doctor.Sent, 
 }
 
 // loadAndTest reloads the agent, and has it test the channel.
-func (t Trial) loadAndTest(ctx context.Context) ([]doctor.Sent, error) {
+func (t Trial) loadAndTest(ctx context.Context) ([]Sent, error) {
 	err := t.reload(ctx, func(configured []string) bool { return t.countAmong(configured) == len(t.Targets) })
 	if err != nil {
 		return nil, cmp.Or(verdict(ctx, nil), err)
@@ -115,11 +114,11 @@ func (t Trial) loadAndTest(ctx context.Context) ([]doctor.Sent, error) {
 type RestoreError struct{ error }
 
 // verdict returns nil if all tests have succeeded.
-func verdict(ctx context.Context, all []doctor.Sent) error {
+func verdict(ctx context.Context, all []Sent) error {
 	switch {
 	case ctx.Err() != nil:
 		return ErrInterrupted
-	case slices.ContainsFunc(all, func(s doctor.Sent) bool { return s.Error != "" }):
+	case slices.ContainsFunc(all, func(s Sent) bool { return s.Error != "" }):
 		return ErrFailed
 	}
 	return nil
@@ -138,13 +137,13 @@ func (t Trial) reload(ctx context.Context, isDone func(configured []string) bool
 		}
 	}
 	return fmt.Errorf("the agent was reloaded, but hasn't applied the change: check that %s can read %s, and that the "+
-		"agent doesn't get notify from a flag or a variable", t.Server.User.Name, t.Server.ConfigFile)
+		"agent doesn't get notify from a flag or a variable", t.Server.User, t.Server.ConfigFile)
 }
 
 func (t Trial) hold(ctx context.Context, ids []string) (configured []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	return t.Server.Tester.HoldChannels(ctx, t.Server.Addr, ids)
+	return t.Server.Member.HoldChannels(ctx, t.Server.Addr, ids)
 }
 
 func (c Channel) ids() (all []string) {

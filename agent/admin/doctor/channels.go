@@ -34,7 +34,7 @@ const (
 // InspectChannels compares the configured channels with the running agent's channels, and their labels with the
 // node list. Unlike Look, it also warns if no agent answers.
 func InspectChannels(ctx context.Context, s Server) []Finding {
-	return run(ctx, s, []inspection{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)
+	return run(ctx, s, []inspection{{"agent", agentForAlarms}, {"channels", loadedChannels}, {"labels", routes}}, Within)
 }
 
 // agentForAlarms warns if the local agent can't be asked for its channels.
@@ -53,16 +53,16 @@ func agentForAlarms(_ context.Context, e *exam) []Finding {
 	return nil
 }
 
-// usableChannels is like channels, but stays silent while the script has a fault that a reload would not fix.
+// usableChannels is like loadedChannels, but stays silent while the script has a fault that a reload would not fix.
 func usableChannels(ctx context.Context, e *exam) []Finding {
 	if e.OnEvent != "" && e.scriptFault(ctx) != nil {
 		return nil
 	}
-	return channels(ctx, e)
+	return loadedChannels(ctx, e)
 }
 
-// channels checks that the local agent has the channels of the configuration, and that other agents have them too.
-func channels(ctx context.Context, e *exam) []Finding {
+// loadedChannels checks that the local agent has the channels of the configuration, and that other agents have them too.
+func loadedChannels(ctx context.Context, e *exam) []Finding {
 	if e.Broken || len(e.Mistakes) > 0 || e.Ask == nil || !e.local().runs() {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
@@ -92,6 +93,13 @@ func (s *Server) Connect() (disconnect func(), err error) {
 		s.Tester = member
 	}
 	return disconnect, nil
+}
+
+// ForChannels returns the part of s that package channels needs. Call Connect first.
+func (s Server) ForChannels() channels.Server {
+	return channels.Server{Name: s.Name, Addr: s.Addr, Member: s.Tester, ConfigFile: s.ConfigFile, Here: s.Here,
+		IsService: s.Run != nil && s.ConfigFile == awa.ConfigFile, User: s.User.Name, UID: s.User.UID, GID: s.User.GID,
+		UserCanRead: func(ctx context.Context, path string) bool { return s.User.may(ctx, "-r", path) }}
 }
 
 // usableKeys returns the keys in keyFile. If this user may not read that file, it returns the first usable check key,

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/checks"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
@@ -57,6 +58,14 @@ func Fault(text, remedy string, commands ...string) []Finding {
 // Warning returns a warning with its remedy.
 func Warning(text, remedy string, commands ...string) []Finding {
 	return []Finding{{Warning: true, Text: text, Remedy: remedy, Commands: commands}}
+}
+
+// Warnings returns a warning without a remedy for each text.
+func Warnings(texts []string) (found []Finding) {
+	for _, text := range texts {
+		found = append(found, Warning(text, "")...)
+	}
+	return found
 }
 
 // Asker asks agents, as *api.Client does.
@@ -107,7 +116,7 @@ type Server struct {
 	// Member asks in the role that may see an agent's channels. It is nil if this user has only a check key.
 	Member Asker
 	// Tester makes the agent test its channels. It is nil if Member is.
-	Tester Tester
+	Tester channels.Tester
 	// CheckKeyFile has the key of Ask if this user can't read KeyFile, and is "" otherwise.
 	CheckKeyFile string
 	// Pending compares the configuration with the settings that an agent has recorded in DataDir. It is nil if the

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
@@ -96,7 +97,6 @@ func Examine(ctx context.Context, opts Options) Report {
 			connected := s
 			disconnect, _ := connected.Connect()
 			defer disconnect()
-			s.Member = connected.Member
 			s.Tester = connected.Tester
 		}
 		report.Findings = append(report.Findings, InspectFiles(ctx, s)...)
@@ -111,7 +111,7 @@ func tryURLs(ctx context.Context, s Server, targets []notify.Target, heartbeat d
 	}
 	disconnect, _ := s.Connect() // without a key, the caveats say that this shell has sent the tests
 	defer disconnect()
-	report := func(sent Sent, success, failure string) {
+	report := func(sent channels.Sent, success, failure string) {
 		switch {
 		case sent.Error == "":
 			found = append(found, Fine(success)...)
@@ -122,15 +122,16 @@ func tryURLs(ctx context.Context, s Server, targets []notify.Target, heartbeat d
 				"awa-agent notify test")...)
 		}
 	}
-	all := s.TestEach(ctx, targets)
+	server := s.ForChannels()
+	all := server.TestEach(ctx, targets)
 	for i, sent := range all {
 		report(sent, targets[i].URL.String()+" (notify) accepted a test message: check that it arrived",
 			"A test message through notify failed: ")
 	}
 	if !heartbeat.IsZero() {
-		sent := s.TestHeartbeat(ctx, heartbeat)
+		sent := server.TestHeartbeat(ctx, heartbeat)
 		report(sent, heartbeat.String()+" (heartbeat_url) accepted a call", "A call of heartbeat_url failed: ")
 		all = append(all, sent)
 	}
-	return append(found, s.Caveats(all...)...)
+	return append(found, Warnings(server.Caveats(all...))...)
 }

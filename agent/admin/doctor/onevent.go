@@ -7,11 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify"
-	"are-we-alive/agent/notify/delivery"
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
 
@@ -73,10 +70,9 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 
 // notify has the agent run the script with a test message. If it can't, doctor runs the script as the agent's user.
 func (e *exam) notify(ctx context.Context) []Finding {
-	sent := e.send(ctx, api.ChannelTest{Channel: delivery.ScriptID(e.OnEvent)}, func() api.ChannelResult {
-		script := notify.Script{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), User: e.User.credential()}
-		return daemon.RunScript(ctx, script, e.lastSweep(ctx))
-	})
+	server := e.ForChannels()
+	script := notify.Script{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), User: e.User.credential()}
+	sent := server.TestScript(ctx, script, e.lastSweep)
 	found := Fine(e.OnEvent + " (on_event) accepted a test message: check that it arrived")
 	if sent.LacksStatus {
 		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
@@ -86,7 +82,7 @@ func (e *exam) notify(ctx context.Context) []Finding {
 		return withOutput(Fault("A test message through on_event failed: "+sent.Error,
 			"Fix that error, and try again", "awa-agent doctor --notify"), sent.Output)
 	}
-	return append(withOutput(found, sent.Output), e.Caveats(sent)...)
+	return append(withOutput(found, sent.Output), Warnings(server.Caveats(sent))...)
 }
 
 func withOutput(found []Finding, lines []string) []Finding {

@@ -46,7 +46,7 @@ func (e *exam) hasOwnFault(ctx context.Context, key string) bool {
 		})
 	case string(NotifyKey), string(OnEventKey), string(HeartbeatKey):
 		hasBadScript := e.OnEvent != "" && e.scriptFault(ctx) != nil
-		return hasBadScript || isFault(channels(ctx, e))
+		return hasBadScript || isFault(loadedChannels(ctx, e))
 	}
 	return false
 }

@@ -2,12 +2,11 @@ package doctor
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"os"
 	"os/user"
 
-	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
@@ -60,25 +59,9 @@ func localAddr(c daemon.Config) string {
 	return conf.ListenAddr(c.Listen, cmp.Or(c.Port, awa.DefaultPort).String())
 }
 
-// UnpublishedAgents returns the value of the key agents that the check.json at path needs for the agent at addr. It returns
-// "" if that file names agents already or is broken, or if addr is invalid.
-func UnpublishedAgents(path, addr string) string {
-	host, port, err := awa.ParseAddr(addr, awa.DefaultPort)
-	if err != nil {
-		return ""
-	}
-	if port == awa.DefaultPort {
-		addr = host // so that check_awa -p still selects the port
-	}
-	if fields, err := conf.Read(path, ""); fields["agents"] != nil || (err != nil && system.Exists(path)) {
-		return ""
-	}
-	return fmt.Sprintf("[%q]", addr)
-}
-
-// publishAddr returns a command that adds UnpublishedAgents to the check.json at path, or "".
+// publishAddr returns a command that adds channels.UnpublishedAgents to the check.json at path, or "".
 func publishAddr(path, addr string) string {
-	value := UnpublishedAgents(path, addr)
+	value := channels.UnpublishedAgents(path, addr)
 	if value == "" {
 		return ""
 	}

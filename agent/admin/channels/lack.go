@@ -1,4 +1,4 @@
-package doctor
+package channels
 
 import (
 	"context"
@@ -16,6 +16,12 @@ import (
 // environmentFile has the service's variables; see awa-agent.service.
 const environmentFile = "/etc/are-we-alive/environment"
 
+// Lack is what the agent lacks in comparison with this shell.
+type Lack struct {
+	Text, Remedy string   // sentences without a full stop
+	Commands     []string // for the remedy, ready to paste
+}
+
 // comparison returns the text that this shell sends after the agent has failed. It must not say that all is well.
 func comparison(agent string) delivery.Text {
 	return delivery.Text{Title: "The agent of " + agent + " failed a test of notifications",
@@ -24,7 +30,7 @@ func comparison(agent string) delivery.Text {
 
 // findLack repeats a test that the agent has failed from this shell. If the shell does better, it returns what the agent
 // lacks, with the remedy.
-func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromShell func() api.ChannelResult) *Finding {
+func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromShell func() api.ChannelResult) *Lack {
 	if sent.Error == "" || sent.Obstacle != "" || sent.IsBusy {
 		return nil
 	}
@@ -32,7 +38,7 @@ func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromS
 	variables := url.Environment()
 	maps.DeleteFunc(variables, func(name, hash string) bool { return sent.Environment[name] == hash })
 	names := slices.Sorted(maps.Keys(variables))
-	lack := &Finding{Fault: true, Text: "It works from this shell, but not from the agent of " + s.Name}
+	lack := &Lack{Text: "It works from this shell, but not from the agent of " + s.Name}
 	switch {
 	case shell.Error == "":
 	case shell.Error == sent.Error || len(names) == 0:
@@ -42,8 +48,8 @@ func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromS
 	}
 	certificates := os.Getenv(delivery.CertFileVariable)
 	switch {
-	case url.Environment()[delivery.CertFileVariable] != "" && !s.User.may(ctx, "-r", certificates):
-		lack.Text += ", whose user " + s.User.Name + " can't read " + certificates + " (" + delivery.CertFileVariable + ")"
+	case url.Environment()[delivery.CertFileVariable] != "" && !s.UserCanRead(ctx, certificates):
+		lack.Text += ", whose user " + s.User + " can't read " + certificates + " (" + delivery.CertFileVariable + ")"
 		lack.Remedy = "Copy that file to where all users can read it, set the variable to the copy, and try again"
 	case slices.ContainsFunc(names, func(name string) bool { return sent.Environment[name] != "" }):
 		lack.Text += ", which has another value of " + awa.Series(names, "or")
@@ -54,7 +60,7 @@ func (s Server) findLack(ctx context.Context, url delivery.URL, sent Sent, fromS
 		lack.Remedy, lack.Commands = s.passVariables(names)
 	default:
 		lack.Remedy = "If you have added a CA or changed the agent's variables, restart it. Otherwise check its proxy, " +
-			"and whether a firewall or a sandbox stops its user " + s.User.Name
+			"and whether a firewall or a sandbox stops its user " + s.User
 		lack.Commands = s.restartCommands()
 	}
 	return lack
@@ -73,7 +79,7 @@ func (s Server) passVariables(names []string) (remedy string, commands []string)
 		patterns = append(patterns, "-e ^SSL_CERT_")
 	}
 	what := awa.Series(kinds, "and")
-	if !s.IsService() {
+	if !s.IsService {
 		return "Restart the agent with this shell's " + what + ", and try again", s.restartCommands()
 	}
 	save := "(umask 077; env | grep -i " + strings.Join(patterns, " ") + " >>" + environmentFile + ")"
@@ -89,11 +95,8 @@ func (s Server) restartCommands() []string {
 	switch {
 	case s.Here:
 		return []string{system.HereCommand(system.Restart)}
-	case s.IsService():
+	case s.IsService:
 		return []string{restartService}
 	}
 	return nil
 }
-
-// IsService reports whether the configuration is that of systemd's service.
-func (s Server) IsService() bool { return s.Run != nil && s.ConfigFile == awa.ConfigFile }

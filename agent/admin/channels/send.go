@@ -1,4 +1,4 @@
-package doctor
+package channels
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/notify"
@@ -20,6 +19,7 @@ import (
 
 // Tester makes an agent test its channels, as *api.Client does.
 type Tester interface {
+	Asker
 	TestChannel(ctx context.Context, addr string, test api.ChannelTest) (api.ChannelResult, error)
 	HoldChannels(ctx context.Context, addr string, ids []string) (configured []string, err error)
 }
@@ -42,19 +42,16 @@ type Sent struct {
 	api.ChannelResult
 	// Obstacle is "" if the agent has sent the test. Otherwise this process has.
 	Obstacle Obstacle
-	// Lack is, after a failure, what the agent lacks in comparison with this shell, or nil if nothing is known.
-	Lack *Finding
+	// Lack is nil unless the agent has failed, and this shell does better.
+	Lack *Lack
 }
 
-// answerWithin is how long the agent may take to answer a ping before a test.
-const answerWithin = 3 * time.Second
-
-// Obstacle returns why the agent can't be asked for a test, or "".
-func (s Server) Obstacle(ctx context.Context) Obstacle {
-	if s.Tester == nil {
+// obstacle returns why the agent can't be asked for a test, or "".
+func (s Server) obstacle(ctx context.Context) Obstacle {
+	if s.Member == nil {
 		return NoKey
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	_, err := s.Member.Ping(ctx, s.Addr, false)
 	switch {
@@ -68,10 +65,10 @@ func (s Server) Obstacle(ctx context.Context) Obstacle {
 
 // send has the agent send a test. If there is an obstacle, it calls fromShell instead.
 func (s Server) send(ctx context.Context, test api.ChannelTest, fromShell func() api.ChannelResult) Sent {
-	if obstacle := s.Obstacle(ctx); obstacle != "" {
+	if obstacle := s.obstacle(ctx); obstacle != "" {
 		return Sent{ChannelResult: fromShell(), Obstacle: obstacle}
 	}
-	result, err := s.Tester.TestChannel(ctx, s.Addr, test)
+	result, err := s.Member.TestChannel(ctx, s.Addr, test)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
 		return Sent{ChannelResult: fromShell(), Obstacle: TooOld}
@@ -97,8 +94,8 @@ func (s Server) DrillEach(ctx context.Context, targets []notify.Target, status a
 	})
 }
 
-// TestEachFromShell is like TestEach, for a caller that knows of an obstacle.
-func (s Server) TestEachFromShell(ctx context.Context, targets []notify.Target, obstacle Obstacle) []Sent {
+// testEachFromShell is like TestEach, for a caller that knows of an obstacle.
+func (s Server) testEachFromShell(ctx context.Context, targets []notify.Target, obstacle Obstacle) []Sent {
 	return forEach(targets, func(t notify.Target) Sent {
 		return Sent{ChannelResult: daemon.SendTest(ctx, t.URL, nil, delivery.Test(s.Name)), Obstacle: obstacle}
 	})
@@ -127,6 +124,12 @@ func (s Server) TestHeartbeat(ctx context.Context, url delivery.URL) Sent {
 	return sent
 }
 
+// TestScript runs the on_event script with a test message. If this process must run it, the message is about sweep.
+func (s Server) TestScript(ctx context.Context, script notify.Script, sweep func(context.Context) awa.ClusterStatus) Sent {
+	fromShell := func() api.ChannelResult { return daemon.RunScript(ctx, script, sweep(ctx)) }
+	return s.send(ctx, api.ChannelTest{Channel: delivery.ScriptID(script.Path)}, fromShell)
+}
+
 func forEach(targets []notify.Target, test func(notify.Target) Sent) []Sent {
 	all := make([]Sent, len(targets))
 	var tests sync.WaitGroup
@@ -138,14 +141,13 @@ func forEach(targets []notify.Target, test func(notify.Target) Sent) []Sent {
 }
 
 // Caveats returns a warning for each obstacle that made this process send a test.
-func (s Server) Caveats(all ...Sent) (found []Finding) {
-	var obstacles []Obstacle
+func (s Server) Caveats(all ...Sent) (warnings []string) {
 	for _, sent := range all {
-		if sent.Obstacle != "" && !slices.Contains(obstacles, sent.Obstacle) {
-			obstacles = append(obstacles, sent.Obstacle)
-			found = append(found, Warning(fmt.Sprintf("The test came from this shell, because the agent of %s %s. "+
-				"The agent may have another proxy, other certificates or fewer rights", s.Name, sent.Obstacle), "")...)
+		text := fmt.Sprintf("The test came from this shell, because the agent of %s %s. "+
+			"The agent may have another proxy, other certificates or fewer rights", s.Name, sent.Obstacle)
+		if sent.Obstacle != "" && !slices.Contains(warnings, text) {
+			warnings = append(warnings, text)
 		}
 	}
-	return found
+	return warnings
 }
