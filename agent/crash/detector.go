@@ -63,7 +63,7 @@ func New(cfg Config) *Detector { return &Detector{cfg: cfg} }
 // can run without the record.
 func (d *Detector) Begin() {
 	now := d.now()
-	d.judge(readRecord(d.cfg.Dir, d.cfg.Machine), now)
+	d.judge(readRunState(d.cfg.Dir, d.cfg.Machine), now)
 	if now.Boot != "" {
 		d.running = &run{Boot: now.Boot, Started: now.Time, Instance: d.cfg.Instance, EndedFile: d.cfg.EndedFile}
 	}
@@ -90,7 +90,7 @@ func (d *Detector) Begin() {
 }
 
 // judge takes the crash and the kill from the record of the previous run.
-func (d *Detector) judge(found record, now moment) {
+func (d *Detector) judge(found runState, now moment) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.started = time.Now()
@@ -187,7 +187,7 @@ func (d *Detector) dismissIfMaintained() bool {
 // save writes the record, or removes it if it is empty or can't be written. It returns an error if the old record stays.
 func (d *Detector) save() error {
 	path := filepath.Join(d.cfg.Dir, recordFile)
-	r := record{Machine: d.cfg.Machine, Running: d.running}
+	r := runState{Machine: d.cfg.Machine, Running: d.running}
 	if d.hasCrash() {
 		crash := *d.crash
 		crash.Age = awa.Seconds(time.Since(d.back))

@@ -21,8 +21,8 @@ const (
 	maxFileSize = 4096
 )
 
-// record is the content of recordFile.
-type record struct {
+// runState is the content of recordFile.
+type runState struct {
 	// File and Machine are the host.FileID and the host.MachineID for which the record was written.
 	File    string `json:"file"`
 	Machine string `json:"machine,omitempty"`
@@ -71,25 +71,25 @@ func (m moment) since(earlier moment) time.Duration {
 	return byClock
 }
 
-// readRecord returns the record in dir. A record that is missing, damaged or copied counts as empty.
-func readRecord(dir, machine string) record {
+// readRunState returns the record in dir. A record that is missing, damaged or copied counts as empty.
+func readRunState(dir, machine string) runState {
 	path := filepath.Join(dir, recordFile)
 	text, err := awa.ReadFile(path, maxFileSize, nil)
 	if err != nil {
-		return record{}
+		return runState{}
 	}
-	var r record
+	var r runState
 	if err := json.Unmarshal(text, &r); err != nil {
-		return record{}
+		return runState{}
 	}
 	if r.File != host.FileID(path) || r.Machine != machine {
-		return record{}
+		return runState{}
 	}
 	return r
 }
 
 // write replaces the record in dir with r, durably and in a new file.
-func (r record) write(dir string) error {
+func (r runState) write(dir string) error {
 	path := filepath.Join(dir, recordFile)
 	temp := path + ".new"
 	os.Remove(temp) // left by a crash; if it stays, OpenFile fails
