@@ -147,7 +147,7 @@ func (d *Daemon) keyIDs() string {
 // serverConfig returns the server configuration for the agent's port.
 func (d *Daemon) serverConfig() server.Config {
 	cfg := server.Config{Agent: d.agent, Locator: &locator{Daemon: d}, CheckIn: d.watch.CheckIn, Log: d.log,
-		Mesh: d.mesh, Records: d.newRecords(), Tester: d.tester, MaxConns: d.files.port}
+		Mesh: d.mesh, Records: d.newAvailabilitySource(), Tester: d.tester, MaxConns: d.files.port}
 	if d.keys == nil {
 		cfg.Secure = trust.PlainListener
 		cfg.Hosts = d.hosts

@@ -25,43 +25,43 @@ func newEventLog(stored events.Store, cfg Config) *events.Log {
 // recordTimeout is the least time for an agent's first answer. It must read all its events.
 const recordTimeout = 3 * time.Second
 
-// records implements server.RecordSource.
-type records struct {
+// availabilitySource implements server.RecordSource.
+type availabilitySource struct {
 	*Daemon
 	remote    availability.Remote
 	collector *availability.Collector
 }
 
-func (d *Daemon) newRecords() *records {
-	r := &records{Daemon: d, remote: availability.Remote{Client: d.client, Log: d.log}}
-	r.collector = &availability.Collector{UID: d.store.Meta().UID, Nodes: d.store.Nodes, Fetcher: r.fetcher,
+func (d *Daemon) newAvailabilitySource() *availabilitySource {
+	s := &availabilitySource{Daemon: d, remote: availability.Remote{Client: d.client, Log: d.log}}
+	s.collector = &availability.Collector{UID: d.store.Meta().UID, Nodes: d.store.Nodes, Fetcher: s.fetcher,
 		Timeout: max(d.cfg.PingTimeout, recordTimeout)}
-	return r
+	return s
 }
 
-func (r *records) Combined(q awa.AvailabilityQuery) (awa.Availability, error) {
-	return r.collector.Availability(q)
+func (s *availabilitySource) Combined(q awa.AvailabilityQuery) (awa.Availability, error) {
+	return s.collector.Availability(q)
 }
 
-func (r *records) Record(ctx context.Context, of uint64, q awa.RecordQuery) (awa.Record, error) {
+func (s *availabilitySource) Record(ctx context.Context, of uint64, q awa.RecordQuery) (awa.Record, error) {
 	if of == 0 {
-		return r.own(q)
+		return s.own(q)
 	}
-	agent, isListed := r.store.Node(of)
+	agent, isListed := s.store.Node(of)
 	if !isListed || agent.Kind() != awa.KindAgent || agent.IsOutboundOnly() {
 		return awa.Record{}, awa.Faultf(awa.ErrUnknownNode, "the list has no agent with the id %d that accepts calls", of)
 	}
-	return r.remote.Record(ctx, agent, q), nil
+	return s.remote.Record(ctx, agent, q), nil
 }
 
 // fetcher returns a function that fetches records along the paths that worked in the last sweep.
-func (r *records) fetcher() availability.Fetch {
-	detours := status.NewDetours(r.store.Nodes(), r.watch.Last().Nodes)
+func (s *availabilitySource) fetcher() availability.Fetch {
+	detours := status.NewDetours(s.store.Nodes(), s.watch.Last().Nodes)
 	return func(ctx context.Context, agent awa.Node, q awa.RecordQuery) awa.Record {
-		if agent.UID == r.collector.UID {
-			record, err := r.own(q)
+		if agent.UID == s.collector.UID {
+			record, err := s.own(q)
 			if err != nil {
-				r.log.Warn("this agent's record is left out of a report", "error", err)
+				s.log.Warn("this agent's record is left out of a report", "error", err)
 				record.Missing = awa.RecordUnreadable
 			}
 			return record
@@ -70,23 +70,23 @@ func (r *records) fetcher() availability.Fetch {
 		case via == nil:
 			return awa.Record{AgentID: agent.ID, Missing: awa.RowNoAnswer}
 		case via.ID != agent.ID:
-			return r.remote.RecordVia(ctx, *via, agent, q)
+			return s.remote.RecordVia(ctx, *via, agent, q)
 		}
-		return r.remote.Record(ctx, agent, q)
+		return s.remote.Record(ctx, agent, q)
 	}
 }
 
 // own returns this agent's record.
-func (r *records) own(q awa.RecordQuery) (record awa.Record, err error) {
-	own, isListed := r.store.Agent(r.collector.UID)
+func (s *availabilitySource) own(q awa.RecordQuery) (record awa.Record, err error) {
+	own, isListed := s.store.Agent(s.collector.UID)
 	if !isListed {
-		return record, awa.Faultf(awa.ErrUnknownNode, "agent %s is not on the node list", r.cfg.Name)
+		return record, awa.Faultf(awa.ErrUnknownNode, "agent %s is not on the node list", s.cfg.Name)
 	}
 	listed := []awa.Node{own}
 	if !q.OwnOnly {
-		listed = r.store.Nodes()
+		listed = s.store.Nodes()
 	}
-	swept := r.watch.Last().Nodes
+	swept := s.watch.Last().Nodes
 	current := make([]awa.NodeStatus, len(listed))
 	for i, n := range listed {
 		byID := func(st awa.NodeStatus, id uint64) int { return cmp.Compare(st.Node.ID, id) }
@@ -98,9 +98,9 @@ func (r *records) own(q awa.RecordQuery) (record awa.Record, err error) {
 	record.AgentID = own.ID
 	period := events.Period{Since: q.Since, Until: q.Until}
 	if q.OwnOnly {
-		record.Nodes, err = r.events.RecordOf(current[0], period)
+		record.Nodes, err = s.events.RecordOf(current[0], period)
 	} else {
-		record.Nodes, err = r.events.Record(current, period)
+		record.Nodes, err = s.events.Record(current, period)
 	}
 	return record, err
 }
