@@ -125,7 +125,7 @@ func (l *Log) History(current []awa.NodeStatus, q Query) (History, error) {
 		h.Nodes[current[i].Node.ID] = NodeHistory{}
 	}
 	count := 0
-	r := newRecord(now, current)
+	r := newTrackSet(now, current)
 	err := l.read(r, q.OwnEvents || q.Events == 0, func(e *awa.Event) {
 		r.add(e)
 		if q.Events == 0 || e.At.Before(h.From) {

@@ -18,7 +18,7 @@ type Reader struct {
 	// nodes that it still reached are up, which no agent on the other side can know.
 	IgnoreCuts bool
 
-	*record
+	*trackSet
 	current []awa.NodeStatus
 	removed map[uint64]ending // by node id
 }
@@ -32,7 +32,7 @@ type ending struct {
 
 // NewReader returns a Reader for an agent whose status at the time now is current.
 func NewReader(current []awa.NodeStatus, now time.Time) *Reader {
-	return &Reader{record: newRecord(now.Round(0), current), current: current, removed: map[uint64]ending{}}
+	return &Reader{trackSet: newTrackSet(now.Round(0), current), current: current, removed: map[uint64]ending{}}
 }
 
 // AddPages adds all events that fetch returns for a query, page by page.
@@ -58,7 +58,7 @@ func (r *Reader) AddPages(q awa.EventQuery, fetch func(awa.EventQuery) (awa.Even
 func (r *Reader) addKeepingRemoved(e *awa.Event) {
 	end, isRemoved := r.removed[e.NodeID]
 	if e.NodeID != 0 && r.tracks[e.NodeID] == nil {
-		r.tracks[e.NodeID] = &track{record: r.record}
+		r.tracks[e.NodeID] = &track{trackSet: r.trackSet}
 		isRemoved = true
 	}
 	if isRemoved && !end.isRemoval {
@@ -176,7 +176,7 @@ func (l *Log) Record(current []awa.NodeStatus, p Period) ([]awa.NodeRecord, erro
 	l.reading.Lock()
 	defer l.reading.Unlock()
 	r := NewReader(current, l.clock())
-	if err := l.read(r.record, false, r.addKeepingRemoved); err != nil {
+	if err := l.read(r.trackSet, false, r.addKeepingRemoved); err != nil {
 		return nil, err
 	}
 	return r.Nodes(p)
@@ -185,7 +185,7 @@ func (l *Log) Record(current []awa.NodeStatus, p Period) ([]awa.NodeRecord, erro
 // RecordOf is like Record for one node. It needs little memory, and so doesn't wait for other readers.
 func (l *Log) RecordOf(current awa.NodeStatus, p Period) ([]awa.NodeRecord, error) {
 	r := NewReader([]awa.NodeStatus{current}, l.clock())
-	if err := l.read(r.record, true, r.add); err != nil {
+	if err := l.read(r.trackSet, true, r.add); err != nil {
 		return nil, err
 	}
 	return r.Nodes(p)

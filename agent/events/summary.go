@@ -10,15 +10,15 @@ import (
 
 // summary turns the tracks of a record into NodeHistory values.
 type summary struct {
-	*record
+	*trackSet
 	Query
 	unwatched unwatched
 	days      []moment // the start of each day
 	buffer    []piece
 }
 
-func newSummary(r *record, q Query) *summary {
-	s := &summary{record: r, Query: q, unwatched: r.unwatched()}
+func newSummary(r *trackSet, q Query) *summary {
+	s := &summary{trackSet: r, Query: q, unwatched: r.unwatched()}
 	if q.Days {
 		s.days = dayStarts(r.now, q.Period)
 	}

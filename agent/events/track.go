@@ -17,7 +17,7 @@ const (
 
 // track has the layers of one node's past. Each ignores the others, and the time in which this agent was not running.
 type track struct {
-	*record
+	*trackSet
 	states  steps[state]
 	planned steps[bool]     // whether a stop was announced, and the agent was neither back nor overdue
 	crashes steps[*episode] // as the node has reported them; they count only in gaps
@@ -262,7 +262,7 @@ var releasedCauses = map[awa.Cause]diagnosis.Cause{
 }
 
 // causeOf returns the cause of the outage that an event begins.
-func (r *record) causeOf(e *awa.Event) *cause {
+func (r *trackSet) causeOf(e *awa.Event) *cause {
 	key := cause{e.Verdict, e.Cause, cmp.Or(e.Detail, e.Why), e.StopReason}
 	if known := r.causes[key]; known != nil {
 		return known

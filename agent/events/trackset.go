@@ -12,8 +12,8 @@ import (
 // wrongDate is how far a start must lie before the events that precede it, to show that one of two dates was wrong.
 const wrongDate = 24 * time.Hour
 
-// record is what the events say about some nodes.
-type record struct {
+// trackSet is what the events say about some nodes, and when this agent was not watching.
+type trackSet struct {
 	now time.Time
 	// oldest is the time of the oldest event, or 0 if there is none. Nothing is known of the time before floor.
 	oldest, floor moment
@@ -34,19 +34,19 @@ type gap struct {
 	nodeID        uint64 // of this agent
 }
 
-// newRecord returns an empty record with a track for each node.
-func newRecord(now time.Time, nodes []awa.NodeStatus) *record {
-	r := &record{now: now, floor: -MaxAge, latest: longAgo, earliest: longAgo,
+// newTrackSet returns an empty set with a track for each node.
+func newTrackSet(now time.Time, nodes []awa.NodeStatus) *trackSet {
+	r := &trackSet{now: now, floor: -MaxAge, latest: longAgo, earliest: longAgo,
 		tracks: make(map[uint64]*track, len(nodes)), causes: map[cause]*cause{}}
 	for i := range nodes {
-		r.tracks[nodes[i].Node.ID] = &track{record: r}
+		r.tracks[nodes[i].Node.ID] = &track{trackSet: r}
 	}
 	return r
 }
 
-// read begins an empty record, and passes the events to add. If onlyTheirs is set, it may skip the events of the nodes that
-// the record lacks.
-func (l *Log) read(r *record, onlyTheirs bool, add func(*awa.Event)) error {
+// read begins an empty set, and passes the events to add. If onlyTheirs is set, it may skip the events of the nodes that
+// the set lacks.
+func (l *Log) read(r *trackSet, onlyTheirs bool, add func(*awa.Event)) error {
 	var wants func(nodeID uint64) bool
 	if onlyTheirs {
 		wants = func(nodeID uint64) bool { return r.tracks[nodeID] != nil }
@@ -96,7 +96,7 @@ func (l *Log) scan(wants func(nodeID uint64) bool, pending []awa.Event, f func(*
 }
 
 // begin finds out from the oldest event and the newest id how far back the record is complete.
-func (r *record) begin(oldest awa.Event, newest uint64) {
+func (r *trackSet) begin(oldest awa.Event, newest uint64) {
 	r.oldest = r.moment(oldest.At)
 	r.dropped = oldest.ID > 1
 	isFull := newest >= oldest.ID+MaxEvents-1
@@ -107,7 +107,7 @@ func (r *record) begin(oldest awa.Event, newest uint64) {
 }
 
 // add adds the next event.
-func (r *record) add(e *awa.Event) {
+func (r *trackSet) add(e *awa.Event) {
 	at := r.date(e)
 	t := r.tracks[e.NodeID]
 	switch {
@@ -115,7 +115,7 @@ func (r *record) add(e *awa.Event) {
 		r.addGap(e, at)
 	case t == nil:
 	case e.Kind == awa.EventRemoved: // if the list was replaced, another node can get its id
-		*t = track{record: r}
+		*t = track{trackSet: r}
 	default:
 		t.add(e, at)
 	}
@@ -123,7 +123,7 @@ func (r *record) add(e *awa.Event) {
 
 // date returns the moment of the next event. A Log corrects a wrong date only if the clock is set while it runs. If the
 // agent was restarted first, or is of an older release, the date must not erase the record around it.
-func (r *record) date(e *awa.Event) moment {
+func (r *trackSet) date(e *awa.Event) moment {
 	at := max(e.At.Sub(r.now), longAgo)
 	if isStart := e.Kind == awa.EventWatching && e.Cause == ""; isStart && at+wrongDate < r.latest {
 		leap := slices.IndexFunc(r.gaps, func(g gap) bool { return g.from <= at && at < g.to })
@@ -139,7 +139,7 @@ func (r *record) date(e *awa.Event) moment {
 	return min(max(at, r.earliest), 0)
 }
 
-func (r *record) addGap(e *awa.Event, at moment) {
+func (r *trackSet) addGap(e *awa.Event, at moment) {
 	from := r.moment(e.At.Add(-time.Duration(e.Lasted)))
 	g := gap{from: max(from, r.earliest), to: at, nodeID: e.NodeID}
 	if e.Cause == causeSplit {
@@ -161,7 +161,7 @@ func (g *gap) explains(s state) bool {
 }
 
 // lastGap returns the latest gap. If there is none, it returns one from before all time.
-func (r *record) lastGap() gap {
+func (r *trackSet) lastGap() gap {
 	if len(r.gaps) == 0 {
 		return gap{from: -never, to: -never}
 	}
@@ -171,7 +171,7 @@ func (r *record) lastGap() gap {
 // unwatched has the gaps in which this agent was not running, and those in which it was cut off.
 type unwatched struct{ absences, cuts steps[*gap] }
 
-func (r *record) unwatched() (u unwatched) {
+func (r *trackSet) unwatched() (u unwatched) {
 	for i, g := range r.gaps {
 		layer := &u.absences
 		if g.isCutOff {
@@ -186,7 +186,7 @@ func (r *record) unwatched() (u unwatched) {
 }
 
 // moment converts a time. The future counts as now.
-func (r *record) moment(t time.Time) moment { return min(max(t.Sub(r.now), longAgo), 0) }
+func (r *trackSet) moment(t time.Time) moment { return min(max(t.Sub(r.now), longAgo), 0) }
 
 // time reverses moment.
-func (r *record) time(at moment) time.Time { return r.now.Add(at) }
+func (r *trackSet) time(at moment) time.Time { return r.now.Add(at) }
