@@ -23,7 +23,7 @@ const (
 // tcp is the prober for which a node is alive if any of its ports is open.
 //
 // A firewall such as ufw counts every attempt, and blocks logins from an address that makes too many. So all callers
-// share one attempt, and its result is reused for a while (see record). In between, ICMP echo keeps the result live.
+// share one attempt, and its result is reused for a while (see portState). In between, ICMP echo keeps the result live.
 type tcp struct {
 	life  context.Context
 	cfg   Config
@@ -38,7 +38,7 @@ type tcp struct {
 type server struct {
 	host  string
 	ports []awa.Port // the one that was open last comes first
-	record
+	portState
 	triedSince time.Time      // when the first attempt after the last open port began
 	running    *sharedAttempt // nil unless an attempt is under way
 }
@@ -79,7 +79,7 @@ func (t *tcp) serverOf(host string, ports []awa.Port, now time.Time) *server {
 	}
 	key := host + " " + awa.PortsText(ports)
 	if t.servers[key] == nil {
-		t.servers[key] = &server{host: host, ports: ports, record: record{interval: t.cfg.TCPInterval}}
+		t.servers[key] = &server{host: host, ports: ports, portState: portState{interval: t.cfg.TCPInterval}}
 	}
 	return t.servers[key]
 }
