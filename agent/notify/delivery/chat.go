@@ -34,7 +34,7 @@ import (
 // discordHooks names a version of the API, because without one Retry-After is in milliseconds.
 const discordHooks = "https://discord.com/api/v10/webhooks/"
 
-func sendDiscord(c *discord.Config, m message) ([]request, error) {
+func discordRequests(c *discord.Config, m message) ([]request, error) {
 	if c.JSON {
 		m.ignored.add("the JSON mode", "remove /raw and json")
 	}
@@ -61,8 +61,8 @@ func sendDiscord(c *discord.Config, m message) ([]request, error) {
 	return []request{postJSON(address, payload, isOK)}, nil
 }
 
-// sendGoogleChat passes the whole query on, because Google has more keys than the library knows, such as threadKey.
-func sendGoogleChat(m message) ([]request, error) {
+// googleChatRequests passes the whole query on, because Google has more keys than the library knows, such as threadKey.
+func googleChatRequests(m message) ([]request, error) {
 	lacksSecret := m.query.Get("key") == "" || m.query.Get("token") == ""
 	if lacksSecret && m.url.Hostname() == "chat.googleapis.com" { // a relay may need neither
 		return nil, errors.New("key or token is missing")
@@ -70,7 +70,7 @@ func sendGoogleChat(m message) ([]request, error) {
 	return []request{postJSON(m.at(m.url.Path)+"?"+m.query.Encode(), object{"text": m.whole()}, isResult)}, nil
 }
 
-func sendLark(c *lark.Config, m message) ([]request, error) {
+func larkRequests(c *lark.Config, m message) ([]request, error) {
 	payload := object{"msg_type": "text", "content": object{"text": strings.TrimSpace(m.whole() + "\n" + c.Link)}}
 	if c.Secret != "" {
 		now := strconv.FormatInt(time.Now().Unix(), 10)
@@ -88,8 +88,8 @@ func sendLark(c *lark.Config, m message) ([]request, error) {
 	return []request{postJSON(address, payload, confirms)}, nil
 }
 
-// sendMattermost takes the path TOKEN/CHANNEL, or for a server below a path PATH/hooks/TOKEN/CHANNEL.
-func sendMattermost(c *mattermost.Config, m message) ([]request, error) {
+// mattermostRequests takes the path TOKEN/CHANNEL, or for a server below a path PATH/hooks/TOKEN/CHANNEL.
+func mattermostRequests(c *mattermost.Config, m message) ([]request, error) {
 	base := []string{"hooks"}
 	rest := m.segments()
 	if i := slices.Index(rest, "hooks"); i == 0 || (i > 0 && i < len(rest)-1) {
@@ -111,7 +111,7 @@ func sendMattermost(c *mattermost.Config, m message) ([]request, error) {
 	return []request{postJSON(m.at("/"+strings.Join(base, "/")+"/"+rest[0]), payload, isOK)}, nil
 }
 
-func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {
+func notifiarrRequests(c *notifiarr.Config, m message) ([]request, error) {
 	if c.APIKey == "" {
 		return nil, errors.New("the key is missing")
 	}
@@ -131,7 +131,7 @@ func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {
 	return []request{postJSON(notifiarr.APIBaseURL+"/"+url.PathEscape(c.APIKey), payload, isResult)}, nil
 }
 
-func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
+func rocketChatRequests(c *rocketchat.Config, m message) ([]request, error) {
 	if len(m.segments()) < 2 || c.TokenB == "" || c.TokenA == "hooks" {
 		return nil, errors.New("the path must be the two parts of the token and at most a channel, without /hooks")
 	}
@@ -147,7 +147,7 @@ func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
 	return []request{postJSON(m.at("/hooks/"+c.TokenA+"/"+c.TokenB), payload, isResult)}, nil
 }
 
-func sendSignal(c *signal.Config, m message) (requests []request, _ error) {
+func signalRequests(c *signal.Config, m message) (requests []request, _ error) {
 	var numbers []string
 	var batches [][]string // the server refuses a group together with any other recipient
 	for _, recipient := range c.Recipients {
@@ -172,7 +172,7 @@ func sendSignal(c *signal.Config, m message) (requests []request, _ error) {
 	return requests, nil
 }
 
-func sendSlack(c *slack.Config, m message) ([]request, error) {
+func slackRequests(c *slack.Config, m message) ([]request, error) {
 	c.Title = m.Title
 	payload := slack.CreateJSONPayload(c, m.Body)
 	if !c.Token.IsAPIToken() {
@@ -192,7 +192,7 @@ var (
 	telegramMarkdownV2 = regexp.MustCompile("[_*`\\[\\]()~>#+=|{}.!\\\\-]")
 )
 
-func sendTelegram(c *telegram.Config, m message) (requests []request, _ error) {
+func telegramRequests(c *telegram.Config, m message) (requests []request, _ error) {
 	const host = "api.telegram.org"
 	text := m.whole()
 	mode := c.ParseMode.String()
@@ -221,7 +221,7 @@ func sendTelegram(c *telegram.Config, m message) (requests []request, _ error) {
 	return requests, nil
 }
 
-func sendWeCom(c *wecom.Config, m message) ([]request, error) {
+func weComRequests(c *wecom.Config, m message) ([]request, error) {
 	payload := wecom.RequestBody{MsgType: "text", Text: wecom.TextContent{Content: m.whole(),
 		MentionedList:       items([]string{c.MentionedList}, ","),
 		MentionedMobileList: items([]string{c.MentionedMobileList}, ",")}}
@@ -229,7 +229,7 @@ func sendWeCom(c *wecom.Config, m message) ([]request, error) {
 	return []request{postJSON(address, payload, fieldIs("errcode", 0.0))}, nil
 }
 
-func sendZulip(c *zulip.Config, m message) ([]request, error) {
+func zulipRequests(c *zulip.Config, m message) ([]request, error) {
 	switch {
 	case c.Stream == "":
 		return nil, errors.New("stream is missing")

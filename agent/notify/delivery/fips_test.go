@@ -22,7 +22,7 @@ func TestFIPSOnly(t *testing.T) {
 	}
 	t.Run("PLAIN", smtpCase{server: smtpServer{auth: "CRAM-MD5 PLAIN"}, hears: "AUTH PLAIN"}.run)
 	t.Run("CRAM-MD5", smtpCase{server: smtpServer{auth: "CRAM-MD5"}, fails: "fips140=only forbids", neverHears: "AUTH"}.run)
-	if _, err := sendLark(&lark.Config{Secret: "x"}, message{}); err == nil || !strings.Contains(err.Error(), "too short") {
+	if _, err := larkRequests(&lark.Config{Secret: "x"}, message{}); err == nil || !strings.Contains(err.Error(), "too short") {
 		t.Errorf("a short secret for Lark gives %v", err)
 	}
 }

@@ -16,9 +16,9 @@ var genericKeys = []string{"contenttype", "messagekey", "method", "template", "t
 
 const needsJSON = "add template=json, or remove the key"
 
-// sendGeneric sends text or JSON to any webhook, for which every 2xx status is a success. The library keeps its reading of
-// this URL private, so it is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a reserved key on.
-func sendGeneric(m message) ([]request, error) {
+// genericRequests sends text or JSON to any webhook, for which every 2xx status is a success. The library keeps its
+// parser private, so the URL is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a reserved key on.
+func genericRequests(m message) ([]request, error) {
 	own := map[string]string{}
 	header := map[string]string{}
 	fields := map[string]string{}

@@ -49,8 +49,8 @@ func (m message) openOrClose(opening, closing request) []request {
 // pagerDutyKey matches the key of a service, which is hexadecimal, and that of a ruleset, which starts with R.
 var pagerDutyKey = regexp.MustCompile(`^[A-Za-z0-9]{32}$`)
 
-// sendPagerDuty uses the Events API v2.
-func sendPagerDuty(m message) ([]request, error) {
+// pagerDutyRequests uses the Events API v2.
+func pagerDutyRequests(m message) ([]request, error) {
 	routingKey := strings.Trim(m.url.Path, "/")
 	if !pagerDutyKey.MatchString(routingKey) {
 		return nil, errors.New("the path must be an integration key of 32 letters and digits")
@@ -126,8 +126,8 @@ func addContexts(event, details object, text string, ignored *ignoredParts) {
 // jiraPath is where Jira Service Management, the successor of Opsgenie, has the same API.
 const jiraPath = "/jsm/ops/integration/"
 
-// sendOpsgenie uses the Alert API v2.
-func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
+// opsgenieRequests uses the Alert API v2.
+func opsgenieRequests(c *opsgenie.Config, m message) ([]request, error) {
 	base, key := path.Split(path.Join("/", m.url.Path))
 	if key == "" || (base != "/" && base != jiraPath) {
 		return nil, errors.New("the path must be the API key, or " + jiraPath + " and the key")

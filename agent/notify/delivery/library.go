@@ -13,7 +13,7 @@ package delivery
 //
 //   - transport.go and answer.go: they detect ErrUnconfirmed and BusyError, and refuse redirects.
 //   - incident.go: the library refuses PagerDuty keys that aren't hexadecimal, and can't close an Opsgenie alert.
-//   - sendPushover: the library doesn't send retry and expire.
+//   - pushoverRequests: the library doesn't send retry and expire.
 //   - mergeKeys and ignoreUnusedParts: the library refuses unknown keys, and doesn't name the parts that it ignores.
 
 import (

@@ -10,8 +10,8 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 )
 
-// sendMatrix joins the URL's rooms or lists the joined ones, and sends to each.
-func sendMatrix(c *matrix.Config, m message) ([]request, error) {
+// matrixRequests returns the requests that join the URL's rooms or list the joined ones, and send to each.
+func matrixRequests(c *matrix.Config, m message) ([]request, error) {
 	if c.Password == "" {
 		return nil, errors.New("the password or access token is missing")
 	}

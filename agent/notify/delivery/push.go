@@ -23,7 +23,7 @@ import (
 
 // This file has the builders of the push services.
 
-func sendBark(c *bark.Config, m message) ([]request, error) {
+func barkRequests(c *bark.Config, m message) ([]request, error) {
 	if c.DeviceKey == "" {
 		return nil, errors.New("the device key is missing")
 	}
@@ -35,7 +35,7 @@ func sendBark(c *bark.Config, m message) ([]request, error) {
 	return []request{postJSON(c.GetAPIURL("push"), payload, fieldIs("code", 200.0))}, nil
 }
 
-func sendGotify(c *gotify.Config, m message) ([]request, error) {
+func gotifyRequests(c *gotify.Config, m message) ([]request, error) {
 	if c.Token == "" {
 		return nil, errors.New("the token is missing")
 	}
@@ -67,7 +67,7 @@ func sendGotify(c *gotify.Config, m message) ([]request, error) {
 	return []request{r}, nil
 }
 
-func sendIFTTT(c *ifttt.Config, m message) (requests []request, _ error) {
+func iftttRequests(c *ifttt.Config, m message) (requests []request, _ error) {
 	payload := object{"value1": c.Value1, "value2": c.Value2, "value3": c.Value3}
 	for number, text := range map[uint8]string{c.UseMessageAsValue: m.whole(), c.UseTitleAsValue: m.Title} {
 		key := fmt.Sprint("value", number)
@@ -84,7 +84,7 @@ func sendIFTTT(c *ifttt.Config, m message) (requests []request, _ error) {
 	return requests, nil
 }
 
-func sendJoin(c *join.Config, m message) ([]request, error) {
+func joinRequests(c *join.Config, m message) ([]request, error) {
 	const host = "joinjoaomgcd.appspot.com"
 	query := encode(map[string]string{"apikey": c.APIKey, "deviceIds": strings.Join(c.Devices, ","), "title": m.Title,
 		"text": m.details(), "icon": c.Icon})
@@ -93,7 +93,7 @@ func sendJoin(c *join.Config, m message) ([]request, error) {
 	return []request{r}, nil
 }
 
-func sendNtfy(c *ntfy.Config, m message) ([]request, error) {
+func ntfyRequests(c *ntfy.Config, m message) ([]request, error) {
 	if m.scheme == "http" {
 		c.Scheme = m.scheme
 	}
@@ -116,7 +116,7 @@ func sendNtfy(c *ntfy.Config, m message) ([]request, error) {
 	return []request{r}, nil
 }
 
-func sendPushbullet(c *pushbullet.Config, m message) (requests []request, _ error) {
+func pushbulletRequests(c *pushbullet.Config, m message) (requests []request, _ error) {
 	targets := items(c.Targets, "/")
 	if len(targets) == 0 {
 		targets = []string{""} // all devices
@@ -132,7 +132,7 @@ func sendPushbullet(c *pushbullet.Config, m message) (requests []request, _ erro
 	return requests, nil
 }
 
-func sendPushover(c *pushover.Config, m message) ([]request, error) {
+func pushoverRequests(c *pushover.Config, m message) ([]request, error) {
 	const emergency = 2
 	if c.Priority < -2 || c.Priority > emergency {
 		m.drop("priority", "use a number from -2 to 2")

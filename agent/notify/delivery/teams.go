@@ -10,8 +10,8 @@ import (
 // connectorDomain ends the host name of a connector's webhook.
 const connectorDomain = ".webhook.office.com"
 
-// sendTeams sends to either kind of webhook.
-func sendTeams(m message) ([]request, error) {
+// teamsRequests returns the requests for either kind of webhook.
+func teamsRequests(m message) ([]request, error) {
 	isConnector := strings.HasSuffix(m.url.Hostname(), connectorDomain)
 	for key, values := range m.query {
 		if strings.EqualFold(key, "host") && strings.HasSuffix(values[0], connectorDomain) {
@@ -19,14 +19,14 @@ func sendTeams(m message) ([]request, error) {
 		}
 	}
 	if isConnector {
-		return sendTeamsConnector(m)
+		return teamsConnectorRequests(m)
 	}
-	return sendTeamsWorkflow(m)
+	return teamsWorkflowRequests(m)
 }
 
-// sendTeamsConnector posts a message card to a connector. The URL is its address, or has the form
+// teamsConnectorRequests builds a message card for a connector. The URL is its address, or has the form
 // teams://GROUP@TENANT/ID/OWNER/EXTRA?host=HOST.
-func sendTeamsConnector(m message) ([]request, error) {
+func teamsConnectorRequests(m message) ([]request, error) {
 	const length = 6 // of webhookb2/GROUP@TENANT/IncomingWebhook/ID/OWNER/EXTRA; older addresses lack EXTRA
 	query := mergeKeys(m.query, map[string]queryKey{"host": {name: "host"}, "color": {name: "color"}}, m.ignored)
 	path := m.segments()
@@ -52,8 +52,8 @@ func sendTeamsConnector(m message) ([]request, error) {
 	return []request{postJSON(webhook.String(), card, confirms)}, nil
 }
 
-// sendTeamsWorkflow posts an Adaptive Card to Power Automate. Its address is the URL itself, or the value of host.
-func sendTeamsWorkflow(m message) ([]request, error) {
+// teamsWorkflowRequests builds an Adaptive Card for Power Automate. Its address is the URL itself, or the value of host.
+func teamsWorkflowRequests(m message) ([]request, error) {
 	webhook := &url.URL{Scheme: "https", Host: m.url.Host, Path: m.url.Path, RawQuery: m.query.Encode()}
 	host := m.query.Get("host")
 	if webhook.Host == "" && host != "" {
