@@ -56,7 +56,7 @@ func (n *Names) relist(hosts map[string]bool) {
 	defer n.mu.Unlock()
 	now := time.Now()
 	for host, isUrgent := range hosts {
-		switch h := n.use(host); {
+		switch h := n.getOrAdd(host); {
 		case !isUrgent:
 			h.urgentSince = time.Time{}
 		case h.urgentSince.IsZero():
@@ -77,7 +77,7 @@ func (n *Names) relist(hosts map[string]bool) {
 func (n *Names) need(host string, to target) *hostName {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h := n.use(host)
+	h := n.getOrAdd(host)
 	now := time.Now()
 	age := now.Sub(h.began)
 	isNewConnection := to != toPort && now.Sub(h.neededAt) >= minRefresh && age >= minRepeat

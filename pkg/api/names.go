@@ -168,7 +168,7 @@ func (n *Names) IsPending(host string) bool {
 func (n *Names) Remember(host, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h := n.use(host)
+	h := n.getOrAdd(host)
 	if h.began.IsZero() && !slices.Contains(h.addrs, addr) {
 		h.settle()
 		h.addrs = append(h.addrs, addr)
@@ -211,8 +211,8 @@ func (n *Names) Remembered(host string) []string {
 	return nil
 }
 
-// use returns what is known of a name, which is new if nothing is. The caller holds mu.
-func (n *Names) use(host string) *hostName {
+// getOrAdd returns the entry of a name, and adds an empty one if there is none. The caller holds mu.
+func (n *Names) getOrAdd(host string) *hostName {
 	h := n.hosts[host]
 	if h == nil {
 		h = &hostName{host: host, settled: make(chan struct{})}
@@ -228,13 +228,13 @@ func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.isKept.Load() {
-		h = n.use(host)
+		h = n.getOrAdd(host)
 		return h, h.settled, 0
 	}
 	if len(n.hosts) > maxNames {
 		clear(n.hosts)
 	}
-	h = n.use(host)
+	h = n.getOrAdd(host)
 	done = n.start(h)
 	if h.err == nil {
 		patience = max(0, lookupWait-time.Since(h.began))
