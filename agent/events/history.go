@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Query selects the content of a History. A limit of 0 selects none, and all that is left out is counted.
+// Query selects the content of a History. A limit of 0 returns no items. History counts the omitted ones.
 type Query struct {
 	// Period ends now. It is at most MaxAge.
 	Period time.Duration
