@@ -21,7 +21,7 @@ const (
 	roleHost    role = "host"    // whether its address answers, with what the agents know
 	roleService role = "service" // the problems of its node, while the host is UP
 	roleCluster role = "cluster" // whether the agents can be asked
-	rolePause   role = "pause"   // WARNING during planned work, for released copies of the files for existing hosts
+	rolePause   role = "pause"   // WARNING during planned work
 )
 
 // hostTimeout is the default of -t with --as. A request to the agents gets a quarter, and the ping can take all of it.
@@ -37,7 +37,7 @@ type host struct {
 	isMuted     bool // the monitoring system does that by itself
 	downtime    downtime
 
-	// hasEarlyFile is set if its commands pass no --perfdata, like those in the first released files for existing hosts.
+	// hasEarlyFile is set if its commands pass no --perfdata.
 	hasEarlyFile bool
 }
 
@@ -72,7 +72,7 @@ func (c hostCheck) run(ctx context.Context) report.Result {
 		return c.asHost(ctx)
 	case roleService:
 		return c.asService(ctx)
-	case rolePause:
+	case rolePause: // Compat: c1abc7e2's files for existing hosts lack plannedMark, and have the service awa-pause.
 		return c.asPause(ctx)
 	}
 	return c.asCluster(ctx)
@@ -155,7 +155,7 @@ func (c hostCheck) asService(ctx context.Context) report.Result {
 		return base.Restated(state, s.marks()+text, s.plannedValue())
 	}
 	unchanged := func(because string) report.Result {
-		var figures report.Result // the first released files for existing hosts get none here
+		var figures report.Result // Compat: a file for existing hosts without --perfdata gets none here.
 		if !c.cfg.host.hasEarlyFile {
 			figures = s.result
 		}

@@ -16,7 +16,7 @@ const (
 	outboundMark = "[outbound-only]"
 )
 
-// Released copies of the files for existing hosts expect the marks in the performance data.
+// Compat: a copy of the files for existing hosts without these marks expects them in the performance data.
 const outboundValue = "outbound=1"
 
 // marks returns the text that precedes the sentence.

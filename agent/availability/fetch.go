@@ -27,8 +27,8 @@ type Remote struct {
 // Record returns an agent's record, or one that says why it is missing.
 func (r Remote) Record(ctx context.Context, agent awa.Node, q awa.RecordQuery) awa.Record {
 	record, err := r.Client.Record(ctx, agent.Addr(), 0, q)
-	if errors.Is(err, errors.ErrUnsupported) {
-		record, err = r.recordOfReleased(ctx, agent, q)
+	if errors.Is(err, errors.ErrUnsupported) { // Compat: an agent without /v1/record can only send its events.
+		record, err = r.recordFromEvents(ctx, agent, q)
 	}
 	_, isUnreached := errors.AsType[*awa.PingError](err)
 	switch {
@@ -45,7 +45,7 @@ func (r Remote) Record(ctx context.Context, agent awa.Node, q awa.RecordQuery) a
 func (r Remote) RecordVia(ctx context.Context, via, agent awa.Node, q awa.RecordQuery) awa.Record {
 	record, err := r.Client.Record(ctx, via.Addr(), agent.ID, q)
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
+	case errors.Is(err, errors.ErrUnsupported): // Compat: an agent without /v1/record can't relay the call.
 		return r.Record(ctx, agent, q)
 	case err != nil, record.AgentID != agent.ID:
 		return awa.Record{AgentID: agent.ID, Missing: awa.RowNoAnswer}
@@ -53,8 +53,8 @@ func (r Remote) RecordVia(ctx context.Context, via, agent awa.Node, q awa.Record
 	return record
 }
 
-// recordOfReleased computes the record of an agent that can only send its events.
-func (r Remote) recordOfReleased(ctx context.Context, agent awa.Node, q awa.RecordQuery) (record awa.Record, err error) {
+// recordFromEvents computes the record of an agent from its events.
+func (r Remote) recordFromEvents(ctx context.Context, agent awa.Node, q awa.RecordQuery) (record awa.Record, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readTimeout) // it has answered, and its pages take long
 	defer cancel()
 	status, err := r.Client.ClusterStatus(ctx, agent.Addr(), true)

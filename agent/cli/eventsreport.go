@@ -17,7 +17,7 @@ import (
 type figures struct {
 	awa.Availability
 	status awa.ClusterStatus // of the asked agent
-	// isOwn is set if they are from the asked agent's record alone, and isTooOld if that is because of its release.
+	// isOwn is set if they are from the asked agent's record alone, and isTooOld if it can't combine records.
 	isOwn, isTooOld bool
 	isByLabel       bool // --label has selected the nodes
 	// unlabeled names the removed nodes that --label has left out because their labels are unknown.
@@ -34,7 +34,7 @@ func (c *eventsCmd) figures(ctx context.Context, q awa.AvailabilityQuery, withRe
 		}
 		if !f.isOwn {
 			f.Availability, err = client.CombinedAvailability(ctx, addr, q)
-			f.isTooOld = errors.Is(err, errors.ErrUnsupported)
+			f.isTooOld = errors.Is(err, errors.ErrUnsupported) // Compat: the agent lacks /v1/availability/combined.
 			f.isOwn = f.isTooOld
 		}
 		if f.isOwn {
@@ -60,8 +60,7 @@ func (c *eventsCmd) figures(ctx context.Context, q awa.AvailabilityQuery, withRe
 	return f, nil
 }
 
-// ownAvailability computes the figures of one agent from its events, so it also works with older agents. Each page of
-// events gets callTimeout.
+// ownAvailability computes the figures of one agent from its events. Each page of events gets callTimeout.
 func ownAvailability(ctx context.Context, client *api.Client, addr string, status awa.ClusterStatus,
 	q awa.AvailabilityQuery) (awa.Availability, error) {
 	if hasJustStarted(status) { // the event that has its downtime is still in memory

@@ -271,7 +271,8 @@ func seenText(d awa.Seconds) string {
 	return awa.Ago(time.Duration(d))
 }
 
-// downtimeText formats a downtime. It returns "-" for 0, which a released agent sends for any downtime.
+// downtimeText formats a downtime, and 0 as "-".
+// Compat: an agent without the fields Planned and Unplanned sends 0 for any downtime.
 func downtimeText(d awa.Seconds) string { return cmp.Or(spanText(time.Duration(d)), "-") }
 
 // countText is like downtimeText for a count.

@@ -62,7 +62,7 @@ type keyCmd struct {
 	Refresh  keyRefreshCmd `cmd:"" help:"Update this server's copies of the check key after a key change."`
 	Cert     keyCertCmd    `cmd:"" help:"Create a certificate as PEM files, for curl, Prometheus and others."`
 
-	Check keyCheckCmd `cmd:"" hidden:"" help:"The old name of key new-check."`
+	Check keyCheckCmd `cmd:"" hidden:"" help:"The old name of key new-check."` // Compat: for scripts from before key new-check.
 }
 
 // keyNewCmd is awa-agent key new.

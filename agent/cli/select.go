@@ -282,14 +282,14 @@ func checkPatterns(patterns []string) error {
 	return nil
 }
 
-// warnOfPatterns prints a warning for each pattern that is ignored, or that older versions read differently.
+// warnOfPatterns prints a warning for each pattern that is ignored, or whose meaning has changed.
 func warnOfPatterns(std streams, flag string, patterns []string) {
 	for _, pattern := range patterns {
 		glob, err := report.ParseGlob(pattern)
 		switch {
 		case err != nil:
 			printf(std.err, "Warning: part of %s is ignored: %s.\n", flag, err.Error())
-		case strings.Contains(pattern, "[!"):
+		case strings.Contains(pattern, "[!"): // Compat: a build without [!...] in these flags read the ! as a character.
 			printf(std.err, "Warning: in %s, [!...] now matches the characters that are not listed, as in check_awa. "+
 				"To confirm that, write %s\n", flag, awa.ShellWord(glob.String()))
 		}

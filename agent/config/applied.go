@@ -75,8 +75,9 @@ type Pending struct {
 // ErrOtherFile means that an agent was started with another configuration file.
 var ErrOtherFile = errors.New("the agent uses a different configuration file")
 
-// Pending compares the file with the record in a data directory. The error is fs.ErrNotExist if there is no record, as
-// with released versions. The environment of this process plays no part.
+// Pending compares the file with the record in a data directory. The error is fs.ErrNotExist if there is no record.
+// The environment of this process plays no part.
+// Compat: an agent that doesn't write settings.json has no record.
 func (f *File) Pending(dataDir string) (Pending, error) {
 	a, err := readApplied(filepath.Join(dataDir, appliedName))
 	if err != nil {

@@ -124,7 +124,7 @@ func (l *Log) Begin(node awa.Node) {
 	case err != nil:
 		l.log.Warn("can't read when the agent was last running", "error", err)
 	case until.IsZero():
-		e.Why = "for the first time" // released programs append Why to a sentence
+		e.Why = "for the first time" // Compat: a program without Event.Detail appends Why to a sentence.
 		e.Detail = "first start"
 	default:
 		e.Lasted = awa.Seconds(max(0, now.Sub(until)))

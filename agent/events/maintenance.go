@@ -40,7 +40,8 @@ func (t *track) endMaintenance(from, at moment) {
 }
 
 // expireInGap ends the present maintenance if its time was over before a moment, while this agent was not running. No
-// event has such an end. Released versions recorded no extensions, so it lasts at least until the agent stopped.
+// event has such an end.
+// Compat: a build without events for extensions left an end that is too early, so it lasts until the agent stopped.
 func (t *track) expireInGap(before moment) (expired bool) {
 	last := t.maintained.last()
 	until := t.moment(last.value.until)

@@ -254,7 +254,8 @@ func (t *track) stateOf(e *awa.Event) state {
 	return state{kind: Down, episode: &episode{cause: t.causeOf(e), began: t.moment(e.At)}}
 }
 
-// releasedCauses has the causes that a failed ping alone shows, which is all that events of released versions have.
+// releasedCauses has the causes that a failed ping alone shows.
+// Compat: an event without Event.Cause shows only these.
 var releasedCauses = map[awa.Cause]diagnosis.Cause{
 	awa.CauseNoAnswer: diagnosis.NoAnswer, awa.CauseRefused: diagnosis.AgentDown, awa.CauseTimeout: diagnosis.Hung,
 	awa.CauseNoSuchHost: diagnosis.NameUnknown, awa.CauseNoNetwork: diagnosis.NoNetwork,

@@ -197,7 +197,7 @@
       changed_when: false
       failed_when: false
 
-    # The installed check_awa may be too old for --ready. Nothing must keep a broken agent from being repaired.
+    # Compat: the installed check_awa may lack --ready. Nothing must keep a broken agent from being repaired.
     - name: Before the agent restarts
       when: not ansible_check_mode and running.rc == 0 and not interrupted.stat.exists
       block: &await_voters

@@ -76,7 +76,7 @@ accepted() { # STATUS
 	exit 75 # the agent retries
 }
 
-# For jq. The messages of older agents have no title, body, headline, detail or advice.
+# Compat: an agent's messages can lack title, body, headline, detail and advice. These functions for jq allow for that.
 #   plain          joins a text into one line. The text can be untrusted, such as the issuer of a certificate.
 #   notification   returns the lines of a message's body.
 #   diagnosis      returns the problem of an event with its cause. It is null if the event has neither.

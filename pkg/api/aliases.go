@@ -22,7 +22,7 @@ func (c *Client) HostStatus(ctx context.Context, addr, name string) (awa.Cluster
 		return st, err
 	}
 
-	// Released agents ignore the parameter, so search their whole list.
+	// Compat: an agent without StatusBody.Aliases ignores the parameter, so search its whole list.
 	all, err := c.ClusterStatus(ctx, addr, true)
 	if err != nil {
 		return awa.ClusterStatus{}, err

@@ -180,7 +180,7 @@ func (c *Client) statusRequest(ctx context.Context, query url.Values, cached boo
 		query.Set("cached", "1")
 	}
 	if c.cfg.BriefStatus {
-		query.Set("brief", "1") // released agents ignore it
+		query.Set("brief", "1") // Compat: an agent without this parameter sends the full status.
 	}
 	req := request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}
 	if end, ok := ctx.Deadline(); ok && !cached {

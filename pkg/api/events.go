@@ -48,7 +48,7 @@ func (c *Client) Availability(ctx context.Context, addr string) (agent string, a
 }
 
 // NodeHistory returns the availability of one node and up to limit of its last outages, as seen by one agent. limit is at
-// most awa.MaxOutages, which 0 stands for. Agents of older releases refuse.
+// most awa.MaxOutages, which 0 stands for. An agent without /v1/outages refuses.
 func (c *Client) NodeHistory(ctx context.Context, addr, node string, limit int) (awa.NodeHistory, error) {
 	limit = pageSize(limit, awa.MaxOutages)
 	query := url.Values{"node": {node}, "limit": {strconv.Itoa(limit)}}
@@ -61,15 +61,15 @@ func (c *Client) NodeHistory(ctx context.Context, addr, node string, limit int) 
 		}
 		return h, h.Check()
 	})
-	if errors.Is(err, wire.CodeNotFound) {
+	if errors.Is(err, wire.CodeNotFound) { // Compat: the agent lacks /v1/outages.
 		return history, awa.Faultf(wire.CodeNotFound, "the agent at %s is too old to list outages: upgrade it", addr)
 	}
 	return history, err
 }
 
-// eventsError explains the refusal of an agent whose release has no events.
+// eventsError explains the refusal of an agent that has no events.
 func eventsError(addr string, err error) error {
-	if errors.Is(err, wire.CodeNotFound) {
+	if errors.Is(err, wire.CodeNotFound) { // Compat: d12ac39 lacks /v1/events.
 		return tooOld(addr, "events")
 	}
 	return err
@@ -97,7 +97,7 @@ func (c *Client) CheckIn(ctx context.Context, addr string, self awa.Self, fresh 
 	})
 }
 
-// Notify asks an agent to send a notification, and returns once it is sent. Agents of older releases refuse.
+// Notify asks an agent to send a notification, and returns once it is sent. An agent without /v1/notify refuses.
 func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
 	req := request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}
 	return c.call(ctx, addr, req, oneOf("{}"))

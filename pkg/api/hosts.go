@@ -58,7 +58,7 @@ func (c *Client) SetHost(ctx context.Context, addr, host string) error {
 // Deprecated: only awa-agent needs it.
 type Reached struct {
 	Instance string         // of the process that answered; see awa.Self
-	IP       string         // at which it answered, if the target has a name; released agents leave it empty
+	IP       string         // at which it answered, if the target has a name and the agent reports it
 	Failure  *awa.PingError // nil if a process answered
 }
 
@@ -79,7 +79,7 @@ func (c *Client) Reach(ctx context.Context, addr, target string) (Reached, error
 
 // markUnsupported adds errors.ErrUnsupported to the refusal of a call that the agent doesn't know.
 func markUnsupported(err error) error {
-	if errors.Is(err, wire.CodeNotFound) {
+	if errors.Is(err, wire.CodeNotFound) { // Compat: the agent lacks the call.
 		return errors.Join(errors.ErrUnsupported, err)
 	}
 	return err

@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Nodes returns an agent's node list without running a sweep. Its cost doesn't depend on the number of changes. Agents
-// of the first release lack this call, so for them Nodes replays the changes.
+// Nodes returns an agent's node list without running a sweep. Its cost doesn't depend on the number of changes.
+// Compat: for an agent without /v1/nodes (d12ac39), Nodes replays the changes.
 func (c *Client) Nodes(ctx context.Context, addr string) (awa.NodeSet, error) {
 	set, err := c.nodes(ctx, addr, false)
 	if errors.Is(err, wire.CodeNotFound) {

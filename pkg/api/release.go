@@ -14,7 +14,7 @@ const firstRelease = "d12ac39"
 // an edit that uses the feature, and stores it without any effect.
 func (c *Client) CheckFeature(ctx context.Context, addr, feature string) error {
 	self, err := c.Ping(ctx, addr, false)
-	if err == nil && self.State > 0 && self.Digest == (awa.Digest{}) { // the first release has no digests
+	if err == nil && self.State > 0 && self.Digest == (awa.Digest{}) { // Compat: only d12ac39 lacks Self.Digest.
 		return tooOld(addr, feature)
 	}
 	return err

@@ -266,8 +266,8 @@ const (
 	MaxEpoch = math.MaxUint32
 	// MaxNodes is how many nodes a list may have, see List.Fits.
 	MaxNodes = 20_000
-	// MaxRead is the most nodes accepted in an answer. Older releases let a list exceed MaxNodes, and such a list must
-	// be readable so that it can be shortened.
+	// MaxRead is the most nodes accepted in an answer.
+	// Compat: a build without List.Fits let a list exceed MaxNodes, and it must be readable to be shortened.
 	MaxRead = 2 * MaxNodes
 	// MaxVoters is the most voters in an answer. A cluster has more than five only while a voter is being replaced.
 	MaxVoters = 16

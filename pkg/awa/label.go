@@ -54,7 +54,7 @@ func (n Node) Groups() []string {
 	if !ok {
 		return nil
 	}
-	groups, _ := readGroups(value) // older versions accept any value
+	groups, _ := readGroups(value) // Compat: a build without KeyGroups accepts any value.
 	return groups
 }
 

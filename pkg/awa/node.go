@@ -173,7 +173,8 @@ func CheckHost(host string) error {
 }
 
 // CheckReachable returns an error if a host that passes CheckHost does not identify exactly one server, such as
-// 0.0.0.0 or a multicast address. A list can still contain such a host, because older versions accepted it.
+// 0.0.0.0 or a multicast address.
+// Compat: d12ac39 lacks this check, so a list can still contain such a host.
 func CheckReachable(host string) error {
 	addr, err := netip.ParseAddr(host)
 	if err != nil {
@@ -258,7 +259,8 @@ func (n Node) UntilAndWhy(end string) string {
 }
 
 // openYears encodes a maintenance that lasts until the node is back online: its end is its start plus openYears.
-// Older agents see a maintenance that never ends. It is a multiple of 400, the period of the calendar.
+// It is a multiple of 400, the period of the calendar.
+// Compat: an agent without MaintenanceUntilOnline sees a maintenance that never ends.
 const openYears = 7200
 
 // MaintenanceUntilOnline returns the Node.Maintenance value that starts at from and lasts until the node is back
@@ -309,7 +311,7 @@ func (n Node) IsAgent(self *Self) bool {
 type nodeField struct {
 	key      string
 	optional bool   // an edit may leave it out, and null removes it
-	later    bool   // unknown to the first release, which accepts any value
+	later    bool   // Compat: d12ac39 lacks the field, and accepts any value.
 	kind     string // the expected type, for error messages
 	at       func(n *Node) any
 	check    func(n *Node) error
@@ -347,7 +349,7 @@ func optional(f nodeField) nodeField {
 	return f
 }
 
-// later marks a field as optional and as unknown to the first release.
+// later marks a field as optional and as unknown to d12ac39.
 func later(f nodeField) nodeField {
 	f.later = true
 	return optional(f)

@@ -15,8 +15,8 @@ type VoterSet struct {
 	Index uint64   `json:"index"`
 	Term  uint64   `json:"term"` // the term of the leader that reported it
 	UIDs  []string `json:"uids"`
-	// Since is the position at which exactly these agents became the voters. If it is 0, as from released versions,
-	// Index takes its place.
+	// Since is the position at which exactly these agents became the voters.
+	// Compat: an agent without Since sends 0, and Index takes its place.
 	Since uint64 `json:"since,omitempty"`
 }
 

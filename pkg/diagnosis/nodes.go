@@ -107,7 +107,8 @@ func (v *view) causeOf(n *awa.NodeStatus) Cause {
 	return failure
 }
 
-// isRunning reports whether the agent of an offline node is known to run. A released agent says so with a health code.
+// isRunning reports whether the agent of an offline node is known to run.
+// Compat: an agent without NodeStatus.Calls says so with a health code.
 func (v *view) isRunning(n *awa.NodeStatus) bool { return n.Calls || v.notReached[n.Node.Key()] }
 
 // whyOffline returns the cause that the failed ping alone shows.

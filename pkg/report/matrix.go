@@ -281,7 +281,7 @@ func (r Result) noteMissing(m *Matrix, ends map[string]*pathEnd, coversAll bool)
 	isOutboundOnly := func(n awa.NodeStatus) bool { return n.Node.IsOutboundOnly() }
 	note("Left out because outbound-only: %s", nodeNames(filter(r.Status.Nodes, isOutboundOnly)))
 	switch {
-	case errors.Is(r.MeshErr, errors.ErrUnsupported):
+	case errors.Is(r.MeshErr, errors.ErrUnsupported): // Compat: an agent without /v1/mesh has no figures.
 		m.Notes = append(m.Notes, "No figures, because "+r.queriedAgent()+" is too old: ask a newer agent with -H")
 	case r.MeshErr != nil:
 		m.Notes = append(m.Notes, "No figures, because "+r.queriedAgent()+" gave none: "+safe(r.MeshErr.Error()))

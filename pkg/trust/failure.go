@@ -105,8 +105,8 @@ func (k *Keyring) ClientError(err error) error {
 	case notTLS, isAlert(err, byPeer, alertProtocolVersion, alertInsufficient, alertHandshakeFailure):
 		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with X25519 and Ed25519: if it is an agent, give it the "+
 			"cluster key; otherwise correct the address")
-	// Agents send bad_certificate, and older ones unknown_ca. The cause must be a different key, because our
-	// certificate is well-formed and we have verified that the server is an agent.
+	// The cause must be a different key, because our certificate is well-formed and the server is verified as an agent.
+	// Compat: an agent that leaves the verification to crypto/tls sends unknown_ca in place of bad_certificate.
 	case isAlert(err, byPeer, alertBadCertificate, alertUnknownCA):
 		return failure(ErrOtherKey, err, awa.KeyNotAccepted+"%s): add this key to its key file, or use the same key "+
 			"file on both sides", ids[0])

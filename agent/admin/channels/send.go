@@ -70,7 +70,7 @@ func (s Server) send(ctx context.Context, test api.ChannelTest, fromShell func()
 	}
 	result, err := s.Member.TestChannel(ctx, s.Addr, test)
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
+	case errors.Is(err, errors.ErrUnsupported): // Compat: an agent without /v1/notify/test can't send one.
 		return Sent{ChannelResult: fromShell(), Obstacle: TooOld}
 	case errors.Is(err, awa.ErrBadInput):
 		return Sent{ChannelResult: fromShell(), Obstacle: NotLoaded}

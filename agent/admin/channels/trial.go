@@ -65,7 +65,7 @@ func (t Trial) begin(ctx context.Context) (configured []string, _ Obstacle) {
 	}
 	configured, err := t.hold(ctx, t.ids())
 	switch {
-	case errors.Is(err, errors.ErrUnsupported):
+	case errors.Is(err, errors.ErrUnsupported): // Compat: an agent without /v1/notify/hold can't try a channel.
 		return nil, TooOld
 	case err != nil:
 		return nil, NoAnswer

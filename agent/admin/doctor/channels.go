@@ -99,14 +99,14 @@ func loadedChannels(ctx context.Context, e *exam) []Finding {
 	return append(found, e.onlyHere(ctx, unshared)...)
 }
 
-// compareFlags checks an agent that names no channels. It has none, is of a released version, or was asked with a check
-// key. So it reports only what the flags of its answer prove.
+// compareFlags checks an agent that names no channels. It has none, or was asked with a check key.
+// Compat: an agent without Self.Channels names none either, so only what the flags prove is reported.
 func (e *exam) compareFlags(self awa.Self) []Finding {
 	urls := e.channelsOf(NotifyKey)
 	script := e.channelsOf(OnEventKey)
 	heartbeat := e.channelsOf(HeartbeatKey)
 	sends := self.Notifies || self.NotifyURLs || slices.Contains(self.Health, awa.NotNotified)
-	// Releases from before the flag TCP may run a script without saying so.
+	// Compat: an agent without Self.TCP may run a script without saying so.
 	hasNone := !sends && self.TCP && e.Member != nil
 	switch {
 	case self.NotifyURLs && len(urls) == 0:

@@ -11,7 +11,7 @@ import (
 )
 
 // pendingSettings names the keys of the configuration that the running agent has not applied. It is silent if this user
-// can't read the agent's record of them, or the agent is of a released version, which keeps none.
+// can't read the agent's record of them, or there is none.
 func pendingSettings(ctx context.Context, e *exam) []Finding {
 	instance := e.local().self.Instance
 	if e.Pending == nil || e.Broken || len(e.Mistakes) > 0 || !e.local().runs() || instance == "" {

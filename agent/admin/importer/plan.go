@@ -280,7 +280,8 @@ func (s Step) IsImported() bool {
 }
 
 // asListed returns a copy of list in which a server with several addresses has the address of its node, if that is one of
-// them. Releases differ in the address that they choose, and an unchanged file must not move a node.
+// them.
+// Compat: a build without inventory.Server.Hosts may have chosen another, and an unchanged file must not move a node.
 func asListed(list *inventory.List, nodes []awa.Node) *inventory.List {
 	byName := map[string]awa.Node{}
 	for _, n := range nodes {

@@ -18,7 +18,7 @@ import (
 type importSource struct {
 	name   string      // see awa.Node.Imported; no other source has it
 	file   *importFile // where the list was first imported from; nil if only its name is known
-	adopts []string    // sources of earlier releases, from which the list takes the nodes that it has
+	adopts []string    // sources with an incomplete record, from which the list takes the nodes that it has
 }
 
 // owns reports whether n belongs to the source.
@@ -221,7 +221,7 @@ func (f *sourceFinder) fileFor(source importSource) *importFile {
 	isOnSameServer := f.file.Server == source.file.Server
 	isFirstLink := isOnSameServer && f.file.isLinked() && !source.file.isLinked()
 	isReplacement := !f.file.is(*source.file) && f.file.way() == source.file.way()
-	isIncomplete := source.file.Typed == "" && isReplacement
+	isIncomplete := source.file.Typed == "" && isReplacement // Compat: ed740e50 recorded no importFile.Typed.
 	if isIncomplete || isFirstLink {
 		return &f.file
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Earlier releases recorded too little for the rule of sourceFinder: bbdfedb only the base name of a file, and ed740e50
+// Compat: bbdfedb recorded no importRecord.File, only the base name of a file, and ed740e50 no importFile.Typed,
 // only the target of a symlink. This file finds their sources, until an import has completed the record.
 
-// inherits reports whether the list continues k, a source of an earlier release, with all of its nodes.
+// inherits reports whether the list continues k, a source with an incomplete record, with all of its nodes.
 func (f *sourceFinder) inherits(k *knownSource) bool {
 	switch {
 	case k.same == 0 || !f.adoptsFrom(k):
@@ -23,7 +23,7 @@ func (f *sourceFinder) inherits(k *knownSource) bool {
 	return f.prune && k.isHalfListed() && !f.file.hasNeighbor()
 }
 
-// adoptsFrom reports whether an earlier release may have put nodes of the list into k.
+// adoptsFrom reports whether one of those builds may have put nodes of the list into k.
 func (f *sourceFinder) adoptsFrom(k *knownSource) bool {
 	switch {
 	case k.file == nil:

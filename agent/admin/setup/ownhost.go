@@ -163,7 +163,8 @@ func (c *chooser) tryAll(ctx context.Context, instance string, candidates []stri
 }
 
 // try asks the contact and the other agents whether the process instance answers at candidate. Other agents that don't
-// reply don't count. The error means that the contact's release can't try hosts.
+// reply don't count.
+// Compat: a contact without /v1/reach can't try hosts, which is the only error.
 func (c *chooser) try(ctx context.Context, instance, candidate string) (trial, error) {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -206,7 +207,7 @@ func (c *chooser) callerAddresses(ctx context.Context, trials []trial) (addresse
 	defer cancel()
 	misses := c.bestOf(trials).missedBy
 	for _, m := range misses[:min(len(misses), maxCallerQuestions)] {
-		ip, _ := c.client.CallerIP(ctx, m.agent.Addr()) // released agents don't tell
+		ip, _ := c.client.CallerIP(ctx, m.agent.Addr()) // Compat: an agent without HostsAnswer.CallerIP gives "".
 		isTried := slices.ContainsFunc(trials, func(t trial) bool { return t.host == ip })
 		if ip != "" && !isTried && !slices.Contains(addresses, ip) && !host.IsUnfit(ip) {
 			addresses = append(addresses, ip)

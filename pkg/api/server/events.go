@@ -127,7 +127,8 @@ func (h *handler) sent(r *request) error {
 	return answer(r.RequestCtx, json.RawMessage(ledger))
 }
 
-// notified is a stub for older agents, which exchange records of sent notifications.
+// notified is a stub.
+// Compat: an agent without /v1/sent exchanges its records of sent notifications here.
 func (h *handler) notified(r *request) error {
 	if r.IsPost() {
 		return answer(r.RequestCtx, struct{}{})
