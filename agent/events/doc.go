@@ -23,7 +23,7 @@
 //
 // # How a History is made
 //
-// A record reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
+// A trackSet reads the events into one track for each node. A track has a layer for each independent fact: the verdict,
 // announced stops, reported crashes, maintenance and problems. Laying them over each other yields pieces, and a summary
 // makes all sums, spans and outages from those. A Reader turns the same pieces into an awa.Record.
 package events
