@@ -186,3 +186,24 @@ func TestOutboundOnly_pauseIsNoOutage(t *testing.T) {
 		s.want("the last sweep is after the pause", time.Since(w.Last().At) < 10*time.Second, true)
 	})
 }
+
+// After their restart, the agents don't know where the server used to report.
+func TestOutboundOnly_returnToItsOnlyContactIsSoonKnownToAll(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 13, OutboundOnly: 1}, func(w *sim.World) {
+		others := w.Names()[:11]
+		for _, agent := range others {
+			w.Block("n13", agent, true)
+		}
+		w.Begin()
+		w.PowerOff("n13")
+		w.Advance(time.Minute)
+		w.PowerOff(others...)
+		w.PowerOn(others...)
+		w.Advance(40 * time.Second)
+		w.PowerOn("n13")
+		w.Advance(25 * time.Second)
+		for _, agent := range others {
+			wantVerdictIn(t, w.Cached(agent), "n13", awa.Online)
+		}
+	})
+}

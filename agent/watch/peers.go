@@ -30,6 +30,9 @@ func (p peer) reportsNotOnline(t *task) bool {
 	return found
 }
 
+// reaches reports whether the peer's ping answer would name the node if it were not online, and doesn't.
+func (p peer) reaches(t *task) bool { return reportsAllProblems(p.self) && !p.reportsNotOnline(t) }
+
 // peerChoices caches which agents a sweep can ask. The cache must be cleared after more pings have ended.
 type peerChoices struct {
 	peers   []peer
@@ -113,7 +116,7 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	s.withdrawOpinions(t)
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
 	mayReuse := s.scope.background && len(peers) > 0
-	reachesIt := func(p peer) bool { return reportsAllProblems(p.self) && !p.reportsNotOnline(t) }
+	reachesIt := func(p peer) bool { return p.reaches(t) }
 	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.pingsOnlyOwnShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
 	if t.ReusesOpinions || (t.Report.IsFailure() && t.node.Verdict != awa.Unreachable) {

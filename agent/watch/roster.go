@@ -207,7 +207,7 @@ func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 	case t.AcceptsPings, t.IsSelf, t.isProbedHere && s.isWitness(t):
 		return nil
 	case t.wasUnreached() && s.scope.background:
-		return s.chooseWatchers(t, s.spareInTurn(t))
+		return s.chooseWatchers(t, s.spareInTurn(t), s.spareThatHears(t))
 	}
 	return s.chooseWatchers(t)
 }

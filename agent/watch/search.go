@@ -82,6 +82,20 @@ func (s *sweep) spareInTurn(t *task) *awa.Node {
 	return spares[uint64(turns)%uint64(len(spares))]
 }
 
+// spareThatHears returns a spare agent that doesn't miss an outbound-only node, or nil. It needs no turn, because the
+// question causes no probe.
+func (s *sweep) spareThatHears(t *task) *awa.Node {
+	if !t.IsOutboundOnly {
+		return nil
+	}
+	for _, agent := range s.rosterOf(t).spares {
+		if self, _ := s.lastAnswerOf(agent); self != nil && (peer{agent, self}).reaches(t) {
+			return agent
+		}
+	}
+	return nil
+}
+
 // showsServerIsUp reports whether a failure shows that the server is up.
 func showsServerIsUp(e *verdict.Evidence) bool {
 	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
