@@ -316,3 +316,24 @@ func TestBrokenPath_outlastsEditsOfItsEnd(t *testing.T) {
 		}
 	})
 }
+
+// The search for a device's new witness takes over 10 s between distant sites. That is not a pause of the agent.
+func TestBrokenPath_outlastsASlowSweepOfItsEnd(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 8, Pings: 1}, func(w *sim.World) {
+		w.Label("site", "b", "n2", "n4", "n6", "n8")
+		w.SetSiteDelay(700 * time.Millisecond)
+		for _, agent := range w.Names()[:7] {
+			w.Block(agent, "p1", true)
+		}
+		w.Begin()
+		w.Block("n3", "n5", true)
+		w.Advance(time.Minute)
+		w.PowerOff("n8")
+		w.Advance(6 * time.Second)
+		w.PowerOff("n6")
+		for range 30 {
+			wantBroken(t, w.Check("n1", 200*time.Millisecond, "n3"), "n3", "n5")
+			w.Advance(time.Second)
+		}
+	})
+}

@@ -83,10 +83,12 @@ func (m *Monitor) Rumors() Rumors {
 	return rumors
 }
 
-// hasPaused reports whether the last background sweep is several intervals old. The caller holds m.mu.
+// hasPaused reports whether the last background sweep ended longer ago than even a slow search for a witness explains.
+// The caller holds m.mu.
 func (m *Monitor) hasPaused() bool {
 	usual := interval(m.cfg.Watch, max(1, m.lastResult.Pinged), 0.5)
-	return m.cfg.Clock().Sub(m.lastResult.At) > 2*usual+5*m.cfg.PingTimeout
+	ended := m.lastResult.At.Add(m.lastResult.Took)
+	return m.cfg.Clock().Sub(ended) > 2*usual+10*m.cfg.PingTimeout
 }
 
 // publishRumors updates this agent's ping answers before a sweep ends. missing has the nodes that failed the sweep's
