@@ -64,3 +64,13 @@ func TestIncident_escalatesWhenNodeLeavesCut(t *testing.T) {
 		t.Error("n9 returns to its own incident, which may have a warning, and doesn't alert")
 	}
 }
+
+// n1 has told people the end of an alarm. n2 didn't know that, and has since told scripts that the problem is open.
+func TestLedger_outrankedAlarmForScriptsIsSentAgain(t *testing.T) {
+	alarm := told("n2", 2, awa.SeverityWarning, "")
+	alarm.IsScriptOnly = true
+	l := ledger{}.withSent([]sentEvent{alarm}, start).withSent([]sentEvent{told("n1", 1, awa.SeverityOK, "")}, start)
+	if !l.last(alarm.subject()).isAlarm() {
+		t.Error("the ledger has forgotten the last message that scripts got, so nobody will end it")
+	}
+}
