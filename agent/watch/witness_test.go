@@ -135,3 +135,69 @@ func cutOffWitness(t *testing.T, node string, look func(*sim.World) report.Resul
 		}
 	})
 }
+
+// n1 hears of the node only through other agents, so it learns late that the node or its witness n3 has died.
+func TestWitness_behindABrokenPathDelaysADeathByTheStatedTime(t *testing.T) {
+	for name, test := range map[string]struct {
+		node         string
+		arrange, die func(*sim.World)
+	}{
+		"a device dies with its only witness": {"p1",
+			func(w *sim.World) {
+				w.WatchFrom("p1", "b")
+				blockFor(w, "p1", "n4")
+				blockFor(w, "n4", "n1")
+			},
+			func(w *sim.World) { w.PowerOff("p1", "n3") }},
+		"a device dies before its lossy witness": {"p1",
+			func(w *sim.World) {
+				blockFor(w, "p1", "n1", "n2", "n4")
+				w.SetLoss("n3", 0.2)
+			},
+			func(w *sim.World) {
+				w.PowerOff("p1")
+				w.Advance(20 * time.Second)
+				w.PowerOff("n3")
+			}},
+		"an outbound-only server loses its link": {"n5",
+			func(w *sim.World) {
+				for _, agent := range []string{"n1", "n2", "n4"} {
+					w.Block("n5", agent, true)
+				}
+			},
+			func(w *sim.World) { w.SetLink("n5", false) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(6) {
+				sim.Run(t, sim.Options{Agents: 5, OutboundOnly: 1, Pings: 1, Seed: seed}, func(w *sim.World) {
+					w.Label("site", "b", "n3", "n4")
+					blockFor(w, "n3", "n1")
+					test.arrange(w)
+					w.Judge()
+					w.CountLapses(true)
+					w.Begin()
+					w.Advance(time.Minute)
+					test.die(w)
+					w.Advance(75 * time.Second)
+					wantVerdictIn(t, w.Cached("n1"), test.node, awa.Offline, awa.Unjudged)
+				})
+			}
+		})
+	}
+}
+
+// The three agents that n1 asks first have lost the node at the same moment.
+func TestWitness_isFoundSoonAfterManyPathsBreak(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 12}, func(w *sim.World) {
+		w.Judge()
+		w.Begin()
+		blockFor(w, "n12", "n10")
+		w.Advance(90 * time.Second)
+		losers := w.Names()[:9]
+		blockFor(w, "n12", losers...)
+		w.Advance(30 * time.Second)
+		for _, agent := range losers {
+			wantVerdictIn(t, w.Cached(agent), "n12", awa.Unreachable)
+		}
+	})
+}

@@ -20,6 +20,7 @@ type Judge struct {
 	incidents map[incidentKey]incident // those that would be open if a service were PagerDuty
 	crashes   map[toldCrash]*server    // the last sender of each
 	saysAlive map[route]bool           // by the last background sweep of each agent
+	awaited   map[route]*server        // the witness that an agent last named for a node that was not checked
 	goodbyes  map[route]goodbye
 	problems  map[shownProblem]time.Time // since when check_awa has shown each
 	troubleAt map[*Service]time.Time     // when NOT_NOTIFIED was last active because of each
@@ -57,7 +58,7 @@ const (
 func (w *World) Judge() *Judge {
 	w.tell("Judge")
 	w.judge = &Judge{
-		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{},
+		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{}, awaited: map[route]*server{},
 		received: map[topic]*received{}, incidents: map[incidentKey]incident{}, crashes: map[toldCrash]*server{},
 		goodbyes: map[route]goodbye{}, troubleAt: map[*Service]time.Time{}, isSending: map[*Service]bool{},
 	}

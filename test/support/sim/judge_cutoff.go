@@ -33,15 +33,26 @@ func (j *Judge) mayStayQuiet(agent *server, within time.Duration) bool {
 	})
 }
 
-// awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node that is not pinged "not
-// checked": it has lost the only agent with a way to it.
+// awaitsOnlyWitness reports whether an agent has had a reason within some time to call a node "not checked": it has lost
+// the only agents with a way to it.
 func (j *Judge) awaitsOnlyWitness(agent, node *server, within time.Duration) bool {
 	if agent.isOutboundOnly && j.lacksContact(agent, node, within) {
 		return true
 	}
-	return j.anyAgent(func(witness *server) bool {
-		wasLost := !j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) })
-		return wasLost && j.mayBeOnlyWitness(witness, node)
+	return j.anyAdopted(agent, within, func(agent *server) bool {
+		return j.lacksWayPastClosedPath(agent, node, within) || j.anyAgent(func(witness *server) bool {
+			wasLost := !j.lately(within).always(func(m *moment) bool { return m.answers(agent, witness) })
+			return wasLost && j.mayBeOnlyWitness(witness, node)
+		})
+	})
+}
+
+// anyAdopted reports whether something holds for an agent, or for a contact whose word it may have taken within some time.
+func (j *Judge) anyAdopted(agent *server, within time.Duration, holds func(*server) bool) bool {
+	return j.anyAgent(func(other *server) bool {
+		mayAnswer := func(m *moment) bool { return m.mayAnswer(agent, other) }
+		isContact := agent.isOutboundOnly && other.isPinged() && j.lately(within).ever(mayAnswer)
+		return (other == agent || isContact) && holds(other)
 	})
 }
 

@@ -157,7 +157,7 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 func (j *Judge) watchesFor(s *Service, agent *server, a Arrival) bool {
 	return agent.hasAgent() && slices.ContainsFunc(j.servers, func(node *server) bool {
 		dependsOnIt := j.now().of(node).onlyFrom == j.now().of(agent).site() || j.mayBeOnlyWitness(agent, node) ||
-			j.lacksWayPastClosedPath(a.from, node)
+			j.isLostWitness(agent, a.from, node)
 		return dependsOnIt && j.isFor(s, node.name, "", false)
 	})
 }
@@ -202,6 +202,7 @@ var (
 	saysBack     = regexp.MustCompile("^" + say.Back(`(\w+)`))
 	saysCutOff   = regexp.MustCompile("^" + say.CutOff(`(\w+)`, 9).Past("") + ` for (\d+) min`)
 	countsNodes  = regexp.MustCompile(`\d more|nodes|paths|[ntps]\d+-[ntps]\d`)
+	countsEnds   = regexp.MustCompile(`; and \d+ more`)
 	badSentence  = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NTPS]\d|[{}]|recover|\.\.\.|…`)
 	repeatsCrash = regexp.MustCompile("Still open: .*" + diagnosis.RebootedUnexpectedly + "|no longer a warning|" +
 		say.Pattern(say.Crashed.End, ".+"))

@@ -70,10 +70,18 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 		j.Counts["sweeps that warn of a broken path"]++
 	}
 	for r, p := range j.now().paths {
-		if p.blocked && !shown[r] && j.owesPathWarning(a.by.server, r) {
+		if p.blocked && !shown[r] && !a.callsOffline(r.to) && j.owesPathWarning(a.by.server, r) {
 			j.fail("%s has not reached %s for a minute, and %s doesn't warn of it", r.from.name, r.to.name, a.Agent)
 		}
 	}
+}
+
+// callsOffline reports whether an answer has a node as offline. That verdict is judged by itself, and replaces the warnings
+// about the node's paths.
+func (a answer) callsOffline(node *server) bool {
+	return slices.ContainsFunc(a.Nodes, func(n awa.NodeStatus) bool {
+		return n.Node.Name == node.name && n.Verdict == awa.Offline
+	})
 }
 
 // falseOfPathWarning returns why neither direction of a path deserves a warning at a time, or "".
@@ -242,7 +250,8 @@ func saysWorksAgain(a Arrival, path route) bool {
 		return strings.Contains(text, ofOne) || strings.Contains(text, ofMany)
 	}
 	namesIt := strings.Contains(text, say.BrokenPath(path.from.name, path.to.name).End(""))
-	return namesIt || (says(diagnosis.NoLapse) && !says(diagnosis.Accepted) && !says(diagnosis.Unwatched))
+	mayHaveOtherReason := says(diagnosis.Accepted) || says(diagnosis.Unwatched) || countsEnds.MatchString(text)
+	return namesIt || (says(diagnosis.NoLapse) && !mayHaveOtherReason)
 }
 
 // checkClosedPaths checks that an agent counts the far end of an accepted path as online, and shows its failed check.
@@ -271,12 +280,24 @@ func (j *Judge) checkClosedPaths(a answer, findings []diagnosis.Finding) {
 	}
 }
 
-// lacksWayPastClosedPath reports whether an agent's path to a node is closed, and it can't ask any other agent.
-func (j *Judge) lacksWayPastClosedPath(agent, node *server) bool {
-	canAsk := func(other *server) bool {
-		return other != agent && other != node && j.lately(viewAge).always(func(m *moment) bool { return m.canAsk(agent, other) })
-	}
-	return j.mayBeAccepted(route{agent, node}, time.Now().Add(-viewAge)) && !j.anyAgent(canAsk)
+// lacksOpenPath reports whether within some time an agent could ask no other agent whose path to a node is not closed.
+func (j *Judge) lacksOpenPath(agent, node *server, within time.Duration) bool {
+	return !j.anyAgent(func(other *server) bool {
+		isOpen := other != agent && other != node && !j.mayBeAccepted(route{other, node}, time.Now().Add(-within))
+		return isOpen && j.lately(within).always(func(m *moment) bool { return m.canAsk(agent, other) })
+	})
+}
+
+// lacksWayPastClosedPath is like lacksOpenPath for an agent whose own path to the node is closed.
+func (j *Judge) lacksWayPastClosedPath(agent, node *server, within time.Duration) bool {
+	return j.mayBeAccepted(route{agent, node}, time.Now().Add(-within)) && j.lacksOpenPath(agent, node, within)
+}
+
+// isLostWitness reports whether an agent has named a witness as the reason why a node past a closed path is not checked,
+// and can indeed ask neither it nor another.
+func (j *Judge) isLostWitness(witness, agent, node *server) bool {
+	isNamed := j.awaited[route{agent, node}] == witness
+	return isNamed && j.anyAdopted(agent, viewAge, func(a *server) bool { return j.lacksWayPastClosedPath(a, node, viewAge) })
 }
 
 // hasWitness reports whether an agent has for some time been able to ask another one that reaches a node.

@@ -47,6 +47,9 @@ func (j *Judge) checkVerdicts(a answer) {
 		if node == a.by.server {
 			continue
 		}
+		if n.Symptom == awa.CauseNoWatcher && len(n.ReportedBy) > 0 {
+			j.awaited[route{a.by.server, node}] = j.named(n.ReportedBy[0])
+		}
 		j.checkAgreement(a, n, node)
 		if mistake := j.mistakeIn(a, n, node); mistake != "" {
 			what := fmt.Sprintf("%s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v", a.Agent,
@@ -60,8 +63,8 @@ func (j *Judge) checkVerdicts(a answer) {
 // and nothing has changed for the node. So a check, with or without --node, must agree with them too.
 func (j *Judge) checkAgreement(a answer, n *awa.NodeStatus, node *server) {
 	isAlive := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
-	onlyCalls := n.Verdict == awa.Unreachable && n.Calls && a.isHasty() // nobody could be asked in time
-	if n.Verdict == awa.Unjudged || onlyCalls || j.hasLongList() {
+	onlyCalls := n.Verdict == awa.Unreachable && n.Calls && (a.isHasty() || j.lacksOpenPath(a.by.server, node, viewAge))
+	if n.Verdict == awa.Unjudged || onlyCalls || j.hasLongList() || !a.by.runsIn(j.now()) {
 		delete(j.saysAlive, route{a.by.server, node})
 		return
 	}
@@ -102,7 +105,7 @@ func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
 		return DeadIsAlive
 	case n.Verdict == awa.Unreachable && j.isSurelyReached(a, n, node):
 		return ReachedIsMissed
-	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node) && !j.lacksWayPastClosedPath(a.by.server, node):
+	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node):
 		return NeedlesslyUnjudged
 	case isCalledAlive, n.Verdict == awa.Unjudged:
 		return ""
@@ -148,15 +151,32 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 	if n.Verdict == awa.Unreachable && j.hasLongList() {
 		lag = max(lag, opinionLasts)
 	}
+	var detour time.Duration
+	if j.needsDetour(j.before(a, lag+detourLag), agent, node) {
+		detour = detourLag
+	}
 	isOff := func(m *moment) bool { return !m.of(node).powered }
-	if node.kind == awa.KindTCP && !n.Background && j.before(a, silentPortWithin).always(isOff) {
+	if node.kind == awa.KindTCP && !n.Background && j.before(a, silentPortWithin+detour).always(isOff) {
 		return true
 	}
-	return !j.before(a, lag).ever(func(m *moment) bool {
+	return !j.before(a, lag+detour).ever(func(m *moment) bool {
 		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
 		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
 		calls := node.hasAgent() && m.of(node).works() && isHeard
 		return j.isAlive(m, node) || (calls && n.Verdict == awa.Unreachable)
+	})
+}
+
+// needsDetour reports whether in a period a node that is not pinged has answered an agent behind a broken or lossy path. An
+// outbound-only agent has the paths of its contacts.
+func (j *Judge) needsDetour(p period, agent, node *server) bool {
+	if agent.isOutboundOnly {
+		return j.anyAgent(func(contact *server) bool { return contact.isPinged() && j.needsDetour(p, contact, node) })
+	}
+	return !node.isPinged() && j.anyAgent(func(witness *server) bool {
+		vouches := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
+		isBehindFault := func(m *moment) bool { return m.paths[route{agent, witness}].blocked || m.isUnreliable(agent, witness) }
+		return witness != node && p.ever(vouches) && p.ever(isBehindFault)
 	})
 }
 

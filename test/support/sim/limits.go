@@ -15,6 +15,8 @@ const (
 	resultLasts = 30 * time.Second
 	// opinionLasts is that time for a second opinion in a long list, where a node can wait for its turn.
 	opinionLasts = 45 * time.Second
+	// detourLag is how much later an agent hears of a node that only agents behind a broken or lossy path reach.
+	detourLag = 45 * time.Second
 	// A node that is watched by a port is offline within silentPortWithin if its server is silent, and otherwise within
 	// closedPortWithin.
 	silentPortWithin = 45 * time.Second
