@@ -62,10 +62,12 @@ func (s *sweep) failingPaths() (broken []awa.BrokenPath, neverReached []uint64) 
 		}
 		hasWorked := t.node.Instance != ""
 		hasLasted := now.Sub(st.Since).Abs() >= brokenAfterSweeps*s.m.cfg.Watch*9/10 // the intervals vary by a tenth
+		// One sweep can fall into the other agent's start, even if it is slow or Since is from before a restart.
+		isConfirmed := t.node.HeldFor() > 0
 		switch {
 		case !hasWorked && len(neverReached) < awa.MaxSees:
 			neverReached = append(neverReached, t.entry.ID)
-		case hasWorked && hasLasted && len(broken) < awa.MaxSees:
+		case hasWorked && hasLasted && isConfirmed && len(broken) < awa.MaxSees:
 			broken = append(broken, awa.BrokenPath{Peer: t.entry.Name, Since: max(0, st.Since.Unix())})
 		}
 	}
