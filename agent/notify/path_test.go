@@ -337,3 +337,40 @@ func TestBrokenPath_outlastsASlowSweepOfItsEnd(t *testing.T) {
 		}
 	})
 }
+
+// n3 starts between the first ping of n2 and its question to the others.
+func TestBrokenPath_thatHealedWhileBothEndsWereOffIsNotReported(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Begin()
+		w.Block("n2", "n3", true)
+		w.Advance(time.Minute)
+		w.PowerOff("n2", "n3")
+		w.Block("n2", "n3", false)
+		w.Advance(time.Minute)
+		w.PowerOn("n2")
+		w.Advance(time.Second)
+		w.PowerOn("n3")
+		for range 10 {
+			w.Advance(time.Second)
+			wantBroken(t, w.Check("n1", 0))
+		}
+	})
+}
+
+// n4 knows that n2 is alive, but its only contact can't pass on the health of n2.
+func TestBrokenPath_ofAContactEndsNoAlarmOfAnOutboundOnlyAgent(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n4")
+		w.Block("n4", "n2", true)
+		w.Block("n4", "n3", true)
+		w.Judge()
+		w.Begin()
+		w.FillDisk("n2", true)
+		p.Want(time.Minute, "n4: *n2*")
+		w.Block("n1", "n2", true)
+		p.Want(3*time.Minute, "n4: "+say.BrokenPath("n1", "n2").Headline("")+" / *")
+		w.Block("n1", "n2", false)
+		w.FillDisk("n2", false)
+		w.Finish()
+	})
+}

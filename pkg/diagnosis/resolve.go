@@ -62,7 +62,15 @@ func (s *Survey) Shows(key Subject) bool {
 	case key.Code == NotChecked:
 		return n.Verdict != awa.Unjudged || n.NotChecked()
 	}
-	return !Undecided(n, key.Code)
+	return !Undecided(n, key.Code) && !s.lacksAnswerOf(n)
+}
+
+// lacksAnswerOf reports whether an outbound-only observer knows only that an agent is alive, because its contact doesn't
+// reach that agent either. In a long list, a missing answer means that the agent is healthy.
+func (s *Survey) lacksAnswerOf(n *awa.NodeStatus) bool {
+	own := s.nodes[s.Agent]
+	isHearsay := own != nil && own.Node.IsOutboundOnly() && n.Node.UID != "" && n.Self == nil
+	return isHearsay && awa.CountAgents(s.Nodes) <= awa.WatchAllMost
 }
 
 func (s *Survey) hasCondition(key Subject) bool {
