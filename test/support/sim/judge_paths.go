@@ -62,7 +62,11 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 		r := route{j.named(f.Paths[0].A.Name), j.named(f.Paths[0].B.Name)}
 		shown[r] = true
 		shown[r.reversed()] = true
-		if wrong := j.falseOfPathWarning(r, a.SweptAt); wrong != "" {
+		wrong := j.falseOfPathWarning(r, a.SweptAt)
+		if wrong == notBroken && (j.hearsPastClosedPath(a.by.server, r.from) || j.hearsPastClosedPath(a.by.server, r.to)) {
+			wrong = j.falseOfPathWarning(r, a.SweptAt.Add(resultLasts-closedPathLag)) // it allows for resultLasts itself
+		}
+		if wrong != "" {
 			j.falseAlarm("%s warns of the path %s, but %s", a.Agent, f.Paths[0], wrong)
 		}
 	}
@@ -76,6 +80,11 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 	}
 }
 
+// hearsPastClosedPath reports whether an agent may have the health of a node from others, because a path is closed.
+func (j *Judge) hearsPastClosedPath(agent, node *server) bool {
+	return j.anyAdopted(agent, viewAge, func(a *server) bool { return j.mayBeAccepted(route{a, node}, time.Now()) })
+}
+
 // callsOffline reports whether an answer has a node as offline. That verdict is judged by itself, and replaces the warnings
 // about the node's paths.
 func (a answer) callsOffline(node *server) bool {
@@ -84,6 +93,8 @@ func (a answer) callsOffline(node *server) bool {
 	})
 }
 
+const notBroken = "it is not broken between two running, permanent agents that others reach"
+
 // falseOfPathWarning returns why neither direction of a path deserves a warning at a time, or "".
 func (j *Judge) falseOfPathWarning(path route, at time.Time) string {
 	now := time.Now()
@@ -91,7 +102,7 @@ func (j *Judge) falseOfPathWarning(path route, at time.Time) string {
 	if j.during(at.Add(-viewAge), now).always(isMaintained) {
 		return "an end is under maintenance"
 	}
-	wrong := "it is not broken between two running, permanent agents that others reach"
+	wrong := notBroken
 	for _, r := range []route{path, path.reversed()} {
 		mayBeBroken := func(m *moment) bool { return j.mayBeBroken(m, r) }
 		switch {
@@ -161,7 +172,8 @@ func (j *Judge) knowsOfPath(agent *server, r route) bool {
 		})
 	}
 	return j.anyAgent(func(third *server) bool {
-		return third != r.from && third != r.to && lately.always(func(m *moment) bool {
+		isOpen := !j.mayBeAccepted(route{third, r.to}, time.Now().Add(-pathShownWithin))
+		return third != r.from && third != r.to && isOpen && lately.always(func(m *moment) bool {
 			connectsEnds := m.canAsk(r.from, third) && m.answers(third, r.from) && m.answers(third, r.to)
 			return connectsEnds && m.canAsk(agent, third) && m.answers(agent, r.from)
 		})
@@ -303,7 +315,8 @@ func (j *Judge) isLostWitness(witness, agent, node *server) bool {
 // hasWitness reports whether an agent has for some time been able to ask another one that reaches a node.
 func (j *Judge) hasWitness(agent, node *server, within time.Duration) bool {
 	return j.anyAgent(func(witness *server) bool {
-		return witness != node && j.lately(within).always(func(m *moment) bool {
+		isOpen := !j.mayBeAccepted(route{witness, node}, time.Now().Add(-within))
+		return witness != node && isOpen && j.lately(within).always(func(m *moment) bool {
 			return m.canAsk(agent, witness) && m.answers(witness, node) && !m.mayLackAddress(agent, node)
 		})
 	})

@@ -152,7 +152,7 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 		lag = max(lag, opinionLasts)
 	}
 	var detour time.Duration
-	if j.needsDetour(j.before(a, lag+detourLag), agent, node) {
+	if (!node.isPinged() || len(n.SeenBy) > 0) && j.needsDetour(j.before(a, lag+detourLag), agent, node) {
 		detour = detourLag
 	}
 	isOff := func(m *moment) bool { return !m.of(node).powered }
@@ -167,13 +167,13 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 	})
 }
 
-// needsDetour reports whether in a period a node that is not pinged has answered an agent behind a broken or lossy path. An
-// outbound-only agent has the paths of its contacts.
+// needsDetour reports whether in a period a node has answered an agent behind a broken or lossy path. An outbound-only
+// agent has the paths of its contacts.
 func (j *Judge) needsDetour(p period, agent, node *server) bool {
 	if agent.isOutboundOnly {
 		return j.anyAgent(func(contact *server) bool { return contact.isPinged() && j.needsDetour(p, contact, node) })
 	}
-	return !node.isPinged() && j.anyAgent(func(witness *server) bool {
+	return j.anyAgent(func(witness *server) bool {
 		vouches := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
 		isBehindFault := func(m *moment) bool { return m.paths[route{agent, witness}].blocked || m.isUnreliable(agent, witness) }
 		return witness != node && p.ever(vouches) && p.ever(isBehindFault)
