@@ -74,3 +74,16 @@ func TestLedger_outrankedAlarmForScriptsIsSentAgain(t *testing.T) {
 		t.Error("the ledger has forgotten the last message that scripts got, so nobody will end it")
 	}
 }
+
+func TestLedger_attemptForPeopleOutlastsAnEndForScripts(t *testing.T) {
+	attempt := told("n1", 1, awa.SeverityCritical, "")
+	end := told("n2", 2, awa.SeverityOK, "")
+	end.IsScriptOnly = true
+	l := ledger{}.withAttempted([]sentEvent{attempt}).withSent([]sentEvent{end}, start)
+	if !l.last(attempt.subject()).isAlarm() {
+		t.Error("people may have got the alarm of n1, and will never hear its end")
+	}
+	if l = l.withDelivered([]sentEvent{end}, nil, start); len(l.attempted) > 0 {
+		t.Error("the attempt outlasts this agent's own message, so that would be sent forever")
+	}
+}

@@ -273,7 +273,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		if err != nil {
 			return l.withAttempted(restamped(changed, now))
 		}
-		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
+		return l.withDelivered(changed, repeated, now)
 	})
 	return err == nil
 }
