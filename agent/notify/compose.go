@@ -272,7 +272,8 @@ func (s situation) endOf(c change, e Event) end {
 	result.finding = s.view.Ending(c.subject, result.finding)
 	result.lasted = durationOf(s.problemPeriod(c.observation, alarm))
 	hasRebooted := c.hasPlannedReturn && alarm.state() == fine && !s.mayHaveOpenAlarm(c)
-	result.isRoutine = hasRebooted || (wasCutOff && s.wasOwnNodeReportedSince(alarm.At))
+	isToldByOthers := wasCutOff && !alarm.MayHaveArrived && s.wasOwnNodeReportedSince(alarm.At)
+	result.isRoutine = hasRebooted || isToldByOthers
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= minStableTime)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
 	// The unchecked node is no longer on the list, so report it as removed instead of as checked again.

@@ -309,3 +309,23 @@ func TestSlowSweep_doesNotRaiseAnEndedAlarm(t *testing.T) {
 		}
 	})
 }
+
+// The others have reported n4, so it would keep quiet about the partition if its own alarm had not got out.
+func TestOutOfTouch_partitionAlarmThatMayHaveArrivedEnds(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Label("site", "b", "n4")
+		w.AddChannel(sim.Channel{Name: "phone"})
+		w.Judge()
+		w.Begin()
+		w.PowerOff("n4")
+		w.Advance(time.Minute)
+		w.SetService("phone", sim.FailsAfterDelivery)
+		w.CutSites(true)
+		w.PowerOn("n4")
+		w.Advance(2 * time.Minute)
+		w.CutSites(false)
+		w.Advance(10 * time.Second)
+		w.SetService("phone", sim.Accepts)
+		w.Finish()
+	})
+}

@@ -260,6 +260,9 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finishAttempt(d, err, began)
+	for i := range changed {
+		changed[i].MayHaveArrived = err != nil && m.MayBeCutOff && !unreached
+	}
 	if !unreached && (err != nil || s.team.isOutboundOnly) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
 	}
