@@ -32,6 +32,8 @@ type situation struct {
 	channelFailed bool
 	// episodes is derived from the ledger and the view, by decide.
 	episodes episodes
+	// missedByMates is derived from the team, by decide.
+	missedByMates map[uint64]bool
 }
 
 // options are a channel's settings.
@@ -88,6 +90,7 @@ func decide(s situation) decision {
 	d := decision{reason: upToDate, waiting: map[subject]standbyWait{}}
 	var changes []change
 	s.episodes = s.openEpisodes()
+	s.missedByMates = s.team.missedNodes()
 	for _, key := range s.subjects() {
 		if c, differs := s.compare(key); differs {
 			changes = append(changes, c)
@@ -219,17 +222,7 @@ func (c change) hasMoreVolumes(alarm sentEvent) bool {
 // alarm about the node.
 func (s situation) isToldAsOutage(c change) bool {
 	n := s.view.Node(c.Name)
-	if c.Code != awa.NotReached || n == nil || !c.state.isProblem() {
-		return false
-	}
-	for _, m := range s.team.mates {
-		misses, _ := m.reportsNotOnline(n)
-		isAccepted := slices.Contains(m.status.Node.ClosedPaths(), n.Node.ID)
-		if misses && !isAccepted && m.channel.State != awa.ChannelFailing {
-			return true
-		}
-	}
-	return false
+	return c.Code == awa.NotReached && n != nil && c.state.isProblem() && s.missedByMates[n.Node.ID]
 }
 
 // isUnsent reports whether the channel has not been told yet about the one-off event of a change, such as a particular
