@@ -74,12 +74,12 @@ func (j *Judge) knowsWay(agent, to *server, ago time.Duration) bool {
 // mayBeOnlyWitness reports whether an agent, when it last reached a node without an agent, had a way that others lacked.
 func (j *Judge) mayBeOnlyWitness(witness, node *server) bool {
 	mayVouch := func(m *moment) bool { return m.of(witness).works() && m.mayAnswer(witness, node) }
-	last := len(j.history) - 1
+	last := max(0, j.second(time.Now().Add(-viewAge))) // a return since then may not be known yet
 	for last > 0 && !mayVouch(j.history[last]) {
 		last--
 	}
 	at := j.began.Add(time.Duration(last) * time.Second)
-	return !node.isPinged() && j.during(at.Add(-closedPortWithin), at).ever(func(m *moment) bool {
+	return !node.isPinged() && j.during(at.Add(-closedPortWithin), time.Now()).ever(func(m *moment) bool {
 		return mayVouch(m) && j.anyAgent(func(a *server) bool { return m.of(a).works() && !m.answers(a, node) })
 	})
 }

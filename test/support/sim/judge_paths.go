@@ -62,11 +62,7 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 		r := route{j.named(f.Paths[0].A.Name), j.named(f.Paths[0].B.Name)}
 		shown[r] = true
 		shown[r.reversed()] = true
-		wrong := j.falseOfPathWarning(r, a.SweptAt)
-		if wrong == notBroken && (j.hearsPastClosedPath(a.by.server, r.from) || j.hearsPastClosedPath(a.by.server, r.to)) {
-			wrong = j.falseOfPathWarning(r, a.SweptAt.Add(resultLasts-closedPathLag)) // it allows for resultLasts itself
-		}
-		if wrong != "" {
+		if wrong := j.falseOfPathWarning(a.by.server, r, a.SweptAt); wrong != "" {
 			j.falseAlarm("%s warns of the path %s, but %s", a.Agent, f.Paths[0], wrong)
 		}
 	}
@@ -93,20 +89,22 @@ func (a answer) callsOffline(node *server) bool {
 	})
 }
 
-const notBroken = "it is not broken between two running, permanent agents that others reach"
-
-// falseOfPathWarning returns why neither direction of a path deserves a warning at a time, or "".
-func (j *Judge) falseOfPathWarning(path route, at time.Time) string {
+// falseOfPathWarning returns why neither direction of a path deserves an agent's warning at a time, or "".
+func (j *Judge) falseOfPathWarning(agent *server, path route, at time.Time) string {
 	now := time.Now()
 	isMaintained := func(m *moment) bool { return m.of(path.from).isMaintained(now) || m.of(path.to).isMaintained(now) }
 	if j.during(at.Add(-viewAge), now).always(isMaintained) {
 		return "an end is under maintenance"
 	}
-	wrong := notBroken
+	lag := resultLasts
+	if j.hearsPastClosedPath(agent, path.from) || j.hearsPastClosedPath(agent, path.to) {
+		lag = closedPathLag
+	}
+	wrong := "it is not broken between two running, permanent agents that others reach"
 	for _, r := range []route{path, path.reversed()} {
 		mayBeBroken := func(m *moment) bool { return j.mayBeBroken(m, r) }
 		switch {
-		case !j.during(at.Add(-resultLasts), now).ever(mayBeBroken):
+		case !j.during(at.Add(-lag), now).ever(mayBeBroken):
 		case !j.mayHaveWorked(r):
 			wrong = "it has never worked"
 		case j.isSurelyAccepted(r, at.Add(-viewAge)):
@@ -185,7 +183,7 @@ func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event) string {
 	path := route{j.named(e.Peer), j.named(e.Node)}
 	if e.Kind == awa.EventRaised {
 		j.Counts["alarms about a broken path"]++
-		return j.falseOfPathWarning(path, a.Composed.Add(-viewAge))
+		return j.falseOfPathWarning(a.from, path, a.Composed.Add(-viewAge))
 	}
 	from := a.Composed.Add(-viewAge - resultLasts)
 	for _, r := range []route{path, path.reversed()} {
@@ -207,7 +205,7 @@ func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
 	isSilenced := func(m *moment) bool {
 		return m.of(a.from).isMaintained(a.Composed.Add(-viewAge)) && j.mayBeBroken(m, path)
 	}
-	return e.Verdict == awa.Unreachable && (j.falseOfPathWarning(path, a.Composed.Add(-viewAge)) == "" ||
+	return e.Verdict == awa.Unreachable && (j.falseOfPathWarning(a.from, path, a.Composed.Add(-viewAge)) == "" ||
 		j.during(a.Composed.Add(-viewAge-resultLasts), a.Composed).ever(isSilenced))
 }
 
