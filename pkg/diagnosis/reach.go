@@ -50,16 +50,22 @@ func ifThoseAreClosed(node string, missedBy []string) string {
 	return ". If those paths were closed on purpose, run `" + shortAcceptCommand(node, missedBy) + "`"
 }
 
-// missing returns the names of the agents that say that they miss a node, unless that is accepted.
-func (v *view) missing(n *awa.NodeStatus) (agents []string) {
-	for i := range v.Nodes {
-		agent := &v.Nodes[i]
-		misses := agent.Self != nil && slices.Contains(agent.Self.NotOnline(), n.Node.ID)
-		if misses && agent.Node.ID != n.Node.ID && agent.Node.AcceptsCalls() && !isClosed(agent, n) {
-			agents = append(agents, agent.Node.Name)
+// missedByOf returns, for the id of a node, the names of the agents that say that they miss it, unless that is accepted.
+func missedByOf(nodes []awa.NodeStatus) map[uint64][]string {
+	missedBy := map[uint64][]string{}
+	for i := range nodes {
+		agent := &nodes[i]
+		if agent.Self == nil || !agent.Node.AcceptsCalls() {
+			continue
+		}
+		closed := agent.Node.ClosedPaths()
+		for _, id := range agent.Self.NotOnline() {
+			if id != agent.Node.ID && !slices.Contains(closed, id) {
+				missedBy[id] = append(missedBy[id], agent.Node.Name)
+			}
 		}
 	}
-	return agents
+	return missedBy
 }
 
 // reachAdvice returns the advice for an agent that others can't reach. missesItself is set if the agent can't connect
