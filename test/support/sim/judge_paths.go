@@ -304,10 +304,11 @@ func (j *Judge) lacksWayPastClosedPath(agent, node *server, within time.Duration
 }
 
 // isLostWitness reports whether an agent has named a witness as the reason why a node past a closed path is not checked,
-// and can indeed ask neither it nor another.
+// and could indeed ask neither it nor another. The news of its return can follow minutes later.
 func (j *Judge) isLostWitness(witness, agent, node *server) bool {
 	isNamed := j.awaited[route{agent, node}] == witness
-	return isNamed && j.anyAdopted(agent, viewAge, func(a *server) bool { return j.lacksWayPastClosedPath(a, node, viewAge) })
+	lackedWay := func(a *server) bool { return j.lacksWayPastClosedPath(a, node, gatheredWithin) }
+	return isNamed && j.anyAdopted(agent, gatheredWithin, lackedWay)
 }
 
 // hasWitness reports whether an agent has for some time been able to ask another one that reaches a node.
