@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -327,5 +328,21 @@ func TestOutOfTouch_partitionAlarmThatMayHaveArrivedEnds(t *testing.T) {
 		w.Advance(10 * time.Second)
 		w.SetService("phone", sim.Accepts)
 		w.Finish()
+	})
+}
+
+// The service answers only n3 in time, so the alarm about n3 may have arrived too.
+func TestOutOfTouch_unconfirmedAlarmOfTheMajorityEnds(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.Label("site", "b", "n3")
+		w.SetService("phone", sim.Hangs, "n1", "n2")
+		w.CutSites(true)
+		p.Want(time.Minute, "n3: *")
+		w.CutSites(false)
+		w.SetService("phone", sim.Accepts)
+		endsAlarm := func(a sim.Arrival) bool { return strings.Contains(sim.EventsText(a.Events...), "n3 online") }
+		if got := p.Take(5 * time.Minute); !slices.ContainsFunc(got, endsAlarm) {
+			t.Errorf("the phone got %v, want the end of the alarm about n3", got)
+		}
 	})
 }

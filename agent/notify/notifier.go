@@ -260,8 +260,9 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finishAttempt(d, err, began)
+	wasReached := errors.Is(err, delivery.ErrUnconfirmed) || (m.MayBeCutOff && !unreached)
 	for i := range changed {
-		changed[i].MayHaveArrived = err != nil && m.MayBeCutOff && !unreached
+		changed[i].MayHaveArrived = err != nil && wasReached
 	}
 	if !unreached && (err != nil || s.team.isOutboundOnly) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
