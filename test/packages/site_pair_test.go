@@ -180,6 +180,8 @@ func (p *pair) replaceFirst() {
 	remove := codeOf(p.t, "docs/when-servers-are-lost.md", "Replace a server")[0]
 	p.second.do(strings.Replace(remove, "old-name", "rent1", 1))
 	p.first.shutDown("poweroff")
+	// The second server can lose its vote before it learns of the removal, and then fetches that after its next ping.
+	p.second.do("check_awa --wait 1m")
 	p.second.do("awa-agent doctor") // it has joined through the first server
 }
 
