@@ -44,6 +44,11 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	name := c.cfg.Name(next.uid)
 	c.log.Info("changing the voters", "step", string(next.kind), "node", name, "uid", next.uid)
 	if next.kind == resign {
+		// This agent would refuse its vote to a successor that has not applied the configuration yet. That only costs an
+		// election, so it doesn't wait long.
+		briefly, cancel := context.WithTimeout(ctx, t.Heartbeat/2)
+		defer cancel()
+		c.awaitVoters(briefly, r, agents, func(s awa.Self) bool { return s.VoterSet().Index >= agreed.Index })
 		c.HandOver("")
 		return false, nil
 	}
@@ -61,8 +66,8 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	if err != nil {
 		return false, fmt.Errorf("%s %s: %w", next.kind, name, err)
 	}
-	online := slices.DeleteFunc(without(r.voters(), c.uid), func(uid string) bool { return !agents[uid].Online })
-	return true, c.awaitVoters(ctx, online, index)
+	// If the leader died before the voters have the configuration, they might be unable to elect a new leader.
+	return true, c.awaitVoters(ctx, r, agents, func(s awa.Self) bool { return s.LogIndex >= index })
 }
 
 func without(uids []string, uid string) []string {
@@ -116,16 +121,14 @@ func applyStep(r *raft.Raft, s step, prev uint64, timeout time.Duration) (uint64
 	return f.Index(), nil
 }
 
-// awaitVoters waits until voters have the configuration at index. If the leader died before that, they
-// might be unable to elect a new leader.
-func (c *Consensus) awaitVoters(ctx context.Context, voters []string, index uint64) error {
+// awaitVoters waits until hasConfig holds for the ping answer of each other voter that is online.
+func (c *Consensus) awaitVoters(ctx context.Context, r *run, agents map[string]Agent, hasConfig func(awa.Self) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*c.cfg.Timing.Heartbeat)
 	defer cancel()
-	for _, uid := range voters {
-		hasConfig := func() bool {
-			return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
-		}
-		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, hasConfig); err != nil {
+	online := slices.DeleteFunc(without(r.voters(), c.uid), func(uid string) bool { return !agents[uid].Online })
+	for _, uid := range online {
+		isDone := func() bool { return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), hasConfig) }
+		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, isDone); err != nil {
 			return fmt.Errorf("voter %s doesn't have the new configuration yet: %w", c.cfg.Name(uid), err)
 		}
 	}

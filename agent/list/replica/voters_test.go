@@ -88,3 +88,25 @@ func TestLab_RemovedTooEarly(t *testing.T) {
 		n1.mustRemove("n1") // the last agent can be removed
 	})
 }
+
+// slowVoters is a list that takes a while to store new voters.
+type slowVoters struct{ List }
+
+func (l slowVoters) SetVoters(voters awa.VoterSet) error {
+	time.Sleep(100 * time.Millisecond) // simulated
+	return l.List.SetVoters(voters)
+}
+
+// A leader refuses a candidate with older voters, so it must not hand over before its successor has stored the new ones.
+func TestLab_RemovedLeaderWaitsForItsSuccessor(t *testing.T) {
+	withLab(t, func(l *lab) {
+		n1 := l.startAgents(1)[0]
+		n2 := l.start("n2", "10.0.0.2:1", "", func(c *Config, _ *awa.Node) { c.List = slowVoters{c.List} }, n1.addr)
+		l.waitForListing(n2)
+		time.Sleep(20 * time.Second) // simulated: n2 becomes eligible for a vote
+		n2.mustRemove("n1")
+		if log := n2.log.String(); strings.Contains(log, "knows newer voters") {
+			t.Errorf("n1 refused its successor:\n%s", log)
+		}
+	})
+}
