@@ -34,7 +34,7 @@ func (r *Replica) mismatchedCallers() []mismatchedCaller {
 func (r *Replica) watchCallers(ctx context.Context) error {
 	for backoff.Wait(ctx, r.raft.Metronome.Next(5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
-		if r.isOutboundOnly(r.uid) { // no agent calls an outbound-only agent
+		if r.isOutboundOnly(r.uid) || r.cfg.Node().IsOutboundOnly() { // no agent calls it, listed or not
 			r.seekAgents(ctx)
 		}
 		r.mu.Lock()
