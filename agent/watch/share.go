@@ -194,9 +194,9 @@ const (
 	pingReasonCount  // the number of reasons
 )
 
-// extraTasks returns at most extraPings nodes for the second round of pings in a background sweep of a long list,
-// ordered by reason and then by the age of their last ping. A quarter of the pings is reserved for nodes that were not
-// online. If other agents report too many nodes to ping them all, a sample that can confirm the reports comes first.
+// extraTasks returns at most extraPings nodes for the second round of pings in a background sweep of a long list, ordered
+// by reason and then by the age of their last ping. If other agents report too many nodes to ping them all, a sample that
+// can confirm the reports comes first.
 func (s *sweep) extraTasks() []*task {
 	var nodes [pingReasonCount][]*task
 	for i, r := range s.peerReports.byNode {
@@ -230,9 +230,15 @@ func (s *sweep) extraTasks() []*task {
 		many = many[:2*minConfirmations]
 	}
 	news := slices.Concat(many, nodes[missedByOne], nodes[tooFewReports], rest)
-	away := slices.Concat(nodes[downInShare], nodes[downOutsideShare])
-	news = news[:min(len(news), max(extraPings*3/4, extraPings-len(away)))]
-	return slices.Concat(news, away[:min(len(away), extraPings-len(news))])
+	away := divideExtraPings(nodes[downInShare], nodes[downOutsideShare])
+	return divideExtraPings(news, away)
+}
+
+// divideExtraPings returns at most extraPings tasks. It prefers the urgent ones, but reserves a quarter for the others,
+// which would otherwise never be pinged during a large outage.
+func divideExtraPings(urgent, others []*task) []*task {
+	urgent = urgent[:min(len(urgent), max(extraPings*3/4, extraPings-len(others)))]
+	return slices.Concat(urgent, others[:min(len(others), extraPings-len(urgent))])
 }
 
 // confirmsReports reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network

@@ -10,6 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
 
 // runInBackground runs the background sweeps until the test ends.
@@ -209,5 +210,26 @@ func TestStory_spareIsRelieved(t *testing.T) {
 		if own := slices.DeleteFunc(slices.Clone(w.Cached("n4").Status.Nodes[4:]), isReported); len(own) > 0 {
 			t.Errorf("n4 pings %d nodes itself, want it to use the results of the watchers", len(own))
 		}
+	})
+}
+
+// The dead nodes of an agent's own share must leave some of its pings to the other nodes.
+func TestLongList_findsReturnOutsideShareWhileHalfIsDead(t *testing.T) {
+	testaid.Slow(t)
+	const agents = 262
+	sim.Run(t, sim.Options{Agents: 2, StandIns: agents - 2}, func(w *sim.World) {
+		w.Begin()
+		nodes := w.Cached("n1").Status.Nodes
+		own := awa.WatchShareOf(nodes[0].Node.UID, agents)
+		others := awa.WatchShareOf(nodes[1].Node.UID, agents)
+		half := nodes[agents/2:]
+		i := slices.IndexFunc(half, func(n awa.NodeStatus) bool { return !own.Has(n.Node.ID) && others.Has(n.Node.ID) })
+		returning := half[i].Node.Name
+		w.PowerOff(w.Names()[agents/2:]...)
+		w.Advance(time.Minute)
+		w.Block("n2", returning, true) // so n2 goes on reporting it
+		w.PowerOn(returning)
+		w.Advance(90 * time.Second) // about 80 nodes take turns, ten in each sweep
+		wantVerdictIn(t, w.Cached("n1"), returning, awa.Online)
 	})
 }
