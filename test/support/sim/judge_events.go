@@ -40,7 +40,7 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 	case e.Code == awa.PacketLoss:
 		return j.falseOfLoss(a, e)
 	case e.Code == awa.PathBroken:
-		return j.falseOfPathEvent(a, e)
+		return j.falseOfPathEvent(a, e, before)
 	case e.Code == awa.DiskFull:
 		return unless(was(func(m *moment) bool { return m.of(s).diskFull == isRaised }), "its disk differs")
 	case e.Code == notChecked:
@@ -95,7 +95,13 @@ func (j *Judge) anySource(from, node *server, holds func(source *server) bool) b
 
 // mayCallOnline reports whether an agent has a reason to call a node online.
 func (j *Judge) mayCallOnline(m *moment, from, node *server) bool {
-	return j.anySource(from, node, func(source *server) bool { return m.of(source).works() && m.mayAnswer(source, node) })
+	return j.anySource(from, node, func(source *server) bool { return j.mayHaveAnswer(m, source, node) })
+}
+
+// mayHaveAnswer reports whether an agent can have an answer that a node gave at a moment. The history has only the last
+// state of each second, so it doesn't show an agent that started in the second in which the node died.
+func (j *Judge) mayHaveAnswer(m *moment, agent, node *server) bool {
+	return (m.of(agent).works() || j.now().of(agent).works()) && m.mayAnswer(agent, node)
 }
 
 // hasGrace reports whether the sender of a message has heard a node's goodbye, whose grace still lasts.

@@ -179,7 +179,7 @@ func (j *Judge) knowsOfPath(agent *server, r route) bool {
 }
 
 // falseOfPathEvent returns how an event about a broken path differs from the truth, or "".
-func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event) string {
+func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event, before *received) string {
 	path := route{j.named(e.Peer), j.named(e.Node)}
 	if e.Kind == awa.EventRaised {
 		j.Counts["alarms about a broken path"]++
@@ -191,7 +191,7 @@ func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event) string {
 		case !j.mayHaveWorked(r), j.during(from, a.Composed).ever(func(m *moment) bool { return m.mayWork(r) }):
 		case j.now().isWatched(r) && !j.mayBeAccepted(r, from):
 			return "it is still broken"
-		case saysWorksAgain(a, path):
+		case saysWorksAgain(a, path, before):
 			return "it doesn't work again"
 		}
 	}
@@ -252,7 +252,7 @@ func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned 
 
 // saysWorksAgain reports whether a message says that a path works again: by name, or as the only reason for which the
 // alarms about paths end.
-func saysWorksAgain(a Arrival, path route) bool {
+func saysWorksAgain(a Arrival, path route, before *received) bool {
 	text := a.Title + "\n" + a.Body
 	says := func(why diagnosis.Lapse) bool {
 		_, ofOne, _ := strings.Cut(say.BrokenPath("n1", "n9").Lapsed(why).End(""), "n9")
@@ -261,7 +261,8 @@ func saysWorksAgain(a Arrival, path route) bool {
 	}
 	namesIt := strings.Contains(text, say.BrokenPath(path.from.name, path.to.name).End(""))
 	mayHaveOtherReason := says(diagnosis.Accepted) || says(diagnosis.Unwatched) || countsEnds.MatchString(text)
-	return namesIt || (says(diagnosis.NoLapse) && !mayHaveOtherReason)
+	hadAlarm := before.last.Severity != awa.SeverityOK // or else the text is about other paths
+	return namesIt || (hadAlarm && says(diagnosis.NoLapse) && !mayHaveOtherReason)
 }
 
 // checkClosedPaths checks that an agent counts the far end of an accepted path as online, and shows its failed check.

@@ -163,7 +163,8 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
 		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
 		calls := node.hasAgent() && m.of(node).works() && isHeard
-		return j.isAlive(m, node) || (calls && n.Verdict == awa.Unreachable)
+		wouldAnswer := j.anyAgent(func(other *server) bool { return other != node && j.mayHaveAnswer(m, other, node) })
+		return j.isAlive(m, node) || wouldAnswer || (calls && n.Verdict == awa.Unreachable)
 	})
 }
 
