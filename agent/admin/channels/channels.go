@@ -24,7 +24,7 @@ type Server struct {
 	Member     Tester // nil if this user can't read the cluster key
 	ConfigFile string
 	IsService  bool // systemd runs the agent with ConfigFile
-	Here       bool // the agent is that of the working directory
+	Here       bool // the agent keeps its files in the working directory
 
 	User        string // the user that runs the agent
 	UID, GID    int
