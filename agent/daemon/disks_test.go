@@ -58,6 +58,7 @@ func TestDisks_fullVolumeIsOneAlarmAndStopsNothing(t *testing.T) {
 				cfg.Notify = chat.target(t, "")
 				cfg.Web = "127.0.0.1:0"
 				cfg.OutboundOnly = isOutboundOnly && i == 1
+				cfg.StopReason = func() awa.StopReason { return awa.StopRestart } // or a slow start is an alarm
 			}))
 			c.WaitSame()
 			fake.set(1, disks.Faults{awa.FileSystemFull: "/var/log has no space left"})
