@@ -139,10 +139,23 @@ func (w *World) BlockNew(from, to string, blocked bool) {
 // blockShutRoutes lets the judge count a route as blocked, once it has dropped new connections for the documented time.
 func (w *World) blockShutRoutes() {
 	for r, p := range w.now().paths {
-		if !p.shutAt.IsZero() && !p.blocked && time.Since(p.shutAt) > w.shutPathNoticedWithin() {
+		if !p.shutAt.IsZero() && !p.blocked && w.timeAwakeSince(r.from, p.shutAt) > w.shutPathNoticedWithin() {
 			w.setPath(r.from.name, r.to.name, func(p *path) { p.blocked = true })
 		}
 	}
+}
+
+// timeAwakeSince leaves out the seconds in which an agent was frozen, because it then tries no connection.
+func (w *World) timeAwakeSince(agent *server, since time.Time) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	awake := time.Since(since)
+	for _, m := range w.during(since, time.Now()) {
+		if m.of(agent).hung {
+			awake -= time.Second
+		}
+	}
+	return awake
 }
 
 // LimitConnections applies the firewall rule "ufw limit" to the agent's port of a server.
