@@ -102,8 +102,9 @@
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never makes it online or offline. An agent that missed it
-//     learns of it with a second opinion. It ends when a new process of that agent answers or calls. Neither an
-//     announced stop nor an outage of this agent's own network counts as flapping.
+//     learns of it with a second opinion. It ends when a new process of that agent answers or calls, or when the
+//     node is offline again after other agents have reached it.
+//   - Neither an announced stop nor an outage of this agent's own network counts as flapping.
 //
 // # Crashes
 //

@@ -233,3 +233,31 @@ func TestLongList_findsReturnOutsideShareWhileHalfIsDead(t *testing.T) {
 		wantVerdictIn(t, w.Cached("n1"), returning, awa.Online)
 	})
 }
+
+// n1 and n4 hear of n2 only from n3. n4 is off while n2 returns, so it still has the announcement afterward.
+func TestStory_rebootBehindBrokenPathExcusesOneOutage(t *testing.T) {
+	for name, isAnnounced := range map[string]bool{"then it dies": false, "then it reboots again": true} {
+		t.Run(name, func(t *testing.T) {
+			sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+				w.Begin()
+				blockFor(w, "n2", "n1", "n4")
+				w.Block("n2", "n1", true)
+				w.Stop("n2", awa.StopReboot)
+				w.PowerOff("n2")
+				w.Advance(30 * time.Second)
+				w.PowerOff("n4")
+				w.PowerOn("n2")
+				w.Advance(30 * time.Second)
+				if isAnnounced {
+					w.Stop("n2", awa.StopReboot)
+				}
+				w.PowerOff("n2")
+				w.PowerOn("n4")
+				w.Advance(30 * time.Second)
+				if st := statusIn(w.Cached("n1"), "n2"); st.Verdict != awa.Offline || (st.Goodbye != nil) != isAnnounced {
+					t.Errorf("n2 is %s, with the announcement %v", st.Verdict, st.Goodbye)
+				}
+			})
+		})
+	}
+}

@@ -29,6 +29,9 @@ type Node struct {
 	flaps       flaps
 	checks      checkRecords
 	crash       seenCrash
+
+	// spentGoodbye is the last one from which only other agents saw it return, or nil. Some agents may still pass it on.
+	spentGoodbye *awa.Goodbye
 }
 
 // HeldSince returns when the verdict began in this run, or zero if this run has none.
