@@ -253,7 +253,8 @@ func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned 
 // saysWorksAgain reports whether a message says that a path works again: by name, or as the only reason for which the
 // alarms about paths end.
 func saysWorksAgain(a Arrival, path route, before *received) bool {
-	text := a.Title + "\n" + a.Body
+	// A line works again if most of its paths do.
+	text := strings.ReplaceAll(a.Title+"\n"+a.Body, say.Line(diagnosis.BrokenPath, "a", "b").End(""), "")
 	says := func(why diagnosis.Lapse) bool {
 		_, ofOne, _ := strings.Cut(say.BrokenPath("n1", "n9").Lapsed(why).End(""), "n9")
 		_, ofMany, _ := strings.Cut(say.BrokenPath("n1", "n5", "n9").Lapsed(why).End(""), "n9")
