@@ -88,7 +88,8 @@ func (c *Consensus) candidates(ctx context.Context, r *run, agents map[string]Ag
 		known := server{Agent: agents[uid], uid: uid, member: true, voter: s.Suffrage == raft.Voter}
 		known.Online = known.Online || uid == c.uid
 		if !known.voter {
-			known.ready = slices.ContainsFunc(c.cfg.Ask(ctx, true, uid), isReady)
+			// A new connection in each tick would exceed a firewall's rate limit, and so shut out Raft's streams.
+			known.ready = slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), isReady)
 		}
 		all = append(all, known)
 	}
