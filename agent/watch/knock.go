@@ -129,7 +129,7 @@ func (m *Monitor) startKnocks(ctx context.Context, statuses []awa.NodeStatus) {
 
 // startKnock knocks at the port of a node, unless connections to it are paused. The caller holds m.mu.
 func (m *Monitor) startKnock(ctx context.Context, n *node, addr string) {
-	if m.refusals.isPaused(addr, rateLimitTime) {
+	if m.refusals.isPaused(addr) {
 		return
 	}
 	n.knocks.triedAt = time.Now()

@@ -70,7 +70,7 @@ func (s *sweep) newTasks() {
 			t.IsPathClosed = s.list.isPathClosed(s.ownEntry, entry)
 			t.needsNewConn = t.node.knocks.needsNewConn()
 			t.opensConn = t.needsNewConn || t.node.evidence.Own().IsFailure()
-			t.isPaused = t.opensConn && s.m.refusals.isPaused(entry.Addr(), rateLimitTime)
+			t.isPaused = t.opensConn && s.m.refusals.isPaused(entry.Addr())
 			s.pingableCount++
 		}
 		if s.scope.isCheck && t.kind == awa.KindPing && t.branchAgents == nil {

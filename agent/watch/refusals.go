@@ -20,6 +20,8 @@ const (
 	firstPauseAfter = 30 * time.Second
 	// pauseEvery is the time from one pause to the next.
 	pauseEvery = 3 * time.Minute
+	// slowestDial is how long the kernel can go on resending the SYN of a connection that is neither a ping nor a knock.
+	slowestDial = 5 * time.Second
 )
 
 var errRefused error = &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
@@ -34,11 +36,14 @@ func (r refusals) add(addr string) {
 	r[addr] = refusalSeries{first: cmp.Or(r[addr].first, time.Now()), last: time.Now()}
 }
 
-// isPaused reports whether a pause has begun for an address less than some time ago.
-func (r refusals) isPaused(addr string, lasts time.Duration) bool {
+// isPaused reports whether the pings and knocks to an address must wait.
+func (r refusals) isPaused(addr string) bool { return r.isNearPause(addr, 0, 0) }
+
+// isNearPause is like isPaused for a pause that is extended by some time before and after it.
+func (r refusals) isNearPause(addr string, before, after time.Duration) bool {
 	series, refuses := r[addr]
-	sinceFirstPause := time.Since(series.first) - firstPauseAfter
-	return refuses && sinceFirstPause >= 0 && sinceFirstPause%pauseEvery < lasts
+	sinceFirstPause := time.Since(series.first) - (firstPauseAfter - before)
+	return refuses && sinceFirstPause >= 0 && sinceFirstPause%pauseEvery < before+rateLimitTime+after
 }
 
 // noteRefusals adds the refused pings of a background sweep, and drops the series that have ended.
@@ -83,10 +88,10 @@ func (m *Monitor) Connect(addr string, open func() error) error {
 	return err
 }
 
-// isPausedForOthers reports whether connections other than pings and knocks must wait. They wait longer, so that they
-// don't use up the limit before the next sweep.
+// isPausedForOthers reports whether connections other than pings and knocks must wait. They stop earlier, because the
+// limit counts each resent SYN. They resume later, so that they don't use up the limit before the next sweep.
 func (m *Monitor) isPausedForOthers(addr string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.refusals.isPaused(addr, rateLimitTime+2*awa.DefaultWatch)
+	return m.refusals.isNearPause(addr, slowestDial, 2*awa.DefaultWatch)
 }
