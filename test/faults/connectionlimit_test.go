@@ -22,7 +22,7 @@ func (h *host) limitConnections(from ...*host) {
 // While a voter is stopped, the leader's pings and Raft exceed its limit. They must not keep it exceeded afterward.
 func TestConnectionLimit_endsAfterARestart(t *testing.T) {
 	t.Parallel()
-	const reopensWithin = 2 * time.Minute
+	const reopensWithin = 5 * time.Minute // two pauses, because checks that overlap can use up the limit after one
 	c := newSmallCluster(t, 3)
 	c.startAll()
 	c.awaitVoters(3, voterMost)
