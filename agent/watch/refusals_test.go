@@ -12,6 +12,7 @@ func TestConnect_leavesPortAloneBeforePingsResume(t *testing.T) {
 		const addr = "10.0.0.2:1"
 		m := &Monitor{refusals: refusals{}}
 		var dialedAt time.Time
+		// Retry as Raft does, on the simulated clock, until the first pause has ended.
 		for hasPaused := false; !hasPaused || m.refusals.isPaused(addr); time.Sleep(100 * time.Millisecond) {
 			m.Connect(addr, func() error {
 				dialedAt = time.Now()

@@ -122,7 +122,7 @@ func applyStep(r *raft.Raft, s step, prev uint64, timeout time.Duration) (uint64
 	return f.Index(), nil
 }
 
-// awaitVoters waits until hasConfig holds for the ping answer of each other voter that is online.
+// awaitVoters pings the other online voters until hasConfig returns true for each.
 func (c *Consensus) awaitVoters(ctx context.Context, r *run, agents map[string]Agent, hasConfig func(awa.Self) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*c.cfg.Timing.Heartbeat)
 	defer cancel()

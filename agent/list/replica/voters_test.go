@@ -93,7 +93,7 @@ func TestLab_RemovedTooEarly(t *testing.T) {
 type slowVoters struct{ List }
 
 func (l slowVoters) SetVoters(voters awa.VoterSet) error {
-	time.Sleep(100 * time.Millisecond) // simulated
+	time.Sleep(100 * time.Millisecond) // simulated: the slow disk
 	return l.List.SetVoters(voters)
 }
 
