@@ -101,7 +101,7 @@ func (j *Judge) mayCallOnline(m *moment, from, node *server) bool {
 // mayHaveAnswer reports whether an agent can have an answer that a node gave at a moment. The history has only the last
 // state of each second, so it doesn't show an agent that started in the second in which the node died.
 func (j *Judge) mayHaveAnswer(m *moment, agent, node *server) bool {
-	return (m.of(agent).works() || j.now().of(agent).works()) && m.mayAnswer(agent, node)
+	return m.mayAnswer(agent, node) && (m.of(agent).works() || j.momentAfter(m).of(agent).works())
 }
 
 // hasGrace reports whether the sender of a message has heard a node's goodbye, whose grace still lasts.

@@ -193,9 +193,30 @@ func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event, before *received) st
 			return "it is still broken"
 		case saysWorksAgain(a, path, before):
 			return "it doesn't work again"
+		case strings.Contains(a.String(), lineWorksAgain) && !j.mayLineWork(j.during(from, a.Composed)):
+			return "most paths of the line don't work again"
 		}
 	}
 	return ""
+}
+
+var lineWorksAgain = say.Line(diagnosis.BrokenPath, "a", "b").End("")
+
+// mayLineWork reports whether at least half of the routes between running agents of two sites can have worked in a period.
+func (j *Judge) mayLineWork(p period) bool {
+	now := j.now()
+	var line []route
+	for _, from := range j.agents() {
+		for _, to := range j.agents() {
+			r := route{from, to}
+			bothRun := now.of(from).works() && now.of(to).works()
+			if bothRun && now.isWatched(r) && now.of(from).site() != now.of(to).site() && j.mayHaveWorked(r) {
+				line = append(line, r)
+			}
+		}
+	}
+	hasWorked := func(r route) bool { return p.ever(func(m *moment) bool { return m.mayWork(r) }) }
+	return 2*count(line, hasWorked) >= len(line)
 }
 
 // restatesPath reports whether an event only says that its sender can't reach the other end of a broken path. People
@@ -253,8 +274,7 @@ func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned 
 // saysWorksAgain reports whether a message says that a path works again: by name, or as the only reason for which the
 // alarms about paths end.
 func saysWorksAgain(a Arrival, path route, before *received) bool {
-	// A line works again if most of its paths do.
-	text := strings.ReplaceAll(a.Title+"\n"+a.Body, say.Line(diagnosis.BrokenPath, "a", "b").End(""), "")
+	text := strings.ReplaceAll(a.Title+"\n"+a.Body, lineWorksAgain, "") // see mayLineWork
 	says := func(why diagnosis.Lapse) bool {
 		_, ofOne, _ := strings.Cut(say.BrokenPath("n1", "n9").Lapsed(why).End(""), "n9")
 		_, ofMany, _ := strings.Cut(say.BrokenPath("n1", "n5", "n9").Lapsed(why).End(""), "n9")

@@ -234,6 +234,16 @@ func (w *World) during(from, to time.Time) period {
 // lately returns the moments of the last stretch of time. The caller holds w.mu.
 func (w *World) lately(d time.Duration) period { return w.during(time.Now().Add(-d), time.Now()) }
 
+// momentAfter returns the moment that follows one in the history, or else the present. The caller holds w.mu.
+func (w *World) momentAfter(m *moment) *moment {
+	for i := len(w.history) - 1; i > 0; i-- {
+		if w.history[i-1] == m {
+			return w.history[i]
+		}
+	}
+	return w.now()
+}
+
 // anyAgent reports whether something holds for a real agent.
 func (w *World) anyAgent(holds func(agent *server) bool) bool {
 	return slices.ContainsFunc(w.agents(), holds)
