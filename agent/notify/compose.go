@@ -163,8 +163,7 @@ func (s situation) recordOf(c change, e Event) sentEvent {
 	if c.state == fine {
 		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 		r.Event = Event{Event: bare, Peer: e.Peer, Severity: e.Severity}
-		alarm := s.ledger.sent[c.subject]
-		r.EndsAlarm = alarm.isAlarm() && !alarm.Redundant
+		r.EndsAlarm = s.ledger.sent[c.subject].isAlarmForPeople()
 		return r
 	}
 	f := c.finding

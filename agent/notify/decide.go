@@ -168,14 +168,14 @@ func (s situation) subjects() []subject {
 func (s situation) compare(key subject) (c change, differs bool) {
 	c = change{subject: key, observation: s.view.observationOf(key)}
 	sent := s.ledger.sent[key]
-	// People who have an alarm about a node must hear what has become of it, even if that restates a broken path.
-	if key.Node != 0 && sent.isAlarm() && !sent.Redundant {
+	attempt, tried := s.ledger.attempted[key]
+	// People who may have an alarm about a node must hear what has become of it, even if that restates a broken path.
+	if key.Node != 0 && (sent.isAlarmForPeople() || attempt.isAlarmForPeople()) {
 		c.finding.Redundant = false
 	}
 	if s.isToldAsOutage(c) {
 		c.finding.Redundant = true
 	}
-	_, tried := s.ledger.attempted[key]
 	isOpen := sent.state() != fine
 	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c) && !c.hasMoreVolumes(sent)
 	if c.hasOccurrence() {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
@@ -371,6 +372,26 @@ func TestBrokenPath_ofAContactEndsNoAlarmOfAnOutboundOnlyAgent(t *testing.T) {
 		p.Want(3*time.Minute, "n4: "+say.BrokenPath("n1", "n2").Headline("")+" / *")
 		w.Block("n1", "n2", false)
 		w.FillDisk("n2", false)
+		w.Finish()
+	})
+}
+
+// People have the alarm about n2 although n1 can't know that, so the path's alarm doesn't replace its end.
+func TestBrokenPath_leavesNoAlarmOpenThatWasReportedAsFailed(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}}, "n1")
+		w.Judge()
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Advance(time.Minute)
+		w.SetService("pager", sim.FailsAfterDelivery)
+		w.PowerOff("n2")
+		w.Advance(time.Minute)
+		w.PowerOn("n2")
+		w.Advance(time.Minute)
+		w.SetService("pager", sim.Accepts)
+		w.Advance(5 * time.Minute)
+		w.Block("n1", "n2", false)
 		w.Finish()
 	})
 }
