@@ -395,3 +395,16 @@ func TestBrokenPath_leavesNoAlarmOpenThatWasReportedAsFailed(t *testing.T) {
 		w.Finish()
 	})
 }
+
+func TestClosedPath_isNotReopenedByAnAnswerFromBeforeAPause(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Begin()
+		w.Hang("n2")
+		setPathBlocked(w, "n2", "n3", true)
+		w.Advance(2 * time.Minute)
+		w.AcceptPath("n2", "n3")
+		w.Resume("n2")
+		w.Advance(time.Minute)
+		wantBroken(t, w.Check("n1", 0))
+	})
+}

@@ -83,12 +83,16 @@ func (m *Monitor) Rumors() Rumors {
 	return rumors
 }
 
-// hasPaused reports whether the last background sweep ended longer ago than even a slow search for a witness explains.
-// The caller holds m.mu.
+// hasPaused reports whether this process was paused after the last background sweep. The caller holds m.mu.
 func (m *Monitor) hasPaused() bool {
-	usual := interval(m.cfg.Watch, max(1, m.lastResult.Pinged), 0.5)
 	ended := m.lastResult.At.Add(m.lastResult.Took)
-	return m.cfg.Clock().Sub(ended) > 2*usual+10*m.cfg.PingTimeout
+	return m.cfg.Clock().Sub(ended) > m.longestSweepGap()
+}
+
+// longestSweepGap returns the most time between two background sweeps that even a slow search for a witness explains.
+// The caller holds m.mu.
+func (m *Monitor) longestSweepGap() time.Duration {
+	return 2*interval(m.cfg.Watch, max(1, m.lastResult.Pinged), 0.5) + 10*m.cfg.PingTimeout
 }
 
 // publishRumors updates this agent's ping answers before a sweep ends. missing has the nodes that failed the sweep's
