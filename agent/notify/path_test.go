@@ -408,3 +408,21 @@ func TestClosedPath_isNotReopenedByAnAnswerFromBeforeAPause(t *testing.T) {
 		wantBroken(t, w.Check("n1", 0))
 	})
 }
+
+// The ends of the path must stop calling each other unreachable at once, because their turn to send that comes just then.
+func TestBrokenPath_acceptedRightAfterItsAlarm(t *testing.T) {
+	for delay := time.Duration(0); delay < 12*time.Second; delay += time.Second {
+		t.Run(delay.String(), func(t *testing.T) {
+			withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+				alarm := say.BrokenPath("n2", "n3")
+				setPathBlocked(w, "n2", "n3", true)
+				for began := time.Now(); p.Attempts() == 0 && time.Since(began) < soon; {
+					w.Advance(time.Second)
+				}
+				p.Want(delay, "n1: "+alarm.Headline("")+" / *")
+				w.AcceptPath("n2", "n3")
+				p.Want(2*time.Minute, "n1: "+alarm.Lapsed(diagnosis.Accepted).End("")+"*")
+			})
+		})
+	}
+}

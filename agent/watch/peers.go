@@ -114,8 +114,10 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 		peers = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return s.list.isPathClosed(p.entry, t.entry) })
 	}
 	s.withdrawOpinions(t)
+	// Opinions from before a path was accepted as closed lack the node's health, without which it stays unreachable.
+	lacksHealth := t.IsPathClosed && t.node.Verdict == awa.Unreachable
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
-	mayReuse := s.scope.background && len(peers) > 0
+	mayReuse := s.scope.background && len(peers) > 0 && !lacksHealth
 	reachesIt := func(p peer) bool { return p.reaches(t) }
 	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.pingsOnlyOwnShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
