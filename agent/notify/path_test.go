@@ -426,3 +426,21 @@ func TestBrokenPath_acceptedRightAfterItsAlarm(t *testing.T) {
 		})
 	}
 }
+
+// n1 hears from n3 that n4 is alive, but only n2 has the health of n4.
+func TestBrokenPath_toAContactEndsNoAlarmAboutAnOutboundOnlyAgent(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+		w.Block("n4", "n1", true)
+		w.Block("n4", "n3", true)
+		w.Judge()
+		w.Begin()
+		w.FillDisk("n4", true)
+		p.Want(time.Minute, "n1: *n4*")
+		w.Block("n1", "n2", true)
+		p.Want(3*time.Minute, "n1: "+say.BrokenPath("n1", "n2").Headline("")+" / *")
+		w.Block("n1", "n2", false)
+		w.FillDisk("n4", false)
+		w.Finish()
+	})
+}

@@ -65,11 +65,12 @@ func (s *Survey) Shows(key Subject) bool {
 	return !Undecided(n, key.Code) && !s.lacksAnswerOf(n)
 }
 
-// lacksAnswerOf reports whether an outbound-only observer knows only that an agent is alive, because its contact doesn't
-// reach that agent either. In a long list, a missing answer means that the agent is healthy.
+// lacksAnswerOf reports whether the observer knows only that an agent is alive: one of the two is outbound-only, and the
+// path between its contact and the other is broken. In a long list, a missing answer means that the agent is healthy.
 func (s *Survey) lacksAnswerOf(n *awa.NodeStatus) bool {
 	own := s.nodes[s.Agent]
-	isHearsay := own != nil && own.Node.IsOutboundOnly() && n.Node.UID != "" && n.Self == nil
+	needsContact := n.Node.IsOutboundOnly() || (own != nil && own.Node.IsOutboundOnly())
+	isHearsay := needsContact && n.Node.UID != "" && n.Self == nil
 	return isHearsay && awa.CountAgents(s.Nodes) <= awa.WatchAllMost
 }
 
