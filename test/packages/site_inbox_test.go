@@ -81,13 +81,14 @@ func (s *site) unread(m *server, name string) []string {
 // chatNews returns "NODE alarm", "NODE warning" or "NODE ok" for each node that a message is about.
 func (s *site) chatNews(m chatMessage) (news []string) {
 	state := map[string]string{"4": "alarm", "3": "warning", "2": "ok"}[m.Priority]
-	nodes := s.nodesIn(m.Title)
+	body, _, _ := strings.Cut(m.Body, "Still open")
+	body = advice.ReplaceAllString(body, "")
+	nodes := s.nodesIn(m.Title + strings.Join(furtherHeadline.FindAllString(body, -1), ""))
 	if strings.Contains(m.Title, "rebooted") { // replaces the end of an alarm
 		state = "ok"
 	}
 	if state == "ok" { // one message can end several alarms
-		ends, _, _ := strings.Cut(m.Body, "Still open")
-		nodes = s.nodesIn(m.Title + "\n" + advice.ReplaceAllString(ends, ""))
+		nodes = s.nodesIn(m.Title + "\n" + body)
 	}
 	for _, node := range nodes {
 		news = append(news, node+" "+state)
@@ -100,6 +101,9 @@ func (s *site) chatNews(m chatMessage) (news []string) {
 
 // advice matches a line such as "On web1, run journalctl".
 var advice = regexp.MustCompile(`(?m)^On .*`)
+
+// furtherHeadline matches the start of a further problem in an alarm, such as "Disk of web1 is full: ".
+var furtherHeadline = regexp.MustCompile(`\n[^:\n]+: `)
 
 // scriptNews returns "NODE DOWN" or "NODE UP" if a line of Nagios's command file changes the state of a host.
 func (s *site) scriptNews(line string) []string {
