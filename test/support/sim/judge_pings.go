@@ -35,9 +35,27 @@ func (j *Judge) countPing(from, to *server) {
 	if n > most && j.mayBeSearchedFor(to) {
 		n -= max(0, j.options.Agents-watchers)
 	}
+	if n > most && j.wasSplit() {
+		n -= most
+	}
 	if n > most+most/watchers || (n > most && !j.mayHaveChangedWatchers()) {
 		j.fail("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
 	}
+}
+
+// wasSplit reports whether an agent has lately missed enough running agents for each side to have its own watchers.
+func (j *Judge) wasSplit() bool {
+	return j.lately(pingWindow + sweepEvery).ever(func(m *moment) bool {
+		return j.anyAgent(func(a *server) bool {
+			missed := 0
+			for _, b := range j.agents() {
+				if b.isPinged() && m.of(b).works() && !m.mayAnswer(a, b) {
+					missed++
+				}
+			}
+			return a.isPinged() && m.of(a).works() && missed >= watchers
+		})
+	})
 }
 
 // mayHaveChangedWatchers reports whether an agent has lately lost another one, and so may have taken its place.
