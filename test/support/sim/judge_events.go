@@ -79,9 +79,20 @@ func unless(isTrue bool, wrong string) string {
 // fitsNotChecked reports whether an agent has a reason to say that a node is not checked, or that it is checked again.
 func (j *Judge) fitsNotChecked(m *moment, from, node *server, isRaised bool) bool {
 	if isRaised {
-		return from.isOutboundOnly || !m.mayTry(from, node) || m.of(node).onlyFrom != "" || m.mayLackAddress(from, node)
+		needsOthers := from.isOutboundOnly || !m.mayTry(from, node) || m.of(node).onlyFrom != ""
+		return needsOthers || m.mayLackAddress(from, node) || j.lacksWitness(m, from, node)
 	}
 	return j.anySource(from, node, func(source *server) bool { return m.mayTry(source, node) })
+}
+
+// lacksWitness reports whether an agent can ask nobody who reaches a running node, although it depends on others: the node
+// is outbound-only, or the path to it is accepted as closed.
+func (j *Judge) lacksWitness(m *moment, from, node *server) bool {
+	dependsOnOthers := node.isOutboundOnly || j.mayBeAccepted(route{from, node}, time.Now().Add(-viewAge))
+	vouches := func(witness *server) bool {
+		return witness != node && m.canAsk(from, witness) && m.answers(witness, node)
+	}
+	return dependsOnOthers && m.of(node).works() && !j.anyAgent(vouches)
 }
 
 // anySource reports whether something holds for an agent whose result about a node another agent may pass on.

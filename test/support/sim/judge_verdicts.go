@@ -243,7 +243,7 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		isDisturbed := j.anyAgent(func(other *server) bool {
 			return !lately.always(func(m *moment) bool { return m.answers(a.by.server, other) && !m.of(other).busy })
 		})
-		needsMore := j.options.Pings > livePings || (j.options.Agents > watchers && time.Since(j.began) < sweepEvery)
+		needsMore := j.options.Pings > livePings || (j.options.Agents > watchers && a.SweptAt.Sub(j.began) < sweepEvery)
 		awaitsFirstPing := node.kind == awa.KindPing && needsMore && time.Since(j.began) < resultLasts
 		// Three pings across the world take longer than a check waits for an opinion.
 		awaitsRepeats := node.kind == awa.KindPing && j.now().siteDelay > time.Second/2 &&
