@@ -255,6 +255,10 @@ func (n *night) flap() {
 	name := n.nodes[1+n.IntN(len(n.nodes)-1)]
 	away, back := oneOf(n.fate, 15, 50, 120), oneOf(n.fate, 15, 70, 200)
 	lasts := time.Hour / time.Duration(1+len(n.agents)/8) // a large cluster is slow to simulate
+	// Before the node counts as flapping, one crash can be too short for an alarm. It has a message of its own.
+	if away < 20 && slices.Contains(n.agents, name) {
+		n.extra++
+	}
 	for began := time.Now(); time.Since(began) < lasts; {
 		n.PowerOff(name)
 		n.wait(away, away*3/2)
