@@ -88,8 +88,13 @@ func (s *Source) statusOf(result watch.Result, acknowledged replica.Acknowledged
 func (s *Source) statusWith(result watch.Result, acknowledged replica.Acknowledged,
 	choose func([]awa.NodeStatus) []awa.NodeStatus) awa.ClusterStatus {
 	missing := s.Acknowledged().Missing // the edit may have arrived during the sweep
+	shownState := acknowledged.State
+	if s.List.State() >= result.Lag.State { // the changes that the sweep lacked have arrived since
+		shownState = max(shownState, result.Lag.State)
+		result.Lag = diagnosis.Lag{}
+	}
 	list := s.List.Nodes()
-	result, unchecked := result.WithEdits(list, acknowledged.State)
+	result, unchecked := result.WithEdits(list, shownState)
 	result.Nodes = choose(result.Nodes)
 	agent := s.After(result.Current(list))
 	agent.Found = append(agent.Found, missing, agent.Unchecked(unchecked))
