@@ -160,3 +160,24 @@ func TestConnectionLimit_isNotKeptShut(t *testing.T) {
 		})
 	}
 }
+
+// A question about the devices often occupies the only open connection, so some pings need a new one and fail.
+func TestLockout_isFoundAlthoughPingsShareAnOldConnection(t *testing.T) {
+	testaid.Slow(t)
+	for seed := range testaid.SeedRange(t, 20) {
+		sim.Run(t, sim.Options{Agents: 2, Pings: 40, Seed: seed}, func(w *sim.World) {
+			for i, name := range w.Names() {
+				w.Label("site", []string{"a", "b"}[i%2], name)
+			}
+			w.SetSiteDelay(700 * time.Millisecond)
+			w.WatchFrom("p2", "b")
+			w.Judge()
+			w.Begin()
+			w.BlockNew("n1", "n2", true)
+			for range seed % 5 { // a ping that is cut short closes its connection
+				w.Check("n1", 300*time.Millisecond, "n2")
+			}
+			w.Advance(3 * time.Minute)
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
 
@@ -27,6 +28,7 @@ const knockEvery = 15 * time.Second
 type knocks struct {
 	triedAt  time.Time // when the last knock began, or a ping last failed
 	failures int       // in a row
+	isOwed   bool      // the next knock doesn't wait for its turn
 	// signs counts the paths that are shut to the node or from this agent. signsBefore is the fewest since a knock has
 	// succeeded.
 	signs, signsBefore int
@@ -49,12 +51,22 @@ func (k *knocks) noteOpen() {
 	k.signsBefore = k.signs
 }
 
+// noteFailedPing records a failed ping. That normally ends the open connection, so the knocks start afresh. But a ping
+// that got no new connection may have found the open one in use, and the next answer then proves nothing.
+func (k *knocks) noteFailedPing(e *verdict.Evidence) {
+	if isTimeout(e) && e.Stage == awa.StageConnect {
+		k.isOwed = true
+		return
+	}
+	*k = knocks{triedAt: time.Now()}
+}
+
 // isDue reports whether to knock now. hasTurn is set if this agent's turn at the node has just begun.
 func (k *knocks) isDue(hasTurn bool) bool {
 	if k.failures > 0 || k.isDisputed() {
 		return time.Since(k.triedAt) >= rateLimitTime
 	}
-	return hasTurn
+	return hasTurn || k.isOwed
 }
 
 // knockers are the agents that can knock, as a background sweep has seen them.
@@ -121,8 +133,8 @@ func (m *Monitor) startKnocks(ctx context.Context, statuses []awa.NodeStatus) {
 			if n.knocks.isDue(isNewTurn && knockers.inTurn(st.Node.ID, turn) == own.ID) {
 				m.startKnock(ctx, n, st.Node.Addr())
 			}
-		case n.evidence.Own().IsFailure(): // that has ended its connection
-			n.knocks = knocks{triedAt: time.Now()}
+		case n.evidence.Own().IsFailure():
+			n.knocks.noteFailedPing(n.evidence.Own())
 		}
 	}
 }
@@ -133,6 +145,7 @@ func (m *Monitor) startKnock(ctx context.Context, n *node, addr string) {
 		return
 	}
 	n.knocks.triedAt = time.Now()
+	n.knocks.isOwed = false
 	ctx, cancel := context.WithTimeout(ctx, m.timing.ProbeTime)
 	m.knocking.Add(1)
 	m.cfg.Knock(ctx, addr, func(err error) {
