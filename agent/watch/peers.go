@@ -116,8 +116,10 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	s.withdrawOpinions(t)
 	// Opinions from before a path was accepted as closed lack the node's health, without which it stays unreachable.
 	lacksHealth := t.IsPathClosed && t.node.Verdict == awa.Unreachable
+	// One opinion must not prove a broken path, because the node may have been back only for that moment.
+	isNewlyUnreachable := t.node.Verdict == awa.Unreachable && t.node.HeldFor() < brokenAfterSweeps*s.m.cfg.Watch
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
-	mayReuse := s.scope.background && len(peers) > 0 && !lacksHealth
+	mayReuse := s.scope.background && len(peers) > 0 && !lacksHealth && !isNewlyUnreachable
 	reachesIt := func(p peer) bool { return p.reaches(t) }
 	isDisputed := mayReuse && t.node.evidence.IsDown() && !s.pingsOnlyOwnShare() && slices.ContainsFunc(peers, reachesIt)
 	t.ReusesOpinions = mayReuse && !isDisputed && t.node.evidence.HasRecentOpinions(s.began)
@@ -125,7 +127,7 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 		return nil
 	}
 	add := func(agent *awa.Node) {
-		if agent == nil || s.list.isPathClosed(agent, t.entry) {
+		if agent == nil {
 			return
 		}
 		if s.choices.isAsked[agent] || len(s.choices.isAsked) < maxAsked {
@@ -141,8 +143,8 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 }
 
 // likelyWitness returns the agent that is most likely to reach a node, or nil. That is the agent that reached the node
-// last, or else a peer that doesn't report it as missing. For a node without any verdict, it can also be an agent that
-// this check had no time to ping.
+// last, or else a peer that doesn't report it as missing. For a node that has no verdict or that only others
+// reach, it can also be an agent that this check had no time to ping.
 func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
 		return s.list.nodeNamed(last.By)
@@ -150,11 +152,15 @@ func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.reportsNotOnline(t) }); i >= 0 {
 		return peers[i].entry
 	}
-	if last, _ := t.node.evidence.Last(); last.Verdict != "" || len(s.list.pingableAgents) > awa.WatchAllMost {
+	last, _ := t.node.evidence.Last()
+	needsWitness := last.Verdict == "" || slices.ContainsFunc(last.Opinions, (*verdict.Evidence).IsAnswer)
+	if !needsWitness || len(s.list.pingableAgents) > awa.WatchAllMost {
 		return nil
 	}
 	for _, agent := range s.list.pingableAgents {
-		if other := s.taskOf(agent.ID); other != nil && other != t && other.Own != nil && other.Own.Doubt == verdict.ShortWait {
+		other := s.taskOf(agent.ID)
+		wasRushed := other != nil && other != t && other.Own != nil && other.Own.Doubt == verdict.ShortWait
+		if _, answers := s.lastAnswerOf(agent); wasRushed && answers && !s.list.isPathClosed(agent, t.entry) {
 			return agent
 		}
 	}
@@ -166,10 +172,13 @@ func (s *sweep) withdrawOpinions(t *task) {
 }
 
 // isWithdrawn reports whether another agent's earlier opinion e no longer counts. That is so if the agent has stopped
-// answering, if its path to the node is closed, or if it had reached the node and now reports it as missing.
+// answering, if it had reached the node and now reports it as missing, or if its path to the node is closed and e is
+// not a fresh answer.
 func (s *sweep) isWithdrawn(t *task, e *verdict.Evidence) bool {
 	agent := s.list.nodeNamed(e.By)
-	if agent == nil || s.list.isPathClosed(agent, t.entry) {
+	// An administrator closes both directions of a path, even if one still works.
+	hasJustWorked := e.IsAnswer() && s.m.timing.IsFresh(s.began.Sub(e.Ended))
+	if agent == nil || (s.list.isPathClosed(agent, t.entry) && !hasJustWorked) {
 		return true
 	}
 	self, answers := s.lastAnswerOf(agent)

@@ -201,3 +201,54 @@ func TestWitness_isFoundSoonAfterManyPathsBreak(t *testing.T) {
 		}
 	})
 }
+
+// Accepting a path closes both directions, until the end that still gets answers reopens its own.
+func TestWitness_whosePathIsAcceptedAsClosedCountsWhileItGetsAnswers(t *testing.T) {
+	for pause := time.Duration(0); pause < 5*time.Second; pause += time.Second {
+		sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+			w.Begin()
+			blockFor(w, "n3", "n1")
+			blockFor(w, "n1", "n3")
+			blockFor(w, "n2", "n3")
+			w.Advance(time.Minute + pause)
+			w.AcceptPath("n3", "n2")
+			wantVerdictIn(t, w.Check("n1", sim.Usual), "n3", awa.Unreachable)
+			w.PowerOff("n3")
+			wantVerdictIn(t, w.Check("n1", sim.Usual), "n3", awa.Offline)
+		})
+	}
+}
+
+// n2 runs just long enough to answer the witness once.
+func TestWitness_isAskedAgainBeforeAPathCountsAsBroken(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Begin()
+		w.Kill("n2")
+		blockFor(w, "n2", "n1")
+		w.Advance(time.Minute)
+		w.Start("n2")
+		wantVerdictIn(t, w.Check("n1", sim.Usual), "n2", awa.Unreachable)
+		w.Kill("n2")
+		w.Advance(7 * time.Second)
+		wantVerdictIn(t, w.Cached("n1"), "n2", awa.Offline)
+	})
+}
+
+// The near witness n3 is down, and the check is too short to ask the distant n4.
+func TestWitness_thatStopsLeavesADistantOneForAHastyCheck(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n2", "n3")
+		w.Label("site", "b", "n4")
+		w.SetSiteDelay(300 * time.Millisecond)
+		blockFor(w, "n2", "n1")
+		blockFor(w, "n1", "n2")
+		w.Begin()
+		w.Advance(time.Minute)
+		w.Check("n1", 200*time.Millisecond)
+		w.Kill("n3")
+		wantVerdictIn(t, w.Check("n1", 200*time.Millisecond), "n2", awa.Unreachable)
+		w.PowerOff("n2")
+		w.Advance(15 * time.Second)
+		wantVerdictIn(t, w.Check("n1", 200*time.Millisecond), "n2", awa.Offline)
+	})
+}
