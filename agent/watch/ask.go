@@ -347,7 +347,8 @@ func (s *sweep) addWitnessReports(t *task) {
 // and now is when the opinion arrived.
 func (a *inquiryState) noteOpinion(o *awa.Opinion, e *verdict.Evidence, now time.Time) {
 	if o.Witness != "" && o.Witness != e.By {
-		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsSecondhand: true, Began: e.Began, Ended: e.Ended}
+		answer := &verdict.Evidence{Outcome: verdict.Answered, By: o.Witness, IsSecondhand: true, Began: e.Began, Ended: e.Ended,
+			Self: o.Self}
 		a.witnessReports = append(a.witnessReports,
 			witnessReport{Evidence: answer, isOnlyWitness: o.WitnessIsOnly, witnessIsAway: o.WitnessIsAway})
 	}

@@ -75,7 +75,7 @@ func (t *task) opinion() *verdict.Evidence {
 }
 
 // opinionFrom converts evidence into an opinion for another agent. To a failure it adds the agent that reached the node
-// last, and the node's goodbye. The caller holds m.mu.
+// last, an outbound-only node's newest check-in, and the node's goodbye. The caller holds m.mu.
 func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o := e.Opinion(t.entry.ID)
 	o.Age += max(0, s.began.Sub(e.Ended))
@@ -94,6 +94,9 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 		o.Witness = s.witnessOf(t)
 		o.WitnessIsOnly = o.Witness != "" && o.Witness == t.node.OnlyWitness
 		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.m.timing.IsFresh(s.began.Sub(decidedAt))
+		if checkIn := t.node.evidence.CheckIn(); checkIn != nil && o.Witness != "" {
+			o.Self = checkIn.Self
+		}
 	}
 	goodbye := t.node.Goodbye
 	if goodbye != nil && (e.Outcome != verdict.WrongAgent || goodbye.IsLeaving(t.entry)) {

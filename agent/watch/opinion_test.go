@@ -108,8 +108,8 @@ func TestMonitor_Sweep_whole_time(t *testing.T) {
 	}
 }
 
-// Background sweeps ask again after 30 s about a node that stays away. They ask sooner if another agent saw it within 3 s
-// of its first miss: it may have died between that ping and ours. A live sweep always asks.
+// Background sweeps ask again after 30 s about a node that stays away. They ask sooner in the first 10 s in which it is
+// unreachable: it may have died between the other agent's ping and ours. A live sweep always asks.
 func TestMonitor_Run_asks_now_and_then(t *testing.T) {
 	withCluster(t, 2, func(s *scene) {
 		s.setReplies(s.list[1], refuses)
@@ -123,11 +123,11 @@ func TestMonitor_Run_asks_now_and_then(t *testing.T) {
 			s.want("requests", p.asked.Load(), asked)
 		}
 		at(0, awa.Unreachable, 1)
-		at(3*time.Second-1, awa.Unreachable, 2)
-		at(3*time.Second, awa.Unreachable, 3)
+		at(10*time.Second-1, awa.Unreachable, 2)
+		at(10*time.Second, awa.Unreachable, 3)
 		p.see = nil
-		at(33*time.Second, awa.Unreachable, 3)
-		at(33*time.Second+1, awa.Offline, 4)
+		at(40*time.Second, awa.Unreachable, 3)
+		at(40*time.Second+1, awa.Offline, 4)
 		s.sweep()
 		at(time.Minute, awa.Offline, 5)
 	})

@@ -186,6 +186,9 @@ func TestDecide_overtakenSweep(t *testing.T) {
 		"it couldn't ping":                     {tried(answer("")), tried(cantPing())},
 		"the later one was too hasty to judge": {tried(silence(""), doubted("n3", ShortWait)), tried(answer(""))},
 		"it got an answer":                     {Round{Own: silence(""), Opinions: []*Evidence{answer("n3")}}, tried(answer(""))},
+		"only it had time to ask the witness": {
+			tried(nil, silence("n2"), doubted("n3", ShortWait)), tried(nil, silence("n2"), answer("n3")),
+		},
 	} {
 		s := newSweeper()
 		s.judge(test.later)
@@ -197,11 +200,13 @@ func TestDecide_overtakenSweep(t *testing.T) {
 }
 
 func TestDecide_earlierAnswerRevivesNoNode(t *testing.T) {
-	s := newSweeper()
-	s.judge(tried(silence(""), silence("n2")))
-	s.now = s.now.Add(-2 * defaults.Watch)
-	if d := s.judge(tried(answer(""))); d.Verdict != awa.Offline {
-		t.Errorf("Decide = %s by %s, want offline, as in the later sweep", d.Verdict, d.Rule)
+	for _, earlier := range []Round{tried(answer("")), tried(silence(""), answer("n3"))} {
+		s := newSweeper()
+		s.judge(tried(silence(""), silence("n2")))
+		s.now = s.now.Add(-2 * defaults.Watch)
+		if d := s.judge(earlier); d.Verdict != awa.Offline {
+			t.Errorf("Decide = %s by %s, want offline, as in the later sweep", d.Verdict, d.Rule)
+		}
 	}
 }
 

@@ -144,12 +144,12 @@ func describeMismatch(node *awa.Node, self *awa.Self, cluster string) (string, a
 
 // OfOpinion returns the evidence of another agent's opinion.
 func OfOpinion(by string, o awa.Opinion) Evidence {
-	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT,
-		Self: o.Self}
+	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT}
 	cause := awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, Symptom: o.Symptom}.Cause()
 	switch {
 	case o.Verdict == awa.Online:
 		e.Outcome = Answered
+		e.Self = o.Self
 	case o.Verdict == awa.Mismatch:
 		e.Outcome = WrongAgent
 	case o.Verdict == awa.Unjudged, o.Verdict == "":

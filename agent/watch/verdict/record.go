@@ -59,10 +59,12 @@ func (r *Record) Add(round *Round) {
 }
 
 // addCheckIns keeps the newest check-in. Agents can have different ones, and an older one would look like a restart.
+// The age of a second-hand check-in is unknown, so it counts only as long as its opinion.
 func (r *Record) addCheckIns(round *Round) {
 	arrival := func(e *Evidence) time.Time { return e.Ended.Add(-e.Age) }
 	for _, e := range append([]*Evidence{round.Own}, round.Opinions...) {
-		if e.IsAnswer() && e.Self != nil && (r.checkIn == nil || !arrival(e).Before(arrival(r.checkIn))) {
+		isDated := e.IsAnswer() && e.Self != nil && !e.IsSecondhand
+		if isDated && (r.checkIn == nil || !arrival(e).Before(arrival(r.checkIn))) {
 			r.checkIn = e
 		}
 	}
@@ -85,8 +87,11 @@ func (r *Record) addOwn(e *Evidence) {
 func (r *Record) addOpinions(round *Round) {
 	var all []*Evidence
 	askedBefore := r.askedAt
+	// An overlapping round that asked later makes an answer obsolete only if it found the node alive or down.
+	isUndecided := !r.isDown && first(r.opinions, (*Evidence).IsAnswer) == nil
 	for _, e := range round.Opinions {
-		isOvertaken := e.Ended.Before(askedBefore) || !e.replaces(opinionBy(r.opinions, e.By))
+		isNeeded := isUndecided && e.IsAnswer()
+		isOvertaken := (e.Ended.Before(askedBefore) && !isNeeded) || !e.replaces(opinionBy(r.opinions, e.By))
 		if e.IsCertain() && !isOvertaken {
 			all = append(all, e)
 			r.askedAt = e.Began
