@@ -320,7 +320,9 @@ func (s situation) isNewsWithoutAlarm(c change) bool {
 		return c.state == flapping
 	}
 	isRecent := s.now.Sub(c.stateStreak.since) < relapseWithin
-	return isRecent && (s.mayHaveOpenAlarm(c) || (c.hasPlannedReturn && s.problemIsNewerThanRecord(c)))
+	// A teammate that misses the node may be sending an alarm right now, which a script would take for ended.
+	hasReturned := c.hasPlannedReturn && !s.missedByMates[c.Node]
+	return isRecent && (s.mayHaveOpenAlarm(c) || (hasReturned && s.problemIsNewerThanRecord(c)))
 }
 
 // mayHaveOpenAlarm reports whether an agent that has since gone offline may have sent an alarm for a problem that is

@@ -427,7 +427,7 @@ func TestBrokenPath_acceptedRightAfterItsAlarm(t *testing.T) {
 	}
 }
 
-// n1 hears from n3 that n4 is alive, but only n2 has the health of n4.
+// Only n2 gets the reports of n4, so n1 hears of n4 through n3.
 func TestBrokenPath_toAContactEndsNoAlarmAboutAnOutboundOnlyAgent(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
 		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
@@ -442,5 +442,56 @@ func TestBrokenPath_toAContactEndsNoAlarmAboutAnOutboundOnlyAgent(t *testing.T) 
 		w.Block("n1", "n2", false)
 		w.FillDisk("n4", false)
 		w.Finish()
+	})
+}
+
+// Only n2 gets the reports of the last agent, and n1 must learn of them from a third agent.
+func TestClosedPath_toAContactHidesNoProblemOfAnOutboundOnlyAgent(t *testing.T) {
+	for _, agents := range []int{4, 30} {
+		sim.Run(t, sim.Options{Agents: agents, OutboundOnly: 1}, func(w *sim.World) {
+			branch := w.Names()[agents-1]
+			for _, agent := range w.Names()[:agents-1] {
+				w.Block(branch, agent, agent != "n2")
+			}
+			setPathBlocked(w, "n1", "n2", true)
+			w.Judge()
+			w.Begin()
+			w.Advance(time.Minute)
+			w.AcceptPath("n1", "n2")
+			wantAfterAMinute := func(want report.State) {
+				t.Helper()
+				w.Advance(time.Minute)
+				if r := w.Check("n1", sim.Usual); r.State != want {
+					t.Errorf("n1 says %v %s, want %v", r.State, r.Text(), want)
+				}
+			}
+			wantAfterAMinute(report.OK)
+			w.FillDisk(branch, true)
+			wantAfterAMinute(report.Critical)
+			w.FillDisk(branch, false)
+			wantAfterAMinute(report.OK)
+			w.PowerOff(branch)
+			wantAfterAMinute(report.Critical)
+		})
+	}
+}
+
+// The agent on duty sees n2 return, and can't know of n4's alarm while n4's script still runs.
+func TestPath_alarmIsNotEndedByTheEventOfAReboot(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.AddChannel(sim.Channel{Name: "script", IsScript: true})
+		setPathBlocked(w, "n2", "n4", true)
+		w.Judge()
+		w.Begin()
+		w.Advance(9 * time.Second)
+		w.Stop("n2", awa.StopReboot)
+		w.PowerOff("n2")
+		w.Advance(time.Second)
+		w.PowerOn("n2")
+		w.Advance(5 * time.Second)
+		w.SetService("script", sim.IsSlow)
+		w.Advance(13 * time.Second)
+		w.SetService("script", sim.Accepts)
+		w.Advance(5 * time.Minute)
 	})
 }
