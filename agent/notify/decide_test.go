@@ -327,3 +327,16 @@ func TestReminder_comesFromAgentThatSeesProblem(t *testing.T) {
 		}
 	}
 }
+
+// Two teammates have different copies of an alarm that only scripts got.
+func TestLedger_keepsAnAttemptWhoseEndPeopleAwait(t *testing.T) {
+	e := Event{Event: awa.Event{Kind: awa.EventKind(awa.Unreachable), NodeID: 1, Node: "db1"}, Severity: awa.SeverityWarning}
+	attempt := sentEvent{Event: e, By: "own", Stamp: 10}
+	l := ledger{}.withAttempted([]sentEvent{attempt})
+	for _, stamp := range []int64{30, 20, 40} {
+		l = l.withSent([]sentEvent{{Event: e, By: "other", Stamp: stamp, IsScriptOnly: true, Redundant: true}}, time.Now())
+	}
+	if got := l.attempted[attempt.subject()]; !got.isAlarmForPeople() {
+		t.Errorf("the attempt is %+v, want the alarm that people may have got", got)
+	}
+}

@@ -346,3 +346,38 @@ func TestOutOfTouch_unconfirmedAlarmOfTheMajorityEnds(t *testing.T) {
 		}
 	})
 }
+
+// A service that n1 reaches can deliver a message and still report an error, for example through a gateway that gives up.
+func TestOutOfTouch_failedAlarmOfTheMajorityEnds(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Label("site", "b", "n3")
+		w.AddChannel(sim.Channel{Name: "chat"})
+		w.Judge()
+		w.Begin()
+		w.SetService("chat", sim.FailsAfterDelivery, "n1", "n2")
+		w.CutSites(true)
+		w.Advance(2 * time.Minute)
+		w.CutSites(false)
+		w.Advance(10 * time.Second)
+		w.SetService("chat", sim.Accepts)
+		w.Finish()
+	})
+}
+
+// n3 restarts before the service has confirmed its alarm about the other site.
+func TestOutOfTouch_interruptedAlarmEnds(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		w.Label("site", "b", "n3")
+		w.AddChannel(sim.Channel{Name: "chat"})
+		w.Judge()
+		w.Begin()
+		w.SetService("chat", sim.IsSlow, "n3")
+		w.CutSites(true)
+		w.Advance(35 * time.Second)
+		w.Kill("n3")
+		w.CutSites(false)
+		w.SetService("chat", sim.Accepts)
+		w.Start("n3")
+		w.Finish()
+	})
+}

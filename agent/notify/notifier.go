@@ -13,6 +13,7 @@ import (
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -246,7 +247,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	}
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
-	n.beginAttempt(changed)
+	n.beginAttempt(s.ledger.asAttempts(changed, !unreached)) // this agent may stop before it knows the result
 	// Clear the sending state last, so that other agents always see either the attempt under way or the updated ledger.
 	defer n.setSending(time.Time{})
 	began := n.receiverReachability.began
@@ -260,10 +261,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finishAttempt(d, err, began)
-	wasReached := errors.Is(err, delivery.ErrUnconfirmed) || (m.MayBeCutOff && !unreached)
-	for i := range changed {
-		changed[i].MayHaveArrived = err != nil && wasReached
-	}
+	mayHaveArrived := err != nil && !unreached && n.hasReachedService(ctx, m, err)
 	if !unreached && (err != nil || s.team.isOutboundOnly) {
 		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
 	}
@@ -275,11 +273,27 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	n.updateLedger(func(l ledger) ledger {
 		now := n.agent.Clock()
 		if err != nil {
-			return l.withAttempted(restamped(changed, now))
+			return l.withAttempted(restamped(s.ledger.asAttempts(changed, mayHaveArrived), now))
 		}
 		return l.withDelivered(changed, repeated, now)
 	})
 	return err == nil
+}
+
+// hasReachedService reports whether a message that failed with err is known to have got as far as the service. It tests
+// the connection only for an alarm that this agent's own network can have caused.
+func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) bool {
+	if errors.Is(err, delivery.ErrUnconfirmed) || m.MayBeCutOff { // checkReachIfCutOff has just tested it
+		return true
+	}
+	_, isBusy := errors.AsType[*delivery.BusyError](err)
+	isSilence := func(e Event) bool { return e.Cause == string(diagnosis.NoAnswer) }
+	if isBusy || !slices.ContainsFunc(m.Events, isSilence) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return n.receiver().Reach(ctx) == nil && ctx.Err() == nil
 }
 
 // recordMaybeRepeated remembers the open alarms that a message may have repeated without the other agents' knowledge.
