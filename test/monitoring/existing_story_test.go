@@ -123,14 +123,24 @@ func (s *existingSite) playEndOfWork() {
 	s.route("del", cutOff, s.onlyMonitor()...)
 	s.route("add", stopped)
 	s.maintain("--off", maintained, switchedOff)
-	s.wantMails(2,
+	want := []mails{
 		both(cutOff, "UP"), both(stopped, "DOWN"),
-		mails{server: monitor, ours: "awa-node OK"},
+		{server: monitor, ours: "awa-node OK"},
 		// The host can be UP before the agents' next sweep finds that its path works. A sweep takes most of a minute here.
-		mails{server: cutOff, mayWarnBriefly: "awa-node"},
-		mails{server: rebooting, twin: "UP"},
-		mails{server: switchedOff, ours: "DOWN"},
-		mails{server: maintained, ours: "http CRITICAL"})
+		{server: cutOff, ours: "awa-node WARNING", isChance: true},
+		{server: rebooting, twin: "UP"},
+		{server: switchedOff, ours: "DOWN"},
+		{server: maintained, ours: "http CRITICAL"},
+	}
+	// Nagios mails a service check that fails just before its host returns, whatever checks the host. Our rebooted host
+	// must stay quiet all the same.
+	for _, problem := range []string{"ssh CRITICAL", "http CRITICAL"} {
+		want = append(want,
+			mails{server: cutOff, ours: problem, twin: problem, isChance: true},
+			mails{server: childOfRebooting, ours: problem, twin: problem, isChance: true},
+			mails{server: rebooting, twin: problem, isChance: true})
+	}
+	s.wantMails(2, want...)
 }
 
 // playWrongKey leaves the hosts to their pings, except for the two that are outbound-only.

@@ -229,8 +229,19 @@ func (s *existingSite) pass(minutes int) {
 type mails struct {
 	server     int
 	ours, twin string
-	// mayWarnBriefly names a service of our host that may mail one WARNING, which its recovery must then follow.
-	mayWarnBriefly string
+	// isChance is set for a service's problem that need not be mailed. If it is, its recovery must follow.
+	isChance bool
+}
+
+// subjects returns the subjects with their hosts.
+func (m mails) subjects() (all []string) {
+	if m.ours != "" {
+		all = append(all, hostName(m.server)+" "+m.ours)
+	}
+	if m.twin != "" {
+		all = append(all, "twin-"+hostName(m.server)+" "+m.twin)
+	}
+	return all
 }
 
 // both returns the mail of an event for which our line makes no difference.
@@ -242,13 +253,12 @@ func both(server int, subject string) mails {
 // mails, with short host names.
 func (s *existingSite) wantMails(minutes int, events ...mails) (text string) {
 	s.t.Helper()
-	var want []string
+	var want, byChance []string
 	for _, m := range events {
-		if m.ours != "" {
-			want = append(want, hostName(m.server)+" "+m.ours)
-		}
-		if m.twin != "" {
-			want = append(want, "twin-"+hostName(m.server)+" "+m.twin)
+		if m.isChance {
+			byChance = append(byChance, m.subjects()...)
+		} else {
+			want = append(want, m.subjects()...)
 		}
 	}
 	// In Nagios, awa-cluster has a host of its own.
@@ -275,10 +285,10 @@ func (s *existingSite) wantMails(minutes int, events ...mails) (text string) {
 	}
 	testaid.Await(s.t, 15*minute*time.Second, hasAll)
 	s.pass(minutes)
-	for _, m := range events {
-		service := hostName(m.server) + " " + m.mayWarnBriefly
-		if m.mayWarnBriefly != "" && slices.Contains(subjects(), service+" WARNING") {
-			want = append(want, service+" WARNING", service+" OK")
+	for _, problem := range byChance {
+		if slices.Contains(subjects(), problem) {
+			service := problem[:strings.LastIndex(problem, " ")]
+			want = append(want, problem, service+" OK")
 			testaid.Await(s.t, 15*minute*time.Second, hasAll)
 		}
 	}
