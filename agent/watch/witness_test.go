@@ -252,3 +252,28 @@ func TestWitness_thatStopsLeavesADistantOneForAHastyCheck(t *testing.T) {
 		wantVerdictIn(t, w.Check("n1", 200*time.Millisecond), "n2", awa.Offline)
 	})
 }
+
+// n1 hears of n4's reports through n3, until it reaches their only receiver, which has restarted and knows of none.
+func TestWitness_thatRestartsProlongsNoSecondhandReport(t *testing.T) {
+	for pause := 10 * time.Second; pause < 20*time.Second; pause += 3 * time.Second {
+		sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+			blockFor(w, "n1", "n4")
+			blockFor(w, "n3", "n4")
+			blockFor(w, "n2", "n1")
+			w.Begin()
+			w.Advance(time.Minute)
+			w.PowerOff("n4")
+			w.Advance(pause)
+			w.Check("n1", sim.Usual)
+			w.Kill("n2")
+			w.Start("n2")
+			w.Block("n1", "n2", false)
+			blockFor(w, "n1", "n2") // nobody tells n2 that n4 is silent
+			blockFor(w, "n3", "n2")
+			w.Advance(23*time.Second - pause)
+			if r := w.Check("n1", sim.Usual, "n4"); r.State == report.OK {
+				t.Errorf("n1 says %s", r.Text())
+			}
+		})
+	}
+}

@@ -102,9 +102,10 @@ func (r *Record) addOpinions(round *Round) {
 	}
 	hasLearned := round.has((*Evidence).IsCertain)
 	for _, e := range r.opinions {
+		isUndated := round.IsOutboundOnly && e.IsSecondhand // it may expire at any moment
 		wasAsked := opinionBy(round.Opinions, e.By) != nil
 		isUnrefuted := !hasLearned && e.IsFailure()
-		stillCounts := round.ReusesOpinions || wasAsked || isUnrefuted || e.Began.After(round.Began)
+		stillCounts := round.ReusesOpinions || (wasAsked && !isUndated) || isUnrefuted || e.Began.After(round.Began)
 		if stillCounts && opinionBy(all, e.By) == nil && round.Began.Sub(e.Ended) <= opinionLasts {
 			all = append(all, e)
 		}
