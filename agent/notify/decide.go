@@ -320,8 +320,9 @@ func (s situation) isNewsWithoutAlarm(c change) bool {
 		return c.state == flapping
 	}
 	isRecent := s.now.Sub(c.stateStreak.since) < relapseWithin
-	// A teammate that misses the node may be sending an alarm right now, which a script would take for ended.
-	hasReturned := c.hasPlannedReturn && !s.missedByMates[c.Node]
+	// A teammate that misses the node may have an alarm that this agent doesn't know, which a script would take for ended.
+	mayBeMissed := s.missedByMates[c.Node] || (c.Name == s.view.Agent && s.team.isOutOfReach())
+	hasReturned := c.hasPlannedReturn && !mayBeMissed
 	return isRecent && (s.mayHaveOpenAlarm(c) || (hasReturned && s.problemIsNewerThanRecord(c)))
 }
 

@@ -381,3 +381,33 @@ func TestOutOfTouch_interruptedAlarmEnds(t *testing.T) {
 		w.Finish()
 	})
 }
+
+// n2 reboots while it is cut off, so it can't know of n1's alarm, and n1 would never learn that n2 has ended it.
+func TestOutOfTouch_ownRebootEndsNoAlarm(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 2}, func(w *sim.World) {
+		script := w.AddChannel(sim.Channel{Name: "script", IsScript: true})
+		w.Judge()
+		w.Begin()
+		setPathBlocked(w, "n1", "n2", true)
+		w.Advance(time.Minute)
+		w.PowerOff("n2")
+		w.Advance(45 * time.Second)
+		w.PowerOn("n2")
+		w.Advance(2 * time.Minute)
+		w.PowerOff("n2")
+		var last notify.Event
+		for _, m := range script.TakeAll(5 * time.Minute) {
+			for _, e := range m.Events {
+				if e.Node == "n2" && e.Code == "" {
+					last = e
+				}
+			}
+		}
+		if last.Verdict != awa.Offline {
+			t.Errorf("the last event about n2 is %q, want it offline", sim.EventsText(last))
+		}
+		setPathBlocked(w, "n1", "n2", false)
+		w.PowerOn("n2")
+		w.Finish()
+	})
+}
