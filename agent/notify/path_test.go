@@ -495,3 +495,21 @@ func TestPath_alarmIsNotEndedByTheEventOfAReboot(t *testing.T) {
 		w.Advance(5 * time.Minute)
 	})
 }
+
+// n1 loses the lead to n5, whose last answer to n1 is from before the election.
+func TestBrokenPaths_ofADeposedLeaderAreOneAlarm(t *testing.T) {
+	for seed := range uint64(12) {
+		sim.Run(t, sim.Options{Agents: 5, Seed: seed}, func(w *sim.World) {
+			phone := w.AddChannel(sim.Channel{Name: "phone"})
+			w.Judge()
+			w.Begin()
+			w.Advance(23 * time.Second)
+			for _, to := range []string{"n3", "n4", "n5"} {
+				w.Block("n1", to, true)
+			}
+			if got := len(phone.Take(2 * time.Minute)); got != 1 {
+				t.Errorf("seed %d: the phone got %d messages, want 1", seed, got)
+			}
+		})
+	}
+}
