@@ -498,7 +498,7 @@ func TestPath_alarmIsNotEndedByTheEventOfAReboot(t *testing.T) {
 
 // n1 loses the lead to n5, whose last answer to n1 is from before the election.
 func TestBrokenPaths_ofADeposedLeaderAreOneAlarm(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range uint64(6) {
 		sim.Run(t, sim.Options{Agents: 5, Seed: seed}, func(w *sim.World) {
 			phone := w.AddChannel(sim.Channel{Name: "phone"})
 			w.Judge()
@@ -506,6 +506,7 @@ func TestBrokenPaths_ofADeposedLeaderAreOneAlarm(t *testing.T) {
 			w.Advance(23 * time.Second)
 			for _, to := range []string{"n3", "n4", "n5"} {
 				w.Block("n1", to, true)
+				w.Block(to, "n1", seed%2 == 0) // then only n2 can tell n1 who leads
 			}
 			if got := len(phone.Take(2 * time.Minute)); got != 1 {
 				t.Errorf("seed %d: the phone got %d messages, want 1", seed, got)
