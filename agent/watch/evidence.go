@@ -58,8 +58,9 @@ func (p *ping) recordProbe(r probe.Result) {
 	if t.kind == awa.KindPing {
 		s.noteLoss(t, r)
 	}
-	// A background sweep ignores that the probe is still being retried, because the next sweep gets that result.
-	r.IsOverdue = r.IsOverdue && !s.scope.background
+	// A background sweep ignores that the probe is still being retried, because the next sweep gets that result. But an
+	// answer from before an outage must not end it.
+	r.IsOverdue = r.IsOverdue && (!s.scope.background || s.wasOfflineWithin(t, r.Age))
 	a := attempt{err: r.Err, end: time.Now(), at: s.m.cfg.Clock(), timedOut: awa.IsTimeout(r.Err)}
 	e := evidenceOf(r)
 	if r.Err != nil {
@@ -67,6 +68,13 @@ func (p *ping) recordProbe(r probe.Result) {
 		return
 	}
 	p.record(&e, a)
+}
+
+// wasOfflineWithin reports whether a sweep that began less than d ago has found the task's node offline.
+func (s *sweep) wasOfflineWithin(t *task, d time.Duration) bool {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	return time.Since(t.node.offlineAt) < d
 }
 
 // mayExcuseRefusal reports whether this agent may treat a port's first refused connection as a rate limit instead of a

@@ -277,3 +277,27 @@ func TestWitness_thatRestartsProlongsNoSecondhandReport(t *testing.T) {
 		})
 	}
 }
+
+// p1 returns while a spare repeats its ping, which looks like packet loss. It is dead again at that spare's next turn.
+func TestSpare_revivesNoNodeWithAnOldAnswer(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 6, Pings: 1, Seed: 18}, func(w *sim.World) {
+		w.Begin()
+		w.Advance(18 * time.Second)
+		for cycle := range 8 {
+			w.PowerOff("p1")
+			wasOffline := map[string]bool{}
+			for range 16 {
+				w.Advance(time.Second)
+				for _, agent := range w.Names()[:6] {
+					r := w.Cached(agent)
+					if wasOffline[agent] && r.State != report.Critical {
+						t.Errorf("in outage %d, %s says %s", cycle, agent, r.Text())
+					}
+					wasOffline[agent] = r.State == report.Critical
+				}
+			}
+			w.PowerOn("p1")
+			w.Advance(15 * time.Second)
+		}
+	})
+}
