@@ -145,6 +145,10 @@ func (s *sweep) witnessAnswerIsOld(t *task) bool {
 func (s *sweep) absentWitness(t *task) string {
 	last := t.node.evidence.CheckIn()
 	witness := s.witnessOf(t)
+	if e := t.node.evidence.Witness(); e != nil && e.IsSecondhand && e.Self != nil { // a check-in that was passed on
+		last = e
+		witness = e.By
+	}
 	switch {
 	case t.IsPathClosed && len(t.Opinions) == 0: // this agent's own failure says nothing
 		return s.absentAgentWithPath(t, witness)

@@ -301,3 +301,22 @@ func TestSpare_revivesNoNodeWithAnOldAnswer(t *testing.T) {
 		}
 	})
 }
+
+// n4 reports only to n2, which n1 hears of through n3.
+func TestWitness_thatDiesBehindABrokenPathLeavesItsReporterUnchecked(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1}, func(w *sim.World) {
+		blockFor(w, "n1", "n4")
+		blockFor(w, "n3", "n4")
+		blockFor(w, "n2", "n1")
+		w.Judge()
+		w.Begin()
+		w.Advance(time.Minute)
+		w.PowerOff("n2")
+		w.Advance(time.Minute)
+		wantVerdictIn(t, w.Check("n1", sim.Usual), "n4", awa.Unjudged)
+		w.PowerOff("n4")
+		w.PowerOn("n2")
+		w.Advance(30 * time.Second)
+		wantVerdictIn(t, w.Check("n1", sim.Usual), "n4", awa.Offline)
+	})
+}
