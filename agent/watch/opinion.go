@@ -74,8 +74,8 @@ func (t *task) opinion() *verdict.Evidence {
 	return t.Own
 }
 
-// opinionFrom converts evidence into an opinion for another agent. To a failure it adds the agent that reached the node
-// last, an outbound-only node's newest check-in, and the node's goodbye. The caller holds m.mu.
+// opinionFrom converts evidence into an opinion for another agent. A failure also carries the last witness, the
+// stop announcement and, for an outbound-only node, the latest check-in. The caller holds m.mu.
 func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 	o := e.Opinion(t.entry.ID)
 	o.Age += max(0, s.began.Sub(e.Ended))

@@ -268,7 +268,7 @@ func TestWitness_thatRestartsProlongsNoSecondhandReport(t *testing.T) {
 			w.Kill("n2")
 			w.Start("n2")
 			w.Block("n1", "n2", false)
-			blockFor(w, "n1", "n2") // nobody tells n2 that n4 is silent
+			blockFor(w, "n1", "n2") // n2 can't get second opinions on n4
 			blockFor(w, "n3", "n2")
 			w.Advance(23*time.Second - pause)
 			if r := w.Check("n1", sim.Usual, "n4"); r.State == report.OK {
