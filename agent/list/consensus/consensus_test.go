@@ -82,6 +82,7 @@ func (c *cluster) blockDisk() (leader *Consensus, release func()) {
 	a, disk := c.agents[0], blockingDisk{c.lists[0], make(chan struct{}, 1)}
 	testaid.NoError(c.t, a.Restart(func() error { a.list = disk; return nil }))
 	c.tickUntil("it leads", a.IsLeader)
+	synctest.Wait() // a new leader appends an empty entry
 	disk.hold <- struct{}{}
 	return a, func() { <-disk.hold }
 }
