@@ -181,3 +181,14 @@ func TestLockout_isFoundAlthoughPingsShareAnOldConnection(t *testing.T) {
 		})
 	}
 }
+
+// With these seeds, the agent on duty keeps an old connection to the server for 15 s longer than the next in turn.
+func TestLockout_noticedLateByTheAgentOnDuty(t *testing.T) {
+	for locked, options := range map[string]sim.Options{"n2": {Agents: 3, Seed: 372}, "n1": {Agents: 4, Seed: 1081}} {
+		withPhone(t, options, func(w *sim.World, p *sim.Service) {
+			w.Advance(24 * time.Second)
+			setLockedOut(w, locked, true)
+			p.Want(2*time.Minute, "n*: *"+locked+"*")
+		})
+	}
+}
