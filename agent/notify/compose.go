@@ -259,7 +259,12 @@ func (s situation) findingOf(o observation, alarm sentEvent) diagnosis.Finding {
 // change.
 func (s situation) endOf(c change, e Event) end {
 	alarm := s.alarmOf(c.subject)
-	result := end{finding: alarm.finding(), event: e, alarmWasSent: s.ledger.sent[c.subject].state() != fine}
+	wasSent := s.ledger.sent[c.subject].state() != fine
+	if tried := s.ledger.attempted[c.subject]; alarm.Redundant && tried.isAlarmForPeople() { // people may have got it
+		alarm = tried
+		wasSent = false
+	}
+	result := end{finding: alarm.finding(), event: e, alarmWasSent: wasSent}
 	if alarm.state() == fine { // people got no alarm from this agent
 		result.finding = c.worstFinding
 	}

@@ -514,3 +514,23 @@ func TestBrokenPaths_ofADeposedLeaderAreOneAlarm(t *testing.T) {
 		})
 	}
 }
+
+// The last message about n2 that surely arrived is "unreachable", which only restates the broken path for scripts.
+func TestPath_outageWhoseAlarmMayHaveArrivedIsEnded(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		phone := w.AddChannel(sim.Channel{Name: "phone", IsScript: true}, "n1")
+		w.Judge()
+		w.Begin()
+		setPathBlocked(w, "n1", "n2", true)
+		w.Advance(90 * time.Second)
+		w.SetService("phone", sim.FailsAfterDelivery)
+		w.Hang("n2")
+		phone.Take(45 * time.Second)
+		setPathBlocked(w, "n1", "n2", false)
+		w.Resume("n2")
+		w.SetService("phone", sim.Accepts)
+		if told := fmt.Sprint(phone.Take(5 * time.Minute)); !strings.Contains(told, "n2 was offline") {
+			t.Errorf("the phone has %s, want the end of the outage", told)
+		}
+	})
+}
