@@ -192,3 +192,19 @@ func TestLockout_noticedLateByTheAgentOnDuty(t *testing.T) {
 		})
 	}
 }
+
+// The leader ends such a maintenance. n1 stays the leader while it is locked out, and always reaches itself.
+func TestLockout_maintenanceUntilOnlineEndsWithIt(t *testing.T) {
+	for _, agents := range []int{2, 3, 8} {
+		withPhone(t, sim.Options{Agents: agents}, func(w *sim.World, p *sim.Service) {
+			setLockedOut(w, "n1", true)
+			p.Want(lockoutToldWithin, "n*: *n1*")
+			w.MaintainUntilOnline("n1")
+			p.Want(3*time.Minute, "n*: n1 is under maintenance*")
+			setLockedOut(w, "n1", false)
+			p.Take(time.Minute)
+			w.PowerOff("n1")
+			p.Want(time.Minute, "n*: n1 is offline*")
+		})
+	}
+}

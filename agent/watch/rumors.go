@@ -1,13 +1,10 @@
 package watch
 
 import (
-	"context"
 	"slices"
 	"time"
 
-	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // missingIDs returns the ids of at most awa.MaxSees nodes that this agent has itself found not online, in this sweep
@@ -113,88 +110,4 @@ func cappedUnion(a, b []uint64) []uint64 {
 	slices.Sort(all)
 	all = slices.Compact(all)
 	return all[:min(len(all), awa.MaxSees)]
-}
-
-// NotReached returns whether other agents failed to reach this agent, as of the last background sweep. It is zero if
-// they reach it.
-func (m *Monitor) NotReached() diagnosis.NotReached {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.notReachedBy
-}
-
-// updateNotReached determines whether most of the agents that this agent reaches can't reach it in return. Their ping
-// answers may predate this agent's start, so it asks some of them for a fresh ping.
-func (m *Monitor) updateNotReached(ctx context.Context, result Result) {
-	found := m.notReached(ctx, result)
-	if ctx.Err() != nil { // the answers are incomplete
-		return
-	}
-	m.mu.Lock()
-	before := m.notReachedBy
-	m.notReachedBy = found
-	m.mu.Unlock()
-	if found.Addr == before.Addr {
-		return
-	}
-	if found.Addr == "" {
-		m.cfg.Log.Info("other agents can reach this server again", "addr", before.Addr)
-	} else {
-		m.cfg.Log.Warn("other agents can't reach this server", "addr", found.Addr, "by", found.By, "of", found.Of,
-			"stage", string(found.Stage), "error", found.Error)
-	}
-}
-
-func (m *Monitor) notReached(ctx context.Context, result Result) diagnosis.NotReached {
-	ours := m.cfg.Self()
-	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
-	if own < 0 || ours.UID == "" || result.Nodes[own].Node.IsOutboundOnly() {
-		return diagnosis.NotReached{}
-	}
-	entry := result.Nodes[own].Node
-	found := diagnosis.NotReached{Addr: entry.Addr()}
-	agents := awa.CountAgents(result.Nodes)
-	var doubters []*awa.Node
-	for _, n := range result.Nodes {
-		if !hasAnswered(&n) || n.Node.ID == entry.ID || n.Self.NotOnline() == nil {
-			continue
-		}
-		if slices.Contains(n.Node.ClosedPaths(), entry.ID) { // it is not expected to reach this agent
-			continue
-		}
-		missesUs := slices.Contains(n.Self.NotOnline(), entry.ID)
-		if !missesUs && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
-			continue // the node's agent does not ping this agent
-		}
-		found.Of++
-		if missesUs {
-			doubters = append(doubters, new(n.Node))
-			found.By = append(found.By, n.Node.Name)
-		}
-	}
-	if 2*len(doubters) <= found.Of {
-		return diagnosis.NotReached{}
-	}
-	opinions := m.askAboutSelf(ctx, entry.ID, doubters[:min(len(doubters), agentsAsked)])
-	away := slices.DeleteFunc(slices.Clone(opinions), (*verdict.Evidence).IsAnswer)
-	if 2*len(away) <= len(opinions) {
-		return diagnosis.NotReached{}
-	}
-	found.Verdict = away[0].Opinion(entry.ID).Verdict
-	found.Stage = away[0].Stage
-	found.Error = away[0].Error
-	return found
-}
-
-// askAboutSelf asks some agents to ping this agent, whose node has the given id. It returns only their conclusive
-// results.
-func (m *Monitor) askAboutSelf(ctx context.Context, id uint64, agents []*awa.Node) []*verdict.Evidence {
-	s := newSweep(ctx, m, scope{isPart: true, ids: []uint64{id}, onlyObserves: true})
-	t := s.taskOf(id)
-	if t == nil {
-		return nil
-	}
-	q := inquiry{s: s, questions: []question{{t, t.enqueue(agents)}}, deadline: s.began.Add(m.cfg.PingTimeout * 3 / 2)}
-	q.run()
-	return slices.DeleteFunc(t.Opinions, func(e *verdict.Evidence) bool { return !e.IsCertain() })
 }

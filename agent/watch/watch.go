@@ -148,6 +148,7 @@ type Monitor struct {
 	lastResult   Result
 	rumors       Rumors
 	notReachedBy diagnosis.NotReached
+	lockout      lockout
 	// shareStartState is the node list's state at the last background sweep that pinged all nodes, or else at the first
 	// background sweep. Other agents may not have pinged a node yet that was added after that state.
 	shareStartState uint64
