@@ -288,7 +288,11 @@ func (j *Judge) owesCrash(s *Service, a Arrival, node *server) bool {
 		return false
 	}
 	crash := j.now().of(node).lastCrash
-	showsCrash := j.during(a.Composed.Add(-viewAge), a.Composed).always(func(m *moment) bool {
+	oldest := a.Composed.Add(-viewAge)
+	if node.isOutboundOnly { // a report from before the crash still counts
+		oldest = oldest.Add(-j.lag(a.from, node))
+	}
+	showsCrash := j.during(oldest, a.Composed).always(func(m *moment) bool {
 		st := m.of(node)
 		return !st.works() || (st.lastCrash == crash && !st.isMaintained(a.Composed.Add(-viewAge)))
 	})
