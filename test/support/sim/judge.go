@@ -18,6 +18,7 @@ type Judge struct {
 
 	received  map[topic]*received
 	incidents map[incidentKey]incident // those that would be open if a service were PagerDuty
+	untold    map[topic]bool           // the paths that have joined an alarm which had just ended
 	crashes   map[toldCrash]*server    // the last sender of each
 	saysAlive map[route]bool           // by the last background sweep of each agent
 	awaited   map[route]*server        // the witness that an agent last named for a node that was not checked
@@ -61,6 +62,7 @@ func (w *World) Judge() *Judge {
 		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{}, awaited: map[route]*server{},
 		received: map[topic]*received{}, incidents: map[incidentKey]incident{}, crashes: map[toldCrash]*server{},
 		goodbyes: map[route]goodbye{}, troubleAt: map[*Service]time.Time{}, isSending: map[*Service]bool{},
+		untold: map[topic]bool{},
 	}
 	return w.judge
 }
@@ -99,6 +101,9 @@ func (j *Judge) everySecond() {
 	for _, s := range j.services {
 		j.checkProblemsSent(s)
 		j.checkDeathsSent(s)
+	}
+	for path := range j.untold {
+		j.overdue(path, "%s has no text about the path between %s and %s", path.service.Name, path.name, path.peer)
 	}
 	j.checkMaintenances()
 }

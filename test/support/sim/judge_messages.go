@@ -231,11 +231,25 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	}
 	for _, e := range a.Events {
 		isMentioned := strings.Contains(text, e.Node) || countsNodes.MatchString(text)
-		isCovered := e.Code == awa.NotReached || j.restatesPath(a, e) || j.isInAlarmOfPaths(s, e, text)
-		if e.Severity != awa.SeverityOK && !isMentioned && !isCovered {
-			j.fail("the text neither names nor counts %s: %q", EventsText(e), text)
+		delete(j.untold, topicOf(s, e))
+		if e.Severity != awa.SeverityOK && !isMentioned {
+			j.checkUnmentioned(s, a, e, text)
 		}
 		j.checkEndTold(s, a, e, isMentioned)
+	}
+}
+
+// checkUnmentioned checks that people have another alarm for a problem that the text leaves out. If another agent has
+// just ended that alarm, the text is only late.
+func (j *Judge) checkUnmentioned(s *Service, a Arrival, e notify.Event, text string) {
+	isOpen := func(t *received) bool { return t.last.Severity != awa.SeverityOK }
+	hasJustEnded := func(t *received) bool { return t.by != a.from && a.Composed.Sub(t.at) < viewAge }
+	switch {
+	case e.Code == awa.NotReached, j.restatesPath(a, e), j.isInAlarmOfPaths(s, e, text, isOpen):
+	case j.isInAlarmOfPaths(s, e, text, hasJustEnded):
+		j.untold[topicOf(s, e)] = true
+	default:
+		j.fail("the text neither names nor counts %s: %q", EventsText(e), text)
 	}
 }
 

@@ -232,7 +232,7 @@ func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
 
 // isInAlarmOfPaths reports whether people need not hear the ends of a path: the text names its line, or the service has an
 // open alarm about another path with the same problem. A broken path must be on the same line.
-func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string) bool {
+func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string, isOpen func(*received) bool) bool {
 	if e.Peer == "" {
 		return false
 	}
@@ -246,7 +246,7 @@ func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string) bool {
 	}
 	for other, t := range j.received {
 		isOtherPath := other.service == s && other.code == e.Code && other.peer != "" && other != topicOf(s, e)
-		if !isOtherPath || t.last.Severity == awa.SeverityOK {
+		if !isOtherPath || !isOpen(t) {
 			continue
 		}
 		if e.Code == awa.PacketLoss || (line[0] != line[1] && lineOf(other.name, other.peer) == line) {
