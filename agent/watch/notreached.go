@@ -66,13 +66,14 @@ func (l lockout) aliveFor(entry *awa.Node, reachedFor time.Duration) time.Durati
 	return min(reachedFor, time.Since(l.ended))
 }
 
-func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (found diagnosis.NotReached, isReachedByAny bool) {
+// notReached returns who misses this agent, if most agents do, and whether any agent reaches it.
+func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (diagnosis.NotReached, bool) {
 	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == uid })
 	if own < 0 || uid == "" || result.Nodes[own].Node.IsOutboundOnly() {
 		return diagnosis.NotReached{}, false
 	}
 	entry := result.Nodes[own].Node
-	found = diagnosis.NotReached{Addr: entry.Addr()}
+	found := diagnosis.NotReached{Addr: entry.Addr()}
 	agents := awa.CountAgents(result.Nodes)
 	var doubters []*awa.Node
 	for _, n := range result.Nodes {
@@ -92,7 +93,7 @@ func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (fo
 			found.By = append(found.By, n.Node.Name)
 		}
 	}
-	isReachedByAny = len(doubters) < found.Of
+	isReachedByAny := len(doubters) < found.Of
 	if 2*len(doubters) <= found.Of {
 		return diagnosis.NotReached{}, isReachedByAny
 	}
