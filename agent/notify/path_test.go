@@ -529,8 +529,8 @@ func TestPath_outageWhoseAlarmMayHaveArrivedIsEnded(t *testing.T) {
 		setPathBlocked(w, "n1", "n2", false)
 		w.Resume("n2")
 		w.SetService("phone", sim.Accepts)
-		if told := fmt.Sprint(phone.Take(5 * time.Minute)); !strings.Contains(told, "n2 was offline") {
-			t.Errorf("the phone has %s, want the end of the outage", told)
+		if got := fmt.Sprint(phone.Take(5 * time.Minute)); !strings.Contains(got, "n2 was offline") {
+			t.Errorf("messages = %s, want a recovery message about n2", got)
 		}
 	})
 }
