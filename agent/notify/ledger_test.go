@@ -86,6 +86,28 @@ func TestOutOfTouch_alarmInAFailedAttemptEndsAgain(t *testing.T) {
 	})
 }
 
+// Behind a cut line, n2 names an alarm as open that n1 has ended. It loses power before the script returns.
+func TestOutOfTouch_alarmInAnInterruptedAttemptEndsAgain(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, Pings: 2}, func(w *sim.World) {
+		script := w.AddChannel(sim.Channel{Name: "script", IsScript: true}, "n1", "n2")
+		w.Label("site", "b", "n2", "p2")
+		w.Begin()
+		w.PowerOff("p1")
+		script.Want(time.Minute, "n1: "+say.Offline("p1")+" / *")
+		w.SetService(script.Name, sim.IsMissing, "n2")
+		w.CutSites(true)
+		w.PowerOn("p1")
+		w.Advance(2 * time.Minute)
+		w.SetService(script.Name, sim.IsSlow, "n2")
+		w.Advance(18 * time.Second)
+		w.PowerOff("n2")
+		w.CutSites(false)
+		w.SetService(script.Name, sim.Accepts)
+		w.PowerOn("n2")
+		wantEnded(t, script.Take(5*time.Minute), "p1")
+	})
+}
+
 // A message of n2 waits for its link, and names an alarm as open that n1 ends meanwhile.
 func TestOutOfTouch_alarmInALateMessageEndsAgain(t *testing.T) {
 	for delay := 2 * time.Second; delay <= 14*time.Second; delay += 2 * time.Second {

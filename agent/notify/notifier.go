@@ -52,9 +52,6 @@ type notifier struct {
 	// isLedgerConfirmed is set once another agent with the channel has had the same ledger as this process, so that no
 	// message from before this agent's start is missing.
 	isLedgerConfirmed bool
-	// maybeRepeated has the open alarms that this agent may have raised again without the other agents' knowledge.
-	// That happens if a failed attempt was delivered after all, or if this agent is outbound-only.
-	maybeRepeated map[subject]sentEvent
 
 	mu           sync.Mutex
 	destination  Receiver
@@ -180,7 +177,6 @@ func (n *notifier) send(ctx context.Context) {
 	}
 	n.checkReachIfCutOff(ctx)
 	n.fetchLedgers(ctx)
-	n.reopenMaybeRepeated()
 	for range maxMessages {
 		if !n.sendNext(ctx) {
 			return
@@ -247,7 +243,10 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	}
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
-	n.beginAttempt(s.ledger.asAttempts(changed, !unreached)) // this agent may stop before it knows the result
+	if unreached {
+		repeated = nil
+	}
+	n.beginAttempt(s.ledger.asAttempts(changed, !unreached), repeated) // this agent may stop before it knows the result
 	// Clear the sending state last, so that other agents always see either the attempt under way or the updated ledger.
 	defer n.setSending(time.Time{})
 	began := n.receiverReachability.began
@@ -262,20 +261,16 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	}
 	n.finishAttempt(d, err, began)
 	mayHaveArrived := err != nil && !unreached && n.hasReachedService(ctx, m, err)
-	if !unreached && (err != nil || s.team.isOutboundOnly) {
-		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
-	}
 	// An outbound-only agent doesn't restamp other agents' alarms, because a new stamp would hide a recovery that their
-	// sender has sent. A reminder must still be recorded, or it would stay due.
-	if s.team.isOutboundOnly && d.reason != mustRemind {
-		repeated = slices.DeleteFunc(repeated, func(r sentEvent) bool { return r.By != s.team.own })
-	}
+	// sender has sent.
+	keepsStamp := func(r sentEvent) bool { return s.team.isOutboundOnly && r.By != s.team.own }
 	n.updateLedger(func(l ledger) ledger {
 		now := n.agent.Clock()
+		l = l.withMaybeRepeated(restamped(repeated, now))
 		if err != nil {
 			return l.withAttempted(restamped(s.ledger.asAttempts(changed, mayHaveArrived), now))
 		}
-		return l.withDelivered(changed, repeated, now)
+		return l.withDelivered(changed, slices.DeleteFunc(repeated, keepsStamp), now)
 	})
 	return err == nil
 }
@@ -294,35 +289,6 @@ func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) 
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return n.receiver().Reach(ctx) == nil && ctx.Err() == nil
-}
-
-// recordMaybeRepeated remembers the open alarms that a message may have repeated without the other agents' knowledge.
-func (n *notifier) recordMaybeRepeated(records []sentEvent) {
-	n.maybeRepeated = cloneRecords(n.maybeRepeated)
-	for _, r := range records {
-		n.maybeRepeated[r.subject()] = r
-	}
-}
-
-// reopenMaybeRepeated handles alarms that this agent may have listed as open after another agent had sent their
-// recovery. It marks them as attempted, so that this agent sends the recovery again.
-func (n *notifier) reopenMaybeRepeated() {
-	n.mu.Lock()
-	sent := n.ledger.sent
-	n.mu.Unlock()
-	var reopened []sentEvent
-	for key, r := range n.maybeRepeated {
-		switch {
-		case sent[key].isNewerThan(r):
-			delete(n.maybeRepeated, key)
-		case !sent[key].isAlarm():
-			reopened = append(reopened, r)
-			delete(n.maybeRepeated, key)
-		}
-	}
-	if len(reopened) > 0 {
-		n.updateLedger(func(l ledger) ledger { return l.withAttempted(reopened) })
-	}
 }
 
 // isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
@@ -368,11 +334,9 @@ func (n *notifier) clearFailureIfIdle(why reason) {
 }
 
 // beginAttempt stores the records of a message as attempted, before the message is sent.
-func (n *notifier) beginAttempt(changed []sentEvent) {
+func (n *notifier) beginAttempt(changed, repeated []sentEvent) {
 	n.setSending(n.agent.Clock())
-	if len(changed) > 0 {
-		n.updateLedger(func(l ledger) ledger { return l.withAttempted(changed) })
-	}
+	n.updateLedger(func(l ledger) ledger { return l.withAttempted(changed).withMaybeRepeated(repeated) })
 }
 
 func (n *notifier) setSending(since time.Time) {
