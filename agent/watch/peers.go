@@ -110,8 +110,12 @@ func (s *sweep) sortedPeers() []peer {
 // also asks nobody if enough agents already report the node as not online, unless its verdict was awa.Unreachable.
 func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 	peers := s.sortedPeers()
-	if len(s.list.closedFrom[t.entry.ID]) > 0 { // a failure over a closed path says nothing
-		peers = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return s.list.isPathClosed(p.entry, t.entry) })
+	if len(s.list.closedFrom[t.entry.ID]) > 0 {
+		// A failure over a closed path says nothing. But a list without a leader keeps a path closed that works again,
+		// and an answer over it can still disprove this agent's own failure.
+		peers = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool {
+			return s.list.isPathClosed(p.entry, t.entry) && (t.IsPathClosed || !p.reaches(t))
+		})
 	}
 	s.withdrawOpinions(t)
 	// Opinions from before a path was accepted as closed lack the node's health, without which it stays unreachable.

@@ -219,6 +219,24 @@ func TestWitness_whosePathIsAcceptedAsClosedCountsWhileItGetsAnswers(t *testing.
 	}
 }
 
+// Without a leader, the list keeps a path as closed although it works again.
+func TestWitness_whoseClosedPathWorksAgainIsAsked(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Begin()
+		blockFor(w, "n3", "n1", "n4")
+		blockFor(w, "n1", "n3")
+		w.Advance(time.Minute)
+		w.AcceptPath("n4", "n3")
+		w.PowerOff("n2")
+		w.Advance(time.Minute)
+		w.Block("n4", "n3", false)
+		w.Advance(20 * time.Second)
+		wantVerdictIn(t, w.Cached("n1"), "n3", awa.Unreachable)
+		w.PowerOff("n3")
+		wantVerdictIn(t, w.Check("n1", sim.Usual), "n3", awa.Offline)
+	})
+}
+
 // n2 runs just long enough to answer the witness once.
 func TestWitness_isAskedAgainBeforeAPathCountsAsBroken(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
