@@ -96,8 +96,10 @@ func (s *sweep) opinionFrom(t *task, e *verdict.Evidence) awa.Opinion {
 		o.WitnessIsAway = last.Rule == verdict.WitnessAway || !s.m.timing.IsFresh(s.began.Sub(decidedAt))
 		if checkIn := t.node.evidence.CheckIn(); checkIn != nil && o.Witness != "" {
 			o.Self = checkIn.Self
-			// The asking agent doesn't learn the check-in's age, so it can't tell when that has expired.
-			o.WitnessIsAway = o.WitnessIsAway || checkIn.Age+s.began.Sub(checkIn.Ended) > verdict.CheckInLasts
+			// The asking agent doesn't learn the check-in's age, so it can't tell when that has expired. This agent
+			// renews it only once in a sweep interval.
+			lasts := max(verdict.CheckInLasts, 2*s.m.cfg.Watch)
+			o.WitnessIsAway = o.WitnessIsAway || checkIn.Age+s.began.Sub(checkIn.Ended) > lasts
 		}
 	}
 	goodbye := t.node.Goodbye

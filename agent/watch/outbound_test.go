@@ -207,3 +207,49 @@ func TestOutboundOnly_returnToItsOnlyContactIsSoonKnownToAll(t *testing.T) {
 		}
 	})
 }
+
+// n1 has just started, and hears of the distant contact n6 only from agents that remember it as the witness.
+func TestOutboundOnly_deadNodeDoesNotReturnWithItsContact(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 7, OutboundOnly: 1}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3", "n5")
+		w.Label("site", "b", "n2", "n4", "n6", "n7")
+		w.SetSiteDelay(700 * time.Millisecond)
+		for _, agent := range w.Names()[:5] {
+			w.Block("n7", agent, true)
+		}
+		w.Begin()
+		w.Advance(time.Minute)
+		w.PowerOff("n1", "n6", "n7")
+		w.Block("n1", "n6", true)
+		w.Block("n6", "n1", true)
+		w.Advance(20 * time.Second)
+		w.PowerOn("n1", "n6")
+		for range 25 {
+			w.Advance(time.Second)
+			if cached := w.Cached("n1"); len(cached.Status.Nodes) > 0 { // the first sweep has ended
+				wantVerdictIn(t, cached, "n7", awa.Offline, awa.Unjudged)
+			}
+		}
+	})
+}
+
+// n1 hears of n4 only from n2, which asks the contact n3 once in an interval.
+func TestOutboundOnly_staysOnlineBehindBrokenPathAtAnyInterval(t *testing.T) {
+	for _, interval := range []time.Duration{time.Second, 10 * time.Second, 30 * time.Second, time.Minute} {
+		sim.Run(t, sim.Options{Agents: 4, OutboundOnly: 1, Watch: interval}, func(w *sim.World) {
+			w.Block("n4", "n1", true)
+			w.Block("n4", "n2", true)
+			w.Begin()
+			w.Advance(3 * time.Minute)
+			w.Block("n1", "n3", true)
+			w.Advance(3 * time.Minute)
+			for range 20 {
+				w.Advance(7 * time.Second)
+				wantVerdictIn(t, w.Check("n1", sim.Usual), "n4", awa.Online)
+			}
+			w.PowerOff("n4")
+			w.Advance(30*time.Second + 2*interval)
+			wantVerdictIn(t, w.Check("n1", sim.Usual), "n4", awa.Offline)
+		})
+	}
+}
