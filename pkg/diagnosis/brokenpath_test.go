@@ -20,3 +20,18 @@ func TestResolve_brokenPathWithoutTheAnswersOfItsEnds(t *testing.T) {
 		}
 	}
 }
+
+// In a long list, a node can return from an outage by the reports of other agents, without a ping from the observer.
+func TestEnding_ownPathWorksAgainOnlyIfThePeerAnswers(t *testing.T) {
+	missesNobody := &awa.Self{Sees: []uint64{}}
+	for answer, want := range map[*awa.Self]Lapse{missesNobody: NoLapse, nil: Unwatched} {
+		st := awa.ClusterStatus{Agent: "app", Nodes: []awa.NodeStatus{
+			{Node: awa.Node{ID: 1, Name: "app", UID: "1"}, Verdict: awa.Online, Self: missesNobody},
+			{Node: awa.Node{ID: 2, Name: "db", UID: "2"}, Verdict: awa.Online, Self: answer},
+		}}
+		path := Subject{Code: awa.PathBroken, Name: "db", Peer: "app"}
+		if got := NewSurvey(st, nil, Watch{}).Ending(path, Finding{}); got.Lapse != want {
+			t.Errorf("db answers: %t: the alarm ends with the lapse %v, want %v", answer != nil, got.Lapse, want)
+		}
+	}
+}

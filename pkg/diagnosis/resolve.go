@@ -98,7 +98,7 @@ const (
 	Unmeasured        // packet loss is not measured, or for too short a time
 	Elsewhere         // it is blamed on a path of the link's node, or on the link of one of the path's ends
 	Accepted          // an administrator has accepted a broken path as closed
-	Unwatched         // an end of a broken path was removed or renamed, or has become temporary or outbound-only
+	Unwatched         // an end of a broken path was removed or renamed, or is now temporary, outbound-only or not pinged
 	NotExpected       // an administrator has accepted that the observer can't reach a node
 )
 

@@ -186,10 +186,12 @@ func (j *Judge) falseOfPathEvent(a Arrival, e notify.Event, before *received) st
 		return j.falseOfPathWarning(a.from, path, a.Composed.Add(-viewAge))
 	}
 	from := a.Composed.Add(-viewAge - resultLasts)
+	hasDeadEnd := func(m *moment) bool { return m.isDown(path.from) || m.isDown(path.to) }
+	mayBeDropped := j.hasLongList() && j.during(before.last.At, a.Composed).ever(hasDeadEnd)
 	for _, r := range []route{path, path.reversed()} {
 		switch {
 		case !j.mayHaveWorked(r), j.during(from, a.Composed).ever(func(m *moment) bool { return m.mayWork(r) }):
-		case j.now().isWatched(r) && !j.mayBeAccepted(r, from):
+		case j.now().isWatched(r) && !j.mayBeAccepted(r, from) && !mayBeDropped:
 			return "it is still broken"
 		case saysWorksAgain(a, path, before):
 			return "it doesn't work again"
