@@ -178,8 +178,10 @@ func (s *sweep) isContactStale(status awa.ClusterStatus, contact *awa.Node) bool
 func (s *sweep) adoptContactVerdict(t *task, theirs *verdict.Evidence) {
 	last, decidedAt := t.node.evidence.Last()
 	isOwnDevice := t.isProbedHere && !t.AcceptsPings
+	onlyLackedTime := !t.Own.IsCertain() && s.freshAnswer(t.node) != nil
 	switch {
 	case isOwnDevice && !theirs.IsCertain():
+	case onlyLackedTime && theirs != nil && theirs.Status.Verdict == awa.Unreachable: // that is the contact's path
 	case theirs != nil:
 		t.Belief = theirs
 		t.ensureInquiryState().goodbye = theirs.Status.Goodbye

@@ -253,3 +253,22 @@ func TestOutboundOnly_staysOnlineBehindBrokenPathAtAnyInterval(t *testing.T) {
 		})
 	}
 }
+
+// The check at n3 has time for the nearby contact n1, but not for the distant n2, which only n1 fails to reach.
+func TestOutboundOnly_hastyCheckAdoptsNoBrokenPath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n3")
+		w.Label("site", "b", "n2")
+		w.SetSiteDelay(300 * time.Millisecond)
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Advance(time.Minute)
+		for range 10 {
+			w.Advance(time.Second)
+			wantVerdictIn(t, w.Check("n3", 200*time.Millisecond), "n2", awa.Online, awa.Unjudged)
+		}
+		w.PowerOff("n2")
+		w.Advance(30 * time.Second)
+		wantVerdictIn(t, w.Check("n3", 200*time.Millisecond), "n2", awa.Offline)
+	})
+}
