@@ -21,6 +21,7 @@ type Judge struct {
 	untold    map[topic]bool           // the paths that have joined an alarm which had just ended
 	crashes   map[toldCrash]*server    // the last sender of each
 	saysAlive map[route]bool           // by the last background sweep of each agent
+	offlineAt map[route]time.Time      // when an agent last called a node offline
 	awaited   map[route]*server        // the witness that an agent last named for a node that was not checked
 	goodbyes  map[route]goodbye
 	problems  map[shownProblem]time.Time // since when check_awa has shown each
@@ -62,7 +63,7 @@ func (w *World) Judge() *Judge {
 		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{}, awaited: map[route]*server{},
 		received: map[topic]*received{}, incidents: map[incidentKey]incident{}, crashes: map[toldCrash]*server{},
 		goodbyes: map[route]goodbye{}, troubleAt: map[*Service]time.Time{}, isSending: map[*Service]bool{},
-		untold: map[topic]bool{},
+		untold: map[topic]bool{}, offlineAt: map[route]time.Time{},
 	}
 	return w.judge
 }

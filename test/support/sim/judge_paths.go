@@ -147,6 +147,9 @@ func (j *Judge) owesPathWarning(agent *server, r route) bool {
 	if j.hasLongList() || !j.now().isWatched(r) { // in a long list, most paths are not pinged
 		return false
 	}
+	if time.Since(j.offlineAt[r]) < resultLasts { // that verdict is judged by itself, and the warning starts again
+		return false
+	}
 	from := time.Now().Add(-pathShownWithin)
 	isBroken := j.lately(pathShownWithin).always(func(m *moment) bool {
 		isMaintained := m.of(r.from).isMaintained(from) || m.of(r.to).isMaintained(from)

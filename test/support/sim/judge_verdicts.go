@@ -50,6 +50,9 @@ func (j *Judge) checkVerdicts(a answer) {
 		if n.Symptom == awa.CauseNoWatcher && len(n.ReportedBy) > 0 {
 			j.awaited[route{a.by.server, node}] = j.named(n.ReportedBy[0])
 		}
+		if n.Verdict == awa.Offline {
+			j.offlineAt[route{a.by.server, node}] = time.Now()
+		}
 		j.checkAgreement(a, n, node)
 		if mistake := j.mistakeIn(a, n, node); mistake != "" {
 			what := fmt.Sprintf("%s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v", a.Agent,
