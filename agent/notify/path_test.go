@@ -534,3 +534,31 @@ func TestPath_outageWhoseAlarmMayHaveArrivedIsEnded(t *testing.T) {
 		}
 	})
 }
+
+// Each check renews the answer from past the closed path, so no background sweep fetches one itself.
+func TestClosedPath_frequentChecksHoldNoAlarmBack(t *testing.T) {
+	for _, agents := range []int{3, 30} {
+		sim.Run(t, sim.Options{Agents: agents}, func(w *sim.World) {
+			p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+			w.Begin()
+			setPathBlocked(w, "n1", "n2", true)
+			w.Advance(time.Minute)
+			w.AcceptPath("n1", "n2")
+			p.Take(2 * time.Minute)
+			checkAfterEachSweep := func() {
+				for range 12 {
+					for last := w.Cached("n1").Status.SweptAt; w.Cached("n1").Status.SweptAt.Equal(last); {
+						w.Advance(time.Second)
+					}
+					w.Check("n1", sim.Usual)
+				}
+			}
+			w.FillDisk("n2", true)
+			checkAfterEachSweep()
+			p.Want(0, "n1: "+say.Of(awa.DiskFull).Headline("n2")+" / *")
+			w.FillDisk("n2", false)
+			checkAfterEachSweep()
+			p.Want(0, "n1: "+say.Of(awa.DiskFull).End("n2")+"*")
+		})
+	}
+}
