@@ -156,8 +156,9 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 // an agent or its site.
 func (j *Judge) watchesFor(s *Service, agent *server, a Arrival) bool {
 	return agent.hasAgent() && slices.ContainsFunc(j.servers, func(node *server) bool {
+		isLostContact := a.from.isOutboundOnly && j.awaited[route{a.from, node}] == agent && !j.knowsWay(a.from, node, 0)
 		dependsOnIt := j.now().of(node).onlyFrom == j.now().of(agent).site() || j.mayBeOnlyWitness(agent, node) ||
-			j.isLostWitness(agent, a.from, node)
+			j.isLostWitness(agent, a.from, node) || isLostContact
 		return dependsOnIt && j.isFor(s, node.name, "", false)
 	})
 }
