@@ -50,7 +50,7 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 }
 
 // A voter's disk fills up and is freed again. The voter reports the full disk. Within ten seconds
-// afterwards it follows and votes again, even if it was restarted in between.
+// afterwards it follows and votes again, even if it was restarted in between. The health code ends too.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	for name, meanwhile := range map[string]func(a *agent){
@@ -65,12 +65,14 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	c := newSmallCluster(t, 3)
 	full := c.n(2)
 	full.log.expected = true // it logs the full disk
-	full.onTmpfs(3 << 20)
+	full.onTmpfs(16 << 20)
 	c.startAll()
 	c.awaitVoters(3, voterMost)
 	filler := filepath.Join(full.data(), "filler")
 	fill(t, filler)
-	w := startWriter(t, c.n(1)) // the file still has free pages for a while
+	w := startWriter(t, c.n(1))
+	c.addBulk(c.n(1))
+	full.awaitFailedWrite(waitMost)
 	testaid.Await(t, waitMost, func() error {
 		if got := c.ask(c.n(1)); got.State != 2 || !got.hasCodeFor("DISK_FULL", full.name) {
 			return fmt.Errorf("check_awa says %d, %v", got.State, got.Health)
@@ -85,12 +87,7 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 
 	testaid.NoError(t, os.Remove(filler))
 	began := time.Now()
-	testaid.Await(t, waitMost, func() error {
-		if got := c.ask(full); got.hasCodeFor("DISK_FULL", full.name) {
-			return fmt.Errorf("check_awa says %v", got.Health)
-		}
-		return c.checkListed(full, "still-full")
-	})
+	testaid.Await(t, waitMost, func() error { return c.checkListed(full, "still-full") })
 	if took := time.Since(began); took > testaid.Stretch(10*time.Second) {
 		t.Errorf("it was level after %v", took)
 	}
@@ -102,6 +99,38 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	other.powerOff()
 	c.awaitEdit(full, "with-its-vote")
 	other.revive()
+	testaid.Await(t, diskCodeEndsWithin, func() error {
+		if got := c.ask(full); got.hasCodeFor("DISK_FULL", full.name) {
+			return fmt.Errorf("check_awa says %v", got.Health)
+		}
+		return nil
+	})
+}
+
+// diskCodeEndsWithin is the manual's "about 30 s".
+const diskCodeEndsWithin = 35 * time.Second
+
+// addBulk adds nodes whose labels need more than the spare space that a data file keeps for a full disk.
+func (c *cluster) addBulk(at *agent) {
+	c.t.Helper()
+	var labels []string
+	for i := range 60 {
+		labels = append(labels, "--label", fmt.Sprintf("k%d=%s", i, strings.Repeat("x", 250)))
+	}
+	for i := range 40 {
+		c.edit(at, append([]string{"node", "add", fmt.Sprint("bulk", i), "127.0.0.1", "1"}, labels...)...)
+	}
+}
+
+// awaitFailedWrite waits until the agent has failed to store a change. DISK_FULL alone doesn't prove that.
+func (a *agent) awaitFailedWrite(within time.Duration) {
+	a.c.t.Helper()
+	testaid.Await(a.c.t, within, func() error {
+		if !strings.Contains(a.log.String(), "can't write to the disk") {
+			return fmt.Errorf("no write of %s has failed", a.name)
+		}
+		return nil
+	})
 }
 
 // An agent with a full disk is about to become a voter, and the leader's log is truncated. So the
@@ -111,15 +140,21 @@ func TestDiskFull_snapshot(t *testing.T) {
 	c := newSmallCluster(t, 3)
 	first, full := c.n(1), c.n(2)
 	full.log.expected = true // it logs the full disk
-	full.onTmpfs(3 << 20)
+	full.onTmpfs(16 << 20)
 	first.start("--first")
 	testaid.Await(t, waitMost, func() error { return c.checkListed(first, first.name) })
+	c.addBulk(first)
 	first.stop()
 	must(t, program.Path("awa-agent"), "recover", "--data-dir", first.data(), "--key-file", first.key)
-	c.startAll()
+	first.start()
+	for _, a := range c.agents[1:] {
+		a.start("--join", first.host.addr)
+		testaid.Await(t, waitMost, func() error { return c.checkListed(a, a.name) })
+	}
 	filler := filepath.Join(full.data(), "filler")
 	fill(t, filler)
-	testaid.Await(t, voterMost, func() error {
+	full.awaitFailedWrite(voterMost)
+	testaid.Await(t, waitMost, func() error {
 		if got := c.ask(first); got.State != 2 || !got.hasCodeFor("DISK_FULL", full.name) {
 			return fmt.Errorf("check_awa says %d, %v", got.State, got.Health)
 		}
