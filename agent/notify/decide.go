@@ -126,6 +126,9 @@ func (s situation) dueChanges(changes []change, d *decision) (dueChanges []chang
 		switch {
 		case !s.hasLastedLongEnough(c):
 			d.reason = unconfirmed
+			if w, known := s.waiting[c.subject]; known && s.isSameAlarm(c, w) {
+				d.waiting[c.subject] = w
+			}
 		case c.waitsForOtherRecoveries() && expectsMore:
 			d.reason = gathering
 		default:

@@ -97,6 +97,17 @@ func TestDecide_longestWait(t *testing.T) {
 	}
 }
 
+// A node that has just begun to look unreachable is not sent for one sweep. That must not restart the wait for others.
+func TestDecide_changingCauseKeepsItsTurn(t *testing.T) {
+	sweeps := slices.Repeat([]awa.ClusterStatus{bigCluster(9, "n8")}, 10)
+	sweeps[7] = bigCluster(9, "n8")
+	sweeps[7].Nodes[8].Verdict = awa.Unreachable
+	sweeps[7].Nodes[8].SeenBy = []string{"n1"}
+	if _, d := decideAfterAll(sweeps); d.reason != hasChanged {
+		t.Errorf("the reason is %q, want %q", d.reason, hasChanged)
+	}
+}
+
 // A released leader doesn't say which channels it has or what it has sent, so the message may come twice.
 func TestDecide_releasedLeader(t *testing.T) {
 	st := bigCluster(3, "n2")
