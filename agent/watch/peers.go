@@ -147,8 +147,8 @@ func (s *sweep) choosePeers(t *task) (chosen []*awa.Node) {
 }
 
 // likelyWitness returns the agent that is most likely to reach a node, or nil. That is the agent that reached the node
-// last, or else a peer that doesn't report it as missing. For a node that has no verdict or that only others
-// reach, it can also be an agent that this check had no time to ping.
+// last, or else a peer that doesn't report it as missing. Unless the node is down already, it can also be an agent that
+// this check had no time to ping.
 func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if last := t.node.evidence.Witness(); last != nil && last.By != "" && !s.isWithdrawn(t, last) {
 		return s.list.nodeNamed(last.By)
@@ -156,9 +156,7 @@ func (s *sweep) likelyWitness(t *task, peers []peer) *awa.Node {
 	if i := slices.IndexFunc(peers, func(p peer) bool { return !p.reportsNotOnline(t) }); i >= 0 {
 		return peers[i].entry
 	}
-	last, _ := t.node.evidence.Last()
-	needsWitness := last.Verdict == "" || slices.ContainsFunc(last.Opinions, (*verdict.Evidence).IsAnswer)
-	if !needsWitness || len(s.list.pingableAgents) > awa.WatchAllMost {
+	if t.node.evidence.IsDown() || len(s.list.pingableAgents) > awa.WatchAllMost {
 		return nil
 	}
 	for _, agent := range s.list.pingableAgents {

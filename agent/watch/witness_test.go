@@ -338,3 +338,25 @@ func TestWitness_thatDiesBehindABrokenPathLeavesItsReporterUnchecked(t *testing.
 		wantVerdictIn(t, w.Check("n1", sim.Usual), "n4", awa.Offline)
 	})
 }
+
+// The check has time for the nearby n2, but not for the distant n3, which is the only agent that it could ask.
+func TestHastyCheck_needsTheDistantWitness(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+		const haste = 800 * time.Millisecond
+		w.Label("site", "a", "n1", "n2")
+		w.Label("site", "b", "n3")
+		w.SetSiteDelay(700 * time.Millisecond)
+		w.Begin()
+		w.Advance(time.Minute)
+		w.Block("n1", "n2", true)
+		w.Block("n2", "n1", true)
+		wantVerdictIn(t, w.Check("n1", haste), "n2", awa.Unreachable, awa.Unjudged)
+		w.Block("n1", "n2", false)
+		w.Block("n2", "n1", false)
+		w.Advance(time.Minute)
+		w.PowerOff("n2")
+		wantVerdictIn(t, w.Check("n1", haste), "n2", awa.Offline, awa.Unjudged)
+		w.Advance(12 * time.Second)
+		wantVerdictIn(t, w.Check("n1", haste), "n2", awa.Offline)
+	})
+}
