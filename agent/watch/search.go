@@ -175,14 +175,14 @@ func (s *sweep) absentWitness(t *task) string {
 // an opinion.
 func (s *sweep) absentAgentWithPath(t *task, witness string) (name string) {
 	for _, agent := range s.list.pingableAgents {
-		isClosed := s.list.isPathClosed(agent, t.entry) || s.list.isPathClosed(s.ownEntry, agent)
-		if isClosed || agent == t.entry {
+		if agent == t.entry || s.list.isPathClosed(agent, t.entry) {
 			continue
 		}
 		if _, answers := s.lastAnswerOf(agent); answers {
 			return ""
 		}
-		if name == "" || agent.Name == witness {
+		isExpected := !s.list.isPathClosed(s.ownEntry, agent)
+		if isExpected && (name == "" || agent.Name == witness) {
 			name = agent.Name
 		}
 	}

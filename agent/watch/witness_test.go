@@ -360,3 +360,21 @@ func TestHastyCheck_needsTheDistantWitness(t *testing.T) {
 		wantVerdictIn(t, w.Check("n1", haste), "n2", awa.Offline)
 	})
 }
+
+// n1 can still ask n4: their path is blocked only in the other direction. Without a leader, it stays closed in both.
+func TestClosedPath_witnessAnswersOverAnotherClosedPath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Block("n4", "n1", true)
+		w.Advance(time.Minute)
+		w.AcceptPath("n1", "n2")
+		w.AcceptPath("n4", "n1")
+		w.PowerOff("n2", "n3")
+		w.Advance(30 * time.Second)
+		for range 60 {
+			w.Advance(time.Second)
+			wantVerdictIn(t, w.Cached("n1"), "n2", awa.Offline)
+		}
+	})
+}
