@@ -110,11 +110,22 @@ func (s *sweep) bestContact() *awa.Node {
 	var best peer
 	for t := range s.eachTask {
 		self := t.agentAnswer()
-		if s.isPeer(self) && (best.self == nil || len(self.NotOnline()) < len(best.self.NotOnline())) {
+		if s.isPeer(self) && (best.self == nil || s.blindSpots(self) < s.blindSpots(best.self)) {
 			best = peer{t.entry, self}
 		}
 	}
 	return best.entry
+}
+
+// blindSpots estimates from a contact's ping answer how many nodes it doesn't reach.
+func (s *sweep) blindSpots(contact *awa.Self) int {
+	switch {
+	case contact.NotOnline() == nil: // it has not finished a background sweep
+		return len(s.list.nodes)
+	case contact.CantPing:
+		return len(contact.NotOnline()) + 1
+	}
+	return len(contact.NotOnline())
 }
 
 // lostContact returns a contact that has stopped answering, or nil. It prefers a contact that has said goodbye. The

@@ -272,3 +272,15 @@ func TestOutboundOnly_hastyCheckAdoptsNoBrokenPath(t *testing.T) {
 		wantVerdictIn(t, w.Check("n3", 200*time.Millisecond), "n2", awa.Offline)
 	})
 }
+
+// The two contacts of n3 don't reach each other, and n1 may not send pings.
+func TestOutboundOnly_prefersTheContactThatCanPing(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1, Pings: 1}, func(w *sim.World) {
+		w.Begin()
+		w.ForbidPing("n1", true)
+		w.Block("n1", "n2", true)
+		w.Block("n2", "n1", true)
+		w.Advance(time.Minute)
+		wantVerdictIn(t, w.Cached("n3"), "p1", awa.Online)
+	})
+}
