@@ -128,8 +128,9 @@ func (f facts) othersAnswer() *Evidence {
 func (f facts) lacksAttempt() bool {
 	return !f.isDown && f.round.has(func(e *Evidence) bool {
 		failedBefore := opinionBy(f.opinions, e.By).IsFailure() || (e.By == "" && f.own.IsFailure())
+		hasReturnedSince := f.last.Rule == ReportedFine
 		lacksMeans := e.Doubt == Shortage && (e.By == "" || len(f.opinions) == 0)
-		return (e.Doubt == ShortWait || lacksMeans) && !failedBefore
+		return (e.Doubt == ShortWait || lacksMeans) && (!failedBefore || hasReturnedSince)
 	})
 }
 

@@ -136,6 +136,8 @@ func stories() []story {
 		{"reports miss what has just answered", awa.Unjudged, NoTime, []Round{alive(), missed()}},
 		{"a rumor", awa.Unjudged, NoTime, []Round{{Report: doubted("", Unconfirmed)}}},
 		{"no report misses it", awa.Online, ReportedFine, []Round{{Report: answer("")}}},
+		{"no time for a node that reports have brought back", awa.Unjudged, NoTime,
+			[]Round{dead(), untried(), {Report: answer("")}, tried(doubted("", ShortWait), silence("n2"))}},
 		{"reports lag behind a death", awa.Offline, WasAway, []Round{dead(), {Report: answer("")}}},
 		{"no time for a dead node", awa.Offline, WasAway, []Round{dead(), untried()}},
 		{"an answer of 30 s", awa.Online, AnsweredEarlier, append([]Round{alive()}, times(6, untried)...)},

@@ -24,7 +24,7 @@
 //	15 NoTime            nothing above applies                                           unjudged
 //
 // (a) An attempt with the doubt ShortWait lacked the time. One with Shortage lacked the means, if it is this agent's own
-// or no other agent has an opinion. Neither counts if that agent has failed before, or the node is down already.
+// or no other agent has an opinion. Neither counts if that agent has failed in this outage, or the node is down already.
 //
 // (b) For 10 s, this agent's own result outranks the reports: they neither make a node offline that it has just pinged,
 // nor one online that it has just found away.
