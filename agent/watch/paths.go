@@ -62,8 +62,8 @@ func (s *sweep) failingPaths() (broken []awa.BrokenPath, neverReached []uint64) 
 		}
 		hasWorked := t.node.Instance != ""
 		hasLasted := now.Sub(st.Since).Abs() >= brokenAfterSweeps*s.m.cfg.Watch*9/10 // the intervals vary by a tenth
-		// One sweep can fall into the other agent's start, even if it is slow or Since is from before a restart.
-		isConfirmed := t.node.HeldFor() > 0
+		// One ping can fall into the other agent's start, and in a long list the next one can be several sweeps away.
+		isConfirmed := t.node.evidence.FailedAfterOthersReached()
 		switch {
 		case !hasWorked && len(neverReached) < awa.MaxSees:
 			neverReached = append(neverReached, t.entry.ID)

@@ -221,3 +221,26 @@ func TestExplain_showsAnAgentsAnswerOnce(t *testing.T) {
 		t.Errorf("Explain has the evidence %+v, want one answer", got)
 	}
 }
+
+// A server that boots misses one ping, and then answers the agent that is asked. Only a further ping tests the path.
+func TestRecord_FailedAfterOthersReached(t *testing.T) {
+	blocked := func() Round { return ofAgent(tried(silence(""), answer("n2"))) }
+	s := newSweeper()
+	s.judge(ofAgent(tried(silence(""), silence("n2"))))
+	for _, step := range []struct {
+		name  string
+		round Round
+		want  bool
+	}{
+		{"the first answer to n2", blocked(), false},
+		{"an outdated report", ofAgent(Round{Report: silence("")}), false},
+		{"a ping without time", ofAgent(tried(doubted("", ShortWait), answer("n2"))), false},
+		{"another failure", blocked(), true},
+		{"an answer", ofAgent(tried(answer(""))), false},
+	} {
+		s.judge(step.round)
+		if got := s.record.FailedAfterOthersReached(); got != step.want {
+			t.Errorf("after %s: got %t, want %t", step.name, got, step.want)
+		}
+	}
+}

@@ -179,6 +179,11 @@ func (r *Record) IsDown() bool { return r.isDown }
 // HasFailed reports whether a failure has counted since the last answer to this agent.
 func (r *Record) HasFailed() bool { return r.hasFailed }
 
+// FailedAfterOthersReached reports whether another agent has reached the node between two failed pings of this agent.
+func (r *Record) FailedAfterOthersReached() bool {
+	return !r.reachedAt.IsZero() && r.own.IsFailure() && !r.own.Began.Before(r.reachedAt)
+}
+
 // FreshAnswer returns the node's last answer to this agent if that is fresh and nothing has failed since, or else nil.
 func (r *Record) FreshAnswer(now time.Time, t Timing) *Evidence {
 	if r.own.IsAnswer() && !r.hasFailed && t.IsFresh(now.Sub(r.own.Began)) {
