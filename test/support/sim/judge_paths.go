@@ -286,6 +286,11 @@ func saysWorksAgain(a Arrival, path route, before *received) bool {
 		return strings.Contains(text, ofOne) || strings.Contains(text, ofMany)
 	}
 	namesIt := strings.Contains(text, say.BrokenPath(path.from.name, path.to.name).End(""))
+	for _, e := range a.Events { // a sentence that names one path says nothing of the others
+		if e.Peer != "" {
+			text = strings.ReplaceAll(text, say.BrokenPath(e.Peer, e.Node).End(""), "")
+		}
+	}
 	mayHaveOtherReason := says(diagnosis.Accepted) || says(diagnosis.Unwatched) || countsEnds.MatchString(text)
 	hadAlarm := before.last.Severity != awa.SeverityOK // or else the text is about other paths
 	return namesIt || (hadAlarm && says(diagnosis.NoLapse) && !mayHaveOtherReason)
