@@ -271,6 +271,27 @@ func deathAfter(sweeps int) (situation, change) {
 	return s, change{subject: key, observation: s.view.observationOf(key)}
 }
 
+// In a large cluster, an agent can notice the death of a device after another agent has sent the alarm.
+func TestSituation_isNewOutage(t *testing.T) {
+	for _, test := range []struct {
+		sender       string
+		noticedAfter time.Duration
+		want         bool
+	}{
+		{"this agent", 10 * time.Second, true},
+		{"another agent", 10 * time.Second, false},
+		{"another agent", time.Minute, true},
+	} {
+		s, c := deathAfter(60)
+		s.team.own = "this agent"
+		s.ledger.sent = map[subject]sentEvent{c.subject: {By: test.sender, Reminded: start.UnixMilli()}}
+		c.findingSpan.from = start.Add(test.noticedAfter)
+		if got := s.isNewOutage(c); got != test.want {
+			t.Errorf("%v after the alarm of %s: got %t, want %t", test.noticedAfter, test.sender, got, test.want)
+		}
+	}
+}
+
 func TestIsSure(t *testing.T) {
 	for name, test := range map[string]struct {
 		sweeps int
