@@ -206,6 +206,15 @@ type request struct {
 	mayBeFar                  bool // the agent has never answered, so its distance is unknown
 }
 
+// newRequest returns a request without nodes. The caller holds m.mu.
+func (m *Monitor) newRequest(agent *awa.Node) *request {
+	n := m.nodeOf(agent)
+	if n == nil || n.evidence.Answer() == nil {
+		return &request{agent: agent, mayBeFar: true}
+	}
+	return &request{agent: agent, agentRTT: min(n.evidence.LatestRoundTrip(), m.cfg.PingTimeout)}
+}
+
 // requests returns one request for each agent whose turn it is, with all nodes that the agent is asked about.
 func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 	m := q.s.m
@@ -215,9 +224,7 @@ func (q *inquiry) requests(turn int) map[*awa.Node]*request {
 	for _, one := range q.questions {
 		for _, agent := range one.agentsForTurn(turn) {
 			if all[agent] == nil {
-				n := m.nodeOf(agent)
-				all[agent] = &request{agent: agent, agentRTT: min(n.roundTrip(), m.cfg.PingTimeout),
-					mayBeFar: n == nil || n.evidence.Answer() == nil}
+				all[agent] = m.newRequest(agent)
 			}
 			r := all[agent]
 			r.tasks = append(r.tasks, one.task)

@@ -378,3 +378,25 @@ func TestClosedPath_witnessAnswersOverAnotherClosedPath(t *testing.T) {
 		}
 	})
 }
+
+// The line to the witnesses has failed over to a slow one, and then a nearby path breaks.
+func TestWitness_hasBecomeDistant(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 4}, func(w *sim.World) {
+		w.Label("site", "a", "n1", "n2")
+		w.Label("site", "b", "n3", "n4")
+		w.Begin()
+		w.Advance(time.Minute)
+		w.SetSiteDelay(700 * time.Millisecond)
+		w.Advance(20 * time.Second)
+		w.Block("n1", "n2", true)
+		w.Block("n2", "n1", true)
+		w.Advance(12 * time.Second)
+		for range 60 {
+			w.Advance(time.Second)
+			wantVerdictIn(t, w.Cached("n1"), "n2", awa.Unreachable)
+		}
+		w.PowerOff("n2")
+		w.Advance(40 * time.Second)
+		wantVerdictIn(t, w.Cached("n1"), "n2", awa.Offline)
+	})
+}

@@ -18,6 +18,8 @@ const (
 	minResent     = 2
 	// keptAnswers is enough for one of them to be prompt even with 50 % loss each way. That one shows the distance.
 	keptAnswers = 48
+	// latestAnswers is how many answers in a row show that a line has become slow. They take less time than an alarm.
+	latestAnswers = 3
 )
 
 // delays has how long a node's last answers took. They show its distance, and heavy loss long before it is measured.
@@ -51,6 +53,15 @@ func (r *Record) RoundTrip() (rtt time.Duration, ok bool) {
 		return r.answer.RTT, true
 	}
 	return slices.Min(r.delays.took), true
+}
+
+// LatestRoundTrip is like RoundTrip, but soon follows a line that has become slow. Packet loss can raise it too.
+func (r *Record) LatestRoundTrip() time.Duration {
+	if took := r.delays.took; len(took) >= latestAnswers {
+		return slices.Min(took[len(took)-latestAnswers:])
+	}
+	rtt, _ := r.RoundTrip()
+	return rtt
 }
 
 // IsSilent reports whether a ping that began after the last answer got none.
