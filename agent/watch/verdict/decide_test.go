@@ -132,6 +132,8 @@ func stories() []story {
 			[]Round{alive(), tried(&Evidence{Doubt: Shortage}, silence("n2"))}},
 		{"haste is not recorded", awa.Online, AnsweredEarlier, []Round{alive(), hasty(), untried()}},
 		{"haste with a dead node", awa.Offline, NobodyReaches, []Round{dead(), hasty()}},
+		{"a spare failed in an earlier outage", awa.Online, OthersReach,
+			[]Round{dead(), spare(), {Opinions: []*Evidence{answer("n3")}, NeedNotReach: true}, assigned()}},
 		{"reports miss it", awa.Offline, ReportedMissing, []Round{missed()}},
 		{"reports miss what has just answered", awa.Unjudged, NoTime, []Round{alive(), missed()}},
 		{"a rumor", awa.Unjudged, NoTime, []Round{{Report: doubted("", Unconfirmed)}}},

@@ -49,6 +49,9 @@ func (r *Record) Add(round *Round) {
 		r.addOwn(round.Own)
 	case round.cantPing() && round.Own.replaces(r.own):
 		r.own = nil
+	case round.Own == nil && round.NeedNotReach: // this agent has stopped probing, so its next failure may be a new outage
+		r.firstMiss = time.Time{}
+		r.reachedAt = time.Time{}
 	}
 	if !r.answers(round) && (round.wasTried() || round.MayNotProbe) {
 		r.addOpinions(round)
