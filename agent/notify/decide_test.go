@@ -372,3 +372,23 @@ func TestLedger_keepsAnAttemptWhoseEndPeopleAwait(t *testing.T) {
 		t.Errorf("the attempt is %+v, want the alarm that people may have got", got)
 	}
 }
+
+// An agent that was cut off fails to send an alarm, and then lists an older alarm for scripts as still open. Another agent
+// has ended that alarm in between, so scripts must get the end again.
+func TestLedger_endsAnAlarmThatWasRepeatedAfterAFailedAttempt(t *testing.T) {
+	record := func(verdict awa.Verdict, severity awa.Severity, after time.Duration) sentEvent {
+		e := Event{Event: awa.Event{NodeID: 3, Node: "n3", Verdict: verdict}, Severity: severity}
+		return sentEvent{Event: e, Stamp: start.Add(after).UnixMilli()}
+	}
+	failed := record(awa.Offline, awa.SeverityCritical, time.Second)
+	ended := record(awa.Online, awa.SeverityOK, 2*time.Second)
+	repeated := record(awa.Unreachable, awa.SeverityWarning, 3*time.Second)
+	repeated.IsScriptOnly = true
+
+	l := ledger{}.withAttempted([]sentEvent{failed})
+	l = l.withDelivered(nil, []sentEvent{repeated}, start)
+	l = l.withSent([]sentEvent{ended}, start)
+	if last := l.last(ended.subject()); !last.isAlarm() {
+		t.Errorf("the last record is %+v, want an alarm that is still to be ended", last)
+	}
+}
