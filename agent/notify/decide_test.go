@@ -97,14 +97,18 @@ func TestDecide_longestWait(t *testing.T) {
 	}
 }
 
-// A node that has just begun to look unreachable is not sent for one sweep. That must not restart the wait for others.
+// A node that has just begun to look unreachable is not sent for one sweep. That must not prolong the longest wait.
 func TestDecide_changingCauseKeepsItsTurn(t *testing.T) {
-	sweeps := slices.Repeat([]awa.ClusterStatus{bigCluster(9, "n8")}, 10)
-	sweeps[7] = bigCluster(9, "n8")
-	sweeps[7].Nodes[8].Verdict = awa.Unreachable
-	sweeps[7].Nodes[8].SeenBy = []string{"n1"}
-	if _, d := decideAfterAll(sweeps); d.reason != hasChanged {
-		t.Errorf("the reason is %q, want %q", d.reason, hasChanged)
+	const longest = 10 // sweeps
+	unreachable := bigCluster(9, "n8")
+	unreachable.Nodes[8].Verdict = awa.Unreachable
+	unreachable.Nodes[8].SeenBy = []string{"n1"}
+	for changed := range longest - 1 {
+		sweeps := slices.Repeat([]awa.ClusterStatus{bigCluster(9, "n8")}, longest)
+		sweeps[changed] = unreachable
+		if _, d := decideAfterAll(sweeps); d.reason != hasChanged {
+			t.Errorf("unreachable after %d sweeps: the reason is %q, want %q", changed, d.reason, hasChanged)
+		}
 	}
 }
 
