@@ -193,6 +193,8 @@ func (s *sweep) adoptContactVerdict(t *task, theirs *verdict.Evidence) {
 	switch {
 	case isOwnDevice && !theirs.IsCertain():
 	case onlyLackedTime && theirs != nil && theirs.Status.Verdict == awa.Unreachable: // that is the contact's path
+	case onlyLackedTime && theirs.IsFailure() && t.AcceptsPings && s.scope.isCheck:
+		t.Own = notAnsweredYet // it may be the contact's path or a death, so the next background sweep decides
 	case theirs != nil:
 		t.Belief = theirs
 		t.ensureInquiryState().goodbye = theirs.Status.Goodbye

@@ -284,3 +284,27 @@ func TestOutboundOnly_prefersTheContactThatCanPing(t *testing.T) {
 		wantVerdictIn(t, w.Cached("n3"), "p1", awa.Online)
 	})
 }
+
+// Without a witness, n1 takes n2 for offline. A check at n3 has no time for n2, which n3 has reached a moment ago.
+func TestOutboundOnly_hastyCheckAdoptsNoDisputedDeath(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 3, OutboundOnly: 1}, func(w *sim.World) {
+		const haste = 200 * time.Millisecond
+		w.Label("site", "a", "n1", "n3")
+		w.Label("site", "b", "n2")
+		w.SetSiteDelay(300 * time.Millisecond)
+		w.Begin()
+		w.Block("n1", "n2", true)
+		w.Block("n2", "n1", true)
+		w.Advance(time.Minute)
+		for range 10 {
+			w.Advance(time.Second)
+			wantVerdictIn(t, w.Check("n3", haste), "n2", awa.Online, awa.Unjudged)
+		}
+		w.PowerOff("n2")
+		for range 15 {
+			w.Advance(time.Second)
+			wantVerdictIn(t, w.Check("n3", haste), "n2", awa.Offline, awa.Unjudged)
+		}
+		wantVerdictIn(t, w.Check("n3", haste), "n2", awa.Offline)
+	})
+}
