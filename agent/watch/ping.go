@@ -262,7 +262,7 @@ func decidingAttempt(first, second attempt) attempt {
 		return first
 	}
 	hungInHandshake := second.stage == awa.StageTLS && first.stage == awa.StageReply
-	if second.stage == awa.StageResolve || hungInHandshake {
+	if second.stage == awa.StageResolve || hungInHandshake || first.wasProgressing {
 		return first
 	}
 	return second

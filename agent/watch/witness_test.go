@@ -74,16 +74,19 @@ func TestWitness_thatIsTooFarForAHastyCheckKillsNoNode(t *testing.T) {
 }
 
 // The witness needs three round trips for its first connection, which is longer than it gets for its opinion.
+// Above 700 ms, its second attempt has not even connected when the ping times out.
 func TestWitness_thatStillConnectsToADistantAgentKillsNoNode(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
-		w.Label("site", "a", "n1", "n3")
-		w.Label("site", "b", "n2")
-		w.SetSiteDelay(700 * time.Millisecond)
-		blockFor(w, "n2", "n3")
-		w.Judge()
-		w.Begin()
-		wantVerdictIn(t, w.Cached("n3"), "n2", awa.Unreachable)
-	})
+	for _, delay := range []time.Duration{600 * time.Millisecond, 700 * time.Millisecond, 800 * time.Millisecond} {
+		sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+			w.Label("site", "a", "n1", "n3")
+			w.Label("site", "b", "n2")
+			w.SetSiteDelay(delay)
+			blockFor(w, "n2", "n3")
+			w.Judge()
+			w.Begin()
+			wantVerdictIn(t, w.Cached("n3"), "n2", awa.Unreachable)
+		})
+	}
 }
 
 // A test from an agent that never had a route to the node would prove nothing.
