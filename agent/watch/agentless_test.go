@@ -10,6 +10,16 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
+// probePorts makes the scene's replies apply to TCP nodes too.
+func (s *scene) probePorts() {
+	s.cfg.Agentless = probe.Table{awa.KindTCP: func(ctx context.Context, c probe.Call, done func(probe.Result)) {
+		go func() {
+			_, err := s.Ping(ctx, c.Node.Addr(), true)
+			done(probe.Result{Err: err})
+		}()
+	}}
+}
+
 // A node without an agent is judged by pings and never by other agents' reports. It is not pinged too often.
 func TestRun_nodesWithoutAgent(t *testing.T) {
 	testaid.Slow(t)
@@ -30,12 +40,7 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 				n.UID, n.Changed = "", s.self.State
 				s.list = append(s.list, n.WithTCP([]awa.Port{22}))
 			}
-			s.cfg.Agentless = probe.Table{awa.KindTCP: func(ctx context.Context, c probe.Call, done func(probe.Result)) {
-				go func() {
-					_, err := s.Ping(ctx, c.Node.Addr(), true)
-					done(probe.Result{Err: err})
-				}()
-			}}
+			s.probePorts()
 			if test.voter {
 				s.cfg.VoterUIDs = func() []string { return []string{observer.UID} }
 			}

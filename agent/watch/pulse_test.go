@@ -62,6 +62,35 @@ func TestMonitor_Sweep_stands_still_always(t *testing.T) {
 	})
 }
 
+// The watchers' probes of a silent port leave a paused check no time for a repeat, so it must still ask the spares.
+func TestMonitor_Sweep_stood_still_too_late_to_repeat(t *testing.T) {
+	const agents = 4
+	for name, c := range map[string]struct {
+		witnesses []awa.Node
+		want      awa.Verdict
+	}{
+		"only a spare reaches the port": {nodes(agents)[agents-1:], awa.Online},
+		"the port is dead":              {nil, awa.Offline},
+	} {
+		runCase(t, name, agents, func(s *scene) {
+			for _, agent := range s.list {
+				s.editAnswer(agent, func(self *awa.Self) { self.TCP, self.Ping = true, true })
+			}
+			s.setAllReplies(s.list, answers.delayed(200*ms))
+			device := nodes(agents + 1)[agents].WithTCP([]awa.Port{22})
+			device.UID = ""
+			s.list = append(s.list, device)
+			s.probePorts()
+			s.setReplies(device, blackHole)
+			s.useProber(&prober{see: c.witnesses, after: 800 * ms})
+			s.jumpClock(100*ms, 300*ms)
+			got := s.watcher().SweepShared(1, 2400*ms).Nodes[agents]
+			s.want("verdict", got.Verdict, c.want)
+			s.want("sweeps", s.pings(s.list[1]), 1)
+		})
+	}
+}
+
 // A timer delay of a fifth of the ping timeout counts as a pause.
 func TestMonitor_Sweep_how_late(t *testing.T) {
 	for timeout, most := range map[time.Duration]time.Duration{

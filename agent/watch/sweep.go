@@ -145,7 +145,11 @@ func (s *sweep) run(p *pulse, willBeRepeated func() bool) {
 	case <-slow:
 	}
 	if willBeRepeated() {
-		return
+		// Waiting for the probes that are under way can use up the time for a repeat.
+		s.inquiries.Wait()
+		if willBeRepeated() {
+			return
+		}
 	}
 	s.sendICMPToSilentAgents()
 	s.ask(s.chooseSecondWave, s.endOfSecondWave, hurriedOpinionTimeout)
