@@ -206,7 +206,7 @@ type request struct {
 	mayBeFar                  bool // the agent has never answered, so its distance is unknown
 }
 
-// newRequest returns an empty request for an agent, with the round trip to that agent. The caller holds m.mu.
+// newRequest returns a request without tasks, initialized with the agent's round-trip time. The caller holds m.mu.
 func (m *Monitor) newRequest(agent *awa.Node) *request {
 	n := m.nodeOf(agent)
 	if n == nil || n.evidence.Answer() == nil {
