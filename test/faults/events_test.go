@@ -38,6 +38,31 @@ func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	return lines
 }
 
+// mayFollow has the events that can follow each event of a node whose link flaps. If the link changes between an agent's
+// ping and the second opinions, the node is unreachable for one sweep.
+var mayFollow = map[string][]string{
+	"online":      {"offline", "unreachable"},
+	"offline":     {"online", "unreachable"},
+	"unreachable": {"online", "offline"},
+}
+
+// linkChanges returns how often the events say that a node stopped or began answering.
+func linkChanges(lines []string) (count int) {
+	wasOnline := true
+	for _, line := range lines {
+		isOnline := line == "online"
+		if isOnline != wasOnline {
+			count++
+		}
+		wasOnline = isOnline
+	}
+	return count
+}
+
+func isFlapping(line string) bool {
+	return strings.HasPrefix(line, "flapping: 6 changes in 10 min, now ")
+}
+
 // TestEvents cuts a path, then flaps a link six times. Each agent must record
 // what it saw, and each event is notified once.
 func TestEvents(t *testing.T) {
@@ -99,7 +124,8 @@ func TestEvents(t *testing.T) {
 		t.Helper()
 		testaid.Await(t, waitMost, func() error {
 			for _, a := range c.agents[:4] {
-				if lines := since(a, flapping); len(lines) < count {
+				lines := since(a, flapping)
+				if linkChanges(lines) != count && !slices.ContainsFunc(lines, isFlapping) {
 					return fmt.Errorf("%s says of %s: %q, want %d changes", a.name, flapping, lines, count)
 				}
 			}
@@ -125,15 +151,17 @@ func TestEvents(t *testing.T) {
 	for _, a := range c.agents[:4] {
 		lines := since(a, flapping)
 		t.Logf("%s says of %s:\n%s", a.name, flapping, strings.Join(lines, "\n"))
+		previous := back
 		for i, line := range lines {
+			event, _, _ := strings.Cut(line, ":")
 			switch {
-			case strings.HasPrefix(line, "flapping: 6 changes in 10 min, now ") && i == 5 && len(lines) == 6:
+			case isFlapping(line) && i == 5 && len(lines) == 6:
 				flap++
-			case i%2 == 1 && i < 5 && line == back:
-			case i%2 == 0 && i < 5 && (strings.HasPrefix(line, "offline: ") || strings.HasPrefix(line, away)):
+			case i < 5 && slices.Contains(mayFollow[previous], event):
 			default:
 				t.Errorf("%s says of %s, as number %d: %s", a.name, flapping, i+1, line)
 			}
+			previous = event
 		}
 	}
 	if flap < 4 {
