@@ -156,6 +156,7 @@ func (c *chaos) fillDisk(a *agent) {
 // restart with their old data. The first call takes the backup.
 func (c *chaos) restore(a *agent) {
 	if c.saved == "" {
+		c.awaitFiveVoters() // an agent that was just rolled back can still have a list from before a recovery
 		c.saved = c.backup(a)
 		return
 	}
