@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,7 +12,7 @@ import (
 
 // pollers run check_awa against every agent repeatedly, and record the answers.
 type pollers struct {
-	stop chan struct{}
+	stop context.CancelFunc
 	all  sync.WaitGroup
 
 	mu      sync.Mutex
@@ -27,7 +28,9 @@ type witnessed struct {
 
 // poll starts one poller per agent, with the given interval.
 func (c *cluster) poll(pace time.Duration) *pollers {
-	o := &pollers{stop: make(chan struct{})}
+	ctx, stop := context.WithCancel(c.t.Context())
+	o := &pollers{stop: stop}
+	c.t.Cleanup(o.all.Wait) // an error that is reported after the test has ended causes a panic
 	for _, a := range c.agents {
 		o.all.Go(func() {
 			tick := time.NewTicker(pace)
@@ -43,7 +46,7 @@ func (c *cluster) poll(pace time.Duration) *pollers {
 				o.answers = append(o.answers, witnessed{a.name, began, time.Now(), got})
 				o.mu.Unlock()
 				select {
-				case <-o.stop:
+				case <-ctx.Done():
 					return
 				case <-tick.C:
 				}
@@ -55,7 +58,7 @@ func (c *cluster) poll(pace time.Duration) *pollers {
 
 // end stops the pollers, and returns the answers.
 func (o *pollers) end() []witnessed {
-	close(o.stop)
+	o.stop()
 	o.all.Wait()
 	return o.answers
 }
