@@ -100,6 +100,18 @@ func (s server) doctor() (code int, out string) {
 	return cmd.ProcessState.ExitCode(), string(text)
 }
 
+// awaitBorrowedAddress waits until the agent has given up on a silent name server and uses what other agents know.
+func (s server) awaitBorrowedAddress(t *testing.T) {
+	t.Helper()
+	const lookupMost = 20 * time.Second
+	testaid.Await(t, lookupMost+waitMost, func() error {
+		if !strings.Contains(s.log.String(), "using the address that others have") {
+			return fmt.Errorf("%s has borrowed no address:\n%s", s.name, s.log.tail())
+		}
+		return nil
+	})
+}
+
 // awaitHealthy waits until doctor finds nothing on the host.
 func (s server) awaitHealthy() {
 	s.c.t.Helper()
@@ -238,6 +250,7 @@ func TestDoctor(t *testing.T) {
 		db1 := c.newServer("db1", 4, web1.host.addr)
 		db1.host.resolveBy(subnet + "99")
 		db1.startFromFile()
+		db1.awaitBorrowedAddress(t)
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "") // at the addresses that web1 has
 		db1.awaitFault(t, true, "✗ "+say.Unresolved.From("db1").Headline("web1-web3")+": ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
