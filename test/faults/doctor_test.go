@@ -100,13 +100,15 @@ func (s server) doctor() (code int, out string) {
 	return cmd.ProcessState.ExitCode(), string(text)
 }
 
-// awaitBorrowedAddress waits until the agent has given up on a silent name server and uses what other agents know.
-func (s server) awaitBorrowedAddress(t *testing.T) {
+// How long an agent can take to give up on a silent name server, and to notice a change of its disk if no write fails.
+const lookupTakes, diskChangeTakes = 20 * time.Second, 30 * time.Second
+
+// awaitSlowStep waits until the agent logs the end of a step that takes a known time.
+func (s server) awaitSlowStep(t *testing.T, takes time.Duration, text string) {
 	t.Helper()
-	const lookupMost = 20 * time.Second
-	testaid.Await(t, lookupMost+waitMost, func() error {
-		if !strings.Contains(s.log.String(), "using the address that others have") {
-			return fmt.Errorf("%s has borrowed no address:\n%s", s.name, s.log.tail())
+	testaid.Await(t, takes+waitMost, func() error {
+		if !strings.Contains(s.log.String(), text) {
+			return fmt.Errorf("the log of %s has no %q:\n%s", s.name, text, s.log.tail())
 		}
 		return nil
 	})
@@ -250,7 +252,7 @@ func TestDoctor(t *testing.T) {
 		db1 := c.newServer("db1", 4, web1.host.addr)
 		db1.host.resolveBy(subnet + "99")
 		db1.startFromFile()
-		db1.awaitBorrowedAddress(t)
+		db1.awaitSlowStep(t, lookupTakes, "using the address that others have")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "") // at the addresses that web1 has
 		db1.awaitFault(t, true, "✗ "+say.Unresolved.From("db1").Headline("web1-web3")+": ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
@@ -324,8 +326,10 @@ func TestDoctor(t *testing.T) {
 		for i := range 40 { // the file still has free pages for a while
 			web1.run(t, "node", "set", "web1", "--label", fmt.Sprint("x=", i, strings.Repeat("x", 50)))
 		}
+		web3.awaitSlowStep(t, diskChangeTakes, "a file system is full")
 		web3.awaitAlarm(t, say.DiskFull.Headline("web3"), "disk space")
 		testaid.NoError(t, os.Remove(filler))
+		web3.awaitSlowStep(t, diskChangeTakes, "a file system has recovered")
 		web3.awaitHealthy()
 		web3.kill() // which writes there
 		testaid.NoError(t, syscall.Mount("", web3.data(), "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
