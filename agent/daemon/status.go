@@ -90,8 +90,12 @@ func (d *Daemon) notNotified() awa.Condition {
 	return awa.NewCondition(awa.NotNotified, own, own+" can't send notifications: "+trouble, awa.NotNotified.Condition(own).Do)
 }
 
-// nameOf returns the name of the agent with the given uid. For an unlisted agent, it returns the uid and a note.
+// nameOf returns the name of the agent with the given uid. For another agent that is unlisted, it returns the uid and a
+// note.
 func (d *Daemon) nameOf(uid string) string {
+	if uid == d.store.Meta().UID { // the first agent votes before it is listed
+		return d.listedName()
+	}
 	if n, ok := d.store.Agent(uid); ok {
 		return n.Name
 	}
