@@ -23,7 +23,8 @@ import (
 // lab is a simulated cluster in a testing/synctest bubble. The lists and Raft are real, the network consists of
 // function calls, and the clock is simulated.
 type lab struct {
-	t *testing.T
+	t             *testing.T
+	registerDelay time.Duration // from an agent's start to its first attempt to register
 
 	mu       sync.Mutex
 	agents   map[string]*labAgent // the running agents, by address
@@ -104,7 +105,10 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 			return
 		}
 		all.Go(func() { a.sweep(ctx) })
-		all.Go(func() { a.StayRegistered(ctx) })
+		all.Go(func() {
+			time.Sleep(l.registerDelay)
+			a.StayRegistered(ctx)
+		})
 		all.Go(func() { a.PingContacts(ctx) })
 		if err := a.Run(ctx); err != nil {
 			l.t.Errorf("Run of %s: %v, want no error", name, err)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goccy/go-json"
 
@@ -18,8 +19,9 @@ func makeOutboundOnly(c *Config, n *awa.Node) {
 // The list that an outbound-only agent gets when it joins may name no agent yet, and nobody calls it with a newer one.
 func TestLab_OutboundOnlyJoinsAnEmptyList(t *testing.T) {
 	withLab(t, func(l *lab) {
+		l.registerDelay = time.Second
 		n1 := l.start("n1", "10.0.0.1:1", "", nil)
-		synctest.Wait() // n1 has a list, and waits for its election
+		synctest.Wait() // n1 has a list, and is not on it
 		n2 := l.start("n2", "10.0.0.2:1", "", makeOutboundOnly, n1.addr)
 		l.closePort(n2)
 		l.waitForListing(n2)
