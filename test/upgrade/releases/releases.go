@@ -17,6 +17,7 @@ var builds = []struct{ commit, layout string }{
 	{"c1abc7e2", "format 3"},
 	{"ebf3cfec", "format 3"},
 	{"14dfbe90", "format 3"},
+	{"7b5b806e", "format 3"},
 }
 
 // All returns the released commits, oldest first.
