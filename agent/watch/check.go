@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // A check is a sweep that a caller waits for.
@@ -107,7 +108,8 @@ func (m *Monitor) witnessesOf(names []string) (ids []uint64) {
 }
 
 // sampleOf picks a few statuses from a whole sweep, for later checks of named nodes. It takes this agent and other
-// agents that answered. If those are too few, it adds agents that didn't answer, and then online nodes.
+// agents that answered, one of each site first. If those are too few, it adds agents that didn't answer, and then online
+// nodes.
 func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 	var chosen []int
 	fill := func(size int, matches func(*awa.NodeStatus) bool) {
@@ -118,6 +120,10 @@ func sampleOf(nodes []awa.NodeStatus, uid string) []awa.NodeStatus {
 		}
 	}
 	fill(1, func(st *awa.NodeStatus) bool { return st.Node.UID == uid })
+	fill(sampleSize, func(st *awa.NodeStatus) bool {
+		isSameSite := func(i int) bool { return diagnosis.SiteOf(&nodes[i].Node) == diagnosis.SiteOf(&st.Node) }
+		return hasAnswered(st) && !slices.ContainsFunc(chosen, isSameSite)
+	})
 	fill(sampleSize, hasAnswered)
 	fill(sampleSize, func(st *awa.NodeStatus) bool { return st.Node.UID != "" })
 	fill(agentsAsked, func(st *awa.NodeStatus) bool { return st.Verdict == awa.Online })

@@ -7,6 +7,7 @@ import (
 
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // This file chooses the agents to ask about a node that accepts pings. The caller of each function here holds m.mu.
@@ -83,8 +84,9 @@ func (s *sweep) eachPeer(yield func(peer) bool) {
 	}
 }
 
-// sortedPeers returns the agents that this sweep can ask for opinions. Agents come first if they report the fewest of
-// this sweep's unanswered nodes as not online. Ties are broken at random.
+// sortedPeers returns the agents that this sweep can ask for opinions. The agents of a site share its line, so one agent
+// of each other site comes before a second of any. Apart from that, agents come first if they report the fewest of this
+// sweep's unanswered nodes as not online. Ties are broken at random.
 func (s *sweep) sortedPeers() []peer {
 	if s.choices.isAsked != nil {
 		return s.choices.peers
@@ -100,9 +102,22 @@ func (s *sweep) sortedPeers() []peer {
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	slices.SortStableFunc(all, func(a, b peer) int { return cmp.Compare(misses[a.entry], misses[b.entry]) })
+	alternateSites(all, diagnosis.SiteOf(s.ownEntry))
 	s.choices.peers = all
 	s.choices.isAsked = map[*awa.Node]bool{}
 	return all
+}
+
+// alternateSites reorders peers so that their sites take turns. This agent is the first of its own site.
+func alternateSites(peers []peer, ownSite string) {
+	turns := make(map[*awa.Node]int, len(peers))
+	taken := map[string]int{ownSite: 1}
+	for _, p := range peers {
+		site := diagnosis.SiteOf(p.entry)
+		turns[p.entry] = taken[site]
+		taken[site]++
+	}
+	slices.SortStableFunc(peers, func(a, b peer) int { return cmp.Compare(turns[a.entry], turns[b.entry]) })
 }
 
 // choosePeers returns the agents to ask about a node: the best few peers, and the agent that reached the node last, so
