@@ -152,7 +152,7 @@ func TestBrokenPath_manyAreOneMessageAndOneIncident(t *testing.T) {
 		setBlocked(true)
 		alarm := p.Want(2*time.Minute, "n1: The 9 paths from n2-n4 to n5-n7 * awa-agent path accept --all / *")[0]
 		setBlocked(false)
-		end := p.Want(2*time.Minute, "n1: The 9 paths from n2-n4 to n5-n7 *")[0]
+		end := p.Want(2*time.Minute, "n1: The 9 paths that connect n2-n4 with n5-n7 *")[0]
 		opened, closed := alarm.TextsFor(incidentTarget(t)), end.TextsFor(incidentTarget(t))
 		if len(opened) != 1 || opened[0].Severity != awa.SeverityWarning || closed[0].Incident != opened[0].Incident {
 			t.Errorf("a pager gets %v and then %v, want one warning and its end", opened, closed)
@@ -559,6 +559,26 @@ func TestClosedPath_frequentChecksHoldNoAlarmBack(t *testing.T) {
 			w.FillDisk("n2", false)
 			checkAfterEachSweep()
 			p.Want(0, "n1: "+say.Of(awa.DiskFull).End("n2")+"*")
+		})
+	}
+}
+
+func TestBrokenPath_isNamedInTheDirectionOfTheFirewall(t *testing.T) {
+	tests := map[string][][2]string{
+		"from n2 to n3 and n4":           {{"n2", "n3"}, {"n2", "n4"}},
+		"from n3 and n4 to n2":           {{"n3", "n2"}, {"n4", "n2"}},
+		"that connect n2 with n3 and n4": {{"n2", "n3"}, {"n4", "n2"}},
+	}
+	for want, blocks := range tests {
+		withPhone(t, sim.Options{Agents: 6}, func(w *sim.World, p *sim.Service) {
+			for _, b := range blocks {
+				w.Block(b[0], b[1], true)
+			}
+			p.Want(2*time.Minute, "n1: The 2 paths "+want+" are broken / *")
+			for _, b := range blocks {
+				w.Block(b[0], b[1], false)
+			}
+			p.Want(2*time.Minute, "n1: The 2 paths that connect n2 with n3 and n4 work again*")
 		})
 	}
 }
