@@ -207,7 +207,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, false
 	case isOpen:
 		return c, !isSame || s.recoveryMayHaveBeenSent(c)
-	case !s.isRouted(c):
+	case !s.isRouted(c), s.isLeftToCaller(c):
 		return c, false
 	case c.state.isProblem():
 		return c, true
@@ -225,7 +225,16 @@ func (c change) hasMoreVolumes(alarm sentEvent) bool {
 // alarm about the node.
 func (s situation) isToldAsOutage(c change) bool {
 	n := s.view.Node(c.Name)
-	return c.Code == awa.NotReached && n != nil && c.state.isProblem() && s.missedByMates[n.Node.ID]
+	if c.Code != awa.NotReached || n == nil || !c.state.isProblem() {
+		return false
+	}
+	return s.missedByMates[n.Node.ID] || (c.Name == s.view.Agent && s.team.isMissedByBranch)
+}
+
+// isLeftToCaller reports whether a change is a broken path of this agent that a teammate will tell; see team.isOnlyCalled.
+func (s situation) isLeftToCaller(c change) bool {
+	isOwnPath := c.Name == s.view.Agent || c.Peer == s.view.Agent
+	return c.Code == awa.PathBroken && isOwnPath && s.team.isOnlyCalled()
 }
 
 // isUnsent reports whether the channel has not been told yet about the one-off event of a change, such as a particular

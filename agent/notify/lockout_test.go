@@ -2,6 +2,7 @@ package notify_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -104,14 +105,91 @@ func TestLockout_ofOneAgentIsABrokenPath(t *testing.T) {
 
 // The agent's own firewall lets no new connection out, so its knocks fail at one server after the other.
 func TestLockout_ofAllOthersIsOneAlarm(t *testing.T) {
-	for seed := range uint64(3) {
-		withPhone(t, sim.Options{Agents: 6, Seed: seed}, func(w *sim.World, p *sim.Service) {
-			for _, other := range w.Names()[:5] {
-				w.BlockNew("n6", other, true)
-			}
-			p.Want(5*time.Minute, "n6: n6 can't reach *")
+	for seed, agents := range []int{3, 3, 6, 6, 6, 30} {
+		if agents > 8 && testing.Short() {
+			continue
+		}
+		t.Run(fmt.Sprint(agents, " agents, seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			sim.Run(t, sim.Options{Agents: agents, Seed: uint64(seed)}, func(w *sim.World) {
+				shut, others := w.Names()[agents-1], w.Names()[:agents-1]
+				senders := [][]string{others, w.Names()}[seed%2]
+				p := w.AddChannel(sim.Channel{Name: "phone"}, senders...)
+				w.Begin()
+				w.Advance(time.Duration(seed*4%15) * time.Second)
+				for _, other := range others {
+					w.BlockNew(shut, other, true)
+				}
+				p.Want(125*time.Second, fmt.Sprintf("n*: The %d paths from %s to * are broken / *", len(others), shut))
+				p.Want(3 * time.Minute)
+				for _, agent := range []string{"n1", shut} {
+					if r := w.Check(agent, sim.Usual); r.State != report.Warning {
+						t.Errorf("%s says %s, want WARNING", agent, r.Text())
+					}
+				}
+				for _, other := range others {
+					w.BlockNew(shut, other, false)
+				}
+				p.Want(2*time.Minute, fmt.Sprintf("n*: The %d paths that connect %s with * work again*", len(others), shut))
+				wantAllOK(t, w)
+			})
 		})
 	}
+}
+
+// withHub runs a test in which only n1 has the channel and accepts connections.
+func withHub(t *testing.T, branches int, seed uint64, test func(w *sim.World, p *sim.Service)) {
+	sim.Run(t, sim.Options{Agents: 1 + branches, OutboundOnly: branches, Seed: seed}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone"}, "n1")
+		w.Begin()
+		w.Advance(time.Duration(10+seed*4%15) * time.Second)
+		test(w, p)
+	})
+}
+
+func TestLockout_ofAHubIsToldByTheHub(t *testing.T) {
+	for seed, branches := range []int{1, 1, 2, 2, 2, 2, 5, 5, 12} {
+		withHub(t, branches, uint64(seed), func(w *sim.World, p *sim.Service) {
+			alarm := say.Of(awa.NotReached)
+			setLockedOut(w, "n1", true)
+			p.Want(lockoutToldWithin, "n1: "+alarm.Headline("n1")+" / * open the port in the firewall*")
+			p.Want(5 * time.Minute)
+			if r := w.Check("n1", sim.Usual); r.State != report.Warning {
+				t.Errorf("the hub says %s, want WARNING", r.Text())
+			}
+			setLockedOut(w, "n1", false)
+			p.Want(time.Minute, "n1: "+alarm.End("n1")+"*")
+			wantAllOK(t, w)
+		})
+	}
+}
+
+// A branch's first check-ins after an outage still say that it misses the hub.
+func TestLockout_isNotConcludedFromAnOutageOfABranchOrTheHub(t *testing.T) {
+	for seed, away := range []time.Duration{7, 12, 18, 25, 61, 203} {
+		withHub(t, 1, uint64(seed), func(w *sim.World, _ *sim.Service) {
+			for _, name := range []string{"n2", "n2", "n1"} {
+				w.SetLink(name, false)
+				w.Advance(away * time.Second)
+				w.SetLink(name, true)
+				for range 30 {
+					w.Advance(time.Second)
+					if r := w.Cached("n1"); slices.ContainsFunc(r.Status.Health, isNotReached) {
+						t.Fatalf("after %s was unplugged for %d s, the hub says %s", name, away, r.Text())
+					}
+				}
+			}
+		})
+	}
+}
+
+func isNotReached(c awa.Condition) bool { return c.Code == awa.NotReached }
+
+func TestLockout_ofOneBranchAmongSeveralDoesNotBlameTheHub(t *testing.T) {
+	withHub(t, 2, 0, func(w *sim.World, p *sim.Service) {
+		w.BlockNew("n2", "n1", true)
+		p.Want(5 * time.Minute)
+	})
 }
 
 func TestLockout_ofHalfAMinuteIsQuiet(t *testing.T) {

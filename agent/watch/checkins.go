@@ -42,18 +42,22 @@ type checkIn struct {
 	at   time.Time
 	// duplicateSeenAt is when another server with the sender's uid or name last checked in.
 	duplicateSeenAt time.Time
-	hasStopped      bool // the sender has said goodbye since this check-in
-	gotGoodbye      bool // the sender has received this agent's goodbye
+	// missesUsSince is when the sender began to say, in check-ins without a gap, that it can't reach this agent.
+	missesUsSince time.Time
+	hasStopped    bool // the sender has said goodbye since this check-in
+	gotGoodbye    bool // the sender has received this agent's goodbye
 }
 
 // CheckIn records the check-in of an outbound-only agent, and blocks until the next check-in is due. If this agent is
 // stopping, it returns its goodbye at once.
 func (m *Monitor) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 	l := &m.checkIns
+	missesUs := false
 	if listed := m.list.Load(); listed != nil {
 		l.noteNamesake(self.UID, listed.nodeNamed(self.Name))
+		missesUs = listed.own != nil && slices.Contains(self.NotOnline(), listed.own.ID)
 	}
-	l.add(&self, from.IsCopy)
+	l.add(&self, from.IsCopy, missesUs)
 	select {
 	case <-time.After(checkInEvery):
 	case <-l.ended:
@@ -69,7 +73,7 @@ func (m *Monitor) CheckIn(from awa.Caller, self awa.Self) *awa.Goodbye {
 
 // add records a check-in. It ignores a second process with the same uid while the first still checks in, so that an
 // undetected clone can't pass for its original.
-func (l *checkInLog) add(self *awa.Self, isCopy bool) {
+func (l *checkInLog) add(self *awa.Self, isCopy, missesUs bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.last[self.UID]
@@ -80,9 +84,21 @@ func (l *checkInLog) add(self *awa.Self, isCopy bool) {
 	case isCopy, !isSameProcess && c.isActive():
 		return
 	default:
-		c = checkIn{self: self, at: time.Now(), duplicateSeenAt: c.duplicateSeenAt, hasStopped: isSameProcess && c.hasStopped}
+		c = checkIn{self: self, at: time.Now(), duplicateSeenAt: c.duplicateSeenAt, missesUsSince: c.nextMiss(missesUs),
+			hasStopped: isSameProcess && c.hasStopped}
 	}
 	l.last[self.UID] = c
+}
+
+// nextMiss returns missesUsSince for the check-in that follows c.
+func (c checkIn) nextMiss(missesUs bool) time.Time {
+	switch {
+	case !missesUs:
+		return time.Time{}
+	case c.missesUsSince.IsZero(), time.Since(c.at) > checkInTimeout:
+		return time.Now()
+	}
+	return c.missesUsSince
 }
 
 // noteNamesake detects two outbound-only agents with one name. uid is the agent that is checking in, and node is the

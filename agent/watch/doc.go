@@ -31,7 +31,8 @@
 //
 // If an agent has answered before, and now answers only other agents, the path to it is broken. This agent says so in its
 // ping answers (paths.go), from which package diagnosis makes one finding about both ends. If an administrator accepts
-// the path as closed, the other agent is online by the second opinions, which then carry its ping answer.
+// the path as closed, the other agent is online by the second opinions, which then carry its ping answer. An agent that can
+// open no connection at all reports its paths to the agents that still call it.
 //
 // # New connections
 //

@@ -93,6 +93,9 @@ func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (di
 			found.By = append(found.By, n.Node.Name)
 		}
 	}
+	if found.Of == 0 {
+		return m.notReachedByCheckIns(result, entry)
+	}
 	isReachedByAny := len(doubters) < found.Of
 	if 2*len(doubters) <= found.Of {
 		return diagnosis.NotReached{}, isReachedByAny
@@ -105,6 +108,32 @@ func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (di
 	found.Verdict = away[0].Opinion(entry.ID).Verdict
 	found.Stage = away[0].Stage
 	found.Error = away[0].Error
+	return found, isReachedByAny
+}
+
+// notReachedByCheckIns is notReached for an agent that only outbound-only agents watch. They can't be asked, but their
+// check-ins go on over open connections. After an outage, the first check-ins still say that they miss this agent, so a
+// miss counts only once it has outlasted their sweeps.
+//
+// See TestLockout_ofAHubIsToldByTheHub in package notify.
+func (m *Monitor) notReachedByCheckIns(result Result, own awa.Node) (diagnosis.NotReached, bool) {
+	found := diagnosis.NotReached{Addr: own.Addr()}
+	for i := range result.Nodes {
+		n := &result.Nodes[i].Node
+		c, ok := m.checkIns.lastOf(n.UID)
+		if !ok || !n.IsOutboundOnly() {
+			continue
+		}
+		found.Of++
+		if !c.missesUsSince.IsZero() && c.at.Sub(c.missesUsSince) > m.cfg.Watch+m.timing.ProbeTime {
+			found.By = append(found.By, n.Name)
+			found.Since = diagnosis.Earlier(found.Since, m.cfg.Clock().Add(-time.Since(c.missesUsSince)))
+		}
+	}
+	isReachedByAny := len(found.By) < found.Of
+	if 2*len(found.By) <= found.Of {
+		return diagnosis.NotReached{}, isReachedByAny
+	}
 	return found, isReachedByAny
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 const (
@@ -53,25 +54,50 @@ func (s *sweep) failingPaths() (broken []awa.BrokenPath, neverReached []uint64) 
 	now := s.m.cfg.Clock()
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
+	shutInSince, isShutIn := s.shutInSince()
 	for i := range s.statuses {
 		t, st := &s.tasks[i], &s.statuses[i]
 		// A failed name lookup is the fault of this agent, and has its own finding.
-		onlyOthersReach := st.Verdict == awa.Unreachable && len(st.SeenBy) > 0 && st.Stage != awa.StageResolve
+		onlyOthersReach := st.Verdict == awa.Unreachable && (len(st.SeenBy) > 0 || isShutIn) && st.Stage != awa.StageResolve
 		if !onlyOthersReach || !t.AcceptsPings || t.IsSelf || t.IsPathClosed || t.entry.Ephemeral != "" {
 			continue
 		}
 		hasWorked := t.node.Instance != ""
-		hasLasted := now.Sub(st.Since).Abs() >= brokenAfterSweeps*s.m.cfg.Watch*9/10 // the intervals vary by a tenth
+		since := diagnosis.Earlier(st.Since, shutInSince)
+		hasLasted := now.Sub(since).Abs() >= brokenAfterSweeps*s.m.cfg.Watch*9/10 // the intervals vary by a tenth
 		// One ping can fall into the other agent's start, and in a long list the next one can be several sweeps away.
-		isConfirmed := t.node.evidence.FailedAfterOthersReached()
+		isConfirmed := isShutIn || t.node.evidence.FailedAfterOthersReached()
 		switch {
 		case !hasWorked && len(neverReached) < awa.MaxSees:
 			neverReached = append(neverReached, t.entry.ID)
 		case hasWorked && hasLasted && isConfirmed && len(broken) < awa.MaxSees:
-			broken = append(broken, awa.BrokenPath{Peer: t.entry.Name, Since: max(0, st.Since.Unix())})
+			broken = append(broken, awa.BrokenPath{Peer: t.entry.Name, Since: max(0, since.Unix())})
 		}
 	}
 	return broken, neverReached
+}
+
+// shutInSince reports whether this agent can connect to no other agent, although several of them call it, and when it lost
+// the first of those. It then has nobody to ask, and their calls stand in for a witness. With one caller, the fault can be
+// at either end; see notReached.
+//
+// See TestLockout_ofAllOthersIsOneAlarm in package notify.
+func (s *sweep) shutInSince() (since time.Time, ok bool) {
+	callers := 0
+	for i := range s.statuses {
+		st := &s.statuses[i]
+		if hasAnswered(st) && !s.tasks[i].IsSelf {
+			return time.Time{}, false
+		}
+		if st.Calls && st.Stage == awa.StageConnect {
+			callers++
+			since = diagnosis.Earlier(since, st.Since)
+		}
+	}
+	if callers < 2 {
+		return time.Time{}, false
+	}
+	return since, true
 }
 
 // isPathClosed reports whether an administrator has accepted that an agent doesn't reach a node.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -18,7 +19,9 @@ type NotReached struct {
 	// By names the agents that can't reach it. Of counts the agents that watch it and answered.
 	By []string
 	Of int
-	// Verdict, Stage and Error are the result of a fresh ping by one of those agents.
+	// Since is when the first of those agents said so, if they are outbound-only. Otherwise it is zero, and Verdict, Stage
+	// and Error are the result of a fresh ping by one of them.
+	Since   time.Time
 	Verdict awa.Verdict
 	Stage   awa.Stage
 	Error   string
@@ -31,6 +34,12 @@ func (a Agent) unreached() awa.Condition {
 		return awa.Condition{}
 	}
 	own := a.Status.Agent
+	if !n.Since.IsZero() {
+		detail := fmt.Sprintf("%s can open no new connection to %s at %s", words.Some(n.By), own, n.Addr)
+		c := awa.NewCondition(awa.NotReached, own, detail, openPortOrCheck(words.Some(n.By)))
+		c.Since = n.Since.Unix()
+		return c
+	}
 	missesItself := slices.ContainsFunc(a.Status.Nodes, func(s awa.NodeStatus) bool {
 		return s.Node.UID == a.UID && s.Stage == awa.StageConnect
 	})
@@ -85,10 +94,14 @@ func reachAdvice(own string, n NotReached, missesItself bool) string {
 		return fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so its address has "+
 			"probably changed", host, own)
 	case n.Stage == awa.StageConnect && n.Of == 1: // with only two agents, either can be at fault
-		return "run `awa-agent doctor` and open the port in the firewall. If it is open, check the outbound rules of " +
-			n.By[0]
+		return openPortOrCheck(n.By[0])
 	case n.Stage == awa.StageConnect:
 		return "run `awa-agent doctor` and open the port in the firewall, or correct my_host and my_port"
 	}
 	return "check the firewalls and the network between them and " + own
+}
+
+// openPortOrCheck returns the advice for a blocked port if the callers can be at fault too.
+func openPortOrCheck(callers string) string {
+	return "run `awa-agent doctor` and open the port in the firewall. If it is open, check the outbound rules of " + callers
 }
