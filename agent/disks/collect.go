@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -121,11 +120,7 @@ func (c *call[T]) run(ctx context.Context, f func() T) T {
 func listFileSystems(dataDir string) ([]fileSystem, error) {
 	table, err := readMounts()
 	all := fileSystemsOf(table, dataDir)
-	for i, fs := range all {
-		if strings.HasPrefix(fs.kind, "ext") {
-			addExt4Errors(&all[i])
-		}
-	}
+	addRecords(all, table, os.DirFS("/"))
 	return all, err
 }
 

@@ -31,13 +31,11 @@ func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
 			onDemand[m.point] = true
 		}
 	}
-	for visible[dataDir] == nil && dataDir != filepath.Dir(dataDir) {
-		dataDir = filepath.Dir(dataDir)
-	}
+	dataPoint := mountOf(dataDir, table).point
 	index := map[string]int{}
 	for i := range table {
 		m := &table[i]
-		hasData := m == visible[dataDir]
+		hasData := m == visible[dataPoint]
 		if !slices.Contains(localKinds, m.kind) || (isGuest(m.point) && !hasData) {
 			continue
 		}
@@ -57,6 +55,17 @@ func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
 		}
 	}
 	return all
+}
+
+// mountOf returns the mount that has a directory, or the zero mount. dir is an absolute path without symbolic links.
+func mountOf(dir string, table []mount) (found mount) {
+	for _, m := range table {
+		isAbove := m.point == "/" || strings.HasPrefix(dir+"/", m.point+"/")
+		if isAbove && len(m.point) >= len(found.point) {
+			found = m
+		}
+	}
+	return found
 }
 
 func isGuest(point string) bool {

@@ -1,8 +1,9 @@
 package disks
 
 import (
+	"errors"
 	"fmt"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -32,23 +33,46 @@ func readMounts() ([]mount, error) {
 	return table, nil
 }
 
-// addExt4Errors adds what the kernel has recorded about the errors of an ext4. It touches no disk.
-func addExt4Errors(fs *fileSystem) {
-	link, err := os.Readlink("/sys/dev/block/" + fs.device)
-	if err != nil {
-		return
+// addRecords adds what the kernel has recorded about the file systems of a mount table. root has sys and proc. It touches
+// no disk.
+func addRecords(all []fileSystem, table []mount, root fs.FS) {
+	// A container can lack /sys, or cover the links with an empty directory.
+	seesDisks := mountOf("/sys/dev/block", table).kind == "sysfs"
+	for i := range all {
+		system := &all[i]
+		link, err := fs.ReadLink(root, "sys/dev/block/"+system.device)
+		isVirtual := strings.HasPrefix(system.device, "0:") // btrfs, ZFS and tmpfs never have a link
+		system.hasLostDisk = seesDisks && !isVirtual && errors.Is(err, fs.ErrNotExist)
+		if err == nil && strings.HasPrefix(system.kind, "ext") {
+			addExt4Errors(system, root, filepath.Base(link))
+		}
 	}
-	name := filepath.Base(link)
-	text, _ := os.ReadFile("/sys/fs/ext4/" + name + "/last_error_time")
-	at, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // 0 if there is none, or it can't be read
-	// An older error stays on record until an fsck, although the file system works.
-	if at == 0 || !isSinceBoot(time.Unix(at, 0)) {
-		return
+}
+
+// The kernel's EXT4_ERR_EIO and EXT4_ERR_EROFS. A failed write of the journal gives one of them, and ends all writes even
+// with errors=continue.
+const ext4IOError, ext4AbortedJournal = 2, 8
+
+// addExt4Errors adds the errors of the ext4 on a disk such as "sda1". Only its first and its last error are on record.
+func addExt4Errors(system *fileSystem, root fs.FS, disk string) {
+	read := func(name string) int64 {
+		text, _ := fs.ReadFile(root, "sys/fs/ext4/"+disk+"/"+name)
+		n, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // 0 if there is none, or it can't be read
+		return n
 	}
-	fs.hasNewError = true
-	// The mount table omits errors=remount-ro if that is the file system's own default.
-	options, _ := os.ReadFile("/proc/fs/ext4/" + name + "/options")
-	fs.options = slices.Concat(fs.options, strings.Fields(string(options)))
+	for _, which := range []string{"first", "last"} {
+		// An older error stays on record until an fsck, although the file system works.
+		if isSinceBoot(time.Unix(read(which+"_error_time"), 0)) {
+			code := read(which + "_error_errcode")
+			system.hasNewError = true
+			system.hasDiskError = system.hasDiskError || code == ext4IOError || code == ext4AbortedJournal
+		}
+	}
+	if system.hasNewError {
+		// The mount table omits errors=remount-ro if that is the file system's own default.
+		options, _ := fs.ReadFile(root, "proc/fs/ext4/"+disk+"/options")
+		system.options = slices.Concat(system.options, strings.Fields(string(options)))
+	}
 }
 
 func isSinceBoot(t time.Time) bool {
@@ -57,5 +81,5 @@ func isSinceBoot(t time.Time) bool {
 		return false
 	}
 	age := time.Since(t)
-	return age >= 0 && age < time.Duration(system.Uptime)*time.Second
+	return t.Unix() > 0 && age >= 0 && age < time.Duration(system.Uptime)*time.Second
 }

@@ -2,6 +2,8 @@
 
 package disks
 
+import "io/fs"
+
 func readMounts() ([]mount, error) { return nil, nil }
 
-func addExt4Errors(*fileSystem) {}
+func addRecords([]fileSystem, []mount, fs.FS) {}

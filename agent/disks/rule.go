@@ -32,6 +32,8 @@ type fileSystem struct {
 	hasReadOnlyMount bool
 	hasData          bool // the agent's data directory is on it
 	hasNewError      bool // ext4 has recorded an error since the boot
+	hasDiskError     bool // such an error came from the disk or the journal, not from damaged data
+	hasLostDisk      bool // its block device is gone, which ext4 doesn't record as an error
 	// touch is the mount point to ask for the answer, or "" if there is no need or no safe way to ask.
 	touch string
 	answer
@@ -91,11 +93,13 @@ func (fs fileSystem) failure() string {
 	// A remount by an administrator makes the mount read-only too. After an error, btrfs leaves its mounts writable.
 	isAbortedBtrfs := fs.kind == "btrfs" && fs.has("ro") && !fs.hasReadOnlyMount
 	switch {
+	case fs.hasLostDisk:
+		return "has lost its disk"
 	case fs.has("shutdown"), fs.hasIOError:
 		return "was shut down after an error"
 	case fs.has("emergency_ro"), isAbortedBtrfs:
 		return "became read-only after an error"
-	case fs.hasNewError && (fs.has("ro") || fs.has("errors=remount-ro")): // older kernels have no emergency_ro
+	case fs.hasDiskError, fs.hasNewError && (fs.has("ro") || fs.has("errors=remount-ro")): // emergency_ro needs Linux 6.15
 		return "had an error and needs fsck"
 	}
 	return ""

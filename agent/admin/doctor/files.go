@@ -163,8 +163,8 @@ func (e *exam) inspectDisk() []Finding {
 		dir = filepath.Dir(dir)
 	}
 	if failure := disks.Failure(dir); failure != "" {
-		return Fault("The disk of "+e.DataDir+" "+failure, "Check the disk, and repair its file system. This shows the error",
-			"journalctl -k -e")
+		return Fault("The file system of "+e.DataDir+" "+failure,
+			"Check the disk, and repair its file system. This shows the error", "journalctl -k -e")
 	}
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {

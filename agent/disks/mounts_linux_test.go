@@ -1,0 +1,73 @@
+package disks
+
+import (
+	"fmt"
+	"io/fs"
+	"testing"
+	"testing/fstest"
+	"time"
+)
+
+func TestAddRecords(t *testing.T) {
+	t.Parallel()
+	const (
+		sys       = "0:20 /sys sysfs rw rw"
+		ext4      = "8:1 /srv ext4 rw rw"
+		needsFsck = "had an error and needs fsck"
+		lost      = "has lost its disk"
+		eio       = 2
+		corrupted = 5
+		erofs     = 8
+	)
+	type record struct {
+		at   int64
+		code int
+	}
+	now, beforeBoot := time.Now().Unix(), int64(1e9)
+	tests := map[string]struct {
+		mounts      []string // the last one is judged
+		first, last record
+		options     string
+		hasNoLink   bool
+		want        string
+	}{
+		"no error":                      {mounts: []string{sys, ext4}},
+		"an I/O error":                  {mounts: []string{sys, ext4}, last: record{now, eio}, want: needsFsck},
+		"an aborted journal":            {mounts: []string{sys, ext4}, last: record{now, erofs}, want: needsFsck},
+		"an I/O error before the boot":  {mounts: []string{sys, ext4}, last: record{beforeBoot, eio}},
+		"a code that fsck leaves":       {mounts: []string{sys, ext4}, last: record{0, eio}},
+		"damage that doesn't stop ext4": {mounts: []string{sys, ext4}, last: record{now, corrupted}},
+		"damage that stops ext4": {mounts: []string{sys, ext4}, last: record{now, corrupted},
+			options: "rw\nerrors=remount-ro\n", want: needsFsck},
+		"damage after an I/O error": {mounts: []string{sys, ext4}, first: record{now, eio}, last: record{now, corrupted},
+			want: needsFsck},
+		"damage after an old I/O error": {mounts: []string{sys, ext4}, first: record{beforeBoot, eio},
+			last: record{now, corrupted}},
+
+		"an ext4 without its disk": {mounts: []string{sys, ext4}, hasNoLink: true, want: lost},
+		"an XFS without its disk":  {mounts: []string{sys, "8:1 /srv xfs rw rw"}, hasNoLink: true, want: lost},
+		"btrfs never has a link":   {mounts: []string{sys, "0:41 /srv btrfs rw rw"}},
+		"a container without /sys": {mounts: []string{ext4}, hasNoLink: true},
+		"a container that hides the links": {mounts: []string{sys, "0:21 /sys/dev/block tmpfs ro ro", ext4},
+			hasNoLink: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			root := fstest.MapFS{"proc/fs/ext4/sda1/options": {Data: []byte(test.options)}}
+			if !test.hasNoLink {
+				root["sys/dev/block/8:1"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("../../block/sda/sda1")}
+			}
+			for which, r := range map[string]record{"first": test.first, "last": test.last} {
+				root["sys/fs/ext4/sda1/"+which+"_error_time"] = &fstest.MapFile{Data: fmt.Appendln(nil, r.at)}
+				root["sys/fs/ext4/sda1/"+which+"_error_errcode"] = &fstest.MapFile{Data: fmt.Appendln(nil, r.code)}
+			}
+			table := tableOf(test.mounts...)
+			all := fileSystemsOf(table, dataDir)
+			addRecords(all, table, root)
+			if got := all[len(all)-1].failure(); got != test.want {
+				t.Errorf("got %q, want %q", got, test.want)
+			}
+		})
+	}
+}
