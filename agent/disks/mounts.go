@@ -12,6 +12,9 @@ type mount struct {
 	point, kind string
 	isReadOnly  bool
 	options     []string // of the file system
+	// isCopy is set for a sandbox's copy of a mount. Its isReadOnly says nothing about the original: the sandbox can set
+	// it, and a remount of the original doesn't change it.
+	isCopy bool
 }
 
 // localKinds are the only file systems that are judged. Others can hang with their server, or are always full.
@@ -46,7 +49,8 @@ func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
 		fs := &all[index[m.device]]
 		fs.points = append(fs.points, m.point)
 		fs.hasData = fs.hasData || hasData
-		fs.hasReadOnlyMount = fs.hasReadOnlyMount || m.isReadOnly
+		fs.mayHaveReadOnlyMount = fs.mayHaveReadOnlyMount || m.isCopy || m.isReadOnly
+		fs.mayHaveWritableMount = fs.mayHaveWritableMount || m.isCopy || !m.isReadOnly
 
 		// Neither the options nor the free space of an XFS show that it was shut down, so each one is asked.
 		isNeeded := (m.kind == "xfs" && fs.touch == "") || (isSystemVolume(m.point) && !isSystemVolume(fs.touch))

@@ -28,6 +28,7 @@ func readMounts() ([]mount, error) {
 			kind:       m.FSType,
 			isReadOnly: slices.Contains(strings.Split(m.Options, ","), "ro"),
 			options:    strings.Split(m.VFSOptions, ","),
+			isCopy:     strings.Contains(m.Optional, "master:"),
 		}
 	}
 	return table, nil

@@ -43,6 +43,10 @@ func TestAddRecords(t *testing.T) {
 			want: needsFsck},
 		"damage after an old I/O error": {mounts: []string{sys, ext4}, first: record{beforeBoot, eio},
 			last: record{now, corrupted}},
+		"an I/O error of a read-only ext4": {mounts: []string{sys, "8:1 /srv ext4 ro ro"}, last: record{now, eio},
+			want: needsFsck},
+		"a snapshot with its origin's error": {mounts: []string{sys, "8:1 /srv ext4 ro ro,norecovery"},
+			last: record{now, eio}},
 
 		"an ext4 without its disk": {mounts: []string{sys, ext4}, hasNoLink: true, want: lost},
 		"an XFS without its disk":  {mounts: []string{sys, "8:1 /srv xfs rw rw"}, hasNoLink: true, want: lost},

@@ -28,12 +28,13 @@ type fileSystem struct {
 	kind   string   // such as "ext4"
 	points []string // its mount points, the oldest first
 	// options are those of the file system itself. A sandbox changes only the options of its mounts.
-	options          []string
-	hasReadOnlyMount bool
-	hasData          bool // the agent's data directory is on it
-	hasNewError      bool // ext4 has recorded an error since the boot
-	hasDiskError     bool // such an error came from the disk or the journal, not from damaged data
-	hasLostDisk      bool // its block device is gone, which ext4 doesn't record as an error
+	options                                    []string
+	mayHaveReadOnlyMount, mayHaveWritableMount bool // a copy of a mount counts as both
+
+	hasData      bool // the agent's data directory is on it
+	hasNewError  bool // ext4 has recorded an error since the boot
+	hasDiskError bool // such an error came from the disk or the journal, not from damaged data
+	hasLostDisk  bool // its block device is gone, which ext4 doesn't record as an error
 	// touch is the mount point to ask for the answer, or "" if there is no need or no safe way to ask.
 	touch string
 	answer
@@ -90,8 +91,10 @@ func judge(e evidence, ignored []string) Faults {
 
 // failure says how the kernel has given up on the file system, or returns "". Being read-only is not enough.
 func (fs fileSystem) failure() string {
-	// A remount by an administrator makes the mount read-only too. After an error, btrfs leaves its mounts writable.
-	isAbortedBtrfs := fs.kind == "btrfs" && fs.has("ro") && !fs.hasReadOnlyMount
+	// An administrator makes the mount read-only too. After an error, the kernel leaves the mounts writable.
+	isAbortedBtrfs := fs.kind == "btrfs" && fs.has("ro") && !fs.mayHaveReadOnlyMount
+	isReadOnlyOnPurpose := fs.has("ro") && !fs.mayHaveWritableMount
+	stopsAtError := fs.has("ro") || fs.has("errors=remount-ro")
 	switch {
 	case fs.hasLostDisk:
 		return "has lost its disk"
@@ -99,7 +102,9 @@ func (fs fileSystem) failure() string {
 		return "was shut down after an error"
 	case fs.has("emergency_ro"), isAbortedBtrfs:
 		return "became read-only after an error"
-	case fs.hasDiskError, fs.hasNewError && (fs.has("ro") || fs.has("errors=remount-ro")): // emergency_ro needs Linux 6.15
+	case fs.has("ro") && fs.has("norecovery"): // without its journal, a snapshot is expected to have errors
+		return ""
+	case fs.hasDiskError, fs.hasNewError && stopsAtError && !isReadOnlyOnPurpose: // emergency_ro needs Linux 6.15
 		return "had an error and needs fsck"
 	}
 	return ""

@@ -13,12 +13,12 @@ import (
 
 const dataDir = "/var/lib/are-we-alive"
 
-// tableOf parses mounts of the form "DEVICE POINT KIND ro|rw OPTIONS". It puts a root file system before them.
+// tableOf parses mounts of the form "DEVICE POINT KIND ro|rw OPTIONS [copy]". It puts a root file system before them.
 func tableOf(lines ...string) (table []mount) {
 	for _, line := range append([]string{"root / ext4 rw rw,errors=remount-ro"}, lines...) {
 		f := strings.Fields(line)
 		table = append(table, mount{device: f[0], point: f[1], kind: f[2], isReadOnly: f[3] == "ro",
-			options: strings.Split(f[4], ",")})
+			options: strings.Split(f[4], ","), isCopy: len(f) > 5})
 	}
 	return table
 }
@@ -61,6 +61,17 @@ func TestJudge(t *testing.T) {
 		"ext4 that goes on after an error":  {mounts: []string{"a /srv ext4 rw rw"}, newError: true},
 		"ext4 that is read-only on purpose": {mounts: []string{"a /srv ext4 ro ro,errors=remount-ro"}},
 		"ext4 in a sandbox":                 {mounts: []string{"a /srv ext4 ro rw,errors=remount-ro"}},
+		"a damaged ext4 that is read-only on purpose": {mounts: []string{"a /srv ext4 ro ro,errors=remount-ro"},
+			newError: true},
+		"a snapshot without its journal, in a sandbox": {mounts: []string{"a /srv ext4 ro ro,norecovery copy"},
+			newError: true},
+		"a writable ext4 without its journal": {mounts: []string{"a /srv ext4 rw rw,norecovery,errors=remount-ro"},
+			newError: true, want: failed("/srv had an error and needs fsck")},
+		"a failed ext4 with a read-only view": {mounts: []string{"a /srv ext4 rw ro", "a /opt ext4 ro ro"},
+			newError: true, want: failed("/srv had an error and needs fsck")},
+		"a failed ext4 in a sandbox": {mounts: []string{"a /srv ext4 ro ro copy"}, newError: true,
+			want: failed("/srv had an error and needs fsck")},
+		"btrfs that was remounted outside a sandbox": {mounts: []string{"a /srv btrfs rw ro copy"}},
 		"XFS and ext4 that were shut down": {mounts: []string{"a /a xfs rw rw", "b /b ext4 rw rw,shutdown"},
 			answers: map[string]answer{"/a": {hasIOError: true}},
 			want:    failed("/a was shut down after an error, /b was shut down after an error")},
