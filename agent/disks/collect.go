@@ -168,5 +168,21 @@ func Failure(dir string) string {
 	return own.failure()
 }
 
+// XFSMounts returns the mount points that the agent must reach to notice a failed XFS. ignored is as for Monitor.Ignore.
+// It touches no disk.
+func XFSMounts(ignored []string) []string {
+	table, _ := readMounts() // without the table, the agent asks none
+	return xfsMountsOf(fileSystemsOf(table, "/"), ignored)
+}
+
+func xfsMountsOf(all []fileSystem, ignored []string) (points []string) {
+	for _, fs := range all {
+		if fs.kind == "xfs" && fs.touch != "" && !fs.matches(ignored) {
+			points = append(points, fs.touch)
+		}
+	}
+	return points
+}
+
 // IsFull reports whether the file system of a directory has no space left, by the rule of awa.DiskFull. It can hang.
 func IsFull(dir string) bool { return askDir(dir).isFull() }

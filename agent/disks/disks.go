@@ -50,6 +50,12 @@ type Config struct {
 	Fake func() Faults
 }
 
+// IsInstalled reports whether an agent is its server's own, and so needs Config.AllMounts. The agents of the demo, a trial
+// or a test don't speak for their server.
+func IsInstalled(configFile, dataDir string) bool {
+	return configFile == awa.ConfigFile || dataDir == awa.DataDir
+}
+
 // Faults says what is wrong, by health code. See awa.Self.Disks.
 type Faults = map[awa.HealthCode]string
 

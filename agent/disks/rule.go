@@ -66,8 +66,7 @@ func judge(e evidence, ignored []string) Faults {
 
 	var failed, full []string
 	for _, fs := range e.fileSystems {
-		isIgnored := slices.ContainsFunc(fs.points, func(point string) bool { return matchesAny(ignored, point) })
-		if isIgnored || (fs.hasData && faults[awa.DiskReadOnly] != "") {
+		if fs.matches(ignored) || (fs.hasData && faults[awa.DiskReadOnly] != "") {
 			continue
 		}
 		if fs.failure() != "" {
@@ -111,6 +110,11 @@ func (fs fileSystem) failure() string {
 }
 
 func (fs fileSystem) has(option string) bool { return slices.Contains(fs.options, option) }
+
+// matches reports whether one of the mount points matches a pattern.
+func (fs fileSystem) matches(patterns []string) bool {
+	return slices.ContainsFunc(fs.points, func(point string) bool { return matchesAny(patterns, point) })
+}
 
 // fullBelow is the most free space that counts as none. A large write that fails leaves some space unused.
 const fullBelow = 16 << 20

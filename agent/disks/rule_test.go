@@ -141,3 +141,13 @@ func TestCheckPatterns(t *testing.T) {
 		}
 	}
 }
+
+func TestXFSMountsOf(t *testing.T) {
+	t.Parallel()
+	table := tableOf("a /srv/db xfs rw rw", "b /var/log ext4 rw rw", "c /mnt/usb xfs rw rw", "d /media/stick xfs rw rw",
+		"e /home nfs rw rw", "f /home/local xfs rw rw", "g /var xfs rw rw")
+	got := xfsMountsOf(fileSystemsOf(table, dataDir), []string{"/mnt/*"})
+	if want := []string{"/srv/db", "/var"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

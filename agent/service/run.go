@@ -19,6 +19,7 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/disks"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
@@ -138,8 +139,7 @@ func (c *Service) open(ctx context.Context, log *slog.Logger) (*daemon.Daemon, e
 	if conf.IsHere(c.File.Path) {
 		cfg.CommandHere = conf.CommandHere
 	}
-	// Only the installed agent speaks for its server. Those of the demo, a trial or a test don't.
-	cfg.Disks.AllMounts = c.File.Path == awa.ConfigFile || cfg.DataDir == awa.DataDir
+	cfg.Disks.AllMounts = disks.IsInstalled(c.File.Path, cfg.DataDir)
 	cfg.BootID = os.Getenv(envBootID)
 	cfg.EndedFile = os.Getenv(envEnded)
 	reboots, _ := countReboots(cfg.DataDir) // its timer ends with the process

@@ -18,6 +18,7 @@ import (
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/disks"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/notify/delivery"
@@ -42,6 +43,9 @@ func Describe(loaded *config.Config) Server {
 	if system.HasSystemd() {
 		s.Run = runTool
 		s.LacksNetRaw = initLacksNetRaw()
+	}
+	if disks.IsInstalled(s.ConfigFile, s.DataDir) {
+		s.XFSMounts = disks.XFSMounts(c.IgnoreMounts)
 	}
 	s.User = agentUser(s)
 	return s

@@ -108,6 +108,9 @@ type Server struct {
 	// OutboundOnly is the setting, which the node list may not have yet.
 	OutboundOnly bool
 
+	// XFSMounts are the mount points that the agent must reach to notice a failed XFS.
+	XFSMounts []string
+
 	// LacksNetRaw is set if systemd can't give a service CAP_NET_RAW, as in many containers.
 	LacksNetRaw bool
 
@@ -157,6 +160,7 @@ func allInspections() []inspection {
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
 		{"check keys", keyCopies}, {"warnings", derivedCodes}, {"short and full names", listedTwice},
+		{"mounts", unreachableXFS},
 	}
 }
 

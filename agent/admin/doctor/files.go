@@ -196,6 +196,20 @@ func (e *exam) inspectDisk() []Finding {
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }
 
+// unreachableXFS warns of each XFS below a directory that the agent can't enter.
+func unreachableXFS(ctx context.Context, e *exam) (found []Finding) {
+	for _, point := range e.XFSMounts {
+		if !e.User.may(ctx, "-x", filepath.Dir(point)) {
+			text := e.User.Name + ", the agent's user, can't reach the XFS at " + awa.CleanText(point) +
+				", so the agent can miss its failure"
+			found = append(found, Warning(text,
+				"Let that user enter the directories above it, or add it to ignore_mounts. This shows their permissions",
+				"namei -l "+awa.ShellWord(point))...)
+		}
+	}
+	return found
+}
+
 // statOf returns the status of a file, or zeros if it can't be read.
 func statOf(path string) (stat syscall.Stat_t) {
 	syscall.Stat(path, &stat)
