@@ -185,6 +185,7 @@ simulation:
 release-test: export AWA_TEST_RELEASE = 1
 release-test:
 	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg
+	test/install-debian.sh qemu-system-x86 cpio kmod xz-utils
 	test/install-debian.sh icingadb icingadb-web mariadb-server redis-server php-cli php-curl php-intl php-mbstring php-mysql
 	test/install-ansible.sh
 	GOOS=darwin $(GO) build ./agent ./check
