@@ -108,14 +108,14 @@ func (s *sweep) sortedPeers() []peer {
 	return all
 }
 
-// alternateSites reorders peers so that their sites take turns. This agent is the first of its own site.
+// alternateSites reorders peers so that the other sites and this agent's own take turns, the other sites first.
 func alternateSites(peers []peer, ownSite string) {
 	turns := make(map[*awa.Node]int, len(peers))
-	taken := map[string]int{ownSite: 1}
+	nextTurn := map[string]int{ownSite: 1}
 	for _, p := range peers {
 		site := diagnosis.SiteOf(p.entry)
-		turns[p.entry] = taken[site]
-		taken[site]++
+		turns[p.entry] = nextTurn[site]
+		nextTurn[site] += 2
 	}
 	slices.SortStableFunc(peers, func(a, b peer) int { return cmp.Compare(turns[a.entry], turns[b.entry]) })
 }

@@ -48,6 +48,7 @@ func TestPeers_cutLineKillsNoNodeThatAThirdSiteReaches(t *testing.T) {
 }
 
 func TestPeers_atOtherSitesDelayNoDeath(t *testing.T) {
+	isN2 := func(n awa.NodeStatus) bool { return n.Node.Name == "n2" }
 	for _, ms := range []time.Duration{0, 150, 300, 450} {
 		for _, areSilent := range []bool{false, true} {
 			for _, only := range [][]string{nil, {"n2"}} {
@@ -60,6 +61,9 @@ func TestPeers_atOtherSitesDelayNoDeath(t *testing.T) {
 					wantVerdictIn(t, r, "n2", awa.Offline)
 					if r.State != report.Critical {
 						t.Errorf("the first check of %v says %s, want CRITICAL", only, r.Text())
+					}
+					if n2 := slices.IndexFunc(r.Status.Nodes, isN2); r.Status.Nodes[n2].Asked == 0 {
+						t.Errorf("the first check of %v says %s, want a confirmation", only, r.Text())
 					}
 				})
 			}
