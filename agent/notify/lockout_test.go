@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
@@ -81,7 +82,8 @@ func wantLockedOut(t *testing.T, w *sim.World, locked string) {
 func TestLockout_ofTheOnlyContact(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 2, OutboundOnly: 1}, func(w *sim.World, p *sim.Service) {
 		w.BlockNew("n2", "n1", true)
-		p.Want(2*time.Minute, "n2: *n1*")
+		alarm := say.Of(diagnosis.OneWay).From("n2")
+		p.Want(2*time.Minute, "n2: "+alarm.Headline("n1")+" / * / "+alarm.Advice("n1")+"*")
 		w.BlockNew("n2", "n1", false)
 		p.Want(2*time.Minute, "n2: *n1*")
 		wantAllOK(t, w)
@@ -120,7 +122,7 @@ func TestLockout_ofAllOthersIsOneAlarm(t *testing.T) {
 				for _, other := range others {
 					w.BlockNew(shut, other, true)
 				}
-				p.Want(125*time.Second, fmt.Sprintf("n*: The %d paths from %s to * are broken / *", len(others), shut))
+				p.Want(125*time.Second, fmt.Sprintf("n*: The %d paths from %s to * are broken / * outbound *", len(others), shut))
 				p.Want(3 * time.Minute)
 				for _, agent := range []string{"n1", shut} {
 					if r := w.Check(agent, sim.Usual); r.State != report.Warning {

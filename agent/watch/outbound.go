@@ -94,6 +94,8 @@ func (m *Monitor) checkInWith(ctx context.Context, uid string, agent awa.Node, i
 		cancel()
 		if goodbye != nil {
 			m.RecordGoodbye(agent.UID, goodbye.Instance, goodbye.Reason)
+		} else if err == nil { // nobody calls this agent, so a reply stands in for a call
+			m.callLog.add(awa.Caller{UID: agent.UID, Addr: agent.Addr()})
 		}
 		hasFailed = err != nil
 		if !pause(ctx, retry-time.Since(began)) {
