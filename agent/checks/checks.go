@@ -23,6 +23,8 @@ const (
 	// firstRetry is the pause after the first failures of a check that has never been OK. The pause then grows, so a
 	// service that starts late is soon OK, and one that stays down isn't flooded.
 	firstRetry = time.Second
+	// maxConfirmation limits the pauses in total that confirm another state of a failing check.
+	maxConfirmation = 30 * time.Second
 	// killTime is how long a run has to end after it was killed.
 	killTime = 2 * time.Second
 )
@@ -54,6 +56,8 @@ type running struct {
 	// failingSince is when the first run failed. It is zero once the check has been OK.
 	failingSince time.Time
 
+	// wake ends the pause before the next run.
+	wake chan struct{}
 	// busy is closed when the last run has ended, and is nil before the first run. Only the check's loop uses it.
 	busy chan struct{}
 }
@@ -63,7 +67,8 @@ func New(dir string, log *slog.Logger) *Runner {
 	return &Runner{log: log, dir: dir, saved: load(dir), run: Check.run, changed: make(chan struct{}, 1)}
 }
 
-// Set replaces the checks, which must be sorted by name. Unchanged ones keep their results, and others are due at once.
+// Set replaces the checks, which must be sorted by name. Unchanged ones keep their results. All are due at once, except
+// those that are unchanged and OK.
 func (r *Runner) Set(checks []Check) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,6 +79,7 @@ func (r *Runner) Set(checks []Check) {
 		one := newRunning(c, r.saved[c.Name])
 		if at := slices.IndexFunc(before, func(old *running) bool { return reflect.DeepEqual(old.Check, c) }); at >= 0 {
 			one = before[at]
+			one.wakeUnlessOK()
 		}
 		one.slot = now.Add(-c.Interval * time.Duration(i) / time.Duration(len(checks)))
 		r.all = append(r.all, one)
@@ -86,6 +92,17 @@ func (r *Runner) Set(checks []Check) {
 	}
 	select {
 	case r.changed <- struct{}{}:
+	default:
+	}
+}
+
+// wakeUnlessOK makes a check due that is not OK, because its cause may have been repaired. The caller holds Runner.mu.
+func (c *running) wakeUnlessOK() {
+	if c.result.State == awa.CheckOK {
+		return
+	}
+	select {
+	case c.wake <- struct{}{}:
 	default:
 	}
 }
@@ -159,6 +176,7 @@ func (r *Runner) repeat(ctx context.Context, c *running) {
 		}
 		select {
 		case <-ctx.Done():
+		case <-c.wake:
 		case <-time.After(pause):
 		}
 	}
@@ -215,12 +233,16 @@ func (r *Runner) note(c *running, result awa.CheckResult) (pause time.Duration, 
 		r.log.Info("local check changed state", "check", c.Name, "state", string(shown.State), "text", shown.Text)
 	}
 	c.result = shown
-	switch {
-	case result.State == awa.CheckOK && shown.State == awa.CheckOK:
+	if result.State == awa.CheckOK && shown.State == awa.CheckOK {
 		c.failingSince = time.Time{}
 		return c.Interval - time.Since(c.slot)%c.Interval, hasChanged
-	case !c.failingSince.IsZero():
-		return min(c.Interval/hurry, max(firstRetry, time.Since(c.failingSince)/hurry)), hasChanged
 	}
-	return c.Interval / hurry, hasChanged
+	pause = c.Interval / hurry
+	if !c.failingSince.IsZero() {
+		pause = min(pause, max(firstRetry, time.Since(c.failingSince)/hurry))
+	}
+	if shown.State.Fails() && result.State != shown.State {
+		pause = min(pause, maxConfirmation/time.Duration(max(1, c.Attempts-1)))
+	}
+	return pause, hasChanged
 }

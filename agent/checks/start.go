@@ -19,7 +19,7 @@ const (
 
 // newRunning returns a check that has not run yet. before is its result from before the start, or zero if it is new.
 func newRunning(c Check, before awa.CheckResult) *running {
-	one := &running{Check: c, before: before, isStarting: true}
+	one := &running{Check: c, before: before, isStarting: true, wake: make(chan struct{}, 1)}
 	one.result = awa.CheckResult{Name: c.Name, State: awa.CheckPending}
 	if !one.isNew() && before.State.Fails() {
 		one.result = before
