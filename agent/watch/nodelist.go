@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -71,12 +72,13 @@ func (l *nodeList) nodeNamed(name string) *awa.Node {
 	return nil
 }
 
-// updateMaintenance copies a node's maintenance from this list into entry, which comes from an older version of the
-// list.
+// updateMaintenance copies a node's maintenance and silences from this list into entry, which comes from an older
+// version of the list.
 func (l *nodeList) updateMaintenance(entry *awa.Node) {
 	if i, ok := indexOf(l.nodes, entry.ID); ok {
 		entry.Maintenance = l.nodes[i].Maintenance
 		entry.Reason = l.nodes[i].Reason
+		*entry = entry.WithSilences(l.nodes[i].Silences(time.Time{}))
 	}
 }
 

@@ -9,23 +9,28 @@ import (
 )
 
 // Current returns the result without nodes that are no longer in list, which must be sorted by id. It also clears
-// maintenance that has ended by most clocks, because an agent or reader with a slow clock would otherwise miss a
-// dead node.
+// the maintenance and the silences that have ended by most clocks, because an agent or reader with a slow clock would
+// otherwise miss a dead node.
 func (r Result) Current(list []awa.Node) Result {
 	gone := func(st awa.NodeStatus) bool {
 		_, listed := indexOf(list, st.Node.ID)
 		return !listed
 	}
-	if !slices.ContainsFunc(r.Nodes, func(st awa.NodeStatus) bool { return st.Node.Maintenance != "" || gone(st) }) {
+	mayBeOutdated := func(st awa.NodeStatus) bool {
+		return st.Node.Maintenance != "" || st.Node.Extra[awa.KeySilenced] != nil || gone(st)
+	}
+	if !slices.ContainsFunc(r.Nodes, mayBeOutdated) {
 		return r
 	}
 	now := majorityTime(r)
 	r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), gone) // the result is shared
 	for i := range r.Nodes {
-		if n := &r.Nodes[i].Node; n.Maintenance != "" && !n.InMaintenance(now) {
+		n := &r.Nodes[i].Node
+		if n.Maintenance != "" && !n.InMaintenance(now) {
 			n.Maintenance = ""
 			n.Reason = ""
 		}
+		*n = n.WithSilences(n.Silences(now))
 	}
 	return r
 }

@@ -34,6 +34,9 @@ const (
 	// EventMaintenance and EventMaintenanceEnded: the node's maintenance started or changed, or it ended.
 	EventMaintenance      EventKind = "maintenance"
 	EventMaintenanceEnded EventKind = "maintenance_ended"
+	// EventSilenced and EventSilenceEnded: likewise for a Silence of the problem with the event's Code.
+	EventSilenced     EventKind = "silenced"
+	EventSilenceEnded EventKind = "silence_ended"
 	// EventJoined and EventRemoved: the node was added to or removed from the list.
 	EventJoined  EventKind = "joined"
 	EventRemoved EventKind = "removed"
@@ -48,8 +51,8 @@ const (
 func EventKinds() []EventKind {
 	return []EventKind{
 		EventOnline, EventUnreachable, EventMismatch, EventOffline, EventRestarted, EventRebooted, EventStopped,
-		EventFlapping, EventSettled, EventMaintenance, EventMaintenanceEnded, EventJoined, EventRemoved, EventRaised,
-		EventCleared, EventWatching,
+		EventFlapping, EventSettled, EventMaintenance, EventMaintenanceEnded, EventSilenced, EventSilenceEnded,
+		EventJoined, EventRemoved, EventRaised, EventCleared, EventWatching,
 	}
 }
 
@@ -95,10 +98,10 @@ type Event struct {
 	Added bool `json:"added,omitempty"`
 	// SeenBy are the names of agents that an unreachable node answered.
 	SeenBy []string `json:"seen_by,omitempty"`
-	// Code is set for EventRaised and EventCleared.
+	// Code is set for EventRaised, EventCleared and the events of a silence.
 	Code HealthCode `json:"code,omitempty"`
-	// Until and Reason are the end and the reason of an EventMaintenance. Until is zero if it lasts until the node is back.
-	// Released versions set neither, so read them through Maintenance.
+	// Until and Reason are the end and the reason of an EventMaintenance or EventSilenced. Until is zero if it lasts until
+	// the node is back. Released versions set neither, so read them through Maintenance.
 	Until  time.Time `json:"until,omitzero"`
 	Reason string    `json:"reason,omitempty"`
 	// By is the author of the edit that caused the event.

@@ -93,7 +93,8 @@ type NodeStatus struct {
 	// Disks says what is wrong with its file systems, by health code.
 	Disks map[awa.HealthCode]string `json:"disks,omitempty"`
 	// OutboundOnly is set if its agent reports instead of being pinged. AgeMS is then the age of the report.
-	OutboundOnly bool `json:"outbound_only,omitempty"`
+	OutboundOnly bool          `json:"outbound_only,omitempty"`
+	Silenced     []awa.Silence `json:"silenced,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -104,7 +105,7 @@ type NodeStatus struct {
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
 func (n NodeStatus) node() awa.Node {
-	node := awa.Node(n.NodeFields).WithOutboundOnly(n.OutboundOnly)
+	node := awa.Node(n.NodeFields).WithOutboundOnly(n.OutboundOnly).WithSilences(n.Silenced)
 	return node.WithTCP(n.TCP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
 }
 
@@ -150,7 +151,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(), Crash: n.Crash, Loss: n.Loss,
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 		Background: n.Background, Why: newWhy(n.Why), OutboundOnly: n.Node.IsOutboundOnly(),
-		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths, Disks: n.Disks,
+		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths, Disks: n.Disks, Silenced: n.Node.Silences(time.Time{}),
 	}
 }
 
