@@ -280,6 +280,9 @@ func (s situation) endOf(c change, e Event) end {
 	result.isRoutine = hasRebooted || isToldByOthers
 	result.isStable = c.finding.IsFlapping() || (alarm.Stable > 0 && c.stableFor(s.view) >= minStableTime)
 	result.maintainedNode = s.view.MaintainedNode(c.subject)
+	if c.state == maintained && result.maintainedNode == "" {
+		result.silenced = c.finding.Silenced
+	}
 	// The unchecked node is no longer on the list, so report it as removed instead of as checked again.
 	if c.Code == diagnosis.NotChecked && s.view.Node(c.Name) == nil {
 		result.event.Kind = awa.EventRemoved

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // end describes a problem that has ended, with the facts that its recovery message needs.
@@ -26,6 +27,8 @@ type end struct {
 	crash *diagnosis.Finding
 	// maintainedNode is the node whose maintenance ends the alarm, which may be either end of a path.
 	maintainedNode string
+	// silenced is the silence that ends the alarm instead, or nil.
+	silenced *diagnosis.Silenced
 }
 
 // endKind selects the wording for a problem that has ended.
@@ -37,6 +40,7 @@ const (
 	asRecovery                   // the problem of an alarm is over
 	asPastProblem                // a problem is over whose alarm may not have arrived
 	asNodeState                  // only the node's state is named, such as "is online"
+	asSilenced                   // the problem lasts, and is silenced
 	scriptOnly                   // people are told nothing, and only the script gets an event
 )
 
@@ -51,6 +55,8 @@ func (e end) kind(sender string) endKind {
 		return asCrash
 	case f.Redundant, e.isRoutine, diagnosis.Cause(e.event.Code).Policy().Once:
 		return scriptOnly
+	case e.silenced != nil:
+		return asSilenced
 	case isEdit, f.Verdict != "" && cantSayMore:
 		return asNodeState
 	case e.alarmWasSent, f.Cause == diagnosis.CheckRemoved:
@@ -107,7 +113,21 @@ func (s content) endings() []endText {
 		byKind[kind] = append(byKind[kind], e)
 	}
 	return slices.Concat(s.crashEndings(byKind[asCrash]), s.recoveries(byKind[asRecovery], asRecovery),
-		s.recoveries(byKind[asPastProblem], asPastProblem), nodeStateTexts(byKind[asNodeState]))
+		s.recoveries(byKind[asPastProblem], asPastProblem), nodeStateTexts(byKind[asNodeState]),
+		s.silenceTexts(byKind[asSilenced]))
+}
+
+// silenceTexts returns the sentences about problems that are silenced.
+func (s content) silenceTexts(ends []end) (all []endText) {
+	silences := make([]diagnosis.Silenced, len(ends))
+	for i, e := range ends {
+		silences[i] = *e.silenced
+	}
+	clock := func(t time.Time) string { return diagnosis.Clock(t, s.now) + " " + s.zone() }
+	for _, text := range diagnosis.SilenceSentences(silences, clock) {
+		all = append(all, endText{headline: words.Shorten(awa.CleanText(text), maxLine), line: text, subjects: 1})
+	}
+	return all
 }
 
 // recoveries groups ended problems by cause, and returns one sentence for each group. kind is asRecovery or

@@ -102,7 +102,8 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	return e
 }
 
-// maintenanceEvent returns the event that closes the alarm of e because its node is now under maintenance.
+// maintenanceEvent returns the event that closes the alarm of e because its node is now under maintenance, or its
+// problem is silenced.
 func maintenanceEvent(e Event, at time.Time) Event {
 	e.Event = awa.Event{At: truncateToMillisUTC(at), Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
 	e.Severity = awa.SeverityOK

@@ -25,9 +25,10 @@ const (
 	fine       state = "fine"
 	raised     state = "raised" // a health code is active
 	flapping   state = "flapping"
-	blocked    state = "blocked" // a node is offline, but its agent runs
-	silent     state = "silent"  // a node is offline, and nothing comes from its server
-	maintained state = "maintenance"
+	blocked    state = "blocked"     // a node is offline, but its agent runs
+	silent     state = "silent"      // a node is offline, and nothing comes from its server
+	doubted    state = "doubted"     // likewise, but planned work may have cut the line to it
+	maintained state = "maintenance" // also of a silenced problem
 	// undecided is never sent. It means that the sweep can't show the state, that another finding explains the problem,
 	// or that a grace period is running.
 	undecided state = "undecided"
@@ -138,15 +139,17 @@ func stateOf(f diagnosis.Finding) state {
 	case !f.Grace.IsZero(), f.IsExplained:
 		return undecided
 	}
-	return stateOfCause(f.Cause, f.Verdict, f.CheckState)
+	return stateOfCause(f.Cause, f.Severity, f.Verdict, f.CheckState)
 }
 
-func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckState) state {
+func stateOfCause(cause diagnosis.Cause, severity awa.Severity, verdict awa.Verdict, check awa.CheckState) state {
 	switch {
 	case cause == diagnosis.Flapping, cause == diagnosis.CheckFlapping:
 		return flapping
 	case verdict == awa.Offline && (cause == diagnosis.Blocked || cause == diagnosis.Moved):
 		return blocked
+	case cause.Policy().IsSilence && severity == awa.SeverityWarning:
+		return doubted
 	case cause.Policy().IsSilence:
 		return silent
 	}

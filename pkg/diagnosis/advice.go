@@ -112,16 +112,19 @@ func (f Finding) Servers() (observer bool, others []awa.Node) {
 // maxSilenced is the most names in the command that silences an alarm. More would not fit into a notification.
 const maxSilenced = 12
 
-// Silence says how to silence the alarm about dead nodes, or why that can't be done. It is zero for other findings.
-// isReadOnly is set if the observer can't change the node list.
+// Silence says how to silence one problem, or the alarm about dead nodes, or why those can't be silenced. It is zero for
+// other findings. isReadOnly is set if the observer can't change the node list.
 func (f Finding) Silence(isReadOnly bool) awa.Advice {
 	command := f.MaintainCommand(maxSilenced)
 	end := "--for 2h"
 	if f.EndsWhenOnline() {
 		end = "--until-online"
 	}
+	only := f.SilenceOnlyCommand(maxSilenced)
 	switch {
-	case !f.IsAboutNodes() || !IsDead(f.Verdict):
+	case only != "" && !isReadOnly:
+		return awa.Advice{On: f.Observer, Do: "silence only this with `" + only + "`"}
+	case !f.IsAboutNodes() || !IsDead(f.Verdict), f.Worked != "":
 		return awa.Advice{}
 	case isReadOnly:
 		return awa.Advice{Do: f.expand("you can't silence [it|them] while the node list is read-only", "")}

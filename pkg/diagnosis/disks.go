@@ -27,12 +27,12 @@ func (f Finding) IsAboutVolumes() bool {
 	return f.Code == awa.FileSystemFailed || f.Code == awa.FileSystemFull
 }
 
-// explainByDisks suppresses the alarm about the old list of an agent that can't write to its disk.
+// explainByDisks suppresses the alarm about the old list of an agent that can't write to its disk, unless that is silenced.
 func (s *Survey) explainByDisks() {
 	cantWrite := map[string]bool{}
-	for _, c := range s.Health {
-		if c.Code == awa.DiskFull || c.Code == awa.DiskReadOnly {
-			cantWrite[c.Agent] = true
+	for _, f := range s.Alarms {
+		if (f.Code == awa.DiskFull || f.Code == awa.DiskReadOnly) && f.Silenced == nil {
+			cantWrite[f.Name()] = true
 		}
 	}
 	for i := range s.Alarms {

@@ -58,7 +58,7 @@ func UnblamedLosses(st awa.ClusterStatus, now time.Time) (all []Finding) {
 			all = append(all, v.ofLoss(n))
 		}
 	}
-	return all
+	return v.withSilences(all)
 }
 
 // ofLoss returns the finding about the loss of a node over all its paths.

@@ -77,6 +77,8 @@ func (f Finding) Evidence() (all []string) {
 		return nil
 	}
 	switch {
+	case f.Worked != "":
+		all = append(all, "though the maintenance of "+f.Worked+" may have cut the line")
 	case f.CutOff != "" && f.CutOff == f.Observer:
 		all = append(all, "though "+f.CutOff+" itself may be cut off")
 	case f.CutOff != "":

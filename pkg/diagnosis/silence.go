@@ -1,0 +1,163 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// A silence hides one problem of a node, as it was when the silence began. This file alone decides what that covers.
+
+// silenceable are the health codes that a silence can have. The others can mean an outage, or concern the whole cluster.
+var silenceable = []awa.HealthCode{
+	awa.DiskFull, awa.DiskReadOnly, awa.FileSystemFailed, awa.FileSystemFull, awa.NotNotified, awa.NotReloaded, awa.PacketLoss,
+}
+
+// CanSilence reports whether a silence can have a code.
+func CanSilence(code awa.HealthCode) bool {
+	_, isCheck := code.CheckName()
+	return isCheck || slices.Contains(silenceable, code)
+}
+
+// SilenceableCodes returns the problems that an online node can have, and that can be silenced.
+func SilenceableCodes(n *awa.NodeStatus) (all []awa.HealthCode) {
+	for _, c := range n.Checks {
+		all = append(all, c.Code())
+	}
+	switch n.Node.Kind() {
+	case awa.KindAgent:
+		all = append(all, silenceable...)
+	case awa.KindPing:
+		all = append(all, awa.PacketLoss)
+	}
+	return all
+}
+
+// NewSilence returns a silence for a problem as an online node has it now. If the node doesn't have it yet, the silence
+// covers all its states.
+func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason string) awa.Silence {
+	s := awa.Silence{Code: code, Until: until, Reason: reason, Faults: volumeFaults(n, code)}
+	for _, c := range n.Checks {
+		if c.Code() == code && c.State.Fails() {
+			s.State = c.State
+		}
+	}
+	return s
+}
+
+// faultSeparator separates the file systems in a text of awa.Self.Disks.
+const faultSeparator = ", "
+
+// volumeFaults returns the entries of a node's list of full or failed file systems. They are only compared, never read.
+func volumeFaults(n *awa.NodeStatus, code awa.HealthCode) []string {
+	if !(Finding{Code: code}).IsAboutVolumes() || n.Disks[code] == "" {
+		return nil
+	}
+	return strings.Split(n.Disks[code], faultSeparator)
+}
+
+// SilenceOf returns the silence that covers a problem of a node as it is now, or nil.
+func SilenceOf(n *awa.NodeStatus, code awa.HealthCode, now time.Time) *awa.Silence {
+	for _, s := range n.Node.Silences(now) {
+		if s.Code == code && CanSilence(code) && covers(s, NewSilence(n, code, s.Until, "")) {
+			return &s
+		}
+	}
+	return nil
+}
+
+// covers reports whether a silence hides all that another would.
+func covers(s, other awa.Silence) bool {
+	mildestFirst := []awa.CheckState{awa.CheckWarning, awa.CheckUnknown, awa.CheckCritical}
+	isWorse := s.State != "" && slices.Index(mildestFirst, other.State) > slices.Index(mildestFirst, s.State)
+	isNew := func(fault string) bool { return len(s.Faults) > 0 && !slices.Contains(s.Faults, fault) }
+	return !isWorse && !slices.ContainsFunc(other.Faults, isNew)
+}
+
+// withSilences marks the findings that a silence covers. Either end silences a lossy path.
+func (v *view) withSilences(all []Finding) []Finding {
+	for i := range all {
+		f := &all[i]
+		if !CanSilence(f.Code) {
+			continue
+		}
+		for _, n := range f.Concerned() {
+			if n.Extra[awa.KeySilenced] == nil { // the common case
+				continue
+			}
+			if s := SilenceOf(&v.Nodes[v.positions()[n.Key()]], f.Code, v.now); s != nil {
+				f.Silenced = &Silenced{Silence: *s, Node: n.Name}
+				f.Maintained = true
+			}
+		}
+	}
+	return all
+}
+
+// Silenced is a silence, and the name of the node that has it.
+type Silenced struct {
+	awa.Silence
+	Node string
+}
+
+// ProblemName returns a code as node maintain --only takes it: "raid" or "FILESYSTEM_FULL".
+func ProblemName(code awa.HealthCode) string {
+	name, isCheck := code.CheckName()
+	if isCheck && slices.Contains(awa.HealthCodes(), awa.HealthCode(name)) {
+		return string(code)
+	}
+	return name
+}
+
+// SilenceScope says what a silence covers: "raid", "raid (warning)" or "FILESYSTEM_FULL (/tmp has no space left)".
+func SilenceScope(s awa.Silence) string {
+	switch {
+	case len(s.Faults) > 0:
+		return ProblemName(s.Code) + " (" + awa.CleanText(strings.Join(s.Faults, faultSeparator)) + ")"
+	case s.State != "" && s.State != awa.CheckCritical:
+		return ProblemName(s.Code) + " (" + string(s.State) + ")"
+	}
+	return ProblemName(s.Code)
+}
+
+// SilenceEnd says until when a silence lasts, and why: "until 19:00: disk ordered". end is the formatted time.
+func SilenceEnd(s awa.Silence, end string) string {
+	return awa.Node{Reason: s.Reason}.UntilAndWhy(end)
+}
+
+// SilenceNote describes a silence beside its node: "raid silenced until 19:00: disk ordered". end is the formatted time.
+func SilenceNote(s awa.Silence, end string) string {
+	return SilenceScope(s) + " silenced " + SilenceEnd(s, end)
+}
+
+// SilenceSentences describes some silences: "raid is silenced on db1 and db2 until 19:00: disk ordered". Silences that
+// read the same share a sentence. clock formats a time.
+func SilenceSentences(all []Silenced, clock func(time.Time) string) (sentences []string) {
+	type text struct{ problem, end string }
+	var order []text
+	subjects := map[text][]awa.Node{}
+	for _, s := range all {
+		key := text{ProblemName(s.Code), SilenceEnd(s.Silence, clock(s.Until))}
+		if subjects[key] == nil {
+			order = append(order, key)
+		}
+		subjects[key] = append(subjects[key], awa.Node{Name: s.Node})
+	}
+	for _, key := range order {
+		sentences = append(sentences, key.problem+" is silenced on "+Finding{Nodes: distinct(subjects[key])}.Names()+" "+key.end)
+	}
+	return sentences
+}
+
+// SilenceOnlyCommand returns the command that silences the finding's problem for a day, and no other. It is "" if there
+// is none with at most that many names. A lossy path has none, because the command would cover all paths of a node.
+func (f Finding) SilenceOnlyCommand(most int) string {
+	isListed := len(f.Nodes) > 0 && f.Nodes[0].ID != 0
+	command := f.MaintainCommand(most)
+	if !CanSilence(f.Code) || !isListed || len(f.Paths) > 0 || command == "" {
+		return ""
+	}
+	return command + " --only " + awa.ShellWord(ProblemName(f.Code)) + " --for 1d"
+}
