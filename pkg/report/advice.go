@@ -27,7 +27,7 @@ func (t *table) advise(r Result) {
 			t.addSentence("", safe(f.Note))
 		}
 		needsQuotes := awa.ShellWord(f.Label) != f.Label // which this output can't have
-		if silence := r.groupSilence(f); silence.Do != "" && !needsQuotes {
+		if silence := r.offeredSilence(f); silence.Do != "" && f.IsAboutNodes() && !needsQuotes {
 			t.addSentence("", t.adviceText(r, silence))
 		}
 	}
@@ -36,9 +36,26 @@ func (t *table) advise(r Result) {
 	}
 }
 
-// groupSilence returns how to silence the nodes of a label, or zero if the command is not needed or would fail.
-func (r Result) groupSilence(f finding) awa.Advice {
-	if f.Label == "" || f.silence() == nil || r.IsReadOnly() {
+// offerSilences adds, with -v, the commands that silence the worst few problems of nodes that are online.
+func (t *table) offerSilences(r Result) {
+	all := filter(r.findingsForPeople(), func(f finding) bool { return !f.IsAboutNodes() && r.offeredSilence(f).Do != "" })
+	if t.o.Verbose < 2 {
+		all = all[:min(t.o.Verbose*few, len(all))]
+	}
+	for _, f := range all {
+		if awa.ShellWord(f.Label) != f.Label { // this output can't have quotes
+			f.Label = ""
+		}
+		if silence := f.Silence(false); silence.Do != "" {
+			t.addSentence("", t.adviceText(r, silence))
+		}
+	}
+}
+
+// offeredSilence returns how to silence one problem or the nodes of a label, or zero if the command is not needed or
+// would fail.
+func (r Result) offeredSilence(f finding) awa.Advice {
+	if (f.IsAboutNodes() && f.Label == "") || f.silence() == nil || r.IsReadOnly() {
 		return awa.Advice{}
 	}
 	return f.Silence(false)

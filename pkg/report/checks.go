@@ -35,15 +35,17 @@ func (r Rules) capCheck(state State) State {
 // check has failed so far or the rules wait for it, and otherwise a remark. With Rules.IgnorePlanned, a service may
 // take its time to start.
 func (r *Result) judgePending() {
-	isPending := func(c awa.CheckResult) bool { return c.State == awa.CheckPending }
-	hasFailed := func(c awa.CheckResult) bool { return isPending(c) && c.Text != "" && !r.rules.IgnorePlanned }
+	hasFailed := func(c awa.CheckResult) bool { return c.Text != "" && !r.rules.IgnorePlanned }
 	isProblem := r.rules.AwaitChecks
 	var names []string
 	for i := range r.Status.Nodes {
 		n := &r.Status.Nodes[i]
-		if slices.ContainsFunc(n.Checks, isPending) && r.isInService(*n) {
+		pending := filter(n.Checks, func(c awa.CheckResult) bool {
+			return c.State == awa.CheckPending && r.silenceOf(n, c.Code()) == nil
+		})
+		if len(pending) > 0 && r.isInService(*n) {
 			names = append(names, n.Node.Name)
-			isProblem = isProblem || slices.ContainsFunc(n.Checks, hasFailed)
+			isProblem = isProblem || slices.ContainsFunc(pending, hasFailed)
 		}
 	}
 	if len(names) == 0 || r.rules.Checks == OK {

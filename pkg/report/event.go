@@ -20,7 +20,12 @@ func eventText(e awa.Event, names []string) string {
 		return watchingText(e)
 	}
 	text := nodeEventText(e, names)
-	if e.Code != "" {
+	switch {
+	case e.Kind == awa.EventSilenced:
+		text = safe(diagnosis.ProblemName(e.Code)) + " is silenced on " + joinNames(names, maxWhy)
+	case e.Kind == awa.EventSilenceEnded:
+		text = safe(diagnosis.ProblemName(e.Code)) + " is no longer silenced on " + joinNames(names, maxWhy)
+	case e.Code != "":
 		text = codeEventText(e, names)
 	}
 	why := e.Explanation()

@@ -74,12 +74,13 @@ func (r Result) IsReadOnly() bool {
 // maxSilenced is the most names in a command that silences nodes.
 const maxSilenced = 20
 
-// silence returns the command that puts the subjects under maintenance. There is none if they were not checked, if the
-// alarm ends by itself, or if the problem is one of the cluster, which maintenance would only hide.
+// silence returns the command that silences the problem, or puts nodes that are away under maintenance. There is none if
+// they were not checked, if the alarm ends by itself, or if the problem is one of the cluster.
 func (f finding) silence() []awa.Step {
-	isOwnProblem := f.IsAboutNodes() || f.Cause == diagnosis.CheckFails || f.Cause == diagnosis.CheckFlapping ||
-		f.Cause == diagnosis.LosesPackets
-	if !isOwnProblem || f.Verdict == awa.Unjudged || f.state == OK || f.Grace.After(f.At) {
+	if only := f.SilenceOnlyCommand(maxSilenced); only != "" && f.state != OK {
+		return []awa.Step{{Purpose: "Silence only this for a day", On: f.Observer, Command: only, Edits: true}}
+	}
+	if !f.IsAboutNodes() || f.Verdict == awa.Unjudged || f.state == OK || f.Grace.After(f.At) {
 		return nil
 	}
 	command := f.MaintainCommand(maxSilenced)
@@ -87,9 +88,6 @@ func (f finding) silence() []awa.Step {
 		return nil
 	}
 	step := awa.Step{Purpose: "Silence for 2 hours", On: f.Observer, Command: command + " --for 2h", Edits: true}
-	if _, isCheck := f.Code.CheckName(); isCheck {
-		step.Purpose = "Silence the whole node for 2 hours"
-	}
 	if f.EndsWhenOnline() {
 		step.Purpose = "Silence until back online"
 		step.Command = command + " --until-online"

@@ -83,7 +83,7 @@ func (f finding) isCondition() bool { return f.IsHealthCode() && f.measured == "
 func (f finding) isQuiet() bool { return f.state == OK && f.Code.Quiet() && f.isCondition() }
 
 // isShown reports whether the finding appears in sentences without -vv.
-func (f finding) isShown() bool { return !f.isQuiet() && !f.Redundant }
+func (f finding) isShown() bool { return !f.isQuiet() && !f.Redundant && f.Silenced == nil }
 
 func (f finding) export() Finding {
 	visible := func(text string) string { return words.Shorten(printable(text), maxText) }

@@ -55,7 +55,7 @@ func (e *encoder) writeStatus(st *awa.ClusterStatus) {
 	for _, n := range st.Nodes {
 		for _, c := range n.Checks {
 			if c.State != awa.CheckPending {
-				checkPoints.write(e, nodeCheck{c, n.Node.Name}, nil)
+				checkPoints.write(e, nodeCheck{c, n.Node.Name, e.result.silenceOf(&n, c.Code())}, nil)
 			}
 		}
 	}

@@ -92,6 +92,8 @@ type objectNode struct {
 	Background bool `json:"background,omitempty"`
 	// OutboundOnly is set if its agent reports instead of being pinged. AgeS is then the age of the report.
 	OutboundOnly bool `json:"outbound_only,omitempty"`
+	// Silenced has its silences that last, whether or not it has their problems.
+	Silenced []awa.Silence `json:"silenced,omitempty"`
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
@@ -127,6 +129,8 @@ type objectHealth struct {
 	Peer  string         `json:"peer,omitempty"`  // the other end of a lossy or broken path
 	State int            `json:"state"`           // 0 to 3, as in object.State
 	Text  string         `json:"text"`
+	// Silenced is set if State is 0 because of a silence.
+	Silenced bool `json:"silenced,omitempty"`
 }
 
 // objectFinding is a Finding.
@@ -140,7 +144,7 @@ type objectFinding struct {
 	Why      string      `json:"why,omitempty"`
 	Advice   *awa.Advice `json:"advice,omitempty"`
 	Note     string      `json:"note,omitempty"`
-	Silence  *awa.Advice `json:"silence,omitempty"` // for the dead nodes of a label
+	Silence  *awa.Advice `json:"silence,omitempty"` // for one problem, or the dead nodes of a label
 }
 
 func (r Result) objectFinding(found finding) objectFinding {
@@ -150,7 +154,7 @@ func (r Result) objectFinding(found finding) objectFinding {
 	if f.Advice.Do != "" {
 		o.Advice = new(f.Advice)
 	}
-	if silence := r.groupSilence(found); silence.Do != "" {
+	if silence := r.offeredSilence(found); silence.Do != "" {
 		o.Silence = &silence
 	}
 	return o
@@ -202,7 +206,7 @@ func JSON(w io.Writer, r Result) error {
 			o.Mesh = r.meshWithPaths()
 		}
 		for _, c := range r.health {
-			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.peer(), c.state.ExitCode(), c.Text})
+			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.peer(), c.state.ExitCode(), c.Text, c.Silenced != nil})
 		}
 		o.Findings = each(r.findings, r.objectFinding)
 		o.BehindMax = r.Maxima.Behind
@@ -231,7 +235,7 @@ func (r Result) objectNodes() []objectNode {
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
 			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n), OutboundOnly: n.Node.IsOutboundOnly(),
-			BrokenPaths: each(r.brokenPaths[keyOf(n.Node)], newObjectBrokenPath),
+			BrokenPaths: each(r.brokenPaths[keyOf(n.Node)], newObjectBrokenPath), Silenced: n.Node.Silences(r.at),
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}

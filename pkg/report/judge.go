@@ -75,6 +75,11 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 		}
 		node, listed := nodes[key]
 		switch {
+		case f.Silenced != nil:
+			if !f.Loss.Unblamed {
+				r.noteSilenced(f, nodes)
+			}
+			continue
 		case f.Code == awa.PacketLoss:
 			if !r.selectLoss(&f, nodes) {
 				continue

@@ -110,13 +110,13 @@ func lacksMajority(r *Result, st *awa.ClusterStatus) bool {
 var healthPoints = measurement[*finding]{
 	name: "awa_health",
 	help: "One point for each active [health code](health-codes.md).",
-	columns: []column[*finding]{
+	columns: append([]column[*finding]{
 		tag("code", "the health code", func(_ *Result, f *finding) string { return string(f.Code) }),
 		tag("node", "the node that it is about, if any", func(_ *Result, f *finding) string { return f.Name() }),
 		tag("peer", "the other end of a lossy or broken path", func(_ *Result, f *finding) string { return f.peer() }),
 		field("state", stateHelp, func(_ *Result, f *finding) int { return f.state.ExitCode() }),
 		field("text", "what is wrong, and what to do", func(_ *Result, f *finding) string { return f.Text }),
-	},
+	}, silenceColumns((*finding).coveringSilence)...),
 }
 
 var nodePoints = measurement[*awa.NodeStatus]{
@@ -175,6 +175,10 @@ var nodePoints = measurement[*awa.NodeStatus]{
 			(*Result).alive).unreserved(),
 		optional("alive_rank", "which of several checks to believe, the highest first: 2 alive, 1 down, 0 the agent's own "+
 			"server; omitted if the time doesn't count for availability", (*Result).aliveRank).unreserved(),
+		optional("silenced", "how many silences it has; omitted if 0", func(r *Result, n *awa.NodeStatus) (int, bool) {
+			silences := len(n.Node.Silences(r.at))
+			return silences, silences > 0
+		}).unreserved(),
 	},
 }
 
@@ -190,21 +194,22 @@ func (r *Result) measurerOf(n *awa.NodeStatus) string {
 
 func hasSkew(n *awa.NodeStatus) bool { return n.Verdict == awa.Online && n.SkewError > 0 }
 
-// nodeCheck is a local check and the name of its node.
+// nodeCheck is a local check, the name of its node, and the silence that covers it or nil.
 type nodeCheck struct {
 	awa.CheckResult
-	node string
+	node    string
+	silence *awa.Silence
 }
 
 var checkPoints = measurement[nodeCheck]{
 	name: "awa_check",
 	help: "One point for each local check that has a result.",
-	columns: []column[nodeCheck]{
+	columns: append([]column[nodeCheck]{
 		tag("node", "the server that runs it", func(_ *Result, c nodeCheck) string { return c.node }),
 		tag("check", "its name", func(_ *Result, c nodeCheck) string { return c.Name }),
 		field("state", stateHelp, func(_ *Result, c nodeCheck) int { return c.State.Number() }),
 		field("text", "the first line of its output", func(_ *Result, c nodeCheck) string { return c.Text }),
-	},
+	}, silenceColumns(func(c nodeCheck) *awa.Silence { return c.silence })...),
 }
 
 // ifSet returns the value that p points to, and whether there is one.

@@ -87,7 +87,8 @@ func (l Limits) state(value float64, whole int) State {
 	return OK
 }
 
-// Rules define what counts as a problem. The zero Rules find no problems. Nodes under maintenance are never a problem.
+// Rules define what counts as a problem. The zero Rules find no problems. Nodes under maintenance and silenced
+// problems never count.
 type Rules struct {
 	Dead        Limits // of the number of nodes that are offline or a mismatch; percentages are of the selected nodes
 	Unreachable Limits // of the number of unreachable nodes; percentages likewise
@@ -193,6 +194,7 @@ type Result struct {
 	groups   map[nodeKey]string     // for a node that is not online, the label of its finding
 	codes    map[nodeKey][]nodeCode // health, by node
 	failing  map[failedCheck]int    // the number of nodes
+	silenced []diagnosis.Silenced   // the silence of each problem that would otherwise count
 	remarks  []string               // sentences that follow the findings, and have no state
 	sentence string                 // if not "", replaces the usual Text
 	isCutOff bool                   // see the function
@@ -249,7 +251,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	r.findPlanned(diagnosed)
 	r.countNodes()
 	r.judge(diagnosed)
-	r.remarks = append(r.remarks, r.splitMesh()...)
+	r.remarks = slices.Concat(r.remarks, r.splitMesh(), r.silenceRemarks())
 	r.remarkOnUnawaited()
 	return r
 }

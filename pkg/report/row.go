@@ -87,6 +87,7 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 		}
 		row.State = worse(row.State, c.state)
 	}
+	why = append(why, r.silenceNotes(n.Node)...)
 	row.Notes = words.Shorten(plain(strings.Join(why, ", ")), maxText)
 	row.Why = row.Notes
 	if n.Node.InMaintenance(r.at) {
@@ -100,12 +101,16 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 // notesOn returns the state of an online node by its local checks and readings, and what is notable about it.
 func (r Result) notesOn(n awa.NodeStatus, usualVersion string) (state State, notes []string) {
 	for _, c := range n.Checks {
+		own := OK
 		if c.State != awa.CheckOK {
-			state = worse(state, r.rules.checkState(c.State))
+			own = r.rules.checkState(c.State)
 			notes = append(notes, r.checkNote(c))
 		} else if c.Flapping > 0 && r.rules.Checks != OK {
-			state = worse(state, r.rules.flappingCheckState())
+			own = r.rules.flappingCheckState()
 			notes = append(notes, c.Name+" keeps failing")
+		}
+		if own != OK && r.silenceOf(&n, c.Code()) == nil {
+			state = worse(state, own)
 		}
 	}
 	for _, a := range r.readings(n) {

@@ -49,6 +49,7 @@ func Table(w io.Writer, r Result, o Options) error {
 	if r.Counts.All() > 0 {
 		t.advise(r)
 		t.conditions(r, finding.isShown)
+		t.offerSilences(r)
 		below := r.belowTable(o)
 		fitted := t.fitRows(r, o.Lines-len(t.lines)-len(below))
 		t.lines = append(t.lines, fitted.rows...)
