@@ -23,6 +23,7 @@ type Recorder struct {
 	maintained    map[uint64]awa.Node          // the nodes that have a maintenance, even an expired one
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
+	silenced      map[uint64]silencedNode      // likewise
 	conditions    map[conditionKey]*condition  // nil before LoadActive
 	sweptAt       *time.Duration               // Log.Elapsed when the last sweep ended
 	cutOff        cutOff
@@ -61,6 +62,7 @@ func NewRecorder(list List, log *Log) *Recorder {
 		names:         map[uint64]string{},
 		maintained:    map[uint64]awa.Node{},
 		inMaintenance: map[uint64]activeMaintenance{},
+		silenced:      map[uint64]silencedNode{},
 	}
 }
 
@@ -211,6 +213,7 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 	if n == nil {
 		delete(r.names, id)
 		delete(r.inMaintenance, id)
+		delete(r.silenced, id)
 		if wasListed {
 			all = append(all, nodeEvent(awa.EventRemoved, awa.Node{ID: id, Name: name}, now, ""))
 		}
@@ -228,7 +231,7 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 	if e, ok := r.maintenanceEvent(*n, now); ok {
 		all = append(all, e)
 	}
-	return all
+	return append(all, r.silenceEvents(*n, now)...)
 }
 
 // nodeEvent returns an event about n.
@@ -265,6 +268,7 @@ func (r *Recorder) Swept(st awa.ClusterStatus, findings []diagnosis.Finding, int
 	}
 	now := r.log.clock()
 	r.log.Add(r.maintenanceEvents(now)...) // expired maintenance; RecordEdits handles edits
+	r.log.Add(r.expiredSilences(now)...)
 	r.addGaps(st, interval, now)
 	active := map[conditionKey]bool{}
 	for _, f := range findings {
