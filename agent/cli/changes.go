@@ -195,7 +195,12 @@ func (d doneChange) nodeText() string {
 	before, after := *d.Before, *d.After
 	before.Maintenance = localTime(before.Maintenance)
 	after.Maintenance = localTime(after.Maintenance)
-	return before.Name + ": " + awa.DifferencesText(before, after)
+	parts := silenceChanges(before, after, d.At)
+	before, after = before.WithSilences(nil), after.WithSilences(nil)
+	if len(parts) == 0 || len(awa.Differences(before, after)) > 0 {
+		parts = slices.Insert(parts, 0, awa.DifferencesText(before, after))
+	}
+	return before.Name + ": " + strings.Join(parts, ", ")
 }
 
 // print writes one change.
@@ -287,6 +292,9 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 	if flags := maintainFlags(*d.Before, *d.After, now); flags != nil {
 		add(append([]string{"node", "maintain", d.After.Name}, flags...)...)
 	}
+	for _, flags := range silenceFlags(*d.Before, *d.After, now) {
+		add(append([]string{"node", "maintain", d.After.Name}, flags...)...)
+	}
 	return lines
 }
 
@@ -358,10 +366,15 @@ func maintainFlags(before, after awa.Node, now time.Time) []string {
 	}
 	flags := []string{"--until-online"}
 	if _, open := after.UntilOnline(); !open {
-		flags = []string{"--for", (end.Sub(now) + time.Second).Truncate(time.Second).String()}
+		flags = forFlag(end, now)
 	}
 	if after.Reason != "" {
 		flags = append(flags, "--reason", after.Reason)
 	}
 	return flags
+}
+
+// forFlag returns the flag that makes a maintenance or a silence last until end.
+func forFlag(end, now time.Time) []string {
+	return []string{"--for", (end.Sub(now) + time.Second).Truncate(time.Second).String()}
 }

@@ -21,11 +21,13 @@ import (
 type selection struct {
 	Name  []string `arg:"" optional:"" complete:"node" help:"Names of nodes."`
 	Label []string `placeholder:"K=V" sep:"none" help:"${help_label_selection}"`
+	isAll bool
 }
 
-// check returns an error unless s has either names or labels.
+// check returns an error unless s has either names or labels, or is meant to have all nodes.
 func (s selection) check() error {
 	switch {
+	case s.isAll:
 	case len(s.Name) == 0 && len(s.Label) == 0:
 		return errors.New("no nodes were given: name them, or use --label")
 	case len(s.Name) > 0 && len(s.Label) > 0:

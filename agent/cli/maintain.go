@@ -1,0 +1,171 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/config"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// maxMaintenance limits --for. A longer time is probably a typo.
+const maxMaintenance = 366 * 24 * time.Hour
+
+// nodeMaintainCmd is awa-agent node maintain.
+type nodeMaintainCmd struct {
+	target
+	selection
+	All    bool          `help:"Select all nodes, such as for work on the power."`
+	Only   []string      `placeholder:"PROBLEM" help:"${help_maintain_only}"`
+	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
+	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
+	Off    bool          `help:"End the maintenance now, or with --only the silence."`
+
+	UntilOnline bool `help:"${help_until_online}"`
+	KeepLonger  bool `help:"With --for: leave a maintenance or silence alone that ends later."`
+}
+
+// Run sets or removes the time at which the nodes' maintenance ends, or the silence of some of their problems.
+func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
+	c.isAll = c.All
+	_, err := c.end(time.Now())
+	if err := cmp.Or(c.checkFlags(), err, c.check()); err != nil {
+		return usageError{err}
+	}
+	now, err := ask(ctx, c.askFlags, awa.RoleCheck, agentTime) // a laptop's clock may be hours off after a pause
+	if err != nil {
+		return err
+	}
+	end, _ := c.end(now)
+	if len(c.Only) > 0 {
+		return c.silence(ctx, std, now, end)
+	}
+	var before awa.Node // of the node that is being edited
+	set := func(n awa.Node, fields map[string]any) error {
+		before = n
+		if !c.KeepLonger || !outlasts(n, end) {
+			fields["maintenance"] = end
+			fields["reason"] = c.Reason
+		}
+		return nil
+	}
+	return c.editNodes(ctx, c.selection, awa.Update, set, func(m editResult) error {
+		return c.printMaintenance(std, m, before, now, end)
+	})
+}
+
+func agentTime(ctx context.Context, client *api.Client, addr string) (time.Time, error) {
+	self, err := client.Ping(ctx, addr, true)
+	return time.UnixMilli(self.TimeMS), err
+}
+
+// checkFlags returns an error if the flags contradict each other, apart from those that end checks.
+func (c *nodeMaintainCmd) checkFlags() error {
+	switch {
+	case c.All && len(c.Name)+len(c.Label) > 0 && !slices.ContainsFunc(c.Name, isDuration):
+		return errors.New("--all can't be combined with names or --label: give one of them")
+	case len(c.Only) > 0 && c.UntilOnline:
+		return errors.New("--only and --until-online can't be combined: give --for, such as --for 7d")
+	case c.KeepLonger && (c.Off || c.UntilOnline):
+		return errors.New("--keep-longer can't be combined with --off or --until-online: use it with --for")
+	}
+	return nil
+}
+
+// outlasts reports whether a node's maintenance ends after a time in RFC 3339. One that lasts until the node is back does.
+func outlasts(n awa.Node, end string) bool {
+	at, err := time.Parse(time.RFC3339, end)
+	return err == nil && n.InMaintenance(at)
+}
+
+// printMaintenance prints the result of an edit, and what it has cut short or left in place. before is the node before the
+// edit, and end is the end that was asked for.
+func (c *nodeMaintainCmd) printMaintenance(std streams, m editResult, before awa.Node, now time.Time, end string) error {
+	name := m.node.Name
+	previous := before.UntilAndWhy(localTime(before.Maintenance))
+	if c.KeepLonger && outlasts(before, end) && c.Output != "json" {
+		return printf(std.out, "%s stays under maintenance %s.\n", name, previous)
+	}
+	sentence := name + " is out of maintenance"
+	if !c.Off {
+		sentence = name + " is under maintenance " + m.node.UntilAndWhy(localTime(end))
+	}
+	err := c.print(std, m, sentence)
+	switch {
+	case c.Off:
+		printRemainingSilences(c.notes(std), m.node, now)
+	case c.For > 0 && !c.KeepLonger && outlasts(before, end):
+		printf(c.notes(std), "That shortens the maintenance of %s, which was %s. --keep-longer prevents this.\n",
+			name, previous)
+	}
+	return err
+}
+
+// notes returns where to print the remarks that follow a result.
+func (t target) notes(std streams) io.Writer {
+	if t.Output == "json" {
+		return std.err
+	}
+	return std.out
+}
+
+// localTime formats an RFC 3339 time, or the end of a maintenance, in the local time zone.
+func localTime(at string) string {
+	if _, back := (awa.Node{Maintenance: at}).UntilOnline(); back {
+		return "until it is back online"
+	}
+	t, err := time.Parse(time.RFC3339, at)
+	if err != nil {
+		return at
+	}
+	return t.Local().Format("2006-01-02 15:04:05 MST")
+}
+
+// end returns the end of the maintenance in RFC 3339, rounded up to a whole second. It returns "" for --off.
+func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
+	switch {
+	case c.Off && c.For != 0:
+		return "", errors.New("--for and --off can't be combined: use one of them")
+	case c.UntilOnline && (c.Off || c.For != 0):
+		return "", errors.New("--until-online can't be combined with --for or --off: it ends when the node is back online")
+	case c.UntilOnline:
+		return awa.MaintenanceUntilOnline(now), nil
+	case c.Off && c.Reason != "":
+		return "", errors.New("--reason and --off can't be combined: leave out --reason")
+	case c.Off:
+		return "", nil
+	case c.For == 0 && slices.ContainsFunc(c.Name, isDuration):
+		return "", errors.New("the duration needs its flag: write --for " + c.Name[slices.IndexFunc(c.Name, isDuration)])
+	case c.For == 0:
+		return "", errors.New("the duration is missing: give --for, such as --for 2h, --until-online, or --off")
+	case c.For < time.Second || c.For > maxMaintenance:
+		return "", errors.New("--for must be 1s to 8784h, a year")
+	}
+	return now.Add(c.For + time.Second - 1).UTC().Format(time.RFC3339), nil
+}
+
+// isDuration reports whether word is a value for --for.
+func isDuration(word string) bool {
+	d, err := time.ParseDuration(word)
+	days, isDays := config.WholeDays(word)
+	return (err == nil && d > 0) || (isDays && days > 0)
+}
+
+// withDuration returns the arguments of node maintain with --for, unless they say when the maintenance ends.
+func withDuration(args []string) []string {
+	for _, arg := range args {
+		if flag, _, _ := strings.Cut(arg, "="); flag == "--for" || flag == "--off" || flag == "--until-online" {
+			return args
+		}
+	}
+	if i := slices.IndexFunc(args, isDuration); i > 0 && !strings.HasPrefix(args[i-1], "-") {
+		return slices.Insert(slices.Clone(args), i, "--for")
+	}
+	return slices.Concat(args, []string{"--for", "2h"})
+}

@@ -1,0 +1,252 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// This file has node maintain --only, and how the other commands show a silence.
+
+// silence begins or ends the silences that --only names. now is by the agent's clock, and end is "" for --off.
+func (c *nodeMaintainCmd) silence(ctx context.Context, std streams, now time.Time, end string) error {
+	nodes, err := c.selected(ctx, c.selection)
+	if err != nil {
+		return err
+	}
+	liveStatus := func(ctx context.Context, client *api.Client, addr string) (awa.ClusterStatus, error) {
+		return client.ClusterStatus(ctx, addr, false)
+	}
+	status, err := ask(ctx, c.askFlags, awa.RoleCheck, liveStatus)
+	if err != nil {
+		return err
+	}
+	until, _ := time.Parse(time.RFC3339, end)
+	plan, err := c.planSilences(nodes, status, until)
+	if err != nil {
+		return err
+	}
+	set := func(n awa.Node, fields map[string]any) error {
+		fields[awa.KeySilenced] = nil
+		if all := c.mergeSilences(n.Silences(now), plan.silences[n.ID]); len(all) > 0 {
+			fields[awa.KeySilenced] = all
+		}
+		return nil
+	}
+	err = c.editSelected(ctx, c.selection, plan.nodes, awa.Update, set, func(m editResult) error {
+		return c.print(std, m, c.silenceResult(m.node, plan.silences[m.node.ID], now))
+	})
+	if err != nil || c.Off {
+		return err
+	}
+	if len(plan.leftOut) > 0 {
+		printf(std.err, "Left out, because the problem is unknown there or the node is not online: %s.\n",
+			words.Some(plan.leftOut))
+	}
+	warnOfOldAgents(std.err, status)
+	return nil
+}
+
+// silencePlan has the silences to begin or end.
+type silencePlan struct {
+	nodes    []awa.Node
+	silences map[uint64][]awa.Silence // by node id
+	leftOut  []string                 // the selected nodes that get none
+}
+
+// planSilences finds the problems of --only on the selected nodes. A node that is selected by name must have all of them.
+// With another selection, it is enough that some node has each.
+func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatus, until time.Time) (silencePlan, error) {
+	plan := silencePlan{silences: map[uint64][]awa.Silence{}}
+	statuses := map[uint64]awa.NodeStatus{}
+	for _, n := range status.Nodes {
+		statuses[n.Node.ID] = n
+	}
+	for _, name := range c.Only {
+		var refusal error
+		isFound := false
+		for _, n := range nodes {
+			st := statuses[n.ID]
+			st.Node = n
+			code, err := c.problemNamed(name, &st)
+			switch {
+			case err == nil:
+				isFound = true
+				plan.silences[n.ID] = append(plan.silences[n.ID], diagnosis.NewSilence(&st, code, until, c.Reason))
+			case len(c.Name) > 0:
+				return plan, err
+			case refusal == nil:
+				refusal = err
+			}
+		}
+		if !isFound {
+			return plan, refusal
+		}
+	}
+	for _, n := range nodes {
+		if plan.silences[n.ID] == nil {
+			plan.leftOut = append(plan.leftOut, n.Name)
+		} else {
+			plan.nodes = append(plan.nodes, n)
+		}
+	}
+	return plan, nil
+}
+
+// problemNamed returns the code of a node's problem. Case matters only if two names differ in nothing else.
+func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus) (awa.HealthCode, error) {
+	isOnline := n.Verdict == awa.Online
+	var codes []awa.HealthCode
+	if isOnline || c.Off {
+		codes = diagnosis.SilenceableCodes(n)
+	}
+	for _, s := range n.Node.Silences(time.Time{}) {
+		if c.Off && !slices.Contains(codes, s.Code) { // its check may be gone, or its node offline
+			codes = append(codes, s.Code)
+		}
+	}
+	var names []string
+	for _, code := range codes {
+		names = append(names, diagnosis.ProblemName(code))
+	}
+	i := slices.Index(names, name)
+	if i < 0 {
+		i = slices.IndexFunc(codes, func(code awa.HealthCode) bool {
+			return strings.EqualFold(name, string(code)) || strings.EqualFold(name, diagnosis.ProblemName(code))
+		})
+	}
+	asCode := awa.HealthCode(strings.ToUpper(name))
+	switch {
+	case i >= 0:
+		return codes[i], nil
+	case slices.Contains(awa.HealthCodes(), asCode) && !diagnosis.CanSilence(asCode):
+		return "", fmt.Errorf("%s can mean an outage or concerns the cluster, so it can't be silenced by itself: "+
+			"leave out --only to put %s under maintenance", asCode, n.Node.Name)
+	case !isOnline && !c.Off:
+		return "", fmt.Errorf("%s is not online, so its problems are unknown and nothing was changed: "+
+			"try again when it is back, or leave out --only to put it under maintenance", n.Node.Name)
+	case len(names) == 0:
+		return "", fmt.Errorf("%s has no agent, and so no problem %q: leave out --only to put it under maintenance",
+			n.Node.Name, awa.Clip(name))
+	}
+	return "", fmt.Errorf("%s has no local check or health code %q, so nothing was changed: use %s",
+		n.Node.Name, awa.Clip(name), awa.Series(names, "or"))
+}
+
+// mergeSilences returns a node's silences after the command, sorted by code.
+func (c *nodeMaintainCmd) mergeSilences(all, named []awa.Silence) []awa.Silence {
+	for _, s := range named {
+		if old, ok := silenceWith(all, s.Code); ok && c.KeepLonger && old.Until.After(s.Until) {
+			continue
+		}
+		all = slices.DeleteFunc(all, func(old awa.Silence) bool { return old.Code == s.Code })
+		if !c.Off {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b awa.Silence) int { return cmp.Compare(a.Code, b.Code) })
+	return all
+}
+
+func silenceWith(all []awa.Silence, code awa.HealthCode) (s awa.Silence, ok bool) {
+	if i := slices.IndexFunc(all, func(s awa.Silence) bool { return s.Code == code }); i >= 0 {
+		return all[i], true
+	}
+	return s, false
+}
+
+// silenceResult says what has become of the named problems of an edited node.
+func (c *nodeMaintainCmd) silenceResult(n awa.Node, named []awa.Silence, now time.Time) string {
+	var parts []string
+	for _, wanted := range named {
+		if s, ok := silenceWith(n.Silences(now), wanted.Code); ok {
+			parts = append(parts, silenceNote(s))
+		} else {
+			parts = append(parts, endNote(wanted))
+		}
+	}
+	return n.Name + ": " + strings.Join(slices.Compact(parts), ", ")
+}
+
+// warnOfOldAgents names the agents that don't obey a silence.
+func warnOfOldAgents(w io.Writer, status awa.ClusterStatus) {
+	var old []string
+	for _, n := range status.Nodes {
+		if n.Verdict == awa.Online && n.Self != nil && !n.Self.Knows(awa.KeySilenced) {
+			old = append(old, n.Node.Name)
+		}
+	}
+	if len(old) > 0 {
+		printf(w, "Warning: the problem will still ring in the checks and notifications of %s: awa-agent is too old "+
+			"there to obey a silence, so upgrade it.\n", words.Some(old))
+	}
+}
+
+// printRemainingSilences names the silences that the end of a node's maintenance leaves in place.
+func printRemainingSilences(w io.Writer, n awa.Node, now time.Time) {
+	for _, s := range n.Silences(now) {
+		printf(w, "%s still has %s. To end that, run awa-agent node maintain %s --only %s --off\n",
+			n.Name, silenceNote(s), awa.ShellWord(n.Name), awa.ShellWord(diagnosis.ProblemName(s.Code)))
+	}
+}
+
+func silenceNote(s awa.Silence) string {
+	return diagnosis.SilenceNote(s, localTime(s.Until.Format(time.RFC3339)))
+}
+
+func endNote(s awa.Silence) string { return diagnosis.ProblemName(s.Code) + " no longer silenced" }
+
+// silenceDifferences returns the silences that an edit has begun or changed, and those that it has ended. It leaves out
+// those that have expired at a time.
+func silenceDifferences(before, after awa.Node, at time.Time) (begun, ended []awa.Silence) {
+	for _, s := range after.Silences(at) {
+		if old, _ := silenceWith(before.Silences(at), s.Code); !reflect.DeepEqual(old, s) {
+			begun = append(begun, s)
+		}
+	}
+	for _, old := range before.Silences(at) {
+		if _, lasts := silenceWith(after.Silences(time.Time{}), old.Code); !lasts {
+			ended = append(ended, old)
+		}
+	}
+	return begun, ended
+}
+
+// silenceChanges describes what an edit has done to a node's silences. at is its time in RFC 3339.
+func silenceChanges(before, after awa.Node, at string) (parts []string) {
+	edited, _ := time.Parse(time.RFC3339, at)
+	begun, ended := silenceDifferences(before, after, edited)
+	for _, s := range begun {
+		parts = append(parts, silenceNote(s))
+	}
+	for _, s := range ended {
+		parts = append(parts, endNote(s))
+	}
+	return parts
+}
+
+// silenceFlags returns the flags of each awa-agent node maintain that turns the silences of before into those of after.
+func silenceFlags(before, after awa.Node, now time.Time) (all [][]string) {
+	begun, ended := silenceDifferences(before, after, now)
+	for _, s := range begun {
+		flags := append([]string{"--only", diagnosis.ProblemName(s.Code)}, forFlag(s.Until, now)...)
+		if s.Reason != "" {
+			flags = append(flags, "--reason", s.Reason)
+		}
+		all = append(all, flags)
+	}
+	for _, s := range ended {
+		all = append(all, []string{"--only", diagnosis.ProblemName(s.Code), "--off"})
+	}
+	return all
+}
