@@ -3,6 +3,9 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 func TestProcess_lastState(t *testing.T) {
@@ -29,5 +32,17 @@ func TestProcess_lastState(t *testing.T) {
 		if got := exitCode(t, err); got != want {
 			t.Errorf("check_awa %s exits with %d, want %d: %s", args, got, want, out)
 		}
+	}
+}
+
+// Icinga and Nagios mail a node's next problem only after a recovery.
+func TestProcess_lastStateHoldsNoSilencedProblem(t *testing.T) {
+	st := cluster(3)
+	n2 := &st.Nodes[1]
+	n2.Checks = []awa.CheckResult{{Name: "raid", State: awa.CheckCritical}}
+	n2.Node = n2.Node.WithSilences([]awa.Silence{{Code: n2.Checks[0].Code(), Until: time.Now().Add(time.Hour)}})
+	out, err := command(t, "--node", "n2", "--last-state", "CRITICAL,1", "-H", serve(t, statusAgent{st: st})).Output()
+	if exitCode(t, err) != 0 || !strings.Contains(string(out), "raid is silenced on n2") {
+		t.Errorf("check_awa says %s, want OK with the silence", out)
 	}
 }

@@ -126,6 +126,26 @@ func TestRunner_times(t *testing.T) {
 	})
 }
 
+func TestRunner_Set_repeatsOnlyAFailingCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const config, hour = `{"a": {"args": ["p"], "interval": "24h"}, "b": {"args": ["p"], "interval": "24h"}}`, 3600
+		r, runs := start(t, config, func(_ context.Context, c Check, second int) awa.CheckState {
+			if c.Name == "a" && second > 0 && second < 40*hour {
+				return awa.CheckCritical
+			}
+			return awa.CheckOK
+		})
+		pass(40 * hour)
+		r.Set(mustParse(t, config))
+		pass(30)
+		if got := r.Results()[0]; got.State != awa.CheckOK {
+			t.Errorf("30 s after the reload, the check is %s", got.State)
+		}
+		expectRuns(t, runs, "a", "0 86400 108000 129600 144000 144015 144030")
+		expectRuns(t, runs, "b", "0 43200 129600")
+	})
+}
+
 func TestRunner_unkillableChecksDelayNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := `{"a": "p"`

@@ -124,6 +124,37 @@ func TestHistory_authors(t *testing.T) {
 	})
 }
 
+func TestRecordEdits_silences(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, s := &list{List: awa.NewList()}, &fakeStore{}
+		until := time.Now().Add(time.Hour).Format(time.RFC3339)
+		raid := fmt.Sprintf(`{"code":"CHECK:raid","until":%q}`, until)
+		disk := fmt.Sprintf(`{"code":"DISK_FULL","until":%q}`, until)
+		l.edit(t, awa.Create, "ann", `"name":"n1","silenced":[`+raid+`]`)
+		log := events.New(s, time.Now, slog.New(slog.DiscardHandler))
+		recorder := events.NewRecorder(l, log)
+		recorder.Begin("n1")
+		recorder.LoadActive()
+		for _, silences := range []string{raid + "," + disk, disk} {
+			l.edit(t, awa.Update, "bob", `"id":1,"name":"n1","silenced":[`+silences+`]`)
+			recorder.RecordEdits()
+		}
+		<-time.After(time.Hour)
+		recorder.Swept(awa.ClusterStatus{}, nil, awa.DefaultWatch)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		testaid.NoError(t, log.Run(ctx))
+		var got []string
+		for _, e := range s.all[1:] {
+			got = append(got, fmt.Sprint(e.Code, " ", e.Kind, " by ", e.By))
+		}
+		want := []string{"DISK_FULL silenced by bob", "CHECK:raid silence_ended by bob", "DISK_FULL silence_ended by "}
+		if !slices.Equal(got, want) {
+			t.Errorf("the events are %q, want %q", got, want)
+		}
+	})
+}
+
 // A maintenance that is on the list at the start gets an event with the time of its edit, but only once.
 func TestLoadActive_maintenanceWithoutEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

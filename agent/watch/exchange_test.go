@@ -93,7 +93,7 @@ func TestMonitor_isolated(t *testing.T) {
 	})
 }
 
-// Maintenance ends by this agent's clock, unless most other clocks are ahead of it, or most are behind it.
+// Maintenance and silences end by this agent's clock, unless most other clocks are ahead of it, or most are behind it.
 func TestResult_Current(t *testing.T) {
 	for _, c := range []struct {
 		skews []time.Duration // in hours
@@ -103,6 +103,7 @@ func TestResult_Current(t *testing.T) {
 			ends := s.began.Add(c.want * time.Hour)
 			for i, d := range []time.Duration{-time.Minute, time.Minute} {
 				s.list[i].Maintenance = ends.Add(d).Format(time.RFC3339)
+				s.list[i] = s.list[i].WithSilences([]awa.Silence{{Code: awa.DiskFull, Until: ends.Add(d)}})
 			}
 			l := s.runFor(1)
 			s.want("it expired", l.Current(s.list).Nodes[0].Node.Maintenance == "", c.want <= 0)
@@ -112,6 +113,7 @@ func TestResult_Current(t *testing.T) {
 			all := l.Current(s.list).Nodes
 			s.want("nodes", len(all), 2)
 			s.want("maintenances", all[0].Node.Maintenance+all[1].Node.Maintenance, s.list[1].Maintenance)
+			s.want("silences", []int{len(all[0].Node.Silences(time.Time{})), len(all[1].Node.Silences(time.Time{}))}, []int{0, 1})
 		})
 	}
 }

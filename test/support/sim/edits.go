@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Edits of the node list. All agents have them at once.
@@ -96,6 +97,15 @@ func (w *World) MaintainUntilOnline(name string) {
 		st.maintainedUntil = time.Now().AddDate(1, 0, 0)
 		st.node.Maintenance = awa.MaintenanceUntilOnline(time.Now())
 	})
+}
+
+// SilenceCheck silences an agent's local check as it is now, for a time. The judge doesn't know silences.
+func (w *World) SilenceCheck(agent string, d time.Duration) {
+	w.tell("SilenceCheck", agent, d)
+	s := w.named(agent)
+	n := awa.NodeStatus{Checks: w.now().selfOf(s).Checks}
+	silence := diagnosis.NewSilence(&n, n.Checks[0].Code(), time.Now().Add(d), "")
+	w.edit(s, func(st *state) { st.node = st.node.WithSilences([]awa.Silence{silence}) })
 }
 
 // endMaintenances lets the leader end the maintenance of the nodes that are back.

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
+)
+
+// newSickKeeper returns an agent whose check raid warns, beside a device that is online and one that is not.
+func newSickKeeper(t *testing.T) *listKeeper {
+	k := newListKeeper(t)
+	k.self.Kinds = awa.LaterKinds()
+	k.self.TimeMS = time.Now().UnixMilli()
+	k.self.Checks = []awa.CheckResult{{Name: "raid", State: awa.CheckWarning}, {Name: "web", State: awa.CheckOK}}
+	k.online = []string{"sw1"}
+	k.run("node add sw1 192.0.2.2 --tcp --label site=b")
+	k.run("node add ups1 192.0.2.9 --ping")
+	return k
+}
+
+func TestNodeMaintain_only(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node maintain a1 --only RAID --only filesystem_full --for 7d --reason ordered",
+		`^a1: raid \(warning\) silenced until .*: ordered, FILESYSTEM_FULL silenced until `, "!Warning")
+	k.run("node list", `\(raid \(warning\) silenced until .*: ordered\)`, "!maintenance")
+	k.run("node maintain a1 --for 1h")
+	k.run("node maintain a1 --off", "a1 is out of maintenance", "node maintain a1 --only raid --off\n")
+	k.run("node maintain a1 --only raid --for 1h --keep-longer", "nothing was changed")
+	k.run("node maintain a1 --only raid --off", "^a1: raid no longer silenced")
+	k.run("node maintain a1 --only raid --off", "nothing was changed")
+	k.run("node list", "FILESYSTEM_FULL silenced", "!raid")
+	k.run("changes", `a1: raid \(warning\) silenced until `, "a1: raid no longer silenced ", "![{]")
+	k.run("node maintain --label site=b --only web --for 1h", "^a1: web silenced", "Left out.*: sw1")
+
+	second, list := newSickKeeper(t), replayed{nodes: map[uint64]awa.Node{}}
+	for i, change := range k.changes {
+		done, err := list.apply(change)
+		testaid.NoError(t, err)
+		for _, line := range done.commands(time.Now()) {
+			if i >= 3 {
+				second.run(strings.TrimPrefix(line, "awa-agent "))
+			}
+		}
+	}
+	second.run("node list", `\(web silenced .*\(FILESYSTEM_FULL silenced .*: ordered`, "!raid")
+}
+
+func TestNodeMaintain_refusals(t *testing.T) {
+	k := newSickKeeper(t)
+	for flags, want := range map[string]string{
+		"a1 --only riad --for 1h":              `no local check or health code "riad", so nothing was changed: use raid, web, DISK_FULL`,
+		"a1 --only raid --only x --for 1h":     `"x"`,
+		"a1 --only riad --off":                 `"riad"`,
+		"a1 --only NOT_REACHED --for 1h":       "can mean an outage",
+		"a1 --only UNEXPECTED_REBOOT --for 1h": "can mean an outage",
+		"a1 sw1 --only raid --for 1h":          "sw1 has no agent",
+		"ups1 --only PACKET_LOSS --for 1h":     "ups1 is not online",
+		"--all --only riad --for 1h":           `"riad"`,
+		"a1 --only raid --until-online":        "can't be combined",
+		"a1 --keep-longer --off":               "can't be combined",
+		"--all a1 --for 1h":                    "--all can't be combined",
+		"--all --label site=b --for 1h":        "--all can't be combined",
+	} {
+		k.refuses("node maintain "+flags, want)
+	}
+}
+
+func TestNodeMaintain_warnsOfAgentsThatIgnoreASilence(t *testing.T) {
+	k := newSickKeeper(t)
+	k.self.Kinds = nil
+	k.run("node maintain a1 --only raid --for 1h", "will still ring .* a1")
+}
+
+func TestNodeMaintain_windowKeepsALongerMaintenance(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node maintain ups1 --until-online --reason part")
+	k.run("node maintain sw1 --for 7d")
+	k.run("node maintain --all --for 2h --keep-longer --reason backup", "a1 is under maintenance until .*: backup",
+		"ups1 stays under maintenance until it is back online: part", "sw1 stays")
+	k.run("node maintain --all --for 3h", "shortens the maintenance of sw1", "shortens the maintenance of ups1",
+		"!maintenance of a1")
+}
