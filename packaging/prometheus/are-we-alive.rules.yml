@@ -12,6 +12,10 @@
 # 15 min, or a temporary node that was shut down. Reports from an agent that
 # reaches no other agent count only if every agent in its cluster is cut off too.
 # Otherwise that agent is the one at fault.
+#
+# A silenced problem (node maintain --only) raises no alert. A silence counts only
+# for the agent that reports it, so that a stale view can't hide a worse problem.
+# An agent that is too old for silences therefore still raises the alert.
 groups:
   - name: are-we-alive
     rules:
@@ -103,6 +107,7 @@ groups:
         expr: |
           max without (instance, job) (
             awa_check_state
+            unless on (awa_cluster, instance, node, check) awa_silenced
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           ) == 2
         for: 15s
@@ -116,6 +121,7 @@ groups:
         expr: |
           max without (instance, job) (
             awa_check_state
+            unless on (awa_cluster, instance, node, check) awa_silenced
             unless on (awa_cluster, instance, node) awa_node_maintenance == 1
           ) % 2 == 1
         for: 15s
@@ -234,7 +240,10 @@ groups:
 
       - alert: AwaDiskFull
         expr: |
-          max without (instance, job) (awa_health{code="DISK_FULL"}) > 0
+          max without (instance, job) (
+            awa_health{code="DISK_FULL"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -246,7 +255,10 @@ groups:
 
       - alert: AwaDiskReadonly
         expr: |
-          max without (instance, job) (awa_health{code="DISK_READONLY"}) > 0
+          max without (instance, job) (
+            awa_health{code="DISK_READONLY"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -258,7 +270,10 @@ groups:
 
       - alert: AwaFilesystemFailed
         expr: |
-          max without (instance, job) (awa_health{code="FILESYSTEM_FAILED"}) > 0
+          max without (instance, job) (
+            awa_health{code="FILESYSTEM_FAILED"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -270,7 +285,10 @@ groups:
 
       - alert: AwaFilesystemFull
         expr: |
-          max without (instance, job) (awa_health{code="FILESYSTEM_FULL"}) > 0
+          max without (instance, job) (
+            awa_health{code="FILESYSTEM_FULL"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 15s
         labels:
@@ -307,7 +325,10 @@ groups:
 
       - alert: AwaNotNotified
         expr: |
-          max without (instance, job) (awa_health{code="NOT_NOTIFIED"}) > 0
+          max without (instance, job) (
+            awa_health{code="NOT_NOTIFIED"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -319,7 +340,10 @@ groups:
 
       - alert: AwaNotReloaded
         expr: |
-          max without (instance, job) (awa_health{code="NOT_RELOADED"}) > 0
+          max without (instance, job) (
+            awa_health{code="NOT_RELOADED"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
           unless on (awa_cluster, node) awa_node_maintenance == 1
         for: 1m
         labels:
@@ -340,7 +364,7 @@ groups:
           summary: 'The node list of {{ $labels.node }} is old.'
           description: 'Other agents have a newer one, so it may watch too few nodes: check its log.'
 
-      # Agents omit the series of the next four alerts under maintenance.
+      # Agents omit the series of the next four alerts under maintenance, and silenced packet loss.
       - alert: AwaUnexpectedReboot
         expr: max without (instance, job) (awa_health{code="UNEXPECTED_REBOOT"}) > 0
         for: 0s

@@ -52,6 +52,11 @@ func TestGrafana_queries(t *testing.T) {
 			"Voters down": zero, "Critical checks": zero, "Check warnings": zero, "Losing packets": zero,
 			"Unexpected reboots": zero,
 		}),
+		panelTest(t, samples{
+			`awa_problem_nodes{}`: 0, `awa_check_state{node="up",check="load"}`: 1,
+			`awa_check_state{node="up",check="raid"}`: 2, `awa_silenced{node="up",check="raid"}`: 1,
+			`awa_check_state{node="up",check="apt"}`: 1, `awa_silenced{node="up",check="apt"}`: 1,
+		}, map[string]samples{"Critical checks": zero, "Check warnings": one}),
 		panelTest(t, samples{}, map[string]samples{"Critical checks": nil, "Unexpected reboots": nil}), // unknown is not 0
 		panelTest(t, troubled, map[string]samples{
 			"Voters down": one, "Critical checks": one, "Check warnings": {"{}": 2}, "Losing packets": one,

@@ -466,3 +466,84 @@ tests:
       - {series: 'awa_nodes{awa_cluster="c", instance="web1", verdict="online"}', values: '3x9 2x50'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: []}
+
+  - name: silenced problems raise no alert, and all others do
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="raid"}', values: '2x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", check="raid", code="CHECK:raid"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="apt"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", check="apt", code="CHECK:apt"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="DISK_FULL"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="DISK_FULL"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="DISK_READONLY"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="DISK_READONLY"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FAILED"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FAILED"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FULL"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FULL"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="NOT_NOTIFIED"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="NOT_NOTIFIED"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="NOT_RELOADED"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="NOT_RELOADED"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="load"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db2", check="raid"}', values: '2x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db2", code="DISK_FULL"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db2", code="NOT_NOTIFIED"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, node, check) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="AwaCheckWarning", node="db1", check="load"}', value: 1}
+          - {labels: '{alertname="AwaCheckCritical", node="db2", check="raid"}', value: 1}
+          - {labels: '{alertname="AwaDiskFull", node="db2"}', value: 1}
+
+  - name: an agent that learns of a silence late raises no alert, and a death does
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="raid"}', values: '2x23 stale'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", check="raid", code="CHECK:raid"}', values: '1x23 stale'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web2", node="db1", check="raid"}', values: '2x23 stale'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web2", node="db1", check="raid", code="CHECK:raid"}', values: '_ _ 1x58'}
+      - {series: 'awa_node_verdict{awa_cluster="c", instance="web1", node="db1", verdict="offline"}', values: '0x23 1x36'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15s, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: count by (alertname, node, check) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="AwaNodeOffline", node="db1"}', value: 1}
+
+  - name: an agent with a stale view doesn't hide that a silenced problem is worse
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="raid"}', values: '1x23 2x36'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", check="raid", code="CHECK:raid"}', values: '1x23 stale'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web2", node="db1", check="raid"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web2", node="db1", check="raid", code="CHECK:raid"}', values: '1x60'}
+      - {series: 'awa_health{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FAILED"}', values: '1x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", code="FILESYSTEM_FAILED"}', values: '1x23 stale'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web2", node="db1", code="FILESYSTEM_FAILED"}', values: '1x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: count by (alertname, node, check) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="AwaCheckCritical", node="db1", check="raid"}', value: 1}
+          - {labels: '{alertname="AwaFilesystemFailed", node="db1"}', value: 1}
+
+  - name: an agent that is too old for silences still raises the alert
+    interval: 5s
+    input_series:
+      - {series: 'up{awa_cluster="c", job="are-we-alive", instance="web1"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web1", node="db1", check="raid"}', values: '2x60'}
+      - {series: 'awa_silenced{awa_cluster="c", instance="web1", node="db1", check="raid", code="CHECK:raid"}', values: '1x60'}
+      - {series: 'awa_check_state{awa_cluster="c", instance="web2", node="db1", check="raid"}', values: '2x60'}
+    promql_expr_test:
+      - expr: count by (alertname, node, check) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="AwaCheckCritical", node="db1", check="raid"}', value: 1}

@@ -40,7 +40,7 @@ func (s scrape) health(derived []diagnosis.Finding) {
 	}
 }
 
-// findings adds the problems that no maintenance silences.
+// findings adds the problems that neither a maintenance nor a silence covers.
 func (s scrape) findings(all []diagnosis.Finding) {
 	type series struct{ cause, node string }
 	worst := map[series]float64{}
@@ -55,7 +55,28 @@ func (s scrape) findings(all []diagnosis.Finding) {
 	}
 }
 
-// states has the number of each severity, as in a plugin's exit code.
+// silenced adds the problems that a silence covers now, in every scope. A problem that has become worse has no series.
+func (s scrape) silenced(all []diagnosis.Finding) {
+	silenced := s.gauge("awa_silenced",
+		"1 for each problem that a silence covers; the check is empty for a health code.", "node", "code", "check")
+	exported := map[awa.Condition]bool{} // one silence can cover several lossy paths
+	for _, f := range all {
+		if f.Silenced == nil {
+			continue
+		}
+		series := awa.Condition{Code: f.Code, Agent: f.Silenced.Node}
+		check, isCheck := f.Code.CheckName()
+		if !isCheck {
+			check = ""
+		}
+		if !exported[series] {
+			exported[series] = true
+			silenced.set(1, series.Agent, string(f.Code), check)
+		}
+	}
+}
+
+// plannedStops adds the nodes whose absence was announced.
 func (s scrape) plannedStops(all []diagnosis.Finding) {
 	planned := s.gauge("awa_node_planned_stop",
 		"1 during an announced restart or reboot, and after a temporary node was shut down; otherwise omitted.", "node")
@@ -66,6 +87,7 @@ func (s scrape) plannedStops(all []diagnosis.Finding) {
 	}
 }
 
+// states has the number of each severity, as in a plugin's exit code.
 var states = map[awa.Severity]float64{awa.SeverityOK: 0, awa.SeverityWarning: 1, awa.SeverityCritical: 2}
 
 // verdicts are the values of the verdict label.

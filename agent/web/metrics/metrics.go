@@ -64,7 +64,7 @@ type Options struct {
 
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
 // and of the process. The Cluster of status is "" while the agent has no list, and its SweptAt is zero until the first
-// sweep ends. now decides whether a maintenance has ended.
+// sweep ends. now decides whether a maintenance or a silence has ended.
 func Text(status awa.ClusterStatus, now time.Time, o Options) ([]byte, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
@@ -111,6 +111,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
 	derived := derivedFindings(findings)
 	s.findings(findings)
+	s.silenced(findings)
 	s.plannedStops(findings)
 	s.health(derived)
 	s.blamed(derived)
