@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
 )
@@ -93,13 +94,17 @@ func (s *snapshot) everyAgent() string {
 // checkCounts counts the local checks by state: "1 critical, 30 OK".
 func (s *snapshot) checkCounts() string {
 	counts := map[awa.CheckState]int{}
-	for i := range s.status.Nodes {
-		for _, c := range s.status.Nodes[i].Checks {
+	const silenced = "silenced"
+	for _, n := range s.status.Nodes {
+		for _, c := range n.Checks {
+			if slices.ContainsFunc(s.silenced[n.Node.Name], func(f diagnosis.Finding) bool { return f.Code == c.Code() }) {
+				c.State = silenced
+			}
 			counts[c.State]++
 		}
 	}
 	var all []string
-	for _, state := range []awa.CheckState{awa.CheckCritical, awa.CheckWarning, awa.CheckUnknown, awa.CheckPending} {
+	for _, state := range []awa.CheckState{awa.CheckCritical, awa.CheckWarning, awa.CheckUnknown, silenced, awa.CheckPending} {
 		if counts[state] > 0 {
 			all = append(all, fmt.Sprintf("%d %s", counts[state], state))
 		}

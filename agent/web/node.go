@@ -55,6 +55,9 @@ func (p *pages) nodePage(s *snapshot, q page.Query) ([]byte, error) {
 	frame := s.frame(q, result.State, title)
 	frame.Elsewhere = s.problemsBesides(n.Name)
 	data := page.NodeData{Frame: frame, Result: result, History: history.Nodes[n.ID], ReadOnly: s.result.IsReadOnly()}
+	if len(n.Silences(s.now)) > 0 { // saves a second diagnosis of all nodes
+		data.Silenced = silencedProblems(status, s.now)[n.Name]
+	}
 	isLongList := awa.CountAgents(status.Nodes) > awa.WatchAllMost // not worth a call to every agent
 	if n.Kind() == awa.KindAgent && !isLongList {
 		data.Paths = p.withMesh(result).Matrix().Paths

@@ -84,7 +84,7 @@ func (o *overview) render(q page.Query) ([]byte, error) {
 	c := o.content
 	c.Listing = listing
 	c.Frame = o.frame(q, o.result.State, o.result.Title())
-	c.Aside = otherProblems(c.Problems)
+	c.Aside = o.aside(c.Problems)
 	c.Tally = tally(o.result.Counts)
 	return page.RenderOverview(c)
 }
@@ -121,8 +121,8 @@ func checkSince(n *awa.NodeStatus, code awa.HealthCode, history events.History) 
 	return times.Changed
 }
 
-// otherProblems counts the problems that the title leaves out. A title about nodes that are not online covers all of them.
-func otherProblems(all []report.Explanation) string {
+// aside counts the problems that the title leaves out. A title about nodes that are not online covers all of them.
+func (s *snapshot) aside(all []report.Explanation) string {
 	others := 0
 	for i, e := range all {
 		isInTitle := i == 0 || (all[0].Status != "" && e.Status != "")
@@ -130,10 +130,11 @@ func otherProblems(all []report.Explanation) string {
 			others++
 		}
 	}
-	if others == 0 {
-		return ""
+	silenced := 0
+	for _, problems := range s.silenced {
+		silenced += len(problems)
 	}
-	return "and " + words.Count(others, "more problem")
+	return page.Aside(others, silenced)
 }
 
 // tally counts the nodes by status. It returns nil if all have the same, which the title then says.
@@ -180,7 +181,8 @@ func eventState(e awa.Event) page.State {
 		return page.Degraded
 	case e.Kind == awa.EventStopped:
 		return page.Planned
-	case e.Kind == awa.EventRemoved, e.Kind == awa.EventWatching, e.Kind == awa.EventMaintenanceEnded:
+	case e.Kind == awa.EventRemoved, e.Kind == awa.EventWatching, e.Kind == awa.EventMaintenanceEnded,
+		e.Kind == awa.EventSilenced, e.Kind == awa.EventSilenceEnded:
 		return page.Noted
 	}
 	return verdictState(cmp.Or(e.Verdict, awa.Online))

@@ -73,7 +73,7 @@ func sights() map[string]sight {
 			"Start its agent on app002 systemctl start awa-agent",
 			"Silence until back online on app001 awa-agent node maintain app002 --until-online",
 			`class="card bad"`, "Critical for 37 min, since 09:05 DISK CRITICAL",
-			"Silence the whole node for 2 hours on app001 awa-agent node maintain app003 --for 2h",
+			"Silence only this for a day on app001 awa-agent node maintain app003 --only disk --for 1d",
 			`class="card cut"`, "Warning for 52 min, since 08:50", say.LosesPackets.Advice("app004") + ".",
 			`class="card note"`, say.Crashed.Headline("app007") + " Recovered 6 h ago, at 03:16", "on app007 journalctl -b -1 -e",
 			say.Check("disk", awa.CheckCritical).Headline(`<a href="?node=app003">app003</a>`), ">queue warning, 1 h 40 min</text>",

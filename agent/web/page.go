@@ -8,6 +8,7 @@ import (
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 )
 
@@ -63,6 +64,8 @@ type snapshot struct {
 	now    time.Time
 	stale  bool            // the sweep is too old
 	here   *page.Directory // see Config.Here
+	// silenced has the result of silencedProblems.
+	silenced map[string][]diagnosis.Finding
 }
 
 func newSnapshot(a Config) *snapshot {
@@ -71,7 +74,19 @@ func newSnapshot(a Config) *snapshot {
 	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
 	s.result = report.Evaluate(s.status, selection, rules, s.now)
 	s.result.Cached = true
+	s.silenced = silencedProblems(s.status, s.now)
 	return s
+}
+
+// silencedProblems returns the findings that silences cover, by the name of the node that has the silence.
+func silencedProblems(st awa.ClusterStatus, now time.Time) map[string][]diagnosis.Finding {
+	all := map[string][]diagnosis.Finding{}
+	for _, f := range diagnosis.Diagnose(st, now) {
+		if f.Silenced != nil {
+			all[f.Silenced.Node] = append(all[f.Silenced.Node], f)
+		}
+	}
+	return all
 }
 
 // frame returns the frame of a page whose answer is title. It replaces an old OK, which says nothing about the present.

@@ -10,7 +10,7 @@ import (
 // pathsPage returns the page of the paths between the agents that match the filter.
 func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
 	data := page.PathsData{Frame: s.frame(q, s.result.State, s.result.Title())}
-	data.Aside = otherProblems(s.result.Explanations())
+	data.Aside = s.aside(s.result.Explanations())
 	data.Pool = sites.NewPool(s.status.Nodes)
 	result := s.result
 	if q.Filter != "" {

@@ -16,6 +16,9 @@ import (
 // maxStatus limits a node's status in the table, in bytes.
 const maxStatus = 24
 
+// maxSilenceNote limits the description of a silence in the table, in bytes. The node's page has all of it.
+const maxSilenceNote = 150
+
 // tableNodes returns all nodes for the table and the map, sorted by name so that each node has a fixed place.
 func (s *snapshot) tableNodes(problems []report.Explanation, history events.History) []page.Node {
 	worst := map[string]*report.Explanation{} // by node name
@@ -41,6 +44,10 @@ func (s *snapshot) tableNodes(problems []report.Explanation, history events.Hist
 			status, since := ailment(row, worst[node.Name], history)
 			n.Status = words.Shorten(status, maxStatus)
 			n.Since = s.ago(since)
+		case n.Online && len(s.silenced[node.Name]) > 0:
+			n.State = page.Noted
+			n.Status = "Silenced"
+			n.Since = ""
 		}
 		all = append(all, n)
 	}
@@ -66,25 +73,31 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 	default:
 		notes = append(notes, "probed "+row.Probed)
 	}
+	var silences []string
+	for _, silence := range node.Silences(s.now) {
+		note := diagnosis.SilenceNote(silence, diagnosis.Clock(silence.Until, s.now))
+		silences = append(silences, words.Shorten(awa.CleanText(note), maxSilenceNote))
+	}
 	addr := strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String())
 	if node.IsOutboundOnly() { // Probe says so
 		addr = node.Host
 	}
 	return page.Node{
-		ID:      node.ID,
-		Name:    row.Name,
-		Probe:   probeName(node),
-		State:   page.StateOf(row.State, isOnline),
-		Online:  isOnline,
-		Status:  row.Status,
-		Since:   s.ago(row.NodeStatus.Since),
-		Note:    strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", "),
-		RTT:     row.RTT,
-		Addr:    addr,
-		Labels:  node.Labels,
-		Groups:  node.Groups(),
-		Uptime:  history.Uptime,
-		Outages: history.Counts.Unplanned + history.Counts.Planned,
+		ID:       node.ID,
+		Name:     row.Name,
+		Probe:    probeName(node),
+		State:    page.StateOf(row.State, isOnline),
+		Online:   isOnline,
+		Status:   row.Status,
+		Since:    s.ago(row.NodeStatus.Since),
+		Note:     strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", "),
+		Silences: silences,
+		RTT:      row.RTT,
+		Addr:     addr,
+		Labels:   node.Labels,
+		Groups:   node.Groups(),
+		Uptime:   history.Uptime,
+		Outages:  history.Counts.Unplanned + history.Counts.Planned,
 	}
 }
 

@@ -76,7 +76,7 @@ func newMap(nodes []Node, q Query) *grid {
 	for _, n := range nodes {
 		lines[n.Labels[g.By]] = append(lines[n.Labels[g.By]], n)
 	}
-	isFine := func(n Node) bool { return n.State == Up || n.State == InMaintenance }
+	isFine := func(n Node) bool { return n.State == Up || n.State == InMaintenance || n.State == Noted }
 	for _, value := range slices.SortedFunc(maps.Keys(lines), report.CompareNames) {
 		l := line{Name: words.Shorten(value, maxLineName), Nodes: lines[value]}
 		l.bad = slices.DeleteFunc(slices.Clone(l.Nodes), isFine)

@@ -22,6 +22,8 @@ type NodeData struct {
 	History events.NodeHistory // for NodeRange, with its days
 	// Paths are those from and to the node, as the matrix has them.
 	Paths []report.MatrixPath
+	// Silenced are the problems that the node's silences cover.
+	Silenced []diagnosis.Finding
 	// ReadOnly is set while the node list can't be changed.
 	ReadOnly bool
 }
@@ -64,9 +66,7 @@ func RenderNode(d NodeData) ([]byte, error) {
 		v.Lead = row.Name + " was " + strings.ToLower(row.Status)
 	}
 	isNoProblem := func(f report.Finding) bool { return f.State == report.OK }
-	if problems := len(slices.DeleteFunc(d.Result.Findings(), isNoProblem)); problems > 1 {
-		v.Aside = "and " + words.Count(problems-1, "more problem")
-	}
+	v.Aside = Aside(len(slices.DeleteFunc(d.Result.Findings(), isNoProblem))-1, len(d.Silenced))
 	return d.render("node.html", v)
 }
 
@@ -88,7 +88,7 @@ func RenderNoNode(f Frame) ([]byte, error) {
 	return f.render("no node", nodeView{Frame: f, Cards: cards{Label: "What to do", Shown: []card{c}}})
 }
 
-// cards returns the node's problems, its maintenance, and then the findings that need no action.
+// cards returns the node's maintenance, its problems, the findings that need no action, and then its silences.
 func (d NodeData) cards(row report.Row) cards {
 	all := slices.Concat(d.Result.Explanations(), d.Result.ExplainedNotes())
 	for i := range all {
@@ -108,6 +108,9 @@ func (d NodeData) cards(row report.Row) cards {
 	}
 	if row.Maintenance != "" {
 		section.Shown = slices.Insert(section.Shown, 0, d.maintenanceCard(row))
+	}
+	for _, s := range row.NodeStatus.Node.Silences(d.Now) {
+		section.Shown = append(section.Shown, d.silenceCard(row.NodeStatus, s))
 	}
 	return section
 }
@@ -139,7 +142,7 @@ func (d NodeData) maintenanceCard(row report.Row) card {
 		State:    InMaintenance,
 		Headline: "Under maintenance " + awa.CleanText(n.UntilAndWhy(moment{d.Now, end}.Clock())),
 		Note:     "It raises no alarm, and this time doesn't count toward its availability.",
-		Steps:    d.possible([]awa.Step{d.endSilence(n)}),
+		Steps:    d.possible([]awa.Step{d.endMaintenance(n)}),
 	}
 	if row.NodeStatus.Verdict != awa.Online {
 		c.Sentence = row.Status + ": " + row.Notes + "."
@@ -152,7 +155,9 @@ func (d NodeData) possible(steps []awa.Step) []awa.Step {
 	return slices.DeleteFunc(steps, func(s awa.Step) bool { return s.Edits && d.ReadOnly })
 }
 
-func (d NodeData) endSilence(n awa.Node) awa.Step { return d.maintain(n, "End the silence", "--off") }
+func (d NodeData) endMaintenance(n awa.Node) awa.Step {
+	return d.maintain(n, "End its maintenance", "--off")
+}
 
 func (d NodeData) maintain(n awa.Node, purpose, flags string) awa.Step {
 	command := "awa-agent node maintain " + awa.ShellWord(n.Name) + " " + flags
@@ -169,8 +174,8 @@ func (d NodeData) commands(n awa.Node) [][]awa.Step {
 	}
 	all = d.possible(append(all,
 		awa.Step{Purpose: "List its events", On: d.Agent, Command: report.EventsCommand(name)},
-		d.maintain(n, "Silence for 2 hours", "--for 2h"),
-		d.endSilence(n),
+		d.maintain(n, "Start a 2-hour maintenance", "--for 2h"),
+		d.endMaintenance(n),
 	))
 	return slices.Collect(slices.Chunk(all, (len(all)+1)/2))
 }
@@ -195,14 +200,18 @@ func (d NodeData) checkTable(n awa.NodeStatus) (t checkTable) {
 		if c.State == awa.CheckPending {
 			row.Class = Noted
 		}
+		if d.silencedFinding(c.Code()) != nil {
+			row.Class = Noted
+			row.Status += " (silenced)"
+		}
 		if since := d.checkSince(c.CheckResult); !since.IsZero() {
 			row.For = awa.Ago(d.Now.Sub(since))
 		}
 		t.Rows = append(t.Rows, row)
-		if counts[c.Status] == 0 {
-			statuses = append(statuses, c.Status)
+		if counts[row.Status] == 0 {
+			statuses = append(statuses, row.Status)
 		}
-		counts[c.Status]++
+		counts[row.Status]++
 	}
 	for i, status := range statuses {
 		statuses[i] = fmt.Sprint(counts[status], " ", strings.ToLower(status))

@@ -26,6 +26,8 @@ type Node struct {
 	Addr   string
 	Labels map[string]string
 	Groups []string // see awa.Node.Groups
+	// Silences describe its silences: "raid silenced until 19:00: disk ordered".
+	Silences []string
 	// Uptime and Outages cover the page's range, without maintenance.
 	Uptime  awa.Uptime
 	Outages int
