@@ -201,7 +201,7 @@ func (c *cluster) tick() {
 		}
 		more := a.IsLeader()
 		for more {
-			more, _ = a.ChangeVoters(c.t.Context(), c.agentStates()) // a step that fails is retried at the next tick
+			more, _ = a.ChangeVoters(c.t.Context(), c.agentStates(), SiteSizes{}) // a step that fails is retried at the next tick
 		}
 	}
 	time.Sleep(time.Second)

@@ -37,7 +37,7 @@ func TestConsensus_Stopped(t *testing.T) {
 			if _, err := c.Propose(t.Context(), awa.Edit{}); !errors.Is(err, awa.ErrStopping) {
 				t.Errorf("%s an edit ended with %v", when, err)
 			}
-			took, err := c.ChangeVoters(t.Context(), nil)
+			took, err := c.ChangeVoters(t.Context(), nil, SiteSizes{})
 			err = errors.Join(err, c.Maintain(t.Context(), nil))
 			if took || err != nil || c.DropStreams() != 0 {
 				t.Errorf("%s it was changed: %v", when, err)

@@ -20,7 +20,7 @@ const maxLag = 64
 // ChangeVoters takes one step toward the desired voter set and waits until all voters know it. took
 // reports whether there was a step; the next may follow at once. agents has all current and possible
 // voters by uid. ChangeVoters does nothing unless this agent leads.
-func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (took bool, err error) {
+func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent, sizes SiteSizes) (took bool, err error) {
 	// Raft's newest configuration must be committed. Raft checks that by the index too, but checking
 	// here avoids the wait.
 	r := c.run.Load()
@@ -33,7 +33,7 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 		return false, err
 	}
 	agreed := b.voters()
-	next := nextStep(c.uid, c.candidates(ctx, r, agents, agreed.Index), t.Settle, t.Replace)
+	next := nextStep(c.uid, c.candidates(ctx, r, agents, agreed.Index), sizes, t.Settle, t.Replace)
 	if next.kind == stay || next.kind == await {
 		return false, nil
 	}

@@ -15,6 +15,10 @@ type Agent struct {
 	Listed bool          // it is on the node list and eligible to vote
 	// OutboundOnly is set if no other agent can connect to it.
 	OutboundOnly bool
+	Site         string
+	// IsUnsteady is set if it must not get a vote for the sake of its site: it is temporary, was away lately, or has a
+	// closed path to a voter.
+	IsUnsteady bool
 }
 
 // server is an agent and its part in Raft.
@@ -63,7 +67,7 @@ func TargetVoters(online int) int {
 // A dead voter loses its vote before its replacement gets one, because an even number needs a larger
 // majority. The replacement catches up first, to keep the gap short. No step leaves the configuration
 // without a majority of voters online.
-func nextStep(self string, all []server, settle, replace time.Duration) step {
+func nextStep(self string, all []server, sizes SiteSizes, settle, replace time.Duration) step {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b server) int { return cmp.Compare(a.uid, b.uid) })
 	var (
@@ -114,7 +118,12 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 		voters-- // it needs a successor before it can resign
 	}
 	if voters > target {
-		return shrink(self, all, voters, live)
+		return shrink(self, all, sizes, voters, live)
+	}
+	if voters == target && leader.Listed {
+		if move := moveVote(self, all, sizes, settle); move.kind != stay {
+			return move
+		}
 	}
 	return grow(all, target-voters, settle)
 }
@@ -159,11 +168,14 @@ func majorityAfter(voters, live int, leaverOnline bool) bool {
 	return live >= diagnosis.Majority(voters)
 }
 
-// shrink demotes one voter, preferably an offline voter.
-func shrink(self string, all []server, voters, live int) step {
+// shrink demotes one voter, preferably an offline voter, and then one of a site that has too many votes.
+func shrink(self string, all []server, sizes SiteSizes, voters, live int) step {
+	leavers := slices.DeleteFunc(slices.Clone(all), func(s server) bool { return !s.voter })
+	misplacedWithout := func(s server) int { return sizes.Misplaced(votingSites(all, s.uid)) }
+	slices.SortStableFunc(leavers, func(a, b server) int { return cmp.Compare(misplacedWithout(b), misplacedWithout(a)) })
 	for _, online := range []bool{false, true} {
-		for _, s := range slices.Backward(all) {
-			if s.voter && s.uid != self && s.Online == online && majorityAfter(voters-1, live, online) {
+		for _, s := range slices.Backward(leavers) {
+			if s.uid != self && s.Online == online && majorityAfter(voters-1, live, online) {
 				return step{demote, s.uid}
 			}
 		}

@@ -128,7 +128,7 @@ func TestNextStep(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			self, all := parseCluster(t, test.cluster)
-			got := nextStep(self, all, settle, replace)
+			got := nextStep(self, all, SiteSizes{}, settle, replace)
 			if text := strings.TrimSpace(string(got.kind) + " " + got.uid); text != test.want {
 				t.Errorf("%s: %q, not %q", test.cluster, text, test.want)
 			}
@@ -196,7 +196,7 @@ func (w *world) tick() {
 	if w.self < 0 {
 		return
 	}
-	step := nextStep(w.all[w.self].uid, w.all, settle, replace)
+	step := nextStep(w.all[w.self].uid, w.all, sizesOf(w.all), settle, replace)
 	if step.kind != stay {
 		w.logf("%s: %s %s", w.all[w.self].uid, step.kind, step.uid)
 		w.applyStep(step)
@@ -314,7 +314,7 @@ func (c *cluster) growToThreeVoters() map[string]Agent {
 		delete(few, a.uid)
 	}
 	testaid.Eventually(c.t, "three agents vote", func() bool {
-		if _, err := c.agents[0].ChangeVoters(c.t.Context(), few); err != nil {
+		if _, err := c.agents[0].ChangeVoters(c.t.Context(), few, SiteSizes{}); err != nil {
 			c.t.Fatal(err)
 		}
 		return len(c.voters()) == 3
@@ -326,7 +326,9 @@ func (c *cluster) growToThreeVoters() map[string]Agent {
 func TestChangeVoters_refused(t *testing.T) {
 	withCluster(t, 5, func(t *testing.T, c *cluster) {
 		leader := c.agents[0]
-		change := func(agents map[string]Agent) (bool, error) { return leader.ChangeVoters(t.Context(), agents) }
+		change := func(agents map[string]Agent) (bool, error) {
+			return leader.ChangeVoters(t.Context(), agents, SiteSizes{})
+		}
 		few := c.growToThreeVoters()
 		if took, err := change(few); took || err != nil {
 			t.Errorf("with three voters of three it went on: %v, %v", took, err)
@@ -358,7 +360,7 @@ func TestChangeVoters_away(t *testing.T) {
 		c.growToThreeVoters()
 		c.disconnect(c.voters()[2])
 		begin := time.Now()
-		took, err := leader.ChangeVoters(t.Context(), c.agentStates())
+		took, err := leader.ChangeVoters(t.Context(), c.agentStates(), SiteSizes{})
 		if !took || err != nil || time.Since(begin) > time.Second {
 			t.Errorf("after %v: %v, %v", time.Since(begin), took, err)
 		}

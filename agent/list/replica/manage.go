@@ -48,7 +48,7 @@ func (r *Replica) logLeader(uid string) {
 // adjustVoters changes the voters step by step, while this agent leads and hears of no newer list.
 func (r *Replica) adjustVoters(ctx context.Context) {
 	for ctx.Err() == nil && r.IsLeader() && r.refuseIfOutdated(ctx) == nil {
-		changed, err := r.raft.ChangeVoters(ctx, r.voterCandidates())
+		changed, err := r.raft.ChangeVoters(ctx, r.voterCandidates(), r.siteSizes())
 		if err != nil && ctx.Err() == nil {
 			r.log.Info("can't change the voters yet", "error", err)
 		}

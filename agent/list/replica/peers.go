@@ -25,6 +25,7 @@ type peer struct {
 	pendingListing pendingListing // how a pending edit will list the agent
 	diskFailedAt   time.Time      // since when the agent has reported an unusable disk
 	missesUsSince  time.Time      // since when the agent has reported that it doesn't reach this agent
+	backAt         time.Time      // when the agent last answered after an outage
 	nextPush       uint64         // the id of the next change to push to the agent, or 0
 	pushing        bool           // a push to the agent is under way
 	raftInstance   string         // the id of the agent's process whose Raft stream was accepted last
@@ -170,8 +171,12 @@ func (r *Replica) RecordAnswer(addr string, self awa.Self) {
 		a.voters = self.VoterSet()
 	}
 	own, _ := r.list.Agent(r.uid)
+	isBack := r.isBackFromOutage(self.UID)
 	r.noteList(theirs, func(p *peer) {
 		p.answer = a
+		if isBack {
+			p.backAt = a.at
+		}
 		if slices.Contains(self.NotOnline(), own.ID) {
 			p.missesUsSince = cmp.Or(p.missesUsSince, a.at)
 		} else {

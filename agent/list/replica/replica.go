@@ -178,6 +178,7 @@ type Replica struct {
 
 	setAsideFiles savedFiles // only noteSetAsideFiles uses it, so it needs no lock
 	acks          acknowledgements
+	siteCount     siteCount
 }
 
 // New makes a Replica; it starts nothing.

@@ -9,6 +9,7 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -104,8 +105,8 @@ func (r *Replica) countOnlineAgents() int {
 const maxVoterRTT = 300 * time.Millisecond
 
 // voterCandidates describes the current voters and the agents that could become voters, by uid, as they will be after
-// the pending edits. If the set of voters is full and all are healthy, it returns only the voters, which avoids reading
-// the whole list.
+// the pending edits. If the set of voters is full, healthy and on the right sites, it returns only the voters, which
+// avoids reading the whole list.
 func (r *Replica) voterCandidates() map[string]consensus.Agent {
 	var permanent []awa.Node
 	for _, uid := range r.list.Meta().Voters.UIDs {
@@ -116,7 +117,7 @@ func (r *Replica) voterCandidates() map[string]consensus.Agent {
 	voters := r.describeAgents(permanent)
 	isComplete := len(permanent) == consensus.TargetVoters(math.MaxInt) && len(voters) == len(permanent)
 	mayLoseVote := func(n awa.Node) bool { return !voters[n.UID].Listed || !voters[n.UID].Online }
-	if isComplete && !slices.ContainsFunc(permanent, mayLoseVote) {
+	if isComplete && !slices.ContainsFunc(permanent, mayLoseVote) && r.areOnRightSites(permanent) {
 		return voters
 	}
 	return r.describeAgents(r.list.Agents())
@@ -131,8 +132,13 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 	for _, uid := range voters {
 		all[uid] = consensus.Agent{Online: r.peer(uid).callerAddr(now) != ""}
 	}
+	own, _ := r.list.Agent(r.uid)
+	closed := own.ClosedPaths()
 	for _, n := range nodes {
 		seen, _ := r.cfg.Seen(n)
+		if seen.OnlyOthersReach && slices.Contains(closed, n.ID) { // don't wait for a path that is meant to stay closed
+			seen.For = max(seen.For, r.cfg.Timing.Replace)
+		}
 		// an agent that can't store log entries counts as offline
 		if since := r.peer(n.UID).diskFailedAt; seen.Online && !since.IsZero() {
 			seen = Seen{For: now.Sub(since)}
@@ -141,7 +147,8 @@ func (r *Replica) describeAgents(nodes []awa.Node) map[string]consensus.Agent {
 			seen = Seen{}
 		}
 		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For,
-			Listed: !n.IsOutboundOnly(), OutboundOnly: n.IsOutboundOnly()}
+			Listed: !n.IsOutboundOnly(), OutboundOnly: n.IsOutboundOnly(),
+			Site: diagnosis.SiteOf(&n), IsUnsteady: r.isUnsteady(n, voters)}
 	}
 	r.mu.Lock()
 	for uid, p := range r.peers.withPendingListing {
