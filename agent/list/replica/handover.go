@@ -105,7 +105,8 @@ func (r *Replica) askForLinks(ctx context.Context, voters []string) voterLinks {
 	links := voterLinks{r.uid: append([]string{r.uid}, online...)}
 	for i, uid := range online {
 		for _, n := range statuses[i].Nodes {
-			if n.Verdict == awa.Online {
+			// Behind a closed path, a voter is online by the reports of other agents.
+			if n.Verdict == awa.Online && len(n.ReportedBy) == 0 {
 				links[uid] = append(links[uid], n.Node.UID)
 			}
 		}

@@ -58,7 +58,8 @@ type sighting struct {
 // withLab runs f with an empty lab.
 func withLab(t *testing.T, f func(l *lab)) {
 	testaid.InRaftBubble(t, func(t *testing.T) {
-		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}, closed: map[string]bool{}})
+		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}, closed: map[string]bool{},
+			cutLinks: map[[2]string]bool{}})
 	})
 }
 
@@ -195,7 +196,7 @@ func (l *lab) setIsolated(addr string, cut bool) {
 // cutLink cuts the link between two agents.
 func (l *lab) cutLink(a, b *labAgent) {
 	l.mu.Lock()
-	l.cutLinks = map[[2]string]bool{{a.addr, b.addr}: true}
+	l.cutLinks[[2]string{a.addr, b.addr}] = true
 	l.mu.Unlock()
 	a.DropStreams()
 	b.DropStreams()
@@ -452,7 +453,13 @@ func (p labPeers) ClusterStatus(_ context.Context, addr string, _ bool, names ..
 		if !slices.Contains(names, n.Name) {
 			continue
 		}
-		s.Nodes = append(s.Nodes, to.statusOf(n))
+		st := to.statusOf(n)
+		own, _ := to.st.Agent(to.uid)
+		if seen, _ := to.lastSeen(n); seen.OnlyOthersReach && slices.Contains(own.ClosedPaths(), n.ID) {
+			st.Verdict = awa.Online
+			st.ReportedBy = []string{"another agent"}
+		}
+		s.Nodes = append(s.Nodes, st)
 	}
 	return s, nil
 }

@@ -55,11 +55,39 @@ func (r *Replica) leaderClaim() (c answer, backed bool) {
 	}
 	for _, c := range all {
 		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.isOffline(uid) }
-		if backs(c.leader) || slices.ContainsFunc(c.voters.UIDs, backs) {
+		voters := c.voters
+		if known.Mark().After(voters.Mark()) { // former voters would only repeat each other
+			voters = known
+		}
+		if backs(c.leader) || slices.ContainsFunc(voters.UIDs, backs) {
 			return c, true
 		}
 	}
 	return all[0], false
+}
+
+// contactAnswerWithLeader returns the last ping answer of an online agent that knows a leader. An agent that is
+// outbound-only or has closed paths relies on that answer, because it may not reach the leader itself. On any other agent,
+// it returns the zero answer.
+//
+// See TestLab_AcceptedLineLeavesOneLeader.
+func (r *Replica) contactAnswerWithLeader() answer {
+	own, _ := r.list.Agent(r.uid)
+	isOutboundOnly := r.cfg.Node().IsOutboundOnly()
+	if !isOutboundOnly && own.ClosedPaths() == nil {
+		return answer{}
+	}
+	for _, n := range r.list.Agents() {
+		a := r.peer(n.UID).answer
+		if a.leader == "" || n.IsOutboundOnly() || !r.isOnline(n.UID) {
+			continue
+		}
+		// Two agents that both rely on answers could keep telling each other of a leader that is gone.
+		if isOutboundOnly || n.ClosedPaths() == nil || r.isVoter(n.UID) {
+			return a
+		}
+	}
+	return answer{}
 }
 
 // leaderAddr returns the leader's address, or "" if it is unknown or this agent leads.

@@ -19,20 +19,6 @@ func (r *Replica) isOutboundOnly(uid string) bool {
 	return n.IsOutboundOnly()
 }
 
-// contactAnswerWithLeader returns the last ping answer of an online agent that knows a leader. An outbound-only agent
-// relies on that answer, because it may not reach the leader itself. On any other agent, it returns the zero answer.
-func (r *Replica) contactAnswerWithLeader() answer {
-	if !r.cfg.Node().IsOutboundOnly() {
-		return answer{}
-	}
-	for _, n := range r.list.Agents() {
-		if a := r.peer(n.UID).answer; a.leader != "" && !n.IsOutboundOnly() && r.isOnline(n.UID) {
-			return a
-		}
-	}
-	return answer{}
-}
-
 // RefuseOutboundOnly returns an error if the cluster has running agents that are too old.
 // Compat: an agent without KindOutboundOnly in Self.Kinds would report an outbound-only node as offline.
 func RefuseOutboundOnly(st awa.ClusterStatus) error {
