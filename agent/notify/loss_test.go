@@ -35,7 +35,7 @@ func TestLoss_ofALink(t *testing.T) {
 	withMeasuredLoss(t, sim.Channel{Repeat: 10 * time.Minute}, func(w *sim.World, p *sim.Service) {
 		w.ReportLoss("n4", sim.LossyLink)
 		p.Want(9*time.Minute, "n1: "+say.LosesPackets.Headline("n4")+" / About *%, seen by 3 of 3 agents. Since 00:10 UTC. / "+
-			say.LosesPackets.Advice("n4")+". / All 4 online.")
+			say.LosesPackets.Advice("n4")+". / * node maintain n4 --only PACKET_LOSS --for 1d / All 4 online.")
 		p.Want(2*time.Minute, "n1: "+say.LosesPackets.Still("n4")+" after 10 min / *")
 		w.ReportLoss("n4", sim.NoLoss)
 		p.Want(blameGap+soon, "n1: "+say.LosesPackets.End("n4")+" / All 4 online.")

@@ -215,7 +215,7 @@ func TestAlarm_worstFirst(t *testing.T) {
 		w.FillDisk("n5", true)
 		p.Want(time.Minute,
 			"n1: "+say.Check("raid", awa.CheckCritical).Headline("n7")+" / md0 is critical / Since 00:00 UTC. / "+
-				say.DiskFull.Headline("n5")+" / "+
+				"* node maintain n7 --only raid --for 1d / "+say.DiskFull.Headline("n5")+" / "+
 				"Free disk space. / "+say.Check("raid", awa.CheckUnknown).Headline("n3 and n4")+": md0 is unknown / "+
 				"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})

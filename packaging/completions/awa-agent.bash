@@ -28,7 +28,7 @@ _awa_agent() {
         --agent|--host|--my-host|--join)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
+        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
             return ;;
         -o|--output)
             mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
@@ -63,7 +63,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -114,7 +114,7 @@ _awa_agent() {
             'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --skip-invalid --skip-no-address --show-all -y --yes' ;;
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
-            'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
+            'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --all --only --for --reason --off --until-online --keep-longer' ;;
             'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability --own-record' ;;
             'changes') words='-h --help -V --version --key-file --agent -o --output --since -f --follow --file' ;;
             'path') words='-h --help -V --version' ;;

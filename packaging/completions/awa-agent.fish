@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
@@ -121,10 +121,13 @@ complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l key-file -r -F -d '
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l label -x -d 'Select nodes by label instead of by name'
+complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l all -d 'Select all nodes, such as for work on the power'
+complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l only -x -d 'Silence only this local check or health code, as it is now'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l for -x -d 'How long from now, such as 30m, 2h or 7d'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l reason -x -d 'Reason, shown with the node'
-complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l off -d 'End the maintenance now'
+complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l off -d 'End the maintenance now, or with --only the silence'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l until-online -d 'End the maintenance and notify when the node is back, or after an hour if it never goes offline'
+complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l keep-longer -d 'With --for'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'events'" -l key-file -r -F -d 'Key file'

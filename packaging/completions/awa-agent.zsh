@@ -168,10 +168,13 @@ _awa-agent_node_maintain() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '*--label=[Select nodes by label instead of by name]:K=V: ' \
+        '--all[Select all nodes, such as for work on the power]' \
+        '*--only=[Silence only this local check or health code, as it is now]:PROBLEM: ' \
         '--for=[How long from now, such as 30m, 2h or 7d]:TIME: ' \
         '--reason=[Reason, shown with the node]:TEXT: ' \
-        '--off[End the maintenance now]' \
+        '--off[End the maintenance now, or with --only the silence]' \
         '--until-online[End the maintenance and notify when the node is back, or after an hour if it never goes offline]' \
+        '--keep-longer[With --for]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 

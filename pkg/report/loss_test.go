@@ -128,6 +128,7 @@ func TestFormats_lossFigure(t *testing.T) {
 	verbose := report.Options{Verbose: 2}
 	assertMatch(t, render(t, "table", judge(t, halfAlive(), ""), verbose), "…\n"+
 		"PACKET_LOSS: "+say.Path("web5", "web6").Headline("")+": about 12%\n"+
+		"… node maintain web4 --only PACKET_LOSS --for 1d\n"+
 		"Name  Status  Since  RTT     Loss  Host:Port …\nweb4  Online  1 h    0.2 ms  16%   …"+
 		"\nweb3  Online  1 h    0.2 ms  0%    …\nweb7  Online  1 h    0.2 ms  -     …")
 	for settings, want := range map[string]string{
