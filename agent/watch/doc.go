@@ -104,7 +104,8 @@
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never makes it online or offline. An agent that missed it
 //     learns of it with a second opinion. It ends when a new process of that agent answers or calls, or when the
-//     node is offline again after other agents have reached it.
+//     node is offline again after other agents have reached it. After a reboot, calls from a new address don't end
+//     it until the node has had time to move there.
 //   - Neither an announced stop nor an outage of this agent's own network counts as flapping.
 //
 // # Crashes

@@ -309,3 +309,26 @@ func TestMonitor_Sweep_callEndsGoodbye(t *testing.T) {
 		}
 	})
 }
+
+// A server that boots with a new DHCP lease calls from there for a while, before its node has moved.
+func TestMonitor_Sweep_callFromANewLeaseKeepsAReboot(t *testing.T) {
+	for from, isExcused := range map[string]bool{"10.0.0.99": true, "10.0.0.1": false} {
+		withCluster(t, 2, func(s *scene) {
+			n1 := s.list[0]
+			s.sweep()
+			s.watcher().RecordGoodbye(n1.UID, "old", awa.StopReboot)
+			s.setReplies(n1, blackHole)
+			s.sweep()
+			callFor := func(long time.Duration) (st awa.NodeStatus) {
+				for began := time.Now(); time.Since(began) < long; {
+					s.watcher().RecordCall(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: "new", IP: from})
+					advance(time.Second)
+					st = s.sweep()[0]
+				}
+				return st
+			}
+			s.want("it is rebooting after a minute of calls from "+from, callFor(time.Minute).Goodbye != nil, isExcused)
+			s.want("it is blocked after two more", callFor(2*time.Minute).Calls, true)
+		})
+	}
+}
