@@ -223,6 +223,8 @@ func (s content) details(f diagnosis.Finding) (lines []string) {
 		lines = append(lines, "No answer from "+f.Names()+".")
 	} else if f.Label != "" {
 		lines = append(lines, "Nodes: "+f.Names()+".")
+	} else if where := whereLine(f); where != "" {
+		lines = append(lines, where)
 	}
 	return lines
 }

@@ -77,7 +77,7 @@ func TestAlarm_pingComesAndGoes(t *testing.T) {
 		w.DropTCP("n3", true)
 		w.Kill("n3")
 		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / "+say.Of(diagnosis.OnlyPing).Sentence()+". Since 00:00 UTC. / "+
-			say.Of(diagnosis.OnlyPing).Advice("n3")+". / *")
+			"Address: 10.0.0.3. / "+say.Of(diagnosis.OnlyPing).Advice("n3")+". / *")
 		w.DropPing("n3", true)
 		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / "+say.NoAnswer.Sentence()+", *")
 		for _, drops := range []bool{false, true, false, true} {
