@@ -114,11 +114,13 @@ func (c *nodeListCmd) printHosts(ctx context.Context, std streams, language host
 	}
 	if replaced > 0 {
 		printf(std.err, "Warning: names or labels that %s can't express were partly replaced: %d. "+
-			"See \"Labels in Icinga and Nagios\" in docs/reference/generated-hosts.md.\n", c.Output, replaced)
+			"See \"Labels in Icinga and Nagios\" in /usr/share/doc/are-we-alive/docs/reference/generated-hosts.md.\n",
+			c.Output, replaced)
 	}
 	if c.Output == "nagios" && len(c.Existing) > 0 {
 		printf(std.err, "Warning: with --existing, Nagios can't start if one of these hosts is missing. "+
-			"Give them the template are-we-alive-host instead: see \"Your hosts in Nagios\" in docs/icinga-and-nagios.md.\n")
+			"Give them the template are-we-alive-host instead: "+
+			"see \"Your hosts in Nagios\" in /usr/share/doc/are-we-alive/docs/icinga-and-nagios.md.\n")
 	}
 	_, err = io.WriteString(std.out, text)
 	return err

@@ -46,7 +46,8 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if mode&0o077 != 0 && !isForGroup && !e.Insecure {
 		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
 		return e.then(readKey, Fault(text,
-			"If anyone else may have read it, replace the key soon (man awa-agent). First let only its owner read it",
+			`If anyone else may have read it, see "Change the key" in /usr/share/doc/are-we-alive/docs/reference/keys.md. `+
+				"First let only its owner read it",
 			"chmod 600 "+file))
 	}
 	if !isForGroup && !e.agentCanReadKey(ctx, mode) {
