@@ -63,7 +63,8 @@ type Daemon struct {
 	webPort  awa.Port
 
 	// The network.
-	host         atomic.Pointer[string] // cfg.Host, until locate.go replaces it
+	host         atomic.Pointer[string]      // cfg.Host, until locate.go replaces it
+	lostAddress  atomic.Pointer[LostAddress] // see watchAddress
 	ln           net.Listener
 	web          net.Listener   // nil without a web port
 	ports        []port         // ln, and web if there is one

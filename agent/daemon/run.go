@@ -115,6 +115,7 @@ func (d *Daemon) runListParts(quit, ctx context.Context) error {
 	for _, run := range []func(context.Context) error{
 		d.watch.Run, d.followList, d.replica.PingContacts, d.replica.StayRegistered, d.keepRoutes, d.borrowAddresses,
 		d.followLease,
+		d.watchAddress,
 	} {
 		group.Go(func() error { return ignoreCancel(run(untilQuit)) })
 	}

@@ -48,6 +48,10 @@ func (d *Daemon) ownState() diagnosis.Agent {
 	}
 	notReached := d.watch.NotReached()
 	notReached.Foreign = host.IsForeign(notReached.Addr)
+	notReached.FollowsLease = notReached.Foreign && d.lease() != nil
+	if lost := d.lostAddress.Load(); lost != nil && lost.Listed == *d.host.Load() { // otherwise the node is moving
+		notReached = diagnosis.NotReached{Addr: lost.Listed, NewAddress: lost.Present, FollowsLease: lost.IsFollowed}
+	}
 	found := append(d.replica.Conditions(), d.notNotified(), d.notReloaded(), d.replica.Acknowledged().Missing)
 	found = append(found, d.diskConditions()...)
 	return diagnosis.Agent{

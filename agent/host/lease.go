@@ -38,10 +38,23 @@ func (l Lease) Addresses() []string { return l.among(ownAddresses()) }
 
 func (l Lease) among(all []ownAddress) (found []string) {
 	for _, a := range all {
-		isOfInterface := a.device.Name == l.Interface && a.device.HardwareAddr.String() == l.MAC
-		if isOfInterface && a.isUsable() && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
+		if l.isOfInterface(a) && a.bits == l.Address.Bits() && l.Address.Contains(a.ip) {
 			found = append(found, a.ip.String())
 		}
 	}
 	return found
+}
+
+// InterfaceAddresses returns the addresses of the lease's IP version that the interface now has, in any subnet.
+func (l Lease) InterfaceAddresses() (found []string) {
+	for _, a := range ownAddresses() {
+		if l.isOfInterface(a) && a.ip.Is4() == l.Address.Addr().Is4() {
+			found = append(found, a.ip.String())
+		}
+	}
+	return found
+}
+
+func (l Lease) isOfInterface(a ownAddress) bool {
+	return a.device.Name == l.Interface && a.device.HardwareAddr.String() == l.MAC && a.isUsable()
 }

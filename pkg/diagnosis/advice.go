@@ -27,6 +27,8 @@ func (f Finding) Advice() awa.Advice {
 func (f Finding) advice() wording {
 	w := f.wording()
 	switch {
+	case f.AddressChanged:
+		w = wording{do: "correct the address of {observer} first: it has changed, and theirs may have changed too"}
 	case f.IsWholeOutage():
 		w = wording{do: "check the network of {observer} first"}
 	case f.CutOff != "" && f.Cause == NoWatcher:

@@ -221,8 +221,8 @@ var wordings = map[Cause]wording{
 	OutboundBlocked: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked", reason: upButBlocked,
 		do: "check the routes and outbound firewall rules of {observer}, then the inbound rules of {nodes}"},
 	Moved: {title: blocked, why: "it calls from {from}, and the list has {host}", on: "{nodes}",
-		do: "set my_host to {from} if its address has changed, or open {port} in the firewall. " +
-			"To check both, run `awa-agent doctor`"},
+		do: "run `awa-agent doctor`. It says whether to wait for a new lease, update a my_host that you have set, " +
+			"or open {port} in the firewall"},
 
 	OtherCluster: {title: mismatch, why: "an agent of another cluster answers there", caption: "other cluster",
 		do: "if the server belongs here, stop its agent, move its data directory away and start it with join. " +

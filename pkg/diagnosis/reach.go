@@ -16,6 +16,10 @@ type NotReached struct {
 	Addr string // of this agent's entry
 	// Foreign is set if Addr has an IP address that doesn't belong to this server.
 	Foreign bool
+	// NewAddress is set if an interface has replaced Addr with it, and the node doesn't move. That needs no witness.
+	NewAddress string
+	// FollowsLease is set if Addr is a lost lease that join chose. A my_host would keep the node from ever moving again.
+	FollowsLease bool
 	// By names the agents that can't reach it. Of counts the agents that watch it and answered.
 	By []string
 	Of int
@@ -30,10 +34,16 @@ type NotReached struct {
 // unreached returns a NotReached condition if other agents can't reach this agent at its listed address.
 func (a Agent) unreached() awa.Condition {
 	n := a.NotReached
+	own := a.Status.Agent
+	if n.NewAddress != "" {
+		detail := fmt.Sprintf("%s is listed at %s, but its address has changed to %s", own, n.Addr, n.NewAddress)
+		c := awa.NewCondition(awa.NotReached, own, detail, newAddressAdvice(n))
+		c.NewAddress = n.NewAddress
+		return c
+	}
 	if n.Of == 0 {
 		return awa.Condition{}
 	}
-	own := a.Status.Agent
 	if !n.Since.IsZero() {
 		detail := fmt.Sprintf("%s can open no new connection to %s at %s", words.Some(n.By), own, n.Addr)
 		c := awa.NewCondition(awa.NotReached, own, detail, openPortOrCheck(words.Some(n.By)))
@@ -82,6 +92,8 @@ func missedByOf(nodes []awa.NodeStatus) map[uint64][]string {
 func reachAdvice(own string, n NotReached, missesItself bool) string {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
+	case n.FollowsLease:
+		return "give the node a minute to follow its new lease. If it doesn't, run `awa-agent doctor`"
 	case IsLoopbackHost(host):
 		return "that is a loopback address, so set my_host to the name or address of the server"
 	case n.Verdict == awa.Mismatch:
@@ -96,9 +108,18 @@ func reachAdvice(own string, n NotReached, missesItself bool) string {
 	case n.Stage == awa.StageConnect && n.Of == 1: // with only two agents, either can be at fault
 		return openPortOrCheck(n.By[0])
 	case n.Stage == awa.StageConnect:
-		return "run `awa-agent doctor` and open the port in the firewall, or correct my_host and my_port"
+		return "run `awa-agent doctor` and open the port in the firewall"
 	}
 	return "check the firewalls and the network between them and " + own
+}
+
+// newAddressAdvice returns the advice for an agent that has lost its listed address. The others may have lost theirs too.
+func newAddressAdvice(n NotReached) string {
+	const join = "run `awa-agent join HOST`, with the present address of another server for HOST"
+	if n.FollowsLease {
+		return join
+	}
+	return "set my_host to " + n.NewAddress + ", and restart the agent. If all servers have new addresses, then " + join
 }
 
 // openPortOrCheck returns the advice for a blocked port if the callers can be at fault too.

@@ -135,7 +135,7 @@ func (f Finding) Line() string {
 	isCondition := f.isCondition()
 	isAboutVoters := f.title() == readOnly || f.Code == awa.LastMajority
 	isAboutUnknownAgent := len(f.Nodes) == 0 && !isAboutVoters
-	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent
+	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent || f.AddressChanged
 	why := f.Why()
 	switch {
 	case f.IsAboutVolumes() && why != "" && !f.repeatsHeadline():
@@ -401,12 +401,12 @@ func (f Finding) callerHint() string {
 }
 
 // correctAddress says how to correct an address. An agent registers its configured address at each start, which would
-// undo a change of the list.
+// undo a change of the list. Only its own server knows whether it follows a lease, which a my_host would end.
 func (f Finding) correctAddress() string {
 	isJoinAddress := func(n awa.Node) bool { return n.ID == 0 && n.Name == n.Host }
 	switch {
 	case f.allRegistered():
-		return "correct my_host on " + f.Names() + " and restart the agent"
+		return "correct the address of " + f.Names() + ", as awa-agent doctor says there"
 	case slices.ContainsFunc(f.Nodes, isJoinAddress):
 		return "correct the address to join"
 	}

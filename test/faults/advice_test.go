@@ -346,15 +346,15 @@ func TestAdvice_moved(t *testing.T) {
 			c.startAll()
 			moved := c.n(size)
 			before, now := moved.host.addr, subnet+"33"
+			moved.awaitNotedInterface()
 			moved.host.readdress(now, c.hosts()...)
 			moved.host.addr = now
 			for _, a := range c.agents {
 				cause := say.Of(diagnosis.Moved).CallsFrom(now, before).Plugin(moved.name)
-				advice := fmt.Sprintf("on %s, set my_host to %s if its address has changed", moved.name, now)
+				advice := "on " + moved.name + ", run awa-agent doctor. It says whether to wait for a new lease"
 				if a == moved {
-					cause = say.Plain(say.Of(awa.NotReached).Headline(moved.name))
-					advice = "set my_host and my_port to an address that they can reach, because " + moved.name +
-						" doesn't have that address"
+					cause = fmt.Sprintf("%s is listed at %s, but its address has changed to %s", moved.name, before, now)
+					advice = "set my_host to " + now + ", and restart the agent"
 				}
 				testaid.Await(t, knownWithin, func() error {
 					got := c.ask(a)
@@ -369,4 +369,12 @@ func TestAdvice_moved(t *testing.T) {
 			}
 		})
 	}
+}
+
+// awaitNotedInterface waits until the agent has seen its listed address on an interface.
+func (a *agent) awaitNotedInterface() {
+	testaid.Await(a.c.t, knownWithin, func() error {
+		_, err := os.Stat(filepath.Join(a.data(), "interface.json"))
+		return err
+	})
 }

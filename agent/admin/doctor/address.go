@@ -32,6 +32,8 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 	switch {
 	case e.OutboundOnly || e.ownNode().IsOutboundOnly():
 		return e.reportsArrive(reach, fail)
+	case e.lostAddress() != nil:
+		return nil // ownAddress reports this
 	case fail != nil:
 		return e.notReached(ctx, fail, reach, seen)
 	case reach == nil:

@@ -156,7 +156,8 @@ func allInspections() []inspection {
 	return []inspection{
 		{"reload", mistakes},
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
-		{"settings", pendingSettings}, {"node list", nodeList}, {"other agents", others}, {"address", fromOutside},
+		{"settings", pendingSettings}, {"node list", nodeList}, {"own address", ownAddress}, {"other agents", others},
+		{"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
 		{"check keys", keyCopies}, {"warnings", derivedCodes}, {"short and full names", listedTwice},

@@ -10,6 +10,8 @@ import (
 
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/pkg/words"
@@ -26,6 +28,9 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 		return err
 	}
 	isMember := own.cluster != "" && s.keys != nil
+	if isMember {
+		s.takeNewLease()
+	}
 	at, err := s.findContact(ctx, keys, peers)
 	addr := at.addr()
 	switch {
@@ -64,6 +69,19 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 		return err
 	}
 	return s.compareChannels(ctx, at.self)
+}
+
+// takeNewLease replaces an address that join chose and the server has lost, unless a flag sets the host. The agent alone
+// follows a lease only within its subnet, and only while another agent answers.
+func (s *Server) takeNewLease() {
+	lost := daemon.ReadLostAddress(s.DataDir)
+	if lost == nil || !lost.IsFollowed || s.hasHostFlag || !s.maySet("my_host") {
+		return
+	}
+	s.host = lost.Present
+	s.isHostSet = true
+	s.lease = host.LeaseOf(lost.Present)
+	s.set(setting{"my_host", strconv.Quote(lost.Present)})
 }
 
 // consult asks the contact whether this server can join as it is set up, and completes its settings.

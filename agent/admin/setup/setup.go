@@ -73,6 +73,7 @@ type Server struct {
 
 	isOutboundOnly bool // by --outbound-only or outbound_only
 	isRenamed      bool // --my-name differs from the name that the agent has had
+	hasHostFlag    bool // --my-host is given
 	isMoving       bool // the node list has this member under another host
 
 	lastWords bytes.Buffer // what Join prints after the table
@@ -156,7 +157,8 @@ func (s *Server) readHost(myHost string) (err error) {
 		}
 	}
 	s.host = host
-	s.isHostSet = isConfigured || myHost != ""
+	s.hasHostFlag = myHost != ""
+	s.isHostSet = isConfigured || s.hasHostFlag
 	listen := s.file.Text("listen")
 	myPort := s.file.Text("my_port")
 	localHost, port, err := awa.ParseAddr(conf.ListenAddr(listen, myPort), awa.DefaultPort)
