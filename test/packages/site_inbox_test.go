@@ -42,6 +42,7 @@ type chatMessage struct {
 // inbox has the news of one step.
 type inbox struct {
 	chat, mails, script []string
+	chatText            string // the titles and bodies of all chat messages
 }
 
 // collect adds everything new to the step's inbox, and to the transcript.
@@ -52,6 +53,7 @@ func (s *site) collect() {
 		news := s.chatNews(m)
 		s.log("chat from %s, read as %q:\n%s\n%s", s.nameAt(m.From), news, m.Title, m.Body)
 		s.got.chat = append(s.got.chat, news...)
+		s.got.chatText += m.Title + "\n" + m.Body + "\n"
 	}
 	for _, m := range s.agents {
 		for _, line := range s.unread(m, "/srv/nagios") {

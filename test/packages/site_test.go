@@ -192,8 +192,9 @@ func (m *server) compareCheck(command string, want truth) error {
 	return compare(want.offline, named, slices.Concat(want.warnings, want.anyNews))
 }
 
-// witnesses matches names that are not accused: agents that confirm or doubt an outage, and the healthy node of --node.
-var witnesses = regexp.MustCompile(`(reported by|confirmed by|though) [^.(]*|^AWA OK - \w+ online`)
+// witnesses matches names that are not accused: agents that confirm or doubt an outage, the healthy node of --node, and
+// a node with a silenced problem.
+var witnesses = regexp.MustCompile(`(reported by|confirmed by|though) [^.(]*|^AWA OK - \w+ online|silenced on \w+`)
 
 func (s *site) compareQueries(want truth, took time.Duration) error {
 	count := s.countQueries()

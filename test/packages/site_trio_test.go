@@ -7,10 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -25,7 +28,8 @@ type trio struct {
 	icinga   icinga
 }
 
-// TestSite_trio plays a patch night, which must wake nobody until a server doesn't return.
+// TestSite_trio plays a patch night, which must wake nobody until a server doesn't return. That server has
+// a silenced problem, which must not hide its death.
 func TestSite_trio(t *testing.T) {
 	t.Parallel()
 	r := newTrio(t)
@@ -40,6 +44,22 @@ func TestSite_trio(t *testing.T) {
 	r.play("the upgrade", r.upgrade, quiet)
 	r.play("all servers reboot", r.rebootInTurn, quiet)
 	r.play("a new key", r.changeKey, quiet)
+
+	r.play("a local check fails", r.degradeRAID, truth{
+		askOn: two, offline: quiet.offline, warnings: []string{"web2"},
+		chat: []string{"web2 warning"}, mails: []string{"web2/awa-node WARNING"},
+	})
+	alarm := r.got.chatText
+	r.play("the check is silenced", func() { r.silenceAsAdvised(alarm) }, truth{
+		askOn: two, offline: quiet.offline,
+		chat: []string{"web2 ok"}, mails: []string{"web2/awa-node OK"},
+	})
+	r.judge("silence in the chat", compareSilence(r.got.chatText))
+	r.judge("silence in the mail", compareSilence(r.mailTexts["web2/awa-node OK"]))
+	for _, m := range r.agents {
+		r.judge("check without the printer", m.compareCheck("check_awa --exclude printer", truth{}))
+	}
+
 	r.play("a server doesn't return", r.loseServer, truth{
 		askOn: two, offline: []string{"printer", "web2"},
 		chat: []string{"web2 alarm"}, mails: []string{"web2 DOWN"},
@@ -163,6 +183,32 @@ func (r *trio) changeKey() {
 	if r.icinga.clusterKeys() == before {
 		r.t.Error("the key is the same")
 	}
+}
+
+// degradeRAID gives web2 a local check that warns for the rest of the story.
+func (r *trio) degradeRAID() {
+	r.agents[1].configure("checks", map[string]string{"raid": "sh -c 'echo RAID WARNING - 1 disk is missing; exit 1'"})
+}
+
+// silenceAsAdvised pastes the command from an alarm, on the server that the alarm names.
+func (r *trio) silenceAsAdvised(alarm string) {
+	advised := regexp.MustCompile(`(?m)^On (\w+)\b.*(awa-agent node maintain .*)`).FindStringSubmatch(alarm)
+	i := slices.IndexFunc(r.agents, func(m *server) bool { return advised != nil && m.name == advised[1] })
+	if i < 0 {
+		r.t.Fatalf("the alarm advises no silence on any of the servers:\n%s", alarm)
+	}
+	r.agents[i].do(advised[2])
+}
+
+// compareSilence returns an error unless a text says that the RAID check of web2 is silenced.
+func compareSilence(text string) error {
+	const end = "<end>"
+	raid := diagnosis.Silenced{Silence: awa.Silence{Code: awa.CheckResult{Name: "raid"}.Code()}, Node: "web2"}
+	sentences := diagnosis.SilenceSentences([]diagnosis.Silenced{raid}, func(time.Time) string { return end })
+	if want, _, _ := strings.Cut(sentences[0], end); !strings.Contains(text, want) {
+		return fmt.Errorf("got %q, want %q in it", text, want)
+	}
+	return nil
 }
 
 // loseServer changes a setting on all servers. web2 loses power while its agent restarts.
