@@ -49,6 +49,78 @@ func TestNodeImport_groupsOfAnAgent(t *testing.T) {
 	k.run("node list", `a1 .*\(also in backup\)`)
 }
 
+func TestNodeImport_namesTheLabelsThatItLeavesOut(t *testing.T) {
+	const note = `labels env and site of a1, .* add --label-agents`
+	for name, test := range map[string]struct{ rows, flags, want string }{
+		"by its name":          {"a1,192.0.2.1,south,prod", "", note},
+		"by its full name":     {"a1.test,127.0.0.1,south,prod", "", note},
+		"without an address":   {"a1,,south,prod sw1,192.0.2.2,,", " --skip-no-address", note},
+		"it has one already":   {"a1,192.0.2.1,b,prod", "", "label env of a1"},
+		"it has all already":   {"a1,192.0.2.1,b,", "", "!Note"},
+		"a node added by hand": {"ups,192.0.2.9,south,", "", "labels of ups: .* not from this list"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newListKeeper(t)
+			k.run("node add ups 192.0.2.9 --ping")
+			k.save("list", "name,ip,site,env "+test.rows)
+			k.run(importing+"list"+test.flags, test.want)
+			k.run("node list", `a1 .*site=b\n`, "!south|prod")
+			if test.want == note {
+				k.run(importing+"list --label-agents"+test.flags, "!Note")
+				k.run("node list", `a1 .*env=prod site=south\n`)
+			}
+		})
+	}
+}
+
+func TestNodeImport_labelAgents(t *testing.T) {
+	k := newListKeeper(t)
+	const labeling = importing + "list --label-agents"
+	k.run("node set a1 --label owner=me")
+	k.save("list", "name,site,env,group a1,south,prod,db")
+	if code, text := k.output("node import --label-agents " + k.dir + "/list"); code == 0 || !strings.Contains(text, "south") {
+		t.Errorf("exit code %d with\n%swant only a preview", code, text)
+	}
+	k.run(labeling, `change +a1 .*env=prod owner=me site=south \(also in db\)`)
+	k.run(labeling, "already up to date")
+	k.run(importing+"list --prune", "already up to date", "!Note")
+
+	k.save("list", "name,site a1,north")
+	k.run(importing+"list", `a1 .*env=prod owner=me site=south\n`, "labels env and site of a1")
+	k.run(labeling, `a1 .* owner=me site=north\n`, "!env=")
+
+	k.save("other", "name,site,rack a1,east,r1")
+	k.run(importing+"other --label-agents", `a1 .*rack=r1 site=north\n`, "label site of a1, .* another list")
+	k.run(labeling, "already up to date")
+
+	k.save("list", "name w1")
+	k.run(importing+"list --prune", "change 0")
+	k.run(labeling+" --prune", `a1 .* owner=me rack=r1\n`)
+}
+
+func TestNodeImport_labelsItsOwnWatcher(t *testing.T) {
+	k := newListKeeper(t)
+	k.save("list", "name,site a1,south ups,south")
+	k.run(importing+"list --from site=south", "no agent has .*site=south")
+	k.save("list", "name,site a1,south pdu,south")
+	k.run(importing+"list --from site=south --label-agents", "!no agent has")
+}
+
+func TestNodeImport_configuredLabelWins(t *testing.T) {
+	k := newListKeeper(t)
+	a1 := k.list.Nodes()[0]
+	fields := map[string]any{"id": a1.ID, "name": a1.Name, "host": a1.Host, "port": a1.Port,
+		"configured": []string{"labels.site"}}
+	edit, err := nodeEdit{action: awa.Update, fields: fields}.parse()
+	testaid.NoError(t, err)
+	_, _, err = k.Edit(t.Context(), edit, 0)
+	testaid.NoError(t, err)
+	k.save("list", "name,site a1,south")
+	for _, flags := range []string{"", " --label-agents"} {
+		k.run(importing+"list"+flags, "label site of a1, .* configuration", "!add --label-agents", "already up to date")
+	}
+}
+
 // A file of agents has no node of its own that could remember it.
 func TestNodeImport_filesOfOneNameWithOnlyAgents(t *testing.T) {
 	k := newListKeeper(t)

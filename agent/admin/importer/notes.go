@@ -13,7 +13,7 @@ import (
 // Notes returns sentences about the source, and about what the plan leaves out or doubts.
 func (p *Plan) Notes() []string {
 	return slices.Concat(p.notes, p.list.Notes, p.known.leftOutNotes(), p.pruneNotes(), p.addressNotes(), p.groupNotes(),
-		p.known.apart)
+		p.labelNotes(), p.known.apart)
 }
 
 // Recognized describes the servers that the list has under another name than their nodes.

@@ -25,6 +25,8 @@ type Options struct {
 	Ping   bool   // watch the servers by ping
 	From   nodeedit.From
 	Prune  bool // remove the source's nodes that the list lacks
+
+	LabelAgents bool // give the labels of the list to nodes with an agent too
 }
 
 // Edit is an edit of one node. See nodeedit.Parse.
@@ -57,7 +59,7 @@ type Step struct {
 	Node   awa.Node         // after the step, or before a removal
 	Edit   Edit             // has no action if the node is kept
 
-	setsOnlyGroups bool // see stepForGroups
+	isNotOwned bool // see stepForUnowned
 }
 
 // Plan decides what importing a list does to the node list.
@@ -69,6 +71,9 @@ type Plan struct {
 	defaultPorts []awa.Port // for servers for which the list names none
 	steps        []Step     // removals first
 	notes        []string   // about the source
+
+	withheld  keptLabels // for lack of Options.LabelAgents
+	overruled keptLabels // by a configuration or another source
 }
 
 // NewPlan returns the plan that imports list into nodes. It fails if the source is ambiguous or an edit is invalid.
@@ -100,6 +105,11 @@ func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *
 	p.steps = append(p.steps, p.regroup(unlisted)...)
 	if flags.Prune {
 		p.steps = append(p.prune(unlisted), p.steps...)
+	}
+	for _, step := range p.Edits() {
+		if err := awa.CheckLabels(step.Node.Labels); err != nil {
+			return nil, fmt.Errorf("%s: %w; nothing was changed", step.Node.Name, err)
+		}
 	}
 	total := len(nodes) + p.Count(Add) - p.Count(Remove)
 	if total > awa.MaxNodes {
@@ -186,7 +196,7 @@ func (p *Plan) stepFor(s inventory.Server, old awa.Node) (Step, error) {
 	case p.known.unsure[old.Key()]:
 		return Step{What: keepUnsure, Server: s, Node: old}, nil
 	case old.UID != "", isFromElsewhere && p.givesGroupsTo(old):
-		return p.stepForGroups(s, old), nil
+		return p.stepForUnowned(s, old), nil
 	case isFromElsewhere:
 		return Step{What: keepElsewhere, Server: s, Node: old}, nil
 	}
@@ -276,7 +286,7 @@ func (p *Plan) Edits() []Step {
 
 // IsImported reports whether the node is as the list describes it after the step.
 func (s Step) IsImported() bool {
-	return !s.setsOnlyGroups && (s.What == Add || s.What == Change || s.What == keep)
+	return !s.isNotOwned && (s.What == Add || s.What == Change || s.What == keep)
 }
 
 // asListed returns a copy of list in which a server with several addresses has the address of its node, if that is one of

@@ -17,7 +17,9 @@ type importRecord struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Groups maps each source to the groups that it assigned. The source that owns the node is not among them.
 	Groups map[string][]string `json:"groups,omitempty"`
-	// Files has the File of each source in Groups, because a source may own no node that could record it.
+	// AgentLabels maps each source to the labels that it gave to a node with an agent.
+	AgentLabels map[string]map[string]string `json:"agent_labels,omitempty"`
+	// Files has the File of each source in Groups or AgentLabels, because a source may own no node that could record it.
 	Files map[string]*importFile `json:"files,omitempty"`
 }
 
@@ -31,28 +33,42 @@ func recordOf(n awa.Node) (r importRecord) {
 
 // setField sets the edit field that stores r in the node old.
 func (r importRecord) setField(fields map[string]any, old awa.Node) {
-	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 && len(r.Groups) == 0 {
+	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 && len(r.Groups) == 0 && len(r.AgentLabels) == 0 {
 		nodeedit.RemoveKey(fields, old, awa.KeyImportRecord)
 		return
 	}
 	fields[awa.KeyImportRecord] = r
 }
 
-// setGroups records the groups that a source assigns. Without any, it forgets the source.
-func (r *importRecord) setGroups(source importSource, groups []string) {
-	if len(groups) == 0 {
-		delete(r.Groups, source.name)
-		delete(r.Files, source.name)
-		return
+// setGiven records the groups and labels that a source gives to a node that it doesn't own. Without any, it forgets the
+// source.
+func (r *importRecord) setGiven(source importSource, groups []string, labels map[string]string) {
+	r.Groups = withEntry(r.Groups, source.name, groups, len(groups) > 0)
+	r.AgentLabels = withEntry(r.AgentLabels, source.name, labels, len(labels) > 0)
+	r.Files = withEntry(r.Files, source.name, source.file, len(groups)+len(labels) > 0)
+}
+
+// withEntry returns m, which may be nil, with the entry if isSet is true, and otherwise without its key.
+func withEntry[V any](m map[string]V, key string, value V, isSet bool) map[string]V {
+	if !isSet {
+		delete(m, key)
+		return m
 	}
-	if r.Groups == nil {
-		r.Groups = map[string][]string{}
+	if m == nil {
+		m = map[string]V{}
 	}
-	if r.Files == nil {
-		r.Files = map[string]*importFile{}
+	m[key] = value
+	return m
+}
+
+// hasLabelFromOther reports whether a source besides this one has given a node with an agent the label.
+func (r importRecord) hasLabelFromOther(source importSource, key, value string) bool {
+	for name, labels := range r.AgentLabels {
+		if given, ok := labels[key]; ok && given == value && name != source.name {
+			return true
+		}
 	}
-	r.Groups[source.name] = groups
-	r.Files[source.name] = source.file
+	return false
 }
 
 // allGroups returns the groups of all sources in r.Groups.
