@@ -5,9 +5,11 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/config"
+	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -30,12 +32,33 @@ type channelList struct {
 
 // listedChannel is a channel in a channelList.
 type listedChannel struct {
-	ID      string   `json:"id"`
-	Service string   `json:"service,omitempty"` // only of this server's channels
+	ID string `json:"id"`
+	ownChannel
 	Servers []string `json:"servers"`
 	Failing []string `json:"failing,omitempty"`
 
 	isOnlyThere bool // only one of several servers has it
+}
+
+// ownChannel is what this server's configuration says about a channel, without secrets. It is zero for other channels.
+type ownChannel struct {
+	Service   string `json:"service,omitempty"`
+	Recipient string `json:"recipient,omitempty"`
+	Filter    string `json:"filter,omitempty"`
+
+	place int // among the URLs of notify
+}
+
+// String returns the channel as "telegram://… to 7001 (env=prod, critical)".
+func (c ownChannel) String() string {
+	text := cmp.Or(c.Service, "?")
+	if c.Recipient != "" {
+		text += " to " + c.Recipient
+	}
+	if c.Filter != "" {
+		text += " (" + c.Filter + ")"
+	}
+	return text
 }
 
 // Run lists the channels.
@@ -48,11 +71,11 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 	if err != nil && c.Config != "" { // this server needs no configuration to ask an agent
 		return usageError{err}
 	}
-	var services map[string]string
+	var own map[string]ownChannel
 	if err == nil {
-		services = servicesOf(loaded)
+		own = ownChannelsOf(loaded)
 	}
-	list := newChannelList(agents, services)
+	list := newChannelList(agents, own)
 	if c.Output == "json" {
 		return printJSON(std.out, list)
 	}
@@ -73,23 +96,45 @@ func askForChannels(ctx context.Context, agent askFlags) ([]channels.Agent, erro
 // heartbeatService names the heartbeat URL, which is meant to fall silent with its servers.
 const heartbeatService = "heartbeat_url"
 
-// servicesOf returns a name without secrets for each channel of a configuration, by id.
-func servicesOf(loaded *config.Config) map[string]string {
-	names := map[string]string{
-		delivery.ScriptID(loaded.OnEvent): "on_event",
-		loaded.HeartbeatURL.ID():          heartbeatService,
+// ownChannelsOf returns the channels of a configuration, by id.
+func ownChannelsOf(loaded *config.Config) map[string]ownChannel {
+	own := map[string]ownChannel{
+		delivery.ScriptID(loaded.OnEvent): {Service: "on_event"},
+		loaded.HeartbeatURL.ID():          {Service: heartbeatService},
 	}
-	for _, t := range loaded.Notify.Targets {
-		names[t.URL.ID()] = t.URL.String()
+	for i, t := range loaded.Notify.Targets {
+		own[t.URL.ID()] = ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), place: i}
 	}
-	return names
+	return own
 }
 
-func newChannelList(agents []channels.Agent, services map[string]string) channelList {
+// filterText returns what limits the alarms of a target, as "env=prod, critical or env=stage; after 2 min".
+func filterText(t notify.Target) string {
+	var routes, all []string
+	for _, r := range t.Routes {
+		conditions := words.Labels(r.Labels)
+		if len(r.Except) > 0 {
+			conditions = append(conditions, "except "+labelText(r.Except))
+		}
+		if r.CriticalOnly {
+			conditions = append(conditions, "critical")
+		}
+		routes = append(routes, strings.Join(conditions, ", "))
+	}
+	if !slices.Contains(routes, "") { // otherwise one entry selects everything
+		all = append(all, strings.Join(routes, " or "))
+	}
+	if t.After > 0 {
+		all = append(all, "after "+words.Duration(t.After))
+	}
+	return strings.Join(all, "; ")
+}
+
+func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelList {
 	spreads, unknown := channels.Spreads(agents)
 	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
 	for _, s := range spreads {
-		list.Channels = append(list.Channels, listedChannel{ID: channels.ShortID(s.ID), Service: services[s.ID],
+		list.Channels = append(list.Channels, listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID],
 			Servers: s.Servers, Failing: s.Failing, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere})
 	}
 	return list
@@ -112,6 +157,7 @@ func (l channelList) print(w io.Writer) (err error) {
 				"Add it on the other servers.")
 		}
 	}
+	notes = append(notes, l.lookAlikeNotes()...)
 	if slices.ContainsFunc(l.Channels, func(c listedChannel) bool { return c.Service == "" }) {
 		notes = append(notes, "To see the service behind a ?, run this command as root on a server that has the channel.")
 	}
@@ -119,6 +165,22 @@ func (l channelList) print(w io.Writer) (err error) {
 		notes = append(notes, "This server can't see the channels of "+words.Names(l.Unknown, serversRoom)+".")
 	}
 	return cmp.Or(err, printWrapped(w, notes...))
+}
+
+// lookAlikeNotes says how to tell apart the channels of this server whose recipients are secret.
+func (l channelList) lookAlikeNotes() (notes []string) {
+	byPlace := slices.SortedFunc(slices.Values(l.Channels), func(a, b listedChannel) int { return a.place - b.place })
+	ids := map[string][]string{}
+	for _, c := range byPlace {
+		ids[c.String()] = append(ids[c.String()], c.ID)
+	}
+	for _, c := range byPlace {
+		if alike := ids[c.String()]; c.Service != "" && len(alike) > 1 && alike[0] == c.ID {
+			notes = append(notes, awa.Series(alike, "and")+" look alike without their secrets. "+
+				"This server's configuration has their URLs in this order.")
+		}
+	}
+	return notes
 }
 
 func (l channelList) cells(c listedChannel) []string {
@@ -130,7 +192,7 @@ func (l channelList) cells(c listedChannel) []string {
 	if len(c.Servers) == l.agents && l.agents > words.Few {
 		servers = "all " + words.Count(l.agents, "server")
 	}
-	return []string{c.ID, cmp.Or(c.Service, "?"), state, servers}
+	return []string{c.ID, c.String(), state, servers}
 }
 
 // warnOfLostChannels says which channels are gone with the removed servers. before has the agents from before the removal.

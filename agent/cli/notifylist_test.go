@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"are-we-alive/agent/admin/channels"
+	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
@@ -23,7 +24,7 @@ func TestNotifyList_print(t *testing.T) {
 	failing.State = awa.ChannelFailing
 	agents := []channels.Agent{agentWith("web1", chat), agentWith("web2", failing, pager), {Name: "db1"}}
 	var out strings.Builder
-	testaid.NoError(t, newChannelList(agents, map[string]string{chat.ID: "ntfy://ntfy.sh"}).print(&out))
+	testaid.NoError(t, newChannelList(agents, map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}}).print(&out))
 	const want = `ID        Service         State          Servers
 aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
 bbbbbbbb  ?               ok             web2
@@ -38,11 +39,37 @@ This server can't see the channels of db1.
 	}
 }
 
+func TestNotifyList_tellsChannelsApart(t *testing.T) {
+	var loaded config.Config
+	testaid.NoError(t, loaded.Notify.UnmarshalText([]byte(`["telegram://1:geheim@telegram?chats=71,72",
+		{"url": "ntfy://a.test/geheim1", "label": "env=prod", "severity": "critical", "after": "2m"},
+		{"url": "ntfy://a.test/geheim1", "except_label": "env=dev", "after": "2m"},
+		"ntfy://a.test/geheim2", "ntfy://a.test/geheim3", {"url": "ntfy://a.test/geheim3", "label": "env=prod"}]`)))
+	web1 := agentWith("web1")
+	var ids []string
+	for _, target := range loaded.Notify.Targets {
+		web1.Self.Channels = append(web1.Self.Channels, awa.Channel{ID: target.URL.ID()})
+		ids = append(ids, channels.ShortID(target.URL.ID()))
+	}
+	list := newChannelList([]channels.Agent{web1}, ownChannelsOf(&loaded))
+	var out strings.Builder
+	testaid.NoError(t, list.print(&out))
+	testaid.NoError(t, printJSON(&out, list))
+	got := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{ids[0] + " telegram://… to 71 ok", ids[1] + " telegram://… to 72 ok",
+		ids[2] + " ntfy://a.test/… (env=prod, critical or except env=dev; after 2 min) ok",
+		"web1 " + ids[3] + " and " + ids[4] + " look alike", `"service": "telegram://…", "recipient": "71", "servers"`} {
+		if !strings.Contains(got, want) || strings.Contains(got, "geheim") {
+			t.Errorf("got\n%swant %q, and no secret", &out, want)
+		}
+	}
+}
+
 func TestNotifyList_failingHeartbeat(t *testing.T) {
 	web1 := agentWith("web1", chat, pager)
 	web1.Self.Health = []awa.HealthCode{awa.NotNotified}
 	var out strings.Builder
-	services := map[string]string{chat.ID: "ntfy://ntfy.sh", pager.ID: heartbeatService}
+	services := map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}, pager.ID: {Service: heartbeatService}}
 	testaid.NoError(t, newChannelList([]channels.Agent{web1, agentWith("web2", chat)}, services).print(&out))
 	if got := out.String(); !strings.HasSuffix(got, "heartbeat_url   fails on web1  web1\n") {
 		t.Errorf("got\n%swant a failing heartbeat, and no note", got)
