@@ -215,7 +215,7 @@ func TestNotifyAdd(t *testing.T) {
 	}
 	want("add", chat.URL+"/geheim", "the address names no service", false)
 	want("add", url+"2", "nothing was changed", false)
-	want("add", url, "lack this channel: web2\n", true)
+	want("add", url, "need this channel too: web2\n", true)
 	want("add", url, "is already in", false)
 	if info, _ := os.Stat(path); info.Mode()&0o007 != 0 || messages.Load() != 1 {
 		t.Errorf("the file has the mode %v, and the chat got %d messages", info.Mode(), messages.Load())

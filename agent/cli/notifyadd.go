@@ -16,6 +16,7 @@ import (
 	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/words"
 )
 
 // channelArgs are the arguments of notify add and notify remove.
@@ -172,17 +173,17 @@ func (c channelChange) finish(ctx context.Context, std streams) error {
 			return err
 		default:
 			c.isReloaded = true
-			self, _ = c.ping(ctx) // without an answer, fewer servers are known to have the channel
 		}
 	}
 	if c.isReloaded {
 		printf(std.out, "Reloaded the agent of %s\n", s.Name)
 	}
-	others, err := channels.Others(ctx, s.Member, s.Addr)
+	all, own, err := channels.All(ctx, s.Member, s.Addr)
 	if err != nil {
-		return printf(std.out, "Do the same on the other servers, which can't be asked: %s\n", err.Error())
+		return printf(std.out, "The other servers can't be asked: %s\n"+
+			"To see which of them need this change too, run awa-agent notify list\n", err.Error())
 	}
-	return c.printOthers(std.out, others, c.isAdded && c.IsEverywhere(self, len(others)))
+	return c.printOthers(std.out, all, own)
 }
 
 func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
@@ -194,29 +195,39 @@ func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
 	return c.server.Member.Ping(ctx, c.server.Addr, false)
 }
 
-// printOthers lists the agents that still need the change, and those whose channels are unknown. isEverywhere says that
-// the latter have the channel.
-func (c channelChange) printOthers(w io.Writer, others []channels.Agent, isEverywhere bool) error {
-	verb, heading, allDone := "add", "Servers that lack this channel: ", "All servers have this channel.\n"
-	if !c.isAdded {
-		verb, heading, allDone = "remove", "Servers that still have this channel: ", "No other server has this channel.\n"
+// printOthers lists the agents that still need the change, and those of them whose channels are unknown. own is the name of
+// this server's agent among all.
+func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string) error {
+	verb, heading, allDone := "remove", "Servers that still have this channel: ", "No other server has this channel."
+	concerned := all
+	if c.isAdded {
+		verb, heading, allDone = "add", "Servers that need this channel too: ", "All servers have this channel."
+		concerned = channels.Lacking(all, c.IDs()...)
+		if holders := channels.Holders(all, c.IDs()...); len(holders) < len(all) {
+			allDone = "Enough servers have this channel: " + words.Names(holders, serversRoom) + "."
+		}
 	}
 	var behind, unknown []string
-	for _, a := range others {
-		if a.Self == nil && !isEverywhere {
+	for _, a := range concerned {
+		switch {
+		case a.Name == own:
+		case a.Self == nil:
 			unknown = append(unknown, a.Name)
-		} else if a.Self != nil && !c.isApplied(*a.Self) {
+		case !c.isApplied(*a.Self):
 			behind = append(behind, a.Name)
 		}
 	}
-	summary := ""
+	var summary []string
 	if len(unknown) > 0 {
-		text := "This server can't see the channels of " + awa.Series(unknown, "and") + "."
-		summary = strings.Join(wrap("", "  ", text), "\n") + "\nIf you haven't yet, run the same command there.\n"
+		summary = []string{"This server can't see the channels of " + awa.Series(unknown, "and") + ".",
+			"If you haven't yet, run the same command there."}
 	} else if len(behind) == 0 {
-		summary = allDone
+		summary = []string{allDone}
 	}
-	if _, err := io.WriteString(w, summary); err != nil || len(behind) == 0 {
+	if c.isAdded && len(all) > words.Few && len(behind) > 0 {
+		summary = append(summary, "A channel needs "+channels.Rule+".")
+	}
+	if err := printWrapped(w, summary...); err != nil || len(behind) == 0 {
 		return err
 	}
 	names := strings.Join(wrap("", "  ", heading+strings.Join(behind, ", ")), "\n")

@@ -37,7 +37,8 @@ type listedChannel struct {
 	Servers []string `json:"servers"`
 	Failing []string `json:"failing,omitempty"`
 
-	isOnlyThere bool // only one of several servers has it
+	isOnlyThere bool     // only one of several servers has it
+	lacking     []string // the servers that are known to need it
 }
 
 // ownChannel is what this server's configuration says about a channel, without secrets. It is zero for other channels.
@@ -134,7 +135,13 @@ func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelL
 	spreads, unknown := channels.Spreads(agents)
 	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
 	for _, s := range spreads {
-		list.Channels = append(list.Channels, listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID],
+		var lacking []string
+		for _, a := range channels.Lacking(agents, s.ID) {
+			if !slices.Contains(unknown, a.Name) {
+				lacking = append(lacking, a.Name)
+			}
+		}
+		list.Channels = append(list.Channels, listedChannel{lacking: lacking, ID: channels.ShortID(s.ID), ownChannel: own[s.ID],
 			Servers: s.Servers, Failing: s.Failing, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere})
 	}
 	return list
@@ -149,12 +156,14 @@ func (l channelList) print(w io.Writer) (err error) {
 	if len(l.Channels) > 0 {
 		err = table(w, "ID\tService\tState\tServers", l.Channels, l.cells)
 	} else if len(l.Unknown) < l.agents {
-		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL on each server.")
+		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL.")
 	}
 	for _, c := range l.Channels {
 		if c.isOnlyThere && c.Service != heartbeatService {
-			notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies. "+
-				"Add it on the other servers.")
+			notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies.")
+		}
+		if len(c.lacking) > 0 && c.Service != heartbeatService {
+			notes = append(notes, "Add "+c.ID+" on "+awa.Series(c.lacking, "and")+" too.")
 		}
 	}
 	notes = append(notes, l.lookAlikeNotes()...)
@@ -197,7 +206,7 @@ func (l channelList) cells(c listedChannel) []string {
 
 // warnOfLostChannels says which channels are gone with the removed servers. before has the agents from before the removal.
 func warnOfLostChannels(w io.Writer, before []channels.Agent, removed []string) {
-	const remedy = "To get alarms, run awa-agent notify add URL on the remaining servers."
+	const remedy = "To get alarms, run awa-agent notify add URL on a remaining server."
 	loss := channels.LossOf(before, removed)
 	for _, s := range loss.Channels {
 		printWrapped(w, "Warning: only "+words.Names(s.Servers, serversRoom)+" had the channel "+channels.ShortID(s.ID)+

@@ -28,8 +28,8 @@ func TestNotifyList_print(t *testing.T) {
 	const want = `ID        Service         State          Servers
 aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
 bbbbbbbb  ?               ok             web2
-Only web2 has bbbbbbbb, so nothing is sent there if it dies. Add it on the other
-  servers.
+Only web2 has bbbbbbbb, so nothing is sent there if it dies.
+Add bbbbbbbb on web1 too.
 To see the service behind a ?, run this command as root on a server that has the
   channel.
 This server can't see the channels of db1.

@@ -151,7 +151,7 @@ func TestDoctor_channels(t *testing.T) {
 	}
 	web2.Reload()
 	for _, command := range commands {
-		web2.AwaitOutput(command, `(!|WARN) No other agent is known to have generic://`, `second\s+server`, "exit 0")
+		web2.AwaitOutput(command, `(!|WARN) No other agent is known to have generic://`, `awa-agent\s+notify\s+list`, "exit 0")
 	}
 	addURL(web3)
 	web3.Reload()

@@ -22,6 +22,7 @@ const (
 	askWithin       = 3 * time.Second
 	reloadWithin    = 10 * time.Second
 	concurrentPings = 200
+	namesPerCall    = 100 // as many as fit in a request
 )
 
 // Asker asks agents for their channels, as *api.Client does.
@@ -37,6 +38,14 @@ func has(self awa.Self, id string) bool {
 // IsIn reports whether an agent has the channel.
 func (c Channel) IsIn(self awa.Self) bool {
 	return !slices.ContainsFunc(c.Targets, func(t notify.Target) bool { return !has(self, t.URL.ID()) })
+}
+
+// IDs returns the ids of the channel's targets.
+func (c Channel) IDs() (ids []string) {
+	for _, t := range c.Targets {
+		ids = append(ids, t.URL.ID())
+	}
+	return ids
 }
 
 // ErrCantReload means that the agent's process is unknown, so it can't be signaled.
@@ -86,35 +95,57 @@ type Agent struct {
 	Self *awa.Self
 	// Notifies is set if it is known to have a channel.
 	Notifies bool
+
+	Site           string
+	IsOutboundOnly bool
+	// ContactOf names the outbound-only agents that are known to report to this one.
+	ContactOf []string
 }
 
 // Others returns the agents besides the one at addr.
 func Others(ctx context.Context, ask Asker, addr string) ([]Agent, error) {
+	all, own, err := All(ctx, ask, addr)
+	return slices.DeleteFunc(all, func(a Agent) bool { return a.Name == own }), err
+}
+
+// All returns all agents, and the name of the one at addr.
+func All(ctx context.Context, ask Asker, addr string) (all []Agent, own string, err error) {
 	sweeping, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	status, err := ask.ClusterStatus(sweeping, addr, false) // the last sweep may be older than another server's change
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	status.Nodes = slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == status.Agent })
-	return AgentsOf(ctx, ask, addr, status), nil
+	return AgentsOf(ctx, ask, addr, status), status.Agent, nil
 }
 
 // AgentsOf returns the agents in the status of the agent at addr. It pings them, because a status has no channels.
 func AgentsOf(ctx context.Context, ask Asker, addr string, status awa.ClusterStatus) []Agent {
 	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n awa.NodeStatus) bool { return n.Node.UID == "" })
 	all := make([]Agent, len(nodes))
+	var outboundOnly []string
+	for _, n := range nodes {
+		if n.Node.IsOutboundOnly() {
+			outboundOnly = append(outboundOnly, n.Node.Name)
+		}
+	}
 	var pings errgroup.Group
 	pings.SetLimit(concurrentPings)
 	for i, n := range nodes {
 		pings.Go(func() error {
+			var contactOf []string
 			switch {
 			case n.Node.Name == status.Agent:
 				n.Self = answerAt(ctx, ask, addr, n)
+				contactOf = reportersIn(status)
 			case n.Self != nil && !n.Node.IsOutboundOnly():
 				n.Self = answerAt(ctx, ask, n.Node.Addr(), n)
+				contactOf = reportersTo(ctx, ask, n.Node.Addr(), outboundOnly)
+				if slices.Contains(outboundOnly, status.Agent) && isFirsthand(n) { // perhaps not at its listed address
+					contactOf = append(contactOf, status.Agent)
+				}
 			}
-			all[i] = agentOf(n)
+			all[i] = agentOf(n, contactOf)
 			return nil
 		})
 	}
@@ -132,8 +163,35 @@ func answerAt(ctx context.Context, ask Asker, addr string, n awa.NodeStatus) *aw
 	return n.Self
 }
 
-func agentOf(n awa.NodeStatus) Agent {
-	a := Agent{Name: n.Node.Name, Self: n.Self}
+// reportersTo returns those of the outbound-only agents that report to the agent at addr.
+func reportersTo(ctx context.Context, ask Asker, addr string, outboundOnly []string) []string {
+	if len(outboundOnly) == 0 {
+		return nil
+	}
+	if len(outboundOnly) > namesPerCall {
+		outboundOnly = nil // all nodes
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	status, _ := ask.ClusterStatus(ctx, addr, true, outboundOnly...) // without an answer, none is known
+	return reportersIn(status)
+}
+
+// reportersIn returns the outbound-only agents that report to the agent of a status.
+func reportersIn(status awa.ClusterStatus) (names []string) {
+	for _, n := range status.Nodes {
+		if n.Node.IsOutboundOnly() && isFirsthand(n) && n.Node.Name != status.Agent {
+			names = append(names, n.Node.Name)
+		}
+	}
+	return names
+}
+
+func isFirsthand(n awa.NodeStatus) bool { return n.Verdict == awa.Online && len(n.ReportedBy) == 0 }
+
+func agentOf(n awa.NodeStatus, contactOf []string) Agent {
+	a := Agent{Name: n.Node.Name, Self: n.Self, Site: n.Node.Labels[siteLabel],
+		IsOutboundOnly: n.Node.IsOutboundOnly(), ContactOf: contactOf}
 	if n.Self == nil {
 		return a
 	}
@@ -148,10 +206,4 @@ func agentOf(n awa.NodeStatus) Agent {
 func (a Agent) HasMoreThan(other awa.Self) bool {
 	return a.Self != nil && a.Self.NotifyURLs &&
 		slices.ContainsFunc(a.Self.Channels, func(c awa.Channel) bool { return !has(other, c.ID) })
-}
-
-// IsEverywhere reports whether an agent has the channel, and has heard of it from a number of others.
-func (c Channel) IsEverywhere(self awa.Self, others int) bool {
-	self.Channels = slices.DeleteFunc(slices.Clone(self.Channels), func(c awa.Channel) bool { return c.Others < others })
-	return c.IsIn(self)
 }

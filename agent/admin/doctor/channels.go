@@ -155,7 +155,7 @@ func (e *exam) onlyHere(ctx context.Context, unshared []Channel) []Finding {
 	}
 	return Warning(fmt.Sprintf("No other agent is known to have %s, so the death of %s may go unreported there",
 		channelNames(unshared), e.Name),
-		"Give "+verb(len(unshared), "it", "them")+" to a second server, and reload its agent")
+		"Give "+verb(len(unshared), "it", "them")+" to the servers that this names", "sudo awa-agent notify list")
 }
 
 // channelPings limits the concurrent pings of stillUnshared, because pingAll needs a file for each agent meanwhile.

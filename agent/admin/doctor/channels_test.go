@@ -52,7 +52,7 @@ func TestLookAtChannels(t *testing.T) {
 			"The running agent of web1 has 1 notification channel" + unload},
 		"no other agent has it": {2, []Channel{pager}, withChannels(0, pager),
 			"No other agent is known to have pagerduty://… (notify), so the death of web1 may go unreported there ! Give " +
-				"it to a second server, and reload its agent: \n"},
+				"it to the servers that this names: sudo awa-agent notify list\n"},
 		"there is no other agent":        {1, []Channel{pager}, withChannels(0, pager), ""},
 		"no other agent has a heartbeat": {3, []Channel{heartbeat}, withChannels(0, heartbeat), ""},
 		"a released agent with URLs": {3, []Channel{chat, script, heartbeat},
