@@ -181,7 +181,7 @@ func (s *snapshot) nextSteps() (all []report.Explanation) {
 	if s.countNodes(hasChannel) == 0 {
 		all = append(all, report.Explanation{
 			Finding:  report.Finding{Headline: "No agent sends notifications yet"},
-			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server on every server.",
+			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server.",
 			Steps:    []awa.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL"}},
 		})
 	}

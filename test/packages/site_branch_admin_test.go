@@ -65,7 +65,7 @@ func (b *branch) reinstallInBranch() {
 	b.reinstall(b.till, "awa-agent join "+forwarded+" "+token+" "+b.quote(lossGuide, "Reinstall a server", "--take-over"))
 }
 
-// reinstall follows "Reinstall a server" on a new disk, and then join's advice about the chat. The node must be as before.
+// reinstall follows "Reinstall a server" on a new disk, and then gives it the chat again. The node must be as before.
 func (b *branch) reinstall(m *server, join string) {
 	before := b.listed(m)
 	m.replaceDisk(b.tree)
@@ -77,12 +77,12 @@ func (b *branch) reinstall(m *server, join string) {
 	b.awaitNews(truth{chat: []string{m.name + " ok"}})
 
 	advised := regexp.MustCompile(`(?m)^awa-agent notify add.*`).FindString(out)
-	if advised == "" {
-		b.t.Fatalf("join doesn't say that %s lacks the chat channel", m.name)
+	if advised != "" {
+		b.judge("join", fmt.Errorf("join asks for the chat channel on %s, although enough servers have it", m.name))
 	}
 	news := b.got.chat
 	b.got.chat = nil
-	b.enter(m, "echo '"+chatURL+"' | "+advised)
+	b.enter(m, "echo '"+chatURL+"' | awa-agent notify add -")
 	b.logCommands("restoring its chat channel")
 	b.takeTestMessages(1)
 	b.got.chat = news

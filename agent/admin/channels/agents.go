@@ -102,12 +102,6 @@ type Agent struct {
 	ContactOf []string
 }
 
-// Others returns the agents besides the one at addr.
-func Others(ctx context.Context, ask Asker, addr string) ([]Agent, error) {
-	all, own, err := All(ctx, ask, addr)
-	return slices.DeleteFunc(all, func(a Agent) bool { return a.Name == own }), err
-}
-
 // All returns all agents, and the name of the one at addr.
 func All(ctx context.Context, ask Asker, addr string) (all []Agent, own string, err error) {
 	sweeping, cancel := context.WithTimeout(ctx, askWithin)
@@ -202,8 +196,12 @@ func agentOf(n awa.NodeStatus, contactOf []string) Agent {
 	return a
 }
 
-// HasMoreThan reports whether the agent uses notify URLs and has a channel that other lacks.
-func (a Agent) HasMoreThan(other awa.Self) bool {
-	return a.Self != nil && a.Self.NotifyURLs &&
-		slices.ContainsFunc(a.Self.Channels, func(c awa.Channel) bool { return !has(other, c.ID) })
+// WithAnswer returns the agents with a ping answer of the named one, which it adds if necessary.
+func WithAnswer(agents []Agent, name string, self awa.Self) []Agent {
+	i := slices.IndexFunc(agents, func(a Agent) bool { return a.Name == name })
+	if i < 0 {
+		return append(agents, Agent{Name: name, Self: &self})
+	}
+	agents[i].Self = &self
+	return agents
 }

@@ -21,8 +21,8 @@ func (branchAgent) Ping(context.Context, string, bool) (awa.Self, error) {
 	return awa.Self{}, errors.New("no route")
 }
 
-func TestOthers_serverThatJustGotAChannel(t *testing.T) {
-	others, err := Others(t.Context(), branchAgent{}, "till:25483")
+func TestAll_serverThatJustGotAChannel(t *testing.T) {
+	others, _, err := All(t.Context(), branchAgent{}, "till:25483")
 	testaid.NoError(t, err)
 	if len(others) != 1 || others[0].Self != nil {
 		t.Errorf("the others are %+v, want hq with unknown channels", others)

@@ -48,6 +48,23 @@ func Lacking(agents []Agent, ids ...string) []Agent {
 	return slices.DeleteFunc(slices.Clone(agents), func(a Agent) bool { return isHolder(a) || !isChosen(a) })
 }
 
+// ToCopyFrom returns the names of the agents that use notify URLs, and have a channel that the named agent should get.
+func ToCopyFrom(agents []Agent, name string) (names []string) {
+	spreads, _ := Spreads(agents)
+	for _, s := range spreads {
+		if slices.ContainsFunc(Lacking(agents, s.ID), func(a Agent) bool { return a.Name == name }) {
+			names = append(names, s.Servers...)
+		}
+	}
+	var senders []string
+	for _, a := range agents {
+		if slices.Contains(names, a.Name) && a.Self.NotifyURLs {
+			senders = append(senders, a.Name)
+		}
+	}
+	return senders
+}
+
 func hasOrdinaryAgent(agents []Agent, site string) bool {
 	return slices.ContainsFunc(agents, func(a Agent) bool { return a.Site == site && !a.IsOutboundOnly })
 }

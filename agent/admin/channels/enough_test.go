@@ -16,7 +16,7 @@ func agentsFrom(text string) (all []Agent) {
 		for _, detail := range details[1:] {
 			switch key, value, _ := strings.Cut(detail, "="); key {
 			case "has":
-				a.Self.Channels = []awa.Channel{{ID: "chat"}}
+				a.Self = &awa.Self{NotifyURLs: true, Channels: []awa.Channel{{ID: "chat"}}}
 			case "offline":
 				a.Self = nil
 			case "hidden":
@@ -68,6 +68,18 @@ func TestLacking(t *testing.T) {
 			if got := lackingNames(agents); !slices.Equal(got, slices.Delete(slices.Clone(want), i, i+1)) {
 				t.Errorf("%s: after %s, it asks for %q, want the rest of %q", name, first, got, want)
 			}
+		}
+	}
+}
+
+func TestToCopyFrom(t *testing.T) {
+	for agents, want := range map[string]string{
+		"a,has new":                    "a",
+		"a,has b,has c,has new":        "",
+		"a,has b,has c,has new,site=x": "a b c",
+	} {
+		if got := ToCopyFrom(agentsFrom(agents), "new"); strings.Join(got, " ") != want {
+			t.Errorf("%s: it names %q, want %q", agents, got, want)
 		}
 	}
 }

@@ -165,7 +165,7 @@ func (s *Server) replaceContacts(p Peer) {
 	s.keepContacts([]Peer{p})
 }
 
-// compareChannels says if another agent has a channel that this server lacks. contact is the answer of one of them.
+// compareChannels says if another agent has a channel that this server needs. contact is the answer of one of them.
 func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
 	const namesRoom = 20
 	client, err := system.NewClient(s.keys, awa.RoleMember)
@@ -177,13 +177,9 @@ func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
 	if err != nil && s.file.Has("notify") { // only an agent knows the ids of its channels
 		return nil
 	}
-	others, _ := channels.Others(ctx, client, s.localAddr) // on error, only the contact is compared
-	var names []string
-	for _, a := range append(others, channels.Agent{Name: contact.Name, Self: &contact}) {
-		if a.HasMoreThan(own) && !slices.Contains(names, a.Name) {
-			names = append(names, a.Name)
-		}
-	}
+	all, name, _ := channels.All(ctx, client, s.localAddr) // on error, only the contact is compared
+	all = channels.WithAnswer(channels.WithAnswer(all, contact.Name, contact), name, own)
+	names := channels.ToCopyFrom(all, name)
 	if len(names) == 0 {
 		return nil
 	}
