@@ -22,7 +22,7 @@ type nodeMaintainCmd struct {
 	target
 	selection
 	All    bool          `help:"Select all nodes, such as for work on the power."`
-	Only   []string      `placeholder:"PROBLEM" help:"${help_maintain_only}"`
+	Only   []string      `placeholder:"PROBLEM" sep:"none" help:"${help_maintain_only}"`
 	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
 	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
 	Off    bool          `help:"End the maintenance now, or with --only the silence."`
@@ -34,6 +34,9 @@ type nodeMaintainCmd struct {
 // Run sets or removes the time at which the nodes' maintenance ends, or the silence of some of their problems.
 func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	c.isAll = c.All
+	if c.Only != nil { // kong would drop an empty value, and so silence the whole node
+		c.Only = strings.Split(strings.Join(c.Only, ","), ",")
+	}
 	_, err := c.end(time.Now())
 	if err := cmp.Or(c.checkFlags(), err, c.check()); err != nil {
 		return usageError{err}
@@ -70,6 +73,8 @@ func (c *nodeMaintainCmd) checkFlags() error {
 	switch {
 	case c.All && len(c.Name)+len(c.Label) > 0 && !slices.ContainsFunc(c.Name, isDuration):
 		return errors.New("--all can't be combined with names or --label: give one of them")
+	case slices.Contains(c.Only, ""):
+		return errors.New("--only has an empty name, so nothing was changed: give a local check or a health code")
 	case len(c.Only) > 0 && c.UntilOnline:
 		return errors.New("--only and --until-online can't be combined: give --for, such as --for 7d")
 	case c.KeepLonger && (c.Off || c.UntilOnline):

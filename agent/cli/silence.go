@@ -49,6 +49,9 @@ func (c *nodeMaintainCmd) silence(ctx context.Context, std streams, now time.Tim
 	if err != nil || c.Off {
 		return err
 	}
+	for _, n := range status.Nodes {
+		c.printLongerSilences(c.notes(std), &n, plan.silences[n.Node.ID], now)
+	}
 	if len(plan.leftOut) > 0 {
 		printf(std.err, "Left out, because the problem is unknown there or the node is not online: %s.\n",
 			words.Some(plan.leftOut))
@@ -176,6 +179,22 @@ func (c *nodeMaintainCmd) silenceResult(n awa.Node, named []awa.Silence, now tim
 		}
 	}
 	return n.Name + ": " + strings.Join(slices.Compact(parts), ", ")
+}
+
+// printLongerSilences says if the command has cut a silence short, or has kept one that its problem has outgrown. before is
+// the node's status before the edit.
+func (c *nodeMaintainCmd) printLongerSilences(w io.Writer, before *awa.NodeStatus, named []awa.Silence, now time.Time) {
+	for _, s := range named {
+		old, _ := silenceWith(before.Node.Silences(now), s.Code)
+		switch {
+		case !old.Until.After(s.Until):
+		case !c.KeepLonger:
+			printf(w, "That shortens a silence: %s had %s.\n", before.Node.Name, silenceNote(old))
+		case diagnosis.SilenceOf(before, s.Code, now) == nil:
+			printf(w, "%s still rings on %s, because it has become worse since it was silenced: leave out --keep-longer.\n",
+				diagnosis.ProblemName(s.Code), before.Node.Name)
+		}
+	}
 }
 
 // warnOfOldAgents names the agents that don't obey a silence.

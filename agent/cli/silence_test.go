@@ -48,11 +48,19 @@ func TestNodeMaintain_only(t *testing.T) {
 	second.run("node list", `\(web silenced .*\(FILESYSTEM_FULL silenced .*: ordered`, "!raid")
 }
 
+func TestNodeMaintain_saysThatItShortensASilence(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node maintain a1 --only raid,web --for 7d --reason ordered", "!shortens")
+	k.run("node maintain a1 --only raid --for 1d", `That shortens a silence: a1 had raid \(warning\) silenced .*: ordered`)
+}
+
 func TestNodeMaintain_refusals(t *testing.T) {
 	k := newSickKeeper(t)
 	for flags, want := range map[string]string{
 		"a1 --only riad --for 1h":              `no local check or health code "riad", so nothing was changed: use raid, web, DISK_FULL`,
 		"a1 --only raid --only x --for 1h":     `"x"`,
+		"a1 --only= --for 1h":                  "empty name",
+		"a1 --only=raid, --for 1h":             "empty name",
 		"a1 --only riad --off":                 `"riad"`,
 		"a1 --only NOT_REACHED --for 1h":       "can mean an outage",
 		"a1 --only UNEXPECTED_REBOOT --for 1h": "can mean an outage",
