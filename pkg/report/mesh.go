@@ -191,8 +191,12 @@ func (r Result) splitMesh() []string {
 		if len(nodes) == 1 {
 			return []string{who + " is cut off: only " + r.queriedAgent() + " sees it"}
 		}
-		return []string{fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them",
-			who, len(nodes), r.queriedAgent())}
+		subject := who + " are cut off: these"
+		if label != "" {
+			subject = who + " is cut off: its"
+		}
+		return []string{fmt.Sprintf("%s %d nodes see each other, of the others only %s sees them",
+			subject, len(nodes), r.queriedAgent())}
 	}
 	return nil
 }

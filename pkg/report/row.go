@@ -87,7 +87,11 @@ func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 		}
 		row.State = worse(row.State, c.state)
 	}
-	why = append(why, r.silenceNotes(n.Node)...)
+	if n.Verdict == awa.Online { // a narrow table must not cut off why a failing check is OK
+		why = append(r.silenceNotes(n.Node), why...)
+	} else {
+		why = append(why, r.silenceNotes(n.Node)...)
+	}
 	row.Notes = words.Shorten(plain(strings.Join(why, ", ")), maxText)
 	row.Why = row.Notes
 	if n.Node.InMaintenance(r.at) {

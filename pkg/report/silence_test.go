@@ -36,17 +36,20 @@ func TestSilence_hidesOnlyWhatItNames(t *testing.T) {
 		steps []func(*node)
 		want  report.State
 	}{
-		"the same state":      {[]func(*node){raidIs(awa.CheckWarning), raidOff}, report.OK},
-		"a milder state":      {[]func(*node){raidIs(awa.CheckCritical), raidOff, raidIs(awa.CheckUnknown)}, report.OK},
-		"a worse state":       {[]func(*node){raidIs(awa.CheckWarning), raidOff, raidIs(awa.CheckCritical)}, report.Critical},
-		"in advance":          {[]func(*node){raidIs(awa.CheckOK), raidOff, raidIs(awa.CheckCritical)}, report.OK},
-		"pending":             {[]func(*node){raidIs(awa.CheckCritical), raidOff, raidIs(awa.CheckPending)}, report.OK},
-		"flapping":            {[]func(*node){flappingCheck, func(n *node) { silenced(n.Checks[0].Code(), time.Hour)(n) }}, report.OK},
-		"expired":             {[]func(*node){raidIs(awa.CheckCritical), silenced(raid, -time.Second)}, report.Critical},
-		"another check":       {[]func(*node){raidIs(awa.CheckCritical), raidOff, checked("web", awa.CheckWarning, "")}, report.Warning},
-		"a death":             {[]func(*node){raidIs(awa.CheckCritical), raidOff, verdict(awa.Offline)}, report.Critical},
-		"the same volume":     {[]func(*node){full(logs), fullOff}, report.OK},
-		"fewer volumes":       {[]func(*node){full(logs + ", " + tmp + ", " + home), fullOff, full(logs + ", " + home)}, report.OK},
+		"the same state": {[]func(*node){raidIs(awa.CheckWarning), raidOff}, report.OK},
+		"a milder state": {[]func(*node){raidIs(awa.CheckCritical), raidOff, raidIs(awa.CheckUnknown)}, report.OK},
+		"a worse state":  {[]func(*node){raidIs(awa.CheckWarning), raidOff, raidIs(awa.CheckCritical)}, report.Critical},
+		"in advance":     {[]func(*node){raidIs(awa.CheckOK), raidOff, raidIs(awa.CheckCritical)}, report.OK},
+		"pending":        {[]func(*node){raidIs(awa.CheckCritical), raidOff, raidIs(awa.CheckPending)}, report.OK},
+		"flapping": {[]func(*node){flappingCheck,
+			func(n *node) { silenced(n.Checks[0].Code(), time.Hour)(n) }}, report.OK},
+		"expired": {[]func(*node){raidIs(awa.CheckCritical), silenced(raid, -time.Second)}, report.Critical},
+		"another check": {[]func(*node){raidIs(awa.CheckCritical), raidOff,
+			checked("web", awa.CheckWarning, "")}, report.Warning},
+		"a death":         {[]func(*node){raidIs(awa.CheckCritical), raidOff, verdict(awa.Offline)}, report.Critical},
+		"the same volume": {[]func(*node){full(logs), fullOff}, report.OK},
+		"fewer volumes": {[]func(*node){full(logs + ", " + tmp + ", " + home), fullOff,
+			full(logs + ", " + home)}, report.OK},
 		"a second volume":     {[]func(*node){full(logs), fullOff, full(logs + ", " + tmp)}, report.Warning},
 		"a shorter name":      {[]func(*node){full(logs), fullOff, full("/log is full")}, report.Warning},
 		"packet loss":         {[]func(*node){lossyLink(16), silenced(awa.PacketLoss, time.Hour)}, report.OK},
@@ -73,11 +76,13 @@ func TestSilence_staysVisible(t *testing.T) {
 		"FILESYSTEM_FULL is silenced on n3 until 19:00: disk ordered")
 	assertMatch(t, judge(t, st, "node=n1").Text(), "n1 online, 0.2 ms")
 	assertMatch(t, render(t, "table", r, report.Options{Verbose: 1}),
-		"…raid: md0, raid (warning) silenced until 19:00: disk ordered\n…FILESYSTEM_FULL (/tmp is full) silenced until 19:00…")
+		"…raid (warning) silenced until 19:00: disk ordered, raid: md0\n"+
+			"…FILESYSTEM_FULL (/tmp is full) silenced until 19:00…")
 	assertMatch(t, render(t, "json", r, report.Options{}), `…"code":"FILESYSTEM_FULL","agent":"n3","state":0,…"silenced":true…`+
 		`"silenced":[{"code":"CHECK:raid","until":"2026-11-23T19:00:00Z","reason":"disk ordered","state":"warning"}]…`)
 	const fields = `silenced_until=1795460400i,silence_reason="disk ordered"`
-	assertMatch(t, render(t, "influx", r, report.Options{}), "…awa_health,…state=0i,…"+fields+"…silenced=1i…awa_check,…"+fields+"…")
+	assertMatch(t, render(t, "influx", r, report.Options{}),
+		"…awa_health,…state=0i,…"+fields+"…silenced=1i…awa_check,…"+fields+"…")
 }
 
 func TestSilence_isOfferedUnlessTheListIsReadOnly(t *testing.T) {
