@@ -16,6 +16,7 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 const (
@@ -184,7 +185,7 @@ func reportersIn(status awa.ClusterStatus) (names []string) {
 func isFirsthand(n awa.NodeStatus) bool { return n.Verdict == awa.Online && len(n.ReportedBy) == 0 }
 
 func agentOf(n awa.NodeStatus, contactOf []string) Agent {
-	a := Agent{Name: n.Node.Name, Self: n.Self, Site: n.Node.Labels[siteLabel],
+	a := Agent{Name: n.Node.Name, Self: n.Self, Site: diagnosis.SiteOf(&n.Node),
 		IsOutboundOnly: n.Node.IsOutboundOnly(), ContactOf: contactOf}
 	if n.Self == nil {
 		return a

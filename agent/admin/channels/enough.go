@@ -9,9 +9,6 @@ import (
 // enoughServers is how many servers need a channel, so that one is left if two die together.
 const enoughServers = 3
 
-// siteLabel is the label that says where a server is.
-const siteLabel = "site"
-
 // Rule says which servers need a channel. See Lacking.
 const Rule = "three servers, one at each site, and the contacts of an outbound-only server that has it"
 
