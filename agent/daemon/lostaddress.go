@@ -43,7 +43,8 @@ func (i listedInterface) lostAddress() *LostAddress {
 	if i.Lease == nil || !host.IsForeign(awa.Addr(i.Lease.First(), awa.DefaultPort)) {
 		return nil
 	}
-	fresh := slices.DeleteFunc(i.Lease.InterfaceAddresses(), func(addr string) bool { return slices.Contains(i.Addresses, addr) })
+	isOld := func(addr string) bool { return slices.Contains(i.Addresses, addr) }
+	fresh := slices.DeleteFunc(i.Lease.InterfaceAddresses(), isOld)
 	if len(fresh) != 1 {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// silence gives a node one silence that ends an hour after now.
+// silence sets one silence on a node, which ends an hour after now.
 func silence(n *awa.NodeStatus, now time.Time, s awa.Silence) {
 	s.Until = now.Add(time.Hour)
 	n.Node = n.Node.WithSilences([]awa.Silence{s})
@@ -38,8 +38,9 @@ func TestNodePage_silence(t *testing.T) {
 		"in advance": {silence: awa.Silence{Code: "CHECK:load"}, want: []string{"load silenced until 10:42",
 			"db2 doesn't report this problem now.", "--only load --off"}, not: []string{"silenced problem", "(silenced)"}},
 		"worse than the silence": {silence: awa.Silence{Code: "CHECK:disk", State: awa.CheckWarning},
-			want: []string{"✕ db2 is online, but its disk check is critical", "disk (warning) silenced until", "has become worse", end},
-			not:  []string{"silenced problem", "(silenced)"}},
+			want: []string{"✕ db2 is online, but its disk check is critical", "disk (warning) silenced until",
+				"has become worse", end},
+			not: []string{"silenced problem", "(silenced)"}},
 		"dead": {silence: disk, change: func(s *nodeScene) { s.kill(s.db2()) }, want: []string{"✕ db2 is offline", end}},
 		"read-only list": {silence: disk, change: func(s *nodeScene) { s.status.Voters = []string{"web1", "app1"} },
 			want: []string{"disk silenced until"}, not: []string{"maintain "}},

@@ -123,6 +123,6 @@ func checkCommand(t *testing.T, helps map[string]string, line string) {
 		return
 	}
 	if !isOpenEnded.MatchString(line) {
-		t.Errorf("%q is no command", line)
+		t.Errorf("%q is not a command", line)
 	}
 }

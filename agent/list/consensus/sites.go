@@ -75,7 +75,7 @@ func votingSites(all []server, leaver string) (sites []string) {
 	return sites
 }
 
-// moveVote gives a vote to an agent of a site that has too few. shrink then takes one from a site that has too many. In
+// moveVote promotes an agent of a site that has too few votes. shrink then takes one from a site that has too many. In
 // this order, the cluster can always lose as many voters as before. It does nothing unless all voters are healthy.
 //
 // See TestNextStep_AnySites.

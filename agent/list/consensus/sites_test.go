@@ -70,7 +70,8 @@ func TestCountSites_leavesOutAgentsThatCantVote(t *testing.T) {
 	at := func(site string) awa.Node { return awa.Node{UID: "u", Labels: map[string]string{"site": site}} }
 	temporary := at("b")
 	temporary.Ephemeral = "1h"
-	if got := CountSites([]awa.Node{at("a"), at("a"), at("b"), temporary, at("b").WithOutboundOnly(true)}); got.dominant != "a" {
+	branch := at("b").WithOutboundOnly(true)
+	if got := CountSites([]awa.Node{at("a"), at("a"), at("b"), temporary, branch}); got.dominant != "a" {
 		t.Errorf("the sites are %+v, want a to dominate", got)
 	}
 }
@@ -87,7 +88,7 @@ func randomSites(r *rand.Rand) string {
 	return string(sites)
 }
 
-// In a healthy cluster, at most three votes move, whoever leads, and there are never fewer voters than before.
+// In a healthy cluster, at most three votes move, under any leader, and there are never fewer voters than before.
 // world.applyStep checks each step for the majority.
 func TestNextStep_AnySites(t *testing.T) {
 	for seed := range uint64(1000) {

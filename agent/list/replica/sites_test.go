@@ -77,7 +77,7 @@ func TestLab_VotesFollowTheLabels(t *testing.T) {
 	})
 }
 
-// A site that comes and goes loses its vote once, whoever leads, and regains it when it has stayed.
+// A site that comes and goes loses its vote once, under any leader, and regains it when it has stayed.
 func TestLab_FlappingSite(t *testing.T) {
 	testaid.Slow(t)
 	withLab(t, func(l *lab) {
