@@ -111,7 +111,7 @@ _awa_agent() {
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output --label --exclude --existing --domain --prefix --host-template --service-template --replaces' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label' ;;
-            'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --skip-invalid --skip-no-address --show-all -y --yes' ;;
+            'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --label-agents --skip-invalid --skip-no-address --show-all -y --yes' ;;
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --all --only --for --reason --off --until-online --keep-longer' ;;

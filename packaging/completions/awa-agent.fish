@@ -88,6 +88,7 @@ complete -c awa-agent -n "__awa_agent_at 'node import'" -l ping -d 'Watch the se
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l from -x -d 'Label that agents need to watch the servers'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l prune -d 'Remove imported nodes that are no longer in this source'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l source -x -d 'Name of this list, if its path and servers don\'t identify it'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l label-agents -d 'Give the file\'s labels to servers with an agent too, unless their configuration sets them'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-invalid -d 'Import the valid servers, and list the skipped lines'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-no-address -d 'Leave out rows that have a name but no address, such as patch panels and templates'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l show-all -d 'Show every node of a large import, not a sample'

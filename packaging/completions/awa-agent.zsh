@@ -123,6 +123,7 @@ _awa-agent_node_import() {
         '--from=[Label that agents need to watch the servers]:K=V: ' \
         '--prune[Remove imported nodes that are no longer in this source]' \
         '--source=[Name of this list, if its path and servers don'\''t identify it]:NAME: ' \
+        '--label-agents[Give the file'\''s labels to servers with an agent too, unless their configuration sets them]' \
         '--skip-invalid[Import the valid servers, and list the skipped lines]' \
         '--skip-no-address[Leave out rows that have a name but no address, such as patch panels and templates]' \
         '--show-all[Show every node of a large import, not a sample]' \
