@@ -34,7 +34,7 @@ type Options struct {
 	Color    bool
 	Width    int  // terminal width in columns; 0 means no terminal and no truncation
 	Lines    int  // line limit for the whole output; 0 means no limit
-	Problems bool // only the nodes whose State is not OK
+	Problems bool // only the nodes whose State is not OK; adds a short table to a plugin's line that is not OK
 	Order    Order
 	// Changed has the ids of the nodes whose rows are marked as new. If it is nil, there is no column for marks.
 	Changed map[uint64]bool
@@ -120,16 +120,23 @@ func writeAround(w io.Writer, r Result, o Options) error {
 	if o.followsPluginLine && o.NodePerfdata {
 		NodePerfdata(&bottom, r)
 	}
+	addsProblems := o.followsPluginLine && o.Problems && o.Verbose == 0 && r.State != OK
+	if addsProblems && o.Lines == 0 {
+		o.Lines = mailLines
+	}
 	if o.Lines > 0 {
 		o.Lines = max(minLines, o.Lines-height(top.String()+bottom.String(), o.Width))
 	}
-	addsTable := o.Verbose > 0 && r.Counts.All() > 0
+	addsTable := (o.Verbose > 0 || addsProblems) && r.Counts.All() > 0
 	if !o.followsPluginLine || addsTable {
 		Table(&top, r, o)
 	}
 	_, err := io.WriteString(w, top.String()+bottom.String())
 	return err
 }
+
+// mailLines limits the output that a monitoring system mails. Nagios reads only the first 8 KB.
+const mailLines = 20
 
 // minLines is the fewest lines that a table gets, however long the other output is.
 const minLines = 8
