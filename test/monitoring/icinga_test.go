@@ -50,10 +50,9 @@ func TestIcinga(t *testing.T) {
 		return icingaWant{"hosts", name, 0, `AWA OK - ` + name + ` online.*`, "", icingaValues("1", "0", "null", "0", "1")}
 	}
 	well := []icingaWant{
-		{"services", "web-cluster!awa", 0, `AWA OK - 3 nodes online`,
-			icingaTable("Online", "", true), icingaValues("3", "0", "null", "0", "3")},
+		{"services", "web-cluster!awa", 0, `AWA OK - 3 nodes online`, "", icingaValues("3", "0", "null", "0", "3")},
+		{"services", "verbose!awa", 0, `AWA OK - 3 nodes online`, icingaTable("Online", ""), nil},
 		{kind: "services", name: "web-cluster!awa databases", output: `AWA OK - 1 node online`,
-			table:    icingaTable("Online", "", false),
 			perfdata: icingaValues("1", "0", "0", "0.5", "1")},
 		up("web1"), up("web2"), up("db1"),
 		{"hosts", "web-cluster", 0, `The service awa shows the state of this cluster.`, "", nil},
@@ -65,17 +64,20 @@ func TestIcinga(t *testing.T) {
 	i.checkEveryOption()
 	s["db1"].Kill()
 	offline := "AWA CRITICAL - " + say.AgentDown.Plugin("db1")
-	why := say.AgentDown.Why()
+	advice := "\n" + problems("db1", "10.0.0.3:25483")
 	down := icingaValues("0", "1", "null", "0", "1")
 	i.await([]icingaWant{
 		{
 			"services", "web-cluster!awa", 2, offline + ` \(2 of 3 online\)`,
-			icingaTable("Offline", why, true), icingaValues("2", "1", "null", "0", "3"),
+			advice, icingaValues("2", "1", "null", "0", "3"),
 		},
 		{
 			"services", "web-cluster!awa databases", 2, offline + ` \(0 of 1 online\)`,
-			icingaTable("Offline", why, false), icingaValues("0", "1", "0", "0.5", "1"),
+			advice, icingaValues("0", "1", "0", "0.5", "1"),
 		},
+		{"services", "verbose!awa", 2, offline + ".*", icingaTable("Offline", say.AgentDown.Why()), nil},
+		{"services", "verbose!one line", 2, offline + ".*", "", nil},
+		{"services", "web-cluster!one line", 2, offline + ".*", "", nil},
 		up("web1"), up("web2"),
 		{"hosts", "db1", 1, offline, "", down},
 		{"hosts", "db1.example.org", 1, offline, "", down},
@@ -198,6 +200,16 @@ object Service "awa every option" {
   host_name = "web-cluster"
   import "awa-service"
 %s}
+object Host "verbose" {
+  import "web-cluster-defaults"
+  check_command = "dummy"
+  vars += { awa_cluster = true, awa_verbose = true }
+}
+apply Service "one line" {
+  import "awa-service"
+  vars.awa_verbose = false
+  assign where host.vars.awa_cluster
+}
 object Host "db1.example.org" {
   import "awa-node-host"
   address = "10.0.0.3"
@@ -224,19 +236,22 @@ type icingaWant struct {
 	perfdata   map[string]string // by label; nil: not compared
 }
 
-// icingaTable returns the -v table for all nodes or for the databases. db1 sorts first both by name
-// and as a problem.
-func icingaTable(status, why string, all bool) string {
+// icingaTable returns the -v table for all nodes. db1 sorts first both by name and as a problem.
+func icingaTable(status, why string) string {
 	table := "\n"
 	if status != "Online" {
 		table += rig.StartAdvice("db1")
 	}
 	table += rig.TableHead + rig.TableRow("db1", status, "10.0.0.3:25483", why)
-	if all {
-		table += "\n" + rig.TableRow("web1", "Online", "10.0.0.1:25483", "") + "\n" +
-			rig.TableRow("web2", "Online", "10.0.0.2:25483", "")
-	}
+	table += "\n" + rig.TableRow("web1", "Online", "10.0.0.1:25483", "")
+	table += "\n" + rig.TableRow("web2", "Online", "10.0.0.2:25483", "")
 	return table + "\n" + strings.TrimSpace(rig.TableFacts)
+}
+
+// problems returns the pattern for the long output of a cluster's service, if the agent at an address is down.
+func problems(name, addr string) string {
+	return rig.StartAdvice(name) + rig.TableHead +
+		rig.TableRow(name, "Offline", addr, say.AgentDown.Why()) + "\n" + strings.TrimSpace(rig.TableFacts)
 }
 
 // icingaValues returns the expected perfdata for every check_awa label, as Icinga parses it: value,

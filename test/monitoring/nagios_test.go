@@ -36,19 +36,13 @@ func TestNagios(t *testing.T) {
 	startNagios(t, "", "templates.cfg", "example.cfg")
 
 	const noTable = `\tlong_plugin_output=\n`
-	table := func(above string, rows ...string) string { // status.dat has \n for a line break
-		return `\tlong_plugin_output=` +
-			strings.ReplaceAll(above+rig.TableHead+strings.Join(rows, ".*\n")+".*\n", "\n", `\\n`)
-	}
 	up := func(hosts ...string) {
 		for _, host := range hosts {
 			awaitNagios(t, host, "", "0", `AWA OK - .*`+host+`.*`, `\tlong_plugin_output=Name `, nagiosValues(1, 0, ";0", 0, false))
 		}
 	}
-	db1, web1 := rig.TableRow("db1", "Online", "10.0.0.3:25483", ""), rig.TableRow("web1", "Online", "10.0.0.1:25483", "")
 	well := func() {
-		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0, true),
-			table("", db1, web1, rig.TableRow("web2", "Online", "10.0.0.2:25483", "")))
+		awaitNagios(t, "web-cluster", "Nodes", "0", `AWA OK - 3 nodes online`, nagiosValues(3, 0, ";0", 0, true), noTable)
 		awaitNagios(t, "web-cluster", "Web servers", "0", `AWA OK - 2 nodes online`, noTable, nagiosValues(2, 0, "0;1", 0, true))
 		up("web1", "web2", "db1")
 	}
@@ -59,8 +53,8 @@ func TestNagios(t *testing.T) {
 	offline := say.Offline("web2") + ": " + why
 	critical := `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
 	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2, true),
-		table(rig.StartAdvice("web2"), rig.TableRow("web2", "Offline", "10.0.0.2:25483", why), db1, web1))
-	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, noTable,
+		nagiosLongOutput(problems("web2", "10.0.0.2:25483")))
+	awaitNagios(t, "web-cluster", "Web servers", "1", `AWA WARNING - `+offline+` \(1 of 2 online\)`, nagiosAdvice("web2"),
 		nagiosValues(1, 1, "0;1", 1, true))
 	awaitNagios(t, "web2", "", "1", `AWA CRITICAL - `+offline, nagiosAdvice("web2"), nagiosValues(0, 1, ";0", 2, false))
 	up("web1", "db1")
@@ -71,9 +65,14 @@ func TestNagios(t *testing.T) {
 	awaitNagiosMail(t, "RECOVERY", "OK", `AWA OK - 3 nodes online`)
 }
 
+// nagiosLongOutput returns the pattern for a long output in status.dat, which has \n for a line break.
+func nagiosLongOutput(pattern string) string {
+	return `\tlong_plugin_output=` + strings.ReplaceAll(pattern, "\n", `\\n`)
+}
+
 // nagiosAdvice returns the pattern for a long output that starts with the advice for a stopped agent.
 func nagiosAdvice(name string) string {
-	return `\tlong_plugin_output=` + strings.TrimSpace(rig.StartAdvice(name))
+	return nagiosLongOutput(rig.StartAdvice(name))
 }
 
 // nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.

@@ -44,7 +44,8 @@ func TestIcinga_oneService(t *testing.T) {
 	i.await([]icingaWant{{kind: "services", name: "monitor!awa", output: "AWA OK - 3 nodes online"}})
 	s["web1"].Kill()
 	dead := "AWA CRITICAL - " + say.AgentDown.Plugin("web1") + ".*"
-	i.await([]icingaWant{{kind: "services", name: "monitor!awa", state: 2, output: dead}})
+	i.await([]icingaWant{{kind: "services", name: "monitor!awa", state: 2, output: dead,
+		table: "\n" + rig.StartAdvice("web1") + "(?s:.*)"}})
 }
 
 func TestNagios_oneService(t *testing.T) {
@@ -58,7 +59,7 @@ func TestNagios_oneService(t *testing.T) {
 	runNagios(t)
 	awaitNagios(t, "localhost", "awa", "0", "AWA OK - 3 nodes online")
 	s["web1"].Kill()
-	awaitNagios(t, "localhost", "awa", "2", "AWA CRITICAL - "+say.AgentDown.Plugin("web1")+".*")
+	awaitNagios(t, "localhost", "awa", "2", "AWA CRITICAL - "+say.AgentDown.Plugin("web1")+".*", nagiosAdvice("web1"))
 }
 
 // The guide says how to keep the host awa-cluster out of a group of all hosts.
