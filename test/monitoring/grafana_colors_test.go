@@ -3,6 +3,7 @@ package monitoring
 import (
 	"fmt"
 	"math"
+	"path/filepath"
 	"testing"
 
 	"github.com/goccy/go-json"
@@ -93,7 +94,22 @@ func (p dashboardPanel) coloredField(t *testing.T) (field fieldConfig, ok bool) 
 	return field, false
 }
 
-// TestGrafana_colors checks what every panel shows for good values, bad values and missing data, which is never green.
+func TestGrafana_missingDataIsGray(t *testing.T) {
+	files, err := filepath.Glob("../../packaging/grafana/*.json")
+	if err != nil || len(files) < 2 {
+		t.Fatalf("found the dashboards %q: %v", files, err)
+	}
+	for _, file := range files {
+		for _, p := range readDashboardFile(t, file).Panels {
+			field, ok := p.coloredField(t)
+			if color, _ := p.look(field, noData); ok && color != "gray" {
+				t.Errorf("%s: %s shows missing data as %s", filepath.Base(file), p.Title, color)
+			}
+		}
+	}
+}
+
+// TestGrafana_colors checks what every panel for Prometheus shows for good values and bad values.
 func TestGrafana_colors(t *testing.T) {
 	type looks map[float64]string
 	faults := looks{0: "green", 1: "red", 500: "red"}
@@ -135,9 +151,6 @@ func TestGrafana_colors(t *testing.T) {
 			if got != want {
 				t.Errorf("%s shows %v as %s, want %s", p.Title, value, got, want)
 			}
-		}
-		if color, _ := p.look(field, noData); color != "gray" {
-			t.Errorf("%s shows missing data as %s", p.Title, color)
 		}
 		delete(wants, p.Title)
 	}

@@ -44,9 +44,15 @@ type dashboardPanel struct {
 	}
 }
 
+// readDashboard returns the dashboard for Prometheus.
 func readDashboard(t *testing.T) dashboard {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join("../..", "packaging", "grafana", "are-we-alive.json"))
+	return readDashboardFile(t, "../../packaging/grafana/are-we-alive.json")
+}
+
+func readDashboardFile(t *testing.T, path string) dashboard {
+	t.Helper()
+	b, err := os.ReadFile(path)
 	testaid.NoError(t, err)
 	var d dashboard
 	testaid.NoError(t, json.Unmarshal(b, &d))

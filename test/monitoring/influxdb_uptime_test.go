@@ -176,3 +176,27 @@ func TestInfluxDB_panels(t *testing.T) {
 		db.want(t, query, want[title]...)
 	}
 }
+
+// A tile that ignores the dashboard's period has data between two checks, and loses it soon after the last one.
+func TestInfluxDB_tilesFollowTheInterval(t *testing.T) {
+	t.Parallel()
+	db := startInfluxDB(t)
+	for _, test := range []struct {
+		interval, age time.Duration
+		want          []string
+	}{
+		{10 * time.Second, 20 * time.Second, []string{" 0"}},
+		{10 * time.Second, 65 * time.Second, nil},
+		{5 * time.Minute, 6 * time.Minute, []string{" 0"}},
+		{5 * time.Minute, 11 * time.Minute, nil},
+	} {
+		db.post(t, "/query?db=telegraf&q=DELETE+FROM+/awa_/", "")
+		db.store(t, time.Now().Add(-test.age), "ooo")
+		variables := strings.NewReplacer("$cluster", "c", "${telegraf_interval}", fmt.Sprint(test.interval.Seconds()))
+		for _, p := range influxPanels(t) {
+			if query := p.Targets[0].Query; !strings.Contains(query, "$timeFilter") {
+				db.want(t, variables.Replace(query), test.want...)
+			}
+		}
+	}
+}
