@@ -15,7 +15,7 @@ import (
 
 // dashboardVariables replaces variables as Grafana does, for all agents of a cluster.
 func dashboardVariables(cluster string) *strings.Replacer {
-	return strings.NewReplacer("$cluster", cluster, "$agent", ".+", "$__range", "24h")
+	return strings.NewReplacer("$cluster", cluster, "$agent", ".+", "$__range", "24h", "$__interval", "5m")
 }
 
 // samples has values by their series or labels.
@@ -69,12 +69,67 @@ func TestGrafana_queries(t *testing.T) {
 				`{node="kept",check="disk"}`: 2},
 		}),
 	}
-	tests = append(tests, downtimeTest(t))
+	runPanelTests(t, append(tests, downtimeTest(t)))
+}
+
+func runPanelTests(t *testing.T, tests []any) {
+	t.Helper()
 	text, err := json.Marshal(map[string]any{"tests": tests}) // which is YAML too
 	testaid.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "panels.yml")
 	rig.Write(t, file, string(text))
 	rig.Must(t, testaid.Tool(t, "promtool"), "test", "rules", file)
+}
+
+// TestGrafana_timelinesShowTheWorstState has a step of 5 min, with a sample for each minute. All is well at its end.
+func TestGrafana_timelinesShowTheWorstState(t *testing.T) {
+	t.Parallel()
+	metrics := map[string]string{
+		`awa_agent_info{node="web1"}`:              "1 1 1 1 1 1",
+		`awa_cut_off{instance="far1"}`:             "0 0 1 0 0 0",
+		`awa_node_maintenance{node="kept"}`:        "0 1 1 0 0 0",
+		`awa_node_maintenance{node="late"}`:        "0 1 1 0 0 0",
+		`awa_check_state{node="up",check="disk"}`:  "0 1 2 3 0 0",
+		`awa_check_state{node="up",check="load"}`:  "0 0 1 0 0 0",
+		`awa_check_state{node="up",check="ntp"}`:   "0 0 0 0 0 0",
+		`awa_health{node="up",code="PACKET_LOSS"}`: "_ _ 1 stale",
+		`awa_broken_path{node="up",peer="web1"}`:   "_ _ 1 stale",
+	}
+	// A view has a letter for each minute: the first of a status, x for offline, ? for not checked, - for no scrape.
+	for series, view := range map[string]string{
+		`node="web1"`: "oooooo", `node="kept"`: "ooxooo", `node="late"`: "ooxxoo", `node="new"`: "???ooo",
+		`node="db1"`: "o?xuoo", `instance="web2",node="db1"`: "o----o",
+		`node="app1"`: "oxoooo", `instance="web3",node="app1"`: "oooxoo",
+		`node="moved"`: "oumooo", `instance="far1",node="nas"`: "ooxooo",
+	} {
+		for letter, verdict := range map[rune]string{'o': "online", 'u': "unreachable", 'm': "mismatch", 'x': "offline"} {
+			var values []string
+			for _, seen := range view {
+				switch seen {
+				case '-':
+					values = append(values, "stale")
+				case letter:
+					values = append(values, "1")
+				default:
+					values = append(values, "0")
+				}
+			}
+			metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, verdict)] = strings.Join(values, " ")
+		}
+	}
+	wants := map[string]samples{
+		"Who was down when": {`{node="web1"}`: 0, `{node="kept"}`: 5, `{node="late"}`: 3, `{node="new"}`: 4,
+			`{node="db1"}`: 3, `{node="app1"}`: 0, `{node="moved"}`: 2, `{node="nas"}`: 0},
+		"Local checks": {`{node="up",check="disk"}`: 2, `{node="up",check="load"}`: 1, `{node="up",check="ntp"}`: 0},
+		"Health codes": {`{node="up",code="PACKET_LOSS"}`: 1},
+		"Broken paths": {`{node="up",peer="web1"}`: 1},
+	}
+	for _, p := range readDashboard(t).Panels {
+		if p.Type == "state-timeline" && wants[p.Title] == nil {
+			t.Errorf("this test doesn't know the timeline %s", p.Title)
+		}
+	}
+	runPanelTests(t, []any{panelTestAt(t, "5m", metrics, wants)})
 }
 
 // downtimeTest returns a test in which db1 reaches only itself, and web1 can't reach app1, which other agents do.
@@ -102,13 +157,23 @@ func downtimeTest(t *testing.T) map[string]any {
 // panelTest returns a unit test for promtool. wants has the results by the panels' titles. The default instance is web1.
 func panelTest(t *testing.T, metrics samples, wants map[string]samples) map[string]any {
 	t.Helper()
-	var series, queries []map[string]any
+	values := map[string]string{}
 	for name, value := range metrics {
+		values[name] = fmt.Sprint(value)
+	}
+	return panelTestAt(t, "0m", values, wants)
+}
+
+// panelTestAt is like panelTest, for a time after the first sample. Each series has a value for each minute.
+func panelTestAt(t *testing.T, at string, metrics map[string]string, wants map[string]samples) map[string]any {
+	t.Helper()
+	var series, queries []map[string]any
+	for name, values := range metrics {
 		if !strings.Contains(name, "instance=") {
 			name = strings.Replace(name, "{", `{instance="web1",`, 1)
 		}
 		name = strings.Replace(name, "{", `{awa_cluster="c",`, 1)
-		series = append(series, map[string]any{"series": name, "values": fmt.Sprint(value)})
+		series = append(series, map[string]any{"series": name, "values": values})
 	}
 	for _, p := range readDashboard(t).Panels {
 		want, ok := wants[p.Title]
@@ -120,7 +185,7 @@ func panelTest(t *testing.T, metrics samples, wants map[string]samples) map[stri
 			results = append(results, map[string]any{"labels": labels, "value": value})
 		}
 		expr := dashboardVariables("c").Replace(p.Targets[0].Expr)
-		queries = append(queries, map[string]any{"expr": expr, "exp_samples": results})
+		queries = append(queries, map[string]any{"expr": expr, "eval_time": at, "exp_samples": results})
 	}
 	if len(queries) != len(wants) {
 		t.Errorf("the dashboard has only %d of the panels %v", len(queries), wants)

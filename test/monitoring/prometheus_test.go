@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
@@ -100,10 +101,14 @@ func queryDashboard(t *testing.T) {
 	}
 	offline := false
 	for _, q := range queries {
-		found := promQuery(q, "node")
-		if found == "" || strings.HasPrefix(found, "failed") || strings.Contains(q, "$") {
-			t.Errorf("a query of the dashboard has an unknown variable, or finds nothing: %s\n%s", q, found)
-		}
+		var found string
+		testaid.Await(t, time.Minute, func() error { // a subquery has a value only every 30 s
+			found = promQuery(q, "node")
+			if found == "" || strings.HasPrefix(found, "failed") || strings.Contains(q, "$") {
+				return fmt.Errorf("a query of the dashboard has an unknown variable, or finds nothing: %s\n%s", q, found)
+			}
+			return nil
+		})
 		offline = offline || strings.Contains(q, "awa_node_verdict") && strings.Contains(found, "web1=3")
 	}
 	if !offline {
