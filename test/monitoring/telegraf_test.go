@@ -45,11 +45,13 @@ func TestRelease_telegraf(t *testing.T) {
 			bin := buildTelegraf(t, version)
 			key := program.NewKey(t)
 			agents := rig.NewHealthyCluster(t, key, 3, "--label", "role=web").Agents
+			setSites(agents[0])
 			site := checkSite{agents: agents[0].Addr() + "," + agents[1].Addr() + "," + agents[2].Addr(), key: key + ".check"}
 			rig.Must(t, program.Path("awa-agent"), "key", "new-check", "--key-file", key, site.key)
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
+			tg.awaitPaths(t)
 			// Kill the first agent asked. The output then shows the next agent's view.
 			agents[0].Kill()
 			tg.await(t, site, 2,
@@ -59,6 +61,13 @@ func TestRelease_telegraf(t *testing.T) {
 			tg.checkTimes(t)
 		})
 	}
+}
+
+// setSites puts a1 and a2 on one site, and a3 on another.
+func setSites(a *rig.Agent) {
+	a.MustRun("node set a1 --label site=fra")
+	a.MustRun("node set a2 --label site=fra")
+	a.MustRun("node set a3 --label site=nyc")
 }
 
 // buildTelegraf builds a Telegraf version with only the plugins that the tests need.
@@ -94,6 +103,7 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	rig.Write(t, own, fmt.Sprintf(`
 [agent]
   interval = "500ms"
+  round_interval = false
   flush_interval = "100ms"
   hostname = %q
 [[outputs.file]]
@@ -131,6 +141,20 @@ func (tg *telegraf) await(t *testing.T, site checkSite, code int, text string) {
 			return err
 		}
 		return compareNagios(recorded, plugin)
+	})
+}
+
+// awaitPaths waits for the measurements of --mesh, which are collected once a minute.
+func (tg *telegraf) awaitPaths(t *testing.T) {
+	t.Helper()
+	testaid.Await(t, 90*time.Second, func() error {
+		recorded, err := tg.points()
+		for _, name := range []string{"awa_mesh", "awa_path", "awa_line"} {
+			if err == nil && len(newest(recorded, name, "")) == 0 {
+				return fmt.Errorf("the record lacks %s", name)
+			}
+		}
+		return err
 	})
 }
 
