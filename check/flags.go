@@ -128,7 +128,7 @@ type config struct {
 	cantAsk         error // with a role, why the agents are unknown, such as a bad check.json
 }
 
-// parse reads the command line. With -h or -V it returns the text to print
+// parse reads the command line. With -h, --help or -V it returns the text to print
 // instead of a config.
 func parse(args []string) (cfg config, help string, err error) {
 	if len(args) == 1 && (args[0] == "help" || args[0] == "version") {
@@ -140,6 +140,8 @@ func parse(args []string) (cfg config, help string, err error) {
 	switch {
 	case err != nil:
 		return config{}, "", err
+	case f.Help && !slices.Contains(args, "--help"):
+		return config{}, shortHelp(), nil
 	case f.Help:
 		explain(kctx.Model)
 		err = kctx.PrintUsage(false)

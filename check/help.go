@@ -19,7 +19,9 @@ or UNKNOWN on a timeout. If the key is missing or no agent accepts it, the state
 A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
 @10:20. Numbers of nodes may be percentages of the selected nodes: 10%.
 
-    check_awa                           ask the agent on this server
+` + examples
+
+const examples = `    check_awa                           ask the agent on this server
     check_awa --watch                   live view
     check_awa -H n1 -H n2 -w 0 -c 25%   the first agent that answers
     check_awa -H n1 --node n3           a host check of n3
@@ -27,6 +29,39 @@ A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10
     check_awa -H n1 --wait 5m           wait until all is well
     check_awa --wait 5m --ready         wait until the next server can reboot
     check_awa -H n1 -o influx           for Telegraf`
+
+// shortHelp returns the text of -h, which fits 40 lines of 80 columns.
+func shortHelp() string {
+	return `Usage: check_awa [flags]
+
+Asks an agent which servers of its cluster are alive.
+Exit code: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
+
+` + examples + `
+
+Everyday flags:
+  -H HOST[:PORT]       Agent to ask; can be repeated. Default: check.json, or
+                       this server's agent
+  -k FILE              Check key or cluster key.
+  -t SECONDS           Maximum run time. Default: ` + seconds(defaultTimeout) + `
+  --node NAME          Only this node; can be repeated.
+  --label KEY=VALUE    Only nodes with this label.
+  --exclude GLOB       Exclude nodes whose name matches, such as test*.
+  -w RANGE, -c RANGE   WARNING or CRITICAL if more nodes are offline, such as
+                       1 or 10%. Default: -c ` + report.DefaultSetting("critical") + `
+  --rtt-warning RANGE  WARNING for a longer round trip, such as 100ms.
+  -v                   Show a row for each node. Twice: shorten nothing.
+  --problems           List only nodes with a problem.
+  --mesh               Also show every path between agents.
+  -o FORMAT            ` + report.Alternatives(report.FormatNames()) + `.
+  --watch              Refresh the table until q or Ctrl-C.
+  --wait TIME          Repeat the check until it is OK, for at most this time.
+  --ready              With --wait: only until the next server can reboot.
+  -V                   Show the version.
+
+For all flags, run check_awa --help
+`
+}
 
 // explain adds the program's description, and each flag's placeholder and help text.
 func explain(program *kong.Application) {
@@ -49,10 +84,11 @@ func explain(program *kong.Application) {
 		"behind-critical": {"RANGE", "CRITICAL for the same number."},
 		"skew-warning":    {"RANGE", "WARNING for the largest clock skew of an online node, in seconds."},
 		"skew-critical":   {"RANGE", "CRITICAL for the same skew."},
-		"rtt-warning":     {"RANGE", "WARNING for the longest round trip to an online node, in seconds."},
-		"rtt-critical":    {"RANGE", "CRITICAL for the same time."},
-		"loss-warning":    {"RANGE", "WARNING for the packet loss of a node or a lossy path, in percent."},
-		"loss-critical":   {"RANGE", "CRITICAL for the same loss."},
+		"rtt-warning": {"RANGE", "WARNING for the longest round trip to an online node, such as 100ms. " +
+			"A number without a unit is seconds."},
+		"rtt-critical":  {"RANGE", "CRITICAL for the same time."},
+		"loss-warning":  {"RANGE", "WARNING for the packet loss of a node or a lossy path, in percent."},
+		"loss-critical": {"RANGE", "CRITICAL for the same loss."},
 		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
 			"critical or unknown."},
 		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
@@ -105,7 +141,7 @@ func explain(program *kong.Application) {
 		"mesh":    {"", "Also show the round trip and loss of every path between agents."},
 		"verbose": {"", "Show a row for each node. Twice: shorten nothing, and show all health codes."},
 		"version": {"", "Show the version."},
-		"help":    {"", "Show this help."},
+		"help":    {"", "Show this help. -h shows only the everyday flags."},
 	}
 	withoutRange := map[string]string{"loss-warning": "the agents decide, at about 4%"}
 	for _, f := range program.Flags {

@@ -24,7 +24,7 @@ func withHint(err error, args []string) string {
 			return err.Error() + ". " + hint
 		}
 	}
-	return err.Error() + " (see check_awa -h)"
+	return err.Error() + " (see check_awa --help)"
 }
 
 // hintFor returns the sentence with the command that args probably mean, or "". check_awa has only flags, so a bare word

@@ -6,7 +6,7 @@ import (
 )
 
 func TestHint(t *testing.T) {
-	const none = "(see check_awa -h)"
+	const none = "(see check_awa --help)"
 	tests := map[string]string{ // the arguments, and how the answer ends
 		"status":              ": check_awa",
 		"status -o json":      ": check_awa -o json",

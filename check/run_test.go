@@ -76,7 +76,8 @@ func TestGolden(t *testing.T) {
 		"refused_json":           {nil, "-o json"},
 		"second_agent":           {new(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -v"},
 		"second_agent_json":      {new(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -o json"},
-		"help":                   {nil, "-h"},
+		"help":                   {nil, "--help"},
+		"help_short":             {nil, "-h"},
 		"help_with_a_bad_range":  {nil, "-h -c ten"},
 		"version":                {nil, "-V"},
 		"usage_short_equals":     {nil, "-o=json"},
@@ -103,7 +104,7 @@ func TestGolden(t *testing.T) {
 				code, out, errs := checkWith(t, t.Context(), f, strings.Fields(test.args)...)
 				want := ""
 				if name == "usage_flag_influx" { // Telegraf throws stdout away
-					want = "check_awa: unknown flag --bogus (see check_awa -h)\n"
+					want = "check_awa: unknown flag --bogus (see check_awa --help)\n"
 				}
 				if errs != want {
 					t.Errorf("on stderr stands %q, want %q", errs, want)

@@ -98,7 +98,7 @@ func TestProcess_example(t *testing.T) {
 	slave.Close()
 	out, _ := io.ReadAll(master)
 	want := `check.json: agents must be a string or an array of strings, such as ["web1", "web2:25483"], not [7] (see ` +
-		"check_awa -h)\r\n"
+		"check_awa --help)\r\n"
 	if code := exitCode(t, cmd.Wait()); code != 3 || !strings.HasSuffix(string(out), want) {
 		t.Errorf("exit code %d with %q", code, out)
 	}

@@ -51,7 +51,7 @@ type eventTail struct {
 // code is that of the latest result.
 func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.Reader) int {
 	if _, _, isTerminal := sizeOf(p.stdout); !isTerminal {
-		return p.fail("bad --watch: the output must be a terminal (see check_awa -h)")
+		return p.fail("bad --watch: the output must be a terminal (see check_awa --help)")
 	}
 	screen, err := openScreen(stdin, p.stdout.(*os.File))
 	if err != nil {

@@ -161,7 +161,7 @@ var everyOption = [][2]string{
 }
 
 // checkEveryOption checks that all variables reach the command line and that check_awa accepts
-// them. Every flag in check_awa -h must be covered, except those that make no sense for a service.
+// them. Every flag in check_awa --help must be covered, except those that make no sense for a service.
 func (i *icinga) checkEveryOption() {
 	i.t.Helper()
 	const name = "web-cluster!awa every option"
@@ -174,7 +174,8 @@ func (i *icinga) checkEveryOption() {
 			i.t.Errorf("of %s comes not %s but %s", o[0], o[1], line)
 		}
 	}
-	flags := regexp.MustCompile(`(?m)^  (?:-\w|(?:    )?--[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
+	help := program.Run(i.t, "check_awa", "--help").Out
+	flags := regexp.MustCompile(`(?m)^  (?:-\w|(?:    )?--[\w-]+)`).FindAllString(help, -1)
 	omitted := []string{"-o", "-V", "-h", "--color", "--watch", "--wait", "--ready", "--last-state",
 		"--as", "--for", "--address", "--ping-warning", "--ping-critical", "--ping-packets", "--last-perfdata",
 		"--last-output", "--hold", "--muted", "--command-file", "--downtime"}
@@ -185,7 +186,7 @@ func (i *icinga) checkEveryOption() {
 		}
 	}
 	if len(flags) <= len(everyOption) {
-		i.t.Errorf("check_awa -h lists only %q", flags)
+		i.t.Errorf("check_awa --help lists only %q", flags)
 	}
 }
 
