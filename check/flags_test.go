@@ -30,7 +30,7 @@ func TestParse_bad(t *testing.T) {
 		"--skew-warning=":              `bad --skew-warning: the range is empty: ` + forms,
 		"--skew-warning|10%":           `bad --skew-warning: "10%" ` + percent,
 		"--skew-critical|1%:2":         `bad --skew-critical: "1%:2" ` + percent,
-		"--rtt-warning|0.5s":           `bad --rtt-warning: "0.5s" is not a range: ` + forms,
+		"--rtt-warning|5min":           `bad --rtt-warning: "5min" is not a range: write one such as 100ms, 1.5s or 1ms:100ms`,
 		"--rtt-critical|0%":            `bad --rtt-critical: "0%" ` + percent,
 		"-c=":                          `bad -c: "=" is not a range: ` + forms,
 		"--critical=":                  `bad -c: the range is empty: ` + forms,

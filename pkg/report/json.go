@@ -182,7 +182,7 @@ type objectError struct {
 //	{"state":2,"text":"no status: agent 127.0.0.1:25483 refuses connections",
 //	 "errors":[{"agent":"127.0.0.1:25483","error":"connect: connection refused"}]}
 func JSON(w io.Writer, r Result) error {
-	o := object{State: r.State.ExitCode(), Text: r.Text(), TimeS: r.Took.Seconds()}
+	o := object{State: r.State.ExitCode(), Text: r.statusText(maxText), TimeS: r.Took.Seconds()}
 	for _, f := range r.Failures {
 		o.Errors = append(o.Errors, objectError{f.Agent, f.Err.Error()})
 	}

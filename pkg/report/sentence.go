@@ -36,6 +36,7 @@ const (
 
 // Text returns the result in one sentence of at most 700 bytes, safe for a monitoring system's line (see plain): the
 // worst problem first, and how many nodes are online last. Problems that don't fit are counted.
+// Remarks on ranges that have no effect follow if they fit.
 //
 //	web5 is offline: server up, agent not running (4 of 5 online)
 //	web2 and web3 are offline: no answer. Disk of web4 is full (3 of 5 online)
@@ -45,6 +46,17 @@ func (r Result) Text() string { return r.text(maxText) }
 
 // text is Text in at most room bytes.
 func (r Result) text(room int) string {
+	text := r.statusText(room)
+	for _, remark := range r.rangeRemarks() {
+		if longer := strings.TrimSuffix(text, ".") + ". " + remark; len(longer) <= room {
+			text = longer
+		}
+	}
+	return text
+}
+
+// statusText is text without the remarks on ranges, which only people need.
+func (r Result) statusText(room int) string {
 	switch {
 	case r.restated != "":
 		return words.Shorten(plain(r.restated), room)

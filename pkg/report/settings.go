@@ -28,6 +28,7 @@ type setting struct {
 	def         string
 	isNodeCount bool // so it may be a percentage
 	isLoss      bool // so it is a percentage, with or without the sign
+	isTime      bool // so it may have a unit
 	limit       func(*Rules) *Threshold
 	state       func(*Rules) *State
 }
@@ -46,8 +47,8 @@ var settings = [...]setting{
 	{name: settingSkew, def: decimal(awa.DefaultMaxSkew.Seconds()),
 		limit: func(r *Rules) *Threshold { return &r.Skew.Warning }},
 	{name: "skew-critical", limit: func(r *Rules) *Threshold { return &r.Skew.Critical }},
-	{name: "rtt-warning", limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
-	{name: "rtt-critical", limit: func(r *Rules) *Threshold { return &r.RTT.Critical }},
+	{name: "rtt-warning", isTime: true, limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
+	{name: "rtt-critical", isTime: true, limit: func(r *Rules) *Threshold { return &r.RTT.Critical }},
 	{name: "loss-warning", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Warning }},
 	{name: "loss-critical", isLoss: true, limit: func(r *Rules) *Threshold { return &r.Loss.Critical }},
 	{name: "no-majority-state", def: "warning", state: func(r *Rules) *State { return &r.NoMajority }},
@@ -148,6 +149,9 @@ func (e setting) parse(r *Rules, value string) error {
 		return err
 	}
 	t, err := ParseThreshold(value)
+	if e.isTime {
+		t, err = parseRange(value, parseTimeBound, timeForms)
+	}
 	if err == nil && e.isLoss {
 		t, err = t.asLossRange(value)
 	}

@@ -31,10 +31,14 @@ type Threshold struct {
 type bound struct {
 	value   float64
 	percent bool
+	hasUnit bool // it was written as a time, such as 100ms; value is in seconds
 }
 
 // ParseThreshold reads a range. The error names it.
-func ParseThreshold(s string) (Threshold, error) {
+func ParseThreshold(s string) (Threshold, error) { return parseRange(s, parseBound, rangeForms) }
+
+// parseRange reads a range whose bounds parseBound reads. forms has examples for an error.
+func parseRange(s string, parseBound func(string) (bound, error), forms string) (Threshold, error) {
 	bad := func(why string) (Threshold, error) {
 		return Threshold{}, fmt.Errorf("%q is not a range: %s", clip(s, MaxRange), why)
 	}
@@ -49,10 +53,10 @@ func ParseThreshold(s string) (Threshold, error) {
 		lo, hi = "", spec
 	}
 	if s == "" {
-		return Threshold{}, errors.New("the range is empty: " + rangeForms)
+		return Threshold{}, errors.New("the range is empty: " + forms)
 	}
 	if lo == "" && hi == "" {
-		return bad("it has no number: " + rangeForms)
+		return bad("it has no number: " + forms)
 	}
 	var err error
 	if lo == "~" {
@@ -65,7 +69,7 @@ func ParseThreshold(s string) (Threshold, error) {
 	}
 	switch {
 	case errors.Is(err, errNoNumber) && !isPair && !inside:
-		return bad(rangeForms)
+		return bad(forms)
 	case err != nil:
 		return bad(err.Error())
 	}
@@ -79,7 +83,20 @@ func ParseThreshold(s string) (Threshold, error) {
 
 var errNoNumber = errors.New("not a number or percentage")
 
-const rangeForms = "write one such as 10, 10:, ~:10, 10:20, @10:20 or 10%"
+const (
+	rangeForms = "write one such as 10, 10:, ~:10, 10:20, @10:20 or 10%"
+	timeForms  = "write one such as 100ms, 1.5s or 1ms:100ms"
+)
+
+// parseTimeBound reads a time with a unit, or else a number of seconds.
+func parseTimeBound(s string) (bound, error) {
+	digits := strings.TrimRight(s, "muµs")
+	unit, hasUnit := map[string]float64{"s": 1, "ms": 1e-3, "us": 1e-6, "µs": 1e-6}[s[len(digits):]]
+	if b, err := parseBound(digits); hasUnit && err == nil && !b.percent {
+		return bound{value: round(b.value * unit), hasUnit: true}, nil
+	}
+	return parseBound(s)
+}
 
 // parseBound reads a decimal number, which may end in %. Exponents, hex and
 // the like that strconv knows are not part of the notation.
@@ -92,7 +109,7 @@ func parseBound(s string) (bound, error) {
 	if math.Abs(v) > maxBound {
 		return bound{}, fmt.Errorf("%s is beyond %s", s, decimal(maxBound))
 	}
-	return bound{round(v), percent}, nil
+	return bound{value: round(v), percent: percent}, nil
 }
 
 // maxBound is the largest number of which decimal keeps all digits.
