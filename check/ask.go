@@ -84,7 +84,7 @@ func (c config) failureResult(errs []error) (r report.Result) {
 // does not count as a failure. It does not wait for calls that hang.
 func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*answer, []error) {
 	// Reserve half of the margin for calls that notice their deadline late, and half for printing.
-	margin := min(cfg.timeout/5, 200*time.Millisecond)
+	margin := timeoutMargin(cfg.timeout)
 	callCtx, cancel := context.WithDeadline(ctx, start.Add(cfg.timeout-margin))
 	defer cancel()
 	deadline := time.NewTimer(time.Until(start.Add(cfg.timeout - margin/2)))
@@ -136,6 +136,9 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	return nil, errs
 }
 
+// timeoutMargin returns how long before the timeout all calls end.
+func timeoutMargin(timeout time.Duration) time.Duration { return min(timeout/5, 200*time.Millisecond) }
+
 // whyPoor returns why another agent may have a better view than s, or nil. For example, a founder that lost its disk
 // has its own cluster until other agents contact it.
 func whyPoor(s awa.ClusterStatus, cfg config) error {
@@ -145,9 +148,7 @@ func whyPoor(s awa.ClusterStatus, cfg config) error {
 	case cfg.role != "": // many hosts are not nodes, so doubt only an agent that may be alone
 		lacksNodes = len(s.Nodes) == 0 && len(s.Voters) <= 1
 	default: // s has only the named nodes
-		lacksNodes = slices.ContainsFunc(cfg.selection.Names, func(name string) bool {
-			return !slices.ContainsFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })
-		})
+		lacksNodes = slices.ContainsFunc(cfg.selection.Names, func(name string) bool { return !hasNode(s, name) })
 	}
 	isOutsideCluster := slices.ContainsFunc(s.Health, func(c awa.Condition) bool {
 		own := c.Agent == "" || awa.NameKey(c.Agent) == awa.NameKey(s.Agent)

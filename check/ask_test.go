@@ -88,7 +88,7 @@ func TestCheck_severalAgents(t *testing.T) {
 		{[]agent{at(0, otherHistory), nil}, "", "[0s 0s] 0s", "CRITICAL - " + say.Of(awa.OtherHistory).Headline("n1") +
 			" (3 nodes online) |"},
 		{[]agent{at(0, old), nil}, "--node n2", "[0s 0s] 0s", "WARNING - the node list of n1 is 2 changes old (n2 online"},
-		{[]agent{at(0, healthy), at(0, n3Down)}, "--node n1,n9", "[0s 0s] 0s", "UNKNOWN - n9 is not on the node list of n1"},
+		{[]agent{at(0, healthy), at(0, n3Down)}, "--node n1,n9", "[0s 0s 0s] 0s", "UNKNOWN - n9 is not on the node list of n1"},
 		{[]agent{at(0, isolated), nil}, "", "[0s 0s] 0s", readOnly},
 		{[]agent{at(0, isolated), hung}, "-t 4", "[0s 0s] 3.8s", readOnly},
 		{[]agent{at(0, isolated), at(0, isolatedN2)}, "", "[0s 0s] 0s", readOnly},

@@ -51,6 +51,7 @@ func (c hostCheck) status(ctx context.Context) hostStatus {
 	if a == nil {
 		return c.unknown("the agents can't be asked: " + cfg.failureResult(errs).Text())
 	}
+	addOtherForms(ctx, c.agents, c.cfg, a, cfg.started)
 	node, missing := c.findNode(ctx, a.status.Nodes)
 	if node == nil {
 		return missing
@@ -110,9 +111,12 @@ func (c hostCheck) findNode(ctx context.Context, nodes []awa.NodeStatus) (*awa.N
 		switch {
 		case n.Node.Key() == awa.NameKey(name):
 			return &nodes[i], hostStatus{}
-		case !isGiven && alias.Match(n.Node.Name, name):
+		case alias.Match(n.Node.Name, name):
 			similar = append(similar, &nodes[i])
 		}
+	}
+	if isGiven && len(similar) > 0 {
+		return nil, notNode(name + " is not a node: did you mean " + similar[0].Node.Name + "?")
 	}
 	if len(similar) == 1 && similar[0].Node.IsOutboundOnly() {
 		return similar[0], hostStatus{}

@@ -132,6 +132,9 @@ type outcome struct {
 // checkOnce asks the agents once, and judges the answer. If ctx has ended, the outcome means nothing.
 func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) outcome {
 	a, errs := ask(ctx, agents, cfg, start)
+	if a != nil {
+		addOtherForms(ctx, agents, cfg, a, start)
+	}
 	return cfg.judge(a, errs, start)
 }
 

@@ -105,13 +105,31 @@ func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 		if len(unknown) > 1 {
 			verb = " are"
 		}
-		return nil, joinNames(unknown, maxWhy) + verb + " not on the node list of " + agent +
-			": to see the names, run awa-agent node list"
+		return nil, joinNames(unknown, maxWhy) + verb + " not on the node list of " + agent + ": " +
+			adviceOnNames(unknown, st.Nodes)
 	case len(selected) == 0:
 		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",
 			len(st.Nodes), safe(s.String()))
 	}
 	return selected, ""
+}
+
+// adviceOnNames names the nodes that differ from unknown names only by a domain, or else says where the names are.
+func adviceOnNames(unknown []string, nodes []awa.NodeStatus) string {
+	var meant []string
+	for _, name := range unknown[:min(few, len(unknown))] {
+		key := awa.NameKey(name)
+		forms := nodeNames(filter(nodes, func(n awa.NodeStatus) bool {
+			return strings.HasPrefix(n.Node.Key(), key+".") || strings.HasPrefix(key, n.Node.Key()+".")
+		}))
+		if len(forms) > 0 && len(forms) <= few {
+			meant = append(meant, Alternatives(forms))
+		}
+	}
+	if len(meant) == 0 {
+		return "to see the names, run awa-agent node list"
+	}
+	return "did you mean " + strings.Join(meant, ", ") + "?"
 }
 
 // excludes reports whether a name fits one of the patterns.
