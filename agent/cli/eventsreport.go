@@ -46,8 +46,8 @@ func (c *eventsCmd) figures(ctx context.Context, q awa.AvailabilityQuery, withRe
 		return f, err
 	}
 	f.Nodes = slices.DeleteFunc(f.Nodes, func(n awa.NodeAvailability) bool { return n.Removed && !withRemoved })
-	if _, unknown := named(f.Nodes, c.Node, func(n awa.NodeAvailability) string { return n.Name }); unknown != "" {
-		return f, notListed(unknown)
+	if err := requireListed(c.Node, f.Nodes, func(n awa.NodeAvailability) string { return n.Name }); err != nil {
+		return f, err
 	}
 	for _, n := range f.Nodes {
 		if len(c.Label) > 0 && n.Removed && !c.labels.has(n.ID) {

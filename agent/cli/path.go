@@ -147,7 +147,12 @@ func (c *pathAcceptCmd) selectPaths(st awa.ClusterStatus) (paths [][2]*awa.NodeS
 		nodes[st.Nodes[i].Node.Key()] = &st.Nodes[i]
 	}
 	for _, name := range c.Names {
-		if err := checkPathEnd(name, nodes[awa.NameKey(name)]); err != nil {
+		n := nodes[awa.NameKey(name)]
+		if n == nil {
+			return nil, fmt.Errorf("%q is not on the node list: to see the names, run awa-agent node list%s", awa.Clip(name),
+				suggestNames(c.Names, st.Nodes, func(n awa.NodeStatus) string { return n.Node.Name }))
+		}
+		if err := checkPathEnd(n); err != nil {
 			return nil, err
 		}
 	}
@@ -174,11 +179,9 @@ func namesOfPaths(paths [][2]*awa.NodeStatus) (names [][2]string) {
 	return names
 }
 
-// checkPathEnd returns an error unless n, the node with a name or nil, is an agent that other agents ping.
-func checkPathEnd(name string, n *awa.NodeStatus) error {
+// checkPathEnd returns an error unless n is an agent that other agents ping.
+func checkPathEnd(n *awa.NodeStatus) error {
 	switch {
-	case n == nil:
-		return fmt.Errorf("%q is not on the node list: to see the names, run awa-agent node list", awa.Clip(name))
 	case n.Node.IsOutboundOnly():
 		return fmt.Errorf("%s is outbound-only, so none of its paths needs to be accepted", n.Node.Name)
 	case n.Node.Kind() != awa.KindAgent:

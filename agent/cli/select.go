@@ -15,6 +15,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // selection selects the nodes that a command edits.
@@ -49,22 +50,38 @@ func (s selection) of(list []awa.Node) ([]awa.Node, error) {
 		return nil, fmt.Errorf("no node has the label %s, so nothing was changed: awa-agent node list shows the labels",
 			strings.Join(s.Label, " "))
 	}
-	list, unknown := named(list, s.Name, func(n awa.Node) string { return n.Name })
+	list, unknown := named(list, s.Name, nameOfNode)
 	if unknown != "" {
-		return nil, fmt.Errorf("%w%s", notListed(unknown+", so nothing was changed"), suggestNames(s.Name, all))
+		return nil, fmt.Errorf("%w%s", notListed(unknown+", so nothing was changed"), suggestNames(s.Name, all, nameOfNode))
 	}
 	return list, nil
 }
 
-// suggestNames returns a question to append to an error, with the node that each unknown name clearly means, or "".
-func suggestNames(typed []string, list []awa.Node) string {
+// suggestNames returns a question to append to an error, with the nodes that the unknown names clearly mean, or "". A
+// name that differs only by a domain takes precedence over a typo.
+func suggestNames[T any](typed []string, all []T, nameOf func(T) string) string {
 	var meant []string
 	for _, name := range typed {
 		key := awa.NameKey(name)
-		isListed := slices.ContainsFunc(list, func(n awa.Node) bool { return n.Key() == key })
-		similar := slices.DeleteFunc(slices.Clone(list), func(n awa.Node) bool { return !isSimilarName(key, n.Key()) })
-		if !isListed && len(similar) == 1 {
-			meant = append(meant, similar[0].Name)
+		isListed := false
+		var forms, typos []string
+		for _, item := range all {
+			switch other := awa.NameKey(nameOf(item)); {
+			case other == key:
+				isListed = true
+			case strings.HasPrefix(other, key+".") || strings.HasPrefix(key, other+"."):
+				forms = append(forms, nameOf(item))
+			case isSimilarName(key, other):
+				typos = append(typos, nameOf(item))
+			}
+		}
+		slices.Sort(forms)
+		switch forms = slices.Compact(forms); { // a removed node can have the name of a listed one
+		case isListed:
+		case len(forms) > 0 && len(forms) <= words.Few:
+			meant = append(meant, report.Alternatives(forms))
+		case len(typos) == 1:
+			meant = append(meant, typos[0])
 		}
 	}
 	if len(meant) == 0 {
@@ -73,15 +90,22 @@ func suggestNames(typed []string, list []awa.Node) string {
 	return ". Did you mean " + strings.Join(meant, ", ") + "?"
 }
 
+func nameOfNode(n awa.Node) string { return n.Name }
+
+// requireListed returns an error unless each of the names is that of an item.
+func requireListed[T any](names []string, all []T, nameOf func(T) string) error {
+	if _, unknown := named(all, names, nameOf); unknown != "" {
+		return fmt.Errorf("%w%s", notListed(unknown), suggestNames(names, all, nameOf))
+	}
+	return nil
+}
+
 // leadingZeros matches the zeros before a number, with the characters on both sides.
 var leadingZeros = regexp.MustCompile(`(^|\D)0+(\d)`)
 
-// isSimilarName reports whether two names differ only by a domain, or by leading zeros and one typo. Another number is
-// another server, and never a typo.
+// isSimilarName reports whether two names differ only by leading zeros and one typo. Another number is another server,
+// and never a typo.
 func isSimilarName(a, b string) bool {
-	if strings.HasPrefix(a, b+".") || strings.HasPrefix(b, a+".") {
-		return true
-	}
 	a = leadingZeros.ReplaceAllString(a, "$1$2")
 	b = leadingZeros.ReplaceAllString(b, "$1$2")
 	hasSameNumbers := slices.Equal(numbersIn(a), numbersIn(b))

@@ -9,7 +9,7 @@ import (
 
 func TestSelection_suggestsName(t *testing.T) {
 	var list []awa.Node
-	for name := range strings.FieldsSeq("web01 web07 web17 db1.example.test mail.eu mail.us") {
+	for name := range strings.FieldsSeq("web01 web07 web17 db1.example.test dc1 mail.eu mail.us") {
 		list = append(list, awa.Node{Name: name})
 	}
 	const none = "shows the names"
@@ -21,11 +21,27 @@ func TestSelection_suggestsName(t *testing.T) {
 		"db1":                ". Did you mean db1.example.test?",
 		"web01 web7":         ". Did you mean web07?",
 		"web08":              none,
-		"mail":               none,
+		"mail":               ". Did you mean mail.eu or mail.us?",
 	} {
 		if _, err := (selection{Name: strings.Fields(typed)}).of(list); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", typed, err, want)
 		}
+	}
+}
+
+func (*listKeeper) Events(awa.EventQuery) (awa.EventSet, error) {
+	return awa.EventSet{Agent: "a1"}, nil
+}
+
+func TestCommands_unknownShortNameLeadsToFullName(t *testing.T) {
+	k := newListKeeper(t)
+	k.save("list", "db1.example.test db2.example.test")
+	k.run(importing + "list")
+	k.online = []string{"db1.example.test", "db2.example.test"}
+	for _, command := range []string{"node set db1 --label a=b", "node remove db1", "node maintain db1 --for 1h",
+		"node maintain db1 --only disk --for 1h", "path accept db1 db2", "events --node db1 -o json",
+		"events --node db1 --availability --own-record"} {
+		k.refuses(command, "Did you mean db1.example.test")
 	}
 }
 
