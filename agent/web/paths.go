@@ -23,6 +23,7 @@ func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
 	}
 	result = p.withMesh(result)
 	data.Matrix = result.Matrix()
+	data.Pool.AddOffline(result.Status.Nodes)
 	for path := range result.Paths() {
 		data.Pool.Add(path.Path, path.State == report.PathLossy)
 	}

@@ -93,6 +93,13 @@ func TestPaths_sites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { assertNodePage(t, scene(test.agents).serve(t)(test.query), test.want, test.not) })
 	}
+	withOfflineSite := scene(4)
+	for i := range withOfflineSite.status.Nodes {
+		if n := &withOfflineSite.status.Nodes[i]; n.Node.Labels["site"] != "nyc" {
+			n.Verdict = awa.Offline
+		}
+	}
+	assertNodePage(t, withOfflineSite.serve(t)("view=paths"), []string{"<b>R&D (2) down down nyc (2) down 0.3"}, nil)
 	body := string(scene(4).serve(t)("view=paths").Body)
 	for _, want := range []string{`<td data-shade="1">0.3`, `<td data-shade="3">81`, `href="?q=site%3Dnyc&amp;view=paths"`} {
 		if !strings.Contains(body, want) {

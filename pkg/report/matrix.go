@@ -70,6 +70,7 @@ func (r Result) Matrix() (m Matrix) {
 	if !r.isMeshAsked() {
 		return m
 	}
+	m.pool.AddOffline(r.Status.Nodes)
 	ends := r.pathEnds()
 	selected := filter(r.Status.Nodes, hasPaths)
 	isInstalled := func(n awa.NodeStatus) bool { return n.Node.UID != "" || n.Verdict == awa.Online }

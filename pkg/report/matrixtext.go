@@ -94,7 +94,7 @@ func (t *table) agentMatrix(grid [][]*MatrixPath, layout sites.Layout) bool {
 		title += " (names end in " + layout.Domain + ")"
 	}
 	t.addSentence("", title)
-	if len(layout.Sites) > 1 {
+	if len(layout.All) > 1 {
 		t.addRowsBySite(rows, layout)
 	} else {
 		t.addRows(rows)

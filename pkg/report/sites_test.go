@@ -36,11 +36,23 @@ func linePaths(st status, fromSite, toSite string, path awa.Path) map[string]awa
 	return paths
 }
 
+// withOffline returns st with all agents of a site offline.
+func withOffline(st status, siteName string) status {
+	st.Nodes = slices.Clone(st.Nodes)
+	for _, n := range st.Nodes {
+		if n.Node.Labels["site"] == siteName {
+			st = st.with(silent, n.Node.ID)
+		}
+	}
+	return st
+}
+
 var lossyPath = awa.Path{Reachable: true, RTT: 78 * time.Millisecond, Loss: new(6.0)}
 
 func TestSites_terminal(t *testing.T) {
 	const title = "Median round trip in ms, and packet loss, between sites\n"
 	const advice = "For single paths, select fewer agents, as with --label site=NAME\n"
+	const nodeAdvice = "For single paths, select one agent, as with --node "
 	many := onSites(200, "nyc", "fra", "ams")
 	some := onSites(25, "nyc", "fra", "")
 	for name, c := range map[string]struct {
@@ -63,12 +75,12 @@ func TestSites_terminal(t *testing.T) {
 			"From/to   ams  fra  nyc\n" +
 			"ams (66)  0.2  0.2  0.2\n" +
 			"fra (67)  0.2  0.2  broken\n" +
-			"nyc (67)  0.2  0.2  0.2\n" + advice},
+			"nyc (67)  0.2  0.2  0.2\n" + nodeAdvice + "…"},
 		"a lossy line, and agents without a site": {judgeMesh(t, some, "", linePaths(some, "", "nyc", lossyPath)), title +
 			"From/to      fra  nyc      no site\n" +
 			"fra (8)      0.2  0.2      0.2\n" +
 			"nyc (9)      0.2  0.2      0.2\n" +
-			"no site (8)  0.2  78 (6%)  0.2\n" + advice},
+			"no site (8)  0.2  78 (6%)  0.2\n" + nodeAdvice + "…"},
 		"a cell hides no path": {judgeMesh(t, many, "", map[string]awa.Path{
 			"app1.example.net app2.example.net": {Broken: true}, "app3.example.net app6.example.net": lossyPath}), title +
 			"From/to   ams           fra            nyc\n" +
@@ -78,12 +90,42 @@ func TestSites_terminal(t *testing.T) {
 			"Single paths with a problem\n" +
 			"From              To                Round trip  Loss\n" +
 			"app1.example.net  app2.example.net  broken\n" +
-			"app3.example.net  app6.example.net  78 ms       6%\n" + advice},
+			"app3.example.net  app6.example.net  78 ms       6%\n" + nodeAdvice + "app1.example.net\n"},
+		"an offline site is down": {judgeMesh(t, withOffline(onSites(4, "nyc", "fra"), "nyc"), "", nil),
+			"…\napp4     0.2   -\nnyc: down, 2 offline\n…"},
+		"an offline site is down among many agents": {judgeMesh(t, withOffline(many, "fra"), "", nil), title +
+			"From/to   ams   fra   nyc\n" +
+			"ams (66)  0.2   down  0.2\n" +
+			"fra (67)  down  down  down\n" +
+			"nyc (67)  0.2   down  0.2\n" + advice + "…"},
+		"one of two servers is offline": {judgeMesh(t, withOffline(onSites(2, "nyc", "fra"), "fra"), "", nil), title +
+			"From/to  fra   nyc\n" +
+			"fra (1)  down  down\n" +
+			"nyc (1)  down  -\n…"},
+		"an offline site that is not selected": {judgeMesh(t, withOffline(onSites(4, "nyc", "fra"), "fra"),
+			"label=site=nyc", nil), "Round trip…\nFrom/to  app1  app3\napp1     -     0.2\napp3     0.2   -\n"},
+		"a site with a survivor": {judgeMesh(t, onSites(3, "nyc", "fra").with(silent, 3), "", nil),
+			"…\nnyc:\napp1     0.2   -\nLeft out because offline: app3.example.net\n"},
 		"a label opens one site": {judgeMesh(t, some, "label=site=fra", nil), "Round trip in ms…\nFrom/to  app2  app5 …"},
 		"one site is a list":     {judgeMesh(t, onSites(60, "fra"), "", nil), "The broken, lossy and slowest of 3540 paths\n…"},
 		"one agent is a list":    {judgeMesh(t, some, "node=app1.example.net", nil), "The broken, lossy and slowest of 48 …"},
 	} {
 		t.Run(name, func(t *testing.T) { assertMatch(t, pathsText(t, c.r, 80), c.want) })
+	}
+}
+
+func TestSites_hintLeadsToBrokenPaths(t *testing.T) {
+	st := onSites(200, "nyc", "fra", "ams")
+	for name, broken := range map[string]map[string]awa.Path{
+		"a line":              linePaths(st, "fra", "nyc", awa.Path{Broken: true}),
+		"a path on a line":    {"app8.example.net app9.example.net": {Broken: true}},
+		"a path within sites": {"app8.example.net app11.example.net": {Broken: true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, hint, _ := strings.Cut(pathsText(t, judgeMesh(t, st, "", broken), 120), "as with --")
+			setting := strings.Join(strings.Fields(hint), "=")
+			assertMatch(t, pathsText(t, judgeMesh(t, st, setting, broken), 120), "….example.net  broken\n…")
+		})
 	}
 }
 

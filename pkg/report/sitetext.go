@@ -29,7 +29,11 @@ func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
 	var body []string
 	lines := t.linesOf(rows)
 	next := 1 // the row and the column of the site's first agent
-	for _, site := range layout.Sites {
+	for _, site := range layout.All {
+		if site.Offline > 0 {
+			body = append(body, siteTitle(site)+": "+t.paint(PathDown.color(), fmt.Sprintf("down, %d offline", site.Offline)))
+			continue
+		}
 		end := next + len(site.Agents)
 		room := 0
 		for _, width := range widths[next:end] {
@@ -57,22 +61,31 @@ func (t *table) siteMatrix(m Matrix, layout sites.Layout) bool {
 	}
 	var names []string
 	var cells textRows
-	for i, site := range layout.Sites {
-		names = append(names, fmt.Sprintf("%s (%d)", siteTitle(site), len(site.Agents)))
+	for i, site := range layout.All {
+		names = append(names, fmt.Sprintf("%s (%d)", siteTitle(site), site.Size()))
 		cells = append(cells, each(grid[i], lineCell))
 		if len(site.Agents) == 1 {
 			cells[i][i].text = "-"
 		}
 	}
-	rows := t.fitMatrix(names, each(layout.Sites, siteTitle), cells)
+	rows := t.fitMatrix(names, each(layout.All, siteTitle), cells)
 	if rows == nil {
 		return false
 	}
 	t.addSentence("", "Median round trip in ms, and packet loss, between sites")
 	t.addRows(rows)
 	t.singlePaths(m)
-	t.addSentence("", "For single paths, select fewer agents, as with --label "+diagnosis.SiteLabel+"=NAME")
+	t.addSentence("", m.hintOnSinglePaths())
 	return true
+}
+
+// hintOnSinglePaths says how to see the paths behind the matrix of sites. If a path has a problem, it selects an agent,
+// because a site has no paths to other sites.
+func (m Matrix) hintOnSinglePaths() string {
+	if _, worst := m.List(1); len(worst) > 0 && worst[0].State < PathUp {
+		return "For single paths, select one agent, as with --node " + safe(worst[0].From)
+	}
+	return "For single paths, select fewer agents, as with --label " + diagnosis.SiteLabel + "=NAME"
 }
 
 func lineCell(l sites.Line) textCell {

@@ -7,17 +7,19 @@ import "fmt"
 // maxSites is the most sites in a matrix.
 const maxSites = 50
 
-// Grid returns the lines by the indexes of From and To in l.Sites. A line without a known path is the zero Line. Grid
-// returns nil for fewer than two sites, and for too many to read.
+// Grid returns the lines by the indexes of From and To in l.All. A line without a known path is the zero Line, and one
+// from or to an offline site is down. Grid returns nil for fewer than two sites, and for too many to read.
 func (p *Pool) Grid(l Layout) [][]Line {
-	if len(l.Sites) < 2 || len(l.Sites) > maxSites {
+	if len(l.All) < 2 || len(l.All) > maxSites {
 		return nil
 	}
-	grid := make([][]Line, len(l.Sites))
-	for i, from := range l.Sites {
-		grid[i] = make([]Line, len(l.Sites))
-		for j, to := range l.Sites {
-			if t := p.tallyOf(from.Agents[0].Name, to.Agents[0].Name); t != nil {
+	grid := make([][]Line, len(l.All))
+	for i, from := range l.All {
+		grid[i] = make([]Line, len(l.All))
+		for j, to := range l.All {
+			if from.Offline > 0 || to.Offline > 0 {
+				grid[i][j] = Line{From: from.Name, To: to.Name, Down: from.Size() * to.Size()}
+			} else if t := p.tallyOf(from.Agents[0].Name, to.Agents[0].Name); t != nil {
 				grid[i][j] = t.line()
 			}
 		}

@@ -9,7 +9,8 @@ import (
 
 // Layout is how people see the agents of a matrix: site by site, and without the domain that all of them share.
 type Layout struct {
-	Sites  []Site
+	Sites  []Site // those with a living agent
+	All    []Site // Sites, and between them those that are offline
 	Domain string // ".example.net", or "" if the names have none in common
 }
 
@@ -17,6 +18,8 @@ type Layout struct {
 type Site struct {
 	Name   string // "" for the agents without a site
 	Agents []Agent
+	// Offline is the number of its selected agents if all of them are offline, and otherwise 0. Agents is then empty.
+	Offline int
 }
 
 // Agent is an agent of a matrix.
@@ -28,16 +31,29 @@ type Agent struct {
 // Title returns the site's name for a heading.
 func (s Site) Title() string { return cmp.Or(s.Name, "no site") }
 
-// Layout groups the named agents by site. Within a site, they keep their order.
+// Size returns the number of agents that the site stands for in a matrix.
+func (s Site) Size() int { return len(s.Agents) + s.Offline }
+
+// Layout groups the named agents by site. Within a site, they keep their order. It keeps the sites that have none of
+// them, but an agent from AddOffline.
 func (p *Pool) Layout(agents []string) Layout {
 	l := Layout{Domain: commonDomain(agents)}
 	all := make([]Site, len(p.sites))
 	for i, name := range agents {
 		at := p.ends[name].site
-		all[at].Name = p.sites[at]
 		all[at].Agents = append(all[at].Agents, Agent{Name: name, ShortName: strings.TrimSuffix(name, l.Domain), Index: i})
 	}
-	l.Sites = slices.DeleteFunc(all, func(s Site) bool { return len(s.Agents) == 0 })
+	for at, site := range all {
+		site.Name = p.sites[at]
+		if len(site.Agents) > 0 {
+			l.Sites = append(l.Sites, site)
+		} else {
+			site.Offline = p.offline[at]
+		}
+		if site.Size() > 0 {
+			l.All = append(l.All, site)
+		}
+	}
 	return l
 }
 

@@ -32,9 +32,10 @@ type Line struct {
 
 // Pool collects paths into lines.
 type Pool struct {
-	ends  map[string]end // by name; nil if no node has a site
-	sites []string       // in the order of compare
-	lines map[[2]int]*tally
+	ends    map[string]end // by name; nil if no node has a site
+	sites   []string       // in the order of compare
+	lines   map[[2]int]*tally
+	offline map[int]int // the number of agents from AddOffline, by site
 }
 
 // end is a node at which a path can start or end.
@@ -53,7 +54,7 @@ type tally struct {
 
 // NewPool returns an empty pool for the paths between nodes. If no node has a site, it stays empty.
 func NewPool(nodes []awa.NodeStatus) *Pool {
-	p := &Pool{lines: map[[2]int]*tally{}}
+	p := &Pool{lines: map[[2]int]*tally{}, offline: map[int]int{}}
 	indexes := map[string]int{}
 	for i := range nodes {
 		indexes[diagnosis.SiteOf(&nodes[i].Node)] = 0
@@ -79,6 +80,16 @@ func compare(a, b string) int {
 		return cmp.Compare(b, a)
 	}
 	return words.CompareNames(a, b)
+}
+
+// AddOffline counts the offline agents among the selected nodes, except the outbound-only ones, which have no paths.
+func (p *Pool) AddOffline(selected []awa.NodeStatus) {
+	for i := range selected {
+		n := &selected[i].Node
+		if at := p.ends[n.Name]; at.isDead && n.Kind() == awa.KindAgent && !n.IsOutboundOnly() {
+			p.offline[at.site]++
+		}
+	}
 }
 
 // Add adds a path to its line. It ignores a path with an unknown end.

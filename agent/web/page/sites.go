@@ -12,15 +12,15 @@ import (
 // siteRow is a row of the matrix of sites.
 type siteRow struct {
 	sites.Site
-	URL   string // of the paths within the site; "" for the agents without one
+	URL   string // of the paths within the site; "" for the agents without one, and if it is offline
 	Cells []pathCell
 }
 
 // siteRows returns the matrix of sites, or nil if there is none.
 func (d PathsData) siteRows(layout sites.Layout) (rows []siteRow) {
 	for i, lines := range d.Pool.Grid(layout) {
-		row := siteRow{Site: layout.Sites[i]}
-		if row.Name != "" {
+		row := siteRow{Site: layout.All[i]}
+		if row.Name != "" && row.Offline == 0 {
 			row.URL = d.Query.WithFilter(diagnosis.SiteLabel + "=" + row.Name).URL()
 		}
 		for _, line := range lines {
