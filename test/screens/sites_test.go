@@ -77,12 +77,19 @@ type threeSites struct {
 
 // newThreeSites returns agents in ams, fra and nyc. The line between fra and nyc is "healthy", "cut" or "lossy".
 func newThreeSites(agents int, fault string) *threeSites {
+	name := func(i int) string { return fmt.Sprintf("app%02d.%s.example.net", i/3+1, siteOfAgent(i)) }
+	return newNamedSites(agents, fault, name)
+}
+
+func siteOfAgent(i int) string { return []string{"ams", "fra", "nyc"}[i%3] }
+
+// newNamedSites is like newThreeSites, with the name of each agent.
+func newNamedSites(agents int, fault string, name func(i int) string) *threeSites {
 	var nodes []awa.Node
 	for i := range agents {
-		site := []string{"ams", "fra", "nyc"}[i%3]
 		nodes = append(nodes, awa.Node{ID: uint64(i + 1), UID: fmt.Sprintf("%032x", i+1), Port: awa.DefaultPort,
-			Name: fmt.Sprintf("app%02d.%s.example.net", i/3+1, site), Host: fmt.Sprint("127.10.1.", i+1),
-			Labels: map[string]string{diagnosis.SiteLabel: site}})
+			Name: name(i), Host: fmt.Sprint("127.10.1.", i+1),
+			Labels: map[string]string{diagnosis.SiteLabel: siteOfAgent(i)}})
 	}
 	asked := nodes[0].Name
 	now := time.Now()
@@ -130,14 +137,30 @@ func (*threeSites) History([]awa.NodeStatus, events.Query) (events.History, erro
 	return events.History{}, nil
 }
 
+// emptyList is a web.List without changes.
+type emptyList struct{}
+
+func (emptyList) Meta() awa.Meta                            { return awa.Meta{} }
+func (emptyList) State() uint64                             { return 0 }
+func (emptyList) ClusterName() string                       { return "" }
+func (emptyList) Nodes() []awa.Node                         { return nil }
+func (emptyList) Changes(uint64, int) ([]awa.Change, error) { return nil, nil }
+
 // savePage saves the page of paths, and returns its address.
 func (s *threeSites) savePage(t *testing.T) string {
+	t.Helper()
+	return s.saveView(t, server.Param{Name: "view", Value: "paths"})
+}
+
+// saveView saves the page that a parameter selects, and returns its address.
+func (s *threeSites) saveView(t *testing.T, view server.Param) string {
 	t.Helper()
 	index := web.New(web.Config{
 		Name: func() string { return s.status.Agent }, Ready: func() error { return nil }, Clock: time.Now, Events: s,
 		Last: func() awa.ClusterStatus { return s.status }, Mesh: func() awa.Mesh { return s.mesh },
+		List: emptyList{},
 	})["/"]
-	page, err := index([]server.Param{{Name: "view", Value: "paths"}, {Name: "refresh", Value: "off"}})
+	page, err := index([]server.Param{view, {Name: "refresh", Value: "off"}})
 	testaid.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "paths.html")
 	rig.Write(t, file, string(page.Body))

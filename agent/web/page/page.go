@@ -8,12 +8,12 @@
 package page
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
 	"html/template"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -128,9 +128,9 @@ func (f Frame) render(name string, data any) ([]byte, error) {
 	if f.Here != nil {
 		templates = f.Here.templates
 	}
-	var b bytes.Buffer
+	var b strings.Builder
 	err := templates().ExecuteTemplate(&b, name, data)
-	return b.Bytes(), err
+	return withBreaks(b.String()), err
 }
 
 // Policy returns the Content-Security-Policy to send with a page. It allows only the style sheet, data: images and the

@@ -44,3 +44,16 @@ func TestQuery_linkKeepsAllSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestWithBreaks(t *testing.T) {
+	const name = "db1.fra-2.example.net"
+	if got := string(withBreaks("<b>" + name + "</b>")); got != "<b>db1.<wbr>fra-2.<wbr>example.<wbr>net</b>" {
+		t.Errorf("got %s, want a break after each dot", got)
+	}
+	for _, html := range []string{"<title>" + name + "</title>", `<text x="1">` + name + "</text>", "<td>db1.example.net",
+		"<style>" + name + "</style>", `<a href="?node=` + name + `">`, "<td>192.168.100.200:25483"} {
+		if got := string(withBreaks(html)); got != html {
+			t.Errorf("got %s, want %s", got, html)
+		}
+	}
+}
