@@ -51,7 +51,7 @@ Everyday flags:
                        1 or 10%. Default: -c ` + report.DefaultSetting("critical") + `
   --rtt-warning RANGE  WARNING for a longer round trip, such as 100ms.
   -v                   Show a row for each node. Twice: shorten nothing.
-  --problems           List only nodes with a problem.
+  --problems           List only nodes with a problem, and the advice.
   --mesh               Also show every path between agents.
   -o FORMAT            ` + report.Alternatives(report.FormatNames()) + `.
   --watch              Refresh the table until q or Ctrl-C.
@@ -127,7 +127,8 @@ func explain(program *kong.Application) {
 			report.DefaultFormat().Name},
 		"perfdata": {"WHICH", "cluster; fixed for the same labels every time, as RRD files need them; or nodes to add " +
 			"each node's round trip on later lines. Default: cluster"},
-		"problems": {"", "List only nodes with a problem, in the table and with -o names."},
+		"problems": {"", "List only nodes with a problem, in the table and with -o names. " +
+			"After a plugin's line, it adds the advice and the first of them."},
 		"sort": {"ORDER", report.Alternatives(report.OrderNames()) + ": the sort order of the table and of -o names. " +
 			"Default: " + report.DefaultOrder().Name + " first, then by name"},
 		"color": {"WHEN", "Colors in the table: auto, always or never. Default: auto (on a terminal, without NO_COLOR)"},

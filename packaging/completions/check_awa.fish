@@ -28,7 +28,7 @@ complete -c check_awa -l behind-warning -x -d 'WARNING for the largest number of
 complete -c check_awa -l behind-critical -x -d 'CRITICAL for the same number'
 complete -c check_awa -l skew-warning -x -d 'WARNING for the largest clock skew of an online node, in seconds'
 complete -c check_awa -l skew-critical -x -d 'CRITICAL for the same skew'
-complete -c check_awa -l rtt-warning -x -d 'WARNING for the longest round trip to an online node, in seconds'
+complete -c check_awa -l rtt-warning -x -d 'WARNING for the longest round trip to an online node, such as 100ms'
 complete -c check_awa -l rtt-critical -x -d 'CRITICAL for the same time'
 complete -c check_awa -l loss-warning -x -d 'WARNING for the packet loss of a node or a lossy path, in percent'
 complete -c check_awa -l loss-critical -x -d 'CRITICAL for the same loss'

@@ -30,7 +30,7 @@ _check_awa() {
         '--behind-critical=[CRITICAL for the same number]:RANGE: ' \
         '--skew-warning=[WARNING for the largest clock skew of an online node, in seconds]:RANGE: ' \
         '--skew-critical=[CRITICAL for the same skew]:RANGE: ' \
-        '--rtt-warning=[WARNING for the longest round trip to an online node, in seconds]:RANGE: ' \
+        '--rtt-warning=[WARNING for the longest round trip to an online node, such as 100ms]:RANGE: ' \
         '--rtt-critical=[CRITICAL for the same time]:RANGE: ' \
         '--loss-warning=[WARNING for the packet loss of a node or a lossy path, in percent]:RANGE: ' \
         '--loss-critical=[CRITICAL for the same loss]:RANGE: ' \
