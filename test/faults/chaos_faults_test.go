@@ -123,20 +123,31 @@ func (c *chaos) reinstall(a *agent) {
 	} else {
 		a.start("--join", other.host.addr)
 	}
-	c.awaitVote(a)
+	c.awaitSuccession(a)
 	c.awaitFiveVoters()
 }
 
-// awaitVote waits until a reinstalled agent votes. Until then, five voters may include its predecessor.
-func (c *chaos) awaitVote(a *agent) {
+// awaitSuccession waits until a reinstalled agent is on the list, and knows five voters that all run. Until then, the
+// voters may include its predecessor. In a cluster of five, the agent then has a vote.
+func (c *chaos) awaitSuccession(a *agent) {
 	c.t.Helper()
 	testaid.Await(c.t, 2*time.Minute, func() error {
-		self := c.ping(a)[a]
-		if self.Voters == nil || !slices.Contains(self.Voters.UIDs, self.UID) {
-			return fmt.Errorf("%s has no vote", a.name)
+		answers := c.ping(c.agents...)
+		if voters := c.votersAt(a, answers); len(voters) < 5 {
+			return fmt.Errorf("%s knows %d voters that run, want 5", a.name, len(voters))
 		}
-		return nil
+		node, err := c.nodeAt(a, a.name)
+		if err == nil && node.UID != answers[a].UID {
+			return fmt.Errorf("node %s still belongs to an earlier agent", a.name)
+		}
+		return err
 	})
+}
+
+// votersAt returns the agents that have answered, and that are voters according to one agent.
+func (c *chaos) votersAt(at *agent, answers map[*agent]awa.Self) []*agent {
+	uids := votersOf(answers[at])
+	return slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return !slices.Contains(uids, answers[a].UID) })
 }
 
 // fillDisk fills an agent's disk for a while, and may kill the agent meanwhile.
@@ -179,27 +190,28 @@ func (c *chaos) restore(a *agent) {
 	c.rescues = append(c.rescues, rescue{command: byRestore, fork: list.State, over: time.Now()})
 }
 
-// recover kills three of five agents and starts a new history on a survivor. The three then return
+// recover kills all agents but two and starts a new history on a survivor. The dead then return
 // with their old data. If the first survivor has missed the last edits, it must leave the recovery
 // to the other.
 func (c *chaos) recover(*agent) {
 	c.awaitFiveVoters() // with only three voters, the two that are left may be a majority
 	order := c.rand.Perm(len(c.agents))
+	survivors, lost := order[:2], order[2:]
 	behind := c.rand.IntN(2) == 0
 	if behind {
-		c.agents[order[3]].signal(syscall.SIGSTOP)
+		c.agents[survivors[0]].signal(syscall.SIGSTOP)
 		c.pause(3 * time.Second)
 	}
-	for _, i := range order[:3] {
+	for _, i := range lost {
 		c.die(c.agents[i])
 	}
 	if behind {
-		c.agents[order[3]].signal(syscall.SIGCONT)
+		c.agents[survivors[0]].signal(syscall.SIGCONT)
 	}
 	c.pause(3 * time.Second)
 	var refused []string
 	var fork awa.Position
-	for _, i := range order[3:] {
+	for _, i := range survivors {
 		a := c.agents[i]
 		a.stop()
 		out, err := a.runOrForce("recover")
@@ -216,7 +228,7 @@ func (c *chaos) recover(*agent) {
 	if len(refused) > 1 { // one of them may have a shorter list than the other
 		c.t.Errorf("recover on both that are left: %s", strings.Join(refused, "; "))
 	}
-	for _, i := range order[:3] {
+	for _, i := range lost {
 		c.agents[i].start()
 	}
 	c.awaitFiveVoters()

@@ -3,7 +3,6 @@
 package faults
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -170,21 +169,6 @@ func (g *growth) startWriter(a *agent) {
 	g.t.Helper()
 	prefix := fmt.Sprintf("%s.%d", a.name, g.happens["join"])
 	g.writers[a] = startRelabeler(g.t, a, prefix, g.target)
-}
-
-// nodeAt returns a node of an agent's list. The error is awa.ErrUnknownNode if the list lacks it.
-func (g *growth) nodeAt(a *agent, name string) (awa.Node, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), waitMost)
-	defer cancel()
-	list, err := g.client.Nodes(ctx, a.addr())
-	if err != nil {
-		return awa.Node{}, err
-	}
-	i := slices.IndexFunc(list.Nodes, func(n awa.Node) bool { return n.Name == name })
-	if i < 0 {
-		return awa.Node{}, awa.Faultf(awa.ErrUnknownNode, "the list of %s has no node %s", a.name, name)
-	}
-	return list.Nodes[i], nil
 }
 
 // awaitListed waits until an agent is on its own list.

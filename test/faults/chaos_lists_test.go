@@ -161,3 +161,18 @@ func (c *chaos) listOf(a *agent) awa.ChangeSet {
 	testaid.NoError(c.t, err)
 	return list
 }
+
+// nodeAt returns a node of an agent's list. The error is awa.ErrUnknownNode if the list lacks it.
+func (c *chaos) nodeAt(a *agent, name string) (awa.Node, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), waitMost)
+	defer cancel()
+	list, err := c.client.Nodes(ctx, a.addr())
+	if err != nil {
+		return awa.Node{}, err
+	}
+	i := slices.IndexFunc(list.Nodes, func(n awa.Node) bool { return n.Name == name })
+	if i < 0 {
+		return awa.Node{}, awa.Faultf(awa.ErrUnknownNode, "the list of %s has no node %s", a.name, name)
+	}
+	return list.Nodes[i], nil
+}

@@ -149,9 +149,11 @@ func (c *chaos) nextAction() action {
 	return actions[c.rand.IntN(len(actions))]
 }
 
-// inject injects one fault, and waits until it is over.
-func (c *chaos) inject(e action) {
-	victim := c.randomAgent()
+// inject injects one fault at a random agent, and waits until it is over.
+func (c *chaos) inject(e action) { c.injectAt(e, c.randomAgent()) }
+
+// injectAt is inject for a given agent. A closed port is always the leader's.
+func (c *chaos) injectAt(e action, victim *agent) {
 	if e.name == closedLeaderPort {
 		victim = c.awaitLeader()
 	}
