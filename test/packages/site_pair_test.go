@@ -53,6 +53,9 @@ func TestSite_pair(t *testing.T) {
 	})
 	p.play("a new URL", p.changeURL, truth{askOn: both})
 	p.play("the first server is replaced", p.replaceFirst, truth{askOn: secondOnly})
+	p.play("new leases for both", p.changeAllLeases, truth{
+		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
+	})
 	p.play("a new DHCP lease", p.changeLease, truth{
 		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
 	})
@@ -185,11 +188,29 @@ func (p *pair) replaceFirst() {
 	p.second.do("awa-agent doctor") // it has joined through the first server
 }
 
-// changeLease moves the new server to another address, which it must register by itself.
+// lease moves a server to another address of the subnet.
+func (p *pair) lease(m *server, number string) {
+	m.ip("address delete " + m.address + "/24 dev eth0")
+	m.address = subnet + number
+	p.addresses[m.name] = m.address
+	m.ip("address add " + m.address + "/24 dev eth0")
+}
+
+// changeAllLeases parts the servers, and follows the advice that each gives by itself.
+func (p *pair) changeAllLeases() {
+	p.lease(p.second, "42")
+	p.lease(p.third, "43")
+	for _, m := range []*server{p.second, p.third} {
+		m.do("timeout 60 sh -c 'until check_awa -v | grep \"changed to " + m.address + ".*awa-agent join\"; do sleep 1; done'")
+		m.do("awa-agent doctor | grep -F " + m.address)
+	}
+	p.third.do("awa-agent join " + p.second.address + " || true") // it ends with a check, which finds the other's address lost
+	p.second.do("awa-agent join " + p.third.address + " || true")
+	p.second.do("check_awa --wait 2m")
+}
+
+// changeLease moves the new server to another address, which it must register by itself, also after it has joined again.
 func (p *pair) changeLease() {
-	p.third.ip("address delete " + p.third.address + "/24 dev eth0")
-	p.third.address = subnet + "33"
-	p.addresses["rent3"] = p.third.address
-	p.third.ip("address add " + p.third.address + "/24 dev eth0")
+	p.lease(p.third, "33")
 	p.second.do("timeout 120 sh -c 'until awa-agent node list | grep -F " + p.third.address + "; do sleep 1; done'")
 }
