@@ -17,7 +17,7 @@ func TestAlarm_andItsEnd(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		w.Kill("n4")
 		p.Want(4*time.Minute+20*time.Second, "n1: "+say.Offline("n4")+" / "+say.AgentDown.Sentence()+". Since 00:00 UTC. / "+
-			say.AgentDown.Advice("n4")+" / "+
+			"Address: 10.0.0.4. / "+say.AgentDown.Advice("n4")+" / "+
 			"On n1, silence it with awa-agent node maintain n4 --until-online / 4 of 5 online.")
 		w.Start("n4")
 		p.Want(5*time.Minute, "n1: "+say.Back("n4")+" after 4 min / All 5 online.")
