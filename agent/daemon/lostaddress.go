@@ -19,7 +19,7 @@ const interfaceName = "interface.json"
 // listedInterface is the interface of this agent's listed host, when it last had that address.
 type listedInterface struct {
 	Lease     *host.Lease `json:"lease"`
-	Addresses []string    `json:"addresses"` // all of that interface
+	Addresses []string    `json:"addresses"` // all of that interface, such as floating ones
 	// IsFollowed is set if join has chosen the host, and not an administrator.
 	IsFollowed bool `json:"followed"`
 }
@@ -70,7 +70,7 @@ func (d *Daemon) watchAddress(ctx context.Context) error {
 // noteInterface returns what is known of the listed host's interface now, and saves that if it has changed.
 func (d *Daemon) noteInterface(before listedInterface, listed string) (now listedInterface) {
 	if !isHostName(listed) {
-		now.Lease = host.LeaseOf(listed)
+		now.Lease = host.InterfaceOf(listed)
 	}
 	switch {
 	case now.Lease != nil:

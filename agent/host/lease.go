@@ -15,10 +15,19 @@ type Lease struct {
 func LeaseOf(host string) *Lease { return leaseOf(host, ownAddresses()) }
 
 func leaseOf(host string, all []ownAddress) *Lease {
+	if lease := interfaceOf(host, all); lease != nil && len(lease.among(all)) == 1 {
+		return lease
+	}
+	return nil
+}
+
+// InterfaceOf is LeaseOf for a host that may have other addresses beside it.
+func InterfaceOf(host string) *Lease { return interfaceOf(host, ownAddresses()) }
+
+func interfaceOf(host string, all []ownAddress) *Lease {
 	for _, a := range all {
-		lease := Lease{a.device.Name, a.device.HardwareAddr.String(), netip.PrefixFrom(a.ip, a.bits)}
-		if a.ip.String() == host && lease.MAC != "" && a.isUsable() && len(lease.among(all)) == 1 {
-			return &lease
+		if mac := a.device.HardwareAddr.String(); a.ip.String() == host && mac != "" && a.isUsable() {
+			return &Lease{a.device.Name, mac, netip.PrefixFrom(a.ip, a.bits)}
 		}
 	}
 	return nil

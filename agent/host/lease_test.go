@@ -45,3 +45,13 @@ func TestLease(t *testing.T) {
 		}
 	}
 }
+
+func TestInterfaceOf(t *testing.T) {
+	all := addressesOf("eth0=10.0.0.3/24 eth0=10.0.0.100/24")
+	if got := interfaceOf("10.0.0.3", all); got == nil || got.Interface != "eth0" {
+		t.Errorf("beside a floating address, the interface is %+v", got)
+	}
+	if got := interfaceOf("192.0.2.1", all); got != nil {
+		t.Errorf("an address behind NAT has the interface %+v", got)
+	}
+}

@@ -156,7 +156,7 @@ func allInspections() []inspection {
 	return []inspection{
 		{"reload", mistakes},
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
-		{"settings", pendingSettings}, {"node list", nodeList}, {"own address", ownAddress}, {"other agents", others},
+		{"settings", pendingSettings}, {"own address", ownAddress}, {"node list", nodeList}, {"other agents", others},
 		{"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
 		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},

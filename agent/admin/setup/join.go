@@ -80,7 +80,7 @@ func (s *Server) takeNewLease() {
 	}
 	s.host = lost.Present
 	s.isHostSet = true
-	s.lease = host.LeaseOf(lost.Present)
+	s.lease = host.InterfaceOf(lost.Present)
 	s.set(setting{"my_host", strconv.Quote(lost.Present)})
 }
 
