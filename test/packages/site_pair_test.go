@@ -53,15 +53,15 @@ func TestSite_pair(t *testing.T) {
 	})
 	p.play("a new URL", p.changeURL, truth{askOn: both})
 	p.play("the first server is replaced", p.replaceFirst, truth{askOn: secondOnly})
-	p.play("new leases for both", p.changeAllLeases, truth{
-		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
-	})
 	p.play("a new DHCP lease", p.changeLease, truth{
 		askOn: secondOnly, anyNews: []string{"rent2", "rent3"}, lasts: 2 * time.Minute,
 	})
 	p.play("the new server dies", p.third.losePower, truth{
 		askOn: secondOnly, offline: []string{"rent3"},
 		chat: []string{"rent3 alarm"}, script: []string{"rent3 DOWN"},
+	})
+	p.play("it returns, and both have new leases", p.changeAllLeases, truth{
+		askOn: secondOnly, anyNews: []string{"rent2", "rent3"},
 	})
 }
 
@@ -196,21 +196,26 @@ func (p *pair) lease(m *server, number string) {
 	m.ip("address add " + m.address + "/24 dev eth0")
 }
 
-// changeAllLeases parts the servers, and follows the advice that each gives by itself.
-func (p *pair) changeAllLeases() {
-	p.lease(p.second, "42")
-	p.lease(p.third, "43")
-	for _, m := range []*server{p.second, p.third} {
-		m.do("timeout 60 sh -c 'until check_awa -v | grep \"changed to " + m.address + ".*awa-agent join\"; do sleep 1; done'")
-		m.do("awa-agent doctor | grep -F " + m.address)
-	}
-	p.third.do("awa-agent join " + p.second.address + " || true") // it ends with a check, which finds the other's address lost
-	p.second.do("awa-agent join " + p.third.address + " || true")
-	p.second.do("check_awa --wait 2m")
-}
-
-// changeLease moves the new server to another address, which it must register by itself, also after it has joined again.
+// changeLease moves the new server to another address, which it must register by itself.
 func (p *pair) changeLease() {
 	p.lease(p.third, "33")
 	p.second.do("timeout 120 sh -c 'until awa-agent node list | grep -F " + p.third.address + "; do sleep 1; done'")
+}
+
+// changeAllLeases parts the servers, and follows the advice of each. Both must follow leases afterward.
+func (p *pair) changeAllLeases() {
+	p.lease(p.second, "42")
+	p.lease(p.third, "43")
+	p.third.powerOn()
+	both := []*server{p.third, p.second}
+	for _, m := range both {
+		advice := "changed to " + m.address + ".*awa-agent join"
+		m.do(`timeout 60 sh -c 'until check_awa -v | grep "` + advice + `"; do sleep 1; done'`)
+		m.do("awa-agent doctor | grep 'changed to " + m.address + "'")
+	}
+	for i, m := range both {
+		m.try("awa-agent join " + both[1-i].address) // it ends with a check, which fails until both have joined
+		m.do("grep -F " + m.address + "/24 " + settingsFile + ".by-join")
+	}
+	p.second.do(`timeout 120 sh -c 'until check_awa | grep "5 nodes online"; do sleep 1; done'`)
 }
