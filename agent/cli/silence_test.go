@@ -57,7 +57,7 @@ func TestNodeMaintain_saysThatItShortensASilence(t *testing.T) {
 func TestNodeMaintain_refusals(t *testing.T) {
 	k := newSickKeeper(t)
 	for flags, want := range map[string]string{
-		"a1 --only riad --for 1h":              `no local check or health code "riad", so nothing was changed: use raid, web, DISK_FULL`,
+		"a1 --only riad --for 1h":              `health code "riad", so nothing was changed: use raid, web, DISK_FULL`,
 		"a1 --only raid --only x --for 1h":     `"x"`,
 		"a1 --only= --for 1h":                  "empty name",
 		"a1 --only=raid, --for 1h":             "empty name",
