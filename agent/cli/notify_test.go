@@ -111,7 +111,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	want(0, "notify drill WEB1"+agent, shown+` accepted "DRILL: prod: `+say.Offline("web1")+`"`+"\n"+
 		shown+` accepted "DRILL: prod: `+say.Back("web1")+` after 1 s"`+"\n"+fromShell, "",
 		"DRILL: prod: "+say.Offline("web1")+"|"+say.NoAnswer.Sentence()+".\n"+
-			say.NoAnswer.Advice("web1")+".\n"+
+			"Address: 127.0.0.1. Labels: env=prod.\n"+say.NoAnswer.Advice("web1")+".\n"+
 			"0 of 1 online.\nThis is a drill: nothing is wrong.",
 		"DRILL: prod: "+say.Back("web1")+" after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")

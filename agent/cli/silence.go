@@ -206,7 +206,7 @@ func warnOfOldAgents(w io.Writer, status awa.ClusterStatus) {
 		}
 	}
 	if len(old) > 0 {
-		printf(w, "Warning: the problem will still ring in the checks and notifications of %s: awa-agent is too old "+
+		printf(w, "Warning: the problem will still ring in the checks and notifications of %s: the agent is too old "+
 			"there to obey a silence, so upgrade it.\n", words.Some(old))
 	}
 }

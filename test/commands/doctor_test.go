@@ -175,7 +175,7 @@ func TestDoctor_majority(t *testing.T) {
 	all[1].Kill()
 	all[2].Kill()
 	all[0].AwaitOutput("awa-agent doctor", "(?s)"+say.AgentDown.Line("web2 and web3")+".*"+
-		say.ReadOnly()+` \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
+		say.ReadOnly()+` \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*when-servers-are-lost`, "exit 1")
 }
 
 // TestDoctor_wrongValues checks that doctor finds the right agent despite a configuration error, and honors an

@@ -112,7 +112,7 @@ var isOpenEnded = regexp.MustCompile(`^awa-agent( [a-z]+)? (\x00|%|--help|--vers
 func checkCommand(t *testing.T, helps map[string]string, line string) {
 	t.Helper()
 	for command, help := range helps {
-		if !strings.HasPrefix(strings.TrimSuffix(line, ".")+" ", command+" ") {
+		if !strings.HasPrefix(strings.TrimSuffix(strings.TrimSuffix(line, "%s"), ".")+" ", command+" ") {
 			continue
 		}
 		for _, flag := range flagReference.FindAllStringSubmatch(line, -1) {
