@@ -150,6 +150,7 @@ func withHub(t *testing.T, branches int, seed uint64, test func(w *sim.World, p 
 }
 
 func TestLockout_ofAHubIsToldByTheHub(t *testing.T) {
+	testaid.Slow(t)
 	for seed, branches := range []int{1, 1, 2, 2, 2, 2, 5, 5, 12} {
 		withHub(t, branches, uint64(seed), func(w *sim.World, p *sim.Service) {
 			alarm := say.Of(awa.NotReached)

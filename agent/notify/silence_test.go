@@ -8,6 +8,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
+	"are-we-alive/test/support/testaid"
 )
 
 func raidAlarm(state awa.CheckState) string {
@@ -80,6 +81,7 @@ func withMaintainedShop(t *testing.T, office, shop int, test func(w *sim.World, 
 }
 
 func TestMaintainedSite_pagesNobodyWhenItsLineIsCut(t *testing.T) {
+	testaid.Slow(t)
 	for office, shop := range map[int]int{3: 2, 2: 4, 25: 5} {
 		withMaintainedShop(t, office, shop, func(w *sim.World, _ []string, chat, pager *sim.Service) {
 			w.CutSites(true)
