@@ -451,6 +451,7 @@ func TestHandlers_webhook(t *testing.T) {
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
 	s["cache1"].Kill()
 	rig.AwaitText(t, texts.String, "^"+say.Offline("cache1")+"\n"+say.AgentDown.Sentence()+`\. Since [^\n]*\.
+Address: [^\n]*\.
 `+say.AgentDown.Advice("cache1")+`
 On web1, silence it with awa-agent node maintain cache1 --until-online
 2 of 3 online\.

@@ -34,7 +34,7 @@ var offers = []offer{
 	{line: "awa-agent key new-", all: []string{"new-check"}},
 	{line: "awa-agent node list --a", all: []string{"--agent"}},
 	{line: "awa-agent node list --key-file a.key -o ", all: []string{"table", "json", "icinga2", "nagios"}},
-	{line: "awa-agent node maintain --o", all: []string{"--off", "--output"}},
+	{line: "awa-agent node maintain --o", all: []string{"--off", "--only", "--output"}},
 	{line: "awa-agent node maintain --f", all: []string{"--for"}},
 	{line: "awa-agent node maintain --key-file a.key --f", all: []string{"--for"}},
 	{line: "awa-agent node maintain --agent web1 --f", all: []string{"--for"}},
