@@ -96,7 +96,7 @@ func (r *Runner) Set(checks []Check) {
 	}
 }
 
-// wakeUnlessOK makes a check due that is not OK, because its cause may have been repaired. The caller holds Runner.mu.
+// wakeUnlessOK makes a failing check due, because its cause may have been repaired. The caller holds Runner.mu.
 func (c *running) wakeUnlessOK() {
 	if c.result.State == awa.CheckOK {
 		return

@@ -92,7 +92,7 @@ func suggestNames[T any](typed []string, all []T, nameOf func(T) string) string 
 
 func nameOfNode(n awa.Node) string { return n.Name }
 
-// requireListed returns an error unless each of the names is that of an item.
+// requireListed returns an error unless every name belongs to an item.
 func requireListed[T any](names []string, all []T, nameOf func(T) string) error {
 	if _, unknown := named(all, names, nameOf); unknown != "" {
 		return fmt.Errorf("%w%s", notListed(unknown), suggestNames(names, all, nameOf))

@@ -158,7 +158,7 @@ func answerAt(ctx context.Context, ask Asker, addr string, n awa.NodeStatus) *aw
 	return n.Self
 }
 
-// reportersTo returns those of the outbound-only agents that report to the agent at addr.
+// reportersTo returns the outbound-only agents that report to the agent at addr.
 func reportersTo(ctx context.Context, ask Asker, addr string, outboundOnly []string) []string {
 	if len(outboundOnly) == 0 {
 		return nil
