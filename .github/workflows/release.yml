@@ -16,6 +16,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - run: packaging/check-tag.sh "$GITHUB_REF"
       # go.mod names the oldest patch that works. A release gets the newest, with its security fixes.
       - id: go
         run: sed -En 's/^go ([0-9]+\.[0-9]+).*/version=\1.x/p' go.mod >>"$GITHUB_OUTPUT"

@@ -222,8 +222,8 @@ func TestBuild_scripts(t *testing.T) {
 		t.Fatalf("there are %d handlers (%v)", len(handlers), err)
 	}
 	must(t, "shellcheck", append(append(scripts, handlers...), "../../packaging/build.sh", "../../packaging/release.sh",
-		"../../packaging/go-tool.sh", "../../packaging/need-go.sh", "../../test/install-debian.sh",
-		"../../test/install-npm.sh", "../../test/install-ansible.sh")...)
+		"../../packaging/go-tool.sh", "../../packaging/need-go.sh", "../../packaging/check-tag.sh",
+		"../../test/install-debian.sh", "../../test/install-npm.sh", "../../test/install-ansible.sh")...)
 }
 
 func TestBuild_lintian(t *testing.T) {
