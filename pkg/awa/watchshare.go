@@ -3,7 +3,7 @@ package awa
 import "hash/fnv"
 
 const (
-	// WatchAllMost is the largest list in which an agent pings every node itself.
+	// WatchAllMost is the largest number of agents among which each pings all others itself.
 	WatchAllMost = 250
 	// WatchShareSize is roughly how many nodes an agent pings itself in a larger list.
 	WatchShareSize = 100
