@@ -18,8 +18,8 @@ type MeshRow struct {
 	Agent string `json:"name"`
 	// Missing says why the paths are unknown, such as RowNoAnswer. It is "" if they are known.
 	Missing string `json:"missing,omitempty"`
-	// Packed has four unsigned varints for each path: the id of its end minus the previous one, its flags, its round trip
-	// in microseconds, and its loss in tenths of a percent plus 1. A figure of 0 is not measured.
+	// Packed has four unsigned varints for each path: the id of its end minus the previous one, its flags (1 reachable,
+	// 2 broken, 4 closed), its round trip in microseconds, and its loss in tenths of a percent plus 1. 0 is not measured.
 	Packed []byte `json:"paths,omitempty"`
 }
 
