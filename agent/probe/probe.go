@@ -5,6 +5,9 @@
 // an open port suddenly refuses a connection, the cause may be a rate limit, so the port counts as closed only if it
 // refuses again 35 s later. A probe ends with a reset before the TCP handshake completes (pkg/api/quiet.go).
 //
+// A host can get more pings than its budget (budget.go) while its watchers change, from each side of a split cluster, and
+// if its own agent is silent in a cluster of over 30 agents.
+//
 // To add a kind, write its Prober and add a row to NewTable. Its properties are in the table of kinds in package awa.
 // docs/dev/recipes.md has all steps.
 package probe
