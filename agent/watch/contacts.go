@@ -165,13 +165,27 @@ func (s *sweep) fetchVerdicts(contact *awa.Node) map[uint64]*verdict.Evidence {
 		status, _ = s.m.cfg.ContactClient.ClusterStatus(ctx, contact.Addr(), false, names...)
 	}
 	all := map[uint64]*verdict.Evidence{}
+	skew := s.skewOfContact(contact)
 	for _, st := range status.Nodes {
+		if st.SkewError > 0 { // the contact has measured it against its own clock
+			st.Skew += skew
+		}
 		hasVerdict := st.Verdict != awa.Unjudged || st.NotChecked()
 		if t := s.taskOf(st.Node.ID); t != nil && t.entry.UID == st.Node.UID && hasVerdict {
 			all[st.Node.ID] = verdict.OfContact(contact.Name, st, began, time.Now())
 		}
 	}
 	return all
+}
+
+// skewOfContact returns how far a contact's clock is ahead of this agent's, or 0 if that is unknown.
+func (s *sweep) skewOfContact(contact *awa.Node) time.Duration {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	if answer := s.taskOf(contact.ID).node.evidence.Answer(); answer != nil {
+		return answer.Skew
+	}
+	return 0
 }
 
 // isContactStale reports whether a contact's last background sweep is too old to rely on, for example because the
