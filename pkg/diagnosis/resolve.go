@@ -61,6 +61,10 @@ func (s *Survey) Shows(key Subject) bool {
 		return s.nodes[key.Peer] != nil && !IsDead(n.Verdict) && !IsDead(s.nodes[key.Peer].Verdict)
 	case key.Code == NotChecked:
 		return n.Verdict != awa.Unjudged || n.NotChecked()
+	case key.Code == awa.ClockSkew && key.Name == s.Agent && awa.CountAgents(s.Nodes) > 1:
+		// Only another clock that agrees shows that this one is right.
+		clocks := CompareClocks(s.Nodes, s.Agent, IsSkewed)
+		return clocks.Compared > len(clocks.Differing) || clocks.OwnIsWrong()
 	}
 	return !Undecided(n, key.Code) && !s.lacksAnswerOf(n)
 }
