@@ -172,6 +172,9 @@ func (s situation) recordOf(c change, e Event) sentEvent {
 	r.CutOff = f.CutOff
 	r.Changes = f.Changes
 	r.Redundant = f.Redundant
+	if c.state == maintained && c.Code != "" { // people hear of its end only if they have heard of it
+		r.Redundant = s.alarmOf(c.subject).Redundant
+	}
 	r.Sites = f.Sites
 	r.Episode = c.episode
 	if f.IsAboutVolumes() {

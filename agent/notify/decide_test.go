@@ -396,3 +396,16 @@ func TestLedger_endsAnAlarmThatWasRepeatedAfterAFailedAttempt(t *testing.T) {
 		t.Errorf("the last record is %+v, want an alarm that is still to be ended", last)
 	}
 }
+
+// A locked-out agent sends NOT_REACHED only to scripts. People must not hear of its end after a maintenance.
+func TestRecordOf_maintenanceKeepsWhoHasHeardTheAlarm(t *testing.T) {
+	s, _ := decideAfter(1, bigCluster(3, "n1"))
+	c := change{subject: subject{Code: awa.NotReached, Name: "n1"}, observation: observation{state: maintained}}
+	alarm := Event{Event: awa.Event{Kind: awa.EventRaised, Node: "n1", Code: awa.NotReached}, Severity: awa.SeverityWarning}
+	for _, isRedundant := range []bool{true, false} {
+		s.ledger.sent = map[subject]sentEvent{c.subject: {Event: alarm, Redundant: isRedundant}}
+		if r := s.recordOf(c, maintenanceEvent(alarm, s.now)); r.Redundant != isRedundant {
+			t.Errorf("the maintenance has Redundant %t, want %t as in the alarm", r.Redundant, isRedundant)
+		}
+	}
+}
