@@ -207,12 +207,12 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, false
 	case isOpen:
 		return c, !isSame || s.recoveryMayHaveBeenSent(c)
-	case !s.isRouted(c), s.isLeftToCaller(c):
+	case !s.isRouted(c), s.isLeftToTeammate(c):
 		return c, false
 	case c.state.isProblem():
 		return c, true
 	}
-	return c, s.team.onDuty() && s.isNewsWithoutAlarm(c)
+	return c, s.team.onDutyFor(c) && s.isNewsWithoutAlarm(c)
 }
 
 // hasMoreVolumes reports whether a finding lists more file systems than its open alarm did. A list that gets shorter is no
@@ -231,8 +231,12 @@ func (s situation) isToldAsOutage(c change) bool {
 	return s.missedByMates[n.Node.ID] || (c.Name == s.view.Agent && s.team.isMissedByBranch)
 }
 
-// isLeftToCaller reports whether a change is a broken path of this agent that a teammate will tell; see team.isOnlyCalled.
-func (s situation) isLeftToCaller(c change) bool {
+// isLeftToTeammate reports whether a change is a problem between this agent and a teammate, which tells it: a broken path
+// (see team.isOnlyCalled), or two clocks that differ, for which each agent blames the other.
+func (s situation) isLeftToTeammate(c change) bool {
+	if c.Code == awa.ClockSkew {
+		return s.ledger.sent[subject{Cluster: c.Cluster, Code: c.Code, Name: s.view.Agent}].isAlarm()
+	}
 	isOwnPath := c.Name == s.view.Agent || c.Peer == s.view.Agent
 	return c.Code == awa.PathBroken && isOwnPath && s.team.isOnlyCalled()
 }
@@ -291,7 +295,8 @@ func (s situation) canJudge(c change) bool {
 	isOverOnArrival := c.Code == awa.NotNotified && s.channelFailed
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
-	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && notReached
+	stillFlaps := s.ledger.sent[c.subject].Changes > 0 && s.now.Sub(s.view.lastPartition.began) < minStableTime
+	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && (notReached || stillFlaps)
 	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOverOnArrival && !isOwnAbsence
 }
 
