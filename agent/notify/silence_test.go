@@ -21,7 +21,7 @@ func TestSilence_hidesNoDeathAndNothingWorse(t *testing.T) {
 			const isSilenced = "n*: raid is silenced on n2 until *"
 			w.SetCheck("n2", awa.CheckWarning)
 			p.Want(soon, raidAlarm(awa.CheckWarning)+" awa-agent node maintain n2 --only raid --for 1d / *")
-			w.SilenceCheck("n2", time.Hour)
+			w.Silence("n2", "CHECK:raid", time.Hour)
 			p.Want(soon, isSilenced)
 			p.Want(5 * time.Minute)
 
@@ -32,7 +32,7 @@ func TestSilence_hidesNoDeathAndNothingWorse(t *testing.T) {
 
 			w.SetCheck("n2", awa.CheckCritical)
 			p.Want(soon, raidAlarm(awa.CheckCritical))
-			w.SilenceCheck("n2", 10*time.Minute)
+			w.Silence("n2", "CHECK:raid", 10*time.Minute)
 			p.Want(9*time.Minute, isSilenced)
 			p.Want(2*time.Minute, raidAlarm(awa.CheckCritical))
 		})
@@ -42,7 +42,7 @@ func TestSilence_hidesNoDeathAndNothingWorse(t *testing.T) {
 func TestSilence_inAdvanceIsQuiet(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.SetCheck("n2", awa.CheckOK)
-		w.SilenceCheck("n2", 10*time.Minute)
+		w.Silence("n2", "CHECK:raid", 10*time.Minute)
 		w.SetCheck("n2", awa.CheckCritical)
 		p.Want(5 * time.Minute)
 		w.SetCheck("n2", awa.CheckOK)
@@ -56,7 +56,7 @@ func TestSilence_closesTheProblemForAScript(t *testing.T) {
 		w.Begin()
 		w.SetCheck("n2", awa.CheckCritical)
 		script.TakeSome(soon)
-		w.SilenceCheck("n2", time.Hour)
+		w.Silence("n2", "CHECK:raid", time.Hour)
 		m := script.TakeSome(soon)[0]
 		if e := m.Events[0]; e.Code != "CHECK:raid" || e.Severity != awa.SeverityOK || e.Until.IsZero() || len(m.Open) > 0 {
 			t.Errorf("the script gets %+v, want the end of the check's alarm", m)

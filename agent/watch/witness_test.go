@@ -177,7 +177,7 @@ func TestWitness_behindABrokenPathDelaysADeathByTheStatedTime(t *testing.T) {
 					blockFor(w, "n3", "n1")
 					test.arrange(w)
 					w.Judge()
-					w.CountLapses(true)
+					w.CountLapses()
 					w.Begin()
 					w.Advance(time.Minute)
 					test.die(w)

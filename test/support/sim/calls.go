@@ -146,7 +146,16 @@ func (c *call) ping(ctx context.Context) (self awa.Self, err error) {
 			self = c.peer.self()
 		}
 	})
-	return self, err
+	return c.from.byOwnClock(self), err
+}
+
+// byOwnClock lets the watcher, which has the true time, see how an answer differs from the clock of its server. A record
+// makes that correction itself.
+func (p *process) byOwnClock(self awa.Self) awa.Self {
+	if !p.w.options.Records {
+		self.TimeMS -= p.state().skew.Milliseconds()
+	}
+	return self
 }
 
 // pingWithOvertime is like ping, but goes on for a time even if ctx ends.
@@ -218,7 +227,7 @@ func (p *process) CheckIn(ctx context.Context, addr string, self awa.Self, fresh
 	var theirs *awa.Goodbye
 	err = c.do(ctx, func() {
 		answered := make(chan *awa.Goodbye, 1)
-		go func() { answered <- c.peer.watcher.CheckIn(awa.Caller{UID: self.UID}, self) }()
+		go func() { answered <- c.peer.watcher.CheckIn(awa.Caller{UID: self.UID}, c.peer.byOwnClock(self)) }()
 		select {
 		case theirs = <-answered:
 		case <-c.peer.life.Done():

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -16,13 +17,26 @@ func (w *World) Check(agent string, within time.Duration, nodes ...string) repor
 	return w.now().of(w.named(agent)).process.check(within, nodes)
 }
 
-// StartCheck is like Check, but returns at once and leaves the result to the judge. An agent that doesn't run is not asked.
-func (w *World) StartCheck(agent string, within time.Duration, nodes ...string) {
-	if st := w.now().of(w.named(agent)); st.works() {
-		w.tell("StartCheck", agent, within, nodes)
-		w.checks.Go(func() { st.process.check(within, nodes) })
+// StartCheck is like Check, but returns at once. The channel is closed without a result unless the agent runs throughout.
+func (w *World) StartCheck(agent string, within time.Duration, nodes ...string) <-chan report.Result {
+	results := make(chan report.Result, 1)
+	st := w.now().of(w.named(agent))
+	if !st.works() {
+		close(results)
+		return results
 	}
+	w.tell("StartCheck", agent, within, nodes)
+	w.checks.Go(func() {
+		defer close(results)
+		if result := st.process.check(within, nodes); st.process.runsIn(w.now()) {
+			results <- result
+		}
+	})
+	return results
 }
+
+// Works reports whether an agent runs, and is not paused.
+func (w *World) Works(agent string) bool { return w.now().of(w.named(agent)).works() }
 
 // Cached returns what check_awa --cached says at an agent.
 func (w *World) Cached(agent string) report.Result {
@@ -32,6 +46,9 @@ func (w *World) Cached(agent string) report.Result {
 func (p *process) check(within time.Duration, nodes []string) report.Result {
 	asked := time.Now()
 	st, err := p.status.Check(awa.StatusQuery{Within: within, Nodes: nodes})
+	if errors.Is(err, awa.ErrShortage) && p.state().lacksDescriptors {
+		return report.NoResult(err.Error(), time.Now())
+	}
 	if err != nil {
 		p.w.t.Errorf("the check at %s: %v, want a status", p.server.name, err)
 	}

@@ -16,4 +16,5 @@
 // [World.Judge] compares every verdict and every message with what really happened. It calls no rule of the product:
 // it has only the history of the world (truth.go), and the limits that the documents state (limits.go). To check
 // that nothing goes untold, it also reads what an administrator could: the problems of check_awa, and NOT_NOTIFIED.
+// The first wrong word fails a story, unless the story counts its lapses (judge_lapses.go).
 package sim

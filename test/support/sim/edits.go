@@ -99,12 +99,11 @@ func (w *World) MaintainUntilOnline(name string) {
 	})
 }
 
-// SilenceCheck silences an agent's local check as it is now, for a time. The judge doesn't know silences.
-func (w *World) SilenceCheck(agent string, d time.Duration) {
-	w.tell("SilenceCheck", agent, d)
-	s := w.named(agent)
-	n := awa.NodeStatus{Checks: w.now().selfOf(s).Checks}
-	silence := diagnosis.NewSilence(&n, n.Checks[0].Code(), time.Now().Add(d), "")
+// Silence silences a problem of a node as it is now, for a time.
+func (w *World) Silence(name string, code awa.HealthCode, d time.Duration) {
+	w.tell("Silence", name, code, d)
+	s := w.named(name)
+	silence := diagnosis.NewSilence(&awa.NodeStatus{Checks: w.now().selfOf(s).Checks}, code, time.Now().Add(d), "")
 	w.edit(s, func(st *state) { st.node = st.node.WithSilences([]awa.Silence{silence}) })
 }
 
@@ -128,6 +127,15 @@ func (w *World) AcceptPath(a, b string) {
 		from, to := w.now().of(ends[0]).node, w.now().of(ends[1]).node
 		w.setClosedPaths(ends[0], append(from.ClosedPaths(), to.ID))
 		w.setPath(ends[0].name, ends[1].name, func(p *path) { p.acceptedAt = time.Now() })
+	}
+}
+
+// AcceptBrokenPaths accepts all paths that are blocked, as path accept --all does.
+func (w *World) AcceptBrokenPaths() {
+	for r, p := range w.now().paths {
+		if p.blocked && w.now().paths[r].acceptedAt.IsZero() {
+			w.AcceptPath(r.from.name, r.to.name)
+		}
 	}
 }
 

@@ -203,6 +203,15 @@ func (w *World) CutSites(cut bool) {
 	w.change(func(m *moment) { m.sitesCut = cut })
 }
 
+// SetLine connects a site to the other servers and the notification services, or disconnects it.
+func (w *World) SetLine(site string, up bool) {
+	w.tell("SetLine", site, up)
+	if up {
+		site = ""
+	}
+	w.change(func(m *moment) { m.lineless = site })
+}
+
 // SetNameServer starts the name server, or makes it silent.
 func (w *World) SetNameServer(up bool) {
 	w.tell("SetNameServer", up)

@@ -233,9 +233,9 @@ func (f *fate) pathClosure() {
 	}
 	f.blockAll(path, seconds)
 	f.schedule(acceptedAfter, func() { f.AcceptPath(path[0][0], path[0][1]) })
-	f.schedule(acceptedAfter+f.IntN(60), func() { f.cause(func() { f.troubleOf(path[0][f.IntN(2)]) }) })
+	f.schedule(acceptedAfter+f.IntN(60), func() { f.troubleOf(path[0][f.IntN(2)]) })
 	if f.oneIn(2) {
-		f.schedule(seconds+worksFor, func() { f.cause(func() { f.blockAll(path, 60+f.duration()) }) })
+		f.schedule(seconds+worksFor, func() { f.blockAll(path, 60+f.duration()) })
 	}
 }
 

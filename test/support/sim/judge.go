@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -13,48 +14,19 @@ type Judge struct {
 	// Counts has the statistics of the run by description. Read it after Finish.
 	Counts map[string]int
 
-	leniency  *leniency // nil unless lapses are only counted
-	hasFailed bool      // only the first failure is reported, because the rest follow from it
+	spells    map[any]spell // nil unless lapses are only counted
+	hasFailed bool          // only the first failure is reported, because the rest follow from it
 
 	received  map[topic]*received
 	incidents map[incidentKey]incident // those that would be open if a service were PagerDuty
-	untold    map[topic]bool           // the paths that have joined an alarm which had just ended
 	crashes   map[toldCrash]*server    // the last sender of each
 	saysAlive map[route]bool           // by the last background sweep of each agent
-	offlineAt map[route]time.Time      // when an agent last called a node offline
 	awaited   map[route]*server        // the witness that an agent last named for a node that was not checked
 	goodbyes  map[route]goodbye
 	problems  map[shownProblem]time.Time // since when check_awa has shown each
 	troubleAt map[*Service]time.Time     // when NOT_NOTIFIED was last active because of each
 	isSending map[*Service]bool          // an attempt is under way, or has just failed
 }
-
-// Mistake is a kind of wrong verdict.
-type Mistake string
-
-// The mistakes.
-const (
-	DeadIsAlive        Mistake = "a dead node counts as alive"
-	AliveIsDead        Mistake = "a node that an agent reaches is offline"
-	ReachedIsMissed    Mistake = "a node that this agent reaches is unreachable"
-	NeedlesslyUnjudged Mistake = "a node has no verdict, although an agent can probe it"
-	EndlessMaintenance Mistake = "a node is back, and its maintenance goes on"
-)
-
-// Circumstance is something unusual that was true around a mistake.
-type Circumstance string
-
-// The circumstances.
-const (
-	Distance       Circumstance = "the sites are far apart"
-	Haste          Circumstance = "a caller had little time"
-	EarlierResult  Circumstance = "an earlier result stands in"
-	CantTry        Circumstance = "the agent can't probe the node itself"
-	RouteWithdrawn Circumstance = "there is no route to the node"
-	PingLimit      Circumstance = "the node limits ping"
-	NoNameServer   Circumstance = "the node's name can't be looked up"
-	OnlyOthers     Circumstance = "the node doesn't answer this agent"
-)
 
 // Judge has everything judged from now on. Call it before Begin.
 func (w *World) Judge() *Judge {
@@ -63,7 +35,6 @@ func (w *World) Judge() *Judge {
 		World: w, Counts: map[string]int{}, saysAlive: map[route]bool{}, awaited: map[route]*server{},
 		received: map[topic]*received{}, incidents: map[incidentKey]incident{}, crashes: map[toldCrash]*server{},
 		goodbyes: map[route]goodbye{}, troubleAt: map[*Service]time.Time{}, isSending: map[*Service]bool{},
-		untold: map[topic]bool{}, offlineAt: map[route]time.Time{},
 	}
 	return w.judge
 }
@@ -85,17 +56,6 @@ func (j *Judge) fail(format string, args ...any) {
 	}
 }
 
-func (j *Judge) noteMistake(mistake Mistake, circumstances []Circumstance, what string) {
-	note := j.fail
-	switch mistake {
-	case AliveIsDead, ReachedIsMissed:
-		note = j.falseAlarm
-	case NeedlesslyUnjudged:
-		note = j.lapse
-	}
-	note("%s: %s; the circumstances are %q", mistake, what, circumstances)
-}
-
 func (j *Judge) everySecond() {
 	j.followProblems()
 	j.followChannels()
@@ -103,21 +63,19 @@ func (j *Judge) everySecond() {
 		j.checkProblemsSent(s)
 		j.checkDeathsSent(s)
 	}
-	for path := range j.untold {
-		j.overdue(path, "%s has no text about the path between %s and %s", path.service.Name, path.name, path.peer)
-	}
 	j.checkMaintenances()
 }
 
-// Finish checks that every alarm ends, and ends the judging. Call it when all faults are repaired.
-func (w *World) Finish() {
-	w.tell("Finish")
+// Finish checks that every alarm ends, and ends the judging. Call it when all faults are repaired, except those of the named
+// nodes.
+func (w *World) Finish(unrepaired ...string) {
+	w.tell("Finish", unrepaired)
 	repaired := time.Now()
 	for isOver := false; !isOver; {
 		for range time.Minute / time.Second {
 			w.tick()
 		}
-		w.observe(func(j *Judge) { isOver = j.checkEnded(time.Since(repaired)) || j.hasFailed })
+		w.observe(func(j *Judge) { isOver = j.checkEnded(time.Since(repaired), unrepaired) || j.hasFailed })
 	}
 	w.observe(func(j *Judge) {
 		j.Counts["simulated minutes"] += int(time.Since(j.began).Minutes())
@@ -126,17 +84,23 @@ func (w *World) Finish() {
 }
 
 // checkEnded reports whether nothing is open, some time after the last fault. It fails the test if that takes too long.
-func (j *Judge) checkEnded(since time.Duration) bool {
-	const usual = longestRetry + gatheredWithin
+func (j *Judge) checkEnded(since time.Duration, unrepaired []string) bool {
+	usual := longestRetry + gatheredWithin
+	if j.countsLapses() {
+		usual += harmAfter
+	}
 	longer := map[awa.HealthCode]time.Duration{awa.PacketLoss: 2 * lossRemembered, awa.UnexpectedReboot: crashWarnsFor}
-	isOpen := len(j.problems) > 0 && since < usual
+	isOpen := len(j.problems) > 0 && since < usual && (len(unrepaired) == 0 || since < 2*harmAfter)
+	hasIncident := map[*Service]bool{}
 	for key, t := range j.received {
-		if t.last.Severity == awa.SeverityOK && t.peopleAlarmedBy == nil {
-			continue
-		}
-		isOpen = true
-		if since > usual+max(longer[key.code], t.stableTime()) {
+		switch {
+		case t.last.Severity == awa.SeverityOK && t.peopleAlarmedBy == nil:
+		case len(unrepaired) > 0 && j.mayStayOpen(key, t, unrepaired):
+			hasIncident[key.service] = true
+		case since > usual+max(longer[key.code], t.stableTime()):
 			j.fail("an alarm has not ended for people on %s: the last event is %q", key.service.Name, EventsText(t.last))
+		default:
+			isOpen = true
 		}
 	}
 	for _, s := range j.services {
@@ -146,10 +110,27 @@ func (j *Judge) checkEnded(since time.Duration) bool {
 			j.fail("NOT_NOTIFIED is still active for %s", s.Name)
 		}
 	}
-	if !isOpen && since > usual {
-		for key, open := range j.incidents {
+	for key, open := range j.incidents {
+		if hasIncident[key.service] {
+			continue
+		}
+		if !isOpen && since > usual {
 			j.fail("the incident %q is still open on %s", open.Title, key.service.Name)
 		}
+		return false
 	}
-	return !isOpen && len(j.incidents) == 0
+	return !isOpen
+}
+
+// mayStayOpen reports whether an alarm is about a fault that remains, or no running agent can know both it and its end.
+func (j *Judge) mayStayOpen(key topic, t *received, unrepaired []string) bool {
+	isAboutList := key.name == "" || key.code == awa.NoLeader
+	if isAboutList || slices.Contains(unrepaired, key.name) || slices.Contains(unrepaired, key.peer) {
+		return true
+	}
+	node := j.named(key.name)
+	return !j.anyAgent(func(heir *server) bool {
+		knowsAlarm := heir == t.alarmBy || !j.wasOutOfTouch(heir, t)
+		return slices.Contains(heir.channels, key.service) && knowsAlarm && j.now().answers(heir, node)
+	})
 }

@@ -29,7 +29,8 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 	isRaised := e.Kind == awa.EventRaised
 	switch {
 	case e.Kind == awa.EventMaintenance:
-		return unless(was(maintainedAt(a.Composed.Add(-viewAge))), "it is not")
+		isSilenced := e.Code != "" && len(j.now().of(s).node.Silences(a.Composed)) > 0
+		return unless(isSilenced || was(maintainedAt(a.Composed.Add(-viewAge))), "it is not")
 	case e.Severity != awa.SeverityOK && j.during(a.Composed.Add(-viewAge), a.Composed).always(maintainedAt(a.Composed)):
 		return "it is under maintenance"
 	case e.Code == awa.UnexpectedReboot:
@@ -106,13 +107,7 @@ func (j *Judge) anySource(from, node *server, holds func(source *server) bool) b
 
 // mayCallOnline reports whether an agent has a reason to call a node online.
 func (j *Judge) mayCallOnline(m *moment, from, node *server) bool {
-	return j.anySource(from, node, func(source *server) bool { return j.mayHaveAnswer(m, source, node) })
-}
-
-// mayHaveAnswer reports whether an agent can have an answer that a node gave at a moment. The history has only the last
-// state of each second, so it doesn't show an agent that started in the second in which the node died.
-func (j *Judge) mayHaveAnswer(m *moment, agent, node *server) bool {
-	return m.mayAnswer(agent, node) && (m.of(agent).works() || j.momentAfter(m).of(agent).works())
+	return j.anySource(from, node, func(source *server) bool { return m.mayWork(route{source, node}) })
 }
 
 // hasGrace reports whether the sender of a message has heard a node's goodbye, whose grace still lasts.

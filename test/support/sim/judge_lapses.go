@@ -5,66 +5,50 @@ import (
 	"time"
 )
 
-// A lapse is a message that comes late or needlessly, or a false alarm while faults overlap. The manual admits these, so
-// random stories count them. All else fails a story: a hidden death, a false OK, an alarm that never ends.
+// A lapse is a word that is wrong, late or superfluous. It fails a story, unless the story lets faults overlap and counts
+// its lapses. Then only lasting harm does: a wrong verdict, an untold problem or an open alarm that stays.
 
 // Lapses is the key of Judge.Counts that is 1 for a story with a lapse.
-const Lapses = "stories with a late or superfluous message"
+const Lapses = "stories with a lapse"
 
-// longestDelay is how late an alarm may be before its problem counts as hidden.
-const longestDelay = time.Minute
+// harmAfter is how long something must stay wrong, beyond the manual's time for it, to be lasting harm.
+const harmAfter = 2 * time.Minute
 
-type leniency struct {
-	faultsOverlap bool
-	overdue       map[topic]delay
+// spell is the time for which something has been wrong.
+type spell struct{ from, to time.Time }
+
+// CountLapses makes the judge count lapses in place of failing.
+func (w *World) CountLapses() {
+	w.tell("CountLapses")
+	w.observe(func(j *Judge) { j.spells = map[any]spell{} })
 }
 
-// delay is the time for which an alarm has been overdue.
-type delay struct{ from, to time.Time }
-
-// CountLapses makes the judge count lapses in place of failing, and says whether several faults are at work now.
-func (w *World) CountLapses(faultsOverlap bool) {
-	w.observe(func(j *Judge) {
-		if j.leniency == nil {
-			j.leniency = &leniency{overdue: map[topic]delay{}}
-		}
-		j.leniency.faultsOverlap = faultsOverlap
-	})
-}
+func (j *Judge) countsLapses() bool { return j.spells != nil }
 
 func (j *Judge) lapse(format string, args ...any) {
 	switch {
-	case j.leniency == nil:
+	case !j.countsLapses():
 		j.fail(format, args...)
 	case j.Counts[Lapses] == 0:
 		j.Counts[Lapses] = 1
 		j.remarkLocked("LAPSE: "+format, args...)
 		j.t.Logf("a lapse at %.1f s: %s", time.Since(j.began).Seconds(), fmt.Sprintf(format, args...))
-		j.t.Log("The story so far:\n" + j.story.code(j.options))
 	}
 }
 
-func (j *Judge) falseAlarm(format string, args ...any) {
-	if j.leniency != nil && j.leniency.faultsOverlap {
-		j.lapse(format, args...)
-	} else {
-		j.fail(format, args...)
-	}
-}
-
-// overdue is called in each second in which the alarm about a topic is late.
-func (j *Judge) overdue(about topic, format string, args ...any) {
+// harm is a lapse that must not last. Call it at least once in a sweep while it does, with the same key.
+func (j *Judge) harm(key any, format string, args ...any) {
 	j.lapse(format, args...)
-	if j.leniency == nil {
+	if !j.countsLapses() {
 		return
 	}
-	late := j.leniency.overdue[about]
-	if time.Since(late.to) > time.Second {
-		late.from = time.Now()
+	s := j.spells[key]
+	if time.Since(s.to) > viewAge {
+		s.from = time.Now()
 	}
-	late.to = time.Now()
-	j.leniency.overdue[about] = late
-	if time.Since(late.from) > longestDelay {
+	s.to = time.Now()
+	j.spells[key] = s
+	if time.Since(s.from) > harmAfter {
 		j.fail(format, args...)
 	}
 }

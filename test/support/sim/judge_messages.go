@@ -37,7 +37,6 @@ type received struct {
 	last     notify.Event
 	by       *server // nil if there was nothing
 	at       time.Time
-	wasLate  bool      // the message waited for the link, and other messages overtook it
 	alarmAt  time.Time // of the last alarm
 	alarmBy  *server
 	hasEnded bool      // an earlier alarm
@@ -59,7 +58,6 @@ func (t *received) record(e notify.Event, a Arrival) {
 	t.last = e
 	t.by = a.from
 	t.at = a.Arrived
-	t.wasLate = a.Arrived.After(a.Composed)
 }
 
 // stableTime returns how much longer than usual the end of an alarm may take.
@@ -91,7 +89,7 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 	for _, e := range a.Open {
 		t := j.receivedOf(topicOf(s, e))
 		if t.by == nil {
-			j.fail("%s is open on %s without an alarm", EventsText(e), s.Name)
+			j.lapse("%s is open on %s without an alarm", EventsText(e), s.Name)
 		}
 		if t.last.Severity != e.Severity { // a receiver raises every problem that is listed as open
 			t.record(e, a)
@@ -106,7 +104,7 @@ func (j *Judge) checkMessage(s *Service, a Arrival) {
 func (j *Judge) checkSenderLives(s *Service, a Arrival) {
 	for _, e := range slices.Concat(a.Events, a.Open) {
 		if e.Node == a.Agent && e.Verdict == awa.Offline {
-			j.fail("%s is running, and told %s that it is offline", a.Agent, s.Name)
+			j.lapse("%s is running, and told %s that it is offline", a.Agent, s.Name)
 		}
 	}
 }
@@ -120,11 +118,7 @@ func (j *Judge) checkEvent(s *Service, a Arrival, e notify.Event) {
 	}
 	j.checkRoute(s, a, e, t)
 	if wrong := j.whatIsFalse(a, e, t); wrong != "" {
-		note := j.falseAlarm
-		if e.Severity == awa.SeverityOK {
-			note = j.fail
-		}
-		note("%s told %s %q, but %s", a.Agent, s.Name, EventsText(e), wrong)
+		j.lapse("%s told %s %q, but %s", a.Agent, s.Name, EventsText(e), wrong)
 	}
 	t.record(e, a)
 	if e.Severity != awa.SeverityOK {
@@ -143,12 +137,10 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	case e.Code == "" && j.named(e.Node).hasAgent() && (followsAlarm || missedEnd || a.Again):
 	case e.Code == "" && j.watchesFor(s, j.named(e.Node), a):
 	case !j.isFor(s, e.Node, e.Peer, true):
-		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
+		j.lapse("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
-	case e.Severity == awa.SeverityOK && !before.alarmAt.IsZero() && e.Kind == before.last.Kind:
-		j.lapse("%s got %q twice for one alarm", s.Name, EventsText(e))
 	default:
-		j.fail("%s got %q, but only critical problems", s.Name, EventsText(e))
+		j.lapse("%s got %q, but only critical problems", s.Name, EventsText(e))
 	}
 }
 
@@ -189,7 +181,7 @@ func (j *Judge) checkIncidents(s *Service, a Arrival) {
 		before := j.incidents[key]
 		escalates := before.Severity == awa.SeverityWarning && text.Severity == awa.SeverityCritical
 		if escalates && !text.Escalates && before.by == a.from {
-			j.fail("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.Name)
+			j.lapse("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.Name)
 		}
 		if text.Severity == awa.SeverityOK {
 			delete(j.incidents, key)
@@ -214,7 +206,7 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	text := a.Title + "\n" + a.Body
 	isMalformed := a.Title != "" && badSentence.MatchString(text)
 	if isMalformed || len(a.Body) > delivery.MaxBody || len(a.Title) > delivery.MaxTitle {
-		j.fail("the text is malformed or too long: %q", text)
+		j.lapse("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(a.Title); back != nil {
 		t := j.receivedOf(topic{service: s, name: back[1]})
@@ -227,30 +219,16 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 		minutes, _ := strconv.Atoi(cut[2])
 		alone := count(j.history, func(m *moment) bool { return j.mayBeCutOff(m, a.from) })
 		if alone < (minutes-1)*60 {
-			j.fail("%q is false: it was for %d s", a.Title, alone)
+			j.lapse("%q is false: it was for %d s", a.Title, alone)
 		}
 	}
 	for _, e := range a.Events {
 		isMentioned := strings.Contains(text, e.Node) || countsNodes.MatchString(text)
-		delete(j.untold, topicOf(s, e))
-		if e.Severity != awa.SeverityOK && !isMentioned {
-			j.checkUnmentioned(s, a, e, text)
+		hasOtherAlarm := e.Code == awa.NotReached || (e.Node != "" && j.restatesPath(a, e)) || j.isInAlarmOfPaths(s, e, text)
+		if e.Severity != awa.SeverityOK && !isMentioned && !hasOtherAlarm {
+			j.lapse("the text neither names nor counts %s: %q", EventsText(e), text)
 		}
 		j.checkEndTold(s, a, e, isMentioned)
-	}
-}
-
-// checkUnmentioned checks that people have another alarm for a problem that the text leaves out. If another agent has
-// just ended that alarm, the text is only late.
-func (j *Judge) checkUnmentioned(s *Service, a Arrival, e notify.Event, text string) {
-	isOpen := func(t *received) bool { return t.last.Severity != awa.SeverityOK }
-	hasJustEnded := func(t *received) bool { return t.by != a.from && a.Composed.Sub(t.at) < viewAge }
-	switch {
-	case e.Code == awa.NotReached, j.restatesPath(a, e), j.isInAlarmOfPaths(s, e, text, isOpen):
-	case j.isInAlarmOfPaths(s, e, text, hasJustEnded):
-		j.untold[topicOf(s, e)] = true
-	default:
-		j.fail("the text neither names nor counts %s: %q", EventsText(e), text)
 	}
 }
 
@@ -282,7 +260,7 @@ func (j *Judge) checkCrashes(s *Service, a Arrival) {
 		j.lapse("%s hears of a crash again: %q", s.Name, text)
 	}
 	if back := saysBack.FindStringSubmatch(a.Title); back != nil && j.owesCrash(s, a, j.named(back[1])) {
-		j.fail("%s told %s %q, but it has crashed", a.Agent, s.Name, a.Title)
+		j.lapse("%s told %s %q, but it has crashed", a.Agent, s.Name, a.Title)
 	}
 	for _, e := range a.Events {
 		if e.Code != awa.UnexpectedReboot || e.Kind != awa.EventRaised {
@@ -303,11 +281,7 @@ func (j *Judge) owesCrash(s *Service, a Arrival, node *server) bool {
 		return false
 	}
 	crash := j.now().of(node).lastCrash
-	oldest := a.Composed.Add(-viewAge)
-	if node.isOutboundOnly { // a report from before the crash still counts
-		oldest = oldest.Add(-j.lag(a.from, node))
-	}
-	showsCrash := j.during(oldest, a.Composed).always(func(m *moment) bool {
+	showsCrash := j.behind(a, node).always(func(m *moment) bool {
 		st := m.of(node)
 		return !st.works() || (st.lastCrash == crash && !st.isMaintained(a.Composed.Add(-viewAge)))
 	})

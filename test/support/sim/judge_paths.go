@@ -63,7 +63,7 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 		shown[r] = true
 		shown[r.reversed()] = true
 		if wrong := j.falseOfPathWarning(a.by.server, r, a.SweptAt); wrong != "" {
-			j.falseAlarm("%s warns of the path %s, but %s", a.Agent, f.Paths[0], wrong)
+			j.lapse("%s warns of the path %s, but %s", a.Agent, f.Paths[0], wrong)
 		}
 	}
 	if len(shown) > 0 {
@@ -71,7 +71,8 @@ func (j *Judge) checkPathWarnings(a answer, findings []diagnosis.Finding) {
 	}
 	for r, p := range j.now().paths {
 		if p.blocked && !shown[r] && !a.callsOffline(r.to) && j.owesPathWarning(a.by.server, r) {
-			j.fail("%s has not reached %s for a minute, and %s doesn't warn of it", r.from.name, r.to.name, a.Agent)
+			j.harm(topic{name: r.to.name, code: awa.PathBroken, peer: a.Agent},
+				"%s has not reached %s for a minute, and %s doesn't warn of it", r.from.name, r.to.name, a.Agent)
 		}
 	}
 }
@@ -145,9 +146,6 @@ func (j *Judge) hasDetour(m *moment, r route) bool {
 // owesPathWarning reports whether a route that has worked has been broken for a minute, and an agent can know that.
 func (j *Judge) owesPathWarning(agent *server, r route) bool {
 	if j.hasLongList() || !j.now().isWatched(r) { // in a long list, most paths are not pinged
-		return false
-	}
-	if time.Since(j.offlineAt[r]) < resultLasts { // that verdict is judged by itself, and the warning starts again
 		return false
 	}
 	from := time.Now().Add(-pathShownWithin)
@@ -237,7 +235,7 @@ func (j *Judge) restatesPath(a Arrival, e notify.Event) bool {
 
 // isInAlarmOfPaths reports whether people need not hear the ends of a path: the text names its line, or the service has an
 // open alarm about another path with the same problem. A broken path must be on the same line.
-func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string, isOpen func(*received) bool) bool {
+func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string) bool {
 	if e.Peer == "" {
 		return false
 	}
@@ -251,7 +249,7 @@ func (j *Judge) isInAlarmOfPaths(s *Service, e notify.Event, text string, isOpen
 	}
 	for other, t := range j.received {
 		isOtherPath := other.service == s && other.code == e.Code && other.peer != "" && other != topicOf(s, e)
-		if !isOtherPath || !isOpen(t) {
+		if !isOtherPath || t.last.Severity == awa.SeverityOK {
 			continue
 		}
 		if e.Code == awa.PacketLoss || (line[0] != line[1] && lineOf(other.name, other.peer) == line) {
@@ -272,7 +270,7 @@ func (j *Judge) checkEndTold(s *Service, a Arrival, e notify.Event, isMentioned 
 	case isMentioned:
 		t.peopleAlarmedBy = a.from
 	case t.peopleAlarmedBy == a.from && e.Verdict == awa.Online && t.last.Verdict == awa.Unreachable && t.by == a.from:
-		j.fail("%s has ended the alarm about %s on %s without telling people", a.Agent, e.Node, s.Name)
+		j.lapse("%s has ended the alarm about %s on %s without telling people", a.Agent, e.Node, s.Name)
 	}
 }
 
@@ -307,7 +305,7 @@ func (j *Judge) checkClosedPaths(a answer, findings []diagnosis.Finding) {
 		}
 		j.Counts["sweeps past a closed path"]++
 		if n.Verdict != awa.Online {
-			j.falseAlarm("%s calls %s %s, but the path is accepted as closed", a.Agent, far.name, n.Verdict)
+			j.lapse("%s calls %s %s, but the path is accepted as closed", a.Agent, far.name, n.Verdict)
 			continue
 		}
 		fails := func(m *moment) bool {
@@ -317,7 +315,8 @@ func (j *Judge) checkClosedPaths(a answer, findings []diagnosis.Finding) {
 			return f.Code == "CHECK:raid" && f.Name() == far.name
 		})
 		if !isShown && j.lately(within).always(fails) {
-			j.fail("the closed path hides the failed check of %s from %s", far.name, a.Agent)
+			j.harm(topic{name: far.name, peer: a.Agent}, "the closed path hides the failed check of %s from %s",
+				far.name, a.Agent)
 		}
 	}
 }

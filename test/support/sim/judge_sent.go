@@ -63,6 +63,8 @@ func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, 
 	switch f.Cause {
 	case diagnosis.Flapping, diagnosis.CheckFlapping, diagnosis.NotAsked:
 		return p, false
+	case diagnosis.ClockDiffers: // it can be sent under the name of either agent
+		return p, false
 	case diagnosis.CantPing, diagnosis.NoWatcher, diagnosis.NoSuchWatcher:
 		p.code = notChecked
 	case diagnosis.Crashed:
@@ -119,12 +121,9 @@ func (j *Judge) checkProblemsSent(s *Service) {
 		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
-		case time.Since(s.slowUntil) < sweepEvery: // the next message follows the next sweep
 		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // the other agent's view was sent last
-		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < sentWithin:
-			// Another agent's message, or a late one, has just replaced the alarm.
 		default:
-			j.overdue(topic{s, p.name, p.code, p.peer},
+			j.harm(topic{s, p.name, p.code, p.peer},
 				"%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.name, p.name,
 				p.code, time.Since(since), p.critical, s.Name)
 		}
@@ -154,14 +153,10 @@ func (j *Judge) isFor(s *Service, name, peer string, critical bool) bool {
 }
 
 // hadTrouble reports whether an agent was without a link in the last minute, or an attempt is under way or has just
-// failed. NOT_NOTIFIED follows if that lasts. If the sender died meanwhile, the next agent starts again.
+// failed. NOT_NOTIFIED follows if that lasts.
 func (j *Judge) hadTrouble(s *Service, agent *server) bool {
-	wasUnlinked := j.lately(sentWithin).ever(func(m *moment) bool { return !m.of(agent).linked })
-	diedAfterFailure := j.anyAgent(func(a *server) bool {
-		st := j.now().of(a)
-		return time.Since(s.failedAt[a]) < sentWithin && (!st.works() || st.process.started.After(s.failedAt[a]))
-	})
-	return wasUnlinked || diedAfterFailure || j.isSending[s]
+	wasUnlinked := j.lately(sentWithin).ever(func(m *moment) bool { return !m.reachesServices(agent) })
+	return wasUnlinked || j.isSending[s]
 }
 
 // wasOutOfTouch reports whether an agent can't have learned of another agent's message, which followed an alarm.
@@ -174,19 +169,9 @@ func (j *Judge) wasOutOfTouch(agent *server, t *received) bool {
 func (j *Judge) checkReminded(s *Service, p shownProblem, since time.Time, t *received) {
 	late := s.Repeat + sentWithin
 	isOverdue := s.Repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late
-	if isOverdue && !j.hadTrouble(s, p.agent) && (t.by == p.agent || j.now().canAsk(p.agent, t.by)) && j.wasSteady(late) {
+	if isOverdue && !j.hadTrouble(s, p.agent) && (t.by == p.agent || j.now().canAsk(p.agent, t.by)) {
 		j.lapse("%s was not reminded of %s %s for %v", s.Name, p.name, p.code, time.Since(t.repeated))
 	}
-}
-
-// wasSteady reports whether no agent has failed or returned lately, so that one agent looked after an alarm all the time.
-func (j *Judge) wasSteady(d time.Duration) bool {
-	now := j.now()
-	return !j.lately(d).ever(func(m *moment) bool {
-		return j.anyAgent(func(a *server) bool {
-			return m.of(a).works() != now.of(a).works() || m.of(a).linked != now.of(a).linked
-		})
-	})
 }
 
 // checkDeathsSent checks the rule without relying on any verdict: a node that has been dead for a minute has an alarm, if
@@ -205,7 +190,7 @@ func (j *Judge) checkDeathsSent(s *Service) {
 		}
 		for _, agent := range j.agents() {
 			if slices.Contains(agent.channels, s) && j.owesAlarm(s, agent, dead, t) {
-				j.overdue(topic{service: s, name: dead.name}, "%s has long been dead, and %s has not told %s",
+				j.harm(topic{service: s, name: dead.name}, "%s has long been dead, and %s has not told %s",
 					dead.name, agent.name, s.Name)
 			}
 		}
@@ -235,7 +220,7 @@ func (m *moment) isDown(s *server) bool {
 func (j *Judge) owesAlarm(s *Service, agent, dead *server, t *received) bool {
 	isDue := func(within time.Duration) bool {
 		return time.Since(j.began) > within && j.lately(within).always(func(m *moment) bool {
-			canTell := m.of(agent).works() && m.of(agent).linked && m.mayTry(agent, dead)
+			canTell := m.of(agent).works() && m.reachesServices(agent) && m.mayTry(agent, dead)
 			return m.isDown(dead) && canTell && !m.of(dead).isMaintained(time.Now().Add(-within))
 		})
 	}

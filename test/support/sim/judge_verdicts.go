@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -27,13 +25,13 @@ func (j *Judge) checkResult(a answer, took time.Duration, result report.Result) 
 	}
 	j.Counts["checks"]++
 	if took > a.within {
-		j.fail("the check at %s took %v, want at most %v", a.Agent, took, a.within)
+		j.lapse("the check at %s took %v, want at most %v", a.Agent, took, a.within)
 	}
 	j.checkVerdicts(a)
 	for _, n := range a.Nodes {
 		wasMaintained := func(m *moment) bool { return m.states[n.Node.ID-1].isMaintained(a.SweptAt) }
 		if result.State == report.OK && n.Verdict != awa.Online && !j.before(a, time.Second).ever(wasMaintained) {
-			j.fail("%s is %s, and the check at %s says %q", n.Node.Name, n.Verdict, a.Agent, result.Text())
+			j.lapse("%s is %s, and the check at %s says %q", n.Node.Name, n.Verdict, a.Agent, result.Text())
 		}
 	}
 }
@@ -50,14 +48,10 @@ func (j *Judge) checkVerdicts(a answer) {
 		if n.Symptom == awa.CauseNoWatcher && len(n.ReportedBy) > 0 {
 			j.awaited[route{a.by.server, node}] = j.named(n.ReportedBy[0])
 		}
-		if n.Verdict == awa.Offline {
-			j.offlineAt[route{a.by.server, node}] = time.Now()
-		}
 		j.checkAgreement(a, n, node)
 		if mistake := j.mistakeIn(a, n, node); mistake != "" {
-			what := fmt.Sprintf("%s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v", a.Agent,
-				node.name, n.Verdict, n.Error, n.Asked, n.Told, n.Age, a.Took, a.within)
-			j.noteMistake(mistake, j.circumstancesOf(a, n, node), what)
+			j.harm(route{a.by.server, node}, "%s: %s calls %s %s (%q, asked %d, told %d, age %v) in a sweep of %v with the limit %v",
+				mistake, a.Agent, node.name, n.Verdict, n.Error, n.Asked, n.Told, n.Age, a.Took, a.within)
 		}
 	}
 }
@@ -77,7 +71,7 @@ func (j *Judge) checkAgreement(a answer, n *awa.NodeStatus, node *server) {
 	for _, other := range j.agents() {
 		theirs, hasVerdict := j.saysAlive[route{other, node}]
 		if hasVerdict && theirs != isAlive && j.now().of(other).works() && j.isSettled(node) {
-			j.fail("%s calls %s %s with the limit %v, and the background sweeps of %s disagree", a.Agent, node.name,
+			j.lapse("%s calls %s %s with the limit %v, and the background sweeps of %s disagree", a.Agent, node.name,
 				n.Verdict, a.within, other.name)
 		}
 	}
@@ -101,21 +95,24 @@ func (j *Judge) before(a answer, d time.Duration) period {
 }
 
 // mistakeIn returns what is wrong with a verdict, or "".
-func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) Mistake {
+func (j *Judge) mistakeIn(a answer, n *awa.NodeStatus, node *server) string {
 	isCalledAlive := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
+	lacksAddress := func(m *moment) bool { return m.mayLackAddress(a.by.server, node) }
 	switch {
 	case isCalledAlive && j.isSurelyDead(a, n, node):
-		return DeadIsAlive
+		return "a dead node counts as alive"
+	case n.Verdict != awa.Offline && n.Stage == awa.StageResolve && j.before(a, resultLasts).ever(lacksAddress):
+		return ""
 	case n.Verdict == awa.Unreachable && j.isSurelyReached(a, n, node):
-		return ReachedIsMissed
+		return "a node that this agent reaches is unreachable"
 	case n.Verdict == awa.Unjudged && j.canBeJudged(a, n, node):
-		return NeedlesslyUnjudged
+		return "a node has no verdict, although an agent can probe it"
 	case isCalledAlive, n.Verdict == awa.Unjudged:
 		return ""
 	case a.by.server.isOutboundOnly && n.Asked > 0 && !(j.knowsWay(a.by.server, node, 0) && j.isSurelyReached(a, n, node)):
 		return "" // that is its contact's verdict, which is judged there
 	case j.isSurelyReached(a, n, node), j.isSurelyReachedByOthers(a, node):
-		return AliveIsDead
+		return "a node that an agent reaches is offline"
 	}
 	return ""
 }
@@ -166,7 +163,7 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
 		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
 		calls := node.hasAgent() && m.of(node).works() && isHeard
-		wouldAnswer := j.anyAgent(func(other *server) bool { return other != node && j.mayHaveAnswer(m, other, node) })
+		wouldAnswer := j.anyAgent(func(other *server) bool { return other != node && m.mayWork(route{other, node}) })
 		return j.isAlive(m, node) || wouldAnswer || (calls && n.Verdict == awa.Unreachable)
 	})
 }
@@ -190,10 +187,6 @@ func (j *Judge) isSurelyReached(a answer, n *awa.NodeStatus, node *server) bool 
 	if a.within > 0 && j.now().roundTrip(a.by.server, node) > 0 { // a check doesn't wait long for a node that was down
 		lag += 2 * sweepEvery
 	}
-	mayBeSpare := !node.hasAgent() && a.by.server.index >= watchers
-	if mayBeSpare && j.hasRouteChanged(j.before(a, lag), node) {
-		return false
-	}
 	return j.before(a, lag).always(func(m *moment) bool { return m.answers(a.by.server, node) })
 }
 
@@ -203,16 +196,23 @@ func (j *Judge) isSurelyReachedByOthers(a answer, node *server) bool {
 		return false
 	}
 	lately := j.before(a, max(resultLasts+sweepEvery, j.foundWithin(node)))
+	vouches := func(witness *server) bool {
+		return witness != node && lately.always(func(m *moment) bool {
+			return m.canAsk(a.by.server, witness) && m.answers(witness, node)
+		})
+	}
 	askedAtOnce := 1 + agentsAsked
 	if !node.hasAgent() {
 		askedAtOnce = watchers
 	}
-	if j.options.Agents > askedAtOnce && j.hasRouteChanged(lately, node) { // those that are asked first may have lost it too
-		return false
+	if j.options.Agents <= askedAtOnce || !j.hasRouteChanged(lately, node) {
+		return j.anyAgent(vouches)
 	}
-	return j.anyAgent(func(witness *server) bool {
-		vouches := func(m *moment) bool { return m.canAsk(a.by.server, witness) && m.answers(witness, node) }
-		return witness != node && lately.always(vouches)
+	// Those that are asked first may have lost it too, unless all agents of another site reach it.
+	siteOf := func(s *server) string { return j.now().of(s).site() }
+	return node.hasAgent() && j.anyAgent(func(witness *server) bool {
+		isBlindThere := func(other *server) bool { return siteOf(other) == siteOf(witness) && !vouches(other) }
+		return siteOf(witness) != siteOf(a.by.server) && !j.anyAgent(isBlindThere)
 	})
 }
 
@@ -229,10 +229,6 @@ func (j *Judge) hasRouteChanged(p period, node *server) bool {
 // canBeJudged reports whether there was time for a node, and an agent that could be asked to probe it.
 func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 	mayTry := func(m *moment) bool { return m.mayTry(a.by.server, node) }
-	lacksAddress := func(m *moment) bool { return m.mayLackAddress(a.by.server, node) }
-	if n.Stage == awa.StageResolve && !node.hasAgent() && j.before(a, resultLasts).ever(lacksAddress) {
-		return false
-	}
 	if n.Symptom == awa.CauseCantPing && j.before(a, time.Second).always(mayTry) {
 		return true
 	}
@@ -248,15 +244,14 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		})
 		needsMore := j.options.Pings > livePings || (j.options.Agents > watchers && a.SweptAt.Sub(j.began) < sweepEvery)
 		awaitsFirstPing := node.kind == awa.KindPing && needsMore && time.Since(j.began) < resultLasts
-		// Three pings across the world take longer than a check waits for an opinion.
-		awaitsRepeats := node.kind == awa.KindPing && j.now().siteDelay > time.Second/2 &&
-			j.hasRouteChanged(j.before(a, 2*sweepEvery), node)
-		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing || awaitsRepeats {
+		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing {
 			return false
 		}
 	}
 	return j.anyAgent(func(prober *server) bool {
-		return lately.always(func(m *moment) bool { return m.canAsk(a.by.server, prober) && m.mayTry(prober, node) })
+		return lately.always(func(m *moment) bool {
+			return m.canAsk(a.by.server, prober) && m.mayTry(prober, node) && !m.mayLackAddress(a.by.server, prober)
+		})
 	})
 }
 
@@ -277,30 +272,7 @@ func (j *Judge) checkMaintenances() {
 		})
 		began := j.now().of(node).maintainedUntil.AddDate(-1, 0, 0)
 		if isBack && j.during(began, time.Now()).longest(wasDead) > closedPortWithin {
-			circumstances := j.circumstancesOf(answer{by: p}, &awa.NodeStatus{}, node)
-			j.noteMistake(EndlessMaintenance, circumstances, leader.name+" keeps "+node.name+" under maintenance")
+			j.harm(node, "%s is back, and %s keeps it under maintenance", node.name, leader.name)
 		}
 	}
-}
-
-// circumstancesOf returns what was unusual about a verdict.
-func (j *Judge) circumstancesOf(a answer, n *awa.NodeStatus, node *server) (all []Circumstance) {
-	agent := a.by.server
-	was := j.lately(resultLasts + sweepEvery).ever
-	for circumstance, holds := range map[Circumstance]bool{
-		Haste:          a.isHasty(),
-		EarlierResult:  n.Background || n.Age > 0,
-		Distance:       was(func(m *moment) bool { return m.siteDelay > 0 }),
-		CantTry:        was(func(m *moment) bool { return !m.mayTry(agent, node) }),
-		RouteWithdrawn: was(func(m *moment) bool { return m.of(node).unrouted }),
-		PingLimit:      was(func(m *moment) bool { return m.of(node).pingLimit > 0 }),
-		NoNameServer:   n.Stage == awa.StageResolve,
-		OnlyOthers:     was(func(m *moment) bool { return !m.answers(agent, node) }),
-	} {
-		if holds {
-			all = append(all, circumstance)
-		}
-	}
-	slices.Sort(all)
-	return all
 }

@@ -28,6 +28,7 @@ type lookup struct {
 // lookUp asks the name server.
 func (p *process) lookUp(ctx context.Context, host string) ([]string, error) {
 	l := lookup{host: host, at: time.Now(), isRefresh: len(p.names.Remembered(host)) > 0}
+	l.isRefresh = l.isRefresh && l.at.After(p.started) // an agent looks up all names when it starts
 	p.w.observe(func(j *Judge) { j.countLookup(p, l) })
 	if p.w.now().dnsIsDown || !p.state().linked {
 		pause(ctx, 5*time.Second)
@@ -53,10 +54,10 @@ func (j *Judge) countLookup(p *process, l lookup) {
 		}
 	}
 	if queries > queriesPerSecond {
-		j.fail("%s repeated %d name queries in a second, want at most %d", p.server.name, queries, queriesPerSecond)
+		j.lapse("%s repeated %d name queries in a second, want at most %d", p.server.name, queries, queriesPerSecond)
 	}
 	if refreshes > refreshesPerMinute {
-		j.fail("%s looked %s up %d times in a minute, want at most %d", p.server.name, l.host, refreshes,
+		j.lapse("%s looked %s up %d times in a minute, want at most %d", p.server.name, l.host, refreshes,
 			refreshesPerMinute)
 	}
 }

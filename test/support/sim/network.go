@@ -72,11 +72,24 @@ func (p *process) resolve(ctx context.Context, host string) (*server, error) {
 	if s := p.w.byHost[host]; s.ip == host {
 		return s, nil
 	}
-	addrs, err := p.names.Addresses(ctx, host)
-	if err != nil {
-		return nil, err
+	to := p.w.byHost[host]
+	_, err := p.names.Addresses(ctx, host)
+	if err != nil && to.hasAgent() && p.names.IsUnresolved(host) {
+		err = p.borrowAddress(to)
 	}
-	return p.w.byHost[addrs[0]], nil
+	return to, err
+}
+
+// borrowAddress fails as a call to an agent without an address does. As package daemon does, the process gets the address
+// from the other agents a second later.
+func (p *process) borrowAddress(to *server) error {
+	if len(p.names.Remembered(to.hostName())) > 0 {
+		return nil
+	}
+	if p.state().linked {
+		time.AfterFunc(time.Second, func() { p.names.Borrow(to.hostName(), to.ip) })
+	}
+	return failed(awa.StageResolve, &net.DNSError{Err: "i/o timeout", IsTimeout: true})
 }
 
 // connect opens a TCP connection.

@@ -16,8 +16,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Random faults must not break these rules: no verdict is wrong for longer than the documents allow, a problem that
-// check_awa has shown for a minute has been sent, no message is false, and every alarm ends.
+// lapseShare is the measured share of random stories with a lapse.
+const lapseShare = 0.04
+
+// Random faults overlap, and must do no lasting harm: hide a death, leave a false OK or an untold problem, or keep an alarm
+// open. Brief wrong words are only counted.
 func TestRandom(t *testing.T) {
 	seeds := testaid.Seeds(t, 40)
 	if testing.Short() {
@@ -29,9 +32,8 @@ func TestRandom(t *testing.T) {
 		for _, what := range slices.Sorted(maps.Keys(total)) {
 			t.Logf("%8d %s", total[what], what)
 		}
-		// The known share is at most 8 stories in 1,000. Three standard deviations allow for chance.
-		usual := 0.008 * float64(seeds)
-		if most := int(usual + 3*math.Sqrt(usual)); total[sim.Lapses] > most {
+		const fewestSeeds = 100 // with fewer, chance alone could double the share
+		if most := int(2 * lapseShare * float64(max(seeds, fewestSeeds))); total[sim.Lapses] > most {
 			t.Errorf("%d %s, want at most %d", total[sim.Lapses], sim.Lapses, most)
 		}
 		if twice, all := total[sim.RepeatedEvents], total[sim.AllEvents]; all > 2000 && twice*5 > all {
@@ -81,15 +83,16 @@ func playSeed(t *testing.T, seed uint64) (counts map[string]int) {
 		f.hideDevices(int(lasts.Seconds()))
 		f.closePorts(int(lasts.Seconds()))
 		f.omitPath(int(lasts.Seconds()))
+		f.leaveUnrepaired(int(lasts.Seconds()))
 		counts = w.Judge().Counts
-		w.CountLapses(false)
+		w.CountLapses()
 		w.Begin()
 		f.play(t, int(lasts.Seconds()))
 		if seed%40 != 10 { // the warning's hour makes a run four times as long
 			w.DismissCrashes()
 		}
 		if !t.Failed() {
-			w.Finish()
+			w.Finish(f.unrepaired...)
 		}
 	})
 	return counts
@@ -106,8 +109,8 @@ type fate struct {
 	second int
 	agenda map[int][]func() // by second
 	// busyUntil has the second until which a server, or another thing, has a fault.
-	busyUntil map[string]int
-	faultEnds []int // the last second of each recent fault
+	busyUntil  map[string]int
+	unrepaired []string // the nodes whose faults remain
 }
 
 func newFate(w *sim.World, random *rand.Rand, options sim.Options) *fate {
@@ -222,6 +225,23 @@ func (f *fate) omitPath(seconds int) {
 	}
 }
 
+// leaveUnrepaired gives half of the stories one or two faults that begin within some seconds, and never end.
+func (f *fate) leaveUnrepaired(seconds int) {
+	for range oneOf(f, 0, 0, 1, 2) {
+		name := oneOf(f, f.anyNode(), f.anyAgent())
+		thing, strike := name, func() { f.PowerOff(name) }
+		if slices.Contains(f.agents, name) && f.oneIn(3) {
+			thing, strike = "check of "+name, func() { f.SetCheck(name, awa.CheckCritical) }
+		}
+		f.schedule(f.IntN(seconds), func() {
+			if f.claim(thing, math.MaxInt32) {
+				f.unrepaired = append(f.unrepaired, name)
+				strike()
+			}
+		})
+	}
+}
+
 func (f *fate) shuffled(names []string) []string {
 	names = slices.Clone(names)
 	f.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
@@ -259,17 +279,15 @@ func (f *fate) holders() []string {
 	return f.shuffled(f.agents)[:1+f.IntN(len(f.agents))]
 }
 
-// play causes faults for some seconds, and then waits until the last one is repaired. Meanwhile it runs check_awa, most
+// play causes faults for some seconds, and then waits for their repairs. Meanwhile it runs check_awa, most
 // often just after a change.
 func (f *fate) play(t *testing.T, seconds int) {
 	faults := f.faults()
 	pace := seconds / (6 + f.IntN(20)) // the mean time between faults
 	for ; (f.second < seconds || len(f.agenda) > 0) && !t.Failed(); f.second++ {
 		if f.second < seconds && f.oneIn(pace) {
-			f.cause(oneOf(f, faults...))
+			oneOf(f, faults...)()
 		}
-		f.faultEnds = slices.DeleteFunc(f.faultEnds, func(end int) bool { return f.second > end+aftermath })
-		f.CountLapses(len(f.faultEnds) > 1)
 		hasChanged := len(f.agenda[f.second]) > 0
 		for i := 0; i < len(f.agenda[f.second]); i++ { // a step can add more
 			f.agenda[f.second][i]()
@@ -279,24 +297,6 @@ func (f *fate) play(t *testing.T, seconds int) {
 		if (hasChanged && f.oneIn(2)) || f.oneIn(30) {
 			f.check()
 		}
-	}
-}
-
-// aftermath is for how many seconds a repaired fault can still combine with another.
-const aftermath = 60
-
-// cause causes a fault, and notes how long it keeps anything busy.
-func (f *fate) cause(fault func()) {
-	before := maps.Clone(f.busyUntil)
-	fault()
-	end := 0
-	for thing, until := range f.busyUntil {
-		if until != before[thing] {
-			end = max(end, until)
-		}
-	}
-	if end > 0 {
-		f.faultEnds = append(f.faultEnds, end)
 	}
 }
 

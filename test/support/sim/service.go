@@ -24,12 +24,10 @@ type Channel struct {
 // Service is the destination of a channel. World.mu guards it.
 type Service struct {
 	Channel
-	w         *World
-	behavior  map[*server]Behavior
-	attempts  int
-	failedAt  map[*server]time.Time // the start of each server's last attempt that the service rejected
-	slowUntil time.Time             // the end of the last attempt that the service was slow to confirm
-	inbox     []Arrival
+	w        *World
+	behavior map[*server]Behavior
+	attempts int
+	inbox    []Arrival
 }
 
 // Behavior is how a service treats messages.
@@ -70,7 +68,7 @@ func (a Arrival) String() string {
 // AddChannel gives some agents a channel, or all if none is named. Call it before Begin.
 func (w *World) AddChannel(c Channel, agents ...string) *Service {
 	w.tell("AddChannel", c, agents)
-	s := &Service{Channel: c, w: w, behavior: map[*server]Behavior{}, failedAt: map[*server]time.Time{}}
+	s := &Service{Channel: c, w: w, behavior: map[*server]Behavior{}}
 	for _, agent := range w.namedOrAll(agents) {
 		agent.channels = append(agent.channels, s)
 	}
@@ -182,7 +180,7 @@ func (r receiver) Reach(ctx context.Context) error {
 // connect waits for the server's link, as a connection attempt does.
 func (r receiver) connect(ctx context.Context) error {
 	for range connectWithin / time.Second {
-		if m := r.w.now(); m.of(r.from).linked && !m.lacksLine(r.from) {
+		if r.w.now().reachesServices(r.from) {
 			return nil
 		}
 		if err := pause(ctx, time.Second); err != nil {
@@ -221,12 +219,6 @@ func (r receiver) noteAttempt() Behavior {
 	r.w.mu.Lock()
 	defer r.w.mu.Unlock()
 	r.attempts++
-	switch r.behavior[r.from] {
-	case Refuses, Hangs, IsBusy:
-		r.failedAt[r.from] = time.Now()
-	case IsSlow:
-		r.slowUntil = time.Now().Add(slowAnswer)
-	}
 	return r.behavior[r.from]
 }
 

@@ -118,6 +118,9 @@ func (m *moment) isRouted(from, to *server) bool {
 
 func (m *moment) lacksLine(s *server) bool { return m.lineless != "" && m.lineless == m.of(s).site() }
 
+// reachesServices reports whether a server has a way to the notification services.
+func (m *moment) reachesServices(s *server) bool { return m.of(s).linked && !m.lacksLine(s) }
+
 func (m *moment) roundTrip(from, to *server) time.Duration {
 	if m.siteDelay == 0 || m.of(from).site() == m.of(to).site() {
 		return 0
@@ -233,16 +236,6 @@ func (w *World) during(from, to time.Time) period {
 
 // lately returns the moments of the last stretch of time. The caller holds w.mu.
 func (w *World) lately(d time.Duration) period { return w.during(time.Now().Add(-d), time.Now()) }
-
-// momentAfter returns the moment that follows one in the history, or else the present. The caller holds w.mu.
-func (w *World) momentAfter(m *moment) *moment {
-	for i := len(w.history) - 1; i > 0; i-- {
-		if w.history[i-1] == m {
-			return w.history[i]
-		}
-	}
-	return w.now()
-}
 
 // anyAgent reports whether something holds for a real agent.
 func (w *World) anyAgent(holds func(agent *server) bool) bool {

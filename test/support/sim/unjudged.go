@@ -16,15 +16,6 @@ func (w *World) DropTCP(name string, drops bool) {
 	w.set(w.named(name), func(st *state) { st.dropsTCP = drops })
 }
 
-// SetLine connects a site to the other servers and the notification services, or disconnects it.
-func (w *World) SetLine(site string, up bool) {
-	w.tell("SetLine", site, up)
-	if up {
-		site = ""
-	}
-	w.change(func(m *moment) { m.lineless = site })
-}
-
 // SaveChanges lets an agent tell the others that it has just saved changes of the node list to a file.
 func (w *World) SaveChanges(agent string) {
 	w.tell("SaveChanges", agent)

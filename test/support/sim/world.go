@@ -179,6 +179,9 @@ func (w *World) tick() {
 	<-time.After(time.Second - time.Since(w.began)%time.Second)
 }
 
+// T returns the test inside the simulated clock.
+func (w *World) T() *testing.T { return w.t }
+
 // Names returns the names of all nodes, the agents first.
 func (w *World) Names() (all []string) {
 	for _, s := range w.servers {
