@@ -176,7 +176,7 @@ timing-test:
 simulation: SEED := $(shell od -An -N3 -tu4 /dev/urandom | tr -d ' ')
 simulation:
 	@echo "== The first seed is $(SEED). To repeat this run: make simulation SEED=$(SEED)"
-	AWA_TEST_SEED=$(SEED) AWA_TEST_SEEDS=$(SEEDS) $(GO_TEST) -timeout 0 -v ./test/support/sim
+	AWA_TEST_SEED=$(SEED) AWA_TEST_SEEDS=$(SEEDS) $(GO_TEST) -timeout 0 -v ./test/support/sim -every-story
 	AWA_TEST_SEEDS=100 $(GO_TEST) -timeout 0 -v ./agent/loss
 	AWA_TEST_SEEDS=$(SEEDS) AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) \
 		$(GO_TEST) -tags simulation -timeout 0 -v ./agent/watch
