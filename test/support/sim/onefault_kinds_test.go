@@ -393,6 +393,7 @@ func (p plot) shutIn() *fault {
 	})
 	if f != nil {
 		f.seemsLost = []string{p.victim} // to itself, until the others have called again
+		f.showsWithin += sweep
 	}
 	return f
 }

@@ -132,13 +132,16 @@ func (s *story) canBeSilenced() bool {
 	return s.senders == 1 && !s.hasNoSilence && !isReadOnly
 }
 
-// isSilenced pastes the command that the alarm advises.
+// isSilenced pastes the commands that the alarm advises.
 func (s *story) isSilenced() {
-	advised := advisedCommand.FindStringSubmatch(s.wantAlarms()[0].Body)
-	if advised == nil {
+	commands := advisedCommand.FindAllStringSubmatch(s.wantAlarms()[0].Body, -1)
+	if commands == nil {
 		s.t.Fatal("the alarm advises no silence")
 	}
-	names := s.paste(advised[1], strings.Fields(advised[2]))
+	var names []string
+	for _, command := range commands {
+		names = append(names, s.paste(command[1], strings.Fields(command[2]))...)
+	}
 	want := expectation{ownState: anyState, lost: s.lost}
 	if len(without(s.lost, names...)) > 0 { // the devices behind them are not checked
 		want.state = report.Unknown
