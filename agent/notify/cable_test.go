@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/sim"
 	"are-we-alive/test/support/testaid"
 )
@@ -33,6 +34,24 @@ func TestLooseCable_isOneWarningAboutItsServer(t *testing.T) {
 				}
 				chat.Want(0, "n*: "+victim+" keeps "+diagnosis.GoingOffline+" / *")
 			})
+		})
+	}
+}
+
+// If the cable returns in the middle of a sweep, the others answer an echo although their pings have failed.
+func TestCable_returnRaisesNoAlarmBesideABranch(t *testing.T) {
+	testaid.Slow(t)
+	for seed := range uint64(60) {
+		sim.Run(t, sim.Options{Agents: 5, OutboundOnly: 2, Pings: 1, Seed: seed}, func(w *sim.World) {
+			chat := w.AddChannel(sim.Channel{Name: "chat"}, "n2", "n3")
+			w.Label("site", "branch", "n4", "n5", "p1")
+			w.WatchFrom("p1", "branch")
+			w.Begin()
+			w.Advance(time.Duration(60+seed%5) * time.Second)
+			w.SetLink("n2", false)
+			chat.Want(time.Duration(70+seed%12)*time.Second, "n3: "+say.Offline("n2")+" / *")
+			w.SetLink("n2", true)
+			chat.Want(15 * time.Second)
 		})
 	}
 }
