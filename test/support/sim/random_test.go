@@ -17,7 +17,7 @@ import (
 )
 
 // lapseShare is the measured share of random stories with a lapse.
-const lapseShare = 0.04
+const lapseShare = 0.05
 
 // Random faults overlap, and must do no lasting harm: hide a death, leave a false OK or an untold problem, or keep an alarm
 // open. Brief wrong words are only counted.
