@@ -18,6 +18,7 @@ var builds = []struct{ commit, layout string }{
 	{"ebf3cfec", "format 3"},
 	{"14dfbe90", "format 3"},
 	{"7b5b806e", "format 3"},
+	{"54dbc564", "format 3"},
 }
 
 // All returns the released commits, oldest first.
