@@ -31,10 +31,20 @@ func (u URL) host(proxyFor func(*http.Request) (*url.URL, error)) string {
 	return cmp.Or(proxy, service).Hostname()
 }
 
-// endpoint returns the URL that a message or a call goes to, or nil if u is invalid.
+// endpoint returns the URL that a message or a call goes to, or nil if u is zero or invalid.
 func (u URL) endpoint() *url.URL {
+	if u.IsZero() {
+		return nil
+	}
+	if u.service() == "smtp" {
+		settings, err := u.mailSettings(new(ignoredParts))
+		if err != nil {
+			return nil
+		}
+		return &url.URL{Scheme: "smtp", Host: settings.server()}
+	}
 	address := u.reveal()
-	if u.service() != "smtp" && u.CheckHTTP() != nil {
+	if u.CheckHTTP() != nil {
 		requests, err := u.requests(Test("check"), new(ignoredParts))
 		if err != nil || len(requests) == 0 {
 			return nil
