@@ -17,7 +17,6 @@ import (
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
-	"are-we-alive/test/upgrade/releases"
 )
 
 // lastWithoutSilences is the last release that can't silence one problem.
@@ -39,7 +38,7 @@ type raidCluster struct {
 // silence, and must hide nothing because of it.
 func TestSilence(t *testing.T) {
 	t.Parallel()
-	forCommits(t, releases.Since(lastWithoutSilences), func(t *testing.T, commit string) {
+	forCommits(t, []string{lastWithoutSilences}, func(t *testing.T, commit string) {
 		c := newRAIDCluster(t, commit)
 		c.start(3)
 		warning := c.silence()

@@ -33,6 +33,8 @@ func (a answer) judge(u URL, r request) error {
 		return fmt.Errorf("%s with a web page: check the address, and that it needs no login", said)
 	case a.succeeded() && (r.confirms == nil || r.confirms(a)):
 		return nil
+	case r.optional && (a.status == http.StatusNotFound || a.status == http.StatusMethodNotAllowed):
+		return nil
 	case a.succeeded():
 		said += ", but doesn't confirm the message"
 	}

@@ -155,8 +155,11 @@ func opsgenieRequests(c *opsgenie.Config, m message) ([]request, error) {
 		// Opsgenie only counts a duplicate. Another agent may have opened the alert as a warning, so always raise it.
 		raise := change("priority", object{"priority": priority})
 		raise.method = http.MethodPut
-		if m.Escalates { // nobody is notified about an acknowledged alert
-			raise = raise.followedBy(change("unacknowledge", object{"source": source, "note": m.Title}))
+		raise.optional = base == jiraPath // Jira documents neither this call nor the next
+		if m.Escalates {                  // nobody is notified about an acknowledged alert
+			reopen := change("unacknowledge", object{"source": source, "note": m.Title})
+			reopen.optional = raise.optional
+			raise = raise.followedBy(reopen)
 		}
 		create = create.followedBy(raise)
 	}

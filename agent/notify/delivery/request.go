@@ -26,6 +26,8 @@ type request struct {
 	login *request
 	// prepares is true if the text is not in this request, but in a later one.
 	prepares bool
+	// optional is true if the service may lack this call, so that status 404 or 405 counts as a success.
+	optional bool
 	// insecure turns the certificate check off.
 	insecure bool
 	// follows allows all redirects.

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -209,5 +210,45 @@ func TestSender_Send_incident(t *testing.T) {
 				t.Errorf("%s, step %d: %q with the keys %v, want %q", name, i+1, got, keys, want[i])
 			}
 		}
+	}
+}
+
+// Jira Service Management documents neither the call for the priority nor the one that undoes an acknowledgement.
+func TestSender_Send_undocumentedCalls(t *testing.T) {
+	const (
+		jira     = "opsgenie://alerts.test/jsm/ops/integration/geheim"
+		opsgenie = "opsgenie://alerts.test/geheim"
+	)
+	critical := Text{Severity: awa.SeverityCritical, Incident: "abc"}
+	escalation := Text{Severity: awa.SeverityCritical, Incident: "abc", Escalates: true}
+	for name, c := range map[string]struct {
+		url     string
+		text    Text
+		refused string // matches the paths that get the status
+		status  int
+		calls   int
+		fails   bool
+	}{
+		"404":                 {jira, critical, "priority", 404, 2, false},
+		"405":                 {jira, critical, "priority", 405, 2, false},
+		"escalation":          {jira, escalation, "priority|unacknowledge", 404, 3, false},
+		"another status":      {jira, critical, "priority", 500, 2, true},
+		"the alert itself":    {jira, critical, "alerts", 404, 1, true},
+		"the end":             {jira, Text{Severity: awa.SeverityOK, Incident: "abc"}, "close", 404, 1, true},
+		"Opsgenie's priority": {opsgenie, critical, "priority", 404, 2, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMock(t, "alerts.test", func(w http.ResponseWriter, r *http.Request) {
+				if regexp.MustCompile(c.refused).MatchString(r.URL.Path) {
+					answering(c.status, `{"message":"no"}`)(w, r)
+					return
+				}
+				answering(202, `{"result":"Request will be processed"}`)(w, r)
+			})
+			err := m.sender(t, c.url).Send(t.Context(), c.text)
+			if calls := len(m.take()); (err != nil) != c.fails || calls != c.calls {
+				t.Errorf("%d calls end with the error %v, want %d calls and a failure: %v", calls, err, c.calls, c.fails)
+			}
+		})
 	}
 }
