@@ -42,6 +42,7 @@ func configFindings(s Server, loaded *config.Config) (found []Finding, broken bo
 	}
 	found = append(found, hiddenAddr(s.ConfigFile, cfg)...)
 	found = append(found, ignoredURLParts(s)...)
+	found = append(found, ExpiringTokens(s.Targets)...)
 	switch {
 	case found != nil:
 		return found, broken

@@ -6,9 +6,24 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"strings"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 )
+
+// MatrixPasswordForm is the form of a Matrix URL that keeps working, because the agent logs in again when it must.
+const MatrixPasswordForm = "matrix://USER:PASSWORD@HOST?rooms=ROOM:SERVER"
+
+// HasExpiringToken reports whether u has an access token of the Matrix Authentication Service, which expires within
+// hours. Such a URL passes a test today, and fails at the first alarm. The remedy is MatrixPasswordForm.
+func (u URL) HasExpiringToken() bool {
+	parsed, err := url.Parse(u.reveal())
+	if err != nil || u.service() != "matrix" {
+		return false
+	}
+	token, _ := parsed.User.Password()
+	return parsed.User.Username() == "" && strings.HasPrefix(token, "mat_")
+}
 
 // matrixRequests returns the requests that join the URL's rooms or list the joined ones, and send to each.
 func matrixRequests(c *matrix.Config, m message) ([]request, error) {

@@ -92,8 +92,8 @@ func ownForms() []ownForm {
 		// These can be on any host.
 		{"Gotify", `^gotify\.|^[^?]*/message\?(.*&)?token=`, "gotify://HOST/TOKEN",
 			"HOST includes any port and path before /message, and TOKEN is the application's token"},
-		{"Matrix", `^matrix\.(to/|[^/]+/\?)|^[^?]*/_matrix/client/`, "matrix://:TOKEN@HOST?rooms=ROOM:SERVER",
-			"TOKEN is an access token, HOST is your homeserver, and ROOM has no #"},
+		{"Matrix", `^matrix\.(to/|[^/]+/\?)|^[^?]*/_matrix/client/`, MatrixPasswordForm,
+			"HOST is your homeserver and ROOM has no #"},
 		{"Mattermost", `^[^?]*/hooks/[a-z0-9]{26}/?\?`, "mattermost://HOST/hooks/TOKEN",
 			"HOST includes any port and path before /hooks"},
 		{"Rocket.Chat", `^[^/]+/hooks/\w{17,24}/\w{48}/?\?`, "rocketchat://HOST/ID/TOKEN", "ID and TOKEN follow /hooks/"},

@@ -57,7 +57,7 @@ func services() map[string]service {
 		"ifttt":      {"KEY?events=EVENT", 0, configured(iftttRequests)},
 		"join":       {"shoutrrr:KEY@join?devices=DEVICE", withLogin, configured(joinRequests)},
 		"lark":       {"open.larksuite.com/TOKEN", withPath, configured(larkRequests)},
-		"matrix":     {":TOKEN@HOST?rooms=ROOM", selfHosted | withLogin, configured(matrixRequests)},
+		"matrix":     {"USER:PASSWORD@HOST?rooms=ROOM", selfHosted | withLogin, configured(matrixRequests)},
 		"mattermost": {"HOST/TOKEN", selfHosted | withUser | withPath, configured(mattermostRequests)},
 		"notifiarr":  {"KEY?channel=CHANNEL", 0, configured(notifiarrRequests)},
 		"ntfy":       {"HOST/TOPIC", selfHosted | withLogin | withPath, configured(ntfyRequests)},
