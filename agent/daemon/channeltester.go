@@ -40,7 +40,10 @@ type channelTester struct {
 }
 
 func newChannelTester(d *Daemon) *channelTester {
-	apply := func(cfg Config) { d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat) }
+	apply := func(cfg Config) {
+		d.dispatcher.Set(notify.Settings{Script: cfg.OnEvent, Repeat: cfg.OnEventRepeat, Targets: cfg.Notify,
+			Heartbeat: cfg.Heartbeat})
+	}
 	running, stop := context.WithCancel(context.Background())
 	return &channelTester{channelHold: &channelHold{apply: apply}, daemon: d, running: running, stop: stop}
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -44,6 +45,8 @@ type options struct {
 	// isScript is set for on_event. An agent that fails to run it can't ask other agents to deliver for it, so the next
 	// agent in turn sends the message itself.
 	isScript bool
+	isShared bool                        // all agents have the channel
+	connect  func(context.Context) error // tests the way to the service; nil if it has none
 }
 
 // reason says why a message is sent to a channel now, or why none is.
@@ -193,17 +196,17 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case !s.canJudge(c):
 		return c, false
 	case c.hasOccurrence():
-		isTask := !s.team.sendsOnlyOwnAlarms || s.wasLastSender(key)
+		isTask := !s.leavesToOthers(c) || s.wasLastSender(key)
 		return c, tried || (!isSame && isTask && s.isRouted(c))
 	// The agent that sent an alarm also updates and ends it. While that agent runs, this agent sends only what it seems
 	// to overlook: a worse state, a new outage, or a change when its reminder is overdue.
 	case isOpen && s.team.hasRunningSender(sent):
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		stepsIn := isWorse || s.isNewOutage(c) || (!isSame && s.isReminderOverdue(sent))
-		return c, stepsIn && c.state.isProblem() && !s.team.sendsOnlyOwnAlarms
+		return c, stepsIn && c.state.isProblem() && !s.leavesToOthers(c)
 	case tried:
 		return c, true
-	case s.team.sendsOnlyOwnAlarms && !s.wasLastSender(key):
+	case s.leavesToOthers(c) && !s.wasLastSender(key):
 		return c, false
 	case isOpen:
 		return c, !isSame || s.recoveryMayHaveBeenSent(c)

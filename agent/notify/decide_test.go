@@ -42,7 +42,7 @@ func decideAfterAll(sweeps []awa.ClusterStatus) (s situation, d decision) {
 		st.SweptAt = now
 		v := tracker.update(Sweep{Status: st, Findings: diagnosis.Diagnose(st, now), Interval: awa.DefaultWatch}, now)
 		known = known.updatedWith(v.Nodes, st.Agent)
-		team := newTeam(v, known, st.Agent, "c")
+		team := newTeam(v, known, st.Agent, awa.Channel{ID: "c"}, false)
 		s = situation{view: v, team: team, now: now, waiting: d.waiting}
 		d = decide(s)
 	}

@@ -15,8 +15,9 @@ import (
 func TestAskOthers_hangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s awa.ClusterStatus
-		for _, name := range []string{"hangs", "works"} {
-			s.Nodes = append(s.Nodes, awa.NodeStatus{Node: awa.Node{Host: name, UID: name}, Verdict: awa.Online})
+		for i, name := range []string{"hangs", "works"} {
+			n := awa.Node{ID: uint64(i + 1), Host: name, UID: name}
+			s.Nodes = append(s.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Online})
 		}
 		d := NewDispatcher(Agent{Log: slog.New(slog.DiscardHandler), Clock: time.Now,
 			Ask: func(ctx context.Context, addr string, _ awa.Notice) error {

@@ -33,8 +33,11 @@ type Agent struct {
 type Dispatcher struct {
 	agent            Agent
 	sweepSignal      chan struct{}   // wakes Run after a sweep
-	nextDeputy       atomic.Uint32   // index of the agent that is asked first to deliver a message
+	channelSignal    chan struct{}   // wakes Run after a change of the channels
+	nextDeputy       atomic.Uint64   // the node id of the agent that is asked first to deliver a message
 	deputyLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
+
+	known []knownChannel // only Set uses it; nil before the first call
 
 	trackerMu sync.Mutex // separate from mu, so that ping answers don't wait for the tracker
 	tracker   *tracker
@@ -43,6 +46,7 @@ type Dispatcher struct {
 	notifiers     []*notifier       // the script's notifier first; the slice is replaced, never modified
 	senders       map[string]sender // by the id of the URL
 	hasURLs       bool
+	dropped       []dropped
 	heartbeat     delivery.URL
 	view          *view // the view after the latest sweep; nil before the first sweep
 	answers       answers
@@ -58,7 +62,8 @@ type sender func(context.Context, delivery.Text) error
 
 // NewDispatcher returns a Dispatcher with no channels.
 func NewDispatcher(agent Agent) *Dispatcher {
-	return &Dispatcher{agent: agent, sweepSignal: make(chan struct{}, 1), tracker: newTracker()}
+	return &Dispatcher{agent: agent, sweepSignal: make(chan struct{}, 1), channelSignal: make(chan struct{}, 1),
+		tracker: newTracker()}
 }
 
 // Channel is a Receiver with its settings.
@@ -70,6 +75,11 @@ type Channel struct {
 	Routes Routes        // which alarms the channel gets
 	// IsScript is set for on_event, which no other agent can run in this agent's place.
 	IsScript bool
+	IsShared bool // as in Target
+	// Connect tests this agent's way to the service. If it is nil, the way counts as open.
+	Connect func(context.Context) error
+
+	way *way // set if To uses it too
 }
 
 // preLedgerKey returns the storage key of the channel's open problems.
@@ -81,32 +91,58 @@ func (c Channel) preLedgerKey() string {
 	return c.ID
 }
 
-// Set replaces all channels. script is the on_event script, or "" for none, and repeat the interval between its reminders
-// of open problems, or 0 for none. heartbeat may be zero. Set must not be called concurrently with itself.
-func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat delivery.URL) {
+// Settings are the channels of an agent.
+type Settings struct {
+	Script    string        // of on_event, or ""
+	Repeat    time.Duration // between the script's reminders of open problems, or 0 for none
+	Targets   []Target
+	Heartbeat delivery.URL // may be zero
+	// Removed has the ids of the URLs whose loss is meant, because a command removes them.
+	Removed []string
+}
+
+// Set replaces all channels. It must not be called concurrently with itself.
+func (d *Dispatcher) Set(s Settings) {
 	var channels []Channel
-	if script != "" {
-		to := Script{Path: script, Log: d.agent.Log}
-		channels = append(channels, Channel{ID: delivery.ScriptID(script), To: to, Repeat: repeat, IsScript: true})
+	var known []knownChannel
+	if s.Script != "" {
+		id := delivery.ScriptID(s.Script)
+		to := Script{Path: s.Script, Log: d.agent.Log}
+		channels = append(channels, Channel{ID: id, To: to, Repeat: s.Repeat, IsScript: true})
+		known = append(known, knownChannel{id, "on_event"})
 	}
-	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx, d.agent.Dial) }
-	senders := map[string]sender{heartbeat.ID(): beat}
-	for _, t := range targets {
-		id := t.URL.ID()
-		to := NewReceiver(t, d.agent.Dial)
-		to.SendViaOthers = func(ctx context.Context, text delivery.Text) error {
-			notice := noticeOf(id, text)
-			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
+	beat := func(ctx context.Context, _ delivery.Text) error { return s.Heartbeat.Call(ctx, d.agent.Dial) }
+	senders := map[string]sender{s.Heartbeat.ID(): beat}
+	for _, t := range s.Targets {
+		c, to := d.channelOf(t)
+		senders[c.ID] = to.Send
+		channels = append(channels, c)
+		if !t.IsShared { // only a command removes such a channel
+			known = append(known, knownChannel{c.ID, t.URL.String()})
 		}
-		senders[id] = to.Send
-		channels = append(channels, Channel{ID: id, To: to, After: t.After, Repeat: t.Repeat, Routes: t.Routes})
 	}
+	d.noteDropped(known, func(id string) bool { return senders[id] != nil || slices.Contains(s.Removed, id) })
 	d.SetChannels(channels)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.senders = senders
-	d.hasURLs = len(targets) > 0
-	d.setHeartbeat(heartbeat)
+	d.hasURLs = len(s.Targets) > 0
+	d.setHeartbeat(s.Heartbeat)
+}
+
+// channelOf returns the channel of a URL, and its receiver.
+func (d *Dispatcher) channelOf(t Target) (Channel, *URLReceiver) {
+	c := Channel{ID: t.URL.ID(), After: t.After, Repeat: t.Repeat, Routes: t.Routes, IsShared: t.IsShared, way: &way{}}
+	if n := d.notifier(c.ID); n != nil {
+		c.way = n.way
+	}
+	to := newReceiver(t, d.agent.Dial, c.way)
+	to.SendViaOthers = func(ctx context.Context, text delivery.Text) error {
+		return d.askOthers(ctx, noticeOf(c.ID, text), "can't reach the service: another agent sent the notification")
+	}
+	c.To = to
+	c.Connect = func(ctx context.Context) error { return t.URL.Connect(ctx, d.agent.Dial) }
+	return c, to
 }
 
 // SetChannels replaces all channels with the given ones. A channel whose id remains keeps its ledger.
@@ -115,14 +151,24 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 	for _, c := range channels {
 		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest)
+			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest, cmp.Or(c.way, &way{}))
 		}
-		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript})
+		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript,
+			isShared: c.IsShared, connect: c.Connect})
 		notifiers = append(notifiers, n)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.notifiers = notifiers
+	wake(d.channelSignal)
+}
+
+// wake signals without blocking.
+func wake(signal chan<- struct{}) {
+	select {
+	case signal <- struct{}{}:
+	default:
+	}
 }
 
 func (d *Dispatcher) allNotifiers() []*notifier {
@@ -174,10 +220,7 @@ func (d *Dispatcher) AddSweep(s Sweep) {
 	d.answers = known
 	d.channelCounts = others
 	d.mu.Unlock()
-	select {
-	case d.sweepSignal <- struct{}{}:
-	default:
-	}
+	wake(d.sweepSignal)
 }
 
 // Describe fills in the fields of a ping answer that are about notifications.
@@ -187,6 +230,7 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 	heartbeat := d.heartbeat
 	others := d.channelCounts
 	self.NotifyURLs = d.hasURLs
+	self.DroppedChannels = d.droppedIDs()
 	d.mu.Unlock()
 	self.Notifies = len(notifiers) > 0
 	troubled := d.beatTrouble() != ""
@@ -241,14 +285,26 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-d.sweepSignal:
+			d.startSending(ctx, &running)
+		case <-d.channelSignal:
 		case <-ctx.Done():
 			return nil
 		}
 		for _, n := range d.allNotifiers() {
-			running.Go(func() { n.send(ctx) })
+			running.Go(func() { n.followWays(ctx) })
 		}
-		if url, due := d.beatDue(); due {
-			running.Go(func() { d.beat(ctx, url) })
-		}
+	}
+}
+
+// startSending starts what is due after a sweep.
+func (d *Dispatcher) startSending(ctx context.Context, running *sync.WaitGroup) {
+	for _, n := range d.allNotifiers() {
+		running.Go(func() { n.send(ctx) })
+	}
+	if url, due := d.beatDue(); due {
+		running.Go(func() { d.beat(ctx, url) })
+	}
+	for _, c := range d.lastWordsDue() {
+		running.Go(func() { d.sendLastWords(ctx, c) })
 	}
 }

@@ -37,7 +37,7 @@ func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	if !due {
 		return url, false
 	}
-	onDuty := newTeam(v, known, d.agent.UID, url.ID()).onDuty()
+	onDuty := newTeam(v, known, d.agent.UID, awa.Channel{ID: url.ID()}, false).onDuty()
 	due = onDuty && d.messageTrouble() == "" && !anyChannelFails(v)
 	d.mu.Lock()
 	defer d.mu.Unlock()

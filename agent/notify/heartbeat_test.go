@@ -25,9 +25,9 @@ func TestHeartbeat_lastingFailureWarns(t *testing.T) {
 	defer server.Close()
 	url, err := delivery.ParseURL(server.URL)
 	testaid.NoError(t, err)
-	d := NewDispatcher(Agent{UID: "b", Log: slog.New(slog.DiscardHandler), Clock: time.Now,
+	d := NewDispatcher(Agent{UID: "b", Store: &memory{}, Log: slog.New(slog.DiscardHandler), Clock: time.Now,
 		Ask: func(context.Context, string, awa.Notice) error { return nil }})
-	d.Set("", 0, nil, url)
+	d.Set(Settings{Heartbeat: url})
 	other := &awa.Self{UID: "a"} // a released agent
 	isolated := false
 	pass := func(what string, minutes int, body string, want bool) {
@@ -56,9 +56,9 @@ func TestHeartbeat_lastingFailureWarns(t *testing.T) {
 	pass("cut off", 5, unknown, false)
 	isolated = false
 	pass("failing again", 3, unknown, true)
-	d.Set("", 0, nil, delivery.URL{})
+	d.Set(Settings{})
 	pass("removed", 0, unknown, false)
-	d.Set("", 0, nil, url)
+	d.Set(Settings{Heartbeat: url})
 	pass("added", 3, unknown, true)
 	other = &awa.Self{UID: "a", Channels: []awa.Channel{{ID: url.ID()}}}
 	pass("off duty", 1, unknown, false)

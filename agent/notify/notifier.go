@@ -40,6 +40,7 @@ type notifier struct {
 	agent Agent
 	// latest returns the view after the latest sweep, and each other agent's last ping answer.
 	latest func() (*view, answers)
+	way    *way
 
 	queued atomic.Bool // a call of send is waiting for the running call to end
 
@@ -65,6 +66,9 @@ type notifier struct {
 	failedStates map[subject]state // the states that the last attempt failed to send, by subject
 	retryAt      time.Time
 	pause        time.Duration // the backoff to apply after the next failure
+	// noWaySince is since when no agent has had a way to the service, or zero.
+	noWaySince     time.Time
+	hadStuckSender bool // see team.hasStuckSender
 }
 
 // channelError is a channel's current error, and since when the channel has been failing. It is zero while the channel
@@ -86,8 +90,8 @@ type reachCheck struct {
 
 // newNotifier returns the notifier of a channel. Call configure before send. preLedgerKey is the storage key
 // under which a build without ledgers kept the channel's open problems.
-func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
-	n := &notifier{id: id, agent: agent, latest: latest, sendLock: make(chan struct{}, 1)}
+func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers), w *way) *notifier {
+	n := &notifier{id: id, agent: agent, latest: latest, way: w, sendLock: make(chan struct{}, 1)}
 	if err := n.loadLedger(releasedKey); err != nil {
 		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
@@ -138,7 +142,7 @@ func (n *notifier) recordTrouble(t *channelError, err error, began time.Time) {
 func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c = awa.Channel{ID: n.id, Sent: n.digest}
+	c = awa.Channel{ID: n.id, Sent: n.digest, NoWay: n.way.isClosed()}
 	problem := n.failing
 	if n.unusable.text != "" {
 		problem = n.unusable
@@ -150,6 +154,9 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	if why == "" && isSending && n.agent.Clock().Sub(n.sendingSince) >= stuckAfter {
 		why = "a message has been waiting for its service for " + words.Duration(stuckAfter)
 	}
+	if why == "" && c.NoWay && !n.noWaySince.IsZero() && n.agent.Clock().Sub(n.noWaySince) >= noWayWarnsAfter {
+		why = n.way.whyClosed()
+	}
 	switch {
 	case n.unusable.text != "":
 		c.State = awa.ChannelUnusable
@@ -158,7 +165,7 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	case isSending || problem.text != "":
 		c.State = awa.ChannelSending
 	}
-	return c, why, problem.text == ""
+	return c, why, problem.text == "" && !c.NoWay
 }
 
 // send sends the messages that are due. Call it after each sweep. If a call is running, send waits for it. If another
@@ -188,6 +195,12 @@ func (n *notifier) receiver() Receiver {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.destination
+}
+
+func (n *notifier) currentOptions() options {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.options
 }
 
 func (n *notifier) isUsable() bool {
@@ -298,9 +311,14 @@ func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
 	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
 }
 
+func (n *notifier) teamIn(v *view, known answers) team {
+	own, _, _ := n.status()
+	return newTeam(v, known, n.agent.UID, own, n.currentOptions().isShared)
+}
+
 func (n *notifier) situation() situation {
 	v, known := n.latest()
-	t := newTeam(v, known, n.agent.UID, n.id)
+	t := n.teamIn(v, known)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return situation{

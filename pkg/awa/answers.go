@@ -38,6 +38,8 @@ func (s Self) Check() error {
 		checkEach("devices", s.Devices, DeviceResult.check),
 		checkRange("the size of channels", len(s.Channels), MaxChannels),
 		checkEach("channels", s.Channels, Channel.check),
+		checkRange("the size of dropped_channels", len(s.DroppedChannels), MaxChannels),
+		checkWord("shared_edits", s.SharedEdits, true),
 		checkNumber("db_state", s.State),
 		checkRange("time", s.Time, MaxUnix),
 		checkRange("time_ms", s.TimeMS, MaxUnix*1000+999),

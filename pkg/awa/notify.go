@@ -18,6 +18,8 @@ type Channel struct {
 	Sent string `json:"sent,omitempty"`
 	// Others is how many other agents had the channel when they last answered.
 	Others int `json:"others,omitempty"`
+	// NoWay is set if the agent can't connect to the channel's service. Released versions omit it.
+	NoWay bool `json:"no_way,omitempty"`
 }
 
 // ChannelState is what an agent is doing with a channel. "" means that it has nothing to send.

@@ -187,6 +187,7 @@ func (h *handler) ping(r *request) error {
 	self := h.agent.Self()
 	if r.role != awa.RoleMember {
 		self.Channels = nil // see awa.Channel
+		self.DroppedChannels = nil
 	}
 	if !needsVoters(r.from, self) { // they are a third of the answer, and a check gets one from every agent
 		self.Voters = nil

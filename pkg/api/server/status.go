@@ -140,9 +140,10 @@ func trimmed(n awa.NodeStatus, long bool) awa.NodeStatus {
 
 // withoutChannels removes the notification channels, which a check key may not see; see awa.Channel.
 func withoutChannels(n awa.NodeStatus) awa.NodeStatus {
-	if n.Self != nil && n.Self.Channels != nil {
+	if n.Self != nil && (n.Self.Channels != nil || n.Self.DroppedChannels != nil) {
 		self := *n.Self
 		self.Channels = nil
+		self.DroppedChannels = nil
 		n.Self = &self
 	}
 	return n

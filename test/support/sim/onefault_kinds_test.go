@@ -257,6 +257,9 @@ func (p plot) cut(lost ...string) *fault {
 		block(w, rest, lost, isBroken)
 	})
 	f.senders++
+	if p.onlyWay != "" { // the lost side tries in vain
+		f.clearsWithin += retry
+	}
 	f.alarmWithin = max(f.alarmWithin, 45*time.Second)
 	if len(lost) > 1 && p.options.OutboundOnly > 0 {
 		f.senders = 1 + p.options.OutboundOnly
@@ -497,7 +500,7 @@ func (p plot) wrongClock() *fault {
 
 // failingService is harmless while there is nothing to send.
 func (p plot) failingService() *fault {
-	return only(p.isAgent(p.victim), harmless(func(w *sim.World, isBroken bool) {
+	return only(p.isAgent(p.victim) && p.onlyWay == "", harmless(func(w *sim.World, isBroken bool) {
 		w.SetService("chat", choose(isBroken, sim.Refuses, sim.Accepts), p.victim)
 	}))
 }

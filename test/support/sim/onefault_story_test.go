@@ -66,7 +66,10 @@ func (s *story) play(t *testing.T) {
 		if s.prepare != nil {
 			s.prepare(w)
 		}
-		s.chat = w.AddChannel(sim.Channel{Name: "chat"}, s.holders()...)
+		s.chat = w.AddChannel(sim.Channel{Name: "chat", IsShared: s.victim != sender}, s.holders()...)
+		if s.onlyWay != "" {
+			w.SetService("chat", sim.IsOutOfReach, without(s.agents(), s.onlyWay)...)
+		}
 		w.Judge()
 		w.Begin()
 		w.Advance(20 * time.Second) // until each device has been probed
@@ -108,7 +111,7 @@ func (s *story) lasts() {
 // hasHeir reports whether the alarm has one sender, who has no part in the fault, and another agent can end it.
 func (s *story) hasHeir() bool {
 	able := slices.DeleteFunc(without(s.holders(), s.lost...), s.isOutboundOnly)
-	return s.senders == 1 && !s.needsSender && len(able) >= 2 && able[0] != s.victim
+	return s.senders == 1 && !s.needsSender && s.onlyWay == "" && len(able) >= 2 && able[0] != s.victim
 }
 
 func (s *story) losesSender() {

@@ -66,9 +66,11 @@ type setUp struct {
 	options sim.Options
 	sites   map[string][]string
 	victims []string
+	onlyWay string // if it is not "", a firewall keeps all other agents from the chat
 }
 
-// All agents have the channel, so the leader sends. Only in the stories about the sender, the leader lacks it.
+// All agents have the channel, so the leader sends if it has a way. Only in the stories about the sender, the leader
+// lacks the channel.
 const (
 	leader = "n1"
 	sender = "n2"
@@ -89,6 +91,7 @@ var setUps = []setUp{
 			"branch": {"n4", "n5", "p1"},
 		}},
 	{name: "devices", options: sim.Options{Agents: 4, Ports: 2, Pings: 2}, victims: []string{leader, sender, "n4", "t1", "p1"}},
+	{name: "egress", options: sim.Options{Agents: 5}, victims: []string{leader, "n5"}, onlyWay: "n3"},
 }
 
 // plot is a set-up, and the node that a fault strikes.

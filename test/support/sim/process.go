@@ -86,9 +86,13 @@ func (w *World) install(s *server) *process {
 func (p *process) setChannels() {
 	var channels []notify.Channel
 	for _, s := range p.server.channels {
-		channels = append(channels, notify.Channel{
-			ID: s.Name, To: receiver{p.server, s}, After: s.After, Repeat: s.Repeat, Routes: s.Routes, IsScript: s.IsScript,
-		})
+		to := receiver{p.server, s}
+		c := notify.Channel{ID: s.Name, To: to, After: s.After, Repeat: s.Repeat, Routes: s.Routes, IsScript: s.IsScript,
+			IsShared: s.IsShared}
+		if !s.IsScript {
+			c.Connect = to.connect
+		}
+		channels = append(channels, c)
 	}
 	p.dispatcher.SetChannels(channels)
 }
@@ -186,6 +190,7 @@ func (p *process) self() awa.Self {
 		self.Health = append(self.Health, awa.NotReached)
 	}
 	p.dispatcher.Describe(&self)
+	self.SharedEdits = "0"
 	return self
 }
 

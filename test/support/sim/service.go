@@ -19,6 +19,7 @@ type Channel struct {
 	Routes        notify.Routes
 	// IsScript is set for on_event, which can't tell whether its receiver can be reached.
 	IsScript bool
+	IsShared bool // the cluster keeps it
 }
 
 // Service is the destination of a channel. World.mu guards it.
@@ -41,6 +42,7 @@ const (
 	IsBusy             Behavior = "asks for a pause"
 	Hangs              Behavior = "hangs"
 	FailsAfterDelivery Behavior = "delivers, and reports a failure"
+	IsOutOfReach       Behavior = "is behind a firewall that drops packets"
 	IsMissing          Behavior = "is a script that is missing"
 )
 
@@ -180,7 +182,7 @@ func (r receiver) Reach(ctx context.Context) error {
 // connect waits for the server's link, as a connection attempt does.
 func (r receiver) connect(ctx context.Context) error {
 	for range connectWithin / time.Second {
-		if r.w.now().reachesServices(r.from) {
+		if r.hasWay(r.from) {
 			return nil
 		}
 		if err := pause(ctx, time.Second); err != nil {
@@ -190,10 +192,30 @@ func (r receiver) connect(ctx context.Context) error {
 	return errors.New("no answer")
 }
 
+func (r receiver) isOutOfReach(agent *server) bool {
+	r.w.mu.Lock()
+	defer r.w.mu.Unlock()
+	return r.behavior[agent] == IsOutOfReach
+}
+
+func (r receiver) hasWay(agent *server) bool {
+	return r.w.now().reachesServices(agent) && !r.isOutOfReach(agent)
+}
+
+// hasDeputy reports whether the server can ask another agent to deliver, as a notify.URLReceiver does behind a firewall.
+func (r receiver) hasDeputy() bool {
+	return r.isOutOfReach(r.from) && slices.ContainsFunc(r.w.agents(), func(other *server) bool {
+		return slices.Contains(other.channels, r.Service) && r.hasWay(other) && r.w.now().canAsk(r.from, other)
+	})
+}
+
 func (r receiver) Deliver(ctx context.Context, m notify.Message) error {
 	a := Arrival{Message: m, from: r.from, Composed: time.Now()}
-	if err := r.connect(ctx); err != nil {
-		return err
+	hasNoText := m.Title == "" && r.isOutOfReach(r.from) // a URL then needs no connection
+	if !hasNoText && !r.hasDeputy() {
+		if err := r.connect(ctx); err != nil {
+			return err
+		}
 	}
 	behavior := r.noteAttempt()
 	switch behavior {

@@ -1,0 +1,35 @@
+package notify
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// Entry is an entry of the notify setting, by key.
+type Entry map[string]json.RawMessage
+
+// EntriesOf returns the valid entries for the URL with an id in a value of notify, which is JSON. If an entry has several
+// URLs, the others are left out.
+func EntriesOf(value []byte, id string) (found []Entry) {
+	var entries []json.RawMessage
+	if json.Unmarshal(value, &entries) != nil {
+		entries = []json.RawMessage{value}
+	}
+	for _, text := range entries {
+		t, urls, err := readTarget(text)
+		if err != nil {
+			continue
+		}
+		for _, url := range splitURLs(urls) {
+			var c Config
+			if c.addURL(t, url) != nil || !slices.Contains(IDs(c.Targets), id) {
+				continue
+			}
+			entry := Entry{}
+			json.Unmarshal(text, &entry) // a bare URL has no other keys
+			entry["url"], _ = json.Marshal(url)
+			found = append(found, entry)
+		}
+	}
+	return found
+}
