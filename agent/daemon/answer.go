@@ -55,6 +55,9 @@ func (a *agent) Self() awa.Self {
 	a.disks.Describe(&self)
 	a.crashes.Describe(&self)
 	a.dispatcher.Describe(&self)
+	if a.keys != nil {
+		self.SharedEdits = a.keeper.Digest()
+	}
 	return self
 }
 

@@ -6,19 +6,23 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/shared"
 )
 
 // holdFor is how long a hold lasts if its command is killed. It covers a reload and two slow tests.
 const holdFor = 3 * time.Minute
 
-// channelHold passes the configured channels on to the dispatcher, except the URLs that awa-agent notify add is testing.
-// Such a URL may be withdrawn, and an alarm that it got meanwhile would never get its end. It is safe for concurrent use.
+// channelHold passes the configured channels and the cluster's on to the dispatcher, except the URLs that a command is
+// testing. Such a URL may be withdrawn, and an alarm that it got meanwhile would never get its end. It is safe for
+// concurrent use.
 type channelHold struct {
-	apply func(Config) // gives the dispatcher the channels of a configuration
+	apply func(notify.Settings) // gives the dispatcher its channels
 
 	mu     sync.Mutex
-	cfg    Config   // of the start or the last reload
-	held   []string // ids
+	cfg    *Config         // of the start or the last reload; nil before
+	shared []notify.Target // the cluster's
+	named  []string        // the ids of the URLs that a command is changing
+	held   []string        // those of them that get no alarms
 	expiry *time.Timer
 }
 
@@ -26,48 +30,58 @@ type channelHold struct {
 func (h *channelHold) configure(cfg Config) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.cfg = cfg
-	h.apply(h.withoutHeld())
+	h.cfg = &cfg
+	h.apply(h.settings())
+}
+
+// share replaces the cluster's channels.
+func (h *channelHold) share(targets []notify.Target) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.shared = targets
+	if h.cfg != nil {
+		h.apply(h.settings())
+	}
 }
 
 // configured returns the configuration, with the URLs that are held.
 func (h *channelHold) configured() Config {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.cfg
+	return *h.cfg
+}
+
+// targets returns the URLs of the configuration and of the cluster.
+func (h *channelHold) targets() []notify.Target {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return shared.Beside(h.cfg.Notify, h.shared)
 }
 
 // Hold implements server.ChannelTester.
 func (h *channelHold) Hold(ids []string) (configured []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	inUse := idsOf(h.withoutHeld().Notify)
+	inUse := notify.IDs(h.settings().Targets)
+	h.named = ids
 	h.held = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(inUse, id) })
-	if now := h.withoutHeld(); len(now.Notify) > len(inUse) { // only then, because it clears the channels' errors
+	if now := h.settings(); len(now.Targets) > len(inUse) { // only then, because it clears the channels' errors
 		h.apply(now)
 	}
 	if h.expiry != nil {
 		h.expiry.Stop()
 	}
-	if len(h.held) > 0 {
+	if len(h.named) > 0 {
 		h.expiry = time.AfterFunc(holdFor, func() { h.Hold(nil) })
 	}
-	return idsOf(h.cfg.Notify)
+	return notify.IDs(h.cfg.Notify)
 }
 
-// withoutHeld returns the configuration for the dispatcher. The caller holds h.mu.
-func (h *channelHold) withoutHeld() Config {
-	cfg := h.cfg
-	cfg.Notify = slices.DeleteFunc(slices.Clone(cfg.Notify), func(t notify.Target) bool {
+// settings returns the channels for the dispatcher. The caller holds h.mu.
+func (h *channelHold) settings() notify.Settings {
+	own := slices.DeleteFunc(slices.Clone(h.cfg.Notify), func(t notify.Target) bool {
 		return slices.Contains(h.held, t.URL.ID())
 	})
-	return cfg
-}
-
-func idsOf(targets []notify.Target) []string {
-	ids := make([]string, len(targets))
-	for i, t := range targets {
-		ids[i] = t.URL.ID()
-	}
-	return ids
+	return notify.Settings{Script: h.cfg.OnEvent, Repeat: h.cfg.OnEventRepeat, Targets: shared.Beside(own, h.shared),
+		Heartbeat: h.cfg.Heartbeat, Removed: h.named}
 }

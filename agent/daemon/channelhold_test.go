@@ -13,7 +13,7 @@ import (
 func TestChannelHold(t *testing.T) {
 	var urls notify.Config
 	testaid.NoError(t, urls.UnmarshalText([]byte(`["ntfy://a.example/old", "ntfy://a.example/new"]`)))
-	both := idsOf(urls.Targets)
+	both := notify.IDs(urls.Targets)
 	old := both[:1]
 	for name, test := range map[string]struct {
 		then func(*channelHold)
@@ -30,7 +30,7 @@ func TestChannelHold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got []string
-				h := &channelHold{apply: func(cfg Config) { got = append(got, idsOf(cfg.Notify)[len(cfg.Notify)-1]) }}
+				h := &channelHold{apply: func(s notify.Settings) { got = append(got, notify.IDs(s.Targets)[len(s.Targets)-1]) }}
 				h.configure(Config{Notify: urls.Targets[:1]})
 				h.Hold(both) // the old URL can't be held
 				h.configure(Config{Notify: urls.Targets})

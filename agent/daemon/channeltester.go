@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/notify/shared"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
@@ -40,9 +41,9 @@ type channelTester struct {
 }
 
 func newChannelTester(d *Daemon) *channelTester {
-	apply := func(cfg Config) {
-		d.dispatcher.Set(notify.Settings{Script: cfg.OnEvent, Repeat: cfg.OnEventRepeat, Targets: cfg.Notify,
-			Heartbeat: cfg.Heartbeat})
+	apply := func(s notify.Settings) {
+		d.setChannelHosts(s)
+		d.dispatcher.Set(s)
 	}
 	running, stop := context.WithCancel(context.Background())
 	return &channelTester{channelHold: &channelHold{apply: apply}, daemon: d, running: running, stop: stop}
@@ -77,10 +78,15 @@ func (c *channelTester) Test(test api.ChannelTest) (api.ChannelResult, error) {
 func (c *channelTester) senderFor(test api.ChannelTest) (func(context.Context) api.ChannelResult, error) {
 	cfg := c.configured()
 	dial := c.daemon.names.Dial
-	i := slices.Index(idsOf(cfg.Notify), test.Channel)
+	targets := c.targets()
+	candidate := shared.Record{ID: test.Channel, Entries: test.Entries}
+	if t, ok := candidate.Target(); ok && c.daemon.keys != nil { // with the key, the caller can add that channel anyway
+		targets = []notify.Target{t}
+	}
+	i := slices.Index(notify.IDs(targets), test.Channel)
 	switch {
 	case i >= 0:
-		target := cfg.Notify[i]
+		target := targets[i]
 		text, err := c.textFor(test, target)
 		return func(ctx context.Context) api.ChannelResult { return SendTest(ctx, target.URL, dial, text) }, err
 	case !cfg.Heartbeat.IsZero() && test.Channel == cfg.Heartbeat.ID():

@@ -187,6 +187,5 @@ func isZeroOrBetween(d, least, most time.Duration) bool {
 func (d *Daemon) Reconfigure(cfg Config) {
 	d.checks.Set(cfg.Checks)
 	d.disks.Ignore(cfg.IgnoreMounts)
-	d.setChannelHosts(cfg)
 	d.tester.configure(cfg)
 }

@@ -30,6 +30,7 @@ import (
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/shared"
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/probe/echo"
 	"are-we-alive/agent/status"
@@ -90,6 +91,7 @@ type Daemon struct {
 	recorder   *events.Recorder
 	dispatcher *notify.Dispatcher
 	tester     *channelTester
+	keeper     *shared.Keeper
 	agent      *agent
 
 	listed      chan struct{}          // closed once this agent has the list and is on it
@@ -262,6 +264,7 @@ func (d *Daemon) wire() {
 		Dial: d.names.Dial, Log: d.log,
 	})
 	d.tester = newChannelTester(d)
+	d.keeper = d.newKeeper()
 	d.Reconfigure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {

@@ -155,6 +155,7 @@ func (d *Daemon) serverConfig() server.Config {
 	}
 	cfg.Secure = d.keys.Listener
 	cfg.Role = d.keys.RoleOf
+	cfg.ExchangeChannels = d.keeper.Answer
 	return cfg
 }
 

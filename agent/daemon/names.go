@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 )
 
@@ -121,9 +122,9 @@ func (d *Daemon) joinHosts() (hosts []string) {
 	return hosts
 }
 
-func (d *Daemon) setChannelHosts(cfg Config) {
-	hosts := []string{cfg.Heartbeat.Host()}
-	for _, t := range cfg.Notify {
+func (d *Daemon) setChannelHosts(s notify.Settings) {
+	hosts := []string{s.Heartbeat.Host()}
+	for _, t := range s.Targets {
 		hosts = append(hosts, t.URL.Host())
 	}
 	d.channelHosts.Store(&hosts)

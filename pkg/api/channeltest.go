@@ -3,12 +3,14 @@ package api
 import (
 	"context"
 
+	json "github.com/goccy/go-json"
+
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
-// These calls let the commands of awa-agent test the running agent's notification channels. If the agent's release lacks
-// them, they return an error that wraps errors.ErrUnsupported.
+// These calls let the commands of awa-agent test and change the running agent's notification channels. If the agent's
+// release lacks them, they return an error that wraps errors.ErrUnsupported.
 
 // ChannelTest names a channel, and the message that it is sent.
 //
@@ -46,4 +48,13 @@ func (c *Client) HoldChannels(ctx context.Context, addr string, ids []string) (c
 		return body.Channels, nil
 	})
 	return configured, markUnsupported(err)
+}
+
+// ExchangeChannels sends records of the cluster's channels, and returns the agent's. The JSON is internal to agents.
+//
+// Deprecated: only awa-agent needs it.
+func (c *Client) ExchangeChannels(ctx context.Context, addr string, set []byte) ([]byte, error) {
+	req := request{method: methodPost, path: wire.PathNotifyShared, body: json.RawMessage(set), bound: SentBound()}
+	answer, err := ask(ctx, c, addr, req, func(body json.RawMessage, _ *response) ([]byte, error) { return body, nil })
+	return answer, markUnsupported(err)
 }

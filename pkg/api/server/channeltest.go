@@ -10,8 +10,9 @@ type ChannelTester interface {
 	// Test sends a test through a channel of the agent's configuration, within a minute. A failed delivery is a result,
 	// and an error means that nothing was tried.
 	Test(test wire.ChannelTest) (wire.ChannelResult, error)
-	// Hold keeps alarms from the notify URLs with these ids for a while, unless they already get alarms. It ends any
-	// earlier hold, and returns the ids of all notify URLs in the agent's configuration.
+	// Hold keeps alarms from the notify URLs with these ids for a while, unless they already get alarms. Meanwhile, a reload
+	// may drop them without a word. It ends any earlier hold, and returns the ids of all notify URLs in the agent's
+	// configuration.
 	Hold(ids []string) (configured []string)
 }
 

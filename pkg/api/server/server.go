@@ -73,6 +73,9 @@ type Config struct {
 	Records RecordSource
 	// Tester answers the calls that test notification channels. If it is nil, the server lacks them.
 	Tester ChannelTester
+	// ExchangeChannels takes the caller's records of the cluster's channels, and returns the agent's, both as JSON with
+	// secrets. If it is nil, the server lacks that call.
+	ExchangeChannels func(theirs []byte) ([]byte, error)
 	// CheckIn takes the ping answer of an outbound-only agent, and may wait some seconds. It returns this agent's goodbye,
 	// or nil. If it is nil, the server lacks that call.
 	CheckIn func(from awa.Caller, self awa.Self) *awa.Goodbye
@@ -103,6 +106,9 @@ func NewServer(cfg Config) *Server {
 	}
 	if cfg.Tester != nil {
 		calls = append(calls, channelTestRoutes(cfg.Tester)...)
+	}
+	if cfg.ExchangeChannels != nil {
+		calls = append(calls, sharedRoute(cfg.ExchangeChannels))
 	}
 	if cfg.CheckIn != nil {
 		calls = append(calls, checkInRoute(cfg.CheckIn))

@@ -1,8 +1,10 @@
 package wire
 
-// ChannelTest is the body of POST /v1/notify/test. It has no URL and no text, because the agent supplies both.
+// ChannelTest is the body of POST /v1/notify/test. It has no text, because the agent supplies that.
 type ChannelTest struct {
 	Channel string `json:"channel"` // the awa.Channel.ID
+	// Entries is a value of notify with that channel, if the cluster is about to get it. An agent without a key ignores it.
+	Entries string `json:"entries,omitempty"`
 	// Drill is the name of a node whose outage a notify URL is told of, or "" for a test message.
 	Drill string `json:"drill,omitempty"`
 	// Recovery selects the drill's second message.

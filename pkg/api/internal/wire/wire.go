@@ -40,8 +40,9 @@ const (
 	PathNotify       = "/v1/notify"
 	PathCheckIn      = "/v1/checkin"
 
-	PathNotifyTest = "/v1/notify/test"
-	PathNotifyHold = "/v1/notify/hold"
+	PathNotifyTest   = "/v1/notify/test"
+	PathNotifyHold   = "/v1/notify/hold"
+	PathNotifyShared = "/v1/notify/shared"
 
 	PathMesh     = "/v1/mesh"
 	PathMeshRows = "/v1/mesh/rows"
