@@ -122,7 +122,9 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	return printf(std.out, "Restored the node list in %s up to change %d (%s). This server is the only "+
-		"voter.\nNext: start its agent, then the other agents, with their old data or with --join.\n", c.DataDir, set.State, h)
+		"voter.\nNext: start its agent, then the other agents, with their old data or with --join.\n"+
+		"A backup has no notification channels: unless a server has kept its data, run\nawa-agent notify add URL --all\n",
+		c.DataDir, set.State, h)
 }
 
 // readBackup reads a backup from file, or from stdin if file is "-".

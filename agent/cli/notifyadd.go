@@ -9,76 +9,133 @@ import (
 	"io/fs"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/words"
 )
 
 // channelArgs are the arguments of notify add and notify remove.
 type channelArgs struct {
 	// URL is a list, because the parser would print a second argument with its secret.
-	URL    []string `arg:"" name:"url" help:"The service's URL, in quotes; - reads it from standard input."`
+	URL    []string `arg:"" name:"url" help:"The service's URL, in quotes, or its id from notify list; - reads standard input."`
+	All    bool     `help:"For all servers, also those that are down or join later. Without it, only this server's file changes."`
 	Config string   `placeholder:"FILE" help:"Configuration file with notify. Default: this server's."`
 }
 
-// load returns the channel, and the server to change. If takesID is set, the argument can be the id of a channel.
-func (a channelArgs) load(ctx context.Context, std streams, takesID bool) (c channels.Channel, s doctor.Server, err error) {
+// load returns the URL or the id, and the server to change.
+func (a channelArgs) load(ctx context.Context, std streams) (text string, s doctor.Server, err error) {
 	if len(a.URL) != 1 {
-		return c, s, usageError{errors.New("there are several arguments: give one URL, in quotes")}
+		return "", s, usageError{errors.New("there are several arguments: give one URL, in quotes")}
 	}
-	loaded, targets, err := loadTargets(a.Config)
+	loaded, _, err := loadTargets(a.Config)
 	if err != nil {
-		return c, s, err
+		return "", s, err
 	}
 	if loaded.File.Path == "" {
-		return c, s, usageError{errors.New("this server has no configuration: run awa-agent init or join first")}
+		return "", s, usageError{errors.New("this server has no configuration: run awa-agent init or join first")}
 	}
-	text := a.URL[0]
+	text = a.URL[0]
 	if text == "-" {
 		if text, err = readSecret(ctx, std, "URL", conf.MaxSize); err != nil {
-			return c, s, fmt.Errorf("the URL can't be read from standard input: %w", err)
+			return "", s, fmt.Errorf("the URL can't be read from standard input: %w", err)
 		}
-	}
-	if takesID && channels.IsID(text) {
-		c, err = channels.ByID(targets, text)
-	} else {
-		c, err = channels.Parse(text)
-	}
-	if err != nil {
-		return c, s, usageError{err}
 	}
 	s = doctor.Describe(loaded)
 	if full, _ := filepath.Abs(s.ConfigFile); full == awa.ConfigFile { // as in that directory
 		s.ConfigFile = full
 	}
-	return c, s, nil
+	return text, s, nil
+}
+
+// findInFile returns the channel with a URL, or with an id in the server's file.
+func findInFile(local doctor.Server, text string) (channels.Channel, error) {
+	if !channels.IsID(text) {
+		c, err := channels.Parse(text)
+		if err != nil {
+			return c, usageError{err}
+		}
+		return c, nil
+	}
+	values, err := local.ForChannels().Values()
+	if err != nil {
+		return channels.Channel{}, err
+	}
+	c, ok := channels.ByID(values, text)
+	switch {
+	case ok:
+		return c, nil
+	case isShared(local, strings.ToLower(text)):
+		return c, usageError{fmt.Errorf("%s is a channel of all servers: repeat the command with --all", text)}
+	}
+	return c, usageError{fmt.Errorf("no URL in this server's notify has the id %s: run this on a server that has it, or for "+
+		"on_event and heartbeat_url, edit the configuration", text)}
+}
+
+// isShared reports whether the cluster keeps a channel whose id starts with a text.
+func isShared(local doctor.Server, id string) bool {
+	return slices.ContainsFunc(local.Targets, func(t notify.Target) bool {
+		return t.IsShared && strings.HasPrefix(t.URL.ID(), id)
+	})
+}
+
+// filterFlags are the fields of channels.Filter.
+type filterFlags struct {
+	Label       []string `sep:"none" placeholder:"KEY=VALUE" help:"Only nodes with this label. Repeat it to require several."`
+	ExceptLabel []string `sep:"none" placeholder:"KEY=VALUE" help:"Skip nodes with this label, or with all that you give."`
+	Severity    string   `placeholder:"LEVEL" help:"critical leaves out warnings; warning sends all problems."`
+	After       string   `placeholder:"TIME" help:"Ignore problems shorter than this, such as 2m."`
+	Repeat      string   `placeholder:"TIME" help:"Send lasting problems again after this time, such as 4h."`
+	Resolved    *bool    `negatable:"" help:"Send recovery messages, which is the default."`
 }
 
 // notifyAddCmd is awa-agent notify add.
-type notifyAddCmd struct{ channelArgs }
+type notifyAddCmd struct {
+	channelArgs
+	filterFlags
+}
 
-// Run tests a channel, and gives it to this server's agent.
+// Run tests a channel, and gives it to this server's agent, or to all.
 func (a *notifyAddCmd) Run(ctx context.Context, std streams, end *ending) error {
-	c, local, err := a.load(ctx, std, false)
+	text, local, err := a.load(ctx, std)
 	if err != nil {
 		return err
 	}
 	disconnect, _ := local.Connect() // without a key, the output says that the agent can't be asked
 	defer disconnect()
-	s := local.ForChannels()
+	if a.All {
+		return a.addToAll(ctx, std, local, text)
+	}
+	c, err := findInFile(local, text)
+	if err != nil {
+		return err
+	}
+	filter := channels.Filter(a.filterFlags)
+	if c, err = c.With(filter); err != nil {
+		return usageError{err}
+	}
+	change := newChannelChange(local, c, true)
+	if change.isShared && !filter.IsZero() {
+		return usageError{errors.New("the cluster keeps this channel and its filter: repeat the command with --all")}
+	}
+	return change.add(ctx, std, end)
+}
+
+// add tests the channel if it is new, and saves it in the server's file.
+func (c channelChange) add(ctx context.Context, std streams, end *ending) error {
+	s := c.server
 	isNew, err := channels.Try(s, c.AddTo)
 	if err != nil {
 		return err
 	}
-	change := channelChange{Channel: c, server: s, isAdded: true}
-	self, err := change.ping(ctx)
+	self, err := c.ping(ctx)
 	if isUnloaded := err == nil && !c.IsIn(self); isNew || isUnloaded {
-		change.isReloaded, err = change.test(ctx, std, end, isNew)
+		c.isReloaded, err = c.test(ctx, std, end, isNew)
 	} else {
 		err = channels.Apply(s, c.AddTo, true) // it hides a URL that was added by hand
 	}
@@ -90,7 +147,9 @@ func (a *notifyAddCmd) Run(ctx context.Context, std streams, end *ending) error 
 		result = "Added %s to %s\n"
 	}
 	printf(std.out, result, c.String(), s.ConfigFile)
-	return change.finish(ctx, std)
+	io.WriteString(std.out, findingsText(doctor.ExpiringTokens(c.Targets), false))
+	c.mustReload = isNew && !c.isReloaded
+	return c.finish(ctx, std)
 }
 
 // test tests the channel, saves it if it works, and prints the results. It reports whether the agent has loaded it.
@@ -123,18 +182,29 @@ func (c channelChange) test(ctx context.Context, std streams, end *ending, isNew
 // notifyRemoveCmd is awa-agent notify remove.
 type notifyRemoveCmd struct{ channelArgs }
 
-// Run takes a channel from this server's agent.
+// Run takes a channel from this server's agent, or from all.
 func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
-	c, local, err := r.load(ctx, std, true)
+	text, local, err := r.load(ctx, std)
 	if err != nil {
 		return err
 	}
 	disconnect, _ := local.Connect() // without a key, the output says that the agent can't be asked
 	defer disconnect()
 	s := local.ForChannels()
+	if r.All {
+		return removeFromAll(ctx, std, s, text)
+	}
+	c, err := findInFile(local, text)
+	if err != nil {
+		return err
+	}
 	isThere, err := channels.Try(s, c.RemoveFrom)
 	if err != nil {
 		return err
+	}
+	change := newChannelChange(local, c, false)
+	if self, err := change.ping(ctx); err == nil && c.IsIn(self) {
+		s.Hold(ctx, c.IDs()) // if this fails, the channel is told that it is gone
 	}
 	result := "Nothing was removed: this URL of %s is not in %s\n"
 	if isThere {
@@ -144,19 +214,27 @@ func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
 		result = "Removed %s from %s\n"
 	}
 	printf(std.out, result, c.String(), s.ConfigFile)
-	return channelChange{Channel: c, server: s}.finish(ctx, std)
+	change.mustReload = isThere
+	return change.finish(ctx, std)
 }
 
 // channelChange is a channel that a server's file has gained or lost.
 type channelChange struct {
 	channels.Channel
-	server  channels.Server
-	isAdded bool
-	// isReloaded is set if the agent was reloaded for the change.
-	isReloaded bool
+	server   channels.Server
+	isAdded  bool
+	isShared bool // the cluster keeps the channel too
+	// mustReload is set if the file has changed since the agent read it, and isReloaded if the agent was reloaded for that.
+	mustReload, isReloaded bool
 }
 
-func (c channelChange) isApplied(self awa.Self) bool { return c.IsIn(self) == c.isAdded }
+func newChannelChange(local doctor.Server, c channels.Channel, isAdded bool) channelChange {
+	isKept := func(id string) bool { return isShared(local, id) }
+	return channelChange{Channel: c, server: local.ForChannels(), isAdded: isAdded,
+		isShared: slices.ContainsFunc(c.IDs(), isKept)}
+}
+
+func (c channelChange) isApplied(self awa.Self) bool { return c.isShared || c.IsIn(self) == c.isAdded }
 
 // finish reloads the agent if necessary, and says which servers need the change too.
 func (c channelChange) finish(ctx context.Context, std streams) error {
@@ -165,7 +243,7 @@ func (c channelChange) finish(ctx context.Context, std streams) error {
 	if err != nil {
 		return printf(std.out, "The agent of %s can't be asked, so this takes effect at its next start.\n", s.Name)
 	}
-	if !c.isApplied(self) {
+	if c.mustReload || !c.isApplied(self) {
 		switch err := channels.Reload(ctx, s, c.isApplied); {
 		case errors.Is(err, channels.ErrCantReload):
 			printf(std.out, "To apply this, send the agent SIGHUP: systemd doesn't run it with this file.\n")
@@ -177,6 +255,10 @@ func (c channelChange) finish(ctx context.Context, std streams) error {
 	}
 	if c.isReloaded {
 		printf(std.out, "Reloaded the agent of %s\n", s.Name)
+	}
+	if c.isShared && !c.isAdded {
+		return printf(std.out, "The cluster keeps this channel for all servers. To remove it there, run:\n%s\n",
+			commandsFor(c.Channel, "remove", " --all"))
 	}
 	all, own, err := channels.All(ctx, s.Member, s.Addr)
 	if err != nil {
@@ -195,46 +277,79 @@ func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
 	return c.server.Member.Ping(ctx, c.server.Addr, false)
 }
 
-// printOthers lists the agents that still need the change, and those of them whose channels are unknown. own is the name of
-// this server's agent among all.
+// printOthers lists the agents that still need the change, and those whose channels are unknown. own is the name of this
+// server's agent among all.
 func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string) error {
-	verb, heading, allDone := "remove", "Servers that still have this channel: ", "No other server has this channel."
-	concerned := all
-	if c.isAdded {
-		verb, heading, allDone = "add", "Servers that need this channel too: ", "All servers have this channel."
-		concerned = channels.Lacking(all, c.IDs()...)
-		if holders := channels.Holders(all, c.IDs()...); len(holders) < len(all) {
-			allDone = "Enough servers have this channel: " + words.Names(holders, serversRoom) + "."
-		}
-	}
+	holders := channels.Holders(all, c.IDs()...)
 	var behind, unknown []string
-	for _, a := range concerned {
+	for _, a := range all {
 		switch {
-		case a.Name == own:
+		case a.Name == own, c.isAdded && slices.Contains(holders, a.Name):
 		case a.Self == nil:
 			unknown = append(unknown, a.Name)
-		case !c.isApplied(*a.Self):
+		case c.IsIn(*a.Self) != c.isAdded:
 			behind = append(behind, a.Name)
 		}
 	}
-	var summary []string
-	if len(unknown) > 0 {
-		summary = []string{"This server can't see the channels of " + awa.Series(unknown, "and") + ".",
-			"If you haven't yet, run the same command there."}
-	} else if len(behind) == 0 {
-		summary = []string{allDone}
+	var notes []string
+	switch {
+	case len(unknown) > 0:
+		notes = []string{"This server can't see the channels of " + awa.Series(unknown, "and") + "."}
+	case len(behind) == 0 && c.isAdded:
+		notes = []string{"All servers have this channel."}
+	case len(behind) == 0:
+		notes = []string{"No other server has this channel."}
 	}
-	if c.isAdded && len(all) > words.Few && len(behind) > 0 {
-		summary = append(summary, "A channel needs "+channels.Rule+".")
+	recommendsAll := c.isAdded && !c.isShared && canShare(c.Channel, all)
+	if len(unknown) > 0 && !recommendsAll && !c.isShared {
+		notes = append(notes, "If you haven't yet, run the same command there.")
 	}
-	if err := printWrapped(w, summary...); err != nil || len(behind) == 0 {
-		return err
+	spreads, _ := channels.Spreads(all)
+	for _, s := range spreads {
+		if c.isAdded && slices.Contains(c.IDs(), s.ID) {
+			notes = append(notes, wayNotes(s)...)
+		}
 	}
-	names := strings.Join(wrap("", "  ", heading+strings.Join(behind, ", ")), "\n")
-	step := "run this as root and enter the same URL:\nawa-agent notify " + verb + " -"
-	if !c.isAdded && len(c.Targets) == 1 {
-		step = "run this as root:\nawa-agent notify remove " + channels.ShortID(c.Targets[0].URL.ID())
+	printWrapped(w, notes...)
+	switch {
+	case !c.isAdded:
+		return printServers(w, "Servers that still have this channel: ", behind, removeStep(c.Channel))
+	case recommendsAll && len(behind)+len(unknown) > 0:
+		printWrapped(w, serversNote("Servers that lack this channel: ", behind)...)
+		return printf(w, "To give it to all servers, run:\n%s\n", commandsFor(c.Channel, "add", " --all"))
 	}
+	return printServers(w, "Servers that need this channel too: ", behind,
+		"run this as root and enter the same URL:\nawa-agent notify add -")
+}
+
+// canShare reports whether --all would give a channel to all agents. Agents without a key count as too old.
+func canShare(c channels.Channel, all []channels.Agent) bool {
+	return c.WhyNotShared() == nil && !slices.ContainsFunc(all, channels.Agent.IsTooOld)
+}
+
+// printServers lists all the servers, if there are any, and what to do on them.
+func printServers(w io.Writer, heading string, servers []string, step string) error {
+	if len(servers) == 0 {
+		return nil
+	}
+	names := strings.Join(wrap("", "  ", heading+strings.Join(servers, ", ")), "\n")
 	_, err := fmt.Fprintf(w, "\n%s\nOn each of them, %s\n", names, step)
 	return err
+}
+
+// removeStep says how to remove a channel from a server's file.
+func removeStep(c channels.Channel) string {
+	if len(c.Targets) > 1 { // an entry can't lose its recipients one by one
+		return "run this as root and enter the same URL:\nawa-agent notify remove -"
+	}
+	return "run this as root:\n" + commandsFor(c, "remove", "")
+}
+
+// commandsFor returns a line with a command of awa-agent notify for each recipient of a channel.
+func commandsFor(c channels.Channel, verb, flags string) string {
+	var lines []string
+	for _, id := range c.IDs() {
+		lines = append(lines, "awa-agent notify "+verb+" "+channels.ShortID(id)+flags)
+	}
+	return strings.Join(lines, "\n")
 }

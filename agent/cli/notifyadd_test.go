@@ -9,28 +9,33 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-func TestNotifyAdd_namesOnlyServersThatNeedTheChannel(t *testing.T) {
+func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 	c, err := channels.Parse("ntfy://a.example/ops")
 	testaid.NoError(t, err)
 	with := func(name string, others int) channels.Agent {
 		return agentWith(name, awa.Channel{ID: c.IDs()[0], Others: others})
 	}
 	db := agentWith("db")
-	till := channels.Agent{Name: "till", Notifies: true, IsOutboundOnly: true, Site: "shop"}
-	const unknown = "This server can't see the channels of till.\nIf you haven't yet, run the same command there.\n"
+	old := channels.Agent{Name: "old", Self: &awa.Self{}, Runs: true}
+	till := channels.Agent{Name: "till", Notifies: true}
+	walled := agentWith("walled", awa.Channel{ID: c.IDs()[0], NoWay: true})
+	id := channels.ShortID(c.IDs()[0])
+	const unknown = "This server can't see the channels of till.\n"
 	const step = "\nOn each of them, run this as root and enter the same URL:\nawa-agent notify add -\n"
+	forAll := "To give it to all servers, run:\nawa-agent notify add " + id + " --all\n"
 	for name, test := range map[string]struct {
 		all  []channels.Agent
 		want string
 	}{
-		"unknown":  {[]channels.Agent{with("web1", 0), till}, unknown},
-		"both":     {[]channels.Agent{with("web1", 0), db, till}, unknown + "\nServers that need this channel too: db" + step},
+		"unknown":  {[]channels.Agent{with("web1", 0), till}, unknown + forAll},
 		"heard of": {[]channels.Agent{with("web1", 1), till}, "All servers have this channel.\n"},
-		"one more": {[]channels.Agent{with("web1", 1), with("web2", 1), db, agentWith("mail")},
-			"A channel needs three servers, one at each site, and the contacts of an\n  outbound-only server that has it.\n" +
-				"\nServers that need this channel too: db" + step},
-		"enough": {[]channels.Agent{with("web1", 2), with("web2", 2), with("web3", 2), db, {Name: "offline"}},
-			"Enough servers have this channel: web1-web3.\n"},
+		"three are not enough": {[]channels.Agent{with("web1", 2), with("web2", 2), with("web3", 2), db},
+			"Servers that lack this channel: db.\n" + forAll},
+		"too old for --all": {[]channels.Agent{with("web1", 0), db, old, till}, unknown +
+			"If you haven't yet, run the same command there.\n\nServers that need this channel too: db, old" + step},
+		"one way": {[]channels.Agent{with("web1", 1), walled}, "All servers have this channel.\n" +
+			"Only web1 is known to reach the service of " + id + ", so nothing is sent there if\n" +
+			"  it dies. Let a second server through the firewall, or give it the proxy.\n"},
 	} {
 		var out strings.Builder
 		testaid.NoError(t, channelChange{Channel: c, isAdded: true}.printOthers(&out, test.all, "web1"))

@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/notify/shared"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -36,18 +37,23 @@ type listedChannel struct {
 	ownChannel
 	Servers []string `json:"servers"`
 	Failing []string `json:"failing,omitempty"`
+	NoWay   []string `json:"no_way,omitempty"` // the servers that can't connect to its service
 
 	isOnlyThere bool     // only one of several servers has it
-	lacking     []string // the servers that are known to need it
+	lacking     []string // the servers that are known to lack it
+	wayNotes    []string
 }
 
-// ownChannel is what this server's configuration says about a channel, without secrets. It is zero for other channels.
+// ownChannel is what this server's configuration or the cluster says about a channel, without secrets. It is zero for other
+// channels.
 type ownChannel struct {
 	Service   string `json:"service,omitempty"`
 	Recipient string `json:"recipient,omitempty"`
 	Filter    string `json:"filter,omitempty"`
+	IsShared  bool   `json:"shared,omitempty"` // the cluster keeps it
 
-	place int // among the URLs of notify
+	place    int  // among the URLs of notify
+	canShare bool // --all would give it to all agents
 }
 
 // String returns the channel as "telegram://… to 7001 (env=prod, critical)".
@@ -64,7 +70,13 @@ func (c ownChannel) String() string {
 
 // Run lists the channels.
 func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
-	agents, err := askForChannels(ctx, c.askFlags)
+	var set shared.Set
+	askBoth := func(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
+		answer, _ := shared.Exchange(ctx, c, addr, shared.Set{}) // an agent without that call has no such channels
+		set = answer.Set
+		return agentsAt(ctx, c, addr)
+	}
+	agents, err := ask(ctx, c.askFlags, awa.RoleMember, askBoth)
 	if err != nil {
 		return err
 	}
@@ -72,11 +84,14 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 	if err != nil && c.Config != "" { // this server needs no configuration to ask an agent
 		return usageError{err}
 	}
-	var own map[string]ownChannel
+	own := map[string]ownChannel{}
 	if err == nil {
-		own = ownChannelsOf(loaded)
+		own = ownChannelsOf(loaded, agents)
 	}
-	list := newChannelList(agents, own)
+	for _, t := range set.Targets() {
+		own[t.URL.ID()] = ownChannelOf(t)
+	}
+	list := newChannelList(agents, own, set.Digest())
 	if c.Output == "json" {
 		return printJSON(std.out, list)
 	}
@@ -85,28 +100,37 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 
 // askForChannels returns all agents with their channels.
 func askForChannels(ctx context.Context, agent askFlags) ([]channels.Agent, error) {
-	return ask(ctx, agent, awa.RoleMember, func(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
-		status, err := c.ClusterStatus(ctx, addr, false)
-		if err != nil {
-			return nil, err
-		}
-		return channels.AgentsOf(ctx, c, addr, status), nil
-	})
+	return ask(ctx, agent, awa.RoleMember, agentsAt)
+}
+
+func agentsAt(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
+	status, err := c.ClusterStatus(ctx, addr, false)
+	if err != nil {
+		return nil, err
+	}
+	return channels.AgentsOf(ctx, c, addr, status), nil
 }
 
 // heartbeatService names the heartbeat URL, which is meant to fall silent with its servers.
 const heartbeatService = "heartbeat_url"
 
 // ownChannelsOf returns the channels of a configuration, by id.
-func ownChannelsOf(loaded *config.Config) map[string]ownChannel {
+func ownChannelsOf(loaded *config.Config, agents []channels.Agent) map[string]ownChannel {
 	own := map[string]ownChannel{
 		delivery.ScriptID(loaded.OnEvent): {Service: "on_event"},
 		loaded.HeartbeatURL.ID():          {Service: heartbeatService},
 	}
 	for i, t := range loaded.Notify.Targets {
-		own[t.URL.ID()] = ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), place: i}
+		c := ownChannelOf(t)
+		c.place = i
+		c.canShare = canShare(channels.Channel{Targets: []notify.Target{t}}, agents)
+		own[t.URL.ID()] = c
 	}
 	return own
+}
+
+func ownChannelOf(t notify.Target) ownChannel {
+	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), IsShared: t.IsShared}
 }
 
 // filterText returns what limits the alarms of a target, as "env=prod, critical or env=stage; after 2 min".
@@ -131,18 +155,23 @@ func filterText(t notify.Target) string {
 	return strings.Join(all, "; ")
 }
 
-func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelList {
+// newChannelList returns the channels of the agents. digest is that of the cluster's channels.
+func newChannelList(agents []channels.Agent, own map[string]ownChannel, digest string) channelList {
 	spreads, unknown := channels.Spreads(agents)
 	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
 	for _, s := range spreads {
-		var lacking []string
-		for _, a := range channels.Lacking(agents, s.ID) {
-			if !slices.Contains(unknown, a.Name) {
-				lacking = append(lacking, a.Name)
+		if own[s.ID].IsShared {
+			s = s.WithShared(agents, digest)
+		}
+		c := listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID], Servers: s.Servers, Failing: s.Failing,
+			NoWay: s.NoWay, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere, wayNotes: wayNotes(s)}
+		for _, a := range agents {
+			getsIt := c.IsShared && !a.IsTooOld()
+			if !getsIt && !slices.Contains(unknown, a.Name) && !slices.Contains(s.Servers, a.Name) {
+				c.lacking = append(c.lacking, a.Name)
 			}
 		}
-		list.Channels = append(list.Channels, listedChannel{lacking: lacking, ID: channels.ShortID(s.ID), ownChannel: own[s.ID],
-			Servers: s.Servers, Failing: s.Failing, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere})
+		list.Channels = append(list.Channels, c)
 	}
 	return list
 }
@@ -156,14 +185,11 @@ func (l channelList) print(w io.Writer) (err error) {
 	if len(l.Channels) > 0 {
 		err = table(w, "ID\tService\tState\tServers", l.Channels, l.cells)
 	} else if len(l.Unknown) < l.agents {
-		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL.")
+		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL --all")
 	}
 	for _, c := range l.Channels {
-		if c.isOnlyThere && c.Service != heartbeatService {
-			notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies.")
-		}
-		if len(c.lacking) > 0 && c.Service != heartbeatService {
-			notes = append(notes, "Add "+c.ID+" on "+awa.Series(c.lacking, "and")+" too.")
+		if c.Service != heartbeatService {
+			notes = append(notes, c.notes()...)
 		}
 	}
 	notes = append(notes, l.lookAlikeNotes()...)
@@ -176,12 +202,31 @@ func (l channelList) print(w io.Writer) (err error) {
 	return cmp.Or(err, printWrapped(w, notes...))
 }
 
+// notes says what can keep an alarm from the channel.
+func (c listedChannel) notes() (notes []string) {
+	if c.isOnlyThere {
+		notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies.")
+	}
+	switch lacking := words.Names(c.lacking, serversRoom); {
+	case len(c.lacking) == 0:
+	case c.IsShared:
+		notes = append(notes, "For "+c.ID+", upgrade "+lacking+".")
+	case c.canShare:
+		notes = append(notes, "To give "+c.ID+" to all servers, run awa-agent notify add "+c.ID+" --all")
+	default:
+		notes = append(notes, "Add "+c.ID+" on "+lacking+" too.")
+	}
+	return append(notes, c.wayNotes...)
+}
+
 // lookAlikeNotes says how to tell apart the channels of this server whose recipients are secret.
 func (l channelList) lookAlikeNotes() (notes []string) {
 	byPlace := slices.SortedFunc(slices.Values(l.Channels), func(a, b listedChannel) int { return a.place - b.place })
 	ids := map[string][]string{}
 	for _, c := range byPlace {
-		ids[c.String()] = append(ids[c.String()], c.ID)
+		if !c.IsShared {
+			ids[c.String()] = append(ids[c.String()], c.ID)
+		}
 	}
 	for _, c := range byPlace {
 		if alike := ids[c.String()]; c.Service != "" && len(alike) > 1 && alike[0] == c.ID {
@@ -194,19 +239,25 @@ func (l channelList) lookAlikeNotes() (notes []string) {
 
 func (l channelList) cells(c listedChannel) []string {
 	state := "ok"
-	if len(c.Failing) > 0 {
+	switch {
+	case len(c.Failing) > 0:
 		state = "fails on " + words.Names(c.Failing, serversRoom)
+	case len(c.NoWay) > 0:
+		state = "no way from " + words.Names(c.NoWay, serversRoom/2)
 	}
 	servers := words.Names(c.Servers, serversRoom)
 	if len(c.Servers) == l.agents && l.agents > words.Few {
 		servers = "all " + words.Count(l.agents, "server")
+	}
+	if c.IsShared && len(c.lacking) == 0 {
+		servers = "all servers"
 	}
 	return []string{c.ID, c.String(), state, servers}
 }
 
 // warnOfLostChannels says which channels are gone with the removed servers. before has the agents from before the removal.
 func warnOfLostChannels(w io.Writer, before []channels.Agent, removed []string) {
-	const remedy = "To get alarms, run awa-agent notify add URL on a remaining server."
+	const remedy = "To get alarms, run awa-agent notify add URL --all on a remaining server."
 	loss := channels.LossOf(before, removed)
 	for _, s := range loss.Channels {
 		printWrapped(w, "Warning: only "+words.Names(s.Servers, serversRoom)+" had the channel "+channels.ShortID(s.ID)+

@@ -14,8 +14,10 @@ import (
 var (
 	// textFlags take any text, and keyedFlags take any text after a key.
 	textFlags  = []string{"--notify-url", "--heartbeat-url", "--checks", "--reason"}
-	keyedFlags = []string{"--label", "--from"}
-	labelKey   = regexp.MustCompile(`^[^:=]+=`)
+	keyedFlags = []string{"--label", "--except-label", "--from"}
+	// notifySwitches take no value, so a URL can follow them.
+	notifySwitches = []string{"--all", "--resolved", "--no-resolved"}
+	labelKey       = regexp.MustCompile(`^[^:=]+=`)
 	// urlToEnd matches a URL and all that follows it, because a password can have spaces.
 	urlToEnd = regexp.MustCompile(`(?s)([a-zA-Z0-9+]*)://.*`)
 	// hostURL matches a URL that only names a host.
@@ -32,7 +34,7 @@ func withoutSecretURLs(args []string) []string {
 		switch {
 		case slices.Contains(textFlags, flag):
 		case slices.Contains(keyedFlags, flag) && labelKey.MatchString(value):
-		case takesURL && flag == "":
+		case takesURL && (flag == "" || (slices.Contains(notifySwitches, flag) && value == arg)):
 		case strings.Contains(arg, "://"):
 			safe[i] = urlToEnd.ReplaceAllStringFunc(arg, shownURL)
 		case isNotify && flag == "" && strings.ContainsAny(arg, ":/"): // an incomplete URL

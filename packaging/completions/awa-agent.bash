@@ -28,7 +28,7 @@ _awa_agent() {
         --agent|--host|--my-host|--join)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days)
+        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days)
             return ;;
         -o|--output)
             mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
@@ -63,7 +63,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -124,9 +124,9 @@ _awa_agent() {
             'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --ignore-mounts --label' ;;
             'notify') words='-h --help -V --version' ;;
-            'notify add') words='-h --help -V --version --config' ;;
+            'notify add') words='-h --help -V --version --all --config --label --except-label --severity --after --repeat --resolved' ;;
             'notify list') words='-h --help -V --version --key-file --agent -o --output --config' ;;
-            'notify remove') words='-h --help -V --version --config' ;;
+            'notify remove') words='-h --help -V --version --all --config' ;;
             'notify test') words='-h --help -V --version --config' ;;
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
             'key') words='-h --help -V --version' ;;

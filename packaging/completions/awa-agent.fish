@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --except-label --severity --after --repeat --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
@@ -212,13 +212,20 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label for this n
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a add -d 'Test the URL of a chat, pager or mail server, and send alarms there'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a list -d 'Show each channel of the cluster, and the servers that have it'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a remove -d 'Stop sending alarms to a URL'
-complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each URL of notify, and call heartbeat_url'
+complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each channel\'s URL, and call heartbeat_url'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a drill -d 'Send the messages for a node\'s outage and return, marked DRILL'
 complete -c awa-agent -n "__awa_agent_at 'notify'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l all -d 'For all servers, also those that are down or join later'
 complete -c awa-agent -n "__awa_agent_at 'notify add'" -l config -r -F -d 'Configuration file with notify'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l label -x -d 'Only nodes with this label'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l except-label -x -d 'Skip nodes with this label, or with all that you give'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l severity -x -d 'critical leaves out warnings'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l after -x -d 'Ignore problems shorter than this, such as 2m'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l repeat -x -d 'Send lasting problems again after this time, such as 4h'
+complete -c awa-agent -n "__awa_agent_at 'notify add'" -l resolved -d 'Send recovery messages, which is the default'
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l key-file -r -F -d 'Key file'
@@ -227,6 +234,7 @@ complete -c awa-agent -n "__awa_agent_at 'notify list'" -l output -s o -x -a 'ta
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l config -r -F -d 'Configuration file with notify'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l all -d 'For all servers, also those that are down or join later'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l config -r -F -d 'Configuration file with notify'
 complete -c awa-agent -n "__awa_agent_at 'notify test'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify test'" -l version -s V -d 'Show the version'

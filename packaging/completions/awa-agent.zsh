@@ -314,7 +314,7 @@ _awa-agent_notify() {
         'add:Test the URL of a chat, pager or mail server, and send alarms there'
         'list:Show each channel of the cluster, and the servers that have it'
         'remove:Stop sending alarms to a URL'
-        'test:Send a test message to each URL of notify, and call heartbeat_url'
+        'test:Send a test message to each channel'\''s URL, and call heartbeat_url'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
     )
     _arguments -s -S -C \
@@ -340,7 +340,14 @@ _awa-agent_notify_add() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
+        '--all[For all servers, also those that are down or join later]' \
         '--config=[Configuration file with notify]:FILE:_files' \
+        '*--label=[Only nodes with this label]:KEY=VALUE: ' \
+        '*--except-label=[Skip nodes with this label, or with all that you give]:KEY=VALUE: ' \
+        '--severity=[critical leaves out warnings]:LEVEL: ' \
+        '--after=[Ignore problems shorter than this, such as 2m]:TIME: ' \
+        '--repeat=[Send lasting problems again after this time, such as 4h]:TIME: ' \
+        '--resolved[Send recovery messages, which is the default]' \
         '*:URL:( )'
 }
 
@@ -358,6 +365,7 @@ _awa-agent_notify_remove() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
+        '--all[For all servers, also those that are down or join later]' \
         '--config=[Configuration file with notify]:FILE:_files' \
         '*:URL:( )'
 }

@@ -16,14 +16,12 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 const (
 	askWithin       = 3 * time.Second
 	reloadWithin    = 10 * time.Second
 	concurrentPings = 200
-	namesPerCall    = 100 // as many as fit in a request
 )
 
 // Asker asks agents for their channels, as *api.Client does.
@@ -42,12 +40,7 @@ func (c Channel) IsIn(self awa.Self) bool {
 }
 
 // IDs returns the ids of the channel's targets.
-func (c Channel) IDs() (ids []string) {
-	for _, t := range c.Targets {
-		ids = append(ids, t.URL.ID())
-	}
-	return ids
-}
+func (c Channel) IDs() []string { return notify.IDs(c.Targets) }
 
 // ErrCantReload means that the agent's process is unknown, so it can't be signaled.
 var ErrCantReload = errors.New("the agent is not run by systemd")
@@ -97,11 +90,17 @@ type Agent struct {
 	// Notifies is set if it is known to have a channel.
 	Notifies bool
 
-	Site           string
-	IsOutboundOnly bool
-	// ContactOf names the outbound-only agents that are known to report to this one.
-	ContactOf []string
+	// The remaining fields are from its last answer to any agent. They are zero if it is offline.
+	Runs    bool
+	AllWork bool   // it has channels, and can send to each
+	Digest  string // as in awa.Self.SharedEdits
+	// Addr is where it has answered this process, or "".
+	Addr string
 }
+
+// IsTooOld reports whether the agent runs, and can't keep the cluster's channels.
+// Compat: an agent without Self.SharedEdits has only the channels of its file.
+func (a Agent) IsTooOld() bool { return a.Runs && a.Digest == "" }
 
 // All returns all agents, and the name of the one at addr.
 func All(ctx context.Context, ask Asker, addr string) (all []Agent, own string, err error) {
@@ -118,29 +117,18 @@ func All(ctx context.Context, ask Asker, addr string) (all []Agent, own string, 
 func AgentsOf(ctx context.Context, ask Asker, addr string, status awa.ClusterStatus) []Agent {
 	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n awa.NodeStatus) bool { return n.Node.UID == "" })
 	all := make([]Agent, len(nodes))
-	var outboundOnly []string
-	for _, n := range nodes {
-		if n.Node.IsOutboundOnly() {
-			outboundOnly = append(outboundOnly, n.Node.Name)
-		}
-	}
 	var pings errgroup.Group
 	pings.SetLimit(concurrentPings)
 	for i, n := range nodes {
 		pings.Go(func() error {
-			var contactOf []string
 			switch {
 			case n.Node.Name == status.Agent:
-				n.Self = answerAt(ctx, ask, addr, n)
-				contactOf = reportersIn(status)
+				all[i] = agentAt(ctx, ask, addr, n)
 			case n.Self != nil && !n.Node.IsOutboundOnly():
-				n.Self = answerAt(ctx, ask, n.Node.Addr(), n)
-				contactOf = reportersTo(ctx, ask, n.Node.Addr(), outboundOnly)
-				if slices.Contains(outboundOnly, status.Agent) && isFirsthand(n) { // perhaps not at its listed address
-					contactOf = append(contactOf, status.Agent)
-				}
+				all[i] = agentAt(ctx, ask, n.Node.Addr(), n)
+			default:
+				all[i] = agentOf(n.Node.Name, n.Self)
 			}
-			all[i] = agentOf(n, contactOf)
 			return nil
 		})
 	}
@@ -148,61 +136,48 @@ func AgentsOf(ctx context.Context, ask Asker, addr string, status awa.ClusterSta
 	return all
 }
 
-// answerAt returns the answer of a node's agent at addr, or else the one in its status.
-func answerAt(ctx context.Context, ask Asker, addr string, n awa.NodeStatus) *awa.Self {
+// agentAt returns a node's agent as it answers at addr, or else as it is in its status.
+func agentAt(ctx context.Context, ask Asker, addr string, n awa.NodeStatus) Agent {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	if self, err := ask.Ping(ctx, addr, false); err == nil && self.UID == n.Node.UID {
-		return &self
+	self, err := ask.Ping(ctx, addr, false)
+	if err != nil || self.UID != n.Node.UID {
+		return agentOf(n.Node.Name, n.Self)
 	}
-	return n.Self
+	a := agentOf(n.Node.Name, &self)
+	a.Addr = addr
+	return a
 }
 
-// reportersTo returns the outbound-only agents that report to the agent at addr.
-func reportersTo(ctx context.Context, ask Asker, addr string, outboundOnly []string) []string {
-	if len(outboundOnly) == 0 {
-		return nil
+func agentOf(name string, self *awa.Self) Agent {
+	if self == nil {
+		return Agent{Name: name}
 	}
-	if len(outboundOnly) > namesPerCall {
-		outboundOnly = nil // all nodes
-	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	status, _ := ask.ClusterStatus(ctx, addr, true, outboundOnly...) // without an answer, none is known
-	return reportersIn(status)
-}
-
-// reportersIn returns the outbound-only agents that report to the agent of a status.
-func reportersIn(status awa.ClusterStatus) (names []string) {
-	for _, n := range status.Nodes {
-		if n.Node.IsOutboundOnly() && isFirsthand(n) && n.Node.Name != status.Agent {
-			names = append(names, n.Node.Name)
-		}
-	}
-	return names
-}
-
-func isFirsthand(n awa.NodeStatus) bool { return n.Verdict == awa.Online && len(n.ReportedBy) == 0 }
-
-func agentOf(n awa.NodeStatus, contactOf []string) Agent {
-	a := Agent{Name: n.Node.Name, Self: n.Self, Site: diagnosis.SiteOf(&n.Node),
-		IsOutboundOnly: n.Node.IsOutboundOnly(), ContactOf: contactOf}
-	if n.Self == nil {
-		return a
-	}
-	a.Notifies = n.Self.NotifyURLs || n.Self.Notifies
-	if n.Self.NotifyURLs && n.Self.Channels == nil {
+	a := Agent{Name: name, Self: self, Notifies: self.NotifyURLs || self.Notifies, Runs: true, AllWork: self.Notifies,
+		Digest: self.SharedEdits}
+	if self.NotifyURLs && self.Channels == nil {
 		a.Self = nil
 	}
 	return a
 }
 
-// WithAnswer returns the agents with a ping answer of the named one, which it adds if necessary.
-func WithAnswer(agents []Agent, name string, self awa.Self) []Agent {
-	i := slices.IndexFunc(agents, func(a Agent) bool { return a.Name == name })
-	if i < 0 {
-		return append(agents, Agent{Name: name, Self: &self})
+// Holders returns the names of the agents that have all of these channels. Running agents whose channels are unknown count
+// if another agent has heard of that many.
+func Holders(agents []Agent, ids ...string) []string {
+	var known, hidden []string
+	heardOf := 0
+	for _, a := range agents {
+		switch {
+		case a.Self == nil && a.Notifies:
+			hidden = append(hidden, a.Name)
+		case a.Self != nil && !slices.ContainsFunc(ids, func(id string) bool { return !has(*a.Self, id) }):
+			known = append(known, a.Name)
+			i := slices.IndexFunc(a.Self.Channels, func(c awa.Channel) bool { return c.ID == ids[0] })
+			heardOf = max(heardOf, 1+a.Self.Channels[i].Others)
+		}
 	}
-	agents[i].Self = &self
-	return agents
+	if heardOf >= len(known)+len(hidden) {
+		return append(known, hidden...)
+	}
+	return known
 }

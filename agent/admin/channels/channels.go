@@ -1,5 +1,6 @@
 // Package channels is the administrator's side of notification channels. It tests them, adds a URL to this server's
-// configuration or removes it, and finds out which other agents have it. Its errors never quote the URL.
+// configuration or to the cluster's channels, removes it, and finds out which other agents have it. Its errors never quote
+// the URL.
 package channels
 
 import (
@@ -22,6 +23,7 @@ type Server struct {
 	Name       string
 	Addr       string // host:port where programs of this server reach the agent
 	Member     Tester // nil if this user can't read the cluster key
+	HasKey     bool   // the agent has a cluster key
 	ConfigFile string
 	IsService  bool // systemd runs the agent with ConfigFile
 	Here       bool // the agent keeps its files in the working directory
@@ -35,37 +37,57 @@ type Server struct {
 type Channel struct {
 	// Targets has one target for each recipient.
 	Targets []notify.Target
-	entry   json.RawMessage
+	url     json.RawMessage
+	entry   json.RawMessage // the url, or an object with it
+	// replaces is set if the entry replaces the URL's earlier ones.
+	replaces bool
 }
 
 // Parse reads a URL as the user has typed it.
 func Parse(text string) (Channel, error) {
-	text = strings.Trim(text, "\ufeff \t\r\n")
+	text = trimmed(text)
 	if text == "" {
 		return Channel{}, errors.New("the URL is missing: give one such as ntfy://ntfy.sh/TOPIC")
 	}
-	entry, _ := json.MarshalWithOption(text, json.DisableHTMLEscape()) // a string can't fail
+	entry := encode(text)
 	var parsed notify.Config
 	if wrong, ok := errors.AsType[*conf.EntryError](parsed.UnmarshalText(entry)); ok {
 		return Channel{}, fmt.Errorf("the address %w", errors.Unwrap(wrong.Err))
 	}
-	return Channel{parsed.Targets, entry}, nil
+	return Channel{Targets: parsed.Targets, url: entry, entry: entry}, nil
 }
+
+func trimmed(text string) string { return strings.Trim(text, "\ufeff \t\r\n") }
 
 // idPattern matches the id of a channel, or its start as ShortID returns it.
 var idPattern = regexp.MustCompile(`^[0-9a-f]{8,32}$`)
 
 // IsID reports whether the user has typed an id in place of a URL.
-func IsID(text string) bool { return idPattern.MatchString(strings.ToLower(text)) }
+func IsID(text string) bool { return idPattern.MatchString(strings.ToLower(trimmed(text))) }
 
-// ByID returns the channel among some targets whose id starts with a text. It can be removed, but not added.
-func ByID(targets []notify.Target, text string) (Channel, error) {
-	i := slices.IndexFunc(targets, func(t notify.Target) bool { return strings.HasPrefix(t.URL.ID(), strings.ToLower(text)) })
-	if i < 0 {
-		return Channel{}, fmt.Errorf("no URL in this server's notify has the id %s: run this on a server that has it, or for "+
-			"on_event and heartbeat_url, edit the configuration", text)
+// Value is a value of notify, with the targets that count.
+type Value struct {
+	JSON    []byte
+	Targets []notify.Target
+}
+
+// ByID returns the first channel in some values whose id starts with a text.
+func ByID(values []Value, text string) (c Channel, ok bool) {
+	for _, v := range values {
+		i := indexOf(v.Targets, strings.ToLower(trimmed(text)))
+		if i < 0 {
+			continue
+		}
+		if entries := notify.EntriesOf(v.JSON, v.Targets[i].URL.ID()); entries != nil {
+			return Channel{Targets: v.Targets[i : i+1], url: entries[0]["url"], entry: entries[0]["url"]}, true
+		}
 	}
-	return Channel{Targets: targets[i : i+1]}, nil
+	return Channel{}, false
+}
+
+// indexOf returns the index of the first target whose id starts with a text, or -1.
+func indexOf(targets []notify.Target, id string) int {
+	return slices.IndexFunc(targets, func(t notify.Target) bool { return strings.HasPrefix(t.URL.ID(), id) })
 }
 
 // String returns the URL without its secrets.
@@ -88,8 +110,13 @@ func valuesIn(config []byte) ([]jsonedit.Value, error) {
 	return jsonedit.Find(config, "notify", "notify_url")
 }
 
-// AddTo returns a configuration with the channel. It is unchanged if it has the channel.
-func (c Channel) AddTo(config []byte) ([]byte, error) {
+// AddTo returns a configuration with the channel. It is unchanged if it has the channel, unless that has a new filter.
+func (c Channel) AddTo(config []byte) (_ []byte, err error) {
+	if c.replaces {
+		if config, err = c.RemoveFrom(config); err != nil {
+			return nil, err
+		}
+	}
 	values, err := valuesIn(config)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/notify/shared"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
@@ -20,6 +21,7 @@ import (
 // Tester makes an agent test its channels, as *api.Client does.
 type Tester interface {
 	Asker
+	shared.Client
 	TestChannel(ctx context.Context, addr string, test api.ChannelTest) (api.ChannelResult, error)
 	HoldChannels(ctx context.Context, addr string, ids []string) (configured []string, err error)
 }
@@ -82,14 +84,18 @@ func (s Server) send(ctx context.Context, test api.ChannelTest, fromShell func()
 
 // TestEach sends each target a test message, concurrently, and returns the results by target.
 func (s Server) TestEach(ctx context.Context, targets []notify.Target) []Sent {
-	return s.sendEach(ctx, targets, api.ChannelTest{}, func(notify.Target) delivery.Text { return delivery.Test(s.Name) })
+	return s.sendEach(ctx, targets, func(notify.Target) api.ChannelTest { return api.ChannelTest{} }, s.testText)
 }
+
+func (s Server) testText(notify.Target) delivery.Text { return delivery.Test(s.Name) }
 
 // DrillEach is like TestEach, for the alarm or the recovery message about status.Nodes[i].
 func (s Server) DrillEach(ctx context.Context, targets []notify.Target, status awa.ClusterStatus, i int,
 	isRecovery bool) []Sent {
-	test := api.ChannelTest{Drill: status.Nodes[i].Node.Name, Recovery: isRecovery}
-	return s.sendEach(ctx, targets, test, func(t notify.Target) delivery.Text {
+	testFor := func(notify.Target) api.ChannelTest {
+		return api.ChannelTest{Drill: status.Nodes[i].Node.Name, Recovery: isRecovery}
+	}
+	return s.sendEach(ctx, targets, testFor, func(t notify.Target) delivery.Text {
 		return daemon.DrillText(status, i, isRecovery, t)
 	})
 }
@@ -102,13 +108,13 @@ func (s Server) testEachFromShell(ctx context.Context, targets []notify.Target, 
 }
 
 // sendEach has the agent send each target a test. textFor returns the same test's text, in case of an obstacle.
-func (s Server) sendEach(ctx context.Context, targets []notify.Target, test api.ChannelTest,
+func (s Server) sendEach(ctx context.Context, targets []notify.Target, testFor func(notify.Target) api.ChannelTest,
 	textFor func(notify.Target) delivery.Text) []Sent {
 	return forEach(targets, func(t notify.Target) Sent {
 		fromShell := func(text delivery.Text) api.ChannelResult { return daemon.SendTest(ctx, t.URL, nil, text) }
-		own := test
-		own.Channel = t.URL.ID()
-		sent := s.send(ctx, own, func() api.ChannelResult { return fromShell(textFor(t)) })
+		test := testFor(t)
+		test.Channel = t.URL.ID()
+		sent := s.send(ctx, test, func() api.ChannelResult { return fromShell(textFor(t)) })
 		if !test.Recovery { // the drill's alarm was compared
 			sent.Lack = s.findLack(ctx, t.URL, sent, func() api.ChannelResult { return fromShell(comparison(s.Name)) })
 		}

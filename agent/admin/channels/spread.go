@@ -19,6 +19,8 @@ type Spread struct {
 	ID      string
 	Servers []string
 	Failing []string // among Servers
+	// HasWay and NoWay are those of Servers that are known to be able to connect to the service, or not to be.
+	HasWay, NoWay []string
 	// IsElsewhere is set if a server whose channels are unknown has it too, as one of Servers has heard.
 	IsElsewhere bool
 }
@@ -40,6 +42,11 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 			if slices.Contains(failing, c.ID) {
 				s.Failing = append(s.Failing, a.Name)
 			}
+			if c.NoWay {
+				s.NoWay = append(s.NoWay, a.Name)
+			} else {
+				s.HasWay = append(s.HasWay, a.Name)
+			}
 			byID[c.ID] = s
 			heardOf[c.ID] = max(heardOf[c.ID], 1+c.Others)
 		}
@@ -49,6 +56,35 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 		all[i].IsElsewhere = len(unknown) > 0 && heardOf[all[i].ID] > len(all[i].Servers)
 	}
 	return all, unknown
+}
+
+// WithShared returns the spread of a channel that the cluster keeps, with the agents whose channels are unknown but that
+// have the records with this digest.
+func (s Spread) WithShared(agents []Agent, digest string) Spread {
+	for _, a := range agents {
+		if a.Digest != digest || !a.Notifies || slices.Contains(s.Servers, a.Name) {
+			continue
+		}
+		s.Servers = append(slices.Clip(s.Servers), a.Name)
+		if a.AllWork {
+			s.HasWay = append(slices.Clip(s.HasWay), a.Name)
+		}
+	}
+	return s
+}
+
+// WayWarning returns two sentences without full stops if fewer than two servers can connect to the channel's service,
+// because others can't. Otherwise they are "". name is what people call the channel.
+func (s Spread) WayWarning(name string) (text, remedy string) {
+	switch {
+	case len(s.NoWay) == 0, len(s.HasWay) > 1:
+		return "", ""
+	case len(s.HasWay) == 0:
+		return "No server is known to reach the service of " + name + ", so no alarm gets there",
+			"Check the service, and the servers' firewall and proxy"
+	}
+	return "Only " + s.HasWay[0] + " is known to reach the service of " + name + ", so nothing is sent there if it dies",
+		"Let a second server through the firewall, or give it the proxy"
 }
 
 // failingIn returns the ids of an agent's failing channels. The heartbeat URL has no state, and comes last.

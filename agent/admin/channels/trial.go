@@ -17,7 +17,7 @@ var (
 	ErrInterrupted = errors.New("the command was interrupted")
 )
 
-// Trial has the running agent test a new channel. No caller can make an agent send to a URL outside its configuration,
+// Trial has the running agent test a new channel. An agent without a key sends to no URL outside its configuration,
 // so the channel is saved and loaded first. The agent sends it no alarms until it has passed.
 type Trial struct {
 	Channel
@@ -63,7 +63,7 @@ func (t Trial) begin(ctx context.Context) (configured []string, _ Obstacle) {
 	if !canReload(t.Server) {
 		return nil, NoReload
 	}
-	configured, err := t.hold(ctx, t.ids())
+	configured, err := t.Server.Hold(ctx, t.IDs())
 	switch {
 	case errors.Is(err, errors.ErrUnsupported): // Compat: an agent without /v1/notify/hold can't try a channel.
 		return nil, TooOld
@@ -77,7 +77,7 @@ func (t Trial) begin(ctx context.Context) (configured []string, _ Obstacle) {
 func (t Trial) runOnAgent(ctx context.Context, before []string) ([]Sent, error) {
 	t.OnChange()
 	lasting := context.WithoutCancel(ctx)
-	defer t.hold(lasting, nil) // if this fails, the hold expires
+	defer t.Server.Hold(lasting, nil) // if this fails, the hold expires
 	saved, err := apply(t.Server, t.AddTo, true)
 	if err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (t Trial) reload(ctx context.Context, isDone func(configured []string) bool
 		return err
 	}
 	for backoff.Wait(ctx, 100*time.Millisecond) == nil {
-		if configured, err := t.hold(ctx, t.ids()); err == nil && isDone(configured) {
+		if configured, err := t.Server.Hold(ctx, t.IDs()); err == nil && isDone(configured) {
 			return nil
 		}
 	}
@@ -140,20 +140,15 @@ func (t Trial) reload(ctx context.Context, isDone func(configured []string) bool
 		"agent doesn't get notify from a flag or a variable", t.Server.User, t.Server.ConfigFile)
 }
 
-func (t Trial) hold(ctx context.Context, ids []string) (configured []string, err error) {
+// Hold tells the agent which URLs a command is changing, or with nil that it is done. Such a URL gets no alarms if it is
+// new, and no last message if it is removed. Hold returns the ids of the URLs in the agent's configuration.
+func (s Server) Hold(ctx context.Context, ids []string) (configured []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	return t.Server.Member.HoldChannels(ctx, t.Server.Addr, ids)
-}
-
-func (c Channel) ids() (all []string) {
-	for _, t := range c.Targets {
-		all = append(all, t.URL.ID())
-	}
-	return all
+	return s.Member.HoldChannels(ctx, s.Addr, ids)
 }
 
 // countAmong returns how many of the channel's targets have one of these ids.
 func (c Channel) countAmong(ids []string) int {
-	return len(slices.DeleteFunc(c.ids(), func(id string) bool { return !slices.Contains(ids, id) }))
+	return len(slices.DeleteFunc(c.IDs(), func(id string) bool { return !slices.Contains(ids, id) }))
 }

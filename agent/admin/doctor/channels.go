@@ -9,7 +9,9 @@ import (
 	"sync"
 	"syscall"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
 )
@@ -19,6 +21,8 @@ type Channel struct {
 	ID   string // as in awa.Channel
 	Key  ChannelKey
 	Name string // the script's path, or the URL without its secrets
+	// IsShared is set for a channel that the cluster keeps, which the agent needs no reload for.
+	IsShared bool
 }
 
 // ChannelKey is the configuration key of a channel.
@@ -83,6 +87,7 @@ func loadedChannels(ctx context.Context, e *exam) []Finding {
 	for _, c := range e.Channels {
 		i := slices.IndexFunc(self.Channels, func(loaded awa.Channel) bool { return loaded.ID == c.ID })
 		switch {
+		case c.IsShared:
 		case i < 0:
 			missing = append(missing, c)
 		case self.Channels[i].Others == 0 && c.Key != HeartbeatKey: // the silence of a heartbeat is its alarm
@@ -93,23 +98,54 @@ func loadedChannels(ctx context.Context, e *exam) []Finding {
 		return slices.ContainsFunc(e.Channels, func(c Channel) bool { return c.ID == loaded.ID })
 	})
 	found := e.notLoaded(missing)
-	if len(removed) > 0 && found == nil { // one reload fixes both
+	if len(removed) > 0 && found == nil && e.knowsShared(self) { // one reload fixes both
 		found = e.notUnloaded(words.Count(len(removed), "notification channel"))
 	}
 	return append(found, e.onlyHere(ctx, unshared)...)
+}
+
+// knowsShared reports whether e.Channels has the cluster's channels as an agent has them.
+func (e *exam) knowsShared(self awa.Self) bool {
+	return self.SharedEdits == "" || self.SharedEdits == e.SharedDigest
+}
+
+// ways warns of the URLs whose service fewer than two servers can connect to.
+func ways(ctx context.Context, e *exam) (found []Finding) {
+	if len(e.Targets) == 0 || e.Tester == nil || !e.local().runs() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, distantPing)
+	defer cancel()
+	status, _ := e.Tester.ClusterStatus(ctx, e.Addr, true) // without nodes, nothing is found
+	agents := channels.AgentsOf(ctx, e.Tester, e.Addr, status)
+	spreads, _ := channels.Spreads(agents)
+	for _, s := range spreads {
+		i := slices.Index(notify.IDs(e.Targets), s.ID)
+		if i < 0 {
+			continue
+		}
+		if e.Targets[i].IsShared {
+			s = s.WithShared(agents, e.SharedDigest)
+		}
+		if text, remedy := s.WayWarning(e.Targets[i].URL.String()); text != "" {
+			found = append(found, Warning(text, remedy)...)
+		}
+	}
+	return found
 }
 
 // compareFlags checks an agent that names no channels. It has none, or was asked with a check key.
 // Compat: an agent without Self.Channels names none either, so only what the flags prove is reported.
 func (e *exam) compareFlags(self awa.Self) []Finding {
 	urls := e.channelsOf(NotifyKey)
+	isURL := func(c Channel) bool { return c.Key == NotifyKey }
 	script := e.channelsOf(OnEventKey)
 	heartbeat := e.channelsOf(HeartbeatKey)
 	sends := self.Notifies || self.NotifyURLs || slices.Contains(self.Health, awa.NotNotified)
 	// Compat: an agent without Self.TCP may run a script without saying so.
 	hasNone := !sends && self.TCP && e.Member != nil
 	switch {
-	case self.NotifyURLs && len(urls) == 0:
+	case self.NotifyURLs && !slices.ContainsFunc(e.Channels, isURL) && e.knowsShared(self):
 		return e.notUnloaded("URLs of notify")
 	case hasNone && len(urls)+len(script) > 0:
 		return e.notLoaded(slices.Concat(urls, script))
@@ -122,8 +158,9 @@ func (e *exam) compareFlags(self awa.Self) []Finding {
 	return nil
 }
 
+// channelsOf returns the channels of a key in the file.
 func (e *exam) channelsOf(key ChannelKey) []Channel {
-	return slices.DeleteFunc(slices.Clone(e.Channels), func(c Channel) bool { return c.Key != key })
+	return slices.DeleteFunc(slices.Clone(e.Channels), func(c Channel) bool { return c.Key != key || c.IsShared })
 }
 
 // notLoaded returns the fault of channels that only the file has, or nil if there are none.

@@ -22,10 +22,11 @@ func (n notifier) Ping(_ context.Context, _ string, _ bool) (awa.Self, error) {
 }
 
 func TestLookAtChannels(t *testing.T) {
-	chat := Channel{"1", NotifyKey, "ntfy://chat/…"}
-	pager := Channel{"2", NotifyKey, "pagerduty://…"}
-	script := Channel{"3", OnEventKey, "/bin/tell"}
-	heartbeat := Channel{"4", HeartbeatKey, "https://beat/…"}
+	chat := Channel{ID: "1", Key: NotifyKey, Name: "ntfy://chat/…"}
+	pager := Channel{ID: "2", Key: NotifyKey, Name: "pagerduty://…"}
+	script := Channel{ID: "3", Key: OnEventKey, Name: "/bin/tell"}
+	heartbeat := Channel{ID: "4", Key: HeartbeatKey, Name: "https://beat/…"}
+	shared := Channel{ID: "5", Key: NotifyKey, Name: "ntfy://all/…", IsShared: true}
 	withChannels := func(others int, all ...Channel) awa.Self {
 		self := awa.Self{TCP: true}
 		for _, c := range all {
@@ -42,8 +43,10 @@ func TestLookAtChannels(t *testing.T) {
 		agent awa.Self
 		want  string
 	}{
-		"the same channels": {3, []Channel{chat, script}, withChannels(1, chat, script), ""},
-		"no channels":       {3, nil, withChannels(0), ""},
+		"the same channels":             {3, []Channel{chat, script}, withChannels(1, chat, script), ""},
+		"a channel of the cluster":      {3, []Channel{shared}, withChannels(0, shared), ""},
+		"one that this user can't read": {3, nil, awa.Self{TCP: true, SharedEdits: "1", Channels: []awa.Channel{{ID: "5"}}}, ""},
+		"no channels":                   {3, nil, withChannels(0), ""},
 		"a URL was added": {3, []Channel{chat, pager}, withChannels(2, chat),
 			"The running agent of web1 doesn't have pagerduty://… (notify)" + reload},
 		"the first channel was added": {3, []Channel{script}, withChannels(0),
@@ -123,7 +126,7 @@ func TestLookAtChannels_asksOtherAgentsAfresh(t *testing.T) {
 func TestLookAtChannels_checkKey(t *testing.T) {
 	w := newWorld(3)
 	s := w.server(t)
-	s.Channels = []Channel{{"1", NotifyKey, "ntfy://chat/…"}, {"2", HeartbeatKey, "https://beat/…"}}
+	s.Channels = []Channel{{ID: "1", Key: NotifyKey, Name: "ntfy://chat/…"}, {ID: "2", Key: HeartbeatKey, Name: "https://beat/…"}}
 	s.Ask = notifier{w, awa.Self{TCP: true, Notifies: true, NotifyURLs: true}}
 	if found := InspectChannels(t.Context(), s); found != nil {
 		t.Errorf("it says\n%s", print(found))

@@ -21,7 +21,9 @@ import (
 	"are-we-alive/agent/disks"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/store"
+	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/notify/shared"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -31,10 +33,12 @@ import (
 // Describe returns the server whose agent has this configuration.
 func Describe(loaded *config.Config) Server {
 	c := loaded.Daemon()
+	var digest string
+	c.Notify, digest = TargetsOf(loaded)
 	s := Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: loaded.File.Path,
 		Settings: loaded.File.Fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
 		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
-		Callers: host.Callers, Firewall: runTool, OutboundOnly: c.OutboundOnly}
+		Callers: host.Callers, Firewall: runTool, OutboundOnly: c.OutboundOnly, SharedDigest: digest}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Pending = func() (config.Pending, error) { return loaded.File.Pending(c.DataDir) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusalFindings reports errors
@@ -49,6 +53,14 @@ func Describe(loaded *config.Config) Server {
 	}
 	s.User = agentUser(s)
 	return s
+}
+
+// TargetsOf returns a server's notify URLs: those of its configuration, and the cluster's if this user can read them. digest
+// is that of the cluster's.
+func TargetsOf(loaded *config.Config) (all []notify.Target, digest string) {
+	c := loaded.Daemon()
+	set, _ := shared.Load(c.DataDir) // the agent logs a damaged file, and replaces it
+	return shared.Beside(c.Notify, set.Targets()), set.Digest()
 }
 
 // agentUser returns the user that runs the agent: the service user, or the owner of the data directory.
@@ -101,8 +113,9 @@ func (s *Server) Connect() (disconnect func(), err error) {
 
 // ForChannels returns the part of s that package channels needs. Call Connect first.
 func (s Server) ForChannels() channels.Server {
-	return channels.Server{Name: s.Name, Addr: s.Addr, Member: s.Tester, ConfigFile: s.ConfigFile, Here: s.Here,
-		IsService: s.Run != nil && s.ConfigFile == awa.ConfigFile, User: s.User.Name, UID: s.User.UID, GID: s.User.GID,
+	return channels.Server{Name: s.Name, Addr: s.Addr, Member: s.Tester, HasKey: s.KeyFile != "", ConfigFile: s.ConfigFile,
+		Here: s.Here, IsService: s.Run != nil && s.ConfigFile == awa.ConfigFile,
+		User: s.User.Name, UID: s.User.UID, GID: s.User.GID,
 		UserCanRead: func(ctx context.Context, path string) bool { return s.User.may(ctx, "-r", path) }}
 }
 
@@ -143,7 +156,7 @@ func runTool(ctx context.Context, name string, args ...string) string {
 // channelsOf returns the notification channels of a configuration.
 func channelsOf(c daemon.Config) (all []Channel) {
 	for _, t := range c.Notify {
-		all = append(all, Channel{ID: t.URL.ID(), Key: NotifyKey, Name: t.URL.String()})
+		all = append(all, Channel{ID: t.URL.ID(), Key: NotifyKey, Name: t.URL.String(), IsShared: t.IsShared})
 	}
 	if c.OnEvent != "" {
 		all = append(all, Channel{ID: delivery.ScriptID(c.OnEvent), Key: OnEventKey, Name: c.OnEvent})

@@ -101,9 +101,12 @@ type Server struct {
 	OnEvent  string   // "" for none
 	Notify   bool     // send a test message through OnEvent
 	Channels []Channel
-	Targets  []notify.Target // the entries of notify
+	Targets  []notify.Target // the entries of notify, and the cluster's channels
 	Checks   []checks.Check
 	User     User // the user that runs the agent
+
+	// SharedDigest is awa.Self.SharedEdits for the cluster's channels in Targets.
+	SharedDigest string
 
 	// OutboundOnly is the setting, which the node list may not have yet.
 	OutboundOnly bool
@@ -159,7 +162,8 @@ func allInspections() []inspection {
 		{"settings", pendingSettings}, {"own address", ownAddress}, {"node list", nodeList}, {"other agents", others},
 		{"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
-		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
+		{scriptInspection, onEvent}, {"channels", usableChannels}, {"ways to the channels", ways}, {"labels", routes},
+		{"checks", localChecks},
 		{"check keys", keyCopies}, {"warnings", derivedCodes}, {"short and full names", listedTwice},
 		{"mounts", unreachableXFS},
 	}

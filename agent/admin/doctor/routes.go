@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/words"
@@ -108,7 +109,7 @@ func uncoveredNodes(e *exam) []Finding {
 	}
 	text := "No entry of notify covers " + words.Some(uncovered) + ", so " + e.Name + " sends no alarm for " +
 		verb(len(uncovered), "that node", "these nodes")
-	return Warning(text, "Correct label and except_label in "+e.configName()+", or add an entry without them. "+
+	return Warning(text, "Correct label and except_label "+whereToEdit(e, e.Targets[0])+", or add an entry without them. "+
 		"This shows the labels", "awa-agent node list")
 }
 
@@ -123,8 +124,16 @@ func unusedLabels(e *exam, t notify.Target, labels map[string]string, effect str
 	}
 	text := "No node has the " + verb(len(labels), "label ", "labels ") + labelsText(labels) +
 		", so an entry of notify for " + t.URL.String() + " " + effect
-	return Warning(text, "Correct the entry in "+e.configName()+", or label the nodes. "+
+	return Warning(text, "Correct the entry "+whereToEdit(e, t)+", or label the nodes. "+
 		"This shows their labels", "awa-agent node list")
+}
+
+// whereToEdit says where a target's filter is set.
+func whereToEdit(e *exam, t notify.Target) string {
+	if t.IsShared {
+		return "with the flags of awa-agent notify add " + channels.ShortID(t.URL.ID()) + " --all"
+	}
+	return "in " + e.configName()
 }
 
 // labelsText returns labels as "env=prod and role=db".

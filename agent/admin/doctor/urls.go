@@ -17,7 +17,7 @@ func ignoredURLParts(s Server) (found []Finding) {
 				continue // each recipient of a URL is a target
 			}
 			var commands []string
-			if s.Settings["notify"] != nil {
+			if s.Settings["notify"] != nil && !t.IsShared {
 				commands = []string{s.Edit("notify")}
 			}
 			found = append(found, Warning(text, strings.ToUpper(part.Remedy[:1])+part.Remedy[1:], commands...)...)

@@ -8,13 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
-	"are-we-alive/pkg/words"
 )
 
 // Join sets this server up to join the cluster that has keys. It uses the first of peers that answers.
@@ -68,7 +66,7 @@ func (s *Server) Join(ctx context.Context, peers []Peer, keys []trust.Key) error
 	if _, err := s.lastWords.WriteTo(s.Out); err != nil {
 		return err
 	}
-	return s.compareChannels(ctx, at.self)
+	return s.takeChannels(ctx, addr, at.self)
 }
 
 // takeNewLease replaces an address that join chose and the server has lost, unless a flag sets the host. The agent alone
@@ -163,29 +161,6 @@ func (s *Server) replaceContacts(p Peer) {
 		return
 	}
 	s.keepContacts([]Peer{p})
-}
-
-// compareChannels says if another agent has a channel that this server needs. contact is the answer of one of them.
-func (s *Server) compareChannels(ctx context.Context, contact awa.Self) error {
-	const namesRoom = 20
-	client, err := system.NewClient(s.keys, awa.RoleMember)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	own, err := s.ping(ctx)
-	if err != nil && s.file.Has("notify") { // only an agent knows the ids of its channels
-		return nil
-	}
-	all, name, _ := channels.All(ctx, client, s.localAddr) // on error, only the contact is compared
-	all = channels.WithAnswer(channels.WithAnswer(all, contact.Name, contact), name, own)
-	names := channels.ToCopyFrom(all, name)
-	if len(names) == 0 {
-		return nil
-	}
-	return s.Printf(s.Out, "\nThis server lacks a notification channel of %s.\n"+
-		"So that it can report a death too, run this and enter the channel's URL:\nawa-agent notify add -\n",
-		words.Names(names, namesRoom))
 }
 
 // howToLeave returns instructions for taking this server out of its cluster.

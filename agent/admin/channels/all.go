@@ -1,0 +1,225 @@
+package channels
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/notify/shared"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// WhyNotShared returns why a channel can't be one of all servers, or nil.
+func (c Channel) WhyNotShared() error {
+	for _, t := range c.Targets {
+		switch {
+		case t.URL.IsLocal():
+			return fmt.Errorf("%s is another service on each server: use a host that all can reach, or leave out --all", t.URL)
+		case t.URL.HasExpiringToken():
+			return fmt.Errorf("the token of %s starts with mat_, so it expires within hours: use %s instead", t.URL,
+				delivery.MatrixPasswordForm)
+		}
+	}
+	return nil
+}
+
+// Cluster is a change of the channels that all agents have. Nothing changes before Publish.
+type Cluster struct {
+	server Server
+	agents []Agent
+	set    shared.Set
+}
+
+// Gather fetches the cluster's channels from each agent that has other records than the server's, so that a change
+// replaces all that can be known.
+func Gather(ctx context.Context, s Server) (*Cluster, error) {
+	obstacle := s.obstacle(ctx)
+	if obstacle != "" {
+		return nil, fmt.Errorf("--all needs the agent of %s, which %s: run this as root on a server whose agent runs", s.Name,
+			obstacle)
+	}
+	own, err := shared.Exchange(ctx, s.Member, s.Addr, shared.Set{})
+	if errors.Is(err, errors.ErrUnsupported) { // Compat: an agent without /v1/notify/shared keeps no such channels.
+		return nil, fmt.Errorf("the agent of %s is too old for --all, or runs without the key: restart it", s.Name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask the agent of %s for the cluster's channels: %w", s.Name, err)
+	}
+	c := &Cluster{server: s, set: own.Set}
+	if c.agents, _, err = All(ctx, s.Member, s.Addr); err != nil {
+		return nil, err
+	}
+	for _, theirs := range c.exchangeWith(ctx, func(a Agent) bool { return a.Digest != own.Digest() }) {
+		c.set = c.set.With(theirs.Records...)
+	}
+	return c, nil
+}
+
+// exchangeWith gives the set to the selected agents that can be called, and returns the answers by name.
+func (c *Cluster) exchangeWith(ctx context.Context, isSelected func(Agent) bool) map[string]shared.Answer {
+	answers := make([]*shared.Answer, len(c.agents))
+	var calls errgroup.Group
+	calls.SetLimit(concurrentPings)
+	for i, a := range c.agents {
+		if a.Addr == "" || a.Digest == "" || !isSelected(a) {
+			continue
+		}
+		calls.Go(func() error {
+			if answer, err := shared.Exchange(ctx, c.server.Member, a.Addr, c.set); err == nil {
+				answers[i] = &answer
+			}
+			return nil // an agent that fails catches up by itself
+		})
+	}
+	calls.Wait()
+	byName := map[string]shared.Answer{}
+	for i, answer := range answers {
+		if answer != nil {
+			byName[c.agents[i].Name] = *answer
+		}
+	}
+	return byName
+}
+
+// Values returns the values of notify that the cluster has, and then those in the server's file.
+func (c *Cluster) Values() (all []Value, err error) {
+	for _, r := range c.set.Records {
+		if t, ok := r.Target(); ok {
+			all = append(all, Value{[]byte(r.Entries), []notify.Target{t}})
+		}
+	}
+	own, err := c.server.Values()
+	return append(all, own...), err
+}
+
+// Values returns the values of notify in the server's file.
+func (s Server) Values() (all []Value, err error) {
+	text, err := os.ReadFile(s.ConfigFile)
+	if err != nil {
+		return nil, err
+	}
+	values, err := valuesIn(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.ConfigFile, err)
+	}
+	for _, v := range values {
+		var parsed notify.Config
+		parsed.UnmarshalText(v.JSON) // it keeps the valid entries
+		all = append(all, Value{v.JSON, parsed.Targets})
+	}
+	return all, nil
+}
+
+// Add adds a channel, and returns its targets as the cluster will have them, and those of them that are new. Unless the
+// channel has a filter, a target keeps the entries that the cluster has for it, or else the server's file.
+func (c *Cluster) Add(channel Channel) (all, added []notify.Target, err error) {
+	own, err := c.server.Values()
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, id := range channel.IDs() {
+		before := c.set.Record(id).Entries
+		var inFile []notify.Entry
+		for _, v := range own {
+			inFile = append(inFile, notify.EntriesOf(v.JSON, id)...)
+		}
+		entries := string(encode(notify.EntriesOf(channel.entry, id)))
+		switch {
+		case channel.replaces:
+		case before != "":
+			entries = before
+		case inFile != nil:
+			entries = string(encode(inFile))
+		}
+		c.set = c.set.Edited(id, entries) // also if nothing changes, so that it outranks an edit that is still unknown
+		t, _ := c.set.Record(id).Target()
+		all = append(all, t)
+		if before == "" {
+			added = append(added, t)
+		}
+	}
+	if count := len(c.set.Targets()); len(added) > 0 && count > notify.MaxTargets {
+		return nil, nil, fmt.Errorf("the cluster would have %d channels, and at most %d are allowed: "+
+			"remove one that awa-agent notify list shows", count, notify.MaxTargets)
+	}
+	return all, added, nil
+}
+
+// Test has the server's agent test targets that Add has returned.
+func (c *Cluster) Test(ctx context.Context, targets []notify.Target) []Sent {
+	testOf := func(t notify.Target) api.ChannelTest {
+		return api.ChannelTest{Entries: c.set.Record(t.URL.ID()).Entries}
+	}
+	return c.server.sendEach(ctx, targets, testOf, c.server.testText)
+}
+
+// Remove removes a channel, and reports whether the cluster had it.
+func (c *Cluster) Remove(channel Channel) (had bool) {
+	for _, id := range channel.IDs() {
+		if c.set.Record(id).Entries != "" {
+			had = true
+			c.set = c.set.Edited(id, "")
+		}
+	}
+	return had
+}
+
+// Outcome says where a change of a channel stands, by the names of servers.
+type Outcome struct {
+	Later   []string // they get it from another agent
+	TooOld  []string
+	Unsaved []string // they have it only in memory
+	InFile  []string // their own files have the URL
+	Unknown []string // their files may have it
+	Spreads []Spread // of the channel's targets
+}
+
+// Publish gives the change to the server's agent, and then to all others that can be called, so that it outlives the server
+// at once. If it fails, the change may still have been made.
+func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err error) {
+	if _, err := shared.Exchange(ctx, c.server.Member, c.server.Addr, c.set); err != nil {
+		if _, isRefused := errors.AsType[*awa.Fault](err); isRefused {
+			return o, fmt.Errorf("nothing was changed, because %w", err)
+		}
+		return o, fmt.Errorf("the agent of %s hasn't confirmed the change (%w): run this command again", c.server.Name, err)
+	}
+	answers := c.exchangeWith(ctx, func(Agent) bool { return true })
+	if agents, _, err := All(ctx, c.server.Member, c.server.Addr); err == nil { // they have tested their ways by now
+		c.agents = agents
+	}
+	isOwn := func(id string) bool { return slices.Contains(channel.IDs(), id) }
+	for _, a := range c.agents {
+		answer, hasAnswered := answers[a.Name]
+		switch {
+		case a.IsTooOld():
+			o.TooOld = append(o.TooOld, a.Name)
+		case !hasAnswered:
+			o.Later = append(o.Later, a.Name)
+		case answer.SaveError != "":
+			o.Unsaved = append(o.Unsaved, a.Name)
+		}
+		hasOwnCopy := a.IsTooOld() && a.Self != nil && slices.ContainsFunc(a.Self.Channels, func(c awa.Channel) bool {
+			return isOwn(c.ID)
+		})
+		switch {
+		case hasOwnCopy, slices.ContainsFunc(answer.InFile, isOwn):
+			o.InFile = append(o.InFile, a.Name)
+		case !hasAnswered && a.Self == nil:
+			o.Unknown = append(o.Unknown, a.Name)
+		}
+	}
+	spreads, _ := Spreads(c.agents)
+	for _, s := range spreads {
+		if isOwn(s.ID) {
+			o.Spreads = append(o.Spreads, s.WithShared(c.agents, c.set.Digest()))
+		}
+	}
+	return o, nil
+}

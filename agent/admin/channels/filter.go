@@ -1,0 +1,51 @@
+package channels
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	json "github.com/goccy/go-json"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/conf"
+)
+
+// Filter has the keys of an entry of notify besides its url, as the user has typed them.
+type Filter struct {
+	Label       []string `json:"label,omitempty"`
+	ExceptLabel []string `json:"except_label,omitempty"`
+	Severity    string   `json:"severity,omitempty"`
+	After       string   `json:"after,omitempty"`
+	Repeat      string   `json:"repeat,omitempty"`
+	Resolved    *bool    `json:"resolved,omitempty"`
+}
+
+// IsZero reports whether the user has given no filter.
+func (f Filter) IsZero() bool { return reflect.ValueOf(f).IsZero() }
+
+// With returns the channel with a filter that replaces its earlier ones. A zero filter changes nothing.
+func (c Channel) With(f Filter) (Channel, error) {
+	if f.IsZero() {
+		return c, nil
+	}
+	c.entry = encode(struct {
+		URL json.RawMessage `json:"url"`
+		Filter
+	}{c.url, f})
+	c.replaces = true
+	var parsed notify.Config
+	if wrong, ok := errors.AsType[*conf.EntryError](parsed.UnmarshalText(c.entry)); ok {
+		return Channel{}, fmt.Errorf("with these flags, the channel %w", errors.Unwrap(wrong.Err))
+	}
+	for i, t := range c.Targets {
+		c.Targets[i] = parsed.Targets[indexOf(parsed.Targets, t.URL.ID())]
+	}
+	return c, nil
+}
+
+// encode returns JSON as people would write it.
+func encode(v any) json.RawMessage {
+	text, _ := json.MarshalWithOption(v, json.DisableHTMLEscape()) // strings and valid JSON can't fail
+	return text
+}

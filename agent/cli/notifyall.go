@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"are-we-alive/agent/admin/channels"
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/words"
+)
+
+// addToAll tests a channel and gives it to all agents, or replaces its filter. text is its URL or id.
+func (a *notifyAddCmd) addToAll(ctx context.Context, std streams, local doctor.Server, text string) error {
+	s := local.ForChannels()
+	cluster, c, err := findInCluster(ctx, s, text)
+	if err != nil {
+		return err
+	}
+	if c, err = c.With(channels.Filter(a.filterFlags)); err != nil {
+		return usageError{err}
+	}
+	if err := c.WhyNotShared(); err != nil {
+		return usageError{err}
+	}
+	targets, added, err := cluster.Add(c)
+	if err != nil {
+		return err
+	}
+	tests := cluster.Test(ctx, added)
+	if ctx.Err() != nil {
+		return fmt.Errorf("nothing was changed, because %w", channels.ErrInterrupted)
+	}
+	failed := printResults(std, added, tests, nil)
+	printAdvice(std, s, tests)
+	if failed != nil {
+		return fmt.Errorf("nothing was changed, because %w, or run this on a server that reaches it", failed)
+	}
+	outcome, err := cluster.Publish(ctx, c)
+	if err != nil {
+		return err
+	}
+	nodes := localNodes(ctx, local)
+	for _, t := range targets {
+		printWrapped(std.out, "The cluster keeps "+sharedName(t)+" for all servers.")
+		for _, line := range coverage(t, nodes) {
+			printf(std.out, "%s\n", line)
+		}
+	}
+	return printAdded(std.out, outcome)
+}
+
+// sharedName returns a target as "ntfy://ntfy.sh as 1a2b3c4d".
+func sharedName(t notify.Target) string {
+	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient()}.String() + " as " + channels.ShortID(t.URL.ID())
+}
+
+// printAdded says which servers can't use a new channel yet.
+func printAdded(w io.Writer, o channels.Outcome) error {
+	notes := slices.Concat(
+		serversNote("These get it when they next reach another agent: ", o.Later),
+		serversNote("These are too old, and get it after their upgrade: ", o.TooOld),
+		serversNote("These can't save it, so check their disks: ", o.Unsaved),
+		serversNote("These also have the URL in their files, and send each message once: ", o.InFile))
+	for _, s := range o.Spreads {
+		notes = append(notes, wayNotes(s)...)
+	}
+	return printWrapped(w, notes...)
+}
+
+// removeFromAll takes a channel from all agents. text is its URL or id.
+func removeFromAll(ctx context.Context, std streams, s channels.Server, text string) error {
+	cluster, c, err := findInCluster(ctx, s, text)
+	if err != nil {
+		return err
+	}
+	result := "Nothing was removed: this URL of " + c.String() + " is not a channel of all servers."
+	had := cluster.Remove(c)
+	if had {
+		result = "Removed " + c.String() + " from the cluster's channels."
+	}
+	o, err := cluster.Publish(ctx, c)
+	if err != nil {
+		return err
+	}
+	notes := []string{result}
+	if had {
+		notes = slices.Concat(notes, serversNote("These drop it when they next reach another agent: ", o.Later),
+			serversNote("These can't save that, so check their disks: ", o.Unsaved))
+	}
+	notes = append(notes, serversNote("This server can't see whether the files of these have it: ", o.Unknown)...)
+	return cmp.Or(printWrapped(std.out, notes...),
+		printServers(std.out, "Servers whose files still have this channel: ", o.InFile, removeStep(c)))
+}
+
+// findInCluster returns the cluster's channels, and the channel with a URL or an id.
+func findInCluster(ctx context.Context, s channels.Server, text string) (*channels.Cluster, channels.Channel, error) {
+	var c channels.Channel
+	var err error
+	if !channels.IsID(text) {
+		c, err = channels.Parse(text)
+	}
+	if err != nil {
+		return nil, c, usageError{err}
+	}
+	if !s.HasKey {
+		return nil, c, usageError{errors.New("--all needs a cluster key, because anyone could read the URL: leave out --all, " +
+			"or give each server the key from awa-agent key new")}
+	}
+	cluster, err := channels.Gather(ctx, s)
+	if err != nil || !channels.IsID(text) {
+		return cluster, c, err
+	}
+	values, err := cluster.Values()
+	if err != nil {
+		return nil, c, err
+	}
+	c, ok := channels.ByID(values, text)
+	if !ok {
+		return nil, c, usageError{errors.New("neither the cluster nor this server's notify has a URL with the id " + text +
+			": run this on a server that awa-agent notify list shows for it, or give the URL")}
+	}
+	return cluster, c, nil
+}
+
+// serversNote returns a sentence that ends with the names of servers, or nil if there are none.
+func serversNote(start string, names []string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{start + words.Names(names, 4*serversRoom) + "."}
+}
+
+// wayNotes says if too few servers can connect to the service of a channel.
+func wayNotes(s channels.Spread) []string {
+	text, remedy := s.WayWarning(channels.ShortID(s.ID))
+	if text == "" {
+		return nil
+	}
+	return []string{text + ". " + remedy + "."}
+}
