@@ -112,7 +112,7 @@ func TestLookAtChannels_asksOtherAgentsAfresh(t *testing.T) {
 			w.fails["web2"] = connect(syscall.ECONNREFUSED)
 			w.uids["web4"] = "uid of a stranger"
 			s := w.server(t)
-			s.Channels = []Channel{{chat.ID, NotifyKey, "ntfy://chat/…"}, {pager.ID, NotifyKey, "pagerduty://…"}}
+			s.Channels = []Channel{{ID: chat.ID, Key: NotifyKey, Name: "ntfy://chat/…"}, {ID: pager.ID, Key: NotifyKey, Name: "pagerduty://…"}}
 			s.Member = reloaded{w, map[string][]awa.Channel{"web1": {chat, pager}, "web3": {chat}, test.hasPager: {pager}}}
 			got := print(InspectChannels(t.Context(), s))
 			if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
