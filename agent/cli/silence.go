@@ -32,7 +32,7 @@ func (c *nodeMaintainCmd) silence(ctx context.Context, std streams, now time.Tim
 		return err
 	}
 	until, _ := time.Parse(time.RFC3339, end)
-	plan, err := c.planSilences(nodes, status, until)
+	plan, err := c.planSilences(nodes, status, now, until)
 	if err != nil {
 		return err
 	}
@@ -69,12 +69,14 @@ type silencePlan struct {
 
 // planSilences finds the problems of --only on the selected nodes. A node that is selected by name must have all of them.
 // With another selection, it is enough that some node has each.
-func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatus, until time.Time) (silencePlan, error) {
+func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatus,
+	now, until time.Time) (silencePlan, error) {
 	plan := silencePlan{silences: map[uint64][]awa.Silence{}}
 	statuses := map[uint64]awa.NodeStatus{}
 	for _, n := range status.Nodes {
 		statuses[n.Node.ID] = n
 	}
+	findings := diagnosis.Diagnose(status, now)
 	for _, name := range c.Only {
 		var refusal error
 		isFound := false
@@ -85,7 +87,9 @@ func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatu
 			switch {
 			case err == nil:
 				isFound = true
-				plan.silences[n.ID] = append(plan.silences[n.ID], diagnosis.NewSilence(&st, code, until, c.Reason))
+				s := diagnosis.FitSilence(diagnosis.NewSilence(&st, code, until, c.Reason), &st, findings)
+				s.UntilOver = s.UntilOver && !c.KeepLonger // a window stays a window
+				plan.silences[n.ID] = append(plan.silences[n.ID], s)
 			case len(c.Name) > 0:
 				return plan, err
 			case refusal == nil:
@@ -150,7 +154,7 @@ func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus) (awa.Heal
 func (c *nodeMaintainCmd) mergeSilences(all, named []awa.Silence) []awa.Silence {
 	for _, s := range named {
 		if old, ok := silenceWith(all, s.Code); ok && c.KeepLonger && old.Until.After(s.Until) {
-			continue
+			s = withWindow(old, s.Until)
 		}
 		all = slices.DeleteFunc(all, func(old awa.Silence) bool { return old.Code == s.Code })
 		if !c.Off {
@@ -159,6 +163,14 @@ func (c *nodeMaintainCmd) mergeSilences(all, named []awa.Silence) []awa.Silence 
 	}
 	slices.SortFunc(all, func(a, b awa.Silence) int { return cmp.Compare(a.Code, b.Code) })
 	return all
+}
+
+// withWindow returns s so that no repair ends it before a time.
+func withWindow(s awa.Silence, end time.Time) awa.Silence {
+	if s.UntilOver && (s.AtLeastUntil == nil || s.AtLeastUntil.Before(end)) {
+		s.AtLeastUntil = &end
+	}
+	return s
 }
 
 func silenceWith(all []awa.Silence, code awa.HealthCode) (s awa.Silence, ok bool) {
@@ -181,8 +193,8 @@ func (c *nodeMaintainCmd) silenceResult(n awa.Node, named []awa.Silence, now tim
 	return n.Name + ": " + strings.Join(slices.Compact(parts), ", ")
 }
 
-// printLongerSilences says if the command has cut a silence short, or has kept one that its problem has outgrown. before is
-// the node's status before the edit.
+// printLongerSilences says if the command has cut a silence short, or has kept one that its problem has outgrown or that a
+// repair would have ended. before is the node's status before the edit.
 func (c *nodeMaintainCmd) printLongerSilences(w io.Writer, before *awa.NodeStatus, named []awa.Silence, now time.Time) {
 	for _, s := range named {
 		old, _ := silenceWith(before.Node.Silences(now), s.Code)
@@ -193,6 +205,9 @@ func (c *nodeMaintainCmd) printLongerSilences(w io.Writer, before *awa.NodeStatu
 		case diagnosis.SilenceOf(before, s.Code, now) == nil:
 			printf(w, "%s still rings on %s, because it has become worse since it was silenced: leave out --keep-longer.\n",
 				diagnosis.ProblemName(s.Code), before.Node.Name)
+		case old.UntilOver:
+			printf(w, "%s stays silenced on %s until %s, and after that until it is over.\n", diagnosis.ProblemName(s.Code),
+				before.Node.Name, localTime(withWindow(old, s.Until).AtLeastUntil.Format(time.RFC3339)))
 		}
 	}
 }

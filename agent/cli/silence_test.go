@@ -28,7 +28,7 @@ func TestNodeMaintain_only(t *testing.T) {
 	k.run("node list", `\(raid \(warning\) silenced until .*: ordered\)`, "!maintenance")
 	k.run("node maintain a1 --for 1h")
 	k.run("node maintain a1 --off", "a1 is out of maintenance", "node maintain a1 --only raid --off\n")
-	k.run("node maintain a1 --only raid --for 1h --keep-longer", "nothing was changed")
+	k.run("node maintain a1 --only FILESYSTEM_FULL --for 1h --keep-longer", "nothing was changed")
 	k.run("node maintain a1 --only raid --off", "^a1: raid no longer silenced")
 	k.run("node maintain a1 --only raid --off", "nothing was changed")
 	k.run("node list", "FILESYSTEM_FULL silenced", "!raid")
@@ -46,6 +46,65 @@ func TestNodeMaintain_only(t *testing.T) {
 		}
 	}
 	second.run("node list", `\(web silenced .*\(FILESYSTEM_FULL silenced .*: ordered`, "!raid")
+}
+
+// silence returns the only silence of a1.
+func (k *listKeeper) silence() awa.Silence {
+	k.t.Helper()
+	set, err := k.Nodes()
+	testaid.NoError(k.t, err)
+	all := set.Nodes[0].Silences(time.Time{})
+	if len(all) != 1 {
+		k.t.Fatalf("the silences are %+v, want one", all)
+	}
+	return all[0]
+}
+
+func TestNodeMaintain_silenceEndsOnlyWithAPresentProblem(t *testing.T) {
+	for name, test := range map[string]struct {
+		raid  awa.CheckResult
+		flags string
+		want  bool
+	}{
+		"failing":                 {raid: awa.CheckResult{State: awa.CheckCritical}, want: true},
+		"failed before a restart": {raid: awa.CheckResult{State: awa.CheckPending, Text: "md0"}, want: true},
+		"in advance":              {raid: awa.CheckResult{State: awa.CheckOK}},
+		"not run yet":             {raid: awa.CheckResult{State: awa.CheckPending}},
+		"flapping, and OK now":    {raid: awa.CheckResult{State: awa.CheckOK, Flapping: 6}},
+		"flapping, and failing":   {raid: awa.CheckResult{State: awa.CheckCritical, Flapping: 7}},
+		"a window":                {raid: awa.CheckResult{State: awa.CheckCritical}, flags: "--keep-longer"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newSickKeeper(t)
+			test.raid.Name = "raid"
+			k.self.Checks = []awa.CheckResult{test.raid}
+			says := "silenced until it is over, or until 2"
+			if !test.want {
+				says = "!is over"
+			}
+			k.run("node maintain a1 --only raid --for 1d "+test.flags, says)
+			k.run("node list", says)
+			if s := k.silence(); s.UntilOver != test.want {
+				t.Errorf("the silence is %+v, want UntilOver %t", s, test.want)
+			}
+		})
+	}
+}
+
+func TestNodeMaintain_windowOverASilenceThatEndsWithItsProblem(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node maintain a1 --only raid --for 7d --reason ordered")
+	first := k.silence()
+	for _, window := range []string{"2h", "1h"} { // the second one lies within the first
+		k.run("node maintain a1 --only raid --keep-longer --for "+window,
+			"raid stays silenced on a1 until .*, and after that until it is over")
+		k.run("node list", "at the latest: ordered")
+		s := k.silence()
+		if !s.UntilOver || !s.Until.Equal(first.Until) || time.Until(*s.AtLeastUntil).Round(time.Hour) != 2*time.Hour {
+			t.Errorf("after a window of %s, the silence is %+v, want it to last from 2 h to 7 days", window, s)
+		}
+	}
+	k.run("node maintain a1 --only raid --for 8d --keep-longer", "!is over", "!at the latest")
 }
 
 func TestNodeMaintain_saysThatItShortensASilence(t *testing.T) {

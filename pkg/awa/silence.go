@@ -22,6 +22,10 @@ type Silence struct {
 	// are, one for each file system. Without them, the silence covers all.
 	State  CheckState `json:"state,omitempty"`
 	Faults []string   `json:"faults,omitempty"`
+	// UntilOver is set if the silence ends before Until once its problem is over, but not before AtLeastUntil.
+	// Compat: a leader without UntilOver lets the silence last until Until.
+	UntilOver    bool       `json:"until_over,omitempty"`
+	AtLeastUntil *time.Time `json:"at_least_until,omitempty"`
 }
 
 // Silences returns the node's silences that last at a time. The zero time returns the expired ones too.

@@ -38,7 +38,7 @@ func SilenceableCodes(n *awa.NodeStatus) (all []awa.HealthCode) {
 // NewSilence returns a silence for a problem as an online node has it now. If the node doesn't have it yet, the silence
 // covers all its states.
 func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason string) awa.Silence {
-	s := awa.Silence{Code: code, Until: until, Reason: reason, Faults: volumeFaults(n, code)}
+	s := awa.Silence{Code: code, Until: until, Reason: reason, Faults: VolumeFaults(n, code)}
 	for _, c := range n.Checks {
 		if c.Code() == code && c.State.Fails() {
 			s.State = c.State
@@ -47,11 +47,35 @@ func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason 
 	return s
 }
 
+// FitSilence returns a new silence of a node, fitted to the findings about the whole status. If its problem is present and
+// not flapping, the silence ends with it.
+func FitSilence(s awa.Silence, n *awa.NodeStatus, findings []Finding) awa.Silence {
+	failedBeforeRestart := func(c awa.CheckResult) bool {
+		return c.Code() == s.Code && c.State == awa.CheckPending && c.Text != "" && c.Flapping == 0
+	}
+	s.UntilOver = slices.ContainsFunc(n.Checks, failedBeforeRestart)
+	for _, f := range ProblemsOf(findings, n.Node, s.Code) {
+		s.UntilOver = f.Changes == 0
+	}
+	return s
+}
+
+// ProblemsOf returns the findings with a code that concern a node. Only its paths can have several.
+func ProblemsOf(findings []Finding, n awa.Node, code awa.HealthCode) (all []Finding) {
+	isNode := func(other awa.Node) bool { return other.Key() == n.Key() }
+	for i := range findings {
+		if f := &findings[i]; f.Code == code && slices.ContainsFunc(f.Concerned(), isNode) {
+			all = append(all, *f)
+		}
+	}
+	return all
+}
+
 // faultSeparator separates the file systems in a text of awa.Self.Disks.
 const faultSeparator = ", "
 
-// volumeFaults returns the entries of a node's list of full or failed file systems. They are only compared, never read.
-func volumeFaults(n *awa.NodeStatus, code awa.HealthCode) []string {
+// VolumeFaults returns the entries of a node's list of full or failed file systems. They are only compared, never read.
+func VolumeFaults(n *awa.NodeStatus, code awa.HealthCode) []string {
 	if !(Finding{Code: code}).IsAboutVolumes() || n.Disks[code] == "" {
 		return nil
 	}
@@ -122,8 +146,15 @@ func SilenceScope(s awa.Silence) string {
 	return ProblemName(s.Code)
 }
 
-// SilenceEnd says until when a silence lasts, and why: "until 19:00: disk ordered". end is the formatted time.
+// SilenceEnd says until when a silence lasts, and why: "until 19:00: disk ordered", or "until it is over, or until
+// 19:00". end is the formatted time.
 func SilenceEnd(s awa.Silence, end string) string {
+	switch {
+	case s.UntilOver && s.AtLeastUntil != nil:
+		end += " at the latest"
+	case s.UntilOver:
+		end = "it is over, or until " + end
+	}
 	return awa.Node{Reason: s.Reason}.UntilAndWhy(end)
 }
 
