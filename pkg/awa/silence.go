@@ -22,6 +22,9 @@ type Silence struct {
 	// are, one for each file system. Without them, the silence covers all.
 	State  CheckState `json:"state,omitempty"`
 	Faults []string   `json:"faults,omitempty"`
+	// Loss is the packet loss in percent when PacketLoss was silenced, or 0 if there was none. It lets a reader see that
+	// the loss has passed a threshold since.
+	Loss float64 `json:"loss_percent,omitempty"`
 	// UntilOver is set if the silence ends before Until once its problem is over, but not before AtLeastUntil.
 	// Compat: a leader without UntilOver lets the silence last until Until.
 	UntilOver    bool       `json:"until_over,omitempty"`

@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +49,9 @@ func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason 
 	return s
 }
 
+// minSilencedLoss is the least packet loss in percent that a silence records without a finding. Less is noise.
+const minSilencedLoss = 1
+
 // FitSilence returns a new silence of a node, fitted to the findings about the whole status. If its problem is present and
 // not flapping, the silence ends with it.
 func FitSilence(s awa.Silence, n *awa.NodeStatus, findings []Finding) awa.Silence {
@@ -56,6 +61,10 @@ func FitSilence(s awa.Silence, n *awa.NodeStatus, findings []Finding) awa.Silenc
 	s.UntilOver = slices.ContainsFunc(n.Checks, failedBeforeRestart)
 	for _, f := range ProblemsOf(findings, n.Node, s.Code) {
 		s.UntilOver = f.Changes == 0
+		s.Loss = max(s.Loss, f.Loss.Most)
+	}
+	if s.Code == awa.PacketLoss && HasLoss(n) && n.Loss.Percent >= minSilencedLoss { // a reader's threshold may warn of it
+		s.Loss = max(s.Loss, n.Loss.Percent)
 	}
 	return s
 }
@@ -100,7 +109,7 @@ func covers(s, other awa.Silence) bool {
 	return !isWorse && !slices.ContainsFunc(other.Faults, isNew)
 }
 
-// withSilences marks the findings that a silence covers. Either end silences a lossy path.
+// withSilences marks the findings that a silence covers. Either end silences a lossy path, and the wider silence counts.
 func (v *view) withSilences(all []Finding) []Finding {
 	for i := range all {
 		f := &all[i]
@@ -111,7 +120,8 @@ func (v *view) withSilences(all []Finding) []Finding {
 			if n.Extra[awa.KeySilenced] == nil { // the common case
 				continue
 			}
-			if s := SilenceOf(&v.Nodes[v.positions()[n.Key()]], f.Code, v.now); s != nil {
+			s := SilenceOf(&v.Nodes[v.positions()[n.Key()]], f.Code, v.now)
+			if s != nil && (f.Silenced == nil || mostLoss(*s) >= mostLoss(f.Silenced.Silence)) {
 				f.Silenced = &Silenced{Silence: *s, Node: n.Name}
 				f.Maintained = true
 			}
@@ -119,6 +129,9 @@ func (v *view) withSilences(all []Finding) []Finding {
 	}
 	return all
 }
+
+// mostLoss returns the packet loss that a silence was set for. One that was set in advance covers any.
+func mostLoss(s awa.Silence) float64 { return cmp.Or(s.Loss, math.Inf(1)) }
 
 // Silenced is a silence, and the name of the node that has it.
 type Silenced struct {
@@ -140,6 +153,8 @@ func SilenceScope(s awa.Silence) string {
 	switch {
 	case len(s.Faults) > 0:
 		return ProblemName(s.Code) + " (" + awa.CleanText(strings.Join(s.Faults, faultSeparator)) + ")"
+	case s.Loss > 0:
+		return ProblemName(s.Code) + " (at " + Percent(s.Loss) + ")"
 	case s.State != "" && s.State != awa.CheckCritical:
 		return ProblemName(s.Code) + " (" + string(s.State) + ")"
 	}

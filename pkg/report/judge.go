@@ -74,6 +74,10 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 			key = keyOf(f.Nodes[0])
 		}
 		node, listed := nodes[key]
+		if r.rules.outgrowsSilence(f.Finding) {
+			f.Silenced = nil
+			f.Maintained = r.isMaintained(f)
+		}
 		switch {
 		case f.Silenced != nil:
 			if !f.Loss.Unblamed {

@@ -41,6 +41,12 @@ func (r Rules) lossState(f diagnosis.Finding) (state State, applies bool) {
 	return Warning, r.Loss.Warning.Alerts(percent, 0)
 }
 
+// outgrowsSilence reports whether a loss is critical, and was not when it was silenced.
+func (r Rules) outgrowsSilence(f diagnosis.Finding) bool {
+	isCritical := func(percent float64) bool { return r.Loss.Critical.Alerts(inPercent(percent), 0) }
+	return f.Silenced != nil && f.Silenced.Loss > 0 && isCritical(f.Loss.Most) && !isCritical(f.Silenced.Loss)
+}
+
 // selectLoss sets the state of a finding about packet loss, and reports whether the check covers it. It covers a path
 // if either end is selected. It also adds the finding to the maxima, and to the rows of its nodes.
 func (r *Result) selectLoss(f *finding, nodes map[nodeKey]*awa.NodeStatus) bool {

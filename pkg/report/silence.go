@@ -13,14 +13,18 @@ import (
 // the active codes, as OK.
 func (r *Result) noteSilenced(f finding, nodes map[nodeKey]*awa.NodeStatus) {
 	isSelected := func(n awa.Node) bool { return nodes[keyOf(n)] != nil }
-	isMaintained := func(n awa.Node) bool { return n.InMaintenance(r.at) }
-	if !slices.ContainsFunc(f.Concerned(), isSelected) || slices.ContainsFunc(f.Concerned(), isMaintained) {
+	if !slices.ContainsFunc(f.Concerned(), isSelected) || r.isMaintained(f) {
 		return
 	}
 	r.silenced = append(r.silenced, *f.Silenced)
 	if f.IsHealthCode() {
 		r.health = append(r.health, f)
 	}
+}
+
+// isMaintained reports whether a finding concerns a node that is under maintenance.
+func (r Result) isMaintained(f finding) bool {
+	return slices.ContainsFunc(f.Concerned(), func(n awa.Node) bool { return n.InMaintenance(r.at) })
 }
 
 // silenceRemarks names the first few silenced problems, and counts the others.

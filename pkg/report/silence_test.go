@@ -68,6 +68,51 @@ func TestSilence_hidesOnlyWhatItNames(t *testing.T) {
 	}
 }
 
+// withSilencedLoss silences the packet loss of a node as the command does.
+func (st status) withSilencedLoss(id uint64) status {
+	findings := diagnosis.Diagnose(awa.ClusterStatus(st), now)
+	return st.with(func(n *node) {
+		s := diagnosis.FitSilence(diagnosis.NewSilence(n, awa.PacketLoss, now.Add(time.Hour), ""), n, findings)
+		n.Node = n.Node.WithSilences([]awa.Silence{s})
+	}, id)
+}
+
+func TestSilence_lossCountsAgainOnceItIsCritical(t *testing.T) {
+	path := func(percent float64) func(*node) { return lossyPaths(percent, "n3") }
+	for name, test := range map[string]struct {
+		before, after func(*node) // of n2
+		silenced      uint64
+		want          report.State
+	}{
+		"a link gets critical":        {lossyLink(4), lossyLink(22), 2, report.Critical},
+		"a link gets somewhat worse":  {lossyLink(4), lossyLink(14), 2, report.OK},
+		"a link was critical":         {lossyLink(16), lossyLink(40), 2, report.OK},
+		"unblamed loss gets critical": {measured(3), measured(22), 2, report.Critical},
+		"in advance":                  {measured(0.3), lossyLink(22), 2, report.OK},
+		"a path gets critical":        {path(8), path(22), 2, report.Critical},
+		"silenced at its other end":   {path(8), path(22), 3, report.Critical},
+		"a path was critical":         {path(22), path(22), 3, report.OK},
+		"critical, under maintenance": {lossyLink(4), both(lossyLink(22), maintained), 2, report.OK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := agents(3).with(test.before, 2).withSilencedLoss(test.silenced).with(test.after, 2)
+			if r := judge(t, st, "loss-warning=2 loss-critical=15"); r.State != test.want {
+				t.Errorf("the check is %v: %s; want %v", r.State, r.Text(), test.want)
+			}
+			if r := judge(t, st, "loss-warning=2"); r.State != report.OK {
+				t.Errorf("without a critical threshold, the check says %s, want OK", r.Text())
+			}
+			for _, id := range []uint64{2, 3} { // the advice names one end
+				st := st.withSilencedLoss(id)
+				isConcerned := id == 2 || len(st.Nodes[1].Loss.Paths) > 0
+				if r := judge(t, st, "loss-critical=15"); isConcerned && r.State != report.OK {
+					t.Errorf("silenced again on n%d, the check says %s, want OK", id, r.Text())
+				}
+			}
+		})
+	}
+}
+
 func TestSilence_staysVisible(t *testing.T) {
 	st := agents(3).with(both(raidIs(awa.CheckWarning), silenced(raid, time.Hour)), 2).
 		with(both(full("/tmp is full"), silenced(awa.FileSystemFull, time.Hour)), 3)
