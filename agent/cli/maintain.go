@@ -12,6 +12,7 @@ import (
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // maxMaintenance limits --for. A longer time is probably a typo.
@@ -58,9 +59,55 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 		}
 		return nil
 	}
-	return c.editNodes(ctx, c.selection, awa.Update, set, func(m editResult) error {
+	var edited []awa.Node // as they were before
+	err = c.editNodes(ctx, c.selection, awa.Update, set, func(m editResult) error {
+		edited = append(edited, before)
 		return c.printMaintenance(std, m, before, now, end)
 	})
+	if c.Off {
+		printLongerMaintenances(c.notes(std), edited, now)
+	}
+	return err
+}
+
+// printLongerMaintenances prints the commands that restore the ended maintenances which were probably for other work: those
+// that would have outlasted the maintenance of another of the nodes. Nodes with the same maintenance share a command.
+func printLongerMaintenances(w io.Writer, ended []awa.Node, now time.Time) {
+	shortest := maxMaintenance
+	for _, n := range ended {
+		shortest = min(shortest, timeLeft(n, now))
+	}
+	var order []string
+	names := map[string][]string{} // by the flags
+	for _, n := range ended {
+		if timeLeft(n, now) <= shortest {
+			continue
+		}
+		flags := "--for " + timeLeft(n, now).String()
+		if _, isOpen := n.UntilOnline(); isOpen {
+			flags = "--until-online"
+		}
+		if n.Reason != "" {
+			flags += " --reason=" + awa.ShellWord(n.Reason) // it may start with a hyphen
+		}
+		if names[flags] == nil {
+			order = append(order, flags)
+		}
+		names[flags] = append(names[flags], n.Name)
+	}
+	for _, flags := range order {
+		command := "awa-agent node maintain"
+		for _, name := range names[flags] {
+			command += " " + awa.ShellWord(name)
+		}
+		printf(w, "That ends a longer maintenance of %s. To restore it, run %s %s\n", words.Some(names[flags]), command, flags)
+	}
+}
+
+// timeLeft returns how long a node's maintenance still lasts, in whole seconds from 0 to maxMaintenance.
+func timeLeft(n awa.Node, now time.Time) time.Duration {
+	end, _ := time.Parse(time.RFC3339, n.Maintenance)
+	return min(max(0, end.Sub(now.Truncate(time.Second))), maxMaintenance)
 }
 
 func agentTime(ctx context.Context, client *api.Client, addr string) (time.Time, error) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -149,4 +150,27 @@ func TestNodeMaintain_windowKeepsALongerMaintenance(t *testing.T) {
 		"ups1 stays under maintenance until it is back online: part", "sw1 stays")
 	k.run("node maintain --all --for 3h", "shortens the maintenance of sw1", "shortens the maintenance of ups1",
 		"!maintenance of a1")
+}
+
+func TestNodeMaintain_offSaysHowToRestoreALongerMaintenance(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node add sw2 192.0.2.3 --tcp")
+	k.run("node maintain ups1 --until-online --reason=-part")
+	k.run("node maintain sw1 sw2 --for 7d")
+	k.run("node maintain --all --for 2h --keep-longer")
+	_, said := k.output("node maintain --all --off")
+	k.run("node list", "!maintenance")
+	commands := regexp.MustCompile(`To restore it, run awa-agent (.*)`).FindAllStringSubmatch(said, -1)
+	if len(commands) != 2 {
+		t.Fatalf("--off prints\n%swant one command for ups1, and one for the switches", said)
+	}
+	for _, command := range commands {
+		k.run(command[1])
+	}
+	k.run("node maintain --all --for 167h --keep-longer", "a1 is under", "sw1 stays", "sw2 stays",
+		"ups1 stays under maintenance until it is back online: -part")
+
+	k.run("node maintain a1 --off", "!restore")
+	k.run("node maintain sw1 sw2 --off", "!restore")
+	k.run("node maintain --all --off", "maintain ups1 --until-online") // after the window has ended
 }
