@@ -83,7 +83,7 @@ func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatu
 		for _, n := range nodes {
 			st := statuses[n.ID]
 			st.Node = n
-			code, err := c.problemNamed(name, &st)
+			code, err := c.problemNamed(name, &st, findings)
 			switch {
 			case err == nil:
 				isFound = true
@@ -111,7 +111,8 @@ func (c *nodeMaintainCmd) planSilences(nodes []awa.Node, status awa.ClusterStatu
 }
 
 // problemNamed returns the code of a node's problem. Case matters only if two names differ in nothing else.
-func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus) (awa.HealthCode, error) {
+func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus,
+	findings []diagnosis.Finding) (awa.HealthCode, error) {
 	isOnline := n.Verdict == awa.Online
 	var codes []awa.HealthCode
 	if isOnline || c.Off {
@@ -136,9 +137,8 @@ func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus) (awa.Heal
 	switch {
 	case i >= 0:
 		return codes[i], nil
-	case slices.Contains(awa.HealthCodes(), asCode) && !diagnosis.CanSilence(asCode):
-		return "", fmt.Errorf("%s can mean an outage or concerns the cluster, so it can't be silenced by itself: "+
-			"leave out --only to put %s under maintenance", asCode, n.Node.Name)
+	case slices.Contains(awa.HealthCodes(), asCode) && !diagnosis.CanSilence(asCode) && n.Node.Kind() == awa.KindAgent:
+		return "", fmt.Errorf("%s can't be silenced, so nothing was changed: %s", asCode, remedy(asCode, n.Node, findings))
 	case !isOnline && !c.Off:
 		return "", fmt.Errorf("%s is not online, so its problems are unknown and nothing was changed: "+
 			"try again when it is back, or leave out --only to put it under maintenance", n.Node.Name)
@@ -148,6 +148,26 @@ func (c *nodeMaintainCmd) problemNamed(name string, n *awa.NodeStatus) (awa.Heal
 	}
 	return "", fmt.Errorf("%s has no local check or health code %q, so nothing was changed: use %s",
 		n.Node.Name, awa.Clip(name), awa.Series(names, "or"))
+}
+
+// remedy says what to do about a node's health code that can't be silenced. A maintenance is none, because it hides a death.
+func remedy(code awa.HealthCode, n awa.Node, findings []diagnosis.Finding) string {
+	switch code {
+	case awa.ClockSkew:
+		return "check NTP on " + n.Name + ", or raise --skew-warning of check_awa"
+	case awa.UnexpectedReboot:
+		return "it is sent only once, and its warning ends an hour after the server's return"
+	case awa.PathBroken:
+		var peers []string
+		for _, f := range diagnosis.ProblemsOf(findings, n, code) {
+			peers = append(peers, f.OtherEnds(n)...)
+		}
+		if len(peers) == 0 {
+			return "if a path is closed on purpose, name both its ends to awa-agent path accept"
+		}
+		return "to accept the broken paths of " + n.Name + " as closed, run " + diagnosis.AcceptCommand(n.Name, peers)
+	}
+	return "to see the cause and the fix, run awa-agent doctor on " + n.Name
 }
 
 // mergeSilences returns a node's silences after the command, sorted by code.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -122,8 +123,11 @@ func TestNodeMaintain_refusals(t *testing.T) {
 		"a1 --only= --for 1h":                  "empty name",
 		"a1 --only=raid, --for 1h":             "empty name",
 		"a1 --only riad --off":                 `"riad"`,
-		"a1 --only NOT_REACHED --for 1h":       "can mean an outage",
-		"a1 --only UNEXPECTED_REBOOT --for 1h": "can mean an outage",
+		"a1 --only NOT_REACHED --for 1h":       "NOT_REACHED can't be silenced, so nothing was changed: to see the cause",
+		"a1 --only UNEXPECTED_REBOOT --for 1h": "its warning ends an hour after",
+		"a1 --only clock_skew --for 1h":        "check NTP on a1",
+		"a1 --only PATH_BROKEN --for 1h":       "awa-agent path accept",
+		"sw1 --only CLOCK_SKEW --for 1h":       "sw1 has no agent",
 		"a1 sw1 --only raid --for 1h":          "sw1 has no agent",
 		"ups1 --only PACKET_LOSS --for 1h":     "ups1 is not online",
 		"--all --only riad --for 1h":           `"riad"`,
@@ -133,6 +137,17 @@ func TestNodeMaintain_refusals(t *testing.T) {
 		"--all --label site=b --for 1h":        "--all can't be combined",
 	} {
 		k.refuses("node maintain "+flags, want)
+	}
+}
+
+func TestRemedy_acceptsTheNodesOwnBrokenPaths(t *testing.T) {
+	broken := func(a, b string) diagnosis.Finding {
+		return diagnosis.Finding{Code: awa.PathBroken, Paths: []diagnosis.Path{{A: awa.Node{Name: a}, B: awa.Node{Name: b}}}}
+	}
+	findings := []diagnosis.Finding{broken("app1", "db1"), broken("app1", "web1"), broken("db1", "db2")}
+	const want = "run awa-agent path accept db1 app1 db2"
+	if got := remedy(awa.PathBroken, awa.Node{Name: "db1"}, findings); !strings.HasSuffix(got, want) {
+		t.Errorf("the remedy is %q, want it to end with %q", got, want)
 	}
 }
 

@@ -34,12 +34,9 @@ func (p problem) next(k key, n *awa.NodeStatus, found []diagnosis.Finding, s *di
 	}
 	p.peers = slices.DeleteFunc(p.peers, func(peer string) bool { return !isUndecided(peer) })
 	for _, f := range found {
-		for _, end := range f.Concerned() {
-			if end.Name != n.Node.Name && !slices.Contains(p.peers, end.Name) {
-				p.peers = append(p.peers, end.Name)
-			}
-		}
+		p.peers = append(p.peers, f.OtherEnds(n.Node)...)
 	}
+	p.peers = slices.Compact(slices.Sorted(slices.Values(p.peers)))
 	switch {
 	case len(found) > 0 && !isOtherFileSystem(k, n):
 		p.overSince = time.Time{}

@@ -12,7 +12,8 @@ import (
 
 // A silence hides one problem of a node, as it was when the silence began. This file alone decides what that covers.
 
-// silenceable are the health codes that a silence can have. The others can mean an outage, or concern the whole cluster.
+// silenceable are the health codes that a silence can have. The others can mean an outage, concern the whole cluster,
+// or have a remedy of their own.
 var silenceable = []awa.HealthCode{
 	awa.DiskFull, awa.DiskReadOnly, awa.FileSystemFailed, awa.FileSystemFull, awa.NotNotified, awa.NotReloaded, awa.PacketLoss,
 }
@@ -78,6 +79,16 @@ func ProblemsOf(findings []Finding, n awa.Node, code awa.HealthCode) (all []Find
 		}
 	}
 	return all
+}
+
+// OtherEnds returns the names of the nodes besides n that a finding concerns, such as the other end of its path.
+func (f Finding) OtherEnds(n awa.Node) (names []string) {
+	for _, end := range f.Concerned() {
+		if end.Key() != n.Key() {
+			names = append(names, end.Name)
+		}
+	}
+	return names
 }
 
 // faultSeparator separates the file systems in a text of awa.Self.Disks.
