@@ -138,6 +138,7 @@ func TestNodeMaintain_refusals(t *testing.T) {
 	} {
 		k.refuses("node maintain "+flags, want)
 	}
+	k.refuses("node maintain a1 --only raid --for 1h --reason "+strings.Repeat("я", 128), "the reason has 256 bytes")
 }
 
 func TestRemedy_acceptsTheNodesOwnBrokenPaths(t *testing.T) {

@@ -78,7 +78,7 @@ func TestEdit_Check(t *testing.T) {
 		"maintenance for ever": {Create, `{"name":"n1","host":"h","port":1,"maintenance":"ever"}`,
 			"the time at which it ends"},
 		"a long reason": {Create, `{"name":"n1","host":"h","port":1,"reason":"` + strings.Repeat("x", MaxReason+1) + `"}`,
-			"the reason has 256 characters"},
+			"the reason has 256 bytes"},
 		"ephemeral too short":  {Create, `{"name":"n1","host":"h","port":1,"ephemeral":"59s"}`, "from 1m to 8784h"},
 		"ephemeral too long":   {Create, `{"name":"n1","host":"h","port":1,"ephemeral":"8784h1s"}`, "from 1m to 8784h"},
 		"configured too often": {Create, withConfigured(MaxLabels + 2), "configured names 66 things: at most 65 are allowed"},

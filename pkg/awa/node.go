@@ -281,7 +281,7 @@ func (n Node) UntilOnline() (from time.Time, ok bool) {
 // checkLine returns an error unless s is one line of UTF-8 without control characters, and has at most most bytes.
 func checkLine(what, s string, most int) error {
 	if len(s) > most {
-		return fmt.Errorf("%s has %d characters: at most %d are allowed", what, len(s), most)
+		return fmt.Errorf("%s has %d bytes: at most %d are allowed, and a letter outside ASCII takes 2 to 4", what, len(s), most)
 	}
 	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f || r == utf8.RuneError }) {
 		return fmt.Errorf("%s has a control character or a byte that is not UTF-8", what)
