@@ -3,6 +3,7 @@ package web
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"are-we-alive/agent/web/page"
@@ -80,6 +81,10 @@ func newSnapshot(a Config) *snapshot {
 
 // silencedProblems returns the findings that silences cover, by the name of the node that has the silence.
 func silencedProblems(st awa.ClusterStatus, now time.Time) map[string][]diagnosis.Finding {
+	hasSilence := func(n awa.NodeStatus) bool { return len(n.Node.Silences(now)) > 0 }
+	if !slices.ContainsFunc(st.Nodes, hasSilence) { // saves a second diagnosis of all nodes
+		return nil
+	}
 	all := map[string][]diagnosis.Finding{}
 	for _, f := range diagnosis.Diagnose(st, now) {
 		if f.Silenced != nil {
