@@ -91,7 +91,7 @@ func (f Finding) OtherEnds(n awa.Node) (names []string) {
 	return names
 }
 
-// faultSeparator separates the file systems in a text of awa.Self.Disks.
+// faultSeparator separates the file systems in a text of awa.Self.Disks. Stored silences depend on it.
 const faultSeparator = ", "
 
 // VolumeFaults returns the entries of a node's list of full or failed file systems. They are only compared, never read.
