@@ -4,11 +4,15 @@ package upgrade
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -22,7 +26,10 @@ import (
 // lastWithoutSilences is the last release that can't silence one problem.
 const lastWithoutSilences = "7b5b806e"
 
-// silenceReason is the reason of the silence in TestSilence.
+// firstWithSilences is the release after it.
+const firstWithSilences = "54dbc564"
+
+// silenceReason is the reason of the silences in these tests.
 const silenceReason = "disk ordered"
 
 // raidCluster is a cluster of three agents, one of which has the local check raid.
@@ -234,5 +241,77 @@ func (c *raidCluster) goBack() {
 	c.readWithRelease()
 	if got := c.events(c.agent, c.newer); len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
 		c.t.Errorf("the events are\n%+v, want them to start with\n%+v", got, want)
+	}
+}
+
+// TestSilence_storedByARelease has a release silence a check and a full file system. Today's agent must obey both as they
+// are, and the release must obey the silences that today's command stores.
+func TestSilence_storedByARelease(t *testing.T) {
+	t.Parallel()
+	forCommits(t, releases.Since(firstWithSilences), func(t *testing.T, commit string) {
+		c := &raidCluster{cluster: newCluster(t, commit, "", 1)}
+		c.sick = c.agents[0]
+		a, today, todaysCheck := c.sick, program.Path("awa-agent"), program.Path("check_awa")
+		a.Args = append(a.Args, "--checks", `{"raid": {"args": ["false"], "interval": "1s", "attempts": 1}}`)
+		use := withFullVolume(t, a)
+		silence := func(agent string) {
+			c.run(agent, a, "node", "maintain", a.Name, "--only", "raid,FILESYSTEM_FULL", "--for", "7d", "--reason", silenceReason)
+			c.entry = c.sickNode(a)[awa.KeySilenced]
+		}
+		awaitSilenced := func(check string) {
+			c.awaitState(check, a, 0, "")
+			c.awaitView(check, a, "raid is silenced")
+			c.awaitView(check, a, "FILESYSTEM_FULL is silenced")
+		}
+
+		use(c.agent)
+		a.Start()
+		c.awaitVerdict(a, a.Name, "online")
+		c.awaitView(c.check, a, "raid")
+		silence(c.agent)
+		if stored := fmt.Sprint(c.entry); !strings.Contains(stored, fullVolume+" has no space left") {
+			t.Fatalf("the release has stored %s, want the file system in it", stored)
+		}
+
+		c.stop(a)
+		use(today)
+		a.Start()
+		awaitSilenced(todaysCheck)
+		c.wantEntry("the upgrade")
+
+		silence(today)
+		c.awaitView(todaysCheck, a, "until it is over")
+		awaitSilenced(c.check)
+		c.stop(a)
+		use(c.agent)
+		a.Start()
+		awaitSilenced(c.check)
+		c.wantEntry("the downgrade")
+	})
+}
+
+// fullVolume is the mount point of withFullVolume.
+const fullVolume = "/var/lib/full"
+
+// withFullVolume runs an agent with private mounts and a full system volume. Its data directory appears in the usual place,
+// because only an installed agent looks at the volumes. use sets the program of its next starts.
+func withFullVolume(t *testing.T, a *program.Agent) (use func(path string)) {
+	t.Helper()
+	const size = 1 << 20
+	volume := filepath.Join(t.TempDir(), "volume")
+	mountTmpfs(t, volume, size)
+	if err := os.WriteFile(filepath.Join(volume, "filler"), make([]byte, 2*size), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("filling the volume: %v, want ENOSPC", err)
+	}
+	testaid.NoError(t, os.MkdirAll(a.Data(), 0o700))
+	a.Args = append(a.Args, "--data-dir", awa.DataDir)
+	const script = `mount -t tmpfs tmpfs /var/lib; mkdir "$2" "$4"; mount --bind "$1" "$2"; mount --move "$3" "$4"
+		shift 4; exec "$@"`
+	return func(path string) {
+		a.Change = func(cmd *exec.Cmd) {
+			wrapper := []string{"unshare", "--mount", "sh", "-ec", script, "sh", a.Data(), awa.DataDir, volume, fullVolume, path}
+			cmd.Args = slices.Concat(wrapper, cmd.Args[1:])
+			cmd.Path, cmd.Err = exec.LookPath(wrapper[0])
+		}
 	}
 }
