@@ -148,9 +148,9 @@ func stateOfCause(cause diagnosis.Cause, severity awa.Severity, verdict awa.Verd
 		return flapping
 	case verdict == awa.Offline && (cause == diagnosis.Blocked || cause == diagnosis.Moved):
 		return blocked
-	case cause.Policy().IsSilence && severity == awa.SeverityWarning:
+	case cause.Policy().IsUnanswered && severity == awa.SeverityWarning:
 		return doubted
-	case cause.Policy().IsSilence:
+	case cause.Policy().IsUnanswered:
 		return silent
 	}
 	return cmp.Or(state(verdict), state(check), raised)

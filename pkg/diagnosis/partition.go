@@ -21,7 +21,7 @@ type Partition struct {
 	IsTie bool
 }
 
-// SameCut is how far apart an agent notices the silences that one cut has caused.
+// SameCut is how far apart an agent notices the outages that one cut has caused.
 const SameCut = time.Minute
 
 // PartitionOf answers whether the agent whose view a status is may be cut off. It may be if nodes are silent, and

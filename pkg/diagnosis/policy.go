@@ -14,8 +14,8 @@ type Policy struct {
 	Hold time.Duration
 	// IsConfirmed is set for an outage that is found only after it has lasted.
 	IsConfirmed bool
-	// IsSilence is set if nothing comes from the server. That is worse than other causes of the same severity.
-	IsSilence bool
+	// IsUnanswered is set if nothing comes from the server. That is worse than other causes of the same severity.
+	IsUnanswered bool
 	// Once marks a one-time event, such as a crash. Each Occurrence is sent once, without reminders, and only scripts
 	// hear of its end.
 	Once bool
@@ -25,13 +25,13 @@ type Policy struct {
 const readOnlyHold = 3 * time.Minute
 
 var policies = map[Cause]Policy{
-	NoAnswer:      {IsSilence: true},
-	NoNetwork:     {IsSilence: true},
-	RebootOverdue: {IsSilence: true},
-	ShutDown:      {IsSilence: true},
-	StoppedSilent: {IsSilence: true},
-	NoReport:      {IsSilence: true},
-	RebootLoop:    {IsSilence: true, IsConfirmed: true},
+	NoAnswer:      {IsUnanswered: true},
+	NoNetwork:     {IsUnanswered: true},
+	RebootOverdue: {IsUnanswered: true},
+	ShutDown:      {IsUnanswered: true},
+	StoppedSilent: {IsUnanswered: true},
+	NoReport:      {IsUnanswered: true},
+	RebootLoop:    {IsUnanswered: true, IsConfirmed: true},
 	PortClosed:    {IsConfirmed: true},
 	Crashed:       {Once: true},
 
