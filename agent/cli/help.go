@@ -46,8 +46,8 @@ func vars() kong.Vars {
 		"help_event_node":  "Show only this node's events; can be repeated.",
 		"help_maintain": "Put nodes under maintenance for a time: they are still checked, but raise no " +
 			"alarm. --only silences one problem.",
-		"help_maintain_only": "Silence only this local check or health code, as it is now. An outage and all other " +
-			"problems still raise an alarm. Can be repeated.",
+		"help_maintain_only": "Silence only this local check or health code, as it is now, until its repair. An outage " +
+			"and all other problems still raise an alarm. Can be repeated.",
 		"help_until_online": "End the maintenance and notify when the node is back, or after an hour if it never " +
 			"goes offline.",
 		"help_set_ephemeral":   "Remove the node after it has been offline for this long, such as 72h, or \"never\".",

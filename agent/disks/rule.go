@@ -52,6 +52,9 @@ type space struct{ bytes, freeBytes, inodes, freeInodes uint64 }
 
 // judge returns the faults that the evidence shows. ignored has patterns of mount points to leave out. The agent's own disk
 // gets awa.DiskFull and awa.DiskReadOnly in place of the other two codes.
+//
+// The texts of those two are a stored format, with the words of failure and lack: a silence has them (awa.Silence.Faults),
+// and no longer covers a file system whose words have changed.
 func judge(e evidence, ignored []string) Faults {
 	faults := Faults{}
 	switch errno, _ := errors.AsType[syscall.Errno](e.writeError); errno {
@@ -89,6 +92,7 @@ func judge(e evidence, ignored []string) Faults {
 }
 
 // failure says how the kernel has given up on the file system, or returns "". Being read-only is not enough.
+// Never reword it: see judge.
 func (fs fileSystem) failure() string {
 	// An administrator makes the mount read-only too. After an error, the kernel leaves the mounts writable.
 	isAbortedBtrfs := fs.kind == "btrfs" && fs.has("ro") && !fs.mayHaveReadOnlyMount
@@ -122,7 +126,7 @@ const fullBelow = 16 << 20
 // isFull reports whether no space is left. One rule serves all file systems, including the agent's own.
 func (s space) isFull() bool { return s.freeBytes < min(fullBelow, s.bytes/100) }
 
-// lack says what has run out, or returns "".
+// lack says what has run out, or returns "". Never reword it: see judge.
 func (s space) lack() string {
 	switch {
 	case s.isFull():

@@ -111,6 +111,23 @@ func TestMaintainedSite_pagesWhenTheMaintenanceEnds(t *testing.T) {
 	})
 }
 
+func TestMaintenance_pagesForADeathInTheSameSite(t *testing.T) {
+	for _, site := range []string{"", "office"} {
+		sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+			pager := w.AddChannel(sim.Channel{Name: "pager", Routes: notify.Routes{{CriticalOnly: true}}})
+			if site != "" {
+				w.Label("site", site, w.Names()...)
+			}
+			w.Begin()
+			w.Maintain("n2", time.Hour)
+			w.Maintain("n3", time.Hour)
+			w.Advance(10 * time.Second)
+			w.PowerOff("n1")
+			pager.Want(time.Minute, "n*: "+say.Offline("n1")+" / *")
+		})
+	}
+}
+
 func TestMaintainedSite_pagesForOtherDeaths(t *testing.T) {
 	withMaintainedShop(t, 1, 1, func(w *sim.World, _ []string, _, pager *sim.Service) {
 		w.PowerOff("n1")
