@@ -54,7 +54,7 @@ func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
 	r := New(t.TempDir(), slog.New(slog.DiscardHandler))
 	r.Set(mustParse(t, `{"a": "p"}`))
 	r.note(r.all[0], awa.CheckResult{State: awa.CheckOK})
-	for range defaultAttempts {
+	for range DefaultAttempts {
 		r.Set(mustParse(t, `{"a": "p"}`))
 		r.note(r.all[0], awa.CheckResult{State: awa.CheckCritical})
 	}

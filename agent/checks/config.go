@@ -16,9 +16,9 @@ import (
 
 // The defaults and limits of a Check.
 const (
-	defaultInterval, minInterval, maxInterval = time.Minute, time.Second, 24 * time.Hour
-	defaultTimeout                            = 30 * time.Second
-	defaultAttempts, maxAttempts              = 3, 10
+	DefaultInterval, minInterval, maxInterval = time.Minute, time.Second, 24 * time.Hour
+	DefaultTimeout                            = 30 * time.Second
+	DefaultAttempts, maxAttempts              = 3, 10
 )
 
 // Check is a command whose exit code reports this server's health.
@@ -50,7 +50,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 			continue
 		}
 		entry := m.Key
-		if !isName(entry) { // it may be a command
+		if !IsName(entry) { // it may be a command
 			entry = fmt.Sprintf("entry %d", i+1)
 		}
 		err = fmt.Errorf("has an error in %s: %w", entry, err)
@@ -64,10 +64,10 @@ func (c *Config) UnmarshalText(text []byte) error {
 func (c *Config) addEntry(name string, value json.RawMessage) (key string, err error) {
 	members := conf.Members(value)
 	for i := range members {
-		members[i].Key = strings.ToLower(members[i].Key) // as parse reads them
+		members[i].Key = strings.ToLower(members[i].Key) // as ReadEntry reads them
 	}
 	if key := conf.Misspelled(members, knownKeys()); key != "" {
-		return key, fmt.Errorf("replace the key %q with args, interval, timeout or attempts", key)
+		return key, fmt.Errorf("replace the key %q with command, args, interval, timeout or attempts", key)
 	}
 	check, err := parse(name, value)
 	if err != nil {
@@ -103,49 +103,18 @@ func (c *Config) Put(check Check) bool {
 }
 
 // knownKeys returns the keys of a check that is given as an object.
-func knownKeys() []string { return []string{"args", "interval", "timeout", "attempts"} }
+func knownKeys() []string { return []string{"command", "args", "interval", "timeout", "attempts"} }
 
 func isUnknown(m conf.Member) bool { return !slices.Contains(knownKeys(), strings.ToLower(m.Key)) }
 
-func isName(name string) bool { return awa.CheckName(name) == nil && len(name) <= awa.MaxCheckName }
+// IsName reports whether a check can have this name.
+func IsName(name string) bool { return awa.CheckName(name) == nil && len(name) <= awa.MaxCheckName }
 
 // parse parses one check, given as a command line or as an object.
-func parse(name string, value json.RawMessage) (c Check, err error) {
-	if !isName(name) {
-		return c, fmt.Errorf("name it with 1 to %d letters, digits, dots, dashes and underscores", awa.MaxCheckName)
+func parse(name string, value json.RawMessage) (Check, error) {
+	entry, err := ReadEntry(value)
+	if err != nil && IsName(name) {
+		return Check{}, err
 	}
-	long := struct {
-		Args              []string
-		Interval, Timeout string
-		Attempts          int
-	}{Attempts: defaultAttempts}
-	var text string
-	var line commandLine
-	if json.Unmarshal(value, &text) == nil {
-		line, err = split(text)
-		long.Args = line.words
-	} else if json.Unmarshal(value, &long) != nil || slices.ContainsFunc(conf.Members(value), isUnknown) {
-		err = errors.New(`write a command, or {"args": ["PROGRAM"], "interval": "1m", "timeout": "30s", "attempts": 3}`)
-	}
-	switch {
-	case err != nil:
-		return c, err
-	case len(long.Args) == 0 || long.Args[0] == "":
-		return c, errors.New("name a program")
-	case long.Attempts < 1 || long.Attempts > maxAttempts:
-		return c, fmt.Errorf("set attempts to a number from 1 to %d", maxAttempts)
-	}
-	c = Check{Name: name, Args: long.Args, Attempts: long.Attempts, patterns: line.patterns}
-	if c.Interval, err = parseTime("interval", long.Interval, defaultInterval, maxInterval); err == nil {
-		c.Timeout, err = parseTime("timeout", long.Timeout, min(defaultTimeout, c.Interval), c.Interval)
-	}
-	return c, err
-}
-
-func parseTime(key, text string, usual, most time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(cmp.Or(text, usual.String()))
-	if err != nil || d < minInterval || d > most {
-		return 0, fmt.Errorf("set %s to a time from %v to %v, not %q", key, minInterval, most, awa.Clip(text))
-	}
-	return d, nil
+	return entry.Check(name)
 }
