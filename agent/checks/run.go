@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/user"
@@ -52,11 +53,15 @@ func isShellWord(name string) bool {
 }
 
 // run runs the check once. It blocks while the program can't be read or killed, as on a dead mount.
-func (c Check) run(ctx context.Context) awa.CheckResult { return c.RunAs(ctx, nil) }
+func (c Check) run(ctx context.Context) awa.CheckResult {
+	result, _ := c.RunAs(ctx, nil)
+	return result
+}
 
 // RunAs is like run, as a user that only root can choose. If as is nil, the check runs as the current user and gets the
-// agent's CAP_NET_RAW: the service's sandbox ignores the file capability that ping has in a shell.
-func (c Check) RunAs(ctx context.Context, as *syscall.Credential) awa.CheckResult {
+// agent's CAP_NET_RAW: the service's sandbox ignores the file capability that ping has in a shell. started is false
+// if the program couldn't start, or if it is a wrapper such as sh or env whose own command couldn't.
+func (c Check) RunAs(ctx context.Context, as *syscall.Credential) (result awa.CheckResult, started bool) {
 	lines, err := c.execute(ctx, as)
 	state, text := awa.CheckOK, ""
 	if len(lines) > 0 {
@@ -72,7 +77,18 @@ func (c Check) RunAs(ctx context.Context, as *syscall.Credential) awa.CheckResul
 		state, text = awa.CheckUnknown, awa.CleanText(err.Error())
 	}
 	text = strings.ToValidUTF8(text[:min(len(text), awa.MaxCheckText)], "")
-	return awa.CheckResult{Name: c.Name, State: state, Text: strings.Trim(text, " ;")}
+	return awa.CheckResult{Name: c.Name, State: state, Text: strings.Trim(text, " ;")}, hasStarted(err)
+}
+
+// hasStarted reports whether a run that ended with err got as far as the check's own program.
+func hasStarted(err error) bool {
+	const cantRun, notFound, systemdCantRun = 126, 127, 203 // exit codes; see sh(1) and systemd.exec(5)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return !slices.Contains([]int{cantRun, notFound, systemdCantRun}, exit.ExitCode())
+	}
+	_, isUnfit := errors.AsType[*command.Fault](err)
+	_, isRefused := errors.AsType[*fs.PathError](err)
+	return !isUnfit && !isRefused
 }
 
 // execute runs the check's command, and returns its output lines.
@@ -81,20 +97,30 @@ func (c Check) execute(ctx context.Context, as *syscall.Credential) ([]string, e
 	if as != nil {
 		uid = int(as.Uid)
 	}
-	path, needsShell, err := c.find(uid)
+	args, env, err := c.Process(uid)
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{path}, c.Args[1:]...)
+	run := command.Command{Args: args, Env: env, Timeout: c.Timeout, User: as,
+		SeparateStderr: true, Discard: true, Linger: true, NetRaw: as == nil}
+	return run.Run(ctx)
+}
+
+// Process returns the arguments and the additional variables of the process that runs the check as user uid. The error
+// is that of Program.
+func (c Check) Process(uid int) (args, env []string, err error) {
+	path, needsShell, err := c.find(uid)
+	if err != nil {
+		return nil, nil, err
+	}
+	args = append([]string{path}, c.Args[1:]...)
 	switch {
 	case c.patterns != "":
 		args = []string{shell, "-c", `exec "$0"` + c.patterns, path}
 	case needsShell:
 		args = append([]string{shell}, args...)
 	}
-	run := command.Command{Args: args, Env: environment(uid), Timeout: c.Timeout, User: as,
-		SeparateStderr: true, Discard: true, Linger: true, NetRaw: as == nil}
-	return run.Run(ctx)
+	return args, environment(uid), nil
 }
 
 // environment returns the variables that a login sets, so that programs find files such as ~/.my.cnf. Of the agent's

@@ -42,15 +42,14 @@ func (e *exam) localCheck(ctx context.Context, c checks.Check) []Finding {
 	if !e.User.canRunAs() {
 		return e.notCompared(ctx, reported, path, "only root can compare it with a shell")
 	}
-	shell, ended := e.tryInShell(ctx, c)
+	shell := e.tryInShell(ctx, c)
 	switch {
-	case !ended:
+	case !shell.ended:
 		return e.notCompared(ctx, reported, path, "too slow to compare with a shell")
 	case shell.State == reported.State:
 		return checkFinding(reported, "")
 	}
-	c.Args = slices.Concat([]string{path}, c.Args[1:]) // systemd has its own search path
-	return e.explainDifference(ctx, c, reported, shell)
+	return e.explainDifference(ctx, c, reported, shell.CheckResult)
 }
 
 // resultOf returns the running agent's result of a check, and whether the agent knows the check.
@@ -67,10 +66,10 @@ func (e *exam) resultOf(c checks.Check) (awa.CheckResult, bool) {
 // confirmed the new state yet, so doctor blames the sandbox only if it can reproduce the difference.
 func (e *exam) explainDifference(ctx context.Context, c checks.Check, reported, shell awa.CheckResult) []Finding {
 	pending := reported.State == awa.CheckPending
-	sandboxed, ended := e.tryInUnit(ctx, c, sandboxKeys())
+	sandboxed := e.tryInUnit(ctx, c, sandboxKeys())
 	likeAgent := pending || sandboxed.State == reported.State
-	if ended && likeAgent && sandboxed.State != shell.State {
-		return withResults(e.blameService(ctx, c, sandboxed, shell), sandboxed, shell)
+	if sandboxed.ended && likeAgent && sandboxed.State != shell.State {
+		return withResults(e.blameService(ctx, c, sandboxed.CheckResult, shell), sandboxed.CheckResult, shell)
 	}
 	if pending && shell.State == awa.CheckOK {
 		return checkFinding(reported, "")
@@ -84,8 +83,8 @@ func (e *exam) explainDifference(ctx context.Context, c checks.Check, reported, 
 
 // blameService returns the finding for a difference that the service's settings cause: its privileges, or its sandbox.
 func (e *exam) blameService(ctx context.Context, c checks.Check, sandboxed, shell awa.CheckResult) []Finding {
-	privileged, ended := e.tryInUnit(ctx, c, privilegeKeys())
-	if !ended || privileged.State != sandboxed.State {
+	privileged := e.tryInUnit(ctx, c, privilegeKeys())
+	if !privileged.ended || privileged.State != sandboxed.State {
 		return e.sandboxFault(ctx, "The service's sandbox changes the result of the check "+c.Name)
 	}
 	const cause = "The service has a capability or a group that its user lacks in a shell"

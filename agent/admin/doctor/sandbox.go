@@ -39,8 +39,8 @@ func sandboxKeys() []string {
 }
 
 // unitSettings returns the lines of the unit and its drop-ins that set one of keys, in order.
-func (e *exam) unitSettings(ctx context.Context, keys []string) (settings []string) {
-	for line := range strings.Lines(e.Run(ctx, "systemctl", "cat", "awa-agent")) {
+func (s Server) unitSettings(ctx context.Context, keys []string) (settings []string) {
+	for line := range strings.Lines(s.Run(ctx, "systemctl", "cat", "awa-agent")) {
 		key, value, _ := strings.Cut(line, "=")
 		key = strings.TrimSpace(key)
 		if slices.Contains(keys, key) {
