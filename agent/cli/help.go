@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"strconv"
+
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/agent/admin/nodeedit"
+	"are-we-alive/agent/checks"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // vars returns the ${…} variables of the flag tags: defaults, and help texts that are too long for a tag.
@@ -52,6 +56,11 @@ func vars() kong.Vars {
 			"goes offline.",
 		"help_set_ephemeral":   "Remove the node after it has been offline for this long, such as 72h, or \"never\".",
 		"help_label_selection": "Select nodes by label instead of by name; repeat to require several.",
+
+		"help_check_command": "One command line in quotes, or after -- a program and its arguments.",
+		"check_interval":     words.Duration(checks.DefaultInterval),
+		"check_timeout":      words.Duration(checks.DefaultTimeout),
+		"check_attempts":     strconv.Itoa(checks.DefaultAttempts),
 
 		"group_prefix":       defaultGroupPrefix,
 		"help_list_output":   "Output format: table, json, or hosts for icinga2 or nagios (table).",

@@ -31,9 +31,12 @@ var synonyms = []synonym{
 	{words: "version -v -version", purpose: "see the version", command: "awa-agent --version"},
 	{words: "ls ps nodes members hosts peers show get inspect", command: "awa-agent node list"},
 	{words: "ls show status channels", command: "awa-agent notify list"},
+	{words: "ls show status checks", command: "awa-agent check list"},
 	{words: "create register", command: "awa-agent node add"},
 	{words: "update edit rename label tags", command: "awa-agent node set"},
 	{words: "rm del delete deregister unregister leave force-leave", command: "awa-agent node remove"},
+	{words: "create new set update edit", command: "awa-agent check add"},
+	{words: "rm del delete", command: "awa-agent check remove"},
 	{words: "maintenance silence mute downtime drain", command: "awa-agent node maintain"},
 	{words: "keygen generate create", command: "awa-agent key new"},
 	{words: "check derive", command: "awa-agent key new-check"},
@@ -92,6 +95,12 @@ func withHint(err error, root *kong.Node, args []string) error {
 		return h
 	}
 	command, known := descend(root, args)
+	switch path := command.FullPath(); {
+	case path == "awa-agent check":
+		return hintForCheck(args[known:])
+	case path == "awa-agent check add" && hasForeignFlag(command, args[known:]):
+		return fmt.Errorf("check add doesn't know one of these flags: %s (see %s --help)", quoteCommand, path)
+	}
 	if flag := flagWithoutValue(command, args[known:]); flag != nil {
 		err = fmt.Errorf("--%s needs a value: write --%[1]s=%s", flag.Name, placeholderOf(flag))
 	}
@@ -99,6 +108,15 @@ func withHint(err error, root *kong.Node, args []string) error {
 		return fmt.Errorf("%w: %s", err, instead)
 	}
 	return fmt.Errorf("%w (see %s)", err, helpCommand(root, args))
+}
+
+// hintForCheck returns the error for awa-agent check without a subcommand, which users try in place of check_awa.
+func hintForCheck(args []string) error {
+	h, hasNodes := hintForNodes("", "check_awa", args, nil)
+	if !hasNodes {
+		h = hint{purpose: "see which nodes are alive", command: "check_awa"}
+	}
+	return fmt.Errorf(`"check" needs add, list or remove. To %s, run: %s`, h.purpose, conf.Pastable(h.command))
 }
 
 // hintForFlag returns what a command has in place of a flag of other programs, or "".
@@ -117,6 +135,16 @@ func hintForFlag(command *kong.Node, args []string) string {
 		return "to see the nodes that a name or a label selects, use check_awa --node or --label"
 	}
 	return ""
+}
+
+// hasForeignFlag reports whether args have a flag that command lacks, and no --.
+func hasForeignFlag(command *kong.Node, args []string) bool {
+	isForeign := func(arg string) bool {
+		name, _, _ := strings.Cut(arg, "=")
+		isNamed := func(f *kong.Flag) bool { return "--"+f.Name == name }
+		return strings.HasPrefix(arg, "-") && !slices.ContainsFunc(command.Flags, isNamed)
+	}
+	return !slices.Contains(args, "--") && slices.ContainsFunc(args, isForeign)
 }
 
 // flagWithoutValue returns the first flag of command in args that needs a value and has none, or nil.

@@ -24,6 +24,9 @@ func TestHint(t *testing.T) {
 	tests := map[string]string{ // the typed line, and how the answer ends
 		"status":                  "To see which nodes are alive, run: check_awa",
 		"check":                   ": check_awa",
+		"check db3":               ": check_awa --node db3",
+		"check ls":                ": awa-agent check list",
+		"check rm disk":           ": awa-agent check remove disk",
 		"cluster status":          ": check_awa",
 		"stat":                    ": check_awa",
 		"-v":                      ": awa-agent --version",

@@ -27,11 +27,14 @@ var (
 // withoutSecretURLs returns args with each misplaced URL cut down to its service and host.
 func withoutSecretURLs(args []string) []string {
 	isNotify := len(args) > 1 && args[0] == "notify"
-	takesURL := isNotify && (args[1] == "add" || args[1] == "remove")
+	isCheck := len(args) > 1 && args[0] == "check" && args[1] == "add"
+	takesURL := isCheck || (isNotify && (args[1] == "add" || args[1] == "remove"))
 	safe := slices.Clone(args)
 	for i, arg := range args {
 		flag, value := flagAndValue(args, i)
 		switch {
+		case isCheck && arg == "--":
+			return safe
 		case slices.Contains(textFlags, flag):
 		case slices.Contains(keyedFlags, flag) && labelKey.MatchString(value):
 		case takesURL && (flag == "" || (slices.Contains(notifySwitches, flag) && value == arg)):

@@ -14,7 +14,8 @@ func TestMisplacedURL_isNotPrinted(t *testing.T) {
 		"notify add URL URL", "notify remove URL", "notify test --config URL", "doctor --notify URL", "doctor --notify=URL",
 		"doctor --config URL", "node add URL", "node add a URL", "node list --agent URL", "node set a --label URL",
 		"node import URL", "events --since URL", "join URL", "run --notify URL", "run --config URL", "restore URL",
-		"run --notify-url URL URL", "status URL"}
+		"run --notify-url URL URL", "status URL", "check add URL true", "check add a curl URL", "check remove URL",
+		"check add a true --interval URL"}
 	urls := []string{"ntfy://ntfy.example/GEHEIM", "wecom://GEHEIM", "pushbullet://o.GEHEIM", "slak://GEHEIM@webhook",
 		"https://chat.example/hook?key=GEHEIM", " 'smtp://me:GEHEIM and GEHEIM@mail.example'"}
 	try := func(line, url string) {
@@ -43,7 +44,7 @@ func TestWithoutSecretURLs_keepsWantedURLs(t *testing.T) {
 	for _, line := range []string{"notify add URL", "notify remove --config /a/b URL", "notify add -- URL",
 		"notify test --config=/a/b", "notify drill a --key-file /a/b", "run --notify-url URL --heartbeat-url=URL --checks URL",
 		"node set a --label wiki=URL --label=b=URL --from c=URL", "node maintain a --reason URL",
-		"node add a https://a.example:443/"} {
+		"node add a https://a.example:443/", "check add a URL", "check add a -- curl --url URL --proxy=URL"} {
 		args := strings.Fields(strings.ReplaceAll(line, "URL", "https://a.example/b?c=d"))
 		if got := withoutSecretURLs(args); !slices.Equal(got, args) {
 			t.Errorf("%q becomes %q", args, got)

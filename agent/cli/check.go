@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/admin/localchecks"
+	"are-we-alive/agent/checks"
+	"are-we-alive/agent/config"
+	"are-we-alive/pkg/awa"
+)
+
+// checkCmd is awa-agent check.
+type checkCmd struct {
+	Add    checkAddCmd    `cmd:"" help:"Add a local check to this server, or replace it, and show its first result."`
+	List   checkListCmd   `cmd:"" help:"Show the local checks of all servers, and their states."`
+	Remove checkRemoveCmd `cmd:"" help:"Remove a local check from this server."`
+}
+
+// checksFile selects the configuration that has this server's checks.
+type checksFile struct {
+	Config string `placeholder:"FILE" help:"Configuration file with checks. Default: this server's."`
+}
+
+// connect returns the server to change, and the function that closes its clients.
+func (f checksFile) connect() (s doctor.Server, disconnect func(), err error) {
+	loaded, err := config.Load(f.Config)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return s, nil, usageError{errors.New("this user can't read the agent's configuration: run this command with sudo")}
+	case err != nil:
+		return s, nil, usageError{err}
+	case loaded.File.Path == "":
+		return s, nil, usageError{errors.New("this server has no configuration: run awa-agent init or join first")}
+	}
+	if full, _ := filepath.Abs(loaded.File.Path); full == awa.ConfigFile { // as in that directory
+		loaded.File.Path = full
+	}
+	s = doctor.Describe(loaded)
+	disconnect, _ = s.Connect() // without a key, the output says that the agent can't be asked
+	return s, disconnect, nil
+}
+
+// checkAddCmd is awa-agent check add.
+type checkAddCmd struct {
+	Name     string   `arg:"" help:"Name of the check."`
+	Command  []string `arg:"" help:"${help_check_command}"`
+	Interval string   `placeholder:"TIME" help:"Time between runs, such as 5m (${check_interval})."`
+	Timeout  string   `placeholder:"TIME" help:"Time limit of a run (${check_timeout}, or the interval if that is shorter)."`
+	Attempts *int     `placeholder:"N" help:"Equal results in a row that change the state (${check_attempts})."`
+	checksFile
+}
+
+// Help returns the long description for --help.
+func (a *checkAddCmd) Help() string {
+	return "Runs the check once as the agent's user, saves it, and reloads the agent. A check that fails is saved too, " +
+		"and the exit code is 0. One that can't start changes nothing."
+}
+
+// quoteCommand is the remedy for a check's command that has fallen into several arguments.
+const quoteCommand = "put the check's command in quotes, or write -- before it"
+
+// Run adds the check.
+func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) error {
+	entry, err := a.entry(line.Args)
+	if err != nil {
+		return usageError{err}
+	}
+	s, disconnect, err := a.connect()
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	added, err := localchecks.Add(ctx, s, a.Name, entry)
+	if err != nil {
+		return err
+	}
+	did := "Added the check %s to %s\n"
+	if added.Replaced {
+		did = "Replaced the check %s in %s\n"
+	}
+	printf(std.out, did, a.Name, s.ConfigFile)
+	printEffect(std.out, s.Name, added.Effect)
+	result := string(added.Result.State)
+	if added.Result.Text != "" {
+		result += ": " + added.Result.Text
+	}
+	return printf(std.out, "The check %s is %s\n", a.Name, result)
+}
+
+// entry returns the valid check that a command line describes.
+func (a *checkAddCmd) entry(args []string) (checks.Entry, error) {
+	entry := checks.Entry{Interval: a.Interval, Timeout: a.Timeout, Attempts: a.Attempts}
+	dashes := slices.Index(args, "--")
+	switch {
+	case !utf8.ValidString(strings.Join(args, " ")):
+		return entry, errors.New("the command is not UTF-8, so JSON can't store it: put it in a script")
+	case dashes < 0 && len(a.Command) == 1:
+		entry.Command = a.Command[0]
+	case dashes >= 0 && len(a.Command) == len(args[dashes+1:]):
+		entry.Args = args[dashes+1:]
+	default:
+		return entry, errors.New("give one name and one command: " + quoteCommand)
+	}
+	if _, err := entry.Check(a.Name); err != nil {
+		return entry, fmt.Errorf("the check is invalid: %w", err)
+	}
+	return entry, nil
+}
+
+// checkRemoveCmd is awa-agent check remove.
+type checkRemoveCmd struct {
+	Name string `arg:"" help:"Name of the check."`
+	checksFile
+}
+
+// Run removes the check.
+func (r *checkRemoveCmd) Run(ctx context.Context, std streams) error {
+	s, disconnect, err := r.connect()
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	effect, err := localchecks.Remove(ctx, s, r.Name)
+	if err != nil {
+		return err
+	}
+	printf(std.out, "Removed the check %s from %s\n", r.Name, s.ConfigFile)
+	return printEffect(std.out, s.Name, effect)
+}
+
+// printEffect says when a server's agent applies a change of its checks.
+func printEffect(w io.Writer, server string, effect localchecks.Effect) error {
+	switch effect {
+	case localchecks.AtStart:
+		return printf(w, "The agent of %s can't be asked, so this takes effect at its next start.\n", server)
+	case localchecks.AtSignal:
+		return printf(w, "To apply this, send the agent SIGHUP: systemd doesn't run it with this file.\n")
+	}
+	return printf(w, "Reloaded the agent of %s\n", server)
+}
