@@ -1,0 +1,139 @@
+package commands
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/rig"
+	"are-we-alive/test/support/say"
+	"are-we-alive/test/support/testaid"
+)
+
+// paste returns the output of shell commands in the agent's directory, with the exit code.
+func (a hereAgent) paste(script string) string {
+	cmd := exec.CommandContext(a.t.Context(), "sh", "-ec", script)
+	cmd.Dir = a.dir
+	cmd.Env = program.Environment("PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH"))
+	return rig.OutputOf(a.t, cmd)
+}
+
+func TestCheck_fromAddToRemove(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	var got testaid.Log
+	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { io.Copy(&got, r.Body) }))
+	t.Cleanup(chat.Close) // after the agent has ended
+	a := startHere(t)
+	rig.WantText(t, a.run("notify add generic+"+chat.URL), "exit 0")
+	before := a.config()
+	list := func() string { return a.run("check list") }
+
+	rig.WantText(t, a.run("check add raid true"), "Added.*Reloaded.*The check raid is ok exit 0")
+	rig.AwaitText(t, list, "raid ok web1 .* raid true")
+	rig.WantText(t, a.paste(`awa-agent check add raid --attempts 1 "sh -c 'exit 2'"`), "Replaced", "is critical", "exit 0")
+	rig.WantText(t, list(), "!raid ok")
+	rig.AwaitText(t, got.String, say.Check("raid", awa.CheckCritical).Headline("web1"))
+
+	rig.WantText(t, a.run("check remove raid"), "Removed.*Reloaded.* exit 0")
+	rig.WantText(t, a.paste("check_awa"), "AWA OK")
+	rig.AwaitText(t, got.String, say.CheckRemoved("raid", "web1"))
+	if after := a.config(); after != before {
+		t.Errorf("the file was\n%s\nand is\n%s", before, after)
+	}
+
+	rig.WantText(t, a.run("check add deleted true"), "exit 0")
+	path := filepath.Join(a.dir, awa.ConfigName)
+	rig.Write(t, path, strings.Replace(rig.FileText(t, path), `"deleted": "true"`, "", 1))
+	rig.WantText(t, a.run("check remove deleted"), "Reloaded.* exit 0")
+	rig.WantText(t, list(), "No local check")
+}
+
+// An agent ignores the checks in its file if a flag sets them.
+func TestCheckAdd_agentDoesNotApplyIt(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	a := startHere(t)
+	rig.WantText(t, a.paste(`$(awa-agent stop 2>&1 | grep -o 'kill [0-9]*')`), "exit 0")
+	rig.AwaitText(t, func() string { return a.run("stop") }, "isn't running")
+	agent := exec.Command(program.Path("awa-agent"), "run", "--checks", `{"fixed": "true"}`)
+	agent.Dir = a.dir
+	agent.Env = program.Environment()
+	rig.StartServer(t, agent)
+	rig.AwaitText(t, func() string { return a.run("check list") }, "fixed ok")
+	before := a.config()
+	rig.WantText(t, a.run("check add more true"), "nothing was changed, because .* hasn't applied the change.* exit 1")
+	if after := a.config(); after != before {
+		t.Errorf("the file was\n%s\nand is\n%s", before, after)
+	}
+}
+
+// siteWithCertificate starts a website whose certificate expires after some days, and returns its host and port.
+func siteWithCertificate(t *testing.T, days int) string {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	testaid.NoError(t, err)
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "localhost"}, NotAfter: time.Now().AddDate(0, 0, days)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	testaid.NoError(t, err)
+	site := httptest.NewUnstartedServer(http.NotFoundHandler())
+	site.Config.ErrorLog = log.New(io.Discard, "", 0)
+	site.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
+	site.StartTLS()
+	t.Cleanup(site.Close)
+	return site.Listener.Addr().String()
+}
+
+// The checks of the guide tell a healthy website from a failing one. TestDebian_checkAdd runs the check of a unit.
+func TestCheckAdd_guide(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	testaid.Tool(t, "curl")
+	if _, err := os.Stat("/usr/lib/nagios/plugins/check_http"); err != nil {
+		testaid.Skip(t, "the plugins are not installed: test/install-debian.sh monitoring-plugins-basic")
+	}
+	pages := http.NewServeMux()
+	pages.HandleFunc("/up", func(http.ResponseWriter, *http.Request) {})
+	pages.HandleFunc("/down", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	pages.Handle("/moved", http.RedirectHandler("/down", http.StatusFound))
+	site := httptest.NewServer(pages)
+	t.Cleanup(site.Close)
+	a := startHere(t)
+	guide := strings.Split(rig.Documents(t)["docs/daily-use.md"].CodeOf("Check disks and services too")[0], "\n")
+	disk, website, certificate := guide[0], guide[2], guide[3]
+
+	rig.WantText(t, a.paste(disk), `The check disk is \w+: DISK \w+ - free space`)
+	for page, want := range map[string]string{"/up": "is ok", "/down": "is critical: .*503", "/moved": "is critical: .*503"} {
+		rig.WantText(t, a.paste(strings.Replace(website, "https://www.example.com/", site.URL+page, 1)), want)
+		_, advice, _ := strings.Cut(a.paste(fmt.Sprintf("awa-agent node add shop '%s?a=1&b=2'", site.URL+page)), "instead:\n")
+		rig.WantText(t, a.paste(strings.TrimSuffix(advice, "exit 2")), "The check shop "+want)
+	}
+	for days, want := range map[int]string{16: "is ok", 13: "is warning", -1: "is critical"} {
+		host, port, _ := strings.Cut(siteWithCertificate(t, days), ":")
+		rig.WantText(t, a.paste(strings.Replace(certificate, "www.example.com", host+" -p "+port, 1)), want+": .*expire")
+	}
+}
+
+// The quotes of the guide's loop survive ssh, which joins its arguments and gives them to a second shell.
+func TestCheckAdd_guideLoop(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	a := startHere(t)
+	blocks := rig.Documents(t)["docs/daily-use.md"].CodeOf("Check disks and services too")
+	loop := strings.Replace(blocks[len(blocks)-1], "systemctl", "echo", 1)
+	rig.WantText(t, a.paste(`ssh() { shift; sh -c "$*"; }; `+loop), `(?s)(The check sshd is ok: is-active ssh\n.*){3}exit 0`)
+}
