@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
@@ -66,4 +67,55 @@ func TestDebian_checks(t *testing.T) {
 	stopped.sh("systemctl start ssh")
 	full.sh("rm /srv/big")
 	await(time.Minute, "OK - 3 nodes online |")
+}
+
+// check add shows the result that the service gets, and refuses a program that the service's user can't start.
+func TestDebian_checkAdd(t *testing.T) {
+	t.Parallel()
+	m := bootTree(t, "sick1", treeWith(t, "sick1", "monitoring-plugins-basic", "openssh-server"), nil)
+	m.install(file(t, theStage.first, debs[0]))
+	m.sh("awa-agent init; systemctl start ssh")
+	config := func() string { return m.sh("stat -c '%a %U:%G' " + awa.ConfigFile + "; cat " + awa.ConfigFile) }
+	before := config()
+
+	m.sh(`for file in /root/own /usr/local/bin/private; do printf '#!/bin/sh\n' >$file; done
+		chmod 700 /root /usr/local/bin/private; chmod 755 /root/own; install /dev/null /usr/local/bin/damaged
+		printf '\177ELF\0' >/usr/local/bin/damaged`)
+	for program, why := range map[string]string{
+		"/root/own": "_awa-agent can't enter the directory of /root/own",
+		"private":   "chmod 755 /usr/local/bin/private",
+		"damaged":   "exec format error",
+	} {
+		r := m.run("awa-agent", "check", "add", "mine", program)
+		t.Log(r.all())
+		wantText(t, program, r.errors, "nothing was changed", why)
+		if after := config(); r.code != 1 || after != before {
+			t.Errorf("%s: exit code %d, and the configuration is %s", program, r.code, after)
+		}
+	}
+
+	guide := strings.Split(codeOf(t, "docs/daily-use.md", "Check disks and services too")[0], "\n")
+	wantText(t, "disk", m.follow(guide[0]), "Reloaded the agent of sick1", "free space: / ")
+	wantText(t, "sshd", m.follow(guide[1]), "The check sshd is ok: active")
+	for _, test := range []struct{ args, want string }{
+		{`-- sh -c 'echo $USER 5%n "$1"' sh '$HOME'`, "is ok: _awa-agent 5%n $HOME"},
+		{`'echo /et*'`, "is ok: /etc"},
+		{`'grep NoNewPrivs:.1 /proc/self/status'`, "is ok"}, // only in the sandbox
+		{`--timeout 1s 'sleep 60'`, "is unknown: it did not finish within 1 s"},
+	} {
+		wantText(t, test.args, m.sh("awa-agent check add mine "+test.args), "The check mine "+test.want)
+	}
+	m.sh("awa-agent check remove mine; awa-agent check remove disk; systemctl stop ssh")
+	wantText(t, "sshd", m.follow(guide[1]+" --attempts 1"), "Replaced", "The check sshd is critical: inactive")
+	testaid.Await(t, time.Minute, func() error {
+		return rig.Mismatch(m.sh("awa-agent check list"), `sshd +critical +sick1`, "systemctl is-active ssh")
+	})
+
+	m.sh("useradd -m visitor; awa-agent key new-check --for visitor; chgrp _awa-agent " + awa.ConfigFile + "; chmod 640 " +
+		awa.ConfigFile)
+	rig.WantText(t, m.sh("runuser -u visitor -- awa-agent check list"), `sshd +critical +sick1`, "!systemctl")
+	wantText(t, "a visitor", m.run("runuser", "-u", "visitor", "--", "awa-agent", "check", "remove", "sshd").errors, "sudo")
+	m.sh("awa-agent check remove sshd")
+	m.awaitOK(1)
+	wantText(t, "the configuration", config(), "640 root:_awa-agent\n"+strings.SplitN(before, "\n", 2)[1])
 }
