@@ -115,7 +115,7 @@ func (t *table) adviceText(r Result, advice awa.Advice) string {
 		}
 		harmlessText := printable(harmless.Replace(part.Text))
 		if part.Command {
-			harmlessText = strings.ReplaceAll(harmlessText, " ", noBreak)
+			harmlessText = strings.ReplaceAll(harmlessText, " ", words.NoBreak)
 		}
 		text.WriteString(harmlessText)
 	}

@@ -1,12 +1,6 @@
 package report
 
-import (
-	"strings"
-	"unicode"
-	"unicode/utf8"
-
-	"golang.org/x/text/width"
-)
+import "are-we-alive/pkg/words"
 
 // cells is one table row, with a text for each column.
 type cells [9]string
@@ -44,7 +38,7 @@ func fit(rows []cells, terminal int) widths {
 	var natural widths
 	for column := range natural {
 		for _, row := range rows {
-			natural[column] = max(natural[column], displayWidth(row[column]))
+			natural[column] = max(natural[column], words.Width(row[column]))
 		}
 		isOptional := column == columnProbed || column == columnLoss // many lists have no such value
 		showsEmpty := terminal == 0 && !isOptional
@@ -91,78 +85,5 @@ func (w widths) lineWidth() int {
 	return max(0, total-len(gap))
 }
 
-// displayWidth is how many columns of a terminal a text takes.
-func displayWidth(s string) int {
-	n := 0
-	for _, r := range s {
-		n += runeWidth(r)
-	}
-	return n
-}
-
-// runeWidth returns a character's width in terminal columns: 2 for wide characters (UAX #11), and 0 for combining marks
-// and format characters.
-func runeWidth(r rune) int {
-	if r < 0x300 { // below the first combining mark
-		return 1
-	}
-	if unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf) {
-		return 0
-	}
-	switch width.LookupRune(r).Kind() {
-	case width.EastAsianWide, width.EastAsianFullwidth:
-		return 2
-	}
-	return 1
-}
-
 // Cut truncates s to a width in terminal columns, and marks the cut with "…".
-func Cut(s string, columns int) string {
-	const mark = "…"
-	if displayWidth(s) <= columns {
-		return s
-	}
-	if columns < 1 {
-		return ""
-	}
-	return strings.TrimRight(s[:fittingBytes(s, columns-1)], " ,(") + mark
-}
-
-// fittingBytes returns the length in bytes of the longest start of s that fits into columns.
-func fittingBytes(s string, columns int) int {
-	for i, r := range s {
-		columns -= runeWidth(r)
-		if columns < 0 {
-			return i
-		}
-	}
-	return len(s)
-}
-
-// noBreak replaces the spaces of a command while it is wrapped. No other text has it; see printable.
-const noBreak = "\u00a0"
-
-// fold wraps s at spaces to the terminal width, and indents continuation lines. It breaks only words that are wider
-// than a line, and never a command. If terminal is 0, it doesn't wrap.
-func fold(s string, terminal int) (lines []string) {
-	indent := ""
-	for s != "" {
-		end := len(s)
-		if terminal > 0 {
-			_, first := utf8.DecodeRuneInString(s)
-			end = max(first, fittingBytes(s, terminal-len(indent)))
-		}
-		if end < len(s) {
-			word, _, _ := strings.Cut(s, " ")
-			if blank := strings.LastIndex(s[:end+1], " "); blank > 0 {
-				end = blank
-			} else if strings.Contains(word, noBreak) {
-				end = len(word)
-			}
-		}
-		lines = append(lines, indent+s[:end])
-		s = strings.TrimLeft(s[end:], " ")
-		indent = gap
-	}
-	return lines
-}
+func Cut(s string, columns int) string { return words.Cut(s, columns) }

@@ -5,6 +5,4 @@ var (
 	Printable = printable
 	RTTLabel  = rttLabel
 	LabelTag  = labelTag
-
-	DisplayWidth = displayWidth
 )

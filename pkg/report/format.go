@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // Format is a form in which a result is written: check_awa -o.
@@ -146,7 +147,7 @@ func height(s string, terminal int) (n int) {
 	for line := range strings.Lines(s) {
 		n++
 		if terminal > 0 {
-			n += max(0, displayWidth(strings.TrimSuffix(line, "\n"))-1) / terminal
+			n += max(0, words.Width(strings.TrimSuffix(line, "\n"))-1) / terminal
 		}
 	}
 	return n

@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -75,7 +76,7 @@ func checkFormats(t *testing.T, r report.Result) map[string]string {
 func checkWidth(t *testing.T, s string, columns int) {
 	t.Helper()
 	for line := range strings.SplitSeq(s, "\n") {
-		if w := report.DisplayWidth(line); columns > 0 && w > columns || strings.Contains(line, "\x1b") {
+		if w := words.Width(line); columns > 0 && w > columns || strings.Contains(line, "\x1b") {
 			t.Errorf("a line has %d columns: %q", w, line)
 		}
 	}

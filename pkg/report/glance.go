@@ -88,9 +88,9 @@ func (t *table) history(r Result, g Glance) {
 	}
 	age := min(r.sweptAt().Sub(h.Begins), awa.HistorySpans[len(awa.HistorySpans)-1])
 	shares := each(Availabilities(h.Uptimes, age), func(a Availability) string {
-		return strings.ReplaceAll(a.Period+" "+a.Percent, " ", noBreak)
+		return strings.ReplaceAll(a.Period+" "+a.Percent, " ", words.NoBreak)
 	})
-	whose := strings.ReplaceAll("as seen by "+r.queriedAgent(), " ", noBreak)
+	whose := strings.ReplaceAll("as seen by "+r.queriedAgent(), " ", words.NoBreak)
 	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour")+", "+whose)
 	if len(h.Outages) == 0 {
 		t.addSentence("", "No outage since "+diagnosis.Clock(r.sweptAt().Add(-age), r.at))
@@ -139,7 +139,7 @@ func (t *table) grid(head []string, rows []gridRow) {
 	indent := 0
 	for i := range columns {
 		for _, row := range rows {
-			columns[i] = max(columns[i], displayWidth(row.cells[i])+len(gap))
+			columns[i] = max(columns[i], words.Width(row.cells[i])+len(gap))
 		}
 		indent += columns[i]
 	}
@@ -148,7 +148,7 @@ func (t *table) grid(head []string, rows []gridRow) {
 		var start strings.Builder
 		for column, width := range columns {
 			cell := row.cells[column]
-			fill := strings.Repeat(" ", width-displayWidth(cell))
+			fill := strings.Repeat(" ", width-words.Width(cell))
 			if column == row.painted {
 				cell = t.paint(row.color, cell)
 			}
@@ -173,7 +173,7 @@ func (t *table) withLastCell(start string, indent int, cell string) (lines []str
 		start = gap
 		indent = len(gap)
 	}
-	for _, part := range fold(cell, max(1, t.o.Width-indent)) {
+	for _, part := range words.Fold(cell, max(1, t.o.Width-indent)) {
 		lines = append(lines, start+part)
 		start = strings.Repeat(" ", indent)
 	}

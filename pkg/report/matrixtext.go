@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/sites"
+	"are-we-alive/pkg/words"
 )
 
 // maxListedPaths limits the paths with a problem that a terminal lists.
@@ -188,7 +189,7 @@ func (rows textRows) widths() []int {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for column, cell := range row {
-			widths[column] = max(widths[column], displayWidth(cell.text))
+			widths[column] = max(widths[column], words.Width(cell.text))
 		}
 	}
 	return widths
@@ -212,7 +213,7 @@ func (t *table) linesOf(rows textRows) (lines []string) {
 			if cell.text != "" {
 				line.WriteString(t.paint(cell.color, cell.text))
 			}
-			line.WriteString(strings.Repeat(" ", widths[column]-displayWidth(cell.text)) + gap)
+			line.WriteString(strings.Repeat(" ", widths[column]-words.Width(cell.text)) + gap)
 		}
 		lines = append(lines, strings.TrimRight(line.String(), " "))
 	}

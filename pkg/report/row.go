@@ -203,7 +203,7 @@ func groupName(merged Row, label string) string {
 	if label != "" {
 		name = nodes + " of " + safe(label)
 	}
-	if displayWidth(name) > maxGroupName {
+	if words.Width(name) > maxGroupName {
 		return nodes
 	}
 	return name

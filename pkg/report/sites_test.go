@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 )
 
 // onSites returns agents that take turns in belonging to the sites, so that their alphabetical order mixes the sites.
@@ -143,7 +144,7 @@ func TestSites_namesStayText(t *testing.T) {
 		r := judgeMesh(t, onSites(agents, odd...), "", nil)
 		text := pathsText(t, r, 80)
 		for line := range strings.Lines(text) {
-			if strings.ContainsAny(line, "\x1b|<") || report.DisplayWidth(strings.TrimSuffix(line, "\n")) > 80 {
+			if strings.ContainsAny(line, "\x1b|<") || words.Width(strings.TrimSuffix(line, "\n")) > 80 {
 				t.Errorf("%d agents: the line %q is unsafe or too wide", agents, line)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/sites"
+	"are-we-alive/pkg/words"
 )
 
 // This file shows the sites of a matrix in a terminal.
@@ -40,7 +41,7 @@ func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
 			room += width + len(gap)
 		}
 		head := Cut(siteTitle(site), room-len(gap))
-		heads += head + strings.Repeat(" ", room-displayWidth(head))
+		heads += head + strings.Repeat(" ", room-words.Width(head))
 		body = append(body, siteTitle(site)+":")
 		body = append(body, lines[next:end]...)
 		next = end

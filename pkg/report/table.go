@@ -132,8 +132,8 @@ func (t *table) addLine(s string) { t.lines = append(t.lines, s) }
 
 // addSentence adds a sentence, wrapped to the terminal width.
 func (t *table) addSentence(color, s string) {
-	for _, line := range fold(t.spell(s), t.o.Width) {
-		t.addLine(t.paint(color, strings.ReplaceAll(line, noBreak, " ")))
+	for _, line := range words.Fold(t.spell(s), t.o.Width) {
+		t.addLine(t.paint(color, strings.ReplaceAll(line, words.NoBreak, " ")))
 	}
 }
 
@@ -257,11 +257,11 @@ func (t *table) rows(rows []Row, w widths) {
 func (t *table) continueRow(c cells, w widths) {
 	var rest []string
 	for column, text := range c {
-		if displayWidth(text) > w[column] {
+		if words.Width(text) > w[column] {
 			rest = append(rest, heads[column]+" "+text)
 		}
 	}
-	for _, line := range fold(strings.Join(rest, " · "), max(1, t.o.Width-len(gap))) {
+	for _, line := range words.Fold(strings.Join(rest, " · "), max(1, t.o.Width-len(gap))) {
 		t.addLine(gap + line)
 	}
 }
@@ -284,7 +284,7 @@ func (t *table) cells(c cells, all widths, color string) string {
 		text := Cut(cmp.Or(c[column], "-"), w)
 		fill := ""
 		if column < last {
-			fill = strings.Repeat(" ", w-displayWidth(text)) + gap
+			fill = strings.Repeat(" ", w-words.Width(text)) + gap
 		}
 		if column == columnStatus {
 			text = t.paint(color, text)

@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/words"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
 )
@@ -131,7 +132,7 @@ func TestFormat_Write_linesOfTerminal(t *testing.T) {
 		o, taken := report.Options{Verbose: 2, Width: width, Lines: 30}, 0
 		got := render(t, "nagios", judge(t, allKinds(rack(40)), ""), o)
 		for line := range strings.SplitSeq(got, "\n") {
-			taken += (report.DisplayWidth(line) + o.Width - 1) / o.Width
+			taken += (words.Width(line) + o.Width - 1) / o.Width
 		}
 		if taken != o.Lines {
 			t.Errorf("it takes %d lines of %d:\n%s", taken, o.Lines, got)

@@ -63,7 +63,7 @@ func (t *table) why(r Result, n awa.NodeStatus) {
 	var byWidth, textWidth int
 	for _, e := range n.Why.Evidence {
 		byWidth = max(byWidth, len(e.By))
-		textWidth = max(textWidth, displayWidth(evidenceText(n.Node, e)))
+		textWidth = max(textWidth, words.Width(evidenceText(n.Node, e)))
 	}
 	if t.o.Width > 0 {
 		const narrowest = 20
@@ -75,7 +75,7 @@ func (t *table) why(r Result, n awa.NodeStatus) {
 		if e.Age >= 2*time.Second {
 			age = awa.Ago(e.Age) + " ago"
 		}
-		for _, line := range fold(evidenceText(n.Node, e), textWidth) {
+		for _, line := range words.Fold(evidenceText(n.Node, e), textWidth) {
 			t.addLine(strings.TrimRight(fmt.Sprintf("  %-*s  %-*s  %s", byWidth, by, textWidth, line, age), " "))
 			by = ""
 			age = ""
