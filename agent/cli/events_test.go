@@ -122,7 +122,7 @@ func TestEventsCmd_print(t *testing.T) {
 	} {
 		e.At = at
 		var out strings.Builder
-		if err := (&eventTable{nodeColumn: minNodeColumn}).printRow(&out, e); err != nil || out.String() != want {
+		if err := (&eventTable{nodeColumn: minNodeColumn}).print(&out, []awa.Event{e}); err != nil || out.String() != want {
 			t.Errorf("%q, %v\nwant %q", out.String(), err, want)
 		}
 	}
