@@ -141,7 +141,8 @@ func (s *snapshot) aside(all []report.Explanation) string {
 func tally(c report.Counts) []page.Count {
 	all := slices.DeleteFunc([]page.Count{
 		{Nodes: c.Online, Status: "online"},
-		{Nodes: c.Offline + c.Stopped, Status: "offline"},
+		{Nodes: c.Offline, Status: "offline"},
+		{Nodes: c.Stopped, Status: "stopped"},
 		{Nodes: c.Mismatch, Status: "mismatched"},
 		{Nodes: c.Unreachable, Status: "unreachable"},
 		{Nodes: c.Unjudged, Status: "not checked"},

@@ -64,6 +64,9 @@ func sights() map[string]sight {
 	longOutages := newScene(4, 4).withVerdict(awa.Offline, awa.StageConnect, late, 23*time.Hour, 2)
 	longOutages.addProblem(3, "CHECK:disk", awa.CheckWarning, 2*page.Day, 2*page.Day)
 	longOutages.addOutage(4, events.Maintenance, page.Day, 23*time.Hour, awa.Outage{})
+	weekend := newScene(6, 6).withSilent(5, 2)
+	weekend.Nodes[5].Node.Ephemeral = "72h"
+	weekend.Nodes[5].Goodbye = &awa.Goodbye{At: weekend.Nodes[5].Since, Reason: awa.StopShutdown}
 	unrecorded := mixedScene()
 	clear(unrecorded.codes)
 	return map[string]sight{
@@ -81,6 +84,8 @@ func sights() map[string]sight {
 			">" + say.AgentDown.Caption() + "</text>", ">new disks</text>", ">unexpected reboot, 4 min</text>", "99.45%",
 			"10 with an agent, 2 without", "1 critical, 1 OK", "90 days, as seen by app001", "Replication healthy",
 		}, lacks: []string{say.NoAnswer.Why() + ", 3 h", "Add another server", "On app002, run"}},
+		"a workstation is off": {scene: weekend, has: []string{say.Offline("app005"), "4 online 1 offline 1 stopped"},
+			lacks: []string{"2 offline", "of 6 nodes", "console of app006"}},
 		"a week": {scene: mixedScene(), params: []string{"range=7d"},
 			has: []string{">" + say.NoAnswer.Why() + ", 3 h</text>", "98.21%", `range=7d" aria-current`, ">Sat</text>"}},
 		"a month": {scene: mixedScene(), params: []string{"range=30d"}, has: []string{">7 Dec</text>"}},

@@ -26,7 +26,8 @@ type Explanation struct {
 	Steps []awa.Step
 }
 
-// Explanations returns Findings, followed by the recent unexpected reboots that are no longer a warning.
+// Explanations returns Findings, followed by the recent unexpected reboots that are no longer a warning. Unless the
+// result is OK, it leaves out the findings that are.
 func (r Result) Explanations() []Explanation {
 	if r.Status == nil {
 		return nil
@@ -35,9 +36,9 @@ func (r Result) Explanations() []Explanation {
 	return each(slices.Concat(r.findingsForPeople(), r.group(past)), r.explain)
 }
 
-// ExplainedNotes returns the explanations of Notes.
+// ExplainedNotes returns the explanations of Notes, and of the health codes that Explanations leaves out.
 func (r Result) ExplainedNotes() []Explanation {
-	return each(r.group(filter(r.health, finding.isQuiet)), r.explain)
+	return each(r.group(filter(r.health, r.isNote)), r.explain)
 }
 
 func (r Result) explain(f finding) Explanation {

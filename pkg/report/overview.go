@@ -61,8 +61,8 @@ func (r Result) Title() string {
 	}
 	if len(r.findings) > 0 && r.findings[0].state != OK {
 		worst := r.findings[0]
-		if worst.isAbsence() && len(worst.Nodes) < r.countProblems() {
-			return r.absenceTitle()
+		if absent := r.countProblems() - r.countExcusedStops(); worst.isAbsence() && len(worst.Nodes) < absent {
+			return r.absenceTitle(absent)
 		}
 		return safe(worst.headline())
 	}
@@ -78,8 +78,8 @@ func (r Result) Title() string {
 	return fmt.Sprintf("All %d nodes are online", r.Counts.Nodes)
 }
 
-// absenceTitle is the title when nodes are not online for several reasons.
-func (r Result) absenceTitle() string {
+// absenceTitle is the title when nodes are not online for several reasons. absent is their number.
+func (r Result) absenceTitle(absent int) string {
 	unjudged := "not asked"
 	if slices.ContainsFunc(r.Status.Nodes, awa.NodeStatus.NotChecked) {
 		unjudged = "not checked"
@@ -93,9 +93,9 @@ func (r Result) absenceTitle() string {
 		{r.Counts.Mismatch, "not answering as expected"},
 		{r.Counts.Unjudged, unjudged},
 		{r.Counts.Unreachable, "unreachable"},
-		{r.Counts.Stopped, "stopped"},
+		{r.Counts.Stopped - r.countExcusedStops(), "stopped"},
 	} {
-		if c.nodes == r.countProblems() {
+		if c.nodes == absent {
 			return fmt.Sprintf("%d of %d nodes are %s", c.nodes, r.Counts.Nodes, c.status)
 		}
 		if c.nodes > 0 {

@@ -72,9 +72,9 @@ func (r *Result) markRestated(diagnosed []diagnosis.Finding) {
 	}
 }
 
-// findingsForPeople returns the findings without those that only restate a broken path.
+// findingsForPeople returns the findings without those that only restate a broken path, or are excused.
 func (r Result) findingsForPeople() []finding {
-	return filter(r.findings, func(f finding) bool { return !f.isRestated })
+	return filter(r.findings, func(f finding) bool { return !f.isRestated && !r.isExcused(f) })
 }
 
 // peer returns the name of the other end of a lossy or broken path, or "" for any other finding.

@@ -28,7 +28,7 @@ func (r *Result) findPlanned(diagnosed []diagnosis.Finding) {
 // followsFromPlan reports whether a health code is ignored because a voter is away as planned. Any other missing voter
 // is a problem by itself.
 func (r Result) followsFromPlan(code awa.HealthCode) bool {
-	return r.isVoterAway && (code == awa.NoMajority || code == awa.NoLeader || code == awa.LastMajority)
+	return r.isVoterAway && isAboutVoters(code)
 }
 
 // IsPlanned reports whether a node is under maintenance, or is away for a restart or reboot that Rules.IgnorePlanned

@@ -144,6 +144,9 @@ func (r Result) onlineText() string {
 	case c.Online < c.Nodes:
 		text = fmt.Sprintf("%d of %d online", c.Online, c.Nodes)
 	}
+	if stops := r.countExcusedStops(); stops > 0 {
+		text += fmt.Sprintf(", %d stopped", stops)
+	}
 	if c.Maintenance > 0 {
 		text += fmt.Sprintf(", %d under maintenance", c.Maintenance)
 	}

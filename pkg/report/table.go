@@ -48,7 +48,7 @@ func Table(w io.Writer, r Result, o Options) error {
 	}
 	if r.Counts.All() > 0 {
 		t.advise(r)
-		t.conditions(r, finding.isShown)
+		t.conditions(r, func(f finding) bool { return f.isShown() && !r.isNote(f) })
 		t.offerSilences(r)
 		below := r.belowTable(o)
 		fitted := t.fitRows(r, o.Lines-len(t.lines)-len(below))
@@ -103,7 +103,7 @@ func (r Result) hasListProblem() bool {
 // It adds the rule and the evidence for each node that has them.
 func Notes(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
-	t.conditions(r, finding.isQuiet)
+	t.conditions(r, r.isNote)
 	if r.Status != nil {
 		t.localChecks(r)
 		for _, n := range r.Status.Nodes {
