@@ -83,6 +83,31 @@ func TestJoin_flagsCorrectWhatJoinWrote(t *testing.T) {
 	b.wantRefusal(&joinCmd{Host: first.addr, MyHost: "127.0.0.1"}, "has a different my_host")
 }
 
+func TestJoin_ephemeral(t *testing.T) {
+	t.Parallel()
+	first, token := startCluster(t, "web1")
+	b := newBareServer(t, "desk3")
+	join := &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1"}
+	join.MyName = "desk3"
+	for wrong, want := range map[string]string{"soon": "1m to 8784h", "5s": "1m to 8784h", "400d": "1m to 8784h",
+		"never": "remove ephemeral from"} {
+		join.Ephemeral = wrong
+		b.wantRefusal(join, want)
+	}
+	join.Ephemeral = "30d"
+	b.mustRun("", join)
+	first.wantNode("desk3", "(ephemeral: 720h0m0s*)")
+
+	b.mustRun("", &joinCmd{Host: first.addr, Ephemeral: "72h"})
+	b.mustRun("", &joinCmd{Host: first.addr})
+	first.wantNode("desk3", "(ephemeral: 72h0m0s*)")
+
+	b.editConfig(`"72h"`, `"2d"`)
+	b.wantRefusal(&joinCmd{Host: first.addr, Ephemeral: "72h"}, "has a different ephemeral, 2d")
+	b.mustRun("", &joinCmd{Host: first.addr, Ephemeral: "48h"})
+	first.wantNode("desk3", "(ephemeral: 48h0m0s*)")
+}
+
 func TestJoin_flagCorrectsTheHostName(t *testing.T) {
 	t.Parallel()
 	first, token := startCluster(t, "web1")

@@ -211,6 +211,14 @@ func WholeDays(s string) (n int, ok bool) {
 	return int(days), ok && err == nil
 }
 
+// DaysInHours returns a number of days such as 3d in hours, 72h, and any other text as it is.
+func DaysInHours(s string) string {
+	if days, ok := WholeDays(s); ok {
+		return fmt.Sprintf("%dh", 24*days)
+	}
+	return s
+}
+
 // KeyPath returns *named if it is set, otherwise usual if that file exists, otherwise "". An unreadable file counts as
 // existing, because a server that has a key is meant to use it.
 func KeyPath(named *string, usual string) string {

@@ -34,6 +34,7 @@ const (
 func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, next string) error {
 	awaitsPage := s.webNeedsRestart()
 	awaitsOutbound := s.outboundNeedsRestart()
+	awaitsEphemeral := s.ephemeralNeedsRestart()
 	next = s.describePage() + next
 	if s.Start == nil {
 		if _, err := s.ping(ctx); err != nil {
@@ -50,11 +51,14 @@ func (s *Server) bringUp(ctx context.Context, changed bool, addr, alternative, n
 			_, err := fmt.Fprint(s.Out, restart, next)
 			return err
 		}
+		if awaitsEphemeral {
+			next = "systemd isn't running here, so restart the agent yourself to apply ephemeral.\n" + next
+		}
 		if awaitsPage {
 			next = "systemd isn't running here, so restart the agent yourself to open the page.\n" + next
 		}
 	}
-	err := s.awaitOnline(ctx, changed || awaitsPage || awaitsOutbound, addr)
+	err := s.awaitOnline(ctx, changed || awaitsPage || awaitsOutbound || awaitsEphemeral, addr)
 	if err != nil {
 		fmt.Fprintln(s.Out)
 		s.Doctor(ctx) // its error only counts the faults that it printed
