@@ -37,6 +37,29 @@ func TestNodeSet_showsLabels(t *testing.T) {
 	k.run("node set a1 --name a2", "!Its labels")
 }
 
+func TestNodeSet_severalNodes(t *testing.T) {
+	k := newListKeeper(t)
+	k.run("node add printer --tcp")
+	k.run("node add ups --tcp")
+	k.refuses("node set --ping printer a1", "a1 has an agent")
+	k.refuses("node set --ping printer usp", "no node usp")
+	k.refuses("node set printer ups --name x", "--name and --host are for one node")
+	k.refuses("node set printer ups --host x", "--name and --host are for one node")
+	k.run("node set --ping printer ups", "printer is node 2", "ups is node 3", "!Warning")
+	k.run("node list", `printer +ping`, `ups +ping`)
+	k.self.CantPing = true
+	k.run("node set --ping printer ups", "no agent is permitted to send pings, so .*printer and ups.* won't be checked")
+}
+
+func TestNodeSet_ephemeralBelongsInTheConfiguration(t *testing.T) {
+	k := newListKeeper(t)
+	k.self.Digest = awa.Digest{1}
+	k.run("node add printer --tcp")
+	k.run("node set printer --ephemeral 3d", "!configuration")
+	k.run("node set a1 --ephemeral 3d", `change 4`, `configuration.*\n +awa-agent join `+k.addr+` --ephemeral 72h\n$`)
+	k.run("node set a1 --ephemeral never", "!configuration")
+}
+
 func TestConfirmRemoval(t *testing.T) {
 	nodes := []awa.Node{{ID: 1, Name: "app1"}, {ID: 2, Name: "app2"}}
 	for answer, want := range map[string]bool{"y\n": true, "n\n": false, "\n": false, "": false} {
