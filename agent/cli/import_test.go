@@ -156,6 +156,21 @@ func TestNodeImport_portThatLeftTheFile(t *testing.T) {
 	k.run(importing+"list", `change +sw1 +sw1 +22\b`, `sw2 +443`, `keep +sw3 +sw3 +80`, `ports of 2 nodes \(sw2 and sw3\)`)
 }
 
+func TestNodeImport_saysHowToPingDevices(t *testing.T) {
+	const hint = `awa-agent node set --ping NAME\.\.\.`
+	k := newListKeeper(t)
+	k.save("hosts", "printer ups")
+	k.run(importing+"hosts", hint)
+	k.run("node set --ping printer ups")
+	k.run(importing+"hosts", "Keeping 2 ping nodes", "!"+hint)
+	for i, flags := range []string{"--ping", "--port 22", "--port 443"} {
+		k.save("more", fmt.Sprint("nas", i))
+		k.run(importing+"more "+flags, "!"+hint)
+	}
+	k.save("ports", "db1:5432")
+	k.run(importing+"ports", "!"+hint)
+}
+
 func TestNodeImport_skipNoAddress(t *testing.T) {
 	k := newListKeeper(t)
 	const skipping = importing + "list --skip-no-address --prune"

@@ -90,6 +90,7 @@ var knownSteps = []Step{
 	{Command: "awa-agent changes", Purpose: "Show the changes"},
 	{Command: "awa-agent node list", Purpose: "Show its node list"},
 	{Command: "awa-agent node add", Purpose: "Add the node", Edits: true},
+	{Command: "awa-agent node set --ping", Purpose: "Only if it has no SSH", Edits: true},
 	{Command: "awa-agent node set", Purpose: "Change the node", Edits: true},
 	{Command: "awa-agent node remove", Purpose: "Remove the node", Edits: true},
 	{Command: "awa-agent path accept", Purpose: "Only if closed on purpose", Edits: true},

@@ -70,6 +70,8 @@ func (f Finding) advice() wording {
 		w = f.withWatcherLimit(w)
 	}
 	switch {
+	case f.mayHaveNoSSH():
+		w = f.withPingInstead(w)
 	case f.Cause == BrokenPath:
 		w.do += f.ifClosedOnPurpose()
 	case f.Cause == Unreachable && len(f.unreachableAgents()) > 0:
@@ -91,6 +93,40 @@ func (f Finding) withWatcherLimit(w wording) wording {
 	}
 	w.on = "{observer}"
 	w.do += "[run|run this for each:] `awa-agent node set {first} --from {watchFrom}`"
+	return w
+}
+
+// sshPort is the port by which a node without an agent is watched, unless somebody chooses another.
+const sshPort awa.Port = 22
+
+// mayHaveNoSSH reports whether the subjects are up, and may be devices that never had the default port open.
+func (f Finding) mayHaveNoSSH() bool {
+	hasOtherProbe := func(n awa.Node) bool { return !slices.Equal(n.TCP(), []awa.Port{sshPort}) }
+	isUp := f.Cause == PortClosed || f.Cause == OnlyPing
+	return isUp && len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, hasOtherProbe)
+}
+
+// maxPingNames limits the names in the command that watches devices by ping, in bytes. More would not fit into a
+// notification.
+const maxPingNames = 200
+
+// withPingInstead adds the advice to watch the subjects by ping.
+func (f Finding) withPingInstead(w wording) wording {
+	if f.Cause == PortClosed {
+		w.do = "start [its|their] service on {port}"
+	}
+	w.on = "{observer}"
+	w.do = "check whether {nodes} should run SSH. If so, " + w.do + ". If not, watch [it|them] by ping with "
+	names := ""
+	for _, n := range f.Nodes {
+		names += " " + n.Name
+	}
+	isInvalid := func(n awa.Node) bool { return awa.CheckName(n.Name) != nil }
+	if len(names) > maxPingNames || slices.ContainsFunc(f.Nodes, isInvalid) {
+		w.do += "awa-agent node set --ping and [its name|their names]" // not marked, because it doesn't run as it is
+		return w
+	}
+	w.do += "`awa-agent node set --ping" + names + "`"
 	return w
 }
 

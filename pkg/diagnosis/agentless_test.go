@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -118,5 +119,38 @@ func TestNetworkOf_nodesWithoutAnAgent(t *testing.T) {
 		if got := networkOf(statusOf(test.others...)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
+	}
+}
+
+// Only the default port may never have been meant. To ping a database in place of its port would hide its death.
+func TestAdvice_offersPingForTheDefaultPort(t *testing.T) {
+	device := func(name string, ports ...awa.Port) awa.Node { return withPorts(onlyPing(name), ports...).Node }
+	printer := device("printer", 22)
+	agent := awa.Node{Name: "db1", Port: 22, UID: "1"}
+	for name, c := range map[string]struct {
+		cause Cause
+		nodes []awa.Node
+		want  string
+	}{
+		"a closed port":  {PortClosed, []awa.Node{printer}, "awa-agent node set --ping printer"},
+		"a dropped port": {OnlyPing, []awa.Node{printer}, "awa-agent node set --ping printer"},
+		"several":        {PortClosed, []awa.Node{printer, device("ups", 22)}, "awa-agent node set --ping printer ups"},
+		"too many":       {PortClosed, slices.Repeat([]awa.Node{printer}, 100), ""},
+		"a chosen port":  {PortClosed, []awa.Node{device("db1", 5432)}, ""},
+		"two ports":      {PortClosed, []awa.Node{device("db1", 22, 443)}, ""},
+		"a mixed group":  {PortClosed, []awa.Node{printer, device("db1", 5432)}, ""},
+		"an agent":       {OnlyPing, []awa.Node{agent}, ""},
+		"no answer":      {NoAnswer, []awa.Node{printer}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			advice := Finding{Cause: c.cause, Verdict: awa.Offline, Nodes: c.nodes, Observer: "web1"}.Advice()
+			var want []awa.Step
+			if c.want != "" {
+				want = []awa.Step{{Purpose: "Only if it has no SSH", On: "web1", Command: c.want, Edits: true}}
+			}
+			if got := advice.Steps(); !slices.Equal(got, want) {
+				t.Errorf("%q has the steps %v, want %v", advice, got, want)
+			}
+		})
 	}
 }
