@@ -30,7 +30,10 @@ func TestScreenshots(t *testing.T) {
 		web1 := startShowcase(t)
 		web1.AwaitOutput("/metrics", `awa_voters_alive 5\n`)
 		b := openCamera(t)
-		b.do(chromedp.EmulateViewport(1200, 900), chromedp.Navigate(web1.Web()))
+		rig.AwaitText(t, func() string { // a busy machine can add a problem for a moment
+			b.do(chromedp.EmulateViewport(1200, 900), chromedp.Navigate(web1.Web()))
+			return evaluate[string](b, "document.body.innerText")
+		}, `10\s+online`, `and 1 more problem`, "--only disk")
 		const section = `document.querySelector("table").closest("section")`
 		tableEnd := evaluate[int64](b, "Math.round("+section+".getBoundingClientRect().bottom)")
 		b.do(chromedp.EmulateViewport(1200, tableEnd+20))
