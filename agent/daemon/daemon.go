@@ -288,7 +288,7 @@ func (d *Daemon) probers() probe.Table {
 	ctx, cancel := context.WithCancel(context.Background())
 	d.endProbes = cancel
 	return probe.NewTable(ctx, probe.Config{
-		Connect: d.pings.StartConnect, Echo: d.echo.Start,
+		Connect: d.pings.StartConnect, Echo: d.echo.Start, LeadsHere: host.NewMirror(d.Node, d.names.Remembered).LeadsHere,
 		TCPInterval: d.cfg.TCPInterval, Watch: d.cfg.Watch, Timeout: d.cfg.PingTimeout,
 	})
 }

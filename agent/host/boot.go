@@ -1,6 +1,6 @@
-// Package host asks the operating system when the server booted, which process uses a port, and whether a file is a
-// copy. It also provides listeners that combine ports or wait for a busy port, and keeps the agent's capabilities from
-// its child processes. It knows nothing of the cluster. This package is for the agent only.
+// Package host asks the operating system when the server booted, which addresses lead to it, which process uses a port,
+// and whether a file is a copy. It also provides listeners that combine ports or wait for a busy port, and keeps the
+// agent's capabilities from its child processes. It knows nothing of the cluster. This package is for the agent only.
 package host
 
 import (

@@ -53,7 +53,7 @@ func (p *portState) add(result Result, now time.Time, isEarly bool) {
 	isRefusal := awa.CauseOf(result.Err) == awa.CauseRefused
 	isFiltered := result.AnswersPing && p.result.AnswersPing
 	switch {
-	case result.Err == nil:
+	case result.Err == nil, isOwnServer(result.Err):
 		p.due = now.Add(p.interval)
 	case isRefusal, isFiltered:
 		p.due = now.Add(p.pause())

@@ -5,6 +5,8 @@
 // an open port suddenly refuses a connection, the cause may be a rate limit, so the port counts as closed only if it
 // refuses again 35 s later. A probe ends with a reset before the TCP handshake completes (pkg/api/quiet.go).
 //
+// The agent's own server says nothing about another node: if a host leads there, the node was not probed.
+//
 // A host can get more pings than its budget (budget.go) while its watchers change, from each side of a split cluster, and
 // if its own agent is silent in a cluster of over 30 agents.
 //
@@ -76,6 +78,8 @@ type Table map[awa.NodeKind]Prober
 type Config struct {
 	Connect Connect
 	Echo    Echo
+	// LeadsHere says why a host leads to the agent's own server by mistake, or returns "". It may be nil.
+	LeadsHere func(host string) string
 	// TCPInterval is the least time between two attempts on an open port. 0 means 30 s. With less, three agents behind
 	// one address can trip the rate limit of ufw.
 	TCPInterval time.Duration
@@ -99,6 +103,7 @@ func NewTable(life context.Context, cfg Config) Table {
 	cfg.TCPInterval = cmp.Or(cfg.TCPInterval, awa.DefaultTCPInterval)
 	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
 	cfg.Timeout = max(cfg.Timeout, fullAttempt)
+	cfg = cfg.withoutOwnServer()
 	pings := newPinger(life, cfg)
 	return Table{
 		awa.KindTCP:  newTCP(life, cfg, pings).probe,

@@ -149,7 +149,7 @@ func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) {
 		waiting.release(Result{Err: ErrNotYet})
 		return
 	}
-	if errors.Is(r.Err, awa.ErrShortage) || errors.Is(r.Err, awa.ErrCantPing) {
+	if errors.Is(r.Err, awa.ErrShortage) || wasNotSent(r.Err) {
 		waiting.release(r)
 		return
 	}

@@ -119,6 +119,23 @@ func TestAgentless_ping(t *testing.T) {
 	c.awaitVerdict("ups6", "offline", c.agents...)
 }
 
+// The address of a device is also that of a container bridge on the three agents that would probe it.
+func TestAgentless_ownServerIsNoEvidence(t *testing.T) {
+	t.Parallel()
+	c := newSmallCluster(t, 4)
+	ups := c.net.addHost("ups", 70)
+	for _, a := range c.agents[:3] {
+		a.host.sysctl("net/ipv4/conf/all/arp_ignore", "1") // the fourth agent must get to the device
+		a.host.ip("link", "add", "docker0", "up", "type", "bridge")
+		a.host.ip("addr", "add", ups.addr+"/31", "dev", "docker0")
+	}
+	c.startProbing()
+	c.edit(c.n(1), "node", "add", "ups", ups.addr, "--ping")
+	c.awaitVerdict("ups", "online", c.agents...)
+	ups.linkDown()
+	c.awaitVerdict("ups", "offline", c.agents...)
+}
+
 // Ping distinguishes a firewall from a power loss, but never makes an agent's node online.
 func TestAgentless_pingIsLastOpinion(t *testing.T) {
 	t.Parallel()
