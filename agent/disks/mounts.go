@@ -8,6 +8,7 @@ import (
 
 // mount is a line of the kernel's mount table.
 type mount struct {
+	id, parent  int
 	device      string // "major:minor", the same for all mounts of a file system
 	point, kind string
 	isReadOnly  bool
@@ -26,13 +27,16 @@ var guestDirs = []string{"/media", "/run", "/var/lib/containers", "/var/lib/dock
 // fileSystemsOf returns the local file systems of a mount table, with what the table says about them. dataDir is an
 // absolute path without symbolic links.
 func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
-	visible := map[string]*mount{} // by mount point: a later mount hides an earlier one
-	onDemand := map[string]bool{}  // asking these would keep the automounter from unmounting them
-	for i, m := range table {
-		visible[m.point] = &table[i]
+	onDemand := map[string]bool{} // asking these would keep the automounter from unmounting them
+	for _, m := range table {
 		if m.kind == "autofs" {
 			onDemand[m.point] = true
 		}
+	}
+	table = withoutHidden(table)
+	visible := map[string]*mount{} // by mount point; only the root can have several
+	for i, m := range table {
+		visible[m.point] = &table[i]
 	}
 	dataPoint := mountOf(dataDir, table).point
 	index := map[string]int{}
@@ -59,6 +63,35 @@ func fileSystemsOf(table []mount, dataDir string) (all []fileSystem) {
 		}
 	}
 	return all
+}
+
+// withoutHidden returns the mounts that a path leads to. A disk that was pulled without umount stays in the table, below
+// the next one. The table's order doesn't tell which mount is on top, because mounts can be moved.
+func withoutHidden(table []mount) []mount {
+	type place struct {
+		parent int
+		point  string
+	}
+	isTaken := map[place]bool{}
+	byID := map[int]mount{}
+	for _, m := range table {
+		isTaken[place{m.parent, m.point}] = m.point != "/" // a process keeps its root
+		byID[m.id] = m
+	}
+	return slices.DeleteFunc(slices.Clone(table), func(m mount) bool {
+		isHidden := isTaken[place{m.id, m.point}]
+		for range table { // a table that changed while it was read can have a cycle
+			for dir := m.point; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+				isHidden = isHidden || isTaken[place{m.parent, filepath.Dir(dir)}]
+			}
+			parent, hasParent := byID[m.parent]
+			if !hasParent || parent.id == m.id {
+				break
+			}
+			m = parent
+		}
+		return isHidden
+	})
 }
 
 // mountOf returns the mount that has a directory, or the zero mount. dir is an absolute path without symbolic links.

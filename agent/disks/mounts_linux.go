@@ -23,6 +23,8 @@ func readMounts() ([]mount, error) {
 	table := make([]mount, len(infos))
 	for i, m := range infos {
 		table[i] = mount{
+			id:         m.ID,
+			parent:     m.Parent,
 			device:     fmt.Sprintf("%d:%d", m.Major, m.Minor),
 			point:      m.Mountpoint,
 			kind:       m.FSType,

@@ -13,12 +13,12 @@ import (
 
 const dataDir = "/var/lib/are-we-alive"
 
-// tableOf parses mounts of the form "DEVICE POINT KIND ro|rw OPTIONS [copy]". It puts a root file system before them.
+// tableOf parses mounts of the form "DEVICE POINT KIND ro|rw OPTIONS [copy]". It mounts them in order, on a root.
 func tableOf(lines ...string) (table []mount) {
 	for _, line := range append([]string{"root / ext4 rw rw,errors=remount-ro"}, lines...) {
 		f := strings.Fields(line)
-		table = append(table, mount{device: f[0], point: f[1], kind: f[2], isReadOnly: f[3] == "ro",
-			options: strings.Split(f[4], ","), isCopy: len(f) > 5})
+		table = append(table, mount{id: len(table) + 1, parent: mountOf(f[1], table).id, device: f[0], point: f[1],
+			kind: f[2], isReadOnly: f[3] == "ro", options: strings.Split(f[4], ","), isCopy: len(f) > 5})
 	}
 	return table
 }
@@ -28,6 +28,8 @@ func TestJudge(t *testing.T) {
 	const (
 		readOnly = " became read-only after an error"
 		noSpace  = " has no space left"
+		shutDown = " was shut down after an error"
+		pulled   = "a /backup ext4 rw rw,shutdown"
 	)
 	full := answer{space: space{bytes: 1 << 30, freeBytes: 4096}}
 	failed := func(detail string) Faults { return Faults{awa.FileSystemFailed: detail} }
@@ -82,6 +84,21 @@ func TestJudge(t *testing.T) {
 		"a mount point with an escape code": {mounts: []string{"a /srv/\x1b[2J btrfs rw ro"},
 			want: failed("/srv/?[2J" + readOnly)},
 
+		"a pulled disk":               {mounts: []string{pulled}, want: failed("/backup" + shutDown)},
+		"the next disk hides it":      {mounts: []string{pulled, "b /backup ext4 rw rw"}},
+		"a network mount hides it":    {mounts: []string{pulled, "b /backup nfs rw rw"}},
+		"a mount further up hides it": {mounts: []string{"a /mnt/x/usb ext4 rw rw,shutdown", "b /mnt ext4 rw rw"}},
+		"the disk that it is on is hidden": {mounts: []string{"a /mnt/x ext4 rw rw", "b /mnt/x/usb ext4 rw rw,shutdown",
+			"c /mnt ext4 rw rw"}},
+		"the next disk fails too": {mounts: []string{pulled, "b /backup ext4 rw rw,emergency_ro"},
+			want: failed("/backup" + readOnly)},
+		"a pulled disk with a second mount": {mounts: []string{pulled, "a /srv ext4 rw rw,shutdown", "b /backup xfs rw rw"},
+			want: failed("/srv" + shutDown)},
+		"mounts below and beside a pulled disk": {mounts: []string{pulled, "b /backup/x xfs rw rw", "c /back xfs rw rw"},
+			want: failed("/backup" + shutDown)},
+		"a mount on the root hides nothing": {mounts: []string{pulled, "b / tmpfs rw rw"},
+			want: failed("/backup" + shutDown)},
+
 		"a full system volume": {mounts: []string{"a /srv/view ext4 rw rw", "a /var/log ext4 rw rw"},
 			answers: map[string]answer{"/var/log": full}, want: Faults{awa.FileSystemFull: "/var/log" + noSpace}},
 		"a full root beside the agent's disk": {mounts: []string{"a /var ext4 rw rw"},
@@ -130,6 +147,20 @@ func TestFileSystemsOf_touchesOnlyLocalPaths(t *testing.T) {
 	}
 	if want := []string{"/", "/srv"}; !slices.Equal(touched, want) {
 		t.Errorf("it touches %q, want %q", touched, want)
+	}
+}
+
+// An initramfs can mount a disk before the one that it ends up on.
+func TestWithoutHidden_ignoresTheOrder(t *testing.T) {
+	t.Parallel()
+	table := tableOf("a /srv ext4 rw rw", "b /srv/db xfs rw rw", "old /backup ext4 rw rw", "c /backup ext4 rw rw")
+	slices.Reverse(table)
+	var got []string
+	for _, m := range withoutHidden(table) {
+		got = append(got, m.device)
+	}
+	if want := []string{"c", "b", "a", "root"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

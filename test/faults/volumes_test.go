@@ -77,6 +77,10 @@ func TestVolumes(t *testing.T) {
 				sick.onVolume(image, test.dir, `rm "$DIR"/filler*`)
 				chat.awaitOnly(alarm.Headline(sick.name), alarm.End(sick.name))
 			}
+			if name == "failed ext4" { // the next disk is mounted without an umount
+				sick.onVolume(image, test.dir, `mount -t tmpfs next "$DIR"`)
+				chat.awaitOnly(alarm.Headline(sick.name), alarm.End(sick.name))
+			}
 			if !sick.process.Alive() {
 				t.Error("the agent has ended")
 			}
