@@ -5,6 +5,7 @@ package monitoring
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -45,6 +46,9 @@ func TestGrafana_queries(t *testing.T) {
 		}
 		troubled[fmt.Sprintf(`awa_node_verdict{node=%q,verdict=%q}`, node, status)] = 1
 	}
+	maps.Copy(troubled, samples{
+		`awa_node_alive{node="up"}`: 1, `awa_node_alive{node="down"}`: 0, `awa_node_alive{node="kept"}`: 0,
+	})
 	zero := samples{"{}": 0}
 	one := samples{"{}": 1}
 	tests := []any{
@@ -85,41 +89,39 @@ func runPanelTests(t *testing.T, tests []any) {
 func TestGrafana_timelinesShowTheWorstState(t *testing.T) {
 	t.Parallel()
 	metrics := map[string]string{
-		`awa_agent_info{node="web1"}`:              "1 1 1 1 1 1",
-		`awa_cut_off{instance="far1"}`:             "0 0 1 0 0 0",
-		`awa_node_maintenance{node="kept"}`:        "0 1 1 0 0 0",
-		`awa_node_maintenance{node="late"}`:        "0 1 1 0 0 0",
-		`awa_check_state{node="up",check="disk"}`:  "0 1 2 3 0 0",
-		`awa_check_state{node="up",check="load"}`:  "0 0 1 0 0 0",
-		`awa_check_state{node="up",check="ntp"}`:   "0 0 0 0 0 0",
-		`awa_health{node="up",code="PACKET_LOSS"}`: "_ _ 1 stale",
-		`awa_broken_path{node="up",peer="web1"}`:   "_ _ 1 stale",
+		`awa_agent_info{node="web1"}`:               "1 1 1 1 1 1",
+		`awa_agent_info{instance="db2",node="db2"}`: "1 1 1 1 1 1",
+		`awa_cut_off{instance="web1"}`:              "0 0 0 0 0 0",
+		`awa_cut_off{instance="far1"}`:              "0 0 1 0 0 0",
+		`awa_node_maintenance{node="kept"}`:         "0 1 1 0 0 0",
+		`awa_node_maintenance{node="late"}`:         "0 1 1 0 0 0",
+		`awa_check_state{node="up",check="disk"}`:   "0 1 2 3 0 0",
+		`awa_check_state{node="up",check="load"}`:   "0 0 1 0 0 0",
+		`awa_check_state{node="up",check="ntp"}`:    "0 0 0 0 0 0",
+		`awa_health{node="up",code="PACKET_LOSS"}`:  "_ _ 1 stale",
+		`awa_broken_path{node="up",peer="web1"}`:    "_ _ 1 stale",
 	}
 	// A view has a letter for each minute: the first of a status, x for offline, ? for not checked, - for no scrape.
 	for series, view := range map[string]string{
-		`node="web1"`: "oooooo", `node="kept"`: "ooxooo", `node="late"`: "ooxxoo", `node="new"`: "???ooo",
+		`node="web1"`: "oooooo", `node="kept"`: "ooxooo", `node="late"`: "ooxxxo", `node="new"`: "???ooo",
 		`node="db1"`: "o?xuoo", `instance="web2",node="db1"`: "o----o",
-		`node="app1"`: "oxoooo", `instance="web3",node="app1"`: "oooxoo",
+		`node="db2"`: "ooxooo", `instance="db2",node="db2"`: "oooooo",
+		`node="app1"`: "oxuxoo", `instance="web3",node="app1"`: "oooooo",
+		`node="app2"`: "oxxxoo", `instance="web3",node="app2"`: "ouuuoo",
+		`node="app3"`: "oxxxoo", `instance="web3",node="app3"`: "o???oo",
 		`node="moved"`: "oumooo", `instance="far1",node="nas"`: "ooxooo",
 	} {
-		for letter, verdict := range map[rune]string{'o': "online", 'u': "unreachable", 'm': "mismatch", 'x': "offline"} {
-			var values []string
-			for _, seen := range view {
-				switch seen {
-				case '-':
-					values = append(values, "stale")
-				case letter:
-					values = append(values, "1")
-				default:
-					values = append(values, "0")
-				}
-			}
-			metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, verdict)] = strings.Join(values, " ")
+		for letter, verdict := range map[string]string{"o": "online", "u": "unreachable", "m": "mismatch", "x": "offline"} {
+			metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, verdict)] = valuesOf(view, letter, "-")
 		}
+		metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict="unjudged"}`, series)] = valuesOf(view, "?", "-oumx")
+		metrics[fmt.Sprintf(`awa_node_alive{%s}`, series)] = valuesOf(view, "ou", "-?")
 	}
+	metrics[`awa_node_alive{instance="far1",node="nas"}`] = "1 1 stale 1 1 1" // while it is cut off
 	wants := map[string]samples{
 		"Who was down when": {`{node="web1"}`: 0, `{node="kept"}`: 5, `{node="late"}`: 3, `{node="new"}`: 4,
-			`{node="db1"}`: 3, `{node="app1"}`: 0, `{node="moved"}`: 2, `{node="nas"}`: 0},
+			`{node="db1"}`: 3, `{node="app1"}`: 0, `{node="moved"}`: 2, `{node="nas"}`: 0,
+			`{node="db2"}`: 3, `{node="app2"}`: 1, `{node="app3"}`: 3},
 		"Local checks": {`{node="up",check="disk"}`: 2, `{node="up",check="load"}`: 1, `{node="up",check="ntp"}`: 0},
 		"Health codes": {`{node="up",code="PACKET_LOSS"}`: 1},
 		"Broken paths": {`{node="up",peer="web1"}`: 1},
@@ -132,6 +134,22 @@ func TestGrafana_timelinesShowTheWorstState(t *testing.T) {
 	runPanelTests(t, []any{panelTestAt(t, "5m", metrics, wants)})
 }
 
+// valuesOf returns the samples of a view: 1 for some letters, none for others, and 0 for the rest.
+func valuesOf(view, ones, omitted string) string {
+	var values []string
+	for _, seen := range view {
+		switch {
+		case strings.ContainsRune(omitted, seen):
+			values = append(values, "stale")
+		case strings.ContainsRune(ones, seen):
+			values = append(values, "1")
+		default:
+			values = append(values, "0")
+		}
+	}
+	return strings.Join(values, " ")
+}
+
 // downtimeTest returns a test in which db1 reaches only itself, and web1 can't reach app1, which other agents do.
 func downtimeTest(t *testing.T) map[string]any {
 	metrics := samples{
@@ -141,7 +159,7 @@ func downtimeTest(t *testing.T) map[string]any {
 	}
 	for series, status := range map[string]string{
 		`instance="db1",node="db1"`: "online", `node="db1"`: "offline", `node="web1"`: "online", `node="app1"`: "unreachable",
-		`instance="far1",node="web1"`: "offline", `instance="far1",node="nas"`: "offline",
+		`instance="far1",node="web1"`: "offline", `instance="far1",node="nas"`: "offline", `node="kept"`: "offline",
 	} {
 		for _, verdict := range []string{"online", "unreachable", "mismatch", "offline"} {
 			metrics[fmt.Sprintf(`awa_node_verdict{%s,verdict=%q}`, series, verdict)] = 0
