@@ -7,6 +7,9 @@ import (
 
 // A lapse is a word that is wrong, late or superfluous. It fails a story, unless the story lets faults overlap and counts
 // its lapses. Then only lasting harm does: a wrong verdict, an untold problem or an open alarm that stays.
+//
+// Overlapping faults don't explain a message that a channel's filter excludes, a malformed text, an incident that isn't
+// escalated, or pings above the limit. Those are never lapses, and fail every story.
 
 // Lapses is the key of Judge.Counts that is 1 for a story with a lapse.
 const Lapses = "stories with a lapse"

@@ -137,10 +137,12 @@ func (j *Judge) checkRoute(s *Service, a Arrival, e notify.Event, before *receiv
 	case e.Code == "" && j.named(e.Node).hasAgent() && (followsAlarm || missedEnd || a.Again):
 	case e.Code == "" && j.watchesFor(s, j.named(e.Node), a):
 	case !j.isFor(s, e.Node, e.Peer, true):
-		j.lapse("%s got %q, but not that node", s.Name, EventsText(e))
+		j.fail("%s got %q, but not that node", s.Name, EventsText(e))
 	case j.isFor(s, e.Node, e.Peer, e.Severity == awa.SeverityCritical), followsAlarm, missedEnd, a.Again:
+	case e.Severity == awa.SeverityOK && !before.alarmAt.IsZero() && e.Kind == before.last.Kind:
+		j.lapse("%s got %q twice for one alarm", s.Name, EventsText(e))
 	default:
-		j.lapse("%s got %q, but only critical problems", s.Name, EventsText(e))
+		j.fail("%s got %q, but only critical problems", s.Name, EventsText(e))
 	}
 }
 
@@ -181,7 +183,7 @@ func (j *Judge) checkIncidents(s *Service, a Arrival) {
 		before := j.incidents[key]
 		escalates := before.Severity == awa.SeverityWarning && text.Severity == awa.SeverityCritical
 		if escalates && !text.Escalates && before.by == a.from {
-			j.lapse("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.Name)
+			j.fail("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.Name)
 		}
 		if text.Severity == awa.SeverityOK {
 			delete(j.incidents, key)
@@ -206,7 +208,7 @@ func (j *Judge) checkText(s *Service, a Arrival) {
 	text := a.Title + "\n" + a.Body
 	isMalformed := a.Title != "" && badSentence.MatchString(text)
 	if isMalformed || len(a.Body) > delivery.MaxBody || len(a.Title) > delivery.MaxTitle {
-		j.lapse("the text is malformed or too long: %q", text)
+		j.fail("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(a.Title); back != nil {
 		t := j.receivedOf(topic{service: s, name: back[1]})

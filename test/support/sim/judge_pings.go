@@ -23,7 +23,7 @@ func (r *recent) add(span time.Duration) int {
 func (j *Judge) countPing(from, to *server) {
 	j.Counts["pings"]++
 	if !from.pingsSent.take(pingsPerSecond, pingBurst) {
-		j.lapse("%s has sent more than %d pings a second, with bursts of %d", from.name, pingsPerSecond, pingBurst)
+		j.fail("%s has sent more than %d pings a second, with bursts of %d", from.name, pingsPerSecond, pingBurst)
 	}
 	m := j.now()
 	isCut := m.sitesCut && m.of(from).site() != m.of(to).site()
@@ -39,7 +39,7 @@ func (j *Judge) countPing(from, to *server) {
 		n -= most
 	}
 	if n > most+most/watchers || (n > most && !j.mayHaveChangedWatchers()) {
-		j.lapse("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
+		j.fail("%s has got %d pings in %v, want at most one a second", to.name, n, pingWindow)
 	}
 }
 
