@@ -32,8 +32,7 @@ func TestRandom(t *testing.T) {
 		for _, what := range slices.Sorted(maps.Keys(total)) {
 			t.Logf("%8d %s", total[what], what)
 		}
-		const fewestSeeds = 100 // with fewer, chance alone could double the share
-		if most := int(2 * lapseShare * float64(max(seeds, fewestSeeds))); total[sim.Lapses] > most {
+		if most := 1 + int(2*lapseShare*float64(seeds)); total[sim.Lapses] > most {
 			t.Errorf("%d %s, want at most %d", total[sim.Lapses], sim.Lapses, most)
 		}
 		if twice, all := total[sim.RepeatedEvents], total[sim.AllEvents]; all > 2000 && twice*5 > all {
