@@ -141,7 +141,14 @@ func (j *Judge) mayLackTime(a answer) bool {
 // isSurelyDead reports whether a node has answered no agent for longer than a verdict may overlook.
 func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 	agent := a.by.server
-	if j.now().mayAnswer(agent, node) {
+	showsLife := func(m *moment) bool {
+		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
+		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
+		calls := node.hasAgent() && m.of(node).works() && isHeard
+		wouldAnswer := j.anyAgent(func(other *server) bool { return other != node && m.mayWork(route{other, node}) })
+		return j.isAlive(m, node) || wouldAnswer || (calls && n.Verdict == awa.Unreachable)
+	}
+	if j.now().mayAnswer(agent, node) || showsLife(j.now()) { // the lags are expensive to work out
 		return false
 	}
 	lag := j.lagOf(a, n, node)
@@ -159,13 +166,7 @@ func (j *Judge) isSurelyDead(a answer, n *awa.NodeStatus, node *server) bool {
 	if node.kind == awa.KindTCP && !n.Background && j.before(a, silentPortWithin+detour).always(isOff) {
 		return true
 	}
-	return !j.before(a, lag+detour).ever(func(m *moment) bool {
-		isCalled := func(to *server) bool { return to != node && m.reaches(node, to) }
-		isHeard := isCalled(agent) || (agent.isOutboundOnly && j.anyAgent(isCalled)) // its contact passes that on
-		calls := node.hasAgent() && m.of(node).works() && isHeard
-		wouldAnswer := j.anyAgent(func(other *server) bool { return other != node && m.mayWork(route{other, node}) })
-		return j.isAlive(m, node) || wouldAnswer || (calls && n.Verdict == awa.Unreachable)
-	})
+	return !j.before(a, lag+detour).ever(showsLife)
 }
 
 // needsDetour reports whether in a period a node has answered an agent behind a broken or lossy path. An outbound-only
