@@ -50,6 +50,9 @@ type story struct {
 	had      []expectation
 	wantFrom time.Time
 	checks   []<-chan report.Result // under way
+
+	// Before lossIsKnown, a pair can't tell a lost ping from a death, because it has no third agent to ask.
+	lossIsKnown time.Time
 }
 
 // expectation is what check_awa says while nothing changes.
@@ -76,6 +79,9 @@ func (s *story) play(t *testing.T) {
 		s.wantQuiet(40*time.Second + s.moment)
 		s.set(w, true)
 		s.struck = time.Now()
+		if s.code == awa.PacketLoss {
+			s.lossIsKnown = s.struck.Add(2 * time.Minute)
+		}
 		if s.seemsLost != nil {
 			s.want = expectation{state: report.Critical, ownState: report.Critical, lost: s.seemsLost}
 		}
@@ -287,6 +293,9 @@ func (s *story) runChecks() {
 
 func (s *story) compare(r report.Result, source string) {
 	if r.Status == nil || len(r.Status.Nodes) == 0 { // the agent lacks descriptors, or has just started
+		return
+	}
+	if s.isPair() && r.State == report.Critical && time.Now().Before(s.lossIsKnown) {
 		return
 	}
 	if wrong := s.whatIsWrong(r); wrong != "" {
