@@ -1,10 +1,15 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +17,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/test/support/testaid"
 )
 
 // Options describe a cluster.
@@ -78,9 +84,17 @@ func (s *server) hasProcess() bool { return s.hasAgent() && !s.isStandIn }
 func (s *server) isPinged() bool   { return s.hasAgent() && !s.isOutboundOnly }
 func (s *server) hostName() string { return s.name + ".test" }
 
-// Run runs a test in a new world. No agent runs before World.Begin.
+// quickAgents is the most agents that a world has under go test -short. Its cost grows with their square.
+const quickAgents = 12
+
+// Run runs a test in a new world. No agent runs before World.Begin. A large world skips the rest of its test under -short,
+// so play the small ones first.
 func Run(t *testing.T, o Options, test func(w *World)) {
 	t.Helper()
+	if o.Agents > quickAgents {
+		testaid.Slow(t)
+	}
+	skipOutsideSample(t)
 	outer := t
 	synctest.Test(t, func(t *testing.T) {
 		w := &World{t: t, outer: outer, options: o, began: time.Now(), random: rand.New(rand.NewPCG(o.Seed, 1)),
@@ -94,6 +108,20 @@ func Run(t *testing.T, o Options, test func(w *World)) {
 		defer w.end()
 		test(w)
 	})
+}
+
+// skipOutsideSample skips all but one test in AWA_TEST_ONE_IN, if that is set. A name's checksum decides, so that each run
+// plays the same ones.
+func skipOutsideSample(t *testing.T) {
+	t.Helper()
+	oneIn, err := strconv.ParseUint(cmp.Or(os.Getenv("AWA_TEST_ONE_IN"), "1"), 10, 32)
+	if err != nil || oneIn == 0 {
+		t.Fatal("AWA_TEST_ONE_IN must be a number above 0")
+	}
+	name, _, _ := strings.Cut(t.Name(), "/")
+	if crc32.ChecksumIEEE([]byte(name))%uint32(oneIn) != 0 {
+		t.Skip("not in the sample of AWA_TEST_ONE_IN")
+	}
 }
 
 func (w *World) addServers(m *moment, prefix string, count int, kind awa.NodeKind) {
