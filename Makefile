@@ -68,7 +68,7 @@ install: build ## Copy the programs, documents and unit below PREFIX (/usr/local
 uninstall:
 	@$(FOLDERS) packaging/install.sh uninstall
 
-# Suites are selected by -short, build tags and directories, never by the names of tests. go vet is left to make lint.
+# docs/dev/tests.md says what puts a test into a suite. go vet is left to make lint.
 # GOGC speeds up the compiler. Results aren't cached, because Go doesn't know that tests build and run the programs.
 # The agents of a test inherit GOGC, so the suites that watch their memory and timing go without it.
 SYSTEM_TEST = $(GO) test -vet=off -count 1
@@ -78,7 +78,7 @@ GO_TEST = GOGC=400 $(SYSTEM_TEST)
 # The tests that run the programs share one build of them. They wait the longest, so ./test goes first.
 test: build ## The quick tests of every package, with a real cluster: about three times as long as a first make build.
 	@echo "== Compiling and testing each package."
-	AWA_TEST_BIN="$${AWA_TEST_BIN:-$$PWD/bin}" $(GO_TEST) -p 4 -parallel 8 -short ./test/... ./...
+	AWA_TEST_BIN="$${AWA_TEST_BIN:-$$PWD/bin}" $(GO_TEST) -p 4 -parallel 8 -short $(or $(DIRS),./test/... ./...)
 	@echo "== All quick tests passed. Before a commit: make test-all lint race"
 
 test-all: ## The slow tests too.
@@ -101,12 +101,14 @@ RACE_TEST = $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 AWA_TEST_SEEDS=
 # races on one processor too.
 SERIAL_RACE_TEST = $(RACE_TEST) -cpu 1
 
+# All stories of the notifier run the same goroutines, so race plays a sample of them, and slow-race all.
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
 	$(RACE_TEST) -timeout 30m ./agent/daemon ./agent/list/consensus ./test/support/awatest
 	$(SERIAL_RACE_TEST) -timeout 30m -short \
-		$(or $(DIRS),$(addprefix ./agent/,watch notify list/replica probe events checks) ./pkg/api)
+		$(or $(DIRS),$(addprefix ./agent/,watch list/replica probe events checks) ./pkg/api)
+	AWA_TEST_ONE_IN=7 $(SERIAL_RACE_TEST) -short ./agent/notify
 
 slow-race:
 	$(SERIAL_RACE_TEST) -timeout 0 $(addprefix ./agent/,cli watch notify list/replica) ./test/support/sim
