@@ -83,6 +83,7 @@ object Host "only-v6" {
 const icingaConfD = icingaConf + "/conf.d/"
 
 func TestIcinga_existingHosts(t *testing.T) {
+	testaid.ReleaseOnly(t)
 	if !rig.OwnHost(t, "icinga2", "ping", "nft", "rrdtool") {
 		return
 	}
