@@ -309,7 +309,7 @@ func (s *sweep) opinionsOf(ctx context.Context, r *request, within time.Duration
 	}
 	q := awa.ProbeQuery{Nodes: ids, Within: within, Background: s.scope.background}
 	if r.agent == s.ownEntry {
-		return s.m.Probe(ctx, q), nil
+		return s.m.ownOpinions(ctx, q), nil
 	}
 	opinions, err := s.m.cfg.OpinionClient.Opinions(ctx, r.agent.Addr(), q)
 	if err != nil {

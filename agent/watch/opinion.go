@@ -3,6 +3,7 @@ package watch
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"are-we-alive/agent/watch/verdict"
@@ -13,6 +14,11 @@ import (
 // Config.PingTimeout), asks no other agents, and decides no verdict. Unlisted ids and nodes without a certain result
 // are omitted.
 func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
+	return slices.DeleteFunc(m.ownOpinions(ctx, q), func(o awa.Opinion) bool { return o.Verdict == awa.Unjudged })
+}
+
+// ownOpinions is Probe for this agent itself, which also needs to know why it can't try a node.
+func (m *Monitor) ownOpinions(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 	ends := time.Now().Add(cmp.Or(q.Within, m.cfg.PingTimeout))
 	wait, cancel := context.WithDeadline(ctx, ends)
 	defer cancel()
@@ -32,6 +38,9 @@ func (m *Monitor) Probe(ctx context.Context, q awa.ProbeQuery) []awa.Opinion {
 	for t := range s.eachTask {
 		if e := t.opinion(); e.IsCertain() {
 			all = append(all, s.opinionFrom(t, e))
+		} else if e != nil && e.Symptom == awa.CauseCantPing {
+			all = append(all, awa.Opinion{ID: t.entry.ID, Verdict: awa.Unjudged, Stage: e.Stage, Symptom: e.Symptom,
+				Error: e.Error})
 		}
 	}
 	return all

@@ -59,6 +59,8 @@ func TestDiagnose_nodesWithoutAnAgent(t *testing.T) {
 	limited.Node = limited.Node.WithFrom(siteB)
 	cantPing := pinged(failed("ups1", awa.Unjudged, awa.StageConnect, awa.CauseCantPing))
 	cantPing.Error = "can't send ping: operation not permitted"
+	leadsHere := pinged(failed("dns1", awa.Unjudged, awa.StageReply, awa.CauseCantPing))
+	leadsHere.Error = "would check itself: dns1 resolves to 127.0.1.1"
 	noRoute := func(name string) awa.NodeStatus {
 		return pinged(failed(name, awa.Offline, awa.StageConnect, awa.CauseNoNetwork))
 	}
@@ -77,6 +79,7 @@ func TestDiagnose_nodesWithoutAnAgent(t *testing.T) {
 		"seen by an agent without labels": statusOf(db3, seenByDB3("bmc7", awa.CauseNoAnswer)),
 		"seen by its watchers":            statusOf(db3, limited),
 		"ping is not permitted":           statusOf(cantPing),
+		"its name leads to the observer":  statusOf(leadsHere),
 		"no agent has the label":          statusOf(db3, unwatched("ups1", siteB)),
 		"its watcher is down":             statusOf(inSiteB(refusing("db3")), unwatched("ups1", siteB)),
 		"its watcher is silent":           statusOf(inSiteB(silent("db3")), unwatched("ups1", siteB)),

@@ -45,6 +45,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.Queue = v.queueOf(n)
 	case CantPing:
 		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
+		f.LeadsToObserver = n.Stage == awa.StageReply
 	case NoWatcher:
 		if len(n.ReportedBy) == 0 {
 			f.WatchFrom = LabelsText(n.Node.From())

@@ -136,6 +136,30 @@ func TestAgentless_ownServerIsNoEvidence(t *testing.T) {
 	c.awaitVerdict("ups", "offline", c.agents...)
 }
 
+// No agent can check a name that resolves to loopback, until the name server is corrected.
+func TestAgentless_nameResolvesToLoopback(t *testing.T) {
+	t.Parallel()
+	const name = "dns1.awa.test"
+	c := newSmallCluster(t, 4) // the fourth agent probes only if the others can't
+	c.names = newNameServer(c.net.bridge)
+	c.names.set(name, "127.0.1.1")
+	dns1 := c.addAppliance("dns1")
+	c.startProbing()
+	c.edit(c.n(1), "node", "add", "by-ping", name, "--ping")
+	c.edit(c.n(1), "node", "add", "by-port", name, "443", "--tcp")
+	for _, a := range c.agents {
+		testaid.Await(t, noticeWithin, func() error {
+			if got := c.ask(a); !strings.Contains(got.Text, "by-ping and by-port are not checked: "+a.name+" would check") {
+				return fmt.Errorf("%s says: %s", a.name, got.Text)
+			}
+			return nil
+		})
+	}
+	c.names.set(name, dns1.addr)
+	c.awaitVerdict("by-ping", "online", c.agents...)
+	c.awaitVerdict("by-port", "online", c.agents...)
+}
+
 // Ping distinguishes a firewall from a power loss, but never makes an agent's node online.
 func TestAgentless_pingIsLastOpinion(t *testing.T) {
 	t.Parallel()
