@@ -115,6 +115,13 @@ func (m *Meter) LosesOnLine(own, agent *awa.Node) bool {
 	return m.lines.has(diagnosis.SiteOf(own), diagnosis.SiteOf(agent))
 }
 
+// SuspectsPath reports whether several samples to or from another agent were lost, even if too few for a warning.
+func (m *Meter) SuspectsPath(agent *awa.Node) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return max(m.sentTo(agent.ID).Lost(), m.received[agent.UID].samples.Lost()) >= suspectLost
+}
+
 // To returns the percentage of this agent's packets to another agent that were lost, or nil if it has too few samples.
 // If the loss is high enough to be blamed, it is counted from its beginning, like the figures of Own.
 func (m *Meter) To(node uint64) *float64 {

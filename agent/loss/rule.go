@@ -10,9 +10,10 @@ import (
 
 // The limits of the rule. Lower limits warn of 0.5 % loss by chance: see TestSimulation.
 const (
-	minSamples = 30 // of a path that counts
-	manyLost   = 10 // lost samples that chance hardly explains
-	someLost   = 3  // lost samples with which a path supports the blame of a link
+	minSamples  = 30 // of a path that counts
+	manyLost    = 10 // lost samples that chance hardly explains
+	someLost    = 3  // lost samples with which a path supports the blame of a link
+	suspectLost = 4  // lost samples that excuse a silence before anything is blamed
 
 	linkPercent    = 4.0
 	linkEndPercent = 1.5

@@ -45,7 +45,8 @@
 //
 // An agent shows signs of loss if
 //
-//   - two of its last 16 answers came at least 200 ms late, as a resent packet does, and not at the end of a silence, or
+//   - two of its last 16 answers came at least 200 ms late, as a resent packet does, and not at the end of a silence,
+//   - four samples of the last ten minutes were lost in one direction of the path to it, or
 //   - package loss blames its link, this agent's link, or the path or line between them.
 //
 // While its silence is excused (verdict.LossGrace), Run pings it four times a second (followup.go). To find the first sign

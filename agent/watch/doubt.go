@@ -135,7 +135,8 @@ func (s *sweep) showsLoss(t *task) bool {
 	}
 	theirs := t.node.evidence.Answer().Self.Loss
 	isMeasured := losesPacketsFrom(theirs, s.self.Name) || losesPacketsFrom(s.self.Loss, t.entry.Name)
-	return isMeasured || s.m.loss.LosesOnLine(s.ownEntry, t.entry) || t.node.evidence.AnswersLate()
+	isSuspected := s.m.loss.SuspectsPath(t.entry) || t.node.evidence.AnswersLate()
+	return isMeasured || isSuspected || s.m.loss.LosesOnLine(s.ownEntry, t.entry)
 }
 
 // losesPacketsFrom reports whether a node's measurements, loss, show packet loss on its own link or on the path from

@@ -172,6 +172,18 @@ func TestSweep_silenceIsExcusedBySignsOfLoss(t *testing.T) {
 			}
 		}
 	}
+	reportsLost := func(lost int) func(*scene) {
+		return func(s *scene) {
+			s.sweep()
+			var report awa.LossReport
+			for i := range 40 {
+				report.Samples = report.Samples.Add(i < lost)
+			}
+			s.w.RecordCall(awa.Caller{UID: s.list[0].UID, Loss: report})
+			advance(time.Minute)
+			s.sweep()
+		}
+	}
 	for name, c := range map[string]struct {
 		before func(*scene)
 		want   awa.Verdict
@@ -192,6 +204,8 @@ func TestSweep_silenceIsExcusedBySignsOfLoss(t *testing.T) {
 		"the path from it":    {measured(pathFrom("n1"), nil), awa.Online},
 		"other agents' paths": {measured(pathFrom("n7"), pathFrom("n7")), awa.Offline},
 		"too little loss":     {measured(nil, &awa.Loss{Percent: 1}), awa.Offline},
+		"three lost samples":  {reportsLost(3), awa.Offline},
+		"four lost samples":   {reportsLost(4), awa.Online},
 		"this agent was busy": {func(s *scene) {
 			s.cfg.Busy = func() bool { return true }
 			s.answerLate(2)
