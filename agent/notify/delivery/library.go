@@ -3,11 +3,11 @@ package delivery
 // The library shoutrrr defines the URL formats and reads them into its Config types. It sends nothing, because in v0.13.2
 // most services can't be given an HTTP client or a context, and several report success after a failure.
 //
-// Later versions need Go 1.27. With them, these parts can go:
+// Some later versions build with our Go, but v0.22.0 needs Go 1.27. With it, these parts can go:
 //
-//   - With v0.22.0, every HTTP service has SetHTTPClient, and Telegram reports its failures. The library can then build the
+//   - Every HTTP service has SetHTTPClient, and Telegram reports its failures. The library can then build the
 //     requests of chat.go, push.go and generic.go, with network.send as its client's transport.
-//   - With v0.22.0, teams:// takes a Power Automate webhook in host=. teams.go accepts that form already.
+//   - teams:// takes a Power Automate webhook in host=. teams.go accepts that form already.
 //
 // These parts must stay, also with v0.22.0:
 //
