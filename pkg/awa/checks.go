@@ -51,6 +51,8 @@ type CheckResult struct {
 	// began or ceased to fail, in Unix seconds, or 0 if unknown. Flapping is as in NodeStatus.
 	Since    int64 `json:"since,omitempty"`
 	Flapping int   `json:"flapping,omitempty"`
+	// FailedAs is the state of the last failure of a check that is flapping.
+	FailedAs CheckState `json:"failed_as,omitempty"`
 }
 
 // checkPrefix is the prefix of a local check's code in events.
@@ -71,7 +73,8 @@ func checkResults(all []CheckResult) error {
 	for i, c := range all {
 		fits := len(c.Name) <= MaxCheckName && len(c.Text) <= MaxCheckText
 		sorted := i == 0 || c.Name > all[i-1].Name
-		invalid := cmp.Or(CheckName(c.Name), checkWord("state", string(c.State), false), checkRange("since", c.Since, MaxUnix))
+		invalid := cmp.Or(CheckName(c.Name), checkWord("state", string(c.State), false),
+			checkWord("failed_as", string(c.FailedAs), true), checkRange("since", c.Since, MaxUnix))
 		if !fits || !sorted || invalid != nil {
 			return fmt.Errorf("element %d of checks is out of its limits, or not sorted by name", i)
 		}

@@ -43,8 +43,12 @@ func SilenceableCodes(n *awa.NodeStatus) (all []awa.HealthCode) {
 func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason string) awa.Silence {
 	s := awa.Silence{Code: code, Until: until, Reason: reason, Faults: VolumeFaults(n, code)}
 	for _, c := range n.Checks {
-		if c.Code() == code && c.State.Fails() {
+		switch {
+		case c.Code() != code:
+		case c.State.Fails():
 			s.State = c.State
+		default:
+			s.State = c.FailedAs
 		}
 	}
 	return s

@@ -62,6 +62,8 @@ type checkRecord struct {
 	state awa.CheckState // the last one other than pending
 	since time.Time      // when it began or ceased to fail; zero if that was before this agent watched
 	flaps flaps
+
+	failedAs awa.CheckState // the last state other than OK
 }
 
 // checkRecords has the records of a node's local checks, by name.
@@ -73,7 +75,7 @@ func (all *checkRecords) update(results []awa.CheckResult, at time.Time, watched
 		record := (*all)[c.Name]
 		switch {
 		case record == nil && c.State.Fails():
-			record = &checkRecord{state: c.State}
+			record = &checkRecord{state: c.State, failedAs: c.State}
 			if watched {
 				record.since = at
 				record.flaps.add(at)
@@ -104,6 +106,9 @@ func (record *checkRecord) update(state awa.CheckState, at time.Time) {
 		record.since = at
 	}
 	record.state = state
+	if state.Fails() {
+		record.failedAs = state
+	}
 	if record.flaps.add(at) > maxFlaps && !record.flaps.flapping() {
 		record.flaps.since = at
 	}
@@ -123,6 +128,7 @@ func (all checkRecords) complete(results []awa.CheckResult) []awa.CheckResult {
 		}
 		if record != nil && record.flaps.flapping() {
 			c.Flapping = len(record.flaps.changes)
+			c.FailedAs = record.failedAs
 		}
 		if record != nil && record.state.Fails() && c.State == awa.CheckPending && c.Text == "" {
 			c.Text = "it failed before the restart" // which keeps it from counting as OK
