@@ -33,6 +33,7 @@ import (
 	"are-we-alive/agent/notify/shared"
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/probe/echo"
+	"are-we-alive/agent/repair"
 	"are-we-alive/agent/status"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
@@ -59,6 +60,7 @@ type Daemon struct {
 	// These identify the process and its server; see awa.Self.
 	instance string // new at each start
 	started  time.Time
+	wasAway  bool // the previous process ended longer ago than a restart takes
 	boot     host.Boot
 	macAddr  string
 	webPort  awa.Port
@@ -89,6 +91,7 @@ type Daemon struct {
 	disks      *disks.Monitor
 	events     *events.Log
 	recorder   *events.Recorder
+	repairs    repair.Tracker
 	dispatcher *notify.Dispatcher
 	tester     *channelTester
 	keeper     *shared.Keeper
@@ -138,6 +141,8 @@ func Open(cfg Config) (*Daemon, error) {
 		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: newEventLog(st, cfg),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
+	watched, _ := st.Watched() // zero if it is unknown
+	d.wasAway = !watched.IsZero() && cfg.Clock().Sub(watched) > awa.RestartGrace
 	d.host.Store(&cfg.Host)
 	d.resumeLease()
 	err = d.budgetFiles()
@@ -306,7 +311,7 @@ func (d *Daemon) joinAddrs() []string {
 func (d *Daemon) replicaConfig() replica.Config {
 	return replica.Config{
 		List: d.store, Peers: peers{d.client, d.watch}, Dir: d.cfg.DataDir, Instance: d.instance,
-		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost,
+		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost, RemainingSilences: d.repairs.Remaining,
 		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(), DiskFault: d.disks.OwnFault,
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
@@ -320,6 +325,9 @@ func (d *Daemon) votersAndLeader() []string {
 // seen returns what the background sweeps saw of a node, for the replica.
 func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
+	if d.wasAway && n.UID == d.store.Meta().UID { // no sweep sees its own agent's absence
+		s.RebootedAt = d.started
+	}
 	return replica.Seen(s), ok
 }
 

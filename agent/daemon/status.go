@@ -28,6 +28,7 @@ func (d *Daemon) onSweep(result watch.Result) {
 	status, findings := d.status.Diagnose(result)
 	d.noteLookups(status.Nodes)
 	d.keeper.AddSweep(status.Nodes)
+	d.repairs.Note(status, findings, diagnosis.Watch{Now: d.cfg.Clock(), Since: d.started, Interval: d.watch.Interval()})
 	d.recorder.Swept(status, findings, d.watch.Interval())
 	if !d.replica.IsCopy() { // it would send under the original's name, and keep the heartbeat of a dead server going
 		d.dispatcher.AddSweep(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})

@@ -142,3 +142,68 @@ func TestMaintainedSite_pagesForOtherDeaths(t *testing.T) {
 		pager.Want(time.Minute, "n*: "+say.Offline("n1 and n2")+" / *")
 	})
 }
+
+func TestUntilOnline_endsWithTheReturnAndNotWithARestart(t *testing.T) {
+	for _, name := range []string{"n1", "n2"} { // n1 is the only voter
+		withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
+			w.MaintainUntilOnline(name)
+			w.Advance(20 * time.Second)
+			w.Stop(name, awa.StopRestart)
+			w.Advance(8 * time.Second)
+			w.Start(name)
+			p.Want(time.Minute)
+			w.PowerOff(name)
+			p.Want(2 * time.Minute)
+			w.PowerOn(name)
+			p.Take(45 * time.Second)
+			w.PowerOff(name)
+			p.Want(time.Minute, "n*: "+say.Offline(name)+" / *")
+		})
+	}
+}
+
+func TestSilence_ofAFlappingCheckHasItsLastFailure(t *testing.T) {
+	for flapsTo, rings := range map[awa.CheckState]bool{awa.CheckWarning: true, awa.CheckCritical: false} {
+		withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
+			for range 5 {
+				w.SetCheck("n2", flapsTo)
+				w.Advance(10 * time.Second)
+				w.SetCheck("n2", awa.CheckOK)
+				w.Advance(10 * time.Second)
+			}
+			w.SilenceAsAdvised("n1", "n2", "CHECK:raid")
+			p.Take(time.Minute)
+			w.SetCheck("n2", awa.CheckCritical)
+			if got := p.Take(time.Minute); (len(got) > 0) != rings {
+				t.Errorf("after flapping to %s, a critical check sends %v", flapsTo, got)
+			}
+		})
+	}
+}
+
+func TestSilence_agentThatCantWriteLeavesNewAlarms(t *testing.T) {
+	for name, test := range map[string]struct {
+		full, walled []string
+		sender       string
+	}{
+		"the leader":               {[]string{"n1"}, nil, "n2"},
+		"not to one without a way": {[]string{"n1"}, []string{"n2", "n3"}, "n1"},
+		"all disks":                {[]string{"n1", "n2", "n3"}, nil, "n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
+				p := w.AddChannel(sim.Channel{Name: "phone"})
+				for _, agent := range test.walled {
+					w.SetService("phone", sim.IsOutOfReach, agent)
+				}
+				w.Begin()
+				w.Advance(10 * time.Second)
+				for _, agent := range test.full {
+					w.FillDisk(agent, true)
+				}
+				p.Want(15*time.Second, test.sender+": *n1*")
+				p.Want(2 * time.Minute)
+			})
+		})
+	}
+}

@@ -66,6 +66,14 @@ func (l lockout) aliveFor(entry *awa.Node, reachedFor time.Duration) time.Durati
 	return min(reachedFor, time.Since(l.ended))
 }
 
+// backAt corrects the time of a node's last return in the same way.
+func (l lockout) backAt(entry *awa.Node, seen time.Time) time.Time {
+	if l.uid == entry.UID && l.ended.After(seen) {
+		return l.ended
+	}
+	return seen
+}
+
 // notReached returns who misses this agent, if most agents do, and whether any agent reaches it.
 func (m *Monitor) notReached(ctx context.Context, result Result, uid string) (diagnosis.NotReached, bool) {
 	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == uid })

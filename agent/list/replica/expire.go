@@ -21,8 +21,8 @@ const (
 )
 
 // expiryAndMaintenanceLoop runs until ctx ends. While this agent leads, it removes expired temporary nodes, and ends
-// the maintenance of nodes that are back online. A new leader waits a full interval before its first removal, because
-// the previous leader may have just removed nodes.
+// the maintenance of nodes that are back online and the silences of problems that are over. A new leader waits a full
+// interval before its first removal, because the previous leader may have just removed nodes.
 func (r *Replica) expiryAndMaintenanceLoop(ctx context.Context) error {
 	began := time.Now()
 	lastRound := time.Now()
@@ -41,6 +41,7 @@ func (r *Replica) expiryAndMaintenanceLoop(ctx context.Context) error {
 			}
 			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, fields)
 		}
+		r.endRepairedSilences(ctx)
 		if time.Since(lastRound) >= expiryInterval(r.list.Nodes()) {
 			lastRound = time.Now()
 			for _, n := range r.expiredNodes(ctx) {
@@ -48,6 +49,26 @@ func (r *Replica) expiryAndMaintenanceLoop(ctx context.Context) error {
 				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, fields)
 			}
 		}
+	}
+}
+
+// byRepair is the author that the change history shows when a silence ends with its problem.
+const byRepair = "the end of the problem"
+
+// endRepairedSilences ends the silences whose problems are over.
+func (r *Replica) endRepairedSilences(ctx context.Context) {
+	if r.cfg.RemainingSilences == nil {
+		return
+	}
+	for _, n := range r.list.Nodes() {
+		rest, differ := r.cfg.RemainingSilences(n)
+		if !differ {
+			continue
+		}
+		fields := map[string]any{
+			"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, awa.KeySilenced: rest, "by": byRepair,
+		}
+		r.editNode(ctx, n, "ended the silence of a problem, which is over", awa.Update, fields)
 	}
 }
 
@@ -113,7 +134,7 @@ const (
 
 // ReturnedNodes returns the nodes that are under a maintenance until they are back, and that are back now. seen is
 // Config.Seen, and began is when this agent started watching. A node that has been online ever since began doesn't
-// count as back, because this agent doesn't know whether it was down at all.
+// count as back, because this agent doesn't know whether it was down at all, unless it has rebooted.
 func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began time.Time) (all []awa.Node) {
 	for _, n := range nodes {
 		from, ok := n.UntilOnline()
@@ -122,13 +143,9 @@ func ReturnedNodes(nodes []awa.Node, seen func(awa.Node) (Seen, bool), began tim
 		}
 		s, known := seen(n)
 		isOverdue := time.Since(from) >= maxOnlineInMaintenance
-		isBackFor := func(d time.Duration) bool {
-			since := time.Now().Add(-d)
-			cameBack := since.After(from) && since.After(began.Add(minOnline))
-			return known && d >= minOnline && (cameBack || isOverdue)
-		}
-		// If other agents reached the node all along, it counts as back once this agent reaches it too.
-		if isBackFor(s.AliveFor) || (s.Online && isBackFor(s.For)) {
+		hasReturned := s.BackAt.After(from) && s.BackAt.After(began.Add(minOnline))
+		isStable := s.AliveFor >= minOnline || (s.Online && s.For >= minOnline)
+		if known && isStable && (hasReturned || s.RebootedAt.After(from) || isOverdue) {
 			all = append(all, n)
 		}
 	}

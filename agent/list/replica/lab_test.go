@@ -343,6 +343,9 @@ func (a *labAgent) lastSeen(node awa.Node) (Seen, bool) {
 	defer a.mu.Unlock()
 	s, ok := a.seen[uid]
 	seen := Seen{Online: s.online, For: time.Since(s.since)}
+	if s.online {
+		seen.BackAt = s.since
+	}
 	for _, n := range a.st.Nodes() {
 		a.lab.mu.Lock()
 		occupant := a.lab.agents[n.Addr()]

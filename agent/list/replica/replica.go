@@ -73,6 +73,9 @@ type Seen struct {
 	RTT             time.Duration // how long the agent's last answer took
 	For             time.Duration // how long the agent has been online, or not online
 	AliveFor        time.Duration // how long the agent has been reached by at least one agent
+	// BackAt is when the agent last returned or was first seen, and RebootedAt when it was up after a reboot.
+	// For this agent, a long stop counts as a reboot.
+	BackAt, RebootedAt time.Time
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
@@ -94,6 +97,8 @@ type Config struct {
 	// Seen returns whether a node was online in the recent sweeps, and for how long. ok is false if it has not been
 	// checked yet.
 	Seen func(awa.Node) (seen Seen, ok bool)
+	// RemainingSilences returns the silences that a node should have, if some have ended with their problems. It may be nil.
+	RemainingSilences func(awa.Node) (rest []awa.Silence, differ bool)
 	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.
 	WhyNoLeader func() string
 	// DiskFault is as in consensus.Config.

@@ -22,6 +22,8 @@ type Node struct {
 	confirmedAt time.Time     // when the verdict was last confirmed
 	firstMiss   time.Time     // start of the first sweep in this run in which it was not online; zero while it is
 	answeredAt  time.Time     // when it last answered in this run
+	backAt      time.Time     // see BackAt
+	rebootedAt  time.Time     // see RebootedAt
 	self        *awa.Self     // its last answer to this agent; nil if none
 	rtt         time.Duration // of that answer
 	withheld    *awa.Event    // the away event, held back while its agent may be restarting
@@ -44,6 +46,13 @@ func (h *Node) HeldFor() time.Duration { return h.confirmedAt.Sub(h.heldSince) }
 func (h *Node) AliveFor() time.Duration {
 	return h.confirmedAt.Sub(cmp.Or(h.aliveSince, h.confirmedAt))
 }
+
+// BackAt returns when this run last saw the node return, for this agent or for any, or zero. An announced restart of its agent
+// is no absence.
+func (h *Node) BackAt() time.Time { return h.backAt }
+
+// RebootedAt returns when the node's agent started after the last reboot that this run has noticed, or zero.
+func (h *Node) RebootedAt() time.Time { return h.rebootedAt }
 
 // FirstMiss returns when the first sweep of this run began in which the node was not online, or zero while it is.
 func (h *Node) FirstMiss() time.Time { return h.firstMiss }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -107,7 +108,17 @@ func (w *World) Silence(name string, code awa.HealthCode, d time.Duration) {
 	w.edit(s, func(st *state) { st.node = st.node.WithSilences([]awa.Silence{silence}) })
 }
 
-// endMaintenances lets the leader end the maintenance of the nodes that are back.
+// SilenceAsAdvised silences a problem for a day, as the command does that an agent's alarm advises.
+func (w *World) SilenceAsAdvised(agent, name string, code awa.HealthCode) {
+	w.tell("SilenceAsAdvised", agent, name, code)
+	st := *w.Cached(agent).Status
+	n := &st.Nodes[slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == name })]
+	silence := diagnosis.NewSilence(n, code, time.Now().Add(24*time.Hour), "")
+	silence = diagnosis.FitSilence(silence, n, diagnosis.Diagnose(st, time.Now()))
+	w.edit(w.named(name), func(st *state) { st.node = st.node.WithSilences([]awa.Silence{silence}) })
+}
+
+// endMaintenances lets the leader end the maintenance of the nodes that are back, and the silences of repaired problems.
 func (w *World) endMaintenances() {
 	m := w.now()
 	if m.leader == nil {
@@ -117,6 +128,12 @@ func (w *World) endMaintenances() {
 	for _, n := range replica.ReturnedNodes(m.list(), leader.seen, leader.started) {
 		w.remark("%s ends the maintenance of %s", m.leader.name, n.Name)
 		w.maintain(w.servers[n.ID-1], 0)
+	}
+	for _, n := range m.list() {
+		if rest, differ := leader.repairs.Remaining(n); differ {
+			w.remark("%s ends a silence of %s", m.leader.name, n.Name)
+			w.edit(w.servers[n.ID-1], func(st *state) { st.node = st.node.WithSilences(rest) })
+		}
 	}
 }
 

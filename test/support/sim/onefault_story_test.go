@@ -77,15 +77,7 @@ func (s *story) play(t *testing.T) {
 		w.Begin()
 		w.Advance(20 * time.Second) // until each device has been probed
 		s.wantQuiet(40*time.Second + s.moment)
-		s.set(w, true)
-		s.struck = time.Now()
-		if s.code == awa.PacketLoss {
-			s.lossIsKnown = s.struck.Add(2 * time.Minute)
-		}
-		if s.seemsLost != nil {
-			s.want = expectation{state: report.Critical, ownState: report.Critical, lost: s.seemsLost}
-		}
-		s.expect(expectation{state: s.state, ownState: s.ownState, lost: s.lost}, s.showsWithin)
+		s.strike()
 		s.course.play(s)
 	})
 }
@@ -141,15 +133,16 @@ func (s *story) canBeSilenced() bool {
 	return s.senders == 1 && !s.hasNoSilence && !isReadOnly
 }
 
-// isSilenced pastes the commands that the alarm advises.
+// isSilenced pastes the commands that the alarm advises. After the repair, the fault comes again, and must be heard again.
 func (s *story) isSilenced() {
-	commands := advisedCommand.FindAllStringSubmatch(s.wantAlarms()[0].Body, -1)
+	alarm := s.wantAlarms()[0]
+	commands := advisedCommand.FindAllStringSubmatch(alarm.Body, -1)
 	if commands == nil {
 		s.t.Fatal("the alarm advises no silence")
 	}
 	var names []string
 	for _, command := range commands {
-		names = append(names, s.paste(command[1], strings.Fields(command[2]))...)
+		names = append(names, s.paste(alarm.Agent, command[1], strings.Fields(command[2]))...)
 	}
 	want := expectation{ownState: anyState, lost: s.lost}
 	if len(without(s.lost, names...)) > 0 { // the devices behind them are not checked
@@ -161,11 +154,16 @@ func (s *story) isSilenced() {
 	s.repair(expectation{})
 	s.w.DismissCrashes()
 	s.wantMessages(s.endsWithin+time.Minute, 0, 0, 1, isGoodNews)
-	s.finish()
+	s.wantQuiet(max(time.Minute, time.Until(s.wantFrom)+sweep))
+	s.strike()
+	s.wantAlarms()
+	s.repair(expectation{})
+	s.w.DismissCrashes()
+	s.w.Finish()
 }
 
-// paste does what a command of awa-agent would, and returns the nodes that it names.
-func (s *story) paste(command string, args []string) (names []string) {
+// paste does what a command of awa-agent would on an agent's server, and returns the nodes that it names.
+func (s *story) paste(agent, command string, args []string) (names []string) {
 	names = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !slices.Contains(s.nodes(), arg) })
 	switch args[0] {
 	case "--label":
@@ -178,7 +176,7 @@ func (s *story) paste(command string, args []string) (names []string) {
 		case slices.Contains(args, "--until-online"):
 			s.w.MaintainUntilOnline(name)
 		case slices.Contains(args, "--only"):
-			s.w.Silence(name, s.code, 24*time.Hour)
+			s.w.SilenceAsAdvised(agent, name, s.code)
 		case command == "path accept" && name != names[0]:
 			s.w.AcceptPath(names[0], name)
 		}
@@ -187,6 +185,18 @@ func (s *story) paste(command string, args []string) (names []string) {
 }
 
 // The steps
+
+func (s *story) strike() {
+	s.set(s.w, true)
+	s.struck = time.Now()
+	if s.code == awa.PacketLoss {
+		s.lossIsKnown = s.struck.Add(2 * time.Minute)
+	}
+	if s.seemsLost != nil {
+		s.want = expectation{state: report.Critical, ownState: report.Critical, lost: s.seemsLost}
+	}
+	s.expect(expectation{state: s.state, ownState: s.ownState, lost: s.lost}, s.showsWithin)
+}
 
 func (s *story) repair(then expectation) {
 	s.set(s.w, false)

@@ -12,6 +12,7 @@ import (
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/repair"
 	"are-we-alive/agent/status"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
@@ -35,7 +36,8 @@ type process struct {
 	watcher    *watch.Monitor
 	status     status.Source
 	dispatcher *notify.Dispatcher
-	recorder   *recorder   // nil without Options.Records
+	recorder   *recorder // nil without Options.Records
+	repairs    repair.Tracker
 	isStopping atomic.Bool // it ends in an orderly way
 
 	// World.mu guards the rest.
@@ -229,5 +231,6 @@ func (p *process) swept(result watch.Result) {
 	if p.recorder != nil {
 		p.recordSweep(st, findings)
 	}
+	p.repairs.Note(st, findings, diagnosis.Watch{Now: time.Now(), Since: p.started, Interval: p.watcher.Interval()})
 	p.dispatcher.AddSweep(notify.Sweep{Status: st, Findings: findings, Interval: p.watcher.Interval()})
 }
