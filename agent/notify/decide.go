@@ -300,7 +300,8 @@ func (s situation) canJudge(c change) bool {
 	notReached := s.view.subjects[subject{Cluster: c.Cluster, Code: awa.NotReached, Name: c.Name}].state.isProblem()
 	stillFlaps := s.ledger.sent[c.subject].Changes > 0 && s.now.Sub(s.view.lastPartition.began) < minStableTime
 	isOwnAbsence := c.Node != 0 && c.Name == s.view.Agent && (notReached || stillFlaps)
-	return c.state != undecided && !s.recordIsNewer(c.subject) && !isOverOnArrival && !isOwnAbsence
+	isKnown := c.state != undecided && !s.recordIsNewer(c.subject)
+	return isKnown && !isOverOnArrival && !isOwnAbsence && !s.isMissedBeyondCut(c)
 }
 
 // recordIsNewer reports whether this agent sent or fetched a subject's ledger record after the latest sweep began.

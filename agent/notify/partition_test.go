@@ -541,3 +541,26 @@ func TestLineOfAnOffice(t *testing.T) {
 		}
 	}
 }
+
+// In a short return of the VPN, the smaller side learns of the alarm about itself, and has never seen that outage.
+func TestPartition_smallerSideEndsNoAlarmAboutItself(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
+		w.Label("site", "hq", "n1", "n2", "n3")
+		w.Label("site", "ams", "n4", "n5")
+		w.CutSites(true)
+		p.TakeSome(50 * time.Second)
+		w.CutSites(false)
+		w.Advance(12 * time.Second)
+		w.CutSites(true)
+		isBack := func(a sim.Arrival) bool {
+			return slices.ContainsFunc(a.Events, func(e notify.Event) bool { return e.Node == "n4" && e.Verdict == awa.Online })
+		}
+		if got := p.Take(5 * time.Minute); slices.ContainsFunc(got, isBack) {
+			t.Errorf("while the VPN is down, people hear %v", got)
+		}
+		w.CutSites(false)
+		if got := p.Take(90 * time.Second); !slices.ContainsFunc(got, isBack) {
+			t.Errorf("after its return, people hear only %v", got)
+		}
+	})
+}
