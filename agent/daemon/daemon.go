@@ -251,7 +251,7 @@ func (d *Daemon) wire() {
 		OutboundOnly: d.cfg.OutboundOnly, ContactClient: d.client,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
-		Events: d.onEvents, Swept: d.onSweep,
+		Events: d.onEvents, Swept: d.onSweep, HasLostCarrier: host.HasLostCarrier,
 	})
 	d.replica = replica.New(d.replicaConfig())
 	d.agent.Replica = d.replica

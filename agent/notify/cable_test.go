@@ -55,3 +55,16 @@ func TestCable_returnRaisesNoAlarmBesideABranch(t *testing.T) {
 		})
 	}
 }
+
+// Without a carrier, a server knows that the partner's silence is its own fault.
+func TestLooseCable_inAPairBlamesNoPartner(t *testing.T) {
+	for victim, partner := range map[string]string{"n1": "n2", "n2": "n1"} {
+		withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
+			for i := range 20 {
+				w.SetLink(victim, i%2 == 1)
+				w.Advance(13 * time.Second)
+			}
+			p.Want(time.Minute, partner+": "+victim+" keeps "+diagnosis.GoingOffline+" / *")
+		})
+	}
+}

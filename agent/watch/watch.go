@@ -58,6 +58,8 @@ type Config struct {
 	// Knock opens a TCP connection to the agent at addr and ends it at once, without a name lookup and unseen by that
 	// agent. It calls done like Pinger.StartPing. If it is nil, an answer over an open connection always counts.
 	Knock func(ctx context.Context, addr string, done func(error))
+	// HasLostCarrier reports whether this server's own cable is out. It may be nil.
+	HasLostCarrier func() bool
 	// Agentless has a prober for each kind of node without an agent. If it has one for awa.KindPing, the servers of
 	// silent agents also get an ICMP echo request.
 	Agentless probe.Table

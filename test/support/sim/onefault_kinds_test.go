@@ -297,7 +297,7 @@ func flapping(f *fault) *fault {
 }
 
 func (p plot) looseCable() *fault {
-	return only(p.isOrdinary(p.victim) && !p.isPair(), flapping(p.unplug()))
+	return only(p.isOrdinary(p.victim), flapping(p.unplug()))
 }
 
 func (p plot) siteUplink() *fault {

@@ -66,7 +66,7 @@ func (w *World) install(s *server) *process {
 		ContactClient: p, OutboundOnly: s.isOutboundOnly,
 		Pinger: p, Sampler: p, OpinionClient: p, Knock: p.startKnock, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, VoterUIDs: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
-		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending,
+		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending, HasLostCarrier: func() bool { return !p.state().linked },
 		Await:  func(context.Context, uint64) error { return nil },
 		Heard:  func(awa.Node, awa.Self) {},
 		Busy:   func() bool { return p.state().busy },
