@@ -28,7 +28,7 @@ _awa_agent() {
         --agent|--host|--my-host|--join)
             mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur")
             return ;;
-        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days)
+        --label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--interval|--timeout|--attempts|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days)
             return ;;
         -o|--output)
             mapfile -t COMPREPLY < <(compgen -W 'table json' -- "$cur")
@@ -63,7 +63,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
+                --key-file|--replaces|--file|--config|--agent|--host|--my-host|--join|--label|--exclude|--existing|--domain|--prefix|--host-template|--service-template|--from|--port|--source|--name|--ephemeral|--only|--for|--reason|--since|--until|--interval|--timeout|--attempts|--web|--my-name|--my-port|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--except-label|--severity|--after|--repeat|--days|-o|--output|--node|--data-dir|--ignore-mounts|--out|--web-nodes|--log-format|--log-level|--role) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -79,6 +79,10 @@ _awa_agent() {
                         'path') path='path' ;;
                         'path accept') path='path accept' ;;
                         'doctor') path='doctor' ;;
+                        'check') path='check' ;;
+                        'check add') path='check add' ;;
+                        'check list') path='check list' ;;
+                        'check remove') path='check remove' ;;
                         'init') path='init' ;;
                         'join') path='join' ;;
                         'run') path='run' ;;
@@ -120,8 +124,12 @@ _awa_agent() {
             'path') words='-h --help -V --version' ;;
             'path accept') words='-h --help -V --version --key-file --agent -o --output --all' ;;
             'doctor') words='-h --help -V --version --config --notify' ;;
+            'check') words='-h --help -V --version' ;;
+            'check add') words='-h --help -V --version --interval --timeout --attempts --config' ;;
+            'check list') words='-h --help -V --version --key-file --agent -o --output --config' ;;
+            'check remove') words='-h --help -V --version --config' ;;
             'init') words='-h --help -V --version --my-host --web --show-join --here --my-name --label' ;;
-            'join') words='-h --help -V --version --my-host --web --outbound-only --take-over --my-name --label' ;;
+            'join') words='-h --help -V --version --my-host --web --ephemeral --outbound-only --take-over --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --ignore-mounts --label' ;;
             'notify') words='-h --help -V --version' ;;
             'notify add') words='-h --help -V --version --all --config --label --except-label --severity --after --repeat --resolved' ;;
@@ -142,14 +150,15 @@ _awa_agent() {
         esac
     else
         case $path:$count in
-            '':0) words='node events changes path doctor init join run notify key cluster backup restore recover' ;;
+            '':0) words='node events changes path doctor check init join run notify key cluster backup restore recover' ;;
             'node':0) words='list add import set remove maintain' ;;
             'node add':1) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'node import':0) compopt -o default; return ;;
-            'node set':0) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
+            'node set':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node remove':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'path':0) words='accept' ;;
+            'check':0) words='add list remove' ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
             'notify':0) words='add list remove test drill' ;;
             'key':0) words='new new-check refresh cert' ;;

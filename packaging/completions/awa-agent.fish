@@ -14,12 +14,12 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --except-label --severity --after --repeat --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --interval --timeout --attempts --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --except-label --severity --after --repeat --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'init' 'join' 'run' 'notify' 'notify add' 'notify list' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'check' 'check add' 'check list' 'check remove' 'init' 'join' 'run' 'notify' 'notify add' 'notify list' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -36,6 +36,7 @@ complete -c awa-agent -n "__awa_agent_at '' 0" -a events -d 'Show what happened 
 complete -c awa-agent -n "__awa_agent_at '' 0" -a changes -d 'Show who changed the node list, and when'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a path -d 'Accept a path between two agents as closed'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a doctor -d 'Show why the agent doesn\'t work on this server, and how to fix it'
+complete -c awa-agent -n "__awa_agent_at '' 0" -a check -d 'Add, list and remove local checks'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a init -d 'Set up the first server of a cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a join -d 'Set up another server, which joins the cluster'
 complete -c awa-agent -n "__awa_agent_at '' 0" -a run -d 'Run the agent of this server'
@@ -50,7 +51,7 @@ complete -c awa-agent -n "__awa_agent_at ''" -l version -s V -d 'Show the versio
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a list -d 'Show the node list'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a add -d 'Add a node'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a import -d 'Add the servers in a file as nodes without an agent'
-complete -c awa-agent -n "__awa_agent_at 'node' 0" -a set -d 'Change a node'
+complete -c awa-agent -n "__awa_agent_at 'node' 0" -a set -d 'Change nodes'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a remove -d 'Remove nodes from the list'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a maintain -d 'Put nodes under maintenance for a time'
 complete -c awa-agent -n "__awa_agent_at 'node'" -l help -s h -d 'Show context-sensitive help'
@@ -93,7 +94,7 @@ complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-invalid -d 'Impo
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l skip-no-address -d 'Leave out rows that have a name but no address, such as patch panels and templates'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l show-all -d 'Show every node of a large import, not a sample'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l yes -s y -d 'Don\'t ask for confirmation'
-complete -c awa-agent -n "__awa_agent_at 'node set' 0" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l key-file -r -F -d 'Key file'
@@ -123,7 +124,7 @@ complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l agent -x -a '(__fis
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l label -x -d 'Select nodes by label instead of by name'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l all -d 'Select all nodes, such as for work on the power'
-complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l only -x -d 'Silence only this local check or health code, as it is now'
+complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l only -x -d 'Silence only this local check or health code, as it is now, until its repair'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l for -x -d 'How long from now, such as 30m, 2h or 7d'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l reason -x -d 'Reason, shown with the node'
 complete -c awa-agent -n "__awa_agent_at 'node maintain'" -l off -d 'End the maintenance now, or with --only the silence'
@@ -162,6 +163,26 @@ complete -c awa-agent -n "__awa_agent_at 'doctor'" -l help -s h -d 'Show context
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l config -r -F -d 'Check only this configuration, before an agent uses it'
 complete -c awa-agent -n "__awa_agent_at 'doctor'" -l notify -d 'Send a test message through on_event and the URLs of notify, and call heartbeat_url'
+complete -c awa-agent -n "__awa_agent_at 'check' 0" -a add -d 'Add a local check to this server, or replace it, and show its first result'
+complete -c awa-agent -n "__awa_agent_at 'check' 0" -a list -d 'Show the local checks of all servers, and their states'
+complete -c awa-agent -n "__awa_agent_at 'check' 0" -a remove -d 'Remove a local check from this server'
+complete -c awa-agent -n "__awa_agent_at 'check'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'check'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l interval -x -d 'Time between runs, such as 5m (1 min)'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l timeout -x -d 'Time limit of a run (30 s, or the interval if that is shorter)'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l attempts -x -d 'Equal results in a row that change the state (3)'
+complete -c awa-agent -n "__awa_agent_at 'check add'" -l config -r -F -d 'Configuration file with checks'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l key-file -r -F -d 'Key file'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l output -s o -x -a 'table json' -d 'Output format'
+complete -c awa-agent -n "__awa_agent_at 'check list'" -l config -r -F -d 'Configuration file with checks'
+complete -c awa-agent -n "__awa_agent_at 'check remove'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'check remove'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'check remove'" -l config -r -F -d 'Configuration file with checks'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'init'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
@@ -175,6 +196,7 @@ complete -c awa-agent -n "__awa_agent_at 'join'" -l help -s h -d 'Show context-s
 complete -c awa-agent -n "__awa_agent_at 'join'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-host -x -a '(__fish_print_hostnames)' -d 'DNS name or IP address at which other servers reach this server'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l web -x -d 'Serve the status page and metrics, without a key'
+complete -c awa-agent -n "__awa_agent_at 'join'" -l ephemeral -x -d 'Make this node temporary'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l outbound-only -d 'No other server can connect to this one, as behind NAT'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l take-over -d 'This server replaces the one with its name, for example after a reinstallation'
 complete -c awa-agent -n "__awa_agent_at 'join'" -l my-name -x -d 'Name of this node'

@@ -10,6 +10,7 @@ _awa-agent() {
         'changes:Show who changed the node list, and when'
         'path:Accept a path between two agents as closed'
         'doctor:Show why the agent doesn'\''t work on this server, and how to fix it'
+        'check:Add, list and remove local checks'
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
         'run:Run the agent of this server'
@@ -35,6 +36,7 @@ _awa-agent() {
                 changes) _awa-agent_changes ;;
                 path) _awa-agent_path ;;
                 doctor) _awa-agent_doctor ;;
+                check) _awa-agent_check ;;
                 init) _awa-agent_init ;;
                 join) _awa-agent_join ;;
                 run) _awa-agent_run ;;
@@ -55,7 +57,7 @@ _awa-agent_node() {
         'list:Show the node list'
         'add:Add a node'
         'import:Add the servers in a file as nodes without an agent'
-        'set:Change a node'
+        'set:Change nodes'
         'remove:Remove nodes from the list'
         'maintain:Put nodes under maintenance for a time'
     )
@@ -146,7 +148,7 @@ _awa-agent_node_set() {
         '--from=[Label that agents need to watch this node without an agent]:K=V: ' \
         '*--label=[Label to set]:K=V: ' \
         '--ephemeral=[Remove the node after it has been offline for this long, such as 72h, or "never"]:TIME: ' \
-        '1::NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
+        '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
 _awa-agent_node_remove() {
@@ -170,7 +172,7 @@ _awa-agent_node_maintain() {
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '*--label=[Select nodes by label instead of by name]:K=V: ' \
         '--all[Select all nodes, such as for work on the power]' \
-        '*--only=[Silence only this local check or health code, as it is now]:PROBLEM: ' \
+        '*--only=[Silence only this local check or health code, as it is now, until its repair]:PROBLEM: ' \
         '--for=[How long from now, such as 30m, 2h or 7d]:TIME: ' \
         '--reason=[Reason, shown with the node]:TEXT: ' \
         '--off[End the maintenance now, or with --only the silence]' \
@@ -247,6 +249,61 @@ _awa-agent_doctor() {
         '--notify[Send a test message through on_event and the URLs of notify, and call heartbeat_url]'
 }
 
+_awa-agent_check() {
+    local curcontext="$curcontext" state line
+    local -A opt_args
+    local -a commands=(
+        'add:Add a local check to this server, or replace it, and show its first result'
+        'list:Show the local checks of all servers, and their states'
+        'remove:Remove a local check from this server'
+    )
+    _arguments -s -S -C \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '1: :->command' \
+        '*:: :->rest'
+    case $state in
+        command) _describe command commands ;;
+        rest)
+            curcontext="${curcontext%:*}-$line[1]:"
+            case $line[1] in
+                add) _awa-agent_check_add ;;
+                list) _awa-agent_check_list ;;
+                remove) _awa-agent_check_remove ;;
+            esac ;;
+    esac
+}
+
+_awa-agent_check_add() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--interval=[Time between runs, such as 5m (1 min)]:TIME: ' \
+        '--timeout=[Time limit of a run (30 s, or the interval if that is shorter)]:TIME: ' \
+        '--attempts=[Equal results in a row that change the state (3)]:N: ' \
+        '--config=[Configuration file with checks]:FILE:_files' \
+        '1::NAME:( )' \
+        '*:COMMAND:( )'
+}
+
+_awa-agent_check_list() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '--config=[Configuration file with checks]:FILE:_files'
+}
+
+_awa-agent_check_remove() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--config=[Configuration file with checks]:FILE:_files' \
+        '1::NAME:( )'
+}
+
 _awa-agent_init() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
@@ -265,6 +322,7 @@ _awa-agent_join() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--web=[Serve the status page and metrics, without a key]:ADDR[\:PORT]: ' \
+        '--ephemeral=[Make this node temporary]:TIME: ' \
         '--outbound-only[No other server can connect to this one, as behind NAT]' \
         '--take-over[This server replaces the one with its name, for example after a reinstallation]' \
         '--my-name=[Name of this node]:NAME: ' \
