@@ -33,10 +33,15 @@ type request struct {
 
 	due time.Time // if not zero, when the agent must answer; see withTimeLeft
 
+	flight *flight   // if not nil, takes over a kept connection whose answer is late
+	sent   time.Time // if not zero, when the request was written, so that only the answer is missing
+
 	// For a ping that measures packet loss; see StartSample.
 	report awa.LossReport
 	sample func(lost bool)
 }
+
+func (req request) isPing() bool { return req.path == wire.PathPing }
 
 // withTimeLeft adds the time until req.due to the query. Call it just before sending, because connecting can take seconds.
 func (req request) withTimeLeft() request {
@@ -122,6 +127,9 @@ func (c *Client) callPooled(ctx context.Context, addr string, req request,
 	if conn == nil {
 		return false, nil
 	}
+	if req.flight != nil {
+		req.flight.use(conn, false)
+	}
 	err = c.callOn(ctx, conn, addr, req, startSampling(conn, req.sample), read)
 	if err == nil {
 		return true, nil
@@ -134,12 +142,16 @@ func (c *Client) callPooled(ctx context.Context, addr string, req request,
 	return !retry || outOfTime, err
 }
 
-// callOn sends a request over conn, which it then pools or closes.
+// callOn sends a request over conn, which it then pools, closes, or leaves to req.flight.
 func (c *Client) callOn(ctx context.Context, conn net.Conn, addr string, req request, counted sampling,
 	read func(*response) error) error {
 	buf := takeBuffers(conn)
 	defer buf.release()
-	usable, err := c.exchange(ctx, conn, buf, addr, req, read)
+	usable, err := c.exchange(ctx, conn, buf, addr, &req, read)
+	isLate := !req.sent.IsZero() && ctx.Err() != nil
+	if isLate && req.flight != nil && req.flight.readLate(conn, req, read) {
+		return err
+	}
 	if err == nil {
 		conn = counted.answered(conn)
 	}
@@ -168,29 +180,24 @@ func (c *Client) takePooled(addr string, req request) net.Conn {
 	return conn
 }
 
-// exchange writes a request and reads its answer, within ctx. It reports whether conn can be used further.
-func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr string, req request,
+// exchange writes a request and reads its answer, within ctx. It reports whether conn can be used further. If no byte of
+// the answer has come, it leaves req.sent set, and a second call goes on waiting.
+func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr string, req *request,
 	read func(*response) error) (usable bool, err error) {
-	buf.request, err = c.encode(buf.request[:0], hostOf(conn, addr), req.withTimeLeft())
-	if err != nil {
-		return false, err
+	if req.sent.IsZero() {
+		buf.request, err = c.encode(buf.request[:0], hostOf(conn, addr), req.withTimeLeft())
+		if err != nil {
+			return false, err
+		}
 	}
 	want := statusOK
 	if req.raftTo != "" {
 		want = statusSwitching
 	}
 	release := bindContext(ctx, conn)
-	var resp *response
-	sent := time.Now()
-	_, err = conn.Write(buf.request)
-	if err == nil {
-		resp, err = buf.answers.read(req.bound.Bytes, want)
-	}
-	if err == nil && req.path == wire.PathPing {
-		resp.roundTrip = roundTripOf(resp, conn, sent)
-	}
-	released := release()
-	usable = released && err == nil && !resp.last
+	resp, err := transfer(conn, buf, req, want)
+	release()
+	usable = err == nil && !resp.last
 	_, coded := errors.AsType[awa.Code](err)
 	switch {
 	case err != nil && ctx.Err() == context.Canceled: // bindContext makes it look like a timeout
@@ -206,6 +213,26 @@ func (c *Client) exchange(ctx context.Context, conn net.Conn, buf *buffers, addr
 		return false, &awa.PingError{Stage: awa.StageReply, Err: invalidAnswer(err)}
 	}
 	return usable, nil
+}
+
+// transfer is the part of exchange that waits for the network.
+func transfer(conn net.Conn, buf *buffers, req *request, want int) (*response, error) {
+	sent := req.sent
+	if sent.IsZero() {
+		sent = time.Now()
+		if _, err := conn.Write(buf.request); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := buf.answers.br.Peek(1); err != nil {
+		req.sent = sent
+		return nil, err
+	}
+	resp, err := buf.answers.read(req.bound.Bytes, want)
+	if err == nil && req.isPing() {
+		resp.roundTrip = roundTripOf(resp, conn, sent)
+	}
+	return resp, err
 }
 
 // refusal converts an error answer to an error, and sanitizes its message.
@@ -231,7 +258,7 @@ func (c *Client) encode(raw []byte, host string, req request) ([]byte, error) {
 		caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
 	}
 	caller.Loss = req.report
-	if req.path == wire.PathPing && !hasControl(host) {
+	if req.isPing() && !hasControl(host) {
 		return c.encodePing(raw, host, caller)
 	}
 	return encodeFrom(raw, caller, host, req)

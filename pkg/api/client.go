@@ -18,6 +18,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // ClientConfig configures a Client's identity and connection limits.
@@ -32,8 +33,8 @@ type ClientConfig struct {
 	// out while waiting, it fails with awa.ErrShortage.
 	MaxOpen int
 	// MaxHeld limits the sum of idle connections and pending StartPing and StartConnect attempts; 0 means no limit. It
-	// is enforced by closing idle connections. Attempts never wait. Here and for MaxOpen, a set-up that outlasts its
-	// ping counts as an idle connection.
+	// is enforced by closing idle connections. Attempts never wait. Here and for MaxOpen, a request that outlasts its
+	// caller counts as an idle connection.
 	MaxHeld int
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It can be kept a sixteenth longer, and that
 	// should be within the server's idle time: 15 minutes for members, and 3 for other clients and in older agents.
@@ -72,7 +73,10 @@ type Client struct {
 	names     *Names
 	connector *connector // nil if every dial needs its own goroutine
 	workers   workers
+	pings     openPings
 	lastPing  atomic.Pointer[pingHeaders]
+
+	deliveryOf func(net.Conn) socket.Delivery // tests replace it
 }
 
 // NewClient makes a client; it opens nothing yet.
@@ -85,8 +89,9 @@ func NewClient(cfg ClientConfig) *Client {
 			maxIdle:  cmp.Or(cfg.MaxIdle, 2000),
 			room:     cmp.Or(cfg.MaxHeld, math.MaxInt),
 			keepIdle: cmp.Or(cfg.KeepIdle, 2*time.Minute),
-			overtime: map[*setUp]bool{},
+			overtime: map[*flight]bool{},
 		},
+		deliveryOf: socket.DeliveryOf,
 	}
 	if cfg.MaxOpen > 0 {
 		c.pool.permits = semaphore.NewWeighted(int64(cfg.MaxOpen))
@@ -212,15 +217,27 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 //
 // Deprecated: only awa-agent needs it. Use Probe.
 func (c *Client) Opinions(ctx context.Context, addr string, q awa.ProbeQuery) ([]awa.Opinion, error) {
+	q.Nodes = slices.Clone(q.Nodes) // a late answer is checked after the call
 	req := request{
 		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(q.Nodes)),
 		body: wire.ProbeBody{Nodes: q.Nodes, WithinMS: q.Within.Milliseconds(), Background: q.Background},
 	}
 	call := func(ctx context.Context) ([]awa.Opinion, error) {
-		return ask(ctx, c, addr, req, func(body wire.ProbeAnswer, _ *response) ([]awa.Opinion, error) {
-			all := body.Opinions()
-			return all, awa.CheckOpinions(all, q.Nodes)
+		ctx, cancel := withMaxTime(ctx)
+		defer cancel()
+		var all []awa.Opinion
+		err := c.newFlight(addr).run(ctx, req, newConn{}, func(r *response) error {
+			var body wire.ProbeAnswer
+			if err := decode(r, &body); err != nil {
+				return err
+			}
+			all = body.Opinions()
+			return awa.CheckOpinions(all, q.Nodes)
 		})
+		if err != nil {
+			return nil, err
+		}
+		return all, nil
 	}
 	if q.Background { // each sweep cancels its other questions when one is answered
 		return outlivingCancel(ctx, call)
@@ -336,7 +353,7 @@ func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, erro
 	buf := takeBuffers(conn) // the stream keeps them
 	stream := &streamConn{conn, buf.answers.br}
 	req := request{path: wire.PathRaft, method: methodPost, raftTo: uid, bound: RaftBound()}
-	usable, err := c.exchange(ctx, conn, buf, addr, req, func(r *response) error {
+	usable, err := c.exchange(ctx, conn, buf, addr, &req, func(r *response) error {
 		if !strings.EqualFold(r.value("Upgrade"), wire.RaftProtocol) {
 			return errors.New("it switches to another protocol")
 		}

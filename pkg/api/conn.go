@@ -104,10 +104,24 @@ type noAnswer struct{}
 func (noAnswer) Error() string        { return "no answer in time" }
 func (noAnswer) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// bindContext makes reads and writes on c fail when ctx ends. release undoes that, and reports whether c is still
-// usable.
-func bindContext(ctx context.Context, c net.Conn) (release func() bool) {
-	return context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
+// writeGrace lets a write that needn't wait succeed if its context has just ended. A failed write ruins a TLS connection.
+const writeGrace = 20 * time.Millisecond
+
+// bindContext makes reads and writes on c fail when ctx ends. release undoes that.
+func bindContext(ctx context.Context, c net.Conn) (release func()) {
+	var interrupt sync.Once
+	stop := context.AfterFunc(ctx, func() {
+		interrupt.Do(func() {
+			c.SetReadDeadline(time.Unix(1, 0))
+			c.SetWriteDeadline(time.Now().Add(writeGrace))
+		})
+	})
+	return func() {
+		if !stop() {
+			interrupt.Do(func() {}) // waits for the interruption, or prevents it
+			c.SetDeadline(time.Time{})
+		}
+	}
 }
 
 // streamConn is a connection whose first bytes were read into a buffer.

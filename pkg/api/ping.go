@@ -16,6 +16,10 @@ import (
 //
 // If ctx times out while a new connection is making progress, Ping fails, but the set-up continues for up to 10 s, and
 // the next call can use the connection. In that case the error wraps an awa.Overtime.
+//
+// On Linux, a ping that the agent's server has received keeps its connection for as long. While it is late, further pings
+// wait for its answer before they are sent, except for a fresh ping behind one on a kept connection. If ctx ends after such a
+// wait, an awa.Overtime makes up for the lost time.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
 	return c.ping(ctx, addr, pingOptions{fresh: fresh}, newConn{})
 }
@@ -46,8 +50,9 @@ func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, d
 		c.pool.reserve(-1)
 		done(self, err)
 	}
-	usePooled := !opts.fresh && c.pool.has(addr)
-	if !usePooled {
+	t := newTurn(ctx, opts)
+	dialsNow := !c.pings.holdsBack(addr, &t) && (opts.fresh || !c.pool.has(addr))
+	if dialsNow {
 		dialed := time.Now()
 		started := c.connector.start(ctx, c.cfg.Reroute(addr), func(conn net.Conn, err error) {
 			if err != nil {
@@ -64,21 +69,21 @@ func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, d
 }
 
 // ping sends a ping, over opened if that is not zero.
-func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened newConn) (self awa.Self, err error) {
+func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened newConn) (awa.Self, error) {
 	ctx, cancel := withMaxTime(ctx)
 	defer cancel()
 	req := request{
 		path:   wire.PathPing,
 		bound:  PingBound(),
 		fresh:  opts.fresh || opened.conn != nil,
-		round:  c.pool.round.Load(),
 		report: opts.report,
 		sample: opts.sample,
 	}
-	isFinal, err := c.callPooled(ctx, addr, req, func(r *response) error { return c.readPing(r, &self) })
-	if !isFinal {
-		self, err = c.pingOnNewConn(ctx, addr, req, opened)
-	}
+	t := newTurn(ctx, opts)
+	t.hasConn = opened.conn != nil
+	self, err := c.pingInTurn(ctx, addr, t, func(f *flight) error {
+		return f.run(ctx, req, opened, func(r *response) error { return c.readPing(r, &f.answer) })
+	})
 	if err != nil {
 		return awa.Self{}, pingError(err)
 	}

@@ -26,8 +26,8 @@ type pool struct {
 	count   int
 	maxIdle int // idle connections in all
 	room    int // another limit on them, less the pending attempts
-	// overtime has the set-ups whose pings have timed out. Like idle connections, they give way to other calls.
-	overtime map[*setUp]bool
+	// overtime has the flights whose callers have left. Like idle connections, they give way to other calls.
+	overtime map[*flight]bool
 }
 
 type idleConn struct {
@@ -135,47 +135,47 @@ func (p *pool) stopExpiry() {
 	}
 }
 
-// dropOne closes any idle connection, or else ends a set-up in overtime, and reports whether there was one. It avoids
+// dropOne closes any idle connection, or else ends a flight in overtime, and reports whether there was one. It avoids
 // picking by age, because a sweep needs the oldest next. p.mu must be held.
 func (p *pool) dropOne() bool {
 	for addr := range p.idle {
 		p.take(addr, 0).Close()
 		return true
 	}
-	for s := range p.overtime {
-		delete(p.overtime, s)
-		s.cancel()
+	for f := range p.overtime {
+		delete(p.overtime, f)
+		f.cancel()
 		return true
 	}
 	return false
 }
 
-// beginOvertime lets a set-up continue after its ping, if it is making progress and there is room for it. It reports
+// beginOvertime lets a flight continue without its caller, if an answer is likely and there is room for it. It reports
 // whether it did.
-func (p *pool) beginOvertime(s *setUp) bool {
+func (p *pool) beginOvertime(f *flight) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	hasRoom := len(p.overtime) < p.maxIdle && p.waiting.Load() == 0
 	if !hasRoom {
 		return false
 	}
-	extended := s.extend()
+	extended := f.extend()
 	if !extended {
 		return false
 	}
-	p.overtime[s] = true
+	p.overtime[f] = true
 	p.fit()
 	return true
 }
 
-// endOvertime forgets a set-up that has ended.
-func (p *pool) endOvertime(s *setUp) {
+// endOvertime forgets a flight that has ended.
+func (p *pool) endOvertime(f *flight) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.overtime, s)
+	delete(p.overtime, f)
 }
 
-// fit drops idle connections and set-ups in overtime until there is room for the rest. p.mu must be held.
+// fit drops idle connections and flights in overtime until there is room for the rest. p.mu must be held.
 func (p *pool) fit() {
 	for p.count+len(p.overtime) > p.room {
 		dropped := p.dropOne()
@@ -202,8 +202,8 @@ func (p *pool) close(permanently bool) {
 	p.stopExpiry()
 	if permanently {
 		p.maxIdle = 0
-		for s := range p.overtime {
-			s.cancel()
+		for f := range p.overtime {
+			f.cancel()
 		}
 	}
 	for addr := range p.idle {
