@@ -12,7 +12,9 @@ import (
 )
 
 const (
-	// lateAfter is the age at which a request is late. Linux delays an acknowledgment by at most 200 ms.
+	// maxAckDelay is how long Linux can delay an acknowledgment.
+	maxAckDelay = 200 * time.Millisecond
+	// lateAfter is the age at which a request is late.
 	lateAfter = 300 * time.Millisecond
 	// maxFlight is the age at which a request without a caller loses its connection.
 	maxFlight = 10 * time.Second
@@ -48,6 +50,7 @@ type flight struct {
 	stage       awa.Stage     // the current step
 	stepBegan   time.Time     // of the current step of a set-up
 	slowest     time.Duration // of the completed steps of a set-up
+	ends        time.Time     // the latest end of the overtime
 	timer       *time.Timer   // reviews the overtime; nil before it
 	stopProbing func()        // nil unless the kernel probes conn
 }
@@ -61,7 +64,11 @@ func (c *Client) newFlight(addr string) *flight {
 func (f *flight) run(ctx context.Context, req request, opened newConn, read func(*response) error) error {
 	req.round = f.client.pool.round.Load()
 	req.flight = f
-	isFinal, err := f.client.callPooled(ctx, f.addr, req, read)
+	var isFinal bool
+	var err error
+	if opened.conn == nil {
+		isFinal, err = f.client.callPooled(ctx, f.addr, req, read)
+	}
 	if !isFinal {
 		req.flight = nil // a set-up has its own goroutine from the start
 		err = f.setUp(ctx, req, opened, read)
@@ -97,6 +104,8 @@ func (f *flight) readLate(conn net.Conn, req request, read func(*response) error
 func (f *flight) extend() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// If this process has stood still for all of maxFlight, the answer is probably waiting to be read.
+	f.ends = time.Now().Add(max(maxFlight-time.Since(f.sent), lateAfter))
 	left := f.untilReview()
 	if left <= 0 {
 		return false
@@ -122,15 +131,14 @@ func (f *flight) untilReview() time.Duration {
 	if f.hasEnded() {
 		return 0
 	}
-	age := time.Since(f.sent)
 	left := f.stepLeft()
 	switch f.client.deliveryOf(f.conn) {
 	case socket.Received:
 		left = max(left, socket.ProbeEvery)
 	case socket.Unconfirmed:
-		left = max(left, lateAfter-age)
+		left = max(left, lateAfter-time.Since(f.sent))
 	}
-	return min(left, maxFlight-age)
+	return min(left, time.Until(f.ends))
 }
 
 // finish records the result. The connection is already closed or in the pool.

@@ -32,7 +32,8 @@ func newTurn(ctx context.Context, opts pingOptions) turn {
 func (t *turn) mustWaitFor(f *flight) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	isYoung := time.Since(f.sent) < lateAfter
+	age := time.Since(f.sent)
+	isYoung := age < lateAfter
 	switch {
 	case t.hasConn:
 		return false
@@ -45,7 +46,8 @@ func (t *turn) mustWaitFor(f *flight) bool {
 	case isYoung && !t.isSecond, f.conn == nil:
 		return false
 	}
-	return f.client.deliveryOf(f.conn) == socket.Received
+	delivery := f.client.deliveryOf(f.conn)
+	return delivery == socket.Received || (delivery == socket.Unconfirmed && age < maxAckDelay)
 }
 
 // canShare reports whether the answer to an open ping can be this one's too.
@@ -85,12 +87,19 @@ func (t *turn) await(ctx context.Context, f *flight) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
-	case <-time.After(lateAfter):
+	case <-time.After(f.untilNextLook()):
 	}
 	if ctx.Err() != nil && !(t.canShare(f) && f.isAnswered()) {
 		return f.failure(rootCause(ctx.Err()))
 	}
 	return nil
+}
+
+// untilNextLook returns how long a ping can wait for f before it must look at f's connection again.
+func (f *flight) untilNextLook() time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return lateAfter - time.Since(f.sent)%lateAfter
 }
 
 // explain returns the error of a ping that has ended with err during f. If the ping had waited before f was sent for it,

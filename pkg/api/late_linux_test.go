@@ -136,3 +136,18 @@ func TestPing_deadConnectionHoldsNothingBack(t *testing.T) {
 		}
 	})
 }
+
+func TestStartPing_overlappingPingsKeepBothConnections(t *testing.T) {
+	a := newHeldAgent(t)
+	a.connect(t)
+	inUse := a.client.pool.get(a.addr)
+	result := make(chan error)
+	a.client.StartPing(t.Context(), a.addr, false, func(_ awa.Self, err error) { result <- err })
+	<-a.received
+	a.client.pool.put(a.addr, inUse, a.client.pool.round.Load())
+	a.answer <- struct{}{}
+	testaid.NoError(t, <-result)
+	if a.client.pool.count != 2 {
+		t.Errorf("%d connections are kept, so the next overlap costs another handshake", a.client.pool.count)
+	}
+}

@@ -213,6 +213,24 @@ func TestPing_late(t *testing.T) {
 			a.at(300 * ms)
 			a.want(1, 2, 1)
 		},
+		"a second attempt leaves the first 300 ms from when it was sent": func(a *slowAgent) {
+			a.deadUpTo.Store(1)
+			ctx, cancel := context.WithTimeout(a.t.Context(), second)
+			defer cancel()
+			a.start(ctx, false, false, func(outcome) {})
+			a.at(20 * ms)
+			result := make(chan outcome)
+			a.start(ctx, true, true, func(o outcome) { result <- o })
+			a.wantOutcome(result, outcome{answer: 2, at: 300 * ms, waited: 280 * ms})
+		},
+		"a caller that comes back after more than 10 s still keeps the connection": func(a *slowAgent) {
+			a.repliesAfter(15*second + ms)
+			ctx, cancel := context.WithTimeout(a.t.Context(), 15*second)
+			defer cancel()
+			a.start(ctx, false, false, func(outcome) {})
+			a.at(20 * second)
+			a.want(0, 1, 1)
+		},
 		"a dead server keeps no connection": func(a *slowAgent) {
 			a.deadUpTo.Store(100)
 			a.wantOutcome(a.ping(false), outcome{stage: awa.StageReply, at: second})
@@ -227,8 +245,8 @@ func TestPing_late(t *testing.T) {
 			a.at(2200 * ms)
 			a.deadUpTo.Store(1)
 			a.repliesAfter(0)
-			if o := <-waiting; o.answer < 2 || o.at != 2400*ms {
-				a.t.Errorf("got %+v, want an answer after 300 ms", o)
+			if o := <-waiting; o.answer < 2 || o.at > 2500*ms {
+				a.t.Errorf("got %+v, want an answer within 300 ms", o)
 			}
 		},
 		"a hung agent times out as usual, and keeps its connection for 10 s": func(a *slowAgent) {

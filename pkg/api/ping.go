@@ -75,7 +75,7 @@ func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened
 	req := request{
 		path:   wire.PathPing,
 		bound:  PingBound(),
-		fresh:  opts.fresh || opened.conn != nil,
+		fresh:  opts.fresh,
 		report: opts.report,
 		sample: opts.sample,
 	}
