@@ -100,6 +100,8 @@ func (c *idleCluster) rateOf(role string, rates []idleRate) idleRate {
 func (c *idleCluster) stop() (err error) {
 	for _, a := range c.agents {
 		a.cmd.Process.Kill() // an error means that it has ended
+	}
+	for _, a := range c.agents {
 		err = errors.Join(err, unlessExit(a.stop()))
 	}
 	c.agents = nil

@@ -43,6 +43,9 @@ type config struct {
 	clusters []int         // sizes of the idle clusters
 	queries  time.Duration // how long the DNS queries of the largest are counted
 
+	starved int   // agents that share one core
+	racks   []int // sizes of the clusters that lose a rack
+
 	processes int           // agents that detect deaths
 	watch     time.Duration // between their sweeps, and those of the idle clusters
 }
@@ -56,6 +59,8 @@ type part struct {
 func parts() []part {
 	return slices.Concat(scaleParts(), []part{
 		{"detection", "deaths among awa-agent processes", detection},
+		{"starved", "awa-agent processes with TLS on one core, which other programs take for a while", starved},
+		{"rack", "awa-agent processes with TLS, of which ten lose power and return", rack},
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
 		{"page", "the pages of an awa-agent process: 1,000 nodes, a year of flapping", page},
 		{"mesh", "check_awa --mesh with 200 agents, beside a plain check", mesh},
@@ -118,7 +123,8 @@ func start() error {
 }
 
 func parseFlags() config {
-	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 8, 30}}
+	cfg := config{agents: []int{10, 100, 1000}, lists: []int{1000, 10_000}, clusters: []int{3, 8, 30},
+		racks: []int{64, 100}}
 	only := flag.String("only", "", fmt.Sprintf("parts to measure, separated by commas: %s; %s stands for the first %d; "+
 		"all by default", strings.Join(names(parts()), ", "), scale, len(scaleParts())))
 	flag.Func("lists", "sizes of the long lists that are checked (1000,10000)", func(s string) (err error) {
@@ -139,6 +145,11 @@ func parseFlags() config {
 		return err
 	})
 	flag.DurationVar(&cfg.queries, "queries", 5*time.Minute, "how long the largest one's DNS queries are counted")
+	flag.IntVar(&cfg.starved, "starved", 40, "agents that share one core")
+	flag.Func("racks", "sizes of the clusters that lose a rack of ten (64,100)", func(s string) (err error) {
+		cfg.racks, err = parseNumbers(s)
+		return err
+	})
 	flag.IntVar(&cfg.processes, "processes", 100, "agents of which some die")
 	flag.DurationVar(&cfg.watch, "watch", awa.DefaultWatch, "time between sweeps, in the parts detection and leader")
 	flag.IntVar(&cfg.pairs, "pairs", 60, "runs of check_awa, in turns with the programs beside it")

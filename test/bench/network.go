@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 )
@@ -81,4 +82,19 @@ func trafficOf(pid int) (int64, error) {
 	var received, sent, other int64
 	_, err = fmt.Sscan(row, &received, &other, &other, &other, &other, &other, &other, &other, &sent)
 	return received + sent, err
+}
+
+// cutOff silences the servers of agents, as a loss of power does. They are back when they are started again.
+func cutOff(agents []*agentProcess) error {
+	var commands strings.Builder
+	for _, a := range agents {
+		ip, _, _ := strings.Cut(a.addr, ":")
+		fmt.Fprintf(&commands, "route replace blackhole %s\nlink delete to%d\n", ip, a.pid())
+	}
+	ip := exec.Command("ip", "-batch", "-")
+	ip.Stdin = strings.NewReader(commands.String())
+	if out, err := ip.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", ip, err, out)
+	}
+	return nil
 }
