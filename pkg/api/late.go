@@ -33,7 +33,6 @@ func (t *turn) mustWaitFor(f *flight) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	age := time.Since(f.sent)
-	isYoung := age < lateAfter
 	switch {
 	case t.hasConn:
 		return false
@@ -41,9 +40,9 @@ func (t *turn) mustWaitFor(f *flight) bool {
 		return t.isSecond
 	case t.fresh && !t.isSecond && !f.isSetUp: // a kept connection says nothing about new ones
 		return false
-	case isYoung && (f.followsLate || t.canShare(f)):
+	case age < lateAfter && (f.followsLate || t.canShare(f)):
 		return true
-	case isYoung && !t.isSecond, f.conn == nil:
+	case age < maxAckDelay && !t.isSecond, f.conn == nil:
 		return false
 	}
 	delivery := f.client.deliveryOf(f.conn)

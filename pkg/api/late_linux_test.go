@@ -151,3 +151,20 @@ func TestStartPing_overlappingPingsKeepBothConnections(t *testing.T) {
 		t.Errorf("%d connections are kept, so the next overlap costs another handshake", a.client.pool.count)
 	}
 }
+
+func TestPing_connectionOpenedBesideLatePingGetsNoHandshake(t *testing.T) {
+	a := newHeldAgent(t)
+	a.connect(t)
+	a.pingInVain(t)
+	conn, err := net.Dial("tcp", a.addr)
+	testaid.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), lateAfter)
+	defer cancel()
+	_, err = a.client.ping(ctx, a.addr, pingOptions{}, newConn{conn, time.Now()})
+	if n := a.handshakes.Load(); n != 1 || !awa.IsTimeout(err) {
+		t.Errorf("there were %d handshakes, and the error is %v", n, err)
+	}
+	if conn.Close() == nil {
+		t.Error("the connection was left open")
+	}
+}

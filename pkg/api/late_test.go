@@ -175,7 +175,7 @@ func (a *slowAgent) wantOutcome(of <-chan outcome, want outcome) {
 }
 
 func TestPing_lateAnswersCostNoHandshake(t *testing.T) {
-	for _, every := range []time.Duration{310 * ms, 700 * ms, 1900 * ms, 5 * time.Second} {
+	for _, every := range []time.Duration{250 * ms, 700 * ms, 1900 * ms, 5 * time.Second} {
 		t.Run(fmt.Sprint("a ping every ", every), func(t *testing.T) {
 			withSlowAgent(t, ClientConfig{}, func(a *slowAgent) {
 				a.repliesAfter(2 * time.Second)

@@ -80,6 +80,10 @@ func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened
 		sample: opts.sample,
 	}
 	t := newTurn(ctx, opts)
+	if opened.conn != nil && c.pings.holdsBack(addr, &t) { // a busy process connects slowly, so that can be news
+		opened.conn.Close()
+		opened = newConn{}
+	}
 	t.hasConn = opened.conn != nil
 	self, err := c.pingInTurn(ctx, addr, t, func(f *flight) error {
 		return f.run(ctx, req, opened, func(r *response) error { return c.readPing(r, &f.answer) })
