@@ -148,7 +148,7 @@ func (o *openPings) holdsBack(addr string, t *turn) bool {
 
 // end is called when a flight ends. If it was answered, older pings hold nothing back anymore: their answers may be lost.
 //
-// A late answer lingers for a moment, until the pings that have waited for it are sent, and its second attempt is called off.
+// A late answer lingers for a moment, until the waiting pings are sent and its second attempt is called off.
 // A process that is short of processor time gets to these in any order.
 func (o *openPings) end(f *flight, isAnswered bool) {
 	o.mu.Lock()

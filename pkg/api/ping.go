@@ -18,8 +18,8 @@ import (
 // the next call can use the connection. In that case the error wraps an awa.Overtime.
 //
 // On Linux, a ping that the agent's server has received keeps its connection for as long. While it is late, further pings
-// wait for its answer before they are sent, except for a fresh ping behind one on a kept connection. If ctx ends after such a
-// wait, an awa.Overtime makes up for the lost time.
+// wait for its answer before they are sent, except for a fresh ping behind one on a kept connection. If ctx ends after
+// such a wait, an awa.Overtime makes up for the lost time.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
 	return c.ping(ctx, addr, pingOptions{fresh: fresh}, newConn{})
 }

@@ -70,8 +70,8 @@ func firstCore() (int, error) {
 	return core, nil
 }
 
-// starve binds the threads of a process to a core, where they get 0.3 % of the time of an ordinary thread; see
-// SCHED_IDLE in sched(7).
+// starve binds a process to a core, where its threads get 0.3 % of the time of an ordinary thread;
+// see SCHED_IDLE in sched(7).
 func starve(pid, core int) error {
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	var only unix.CPUSet
