@@ -55,7 +55,7 @@ func (t *turn) canShare(f *flight) bool {
 }
 
 // pingInTurn gets the answer to a ping, for which it calls send unless it can share another's. ctx has a deadline.
-func (c *Client) pingInTurn(ctx context.Context, addr string, t turn, send func(*flight) error) (awa.Self, error) {
+func (c *Client) pingInTurn(ctx context.Context, addr string, t turn, send func(*flight) error) (*awa.Self, error) {
 	for {
 		f, isOwn := c.pings.enter(c.newFlight(addr), &t)
 		if t.behind != nil {
@@ -69,9 +69,9 @@ func (c *Client) pingInTurn(ctx context.Context, addr string, t turn, send func(
 		}
 		switch {
 		case err != nil:
-			return awa.Self{}, t.explain(ctx, f, isOwn || t.canShare(f), err)
+			return nil, t.explain(ctx, f, isOwn || t.canShare(f), err)
 		case isOwn, t.canShare(f) && f.isAnswered():
-			return f.answer, nil
+			return &f.answer, nil
 		}
 		t.behind = f
 	}

@@ -91,7 +91,7 @@ func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened
 	if err != nil {
 		return awa.Self{}, pingError(err)
 	}
-	return self, nil
+	return *self, nil
 }
 
 // readPing stores the answer to a ping in self.
