@@ -76,9 +76,10 @@ func starve(pid, core int) error {
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	var only unix.CPUSet
 	only.Set(core)
+	idle := &unix.SchedAttr{Policy: unix.SCHED_IDLE}
 	for _, thread := range threads {
 		id, _ := strconv.Atoi(thread.Name())
-		err = errors.Join(err, unix.SchedSetaffinity(id, &only), unix.SchedSetAttr(id, &unix.SchedAttr{Policy: unix.SCHED_IDLE}, 0))
+		err = errors.Join(err, unix.SchedSetaffinity(id, &only), unix.SchedSetAttr(id, idle, 0))
 	}
 	return err
 }
