@@ -47,11 +47,12 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 	return nil
 }
 
-// verifyCallers checks the agents whose requests don't match the list. It forgets those that have stopped calling,
-// pings up to maxInFlight of the others, and stores the problems that it finds.
+// verifyCallers checks the agents whose requests don't match the list. It forgets those that have stopped calling
+// or match by now, pings up to maxInFlight of the others, and stores the problems that it finds.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
 	r.peers.prune(time.Now(), r.isListed)
+	r.forgetMatchingCallers()
 	callers := r.peers.callers()
 	r.mu.Unlock()
 	var all sync.WaitGroup
@@ -70,6 +71,19 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 		})
 	}
 	all.Wait()
+}
+
+// forgetMatchingCallers forgets the callers that have since answered at their listed address, as every agent does after it
+// has joined or restarted. Verifying one costs each agent two TLS handshakes. The caller holds r.mu.
+func (r *Replica) forgetMatchingCallers() {
+	for _, k := range r.peers.callers() {
+		node, listed := r.list.Agent(k.from.UID)
+		last := r.peers.all[k.from.UID].answer
+		matches := listed && k.from.Addr == node.Addr() && last.addr == node.Addr() && last.instance == k.from.Instance
+		if matches && k.condition.Code == "" {
+			r.peers.update(k.from.UID, time.Now(), func(p *peer) { delete(p.callers, k.from.Instance) })
+		}
+	}
 }
 
 // isListed reports whether a key of the peer table belongs to a listed node. The key is a uid, or an address for a node
