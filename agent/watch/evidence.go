@@ -134,7 +134,7 @@ func (p *ping) record(e *verdict.Evidence, a attempt) {
 	s, t := p.s, p.t
 	e.Began, e.Ended = p.began, a.end
 	took := e.Ended.Sub(e.Began)
-	isOwnDelay := !t.AcceptsPings || (e.IsAnswer() && took >= verdict.ResendDelay && s.m.cfg.Busy())
+	isOwnDelay := !t.AcceptsPings || a.hasWaited || (e.IsAnswer() && took >= verdict.ResendDelay && s.m.cfg.Busy())
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	s.markIfWaitTooShort(t, e, a)

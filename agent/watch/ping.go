@@ -9,6 +9,7 @@ import (
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/socket"
 )
 
 // ping is the ping of one node. A second attempt runs in parallel if the first is slow, or afterward if the
@@ -86,12 +87,17 @@ func (p *ping) startAttempt() {
 	n := p.startedAttempts
 	start := time.Now()
 	p.startedAttempts++
-	done := func(self awa.Self, err error) { p.endAttempt(n, p.awaitSlowConnection(start, self, err)) }
+	notes := &socket.Attempt{IsSecond: p.parallel}
+	done := func(self awa.Self, err error) {
+		a := p.awaitSlowConnection(start.Add(notes.Waited), self, err)
+		a.hasWaited = notes.Waited > 0
+		p.endAttempt(n, a)
+	}
 	if p.t.isPaused {
 		go done(awa.Self{}, errRefused)
 		return
 	}
-	p.s.sendPing(p.ctx, p.t.entry, n > 0 || p.t.needsNewConn, done)
+	p.s.sendPing(socket.WithAttempt(p.ctx, notes), p.t.entry, n > 0 || p.t.needsNewConn, done)
 }
 
 // onTimer is called when the permit's hold time expires, and again when the second attempt is due.
@@ -236,6 +242,8 @@ type attempt struct {
 	end  time.Time
 	// at is the same moment as end, read from Config.Clock.
 	at time.Time
+	// hasWaited is set if the attempt was sent only after an older ping had ended. rtt leaves that wait out.
+	hasWaited bool
 
 	err          error // nil if the attempt was answered; the next fields describe a failure
 	stage        awa.Stage
