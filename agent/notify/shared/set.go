@@ -39,7 +39,8 @@ type Set struct {
 // Record is the last edit of a channel.
 type Record struct {
 	ID string `json:"id"` // as in awa.Channel
-	// Version is one more than in the record that the edit has replaced. Edit is random, and breaks ties.
+	// Life counts how often the channel was added, and Version the edits. Edit is random, and breaks ties.
+	Life    uint64 `json:"life"`
 	Version uint64 `json:"version"`
 	Edit    string `json:"edit"`
 	// Entries is a value of the setting notify that has the channel, or "" if the channel was removed. Other recipients of
@@ -63,12 +64,12 @@ func (r Record) Target() (t notify.Target, ok bool) {
 	return t, false
 }
 
-// compareRecords sorts by id, and then the winner first. Of two edits that didn't know of each other, a removal wins,
+// compareRecords sorts by id, and then the winner first. A removal wins over all edits that didn't know of it,
 // because its URL may be stolen.
 func compareRecords(a, b Record) int {
 	isKept := func(r Record) int { return min(len(r.Entries), 1) }
-	return cmp.Or(strings.Compare(a.ID, b.ID), cmp.Compare(b.Version, a.Version), cmp.Compare(isKept(a), isKept(b)),
-		strings.Compare(a.Edit, b.Edit))
+	return cmp.Or(strings.Compare(a.ID, b.ID), cmp.Compare(b.Life, a.Life), cmp.Compare(isKept(a), isKept(b)),
+		cmp.Compare(b.Version, a.Version), strings.Compare(a.Edit, b.Edit))
 }
 
 // With returns the set with the winning record of each channel.
@@ -89,7 +90,12 @@ func (s Set) Record(id string) Record {
 
 // Edited returns the set in which a channel has these entries, or is removed if they are "".
 func (s Set) Edited(id, entries string) Set {
-	return s.With(Record{ID: id, Version: s.Record(id).Version + 1, Edit: awa.NewUID(), Entries: entries})
+	old := s.Record(id)
+	r := Record{ID: id, Life: old.Life, Version: old.Version + 1, Edit: awa.NewUID(), Entries: entries}
+	if old.Entries == "" && entries != "" {
+		r.Life++
+	}
+	return s.With(r)
 }
 
 // Digest returns awa.Self.SharedEdits. It depends only on the random part of each record, and not on their order.

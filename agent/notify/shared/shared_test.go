@@ -132,13 +132,15 @@ func TestKeeper_editsInAnyOrderEndTheSame(t *testing.T) {
 	}
 }
 
-func TestSet_removalWinsATie(t *testing.T) {
+func TestSet_removalWinsOverEditsThatDontKnowIt(t *testing.T) {
 	id := idOf(t, chat)
-	for range 20 {
-		before := Set{}.Edited(id, chat)
-		if all := before.Edited(id, chat).With(before.Edited(id, "").Records...).Targets(); all != nil {
-			t.Fatalf("the set has %v", all)
-		}
+	before := Set{}.Edited(id, chat)
+	merged := before.Edited(id, chat).Edited(id, chat).With(before.Edited(id, "").Records...)
+	if all := merged.Targets(); all != nil {
+		t.Errorf("the set has %v", all)
+	}
+	if all := merged.Edited(id, chat).With(merged.Records...).Targets(); len(all) != 1 {
+		t.Errorf("after it was added again, the set has %v", all)
 	}
 }
 
