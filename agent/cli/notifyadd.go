@@ -257,8 +257,7 @@ func (c channelChange) finish(ctx context.Context, std streams) error {
 		printf(std.out, "Reloaded the agent of %s\n", s.Name)
 	}
 	if c.isShared && !c.isAdded {
-		return printf(std.out, "The cluster keeps this channel for all servers. To remove it there, run:\n%s\n",
-			commandsFor(c.Channel, "remove", " --all"))
+		return printCommandsForAll(std.out, "The cluster keeps this channel. To remove it there, run:", "remove", c.Channel)
 	}
 	all, own, err := channels.All(ctx, s.Member, s.Addr)
 	if err != nil {
@@ -316,7 +315,7 @@ func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string
 		return printServers(w, "Servers that still have this channel: ", behind, removeStep(c.Channel))
 	case recommendsAll && len(behind)+len(unknown) > 0:
 		printWrapped(w, serversNote("Servers that lack this channel: ", behind)...)
-		return printf(w, "To give it to all servers, run:\n%s\n", commandsFor(c.Channel, "add", " --all"))
+		return printCommandsForAll(w, "To give it to all servers, run:", "add", c.Channel)
 	}
 	return printServers(w, "Servers that need this channel too: ", behind,
 		"run this as root and enter the same URL:\nawa-agent notify add -")
@@ -339,17 +338,17 @@ func printServers(w io.Writer, heading string, servers []string, step string) er
 
 // removeStep says how to remove a channel from a server's file.
 func removeStep(c channels.Channel) string {
-	if len(c.Targets) > 1 { // an entry can't lose its recipients one by one
+	if c.HasSeveralRecipients() { // an entry can't lose its recipients one by one
 		return "run this as root and enter the same URL:\nawa-agent notify remove -"
 	}
-	return "run this as root:\n" + commandsFor(c, "remove", "")
+	return "run this as root:\nawa-agent notify remove " + channels.ShortID(c.IDs()[0])
 }
 
-// commandsFor returns a line with a command of awa-agent notify for each recipient of a channel.
-func commandsFor(c channels.Channel, verb, flags string) string {
-	var lines []string
+// printCommandsForAll prints a heading, and a command with --all for each recipient of a channel.
+func printCommandsForAll(w io.Writer, heading, verb string, c channels.Channel) error {
+	err := printf(w, "%s\n", heading)
 	for _, id := range c.IDs() {
-		lines = append(lines, "awa-agent notify "+verb+" "+channels.ShortID(id)+flags)
+		err = cmp.Or(err, printf(w, "awa-agent notify %s %s --all\n", verb, channels.ShortID(id)))
 	}
-	return strings.Join(lines, "\n")
+	return err
 }

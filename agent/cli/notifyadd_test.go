@@ -9,6 +9,21 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
+func TestNotify_adviceForSeveralRecipients(t *testing.T) {
+	both, err := channels.Parse("telegram://1:geheim@telegram?chats=71,72")
+	testaid.NoError(t, err)
+	var out strings.Builder
+	testaid.NoError(t, printCommandsForAll(&out, "Run:", "add", both))
+	if strings.Count(out.String(), " --all\n") != 2 {
+		t.Errorf("it prints %q, want a line for each", &out)
+	}
+	one := both
+	one.Targets = both.Targets[:1]
+	if step := removeStep(one); !strings.HasSuffix(step, "notify remove -") {
+		t.Errorf("the advice is %q, but a file's entry can't lose one recipient", step)
+	}
+}
+
 func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 	c, err := channels.Parse("ntfy://a.example/ops")
 	testaid.NoError(t, err)

@@ -91,7 +91,7 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 	for _, t := range set.Targets() {
 		own[t.URL.ID()] = ownChannelOf(t)
 	}
-	list := newChannelList(agents, own, set.Digest())
+	list := newChannelList(agents, own)
 	if c.Output == "json" {
 		return printJSON(std.out, list)
 	}
@@ -133,7 +133,7 @@ func ownChannelOf(t notify.Target) ownChannel {
 	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), IsShared: t.IsShared}
 }
 
-// filterText returns what limits the alarms of a target, as "env=prod, critical or env=stage; after 2 min".
+// filterText returns the options of a target, as "env=prod, critical or env=stage; after 2 min".
 func filterText(t notify.Target) string {
 	var routes, all []string
 	for _, r := range t.Routes {
@@ -152,17 +152,20 @@ func filterText(t notify.Target) string {
 	if t.After > 0 {
 		all = append(all, "after "+words.Duration(t.After))
 	}
+	if t.Repeat > 0 {
+		all = append(all, "every "+words.Duration(t.Repeat))
+	}
+	if !t.Resolved {
+		all = append(all, "no recoveries")
+	}
 	return strings.Join(all, "; ")
 }
 
-// newChannelList returns the channels of the agents. digest is that of the cluster's channels.
-func newChannelList(agents []channels.Agent, own map[string]ownChannel, digest string) channelList {
+// newChannelList returns the channels of the agents.
+func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelList {
 	spreads, unknown := channels.Spreads(agents)
 	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
 	for _, s := range spreads {
-		if own[s.ID].IsShared {
-			s = s.WithShared(agents, digest)
-		}
 		c := listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID], Servers: s.Servers, Failing: s.Failing,
 			NoWay: s.NoWay, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere, wayNotes: wayNotes(s)}
 		for _, a := range agents {

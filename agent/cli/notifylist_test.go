@@ -24,7 +24,7 @@ func TestNotifyList_print(t *testing.T) {
 	failing.State = awa.ChannelFailing
 	agents := []channels.Agent{agentWith("web1", chat), agentWith("web2", failing, pager), {Name: "db1"}}
 	var out strings.Builder
-	testaid.NoError(t, newChannelList(agents, map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}}, "").print(&out))
+	testaid.NoError(t, newChannelList(agents, map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}}).print(&out))
 	const want = `ID        Service         State          Servers
 aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
 bbbbbbbb  ?               ok             web2
@@ -42,22 +42,21 @@ This server can't see the channels of db1.
 func TestNotifyList_sharedChannel(t *testing.T) {
 	walled := chat
 	walled.NoWay = true
-	till := channels.Agent{Name: "till", Notifies: true, Runs: true, Digest: "d"}
-	working := till
-	working.AllWork = true
+	till := agentWith("till", walled)
+	working := agentWith("till", chat)
 	old := channels.Agent{Name: "old", Self: &awa.Self{}, Runs: true}
 	own := map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh", IsShared: true}}
 	for name, test := range map[string]struct {
 		last         channels.Agent
 		want, unsaid string
 	}{
-		"a branch without a way": {till, "no way from db1 all servers Only web1 is known to reach", "upgrade"},
+		"a branch without a way": {till, "no way from db1 and till all servers Only web1 is known to reach", "upgrade"},
 		"a branch with a way":    {working, "no way from db1 all servers", "Only"},
 		"an old agent":           {old, "db1 and web1 For aaaaaaaa, upgrade old.", "all servers"},
 	} {
 		var out strings.Builder
 		agents := []channels.Agent{agentWith("web1", chat), agentWith("db1", walled), test.last}
-		testaid.NoError(t, newChannelList(agents, own, "d").print(&out))
+		testaid.NoError(t, newChannelList(agents, own).print(&out))
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, test.want) ||
 			strings.Contains(got, test.unsaid) {
 			t.Errorf("%s: got\n%swant %q, and not %q", name, &out, test.want, test.unsaid)
@@ -77,7 +76,7 @@ func TestNotifyList_tellsChannelsApart(t *testing.T) {
 		web1.Self.Channels = append(web1.Self.Channels, awa.Channel{ID: target.URL.ID()})
 		ids = append(ids, channels.ShortID(target.URL.ID()))
 	}
-	list := newChannelList([]channels.Agent{web1}, ownChannelsOf(&loaded, nil), "")
+	list := newChannelList([]channels.Agent{web1}, ownChannelsOf(&loaded, nil))
 	var out strings.Builder
 	testaid.NoError(t, list.print(&out))
 	testaid.NoError(t, printJSON(&out, list))
@@ -96,7 +95,7 @@ func TestNotifyList_failingHeartbeat(t *testing.T) {
 	web1.Self.Health = []awa.HealthCode{awa.NotNotified}
 	var out strings.Builder
 	services := map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}, pager.ID: {Service: heartbeatService}}
-	testaid.NoError(t, newChannelList([]channels.Agent{web1, agentWith("web2", chat)}, services, "").print(&out))
+	testaid.NoError(t, newChannelList([]channels.Agent{web1, agentWith("web2", chat)}, services).print(&out))
 	if got := out.String(); !strings.HasSuffix(got, "heartbeat_url   fails on web1  web1\n") {
 		t.Errorf("got\n%swant a failing heartbeat, and no note", got)
 	}

@@ -1,61 +1,91 @@
 package notify
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
 
 // Outbound-only agents don't learn what the others of their kind have sent. If all of them have a channel, each would
-// report a dead head office. So a few of them speak for all, and the rest, the spare ones, only for themselves.
+// report a dead head office. So they take turns by id, and the spare ones speak only for themselves.
+//
+// While a contact answers, it says which of them run and have a way, so the first is enough. Without a contact, three send
+// at once. Those may have lost their way with the head office, so the others follow one by one, far apart.
 
-// branchSenders is how many outbound-only agents raise alarms about other nodes on a shared channel.
-const branchSenders = 3
+const (
+	// loneSenders is how many outbound-only agents send at once if they have no contact.
+	loneSenders = 3
+	// spareEvery is the time after which one more of them does.
+	spareEvery = 15 * time.Minute
+)
 
-// isSpareBranchAfter reports whether enough other outbound-only agents come before this one. Only a contact can say which of
-// them run, so without one the choice of the previous view stays.
-func (v *view) isSpareBranchAfter(before *view) bool {
-	own := v.Node(v.Agent)
-	if own == nil || !own.Node.IsOutboundOnly() {
-		return false
+// branches is what an outbound-only agent knows of its kind.
+type branches struct {
+	hasContact bool
+	// able are those that could speak for all when a contact last answered, by id.
+	able []*awa.NodeStatus
+}
+
+// next returns the branches after the sweep of v.
+func (b branches) next(v *view) branches {
+	if own := v.Node(v.Agent); own == nil || !own.Node.IsOutboundOnly() {
+		return branches{}
 	}
-	hasContact := false
+	b.hasContact = false
 	officeSites := map[string]bool{}
 	for i := range v.Nodes {
 		if n := &v.Nodes[i]; n.Node.AcceptsCalls() {
-			hasContact = hasContact || hasAnswered(n)
+			b.hasContact = b.hasContact || hasAnswered(n)
 			officeSites[diagnosis.SiteOf(&n.Node)] = true
 		}
 	}
-	if !hasContact {
-		return before.isSpareBranch
+	if !b.hasContact {
+		return b
 	}
-	var able []uint64
+	b.able = nil
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		site := diagnosis.SiteOf(&n.Node)
 		diesWithOffice := site != "" && officeSites[site]
 		mayStayQuiet := n.Node.Ephemeral != "" || n.Node.InMaintenance(v.Now)
-		if servesSharedChannels(n) && !diesWithOffice && !mayStayQuiet {
-			able = append(able, n.Node.ID)
+		if isRunningBranch(n) && !diesWithOffice && !mayStayQuiet {
+			b.able = append(b.able, n)
 		}
 	}
-	slices.Sort(able)
-	return len(able) >= branchSenders && !slices.Contains(able[:branchSenders], own.Node.ID)
+	slices.SortFunc(b.able, func(a, b *awa.NodeStatus) int { return cmp.Compare(a.Node.ID, b.Node.ID) })
+	return b
 }
 
-// servesSharedChannels reports whether a node is an outbound-only agent that runs, and can send to all shared channels. It
-// needs no Self.Channels, which only that agent's contacts see.
-func servesSharedChannels(n *awa.NodeStatus) bool {
-	runs := n.Node.IsOutboundOnly() && n.Verdict == awa.Online && n.Self != nil
-	return runs && n.Self.SharedEdits != "" && n.Self.Notifies
+// spareTurn returns 0 if the agent with the uid own speaks for all on a channel, and otherwise its turn among the spare ones.
+func (b branches) spareTurn(own, channel string) int {
+	before := 0
+	for _, n := range b.able {
+		if !hasWayFromBranch(n, channel) {
+			continue
+		}
+		if n.Node.UID == own {
+			break
+		}
+		before++
+	}
+	if b.hasContact {
+		return before
+	}
+	return max(0, before-loneSenders+1)
+}
+
+// isRunningBranch reports whether a node is an outbound-only agent whose last report is known, also through a contact.
+func isRunningBranch(n *awa.NodeStatus) bool {
+	return n.Node.IsOutboundOnly() && n.Verdict == awa.Online && n.Self != nil
 }
 
 // hasWayFromBranch reports whether a node is an outbound-only agent that runs, and has a way to a channel's service.
-func hasWayFromBranch(n *awa.NodeStatus, channel string, isShared bool) bool {
-	if !n.Node.IsOutboundOnly() || !hasAnswered(n) {
-		return isShared && servesSharedChannels(n)
+func hasWayFromBranch(n *awa.NodeStatus, channel string) bool {
+	if !isRunningBranch(n) {
+		return false
 	}
 	c, has := channelOf(n.Self, channel)
 	return has && !c.NoWay
@@ -63,11 +93,13 @@ func hasWayFromBranch(n *awa.NodeStatus, channel string, isShared bool) bool {
 
 // leavesToOthers reports whether this agent raises no new alarm about a change.
 func (s situation) leavesToOthers(c change) bool {
-	if !s.team.isSpareBranch {
+	v := s.view
+	if s.team.sendsOnlyOwnAlarms || s.team.spareTurn == 0 {
 		return s.team.sendsOnlyOwnAlarms
 	}
-	n := s.view.Node(c.Name)
-	isOwnDevice := n != nil && n.Node.From() != nil && s.view.Node(s.view.Agent).Node.HasLabels(n.Node.From())
-	isOwnAffair := c.Name == s.view.Agent || isOwnDevice
-	return s.team.sendsOnlyOwnAlarms || !isOwnAffair || c.finding.CutOff != ""
+	n := v.Node(c.Name)
+	isOwnDevice := n != nil && n.Node.From() != nil && v.Node(v.Agent).Node.HasLabels(n.Node.From())
+	isOwnAffair := (c.Name == v.Agent || isOwnDevice) && c.finding.CutOff == ""
+	hasWaited := c.state.isProblem() && c.problemStreak.lasted(v) >= time.Duration(s.team.spareTurn)*spareEvery
+	return !isOwnAffair && (v.branches.hasContact || !hasWaited)
 }

@@ -22,6 +22,7 @@ func sendersOf(all []sim.Arrival) string {
 
 // n1 and n2 are the head office, and n3 to n8 are outbound-only.
 func TestBranches_deadHeadOffice(t *testing.T) {
+	testaid.Slow(t)
 	for name, test := range map[string]struct {
 		isShared bool
 		prepare  func(w *sim.World)
@@ -52,6 +53,31 @@ func TestBranches_deadHeadOffice(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBranches_spareOnesFollowFarApart(t *testing.T) {
+	testaid.Slow(t)
+	sim.Run(t, sim.Options{Agents: 6, OutboundOnly: 5}, func(w *sim.World) {
+		p := w.AddChannel(sim.Channel{Name: "phone", IsShared: true})
+		w.Begin()
+		p.Want(time.Minute)
+		w.PowerOff("n1")
+		w.SetService("phone", sim.IsOutOfReach, "n2", "n3", "n4") // their way led through the head office
+		p.Want(14 * time.Minute)
+		p.Want(3*time.Minute, "n5: n1 is offline*")
+		p.Want(12 * time.Minute)
+		p.Want(3*time.Minute, "n6: n1 is offline*")
+	})
+}
+
+func TestBranches_onlyTheyHaveAWay(t *testing.T) {
+	testaid.Slow(t)
+	behindFirewall(t, sim.Options{Agents: 6, OutboundOnly: 4}, []string{"n1", "n2", "n3"}, func(w *sim.World, p *sim.Service) {
+		w.Kill("n2")
+		p.Want(soon, "n4: n2 is offline*")
+		p.Want(20 * time.Minute)
+		wantTrouble(w, false, "n1", "n3", "n4", "n5", "n6")
+	})
 }
 
 func TestBranches_spareOneTellsItsOwnProblem(t *testing.T) {

@@ -267,6 +267,7 @@ func TestDispatcher_droppedChannel(t *testing.T) {
 		inOffice(t, 1, func(o *office) {
 			d := o.newAgent(0)
 			d.Set(Settings{})
+			d.AddSweep(Sweep{Status: awa.ClusterStatus{Nodes: []awa.NodeStatus{{Node: o.node(0)}}}})
 			for range dropSweeps {
 				if due := d.lastWordsDue(); due != nil {
 					t.Errorf("it would send to %v, whose URL it lacks", due)

@@ -27,7 +27,7 @@
 // An agent that can't connect to the channel's service goes after all that can (way.go).
 //
 // An outbound-only agent comes last, and nobody learns what it has sent. If no other agent with the channel runs, each such
-// agent therefore sends for itself, or three of them for all (branches.go).
+// agent therefore sends for itself, or a few of them for all (branches.go).
 //
 // # Invariants
 //

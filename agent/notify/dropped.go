@@ -16,8 +16,9 @@ import (
 // reload at once, so each names the channel in its ping answers for a while, and only the first of them sends.
 
 const (
-	// dropSweeps is after how many sweeps an agent decides. The first may have begun before the reload.
-	dropSweeps = 3
+	// dropSweeps is after how many sweeps an agent decides. The first may have begun before the reload, and
+	// the word of an outbound-only agent takes two more.
+	dropSweeps = 4
 	// toldSweeps is after how many sweeps the sender stops naming the channel. The others have decided by then.
 	toldSweeps = 3 * dropSweeps
 	// channelsKey is the storage key of the channels that the agent had last.
@@ -85,7 +86,7 @@ func (d *Dispatcher) lastWordsDue() (due []dropped) {
 	for _, c := range d.dropped {
 		c.sweeps++
 		if c.sweeps == dropSweeps {
-			if d.channelCounts[c.ID] > 0 {
+			if d.channelCounts[c.ID] > 0 || d.view.branchHas(c.ID) {
 				continue
 			}
 			d.agent.Log.Warn("a notification channel is gone, and no agent is known to have it", "channel", c.Name,
@@ -103,16 +104,20 @@ func (d *Dispatcher) lastWordsDue() (due []dropped) {
 	return due
 }
 
-// anotherTellsDrop reports whether an agent that comes before this one has dropped a channel too. Outbound-only agents come
-// last, because not all others hear them.
+// branchHas reports whether an outbound-only agent has a channel.
+func (v *view) branchHas(channel string) bool {
+	return slices.ContainsFunc(v.Nodes, func(n awa.NodeStatus) bool {
+		return isRunningBranch(&n) && slices.ContainsFunc(n.Self.Channels, func(c awa.Channel) bool { return c.ID == channel })
+	})
+}
+
+// anotherTellsDrop reports whether an agent with a lower id, or any if this agent has no way, has dropped a channel too.
 func (v *view) anotherTellsDrop(c dropped, own string) bool {
 	me := v.Node(v.Agent)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
-		if n.Node.UID == own || !hasAnswered(n) || !slices.Contains(n.Self.DroppedChannels, c.ID) {
-			continue
-		}
-		if c.noWay || me == nil || (n.Node.AcceptsCalls() && (me.Node.IsOutboundOnly() || n.Node.ID < me.Node.ID)) {
+		isKnown := n.Node.UID != own && (hasAnswered(n) || isRunningBranch(n))
+		if isKnown && slices.Contains(n.Self.DroppedChannels, c.ID) && (c.noWay || me == nil || n.Node.ID < me.Node.ID) {
 			return true
 		}
 	}

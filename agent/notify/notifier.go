@@ -165,7 +165,7 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	case isSending || problem.text != "":
 		c.State = awa.ChannelSending
 	}
-	return c, why, problem.text == "" && !c.NoWay
+	return c, why, problem.text == ""
 }
 
 // send sends the messages that are due. Call it after each sweep. If a call is running, send waits for it. If another

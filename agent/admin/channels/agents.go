@@ -91,9 +91,8 @@ type Agent struct {
 	Notifies bool
 
 	// The remaining fields are from its last answer to any agent. They are zero if it is offline.
-	Runs    bool
-	AllWork bool   // it has channels, and can send to each
-	Digest  string // as in awa.Self.SharedEdits
+	Runs   bool
+	Digest string // as in awa.Self.SharedEdits
 	// Addr is where it has answered this process, or "".
 	Addr string
 }
@@ -153,8 +152,7 @@ func agentOf(name string, self *awa.Self) Agent {
 	if self == nil {
 		return Agent{Name: name}
 	}
-	a := Agent{Name: name, Self: self, Notifies: self.NotifyURLs || self.Notifies, Runs: true, AllWork: self.Notifies,
-		Digest: self.SharedEdits}
+	a := Agent{Name: name, Self: self, Notifies: self.NotifyURLs || self.Notifies, Runs: true, Digest: self.SharedEdits}
 	if self.NotifyURLs && self.Channels == nil {
 		a.Self = nil
 	}

@@ -211,15 +211,11 @@ func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err 
 		switch {
 		case hasOwnCopy, slices.ContainsFunc(answer.InFile, isOwn):
 			o.InFile = append(o.InFile, a.Name)
-		case !hasAnswered && a.Self == nil:
+		case !hasAnswered && (a.Self == nil || !a.IsTooOld()):
 			o.Unknown = append(o.Unknown, a.Name)
 		}
 	}
 	spreads, _ := Spreads(c.agents)
-	for _, s := range spreads {
-		if isOwn(s.ID) {
-			o.Spreads = append(o.Spreads, s.WithShared(c.agents, c.set.Digest()))
-		}
-	}
+	o.Spreads = slices.DeleteFunc(spreads, func(s Spread) bool { return !isOwn(s.ID) })
 	return o, nil
 }

@@ -90,6 +90,12 @@ func indexOf(targets []notify.Target, id string) int {
 	return slices.IndexFunc(targets, func(t notify.Target) bool { return strings.HasPrefix(t.URL.ID(), id) })
 }
 
+// HasSeveralRecipients reports whether the channel's URL has several, of which the channel may be only one.
+func (c Channel) HasSeveralRecipients() bool {
+	own, others := c.countIn(c.url)
+	return own+others > 1
+}
+
 // String returns the URL without its secrets.
 func (c Channel) String() string { return c.Targets[0].URL.String() }
 

@@ -58,21 +58,6 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 	return all, unknown
 }
 
-// WithShared returns the spread of a channel that the cluster keeps, with the agents whose channels are unknown but that
-// have the records with this digest.
-func (s Spread) WithShared(agents []Agent, digest string) Spread {
-	for _, a := range agents {
-		if a.Digest != digest || !a.Notifies || slices.Contains(s.Servers, a.Name) {
-			continue
-		}
-		s.Servers = append(slices.Clip(s.Servers), a.Name)
-		if a.AllWork {
-			s.HasWay = append(slices.Clip(s.HasWay), a.Name)
-		}
-	}
-	return s
-}
-
 // WayWarning returns two sentences without full stops if fewer than two servers can connect to the channel's service,
 // because others can't. Otherwise they are "". name is what people call the channel.
 func (s Spread) WayWarning(name string) (text, remedy string) {

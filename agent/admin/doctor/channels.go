@@ -117,15 +117,11 @@ func ways(ctx context.Context, e *exam) (found []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, distantPing)
 	defer cancel()
 	status, _ := e.Tester.ClusterStatus(ctx, e.Addr, true) // without nodes, nothing is found
-	agents := channels.AgentsOf(ctx, e.Tester, e.Addr, status)
-	spreads, _ := channels.Spreads(agents)
+	spreads, _ := channels.Spreads(channels.AgentsOf(ctx, e.Tester, e.Addr, status))
 	for _, s := range spreads {
 		i := slices.Index(notify.IDs(e.Targets), s.ID)
 		if i < 0 {
 			continue
-		}
-		if e.Targets[i].IsShared {
-			s = s.WithShared(agents, e.SharedDigest)
 		}
 		if text, remedy := s.WayWarning(e.Targets[i].URL.String()); text != "" {
 			found = append(found, Warning(text, remedy)...)

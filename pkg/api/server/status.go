@@ -110,8 +110,11 @@ func (h *handler) answerStatus(r *request, q awa.StatusQuery, form statusForm) e
 		case form.brief:
 			element = wire.NewBriefNodeStatus(trimmed(*n, long))
 			return &element
+		case r.role == awa.RoleMember && n.Node.IsOutboundOnly(): // nobody can ping it for its channels
+			element.NodeStatus = wire.NewNodeStatus(trimmed(*n, long))
+		default:
+			element.NodeStatus = wire.NewNodeStatus(trimmed(withoutChannels(*n), long))
 		}
-		element.NodeStatus = wire.NewNodeStatus(trimmed(withoutChannels(*n), long))
 		return &element.NodeStatus
 	}))
 }

@@ -192,7 +192,6 @@ func (p *process) self() awa.Self {
 		self.Health = append(self.Health, awa.NotReached)
 	}
 	p.dispatcher.Describe(&self)
-	self.SharedEdits = "0"
 	return self
 }
 
