@@ -186,7 +186,7 @@ func hintFor(root *kong.Node, args []string) (hint, bool) {
 	rest := args[known+1:]
 	h := hint{typed: strings.Join(args[:known+1], " ")}
 	if group.Name == "notify" && strings.Contains(word, "://") {
-		h.command = "awa-agent notify add URL"
+		h.command = "awa-agent notify add URL --all"
 		return h, true
 	}
 	meant, ok := guess(word, meanings)

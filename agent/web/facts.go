@@ -182,7 +182,7 @@ func (s *snapshot) nextSteps() (all []report.Explanation) {
 		all = append(all, report.Explanation{
 			Finding:  report.Finding{Headline: "No agent sends notifications yet"},
 			Sentence: "Unless your monitoring runs check_awa, add a chat, pager or mail server.",
-			Steps:    []awa.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL"}},
+			Steps:    []awa.Step{{Purpose: "Add its URL", On: agent, Command: "awa-agent notify add URL --all"}},
 		})
 	}
 	return all
