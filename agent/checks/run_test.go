@@ -55,7 +55,8 @@ func TestCheck_run(t *testing.T) {
 		"a keyword":  {line: "! true", want: "unknown: ! is part of the shell and needs sh -c" + remedy},
 		"is missing": {line: "check_x", want: "unknown: there is no program check_x: install it, or name it " +
 			"with its directory"},
-		"is not executable": {line: "/etc/passwd", want: "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
+		"is not executable": {line: "/etc/passwd", want: "unknown: /etc/passwd is not executable: check that it is a " +
+			"program, or a script that starts with #!"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := parseLine(t, test.line)

@@ -58,12 +58,18 @@ func TestCheck_refusalChangesNothing(t *testing.T) {
 	dir, config := stoppedServer(t, `"b": "true", "wrong": 1, "curl geheim": ""`)
 	writeFile(t, dir, "not ready", "#!/bin/sh\n", 0o644)
 	writeFile(t, dir, "damaged", "\x7fELF\x00", 0o755)
+	writeFile(t, dir, "tls.key", "-----BEGIN PRIVATE KEY-----\n", 0o600)
+	writeFile(t, dir, "tls.der", "0\x82\x04", 0o600)
+	writeFile(t, dir, "binary", "\x7fELF\x00", 0o600)
 	before := config()
 	for line, want := range map[string]string{ // commas separate the arguments
 		"add,a,nosuch geheim":         "there is no program nosuch",
 		"add,b,sh -c nosuch":          "not found",
 		"add,a,DIR/damaged":           "exec format error",
 		"add,a,--,DIR/not ready":      "run: chmod 755 'DIR/not ready'",
+		"add,a,DIR/binary":            "run: chmod 755 DIR/binary",
+		"add,a,DIR/tls.key":           "is not executable: check that it is a program",
+		"add,a,DIR/tls.der":           "is not executable: check that it is a program",
 		"add,a,true | geheim":         "sh -c",
 		"add,a,echo,geheim":           quoteCommand,
 		"add,a,curl,-u,geheim":        quoteCommand,

@@ -42,7 +42,8 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 func (e *exam) scriptFault(ctx context.Context) []Finding {
 	program := e.OnEvent
 	file := awa.ShellWord(program)
-	if !e.User.mayReach(ctx, program) {
+	isProgram := command.IsProgram(program) // any other file may be a key, which must stay private
+	if isProgram && !e.User.mayReach(ctx, program) {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
 		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+awa.ShellWord(to),
@@ -51,11 +52,14 @@ func (e *exam) scriptFault(ctx context.Context) []Finding {
 	if err := command.CheckAs(program, e.User.UID); err != nil {
 		return e.unfit("The agent does not run on_event", "on_event", err)
 	}
-	if !e.User.may(ctx, "-x", program) {
-		return Fault(e.User.Name+", the agent's user, isn't allowed to run "+program+" (on_event)", "Let all users run it",
-			"chmod 755 "+file)
+	if e.User.may(ctx, "-x", program) {
+		return nil
 	}
-	return nil
+	text := e.User.Name + ", the agent's user, isn't allowed to run " + program + " (on_event)"
+	if !isProgram {
+		return e.then("reload", Fault(text, "Correct its path", e.Edit("on_event")))
+	}
+	return Fault(text, "Let all users run it", "chmod 755 "+file)
 }
 
 // unfit says why the agent refuses the program that key names in the configuration.

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,6 +31,20 @@ func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 		got := print(found[1:])
 		if strings.Contains(got, "check didn't finish") || !strings.Contains(got, want) {
 			t.Errorf("%s: it says\n%swant %q", script, got, want)
+		}
+	}
+}
+
+// The advice for a wrong name must not expose a key.
+func TestScriptFault_dataFileStaysPrivate(t *testing.T) {
+	for _, mode := range []os.FileMode{0o600, 0o700} {
+		e := &exam{Server: newWorld(1).server(t), unit: func() unit { return unit{} }}
+		e.User = User{Name: "nobody", UID: 65534, GID: 65534}
+		e.OnEvent = filepath.Join(t.TempDir(), "tls.der")
+		testaid.NoError(t, os.WriteFile(e.OnEvent, []byte("0\x82\x04"), mode))
+		testaid.NoError(t, os.Chmod(filepath.Dir(e.OnEvent), 0o700))
+		if got := print(e.scriptFault(t.Context())); got == "" || strings.Contains(got, " 755 ") {
+			t.Errorf("mode %v: it says %q", mode, got)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (u User) canStart(ctx context.Context, c checks.Check) error {
 		return &command.Fault{Cause: u.Name + " can't enter the directory of " + path,
 			Remedy: "install the program in /usr/local/bin"}
 	case !u.may(ctx, "-x", path):
-		return &command.Fault{Cause: path + " is not executable for " + u.Name, Remedy: "chmod 755", On: path}
+		return command.NotExecutable(path+" is not executable for "+u.Name, path)
 	}
 	return nil
 }

@@ -94,9 +94,27 @@ func checkFile(program string, uid int) error {
 	case !info.Mode().IsRegular():
 		return &Fault{program + " is not a program but a directory or a device", "correct its name", ""}
 	case !isExecutable(program, info, uid):
-		return &Fault{program + " is not executable", "chmod 755", program}
+		return NotExecutable(program+" is not executable", program)
 	}
 	return CheckOwners(program, uid)
+}
+
+// NotExecutable returns the fault for a file that a user may not run. It advises chmod only for a program, because any
+// other file may be a key.
+func NotExecutable(cause, file string) *Fault {
+	if IsProgram(file) {
+		return &Fault{cause, "chmod 755", file}
+	}
+	return &Fault{cause, "check that it is a program, or a script that starts with #!", ""}
+}
+
+// IsProgram reports whether this user can read file, and it starts like a script or machine code.
+func IsProgram(file string) bool {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+		return false
+	}
+	line, _ := firstLine(file) // empty on error
+	return strings.HasPrefix(line, "#!") || strings.HasPrefix(line, "\x7fELF")
 }
 
 // isExecutable reports whether program has an execute bit. If uid is the current user, it also asks the kernel.
