@@ -450,13 +450,15 @@ func TestLook_service(t *testing.T) {
 func TestLook_secretConfiguration(t *testing.T) {
 	s := newWorld(2).server(t)
 	s.ConfigFile, s.User = filepath.Join(t.TempDir(), "c.json"), User{"agent", cmp.Or(os.Geteuid(), 1), 7}
-	s.Settings = map[string]json.RawMessage{"heartbeat_url": []byte(`"https://example.org/secret"`)}
 	if err := os.WriteFile(s.ConfigFile, nil, 0); err != nil {
 		t.Fatal(err)
 	}
-	e := &exam{Server: s, unit: func() unit { return unit{ours: true} }}
-	if got := print(configFile(t.Context(), e)); !strings.Contains(got, "chgrp 7 ") || strings.Contains(got, "chmod 644") {
-		t.Errorf("it says\n%s", got)
+	for key, value := range map[string]string{"heartbeat_url": `"https://example.org/secret"`, "checks": `{"db": "db -psecret"}`} {
+		s.Settings = map[string]json.RawMessage{key: []byte(value)}
+		e := &exam{Server: s, unit: func() unit { return unit{ours: true} }}
+		if got := print(configFile(t.Context(), e)); !strings.Contains(got, "chgrp 7 ") || strings.Contains(got, "chmod 644") {
+			t.Errorf("%s: it says\n%s", key, got)
+		}
 	}
 }
 

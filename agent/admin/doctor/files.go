@@ -96,7 +96,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
 	file := awa.ShellWord(e.ConfigFile)
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
-	if hasURLs { // they have passwords
+	if hasURLs || e.Settings["checks"] != nil { // they can have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
 			"chmod 640 "+file))
 	}
