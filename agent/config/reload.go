@@ -52,15 +52,17 @@ func (c *Config) keep(m Mistake, old *Config) {
 			}
 		}
 	case "checks":
-		isNamed := awa.CheckName(m.Entry) == nil
 		for _, check := range old.Checks.Checks {
 			isMissing := !slices.ContainsFunc(c.Checks.Checks, func(o checks.Check) bool { return o.Name == check.Name })
-			if check.Name == m.Entry || (!isNamed && isMissing) {
+			if check.Name == m.Entry || (m.KeepsAllChecks() && isMissing) {
 				c.Checks.Put(check) // the mistake is reported whether or not there is room
 			}
 		}
 	}
 }
+
+// KeepsAllChecks reports whether the mistake may have cost any check, so that a reload keeps those that are missing.
+func (m Mistake) KeepsAllChecks() bool { return m.Key == "checks" && awa.CheckName(m.Entry) != nil }
 
 // NeedsRestart returns the keys that have another valid value in now, and that a reload doesn't apply. They are sorted.
 func (c *Config) NeedsRestart(now *Config) []string {

@@ -64,6 +64,24 @@ func TestCheck_fromAddToRemove(t *testing.T) {
 	rig.WantText(t, list(), "No local check")
 }
 
+// A reload keeps all checks if a mistake may have cost any of them.
+func TestCheckRemove_withAMistake(t *testing.T) {
+	testaid.Slow(t)
+	t.Parallel()
+	a := startHere(t)
+	rig.WantText(t, a.run("check add raid true"), "exit 0")
+	path := filepath.Join(a.dir, awa.ConfigName)
+	good := rig.FileText(t, path)
+	for _, test := range []struct{ before, mistake, want string }{
+		{`"raid"`, `"// why": "note", `, "nothing was changed.* correct or delete .* entry 1.* exit 1"},
+		{`"checks"`, `"chekcs": {}, `, "nothing was changed.* correct or delete .* chekcs .* exit 1"},
+		{`"raid"`, `"other": "a | b", `, "Removed.*Reloaded.* exit 0"},
+	} {
+		rig.Write(t, path, strings.Replace(good, test.before, test.mistake+test.before, 1))
+		rig.WantText(t, a.run("check remove raid"), test.want)
+	}
+}
+
 // An agent ignores the checks in its file if a flag sets them.
 func TestCheckAdd_agentDoesNotApplyIt(t *testing.T) {
 	testaid.Slow(t)
@@ -76,6 +94,7 @@ func TestCheckAdd_agentDoesNotApplyIt(t *testing.T) {
 	agent.Env = program.Environment()
 	rig.StartServer(t, agent)
 	rig.AwaitText(t, func() string { return a.run("check list") }, "fixed ok")
+	testaid.NoError(t, os.Chmod(filepath.Join(a.dir, awa.ConfigName), 0o644))
 	before := a.config()
 	rig.WantText(t, a.run("check add more true"), "nothing was changed, because .* hasn't applied the change.* exit 1")
 	if after := a.config(); after != before {

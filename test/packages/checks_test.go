@@ -111,8 +111,8 @@ func TestDebian_checkAdd(t *testing.T) {
 		return rig.Mismatch(m.sh("awa-agent check list"), `sshd +critical +sick1`, "systemctl is-active ssh")
 	})
 
-	m.sh("useradd -m visitor; awa-agent key new-check --for visitor; chgrp _awa-agent " + awa.ConfigFile + "; chmod 640 " +
-		awa.ConfigFile)
+	m.sh("useradd -m visitor; awa-agent key new-check --for visitor")
+	wantText(t, "a visitor's check_awa", m.run("runuser", "-u", "visitor", "--", "check_awa").all(), "AWA CRITICAL", "sshd")
 	rig.WantText(t, m.sh("runuser -u visitor -- awa-agent check list"), `sshd +critical +sick1`, "!systemctl")
 	wantText(t, "a visitor", m.run("runuser", "-u", "visitor", "--", "awa-agent", "check", "remove", "sshd").errors, "sudo")
 	m.sh("awa-agent check remove sshd")

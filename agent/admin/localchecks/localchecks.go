@@ -8,9 +8,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"are-we-alive/agent/admin/channels"
@@ -42,8 +44,8 @@ type Added struct {
 	Effect   Effect
 }
 
-// Add runs a check once, saves it and reloads the agent. A check that fails is saved too. s must be connected. The error
-// says whether the file has changed.
+// Add runs a check once, saves it and reloads the agent. It hides the file from other users, because an argument can be a
+// password. A check that fails is saved too. s must be connected. The error says whether the file has changed.
 func Add(ctx context.Context, s doctor.Server, name string, entry checks.Entry) (added Added, err error) {
 	edit := func(text []byte) ([]byte, error) {
 		added.Replaced = countOf(text, name) > 0
@@ -64,7 +66,7 @@ func Add(ctx context.Context, s doctor.Server, name string, entry checks.Entry) 
 	if added.Result, err = try(ctx, s, c); err != nil {
 		return added, fmt.Errorf("nothing was changed, because %w", err)
 	}
-	added.Effect, err = apply(ctx, s, edit, func(running []string) bool { return slices.Contains(running, name) })
+	added.Effect, err = apply(ctx, s, edit, true, func(running []string) bool { return slices.Contains(running, name) })
 	return added, err
 }
 
@@ -110,7 +112,25 @@ func Remove(ctx context.Context, s doctor.Server, name string) (Effect, error) {
 	if _, err := channels.Try(s.ForChannels(), edit); err != nil {
 		return 0, err
 	}
-	return apply(ctx, s, edit, func(running []string) bool { return !slices.Contains(running, name) })
+	if slices.Contains(namesOf(self), name) {
+		if err := checkReloadEnds(s); err != nil {
+			return 0, err
+		}
+	}
+	return apply(ctx, s, edit, false, func(running []string) bool { return !slices.Contains(running, name) })
+}
+
+// checkReloadEnds returns an error if the file has a mistake with which a reload ends no check.
+func checkReloadEnds(s doctor.Server) error {
+	loaded, err := config.Load(s.ConfigFile)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(loaded.Mistakes, config.Mistake.KeepsAllChecks); i >= 0 {
+		return fmt.Errorf("nothing was changed, because the agent keeps its checks until you correct or delete this "+
+			"mistake in %w", loaded.Mistakes[i])
+	}
+	return nil
 }
 
 func unknownName(server, name string, known []string) error {
@@ -125,15 +145,20 @@ func unknownName(server, name string, known []string) error {
 }
 
 // apply edits the file, and reloads the agent until the names of its checks are as wanted. If that fails, it restores
-// the file.
-func apply(ctx context.Context, s doctor.Server, edit channels.Edit, isDone func(running []string) bool) (Effect, error) {
+// the file. hides is as in channels.Apply.
+func apply(ctx context.Context, s doctor.Server, edit channels.Edit, hides bool,
+	isDone func(running []string) bool) (Effect, error) {
 	ctx = context.WithoutCancel(ctx) // a signal must not restore the file
 	var before, after []byte
+	var access fs.FileInfo
 	err := channels.Apply(s.ForChannels(), func(text []byte) (_ []byte, err error) {
+		if access, err = os.Stat(s.ConfigFile); err != nil {
+			return nil, err
+		}
 		before = bytes.Clone(text)
 		after, err = edit(text)
 		return after, err
-	}, false)
+	}, hides)
 	if err != nil {
 		return 0, err
 	}
@@ -147,7 +172,7 @@ func apply(ctx context.Context, s doctor.Server, edit channels.Edit, isDone func
 	case errors.Is(err, channels.ErrCantReload):
 		return AtSignal, nil
 	}
-	if failure := restore(s, before, after); failure != nil {
+	if failure := restore(s, before, after, access); failure != nil {
 		return 0, fmt.Errorf("the change is saved, but %w", err)
 	}
 	// In case the agent was only slow. If this fails too, err already has the reason.
@@ -155,14 +180,20 @@ func apply(ctx context.Context, s doctor.Server, edit channels.Edit, isDone func
 	return 0, fmt.Errorf("nothing was changed, because %w", err)
 }
 
-// restore replaces the text after with before. It keeps a file that someone else has edited since.
-func restore(s doctor.Server, before, after []byte) error {
-	return channels.Apply(s.ForChannels(), func(text []byte) ([]byte, error) {
+// restore replaces the text after with before, and then sets the group and the mode of access. It keeps a file that
+// someone else has edited since.
+func restore(s doctor.Server, before, after []byte, access fs.FileInfo) error {
+	err := channels.Apply(s.ForChannels(), func(text []byte) ([]byte, error) {
 		if !bytes.Equal(text, after) {
 			return nil, errors.New("it was edited again")
 		}
 		return before, nil
 	}, false)
+	if err != nil {
+		return err
+	}
+	group := int(access.Sys().(*syscall.Stat_t).Gid)
+	return errors.Join(os.Chown(s.ConfigFile, -1, group), os.Chmod(s.ConfigFile, access.Mode().Perm()))
 }
 
 // hasRead reports whether the agent has read the checks that its file has now. Their names don't show that if a check
