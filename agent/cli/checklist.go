@@ -102,7 +102,11 @@ func (l checkList) print(w io.Writer, own string) (err error) {
 		printf(w, "\nThe configuration of %s has these, as arguments of check add:\n", own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Local)) {
-		err = cmp.Or(err, printf(w, "  %s\n", addArguments(name, l.Local[name])))
+		args := addArguments(name, l.Local[name])
+		if printable(args) != args { // with escapes, it would be another command
+			args = "# " + name + " has control characters: see awa-agent check list -o json"
+		}
+		err = cmp.Or(err, printf(w, "  %s\n", args))
 	}
 	return err
 }

@@ -55,3 +55,13 @@ func TestCheckList_print(t *testing.T) {
 	testaid.NoError(t, printJSON(&out, few))
 	testaid.Golden(t, filepath.Join("testdata", "checklist.golden"), out.String(), *update)
 }
+
+// An escaped line break would be another command when it is pasted.
+func TestCheckList_controlCharacters(t *testing.T) {
+	list := checkList{Local: map[string]checks.Entry{"a": {Command: "true\nfalse"}, "b": {Args: []string{"echo", "\x1b"}}}}
+	var out strings.Builder
+	testaid.NoError(t, list.print(&out, "web1"))
+	if got := out.String(); strings.Count(got, "check list -o json") != 2 || strings.Contains(got, `\u00`) {
+		t.Errorf("the list is %q", got)
+	}
+}
