@@ -98,9 +98,14 @@ func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) 
 	return printf(std.out, "The check %s is %s\n", a.Name, result)
 }
 
+// settings returns a check with the flags' values, and no command.
+func (a *checkAddCmd) settings() checks.Entry {
+	return checks.Entry{Interval: config.DaysInHours(a.Interval), Timeout: config.DaysInHours(a.Timeout), Attempts: a.Attempts}
+}
+
 // entry returns the valid check that a command line describes.
 func (a *checkAddCmd) entry(args []string) (checks.Entry, error) {
-	entry := checks.Entry{Interval: a.Interval, Timeout: a.Timeout, Attempts: a.Attempts}
+	entry := a.settings()
 	dashes := slices.Index(args, "--")
 	switch {
 	case !utf8.ValidString(strings.Join(args, " ")):
