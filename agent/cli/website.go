@@ -18,20 +18,36 @@ var (
 	credentials = regexp.MustCompile(`(?i)://[^/]*@|[?&][^=&]*(key|token|secret|pass|auth|sig)[^=&]*=`)
 )
 
-// refuseWebsite returns an error if a command line gives a website to node add. A node with the URL's host would stay
-// online while the site fails, so the error has the command for a local check. typed has the arguments with their secrets.
+// refuseWebsite returns an error if a command line gives a website as a node or as a program. A node with the URL's host
+// would stay online while the site fails, so the error has the command for a local check. typed has the arguments with
+// their secrets.
 func refuseWebsite(line *kong.Context, typed []string) error {
-	add, isAdd := line.Selected().Target.Addr().Interface().(*nodeAddCmd)
-	if !isAdd || !(webURL.MatchString(add.Name) || webURL.MatchString(add.Host)) {
+	why := "a node stays online while its website fails, so add a local check instead"
+	var name string
+	var given []string
+	var entry checks.Entry
+	switch c := line.Selected().Target.Addr().Interface().(type) {
+	case *nodeAddCmd:
+		name = c.Name
+		given = []string{c.Name, c.Host}
+	case *nodeSetCmd:
+		name = c.Nodes[0]
+		given = []string{c.Host}
+	case *checkAddCmd:
+		why = "a URL is not a program, so check it with curl instead"
+		name = c.Name
+		given = c.Command[:1]
+		entry = c.settings()
+	}
+	if !slices.ContainsFunc(given, webURL.MatchString) {
 		return nil
 	}
-	url := typed[slices.IndexFunc(typed, webURL.MatchString)]
-	name := add.Name
+	url := firstURL(typed)
 	if !checks.IsName(name) {
 		name = "website"
 	}
 	note := ""
-	if credentials.MatchString(url) { // errors end up in logs
+	if url == "" || credentials.MatchString(url) || printable(url) != url { // errors end up in logs, with escapes
 		url = "URL"
 		note = ", with your URL in quotes"
 	}
@@ -39,7 +55,16 @@ func refuseWebsite(line *kong.Context, typed []string) error {
 	if strings.ContainsAny(url, "[]{}") {
 		curl = append(curl, "--globoff")
 	}
-	command := "awa-agent check add " + addArguments(name, checks.Entry{Args: append(curl, url)})
-	return usageError{fmt.Errorf("a node stays online while its website fails, so add a local check instead%s:\n%s",
-		note, conf.Pastable(command))}
+	entry.Args = append(curl, url)
+	return usageError{fmt.Errorf("%s%s:\n%s", why, note, conf.Pastable("awa-agent check add "+addArguments(name, entry)))}
+}
+
+// firstURL returns the first website among the arguments and the flags' values, or "".
+func firstURL(args []string) string {
+	for i := range args {
+		if _, value := flagAndValue(args, i); webURL.MatchString(value) {
+			return value
+		}
+	}
+	return ""
 }
