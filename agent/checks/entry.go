@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -77,6 +78,15 @@ func (e Entry) Check(name string) (Check, error) {
 	}
 	c.Timeout, err = parseTime("timeout", e.Timeout, min(DefaultTimeout, c.Interval), c.Interval)
 	return c, err
+}
+
+// shellCall matches words that give a command to a shell.
+var shellCall = regexp.MustCompile(`(^|[ /])(ba|da|k|z)?sh( -\w+)* -\w*c `)
+
+// HasUnexpanded reports whether the command line has a variable or a command substitution that no shell will expand.
+func (e Entry) HasUnexpanded() bool {
+	line, _ := split(e.Command) // Check reports the error
+	return line.unexpanded && !shellCall.MatchString(strings.Join(line.words, " "))
 }
 
 func parseTime(key, text string, usual, most time.Duration) (time.Duration, error) {

@@ -17,6 +17,9 @@ var errSyntax = errors.New("no shell runs the command: close its quotes, and quo
 // substitution matches $(…) and `…` at the start of a text.
 var substitution = regexp.MustCompile(`(?s)^(\$\((\\.|[^\\()])*\)|\x60(\\.|[^\\\x60])*\x60)`)
 
+// expansion matches the start of a text that sh would replace with a variable's value or a command's output.
+var expansion = regexp.MustCompile(`^(\$[({A-Za-z_]|\x60)`)
+
 // space has the characters that separate words.
 const space = " \t\n"
 
@@ -26,6 +29,8 @@ type commandLine struct {
 	words []string
 	// patterns has the arguments as text for sh, if sh may expand them to file names or a home directory.
 	patterns string
+	// unexpanded is set if sh would have substituted a variable or a command.
+	unexpanded bool
 }
 
 // split splits a command line. It returns errSyntax for an operator or an open quote.
@@ -41,6 +46,7 @@ func split(text string) (commandLine, error) {
 			line.patterns += " " + string(w.pattern)
 			wild = wild || w.wild
 		}
+		line.unexpanded = line.unexpanded || w.unexpanded
 		line.words = append(line.words, string(w.value))
 		text = rest
 	}
@@ -70,6 +76,8 @@ type word struct {
 	value   []byte // without its quotes
 	pattern []byte // as it was written, but with $ and backticks quoted
 	wild    bool   // it has an unquoted wildcard, brace or ~
+
+	unexpanded bool // as in commandLine
 }
 
 func (w *word) add(value, pattern string) {
@@ -82,6 +90,7 @@ func cutWord(text string) (w word, rest string, err error) {
 	quoted := false // inside double quotes
 	for text != "" {
 		piece := text[:1]
+		w.unexpanded = w.unexpanded || expansion.MatchString(text)
 		switch c := text[0]; {
 		case c == '"':
 			quoted = !quoted

@@ -91,6 +91,9 @@ func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) 
 	}
 	printf(std.out, did, a.Name, s.ConfigFile)
 	printEffect(std.out, s.Name, added.Effect)
+	if entry.HasUnexpanded() {
+		printf(std.err, "$ and backticks reach the program unchanged. To expand them, use: sh -c 'COMMAND'\n")
+	}
 	result := string(added.Result.State)
 	if added.Result.Text != "" {
 		result += ": " + added.Result.Text

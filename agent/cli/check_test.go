@@ -110,3 +110,38 @@ func TestCheckAdd_limit(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAdd_hidesTheFile(t *testing.T) {
+	dir, _ := stoppedServer(t, "")
+	path := filepath.Join(dir, awa.ConfigName)
+	for program, wantHidden := range map[string]bool{"true": true, "nosuch": false} {
+		testaid.NoError(t, os.Chmod(path, 0o644))
+		runCommand(t, dir, "check", "add", "a", program)
+		info, err := os.Stat(path)
+		testaid.NoError(t, err)
+		if isHidden := info.Mode()&0o004 == 0; isHidden != wantHidden {
+			t.Errorf("%s: the mode is %v", program, info.Mode())
+		}
+	}
+}
+
+func TestCheckAdd_noteOnSubstitution(t *testing.T) {
+	dir, _ := stoppedServer(t, "")
+	for line, want := range map[string]bool{
+		`test "$(hostname)" != web2`:    true,
+		`echo $(hostname)`:              true,
+		"echo `hostname`":               true,
+		"echo \"`hostname`\"":           true,
+		`echo "it's ${HOME}" b`:         true,
+		`echo -c $_a`:                   true,
+		"echo '$HOME `a`' # $HOME":      false,
+		`echo \$HOME "^a$" 5$`:          false,
+		`sh -c "echo $HOME"`:            false,
+		`env A=1 /bin/sh -ec "echo $A"`: false,
+	} {
+		code, _, errs := runCommand(t, dir, "check", "add", "a", line)
+		if code != exitOK || strings.Contains(errs, "sh -c") != want {
+			t.Errorf("%s: exit code %d with %q, want a note: %v", line, code, errs, want)
+		}
+	}
+}
