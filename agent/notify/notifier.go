@@ -457,7 +457,7 @@ func (n *notifier) exportLedger() []byte { return ledger{sent: n.currentLedger()
 // the digest of a ledger that is already merged.
 func (n *notifier) fetchLedgers(ctx context.Context) {
 	s := n.situation()
-	if s.team.sendsOnlyOwnAlarms && !slices.ContainsFunc(s.subjects(), s.wasLastSender) {
+	if s.view.isLongList && s.team.sendsOnlyOwnAlarms && !slices.ContainsFunc(s.subjects(), s.wasLastSender) {
 		return
 	}
 	own, _, _ := n.status()
