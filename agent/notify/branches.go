@@ -59,7 +59,7 @@ func (b branches) next(v *view) branches {
 	return b
 }
 
-// spareTurn returns 0 if the agent with the uid own speaks for all on a channel, and otherwise its turn among the spare ones.
+// spareTurn returns 0 if the agent with the uid own speaks for all on a channel, and otherwise its turn as a spare one.
 func (b branches) spareTurn(own, channel string) int {
 	before := 0
 	for _, n := range b.able {

@@ -34,7 +34,7 @@ func (m *memory) SaveNotified(key string, b []byte) error {
 	return nil
 }
 
-// office is some dispatchers with real receivers and deputies, and a chat. Its agents sweep 5 s apart, each at its own moment.
+// office is some dispatchers with real receivers and deputies, and a chat. Each agent sweeps at its own moment.
 // Unlike package sim, it needs no more than a list of the dead.
 type office struct {
 	t      *testing.T
@@ -89,7 +89,8 @@ func (o *office) agentAt(addr string) *Dispatcher {
 }
 
 func (o *office) newAgent(i int) *Dispatcher {
-	return NewDispatcher(Agent{UID: o.node(i).UID, Store: o.stores[i], Clock: time.Now, Log: slog.New(slog.NewTextHandler(o, nil)),
+	return NewDispatcher(Agent{UID: o.node(i).UID, Store: o.stores[i], Clock: time.Now,
+		Log:  slog.New(slog.NewTextHandler(o, nil)),
 		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) { return o.dial(ctx, i) },
 		Ask: func(ctx context.Context, addr string, n awa.Notice) error {
 			return o.agentAt(addr).PassOn(ctx, addr, n)

@@ -62,7 +62,7 @@ func Gather(ctx context.Context, s Server) (*Cluster, error) {
 	return c, nil
 }
 
-// exchangeWith gives the set to the selected agents that can be called, and returns the answers by name.
+// exchangeWith sends the set to the selected agents that can be called, and returns the answers by name.
 func (c *Cluster) exchangeWith(ctx context.Context, isSelected func(Agent) bool) map[string]shared.Answer {
 	answers := make([]*shared.Answer, len(c.agents))
 	var calls errgroup.Group
@@ -181,7 +181,7 @@ type Outcome struct {
 	Spreads []Spread // of the channel's targets
 }
 
-// Publish gives the change to the server's agent, and then to all others that can be called, so that it outlives the server
+// Publish sends the change to the server's agent, and then to all others that can be called, so that it outlives the server
 // at once. If it fails, the change may still have been made.
 func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err error) {
 	if _, err := shared.Exchange(ctx, c.server.Member, c.server.Addr, c.set); err != nil {

@@ -112,7 +112,8 @@ func TestLookAtChannels_asksOtherAgentsAfresh(t *testing.T) {
 			w.fails["web2"] = connect(syscall.ECONNREFUSED)
 			w.uids["web4"] = "uid of a stranger"
 			s := w.server(t)
-			s.Channels = []Channel{{ID: chat.ID, Key: NotifyKey, Name: "ntfy://chat/…"}, {ID: pager.ID, Key: NotifyKey, Name: "pagerduty://…"}}
+			s.Channels = []Channel{{ID: chat.ID, Key: NotifyKey, Name: "ntfy://chat/…"},
+				{ID: pager.ID, Key: NotifyKey, Name: "pagerduty://…"}}
 			s.Member = reloaded{w, map[string][]awa.Channel{"web1": {chat, pager}, "web3": {chat}, test.hasPager: {pager}}}
 			got := print(InspectChannels(t.Context(), s))
 			if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
@@ -126,7 +127,8 @@ func TestLookAtChannels_asksOtherAgentsAfresh(t *testing.T) {
 func TestLookAtChannels_checkKey(t *testing.T) {
 	w := newWorld(3)
 	s := w.server(t)
-	s.Channels = []Channel{{ID: "1", Key: NotifyKey, Name: "ntfy://chat/…"}, {ID: "2", Key: HeartbeatKey, Name: "https://beat/…"}}
+	s.Channels = []Channel{{ID: "1", Key: NotifyKey, Name: "ntfy://chat/…"},
+		{ID: "2", Key: HeartbeatKey, Name: "https://beat/…"}}
 	s.Ask = notifier{w, awa.Self{TCP: true, Notifies: true, NotifyURLs: true}}
 	if found := InspectChannels(t.Context(), s); found != nil {
 		t.Errorf("it says\n%s", print(found))

@@ -21,7 +21,7 @@ type Config struct {
 	Client  Client
 	// Member returns the agent's cluster, which is "" until it has a list, and whether it is on that list.
 	Member func() (cluster string, isListed bool)
-	// Use gives the agent the channels. It is not called concurrently.
+	// Use replaces the agent's shared channels. It is not called concurrently.
 	Use func([]notify.Target)
 	// Settle waits until the agent knows its way to each channel, and returns the ids of the URLs in its configuration.
 	Settle func() (inFile []string)
@@ -168,7 +168,7 @@ func (k *Keeper) save(set Set) {
 	k.saveErr = err
 }
 
-// use gives the agent its channels, if they have changed. A server that was removed from the list gets none, because it
+// use passes the channels on, if they have changed. A server that was removed from the list gets none, because it
 // must not raise alarms. The caller holds k.mu.
 func (k *Keeper) use(isListed bool) {
 	var used Set

@@ -47,8 +47,8 @@ func (h *Node) AliveFor() time.Duration {
 	return h.confirmedAt.Sub(cmp.Or(h.aliveSince, h.confirmedAt))
 }
 
-// BackAt returns when this run last saw the node return, for this agent or for any, or zero. An announced restart of its agent
-// is no absence.
+// BackAt returns when this run last saw the node return, for this agent or for any, or zero. An announced restart of its
+// agent doesn't count.
 func (h *Node) BackAt() time.Time { return h.backAt }
 
 // RebootedAt returns when the node's agent started after the last reboot that this run has noticed, or zero.
