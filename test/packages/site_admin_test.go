@@ -18,6 +18,7 @@ import (
 const (
 	settingsFile = "/etc/are-we-alive/cluster_info.json"
 	keyFile      = "/etc/are-we-alive/cluster.key"
+	channelsFile = "/var/lib/are-we-alive/channels.json"
 )
 
 // try types commands on the server, and adds them to the transcript. It returns their output.
@@ -66,12 +67,18 @@ func (s *site) setUpCluster() {
 // setUpChat follows the guide to notifications.
 func (s *site) setUpChat() {
 	add := codeOf(s.t, "docs/notifications.md", "Set up a channel")[0]
-	out, _ := s.agents[0].try(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
-	advised := regexp.MustCompile(`(?m)^awa-agent notify add.*`).FindString(out)
-	for _, m := range s.agents[1:] {
-		m.do("echo '" + chatURL + "' | " + advised)
+	s.agents[0].do(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
+	s.takeTestMessages(1)
+}
+
+// awaitChannel waits until the server has saved a channel of the cluster, and judges who can read it.
+func (m *server) awaitChannel(url string) {
+	m.do(`timeout 30 sh -c 'until grep -qsF "` + url + `" ` + channelsFile + `; do sleep 1; done'`)
+	var wrong error
+	if got := strings.TrimSpace(m.do("stat -c '%a %U' " + channelsFile)); got != "600 _awa-agent" {
+		wrong = fmt.Errorf("on %s, its mode and owner are %s", m.name, got)
 	}
-	s.takeTestMessages(len(s.agents))
+	m.site.judge("the file of the channels", wrong)
 }
 
 // takeTestMessages takes one message of each sender out of the inbox.

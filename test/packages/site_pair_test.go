@@ -87,6 +87,7 @@ func (p *pair) setUp() {
 	p.setUpCluster()
 	p.setUpChat()
 	for _, m := range p.agents {
+		m.awaitChannel(chatURL)
 		m.configure("on_event", "/usr/share/are-we-alive/handlers/nagios")
 	}
 }
@@ -152,7 +153,7 @@ func (p *pair) changeKey() {
 // newChatURL is another topic of the site's chat.
 var newChatURL = strings.Replace(chatURL, "/ops", "/oncall", 1)
 
-// changeURL follows the guide to notifications. The second server runs the command that the first advises.
+// changeURL follows the guide to notifications.
 func (p *pair) changeURL() {
 	// A maintenance ends the warning about the second server's crash, of which a new channel would be told.
 	p.first.do("awa-agent node maintain rent2 --for 1h && awa-agent node maintain rent1 rent2 --off")
@@ -161,13 +162,14 @@ func (p *pair) changeURL() {
 	if old == nil {
 		p.t.Fatal("notify list lacks the chat")
 	}
+	p.first.do("awa-agent notify add '" + newChatURL + "' --all")
+	p.takeTestMessages(1)
+	p.second.do("awa-agent notify remove " + old[1] + " --all")
 	for _, m := range p.agents {
-		m.do("awa-agent notify add '" + newChatURL + "'")
+		m.awaitChannel(newChatURL)
+		m.do("! awa-agent notify list | grep " + old[1])
+		m.do("! grep -F '" + chatURL + "' " + channelsFile)
 	}
-	p.takeTestMessages(len(p.agents))
-	out := p.first.do("awa-agent notify remove " + old[1])
-	p.second.do(regexp.MustCompile(`(?m)^awa-agent notify remove.*`).FindString(out))
-	p.second.do("! awa-agent notify list | grep " + old[1])
 }
 
 // replaceFirst follows "Replace a server".
@@ -177,8 +179,7 @@ func (p *pair) replaceFirst() {
 	_, forOthers := setUpBlocks(p.t)
 	install, _, _ := strings.Cut(forOthers, "awa-agent join")
 	p.third.do(install + regexp.MustCompile(`awa-agent join .*`).FindString(p.second.do("awa-agent init --show-join")))
-	p.third.do("awa-agent notify add '" + newChatURL + "'")
-	p.takeTestMessages(1)
+	p.third.awaitChannel(newChatURL)
 	p.third.do("check_awa --wait 5m --ready")
 	remove := codeOf(p.t, "docs/when-servers-are-lost.md", "Replace a server")[0]
 	p.second.do(strings.Replace(remove, "old-name", "rent1", 1))
