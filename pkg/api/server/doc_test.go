@@ -29,7 +29,8 @@ func TestDocument_http(t *testing.T) {
 		}
 	}
 	_, among, _ := strings.Cut(document, "\n## Calls between agents\n")
-	for _, r := range slices.Concat(routes(), locatorRoutes(), meshRoutes(nil), recordRoutes(nil), channelTestRoutes(nil)) {
+	calls := slices.Concat(routes(), locatorRoutes(), meshRoutes(nil), recordRoutes(nil), channelTestRoutes(nil))
+	for _, r := range append(calls, sharedRoute(nil)) {
 		call := r.method + " " + r.path
 		if r.role == awa.RoleMember && strings.Contains(among, "| `"+call+"` |") {
 			continue

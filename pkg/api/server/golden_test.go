@@ -97,6 +97,7 @@ func TestHandler_statusWithoutChannels(t *testing.T) {
 	agent := newFake(t)
 	self := agent.Self()
 	self.Channels = []awa.Channel{{ID: "a"}}
+	self.DroppedChannels = []string{"b"}
 	for i := range agent.status.Nodes {
 		agent.status.Nodes[i].Self = &self
 	}
@@ -108,7 +109,7 @@ func TestHandler_statusWithoutChannels(t *testing.T) {
 			t.Errorf("%s must have the ping answers without their channels: %s", target, r)
 		}
 	}
-	if len(self.Channels) != 1 {
+	if len(self.Channels) != 1 || len(self.DroppedChannels) != 1 {
 		t.Error("the agent's own status has lost its channels")
 	}
 }

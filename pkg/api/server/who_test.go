@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
@@ -234,6 +236,44 @@ func TestAccess_channels(t *testing.T) {
 	}
 	for _, path := range []string{"/ping", "/v1/status", "/v1/sent?channel=" + id} {
 		answerTo(web, "GET "+path, http.StatusNotFound)
+	}
+}
+
+// A check key can neither exchange the cluster's channels, nor see the ids of those that a reload has dropped.
+func TestAccess_sharedAndDroppedChannels(t *testing.T) {
+	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(chat.Close)
+	var urls notify.Config
+	testaid.NoError(t, urls.UnmarshalText([]byte(`"generic+`+chat.URL+`/ops"`)))
+	id := urls.Targets[0].URL.ID()
+	key := trust.NewKey()
+	d, _ := runWithKey(t, key, func(cfg *daemon.Config) { cfg.Notify = urls.Targets })
+	member := dial(t, d, withKey(t, key, awa.RoleMember))
+	check := dial(t, d, withKey(t, key, awa.RoleCheck))
+	awaitPing := func(want string) {
+		t.Helper()
+		testaid.Eventually(t, "the ping answer has "+want, func() bool {
+			_, answer, _ := ask(member, "GET /ping", "")
+			return strings.Contains(answer, want)
+		})
+	}
+	awaitPing(id)
+
+	const exchange = "POST /v1/notify/shared"
+	if status, answer, err := ask(member, exchange, "{}"); status != http.StatusOK || !strings.Contains(answer, id) {
+		t.Errorf("with the cluster key, %s = %d %s, %v; want 200 and the id", exchange, status, answer, err)
+	}
+	if status, answer, err := ask(check, exchange, "{}"); status != http.StatusForbidden || strings.Contains(answer, id) {
+		t.Errorf("with a check key, %s = %d %s, %v; want 403", exchange, status, answer, err)
+	}
+
+	d.Reconfigure(daemon.Config{})
+	awaitPing(`"dropped_channels":["` + id)
+	for _, path := range []string{"/ping", "/v1/status", "/v1/view", "/status"} {
+		status, answer, err := ask(check, "GET "+path, "")
+		if status != http.StatusOK || strings.Contains(answer, "dropped_channels") || strings.Contains(answer, id) {
+			t.Errorf("with a check key, GET %s = %d %s, %v; want 200 without channels", path, status, answer, err)
+		}
 	}
 }
 
