@@ -71,6 +71,15 @@ func (s *site) setUpChat() {
 	s.takeTestMessages(1)
 }
 
+// chatID returns the id that notify list shows for the chat.
+func (m *server) chatID() string {
+	found := regexp.MustCompile(`(?m)^(\w+) +ntfy:`).FindStringSubmatch(m.do("awa-agent notify list"))
+	if found == nil {
+		m.t.Fatal("notify list lacks the chat")
+	}
+	return found[1]
+}
+
 // awaitChannel waits until the server has saved a channel of the cluster, and judges who can read it.
 func (m *server) awaitChannel(url string) {
 	m.do(`timeout 30 sh -c 'until grep -qsF "` + url + `" ` + channelsFile + `; do sleep 1; done'`)

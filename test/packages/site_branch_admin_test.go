@@ -65,7 +65,7 @@ func (b *branch) reinstallInBranch() {
 	b.reinstall(b.till, "awa-agent join "+forwarded+" "+token+" "+b.quote(lossGuide, "Reinstall a server", "--take-over"))
 }
 
-// reinstall follows "Reinstall a server" on a new disk, and then gives it the chat again. The node must be as before.
+// reinstall follows "Reinstall a server" on a new disk. The node must be as before, and have the chat.
 func (b *branch) reinstall(m *server, join string) {
 	before := b.listed(m)
 	m.replaceDisk(b.tree)
@@ -76,16 +76,10 @@ func (b *branch) reinstall(m *server, join string) {
 	b.logCommands("reinstalling " + m.name)
 	b.awaitNews(truth{chat: []string{m.name + " ok"}})
 
-	advised := regexp.MustCompile(`(?m)^awa-agent notify add.*`).FindString(out)
-	if advised != "" {
-		b.judge("join", fmt.Errorf("join asks for the chat channel on %s, although enough servers have it", m.name))
+	if !strings.Contains(out, "the cluster's 1 channel") {
+		b.judge("join", fmt.Errorf("on %s, it doesn't mention the chat channel", m.name))
 	}
-	news := b.got.chat
-	b.got.chat = nil
-	b.enter(m, "echo '"+chatURL+"' | awa-agent notify add -")
-	b.logCommands("restoring its chat channel")
-	b.takeTestMessages(1)
-	b.got.chat = news
+	m.awaitChannel(chatURL)
 
 	if after := b.listed(m); !reflect.DeepEqual(after, before) {
 		b.judge("node list", fmt.Errorf("%s is listed as %+v, want %+v", m.name, after, before))

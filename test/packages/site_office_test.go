@@ -220,13 +220,16 @@ func (o *office) patchOthers() {
 	}
 }
 
+// upgradeByPlaybook must keep the chat, and a setting that was made by hand.
 func (o *office) upgradeByPlaybook(m *server) {
+	m.configure("checks", map[string]string{"disk": "echo DISK OK"})
 	testaid.NoError(o.t, o.playbook("-e", "package="+file(o.t, theStage.newer, debs[0]), "--limit", m.name+"."+domain))
 	var wrong error
-	if all := m.settings(); all["notify"] == nil {
+	if all := m.settings(); all["checks"] == nil {
 		wrong = fmt.Errorf("%s has only %q", m.name, slices.Sorted(maps.Keys(all)))
 	}
 	o.judge("settings", wrong)
+	m.awaitChannel(chatURL)
 }
 
 func (o *office) changeKey() {

@@ -158,16 +158,13 @@ func (p *pair) changeURL() {
 	// A maintenance ends the warning about the second server's crash, of which a new channel would be told.
 	p.first.do("awa-agent node maintain rent2 --for 1h && awa-agent node maintain rent1 rent2 --off")
 	p.pass(oneCheck)
-	old := regexp.MustCompile(`(?m)^(\w+) +ntfy:`).FindStringSubmatch(p.first.do("awa-agent notify list"))
-	if old == nil {
-		p.t.Fatal("notify list lacks the chat")
-	}
+	old := p.first.chatID()
 	p.first.do("awa-agent notify add '" + newChatURL + "' --all")
 	p.takeTestMessages(1)
-	p.second.do("awa-agent notify remove " + old[1] + " --all")
+	p.second.do("awa-agent notify remove " + old + " --all")
 	for _, m := range p.agents {
 		m.awaitChannel(newChatURL)
-		m.do("! awa-agent notify list | grep " + old[1])
+		m.do("! awa-agent notify list | grep " + old)
 		m.do("! grep -F '" + chatURL + "' " + channelsFile)
 	}
 }

@@ -42,6 +42,7 @@ func TestSite_trio(t *testing.T) {
 	})
 	r.play("the playbook runs twice", r.adopt, truth{askOn: two, offline: quiet.offline, mailsLater: true})
 	r.play("the upgrade", r.upgrade, quiet)
+	r.play("the cluster takes over the chat", r.shareChat, quiet)
 	r.play("all servers reboot", r.rebootInTurn, quiet)
 	r.play("a new key", r.changeKey, quiet)
 
@@ -149,6 +150,16 @@ func (r *trio) upgrade() {
 		if got := m.packageVersion(); got != newVersion+"-1" {
 			r.t.Errorf("%s has the version %s", m.name, got)
 		}
+	}
+}
+
+// shareChat gives the cluster the channel of the files. They keep their copies, which must double no message.
+func (r *trio) shareChat() {
+	first := r.agents[0]
+	first.do("awa-agent notify add " + first.chatID() + " --all")
+	r.takeTestMessages(1)
+	for _, m := range r.agents {
+		m.awaitChannel(chatURL)
 	}
 }
 
