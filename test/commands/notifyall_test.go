@@ -108,7 +108,9 @@ func (s chatServer) writeFile(entries ...any) {
 }
 
 // file returns the server's configuration.
-func (s chatServer) file() string { return rig.FileText(s.T, filepath.Join(s.Dir, "cluster_info.json")) }
+func (s chatServer) file() string {
+	return rig.FileText(s.T, filepath.Join(s.Dir, "cluster_info.json"))
+}
 
 // saved returns the cluster's channels as the server has saved them, or "".
 func (s chatServer) saved() string {

@@ -153,7 +153,7 @@ func (r *trio) upgrade() {
 	}
 }
 
-// shareChat gives the cluster the channel of the files. They keep their copies, which must double no message.
+// shareChat adds the channel of the files to the cluster. They keep their copies, which must double no message.
 func (r *trio) shareChat() {
 	first := r.agents[0]
 	first.do("awa-agent notify add " + first.chatID() + " --all")

@@ -22,7 +22,7 @@ import (
 // lastWithoutShared is the last release that lacks notify add --all.
 const lastWithoutShared = "54dbc564"
 
-// TestNotify_all gives a channel to a cluster whose founder still runs the release, and later returns to that release.
+// TestNotify_all adds a channel to a cluster whose founder still runs the release, and later returns to that release.
 func TestNotify_all(t *testing.T) {
 	t.Parallel()
 	var got testaid.Log
