@@ -4,6 +4,7 @@ package faults
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -31,8 +32,10 @@ func TestNotify(t *testing.T) {
 	t.Logf("%v after the death, people hear of it by another agent", r.awaitOnly(say.Offline(others[0].name)))
 	r.cutOff()
 	others[1].kill()
+	// Each agent says so when none has a way.
+	cannotSend := regexp.MustCompile(say.Plain(say.Pattern(say.Of(awa.NotNotified).Headline, leader.name+`[^.]*`)))
 	testaid.Await(t, 2*time.Minute, func() error {
-		if got := c.ask(leader); !strings.Contains(got.Text, say.Plain(say.Of(awa.NotNotified).Headline(leader.name))) {
+		if got := c.ask(leader); !cannotSend.MatchString(got.Text) {
 			return fmt.Errorf("%s", got.Text)
 		}
 		return nil
