@@ -40,7 +40,7 @@ type flight struct {
 	isDetached bool               // that goroutine calls finish
 
 	done   chan struct{}
-	answer awa.Self // of a ping; valid when done is closed, like err
+	answer *awa.Self // of a ping; valid when done is closed, like err
 	err    error
 
 	mu          sync.Mutex
@@ -216,5 +216,5 @@ func (o overtime) Await(ctx context.Context) (awa.Self, error) {
 	if err := f.result(); err != nil {
 		return awa.Self{}, pingError(err)
 	}
-	return f.answer, nil
+	return *f.answer, nil
 }

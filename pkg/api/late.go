@@ -71,7 +71,7 @@ func (c *Client) pingInTurn(ctx context.Context, addr string, t turn, send func(
 		case err != nil:
 			return nil, t.explain(ctx, f, isOwn || t.canShare(f), err)
 		case isOwn, t.canShare(f) && f.isAnswered():
-			return &f.answer, nil
+			return f.answer, nil
 		}
 		t.behind = f
 	}
@@ -140,7 +140,7 @@ func (o *openPings) enter(own *flight, t *turn) (f *flight, isOwn bool) {
 }
 
 // holdsBack reports whether a ping must wait.
-func (o *openPings) holdsBack(addr string, t *turn) bool {
+func (o *openPings) holdsBack(addr string, t turn) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.ContainsFunc(o.byAddr[addr], t.mustWaitFor)
@@ -153,7 +153,8 @@ func (o *openPings) holdsBack(addr string, t *turn) bool {
 func (o *openPings) end(f *flight, isAnswered bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	i := slices.Index(o.byAddr[f.addr], f)
+	open := o.byAddr[f.addr]
+	i := slices.Index(open, f)
 	if i < 0 {
 		return
 	}
@@ -167,9 +168,11 @@ func (o *openPings) end(f *flight, isAnswered bool) {
 	} else {
 		i++
 	}
-	o.byAddr[f.addr] = slices.Delete(o.byAddr[f.addr], from, i)
-	if len(o.byAddr[f.addr]) == 0 {
+	open = slices.Delete(open, from, i)
+	if len(open) == 0 {
 		delete(o.byAddr, f.addr)
+	} else {
+		o.byAddr[f.addr] = open
 	}
 }
 

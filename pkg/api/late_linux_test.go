@@ -74,7 +74,7 @@ func (a *heldAgent) pingInVain(t *testing.T) {
 	sample := func(bool) { t.Error("a late answer gives a sample of packet loss") }
 	a.client.StartSample(ctx, a.addr, awa.LossReport{}, sample, func(_ awa.Self, err error) { result <- err })
 	<-a.received
-	testaid.Eventually(t, "the ping is late", func() bool { return a.client.pings.holdsBack(a.addr, &turn{asked: time.Now()}) })
+	testaid.Eventually(t, "the ping is late", func() bool { return a.client.pings.holdsBack(a.addr, turn{asked: time.Now()}) })
 	cancel()
 	if <-result == nil {
 		t.Fatal("the ping was answered")

@@ -21,7 +21,11 @@ import (
 // wait for its answer before they are sent, except for a fresh ping behind one on a kept connection. If ctx ends after
 // such a wait, an awa.Overtime makes up for the lost time.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	return c.ping(ctx, addr, pingOptions{fresh: fresh}, newConn{})
+	self, err := c.ping(ctx, addr, pingOptions{fresh: fresh}, newConn{})
+	if err != nil {
+		return awa.Self{}, err
+	}
+	return *self, nil
 }
 
 // StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
@@ -46,17 +50,20 @@ type newConn struct {
 // startPing is the part that StartPing and StartSample share.
 func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, done func(awa.Self, error)) {
 	c.pool.reserve(1)
-	finish := func(self awa.Self, err error) {
+	finish := func(self *awa.Self, err error) {
 		c.pool.reserve(-1)
-		done(self, err)
+		if err != nil {
+			done(awa.Self{}, err)
+			return
+		}
+		done(*self, nil)
 	}
-	t := newTurn(ctx, opts)
-	dialsNow := !c.pings.holdsBack(addr, &t) && (opts.fresh || !c.pool.has(addr))
-	if dialsNow {
+	needsConn := opts.fresh || !c.pool.has(addr)
+	if needsConn && !c.pings.holdsBack(addr, newTurn(ctx, opts)) {
 		dialed := time.Now()
 		started := c.connector.start(ctx, c.cfg.Reroute(addr), func(conn net.Conn, err error) {
 			if err != nil {
-				finish(awa.Self{}, connectError(err, addr))
+				finish(nil, connectError(err, addr))
 				return
 			}
 			finish(c.ping(ctx, addr, opts, newConn{conn, dialed}))
@@ -69,7 +76,7 @@ func (c *Client) startPing(ctx context.Context, addr string, opts pingOptions, d
 }
 
 // ping sends a ping, over opened if that is not zero.
-func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened newConn) (awa.Self, error) {
+func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened newConn) (*awa.Self, error) {
 	ctx, cancel := withMaxTime(ctx)
 	defer cancel()
 	req := request{
@@ -80,34 +87,31 @@ func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened
 		sample: opts.sample,
 	}
 	t := newTurn(ctx, opts)
-	if opened.conn != nil && c.pings.holdsBack(addr, &t) { // a busy process connects slowly, so that can be news
+	if opened.conn != nil && c.pings.holdsBack(addr, t) { // a busy process connects slowly, so that can be news
 		opened.conn.Close()
 		opened = newConn{}
 	}
 	t.hasConn = opened.conn != nil
 	self, err := c.pingInTurn(ctx, addr, t, func(f *flight) error {
-		return f.run(ctx, req, opened, func(r *response) error { return c.readPing(r, &f.answer) })
+		return f.run(ctx, req, opened, f.readPing)
 	})
-	if err != nil {
-		return awa.Self{}, pingError(err)
-	}
-	return *self, nil
+	return self, pingError(err)
 }
 
-// readPing stores the answer to a ping in self.
-func (c *Client) readPing(r *response, self *awa.Self) error {
+// readPing stores the answer to a ping.
+func (f *flight) readPing(r *response) error {
 	var body wire.PingBody
 	err := decode(r, &body)
 	if err != nil || body.Status.UID == "" {
-		original, ok := c.parseOriginal(r.body)
+		original, ok := f.client.parseOriginal(r.body)
 		if !ok {
 			return cmp.Or(err, errNoAgent)
 		}
 		body.Status = original
 	}
-	*self = body.Status
-	self.RoundTrip = r.roundTrip
-	return self.Check()
+	f.answer = &body.Status
+	f.answer.RoundTrip = r.roundTrip
+	return f.answer.Check()
 }
 
 // parseOriginal parses a ping answer from the original program, which works only without a key. That program reports state

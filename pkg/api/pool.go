@@ -73,11 +73,13 @@ func (p *pool) takeNewest(addr string) (c idleConn, ok bool) {
 
 // take removes an idle connection. p.mu must be held.
 func (p *pool) take(addr string, i int) idleConn {
-	c := p.idle[addr][i]
+	idle := p.idle[addr]
+	c := idle[i]
 	p.count--
-	p.idle[addr] = slices.Delete(p.idle[addr], i, i+1)
-	if len(p.idle[addr]) == 0 {
+	if len(idle) == 1 {
 		delete(p.idle, addr)
+	} else {
+		p.idle[addr] = slices.Delete(idle, i, i+1)
 	}
 	return c
 }
