@@ -102,18 +102,21 @@ func (f *flight) untilNextLook() time.Duration {
 }
 
 // explain returns the error of a ping that has ended with err during f. If the ping had waited before f was sent for it,
-// it had less than its time, and its timeout must not suggest more than the wait has shown.
+// it had less than its time. With less than half, its timeout must not suggest more than the wait has shown.
 func (t *turn) explain(ctx context.Context, f *flight, wasSent bool, err error) error {
 	_, inOvertime := errors.AsType[overtime](err)
 	if t.behind == nil || !wasSent || inOvertime || !awa.IsTimeout(err) {
 		return err
 	}
-	if !f.followsLate || (f.hasEnded() && !f.isAnswered()) { // there may have been no time to connect
+	deadline, _ := ctx.Deadline()
+	waited := f.began.Sub(t.asked)
+	switch {
+	case f.followsLate && (!f.hasEnded() || f.isAnswered()):
+		return f.failure(overtime{flight: f, left: func() time.Duration { return time.Until(deadline) + waited }})
+	case waited > deadline.Sub(f.began): // there may have been no time to connect
 		return t.behind.failure(errNoAnswer)
 	}
-	deadline, _ := ctx.Deadline()
-	full := deadline.Add(f.began.Sub(t.asked))
-	return f.failure(overtime{flight: f, left: func() time.Duration { return time.Until(full) }})
+	return err
 }
 
 // openPings has the pings that await their answers. The zero value is ready to use.

@@ -29,6 +29,7 @@ type slowAgent struct {
 	handshakeTime, replyTime   atomic.Int64 // durations
 	handshakes, requests, open atomic.Int32
 	deadUpTo                   atomic.Int32 // the connections up to this number lose all packets
+	isDown                     atomic.Bool  // no new connection is accepted
 }
 
 // numberedConn is the client's end of a connection to a slowAgent.
@@ -42,7 +43,10 @@ func withSlowAgent(t *testing.T, cfg ClientConfig, test func(*slowAgent)) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &slowAgent{t: t}
 		var dials atomic.Int32
-		cfg.Dial = func(context.Context, string, string) (net.Conn, error) {
+		cfg.Dial = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			if a.isDown.Load() {
+				return nil, wait(ctx, never)
+			}
 			near, far := net.Pipe()
 			conn := numberedConn{near, dials.Add(1)}
 			a.open.Add(1)
@@ -222,6 +226,25 @@ func TestPing_late(t *testing.T) {
 			result := make(chan outcome)
 			a.start(ctx, true, true, func(o outcome) { result <- o })
 			a.wantOutcome(result, outcome{answer: 2, at: 300 * ms, waited: 280 * ms})
+		},
+		"a dead server doesn't look hung to a second attempt that has waited": func(a *slowAgent) {
+			a.deadUpTo.Store(1)
+			a.isDown.Store(true)
+			a.ping(false)
+			a.at(100 * ms)
+			ctx, cancel := context.WithTimeout(a.t.Context(), 700*ms)
+			defer cancel()
+			result := make(chan outcome)
+			a.start(ctx, true, true, func(o outcome) { result <- o })
+			a.wantOutcome(result, outcome{stage: awa.StageConnect, at: 800 * ms})
+			a.at(second)
+		},
+		"a hung agent doesn't look dead to a ping with little time left to connect": func(a *slowAgent) {
+			a.repliesAfter(never)
+			a.ping(false)
+			a.at(maxFlight - 900*ms)
+			a.isDown.Store(true)
+			a.wantOutcome(a.ping(false), outcome{stage: awa.StageReply, at: maxFlight + 100*ms})
 		},
 		"a caller that comes back after more than 10 s still keeps the connection": func(a *slowAgent) {
 			a.repliesAfter(15*second + ms)
