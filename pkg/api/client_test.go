@@ -254,7 +254,7 @@ func TestPing_original(t *testing.T) {
 		if wronglyAccepted || misread {
 			t.Errorf("Ping answered with %s = %+v, %v; want %+v (nil: not an agent)", body, self, err, want)
 		}
-		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).parseOriginal([]byte(body)); ok {
+		if self := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).parseOriginal([]byte(body)); self != nil {
 			t.Errorf("with a key: %+v", self)
 		}
 	}

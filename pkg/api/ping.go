@@ -102,21 +102,20 @@ func (c *Client) ping(ctx context.Context, addr string, opts pingOptions, opened
 func (f *flight) readPing(r *response) error {
 	var body wire.PingBody
 	err := decode(r, &body)
-	if err != nil || body.Status.UID == "" {
-		original, ok := f.client.parseOriginal(r.body)
-		if !ok {
-			return cmp.Or(err, errNoAgent)
-		}
-		body.Status = original
-	}
 	f.answer = &body.Status
+	if err != nil || f.answer.UID == "" {
+		f.answer = f.client.parseOriginal(r.body)
+	}
+	if f.answer == nil {
+		return cmp.Or(err, errNoAgent)
+	}
 	f.answer.RoundTrip = r.roundTrip
 	return f.answer.Check()
 }
 
-// parseOriginal parses a ping answer from the original program, which works only without a key. That program reports state
-// -1 for an empty list.
-func (c *Client) parseOriginal(body []byte) (awa.Self, bool) {
+// parseOriginal parses a ping answer from the original program, which works only without a key, or returns nil.
+// That program reports state -1 for an empty list.
+func (c *Client) parseOriginal(body []byte) *awa.Self {
 	var b struct {
 		Status struct {
 			MacAddr string  `json:"macaddr"`
@@ -126,14 +125,14 @@ func (c *Client) parseOriginal(body []byte) (awa.Self, bool) {
 		} `json:"status"`
 	}
 	if c.cfg.Secure != nil || json.Unmarshal(body, &b) != nil {
-		return awa.Self{}, false
+		return nil
 	}
 	s := b.Status
 	validState := s.State != nil && *s.State >= -1
 	if s.UID != nil || s.MacAddr == "" || !validState || s.Time <= 0 {
-		return awa.Self{}, false
+		return nil
 	}
-	return awa.Self{MacAddr: s.MacAddr, State: uint64(max(*s.State, 0)), Time: s.Time, Version: awa.VersionOriginal}, true
+	return &awa.Self{MacAddr: s.MacAddr, State: uint64(max(*s.State, 0)), Time: s.Time, Version: awa.VersionOriginal}
 }
 
 // pingError turns the refusal of a ping into an error about the program that answers.
