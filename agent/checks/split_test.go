@@ -26,7 +26,7 @@ func TestSplit(t *testing.T) {
 	} {
 		got, err := split(text)
 		if err != nil || !slices.Equal(got.words, want) || got.patterns != "" {
-			t.Errorf("%q: got %q, %v", text, got, err)
+			t.Errorf("%q: got %+v, %v", text, got, err)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestSplit_substitutesNothing(t *testing.T) {
 	} {
 		got, err := split(text)
 		if err != nil || !slices.Equal(got.words, want) || got.patterns != "" {
-			t.Errorf("split(%q) = %q, %v, want %q", text, got, err, want)
+			t.Errorf("split(%q) = %q, %v, want %q", text, got.words, err, want)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func FuzzSplit(f *testing.F) {
 		}
 		again, err := split(quoteAll(line.words))
 		if err != nil || again.patterns != "" || !slices.Equal(again.words, line.words) {
-			t.Fatalf("%q became %q, %v", line.words, again, err)
+			t.Fatalf("%q became %q, %v", line.words, again.words, err)
 		}
 	})
 }

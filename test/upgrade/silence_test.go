@@ -21,6 +21,7 @@ import (
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/say"
 	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
 
 // lastWithoutSilences is the last release that can't silence one problem.
