@@ -547,13 +547,17 @@ func TestPartition_smallerSideEndsNoAlarmAboutItself(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
 		w.Label("site", "hq", "n1", "n2", "n3")
 		w.Label("site", "ams", "n4", "n5")
+		w.Kill("n5") // an earlier outage is not this one
+		w.Advance(8 * time.Second)
+		w.Start("n5")
+		w.Advance(20 * time.Second)
 		w.CutSites(true)
 		p.TakeSome(50 * time.Second)
 		w.CutSites(false)
 		w.Advance(12 * time.Second)
 		w.CutSites(true)
 		isBack := func(a sim.Arrival) bool {
-			return slices.ContainsFunc(a.Events, func(e notify.Event) bool { return e.Node == "n4" && e.Verdict == awa.Online })
+			return slices.ContainsFunc(a.Events, func(e notify.Event) bool { return e.Node >= "n4" && e.Verdict == awa.Online })
 		}
 		if got := p.Take(5 * time.Minute); slices.ContainsFunc(got, isBack) {
 			t.Errorf("while the VPN is down, people hear %v", got)
