@@ -51,7 +51,7 @@ type CheckResult struct {
 	// began or ceased to fail, in Unix seconds, or 0 if unknown. Flapping is as in NodeStatus.
 	Since    int64 `json:"since,omitempty"`
 	Flapping int   `json:"flapping,omitempty"`
-	// FailedAs is the state of the last failure of a check that is flapping.
+	// FailedAs is the worst state of the last failure of a check that is flapping.
 	FailedAs CheckState `json:"failed_as,omitempty"`
 }
 

@@ -45,10 +45,10 @@ func NewSilence(n *awa.NodeStatus, code awa.HealthCode, until time.Time, reason 
 	for _, c := range n.Checks {
 		switch {
 		case c.Code() != code:
+		case c.FailedAs != "":
+			s.State = c.FailedAs
 		case c.State.Fails():
 			s.State = c.State
-		default:
-			s.State = c.FailedAs
 		}
 	}
 	return s

@@ -63,7 +63,7 @@ type checkRecord struct {
 	since time.Time      // when it began or ceased to fail; zero if that was before this agent watched
 	flaps flaps
 
-	failedAs awa.CheckState // the last state other than OK
+	failedAs awa.CheckState // the worst state of the last failure
 }
 
 // checkRecords has the records of a node's local checks, by name.
@@ -105,10 +105,11 @@ func (record *checkRecord) update(state awa.CheckState, at time.Time) {
 	if state.Fails() != record.state.Fails() {
 		record.since = at
 	}
-	record.state = state
-	if state.Fails() {
+	staysWorst := record.state.Fails() && record.failedAs == awa.CheckCritical
+	if state.Fails() && !staysWorst {
 		record.failedAs = state
 	}
+	record.state = state
 	if record.flaps.add(at) > maxFlaps && !record.flaps.flapping() {
 		record.flaps.since = at
 	}
