@@ -162,11 +162,42 @@ func TestUntilOnline_endsWithTheReturnAndNotWithARestart(t *testing.T) {
 	}
 }
 
+func TestUntilOnline_endsOnTheOnlyVoter(t *testing.T) {
+	for name, test := range map[string]struct {
+		node string
+		work func(w *sim.World, isOver bool)
+	}{
+		"its cable was out": {"n1", func(w *sim.World, isOver bool) { w.SetLink("n1", isOver) }},
+		"a device shared its power": {"p1", func(w *sim.World, isOver bool) {
+			if isOver {
+				w.PowerOn(w.Names()...)
+			} else {
+				w.PowerOff(w.Names()...)
+			}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
+				w.MaintainUntilOnline(test.node)
+				w.Advance(20 * time.Second)
+				test.work(w, false)
+				w.Advance(15 * time.Second)
+				test.work(w, true)
+				p.Take(time.Minute)
+				w.PowerOff(test.node)
+				p.Want(time.Minute, "n*: "+say.Offline(test.node)+" / *")
+			})
+		})
+	}
+}
+
 func TestSilence_ofAFlappingCheckHasItsLastFailure(t *testing.T) {
 	for flapsTo, rings := range map[awa.CheckState]bool{awa.CheckWarning: true, awa.CheckCritical: false} {
 		withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
 			for range 5 {
 				w.SetCheck("n2", flapsTo)
+				w.Advance(10 * time.Second)
+				w.SetCheck("n2", awa.CheckWarning) // as a load does on its way down
 				w.Advance(10 * time.Second)
 				w.SetCheck("n2", awa.CheckOK)
 				w.Advance(10 * time.Second)

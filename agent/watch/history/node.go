@@ -23,6 +23,7 @@ type Node struct {
 	firstMiss   time.Time     // start of the first sweep in this run in which it was not online; zero while it is
 	answeredAt  time.Time     // when it last answered in this run
 	backAt      time.Time     // see BackAt
+	rejoinedAt  time.Time     // see RejoinedAt
 	rebootedAt  time.Time     // see RebootedAt
 	self        *awa.Self     // its last answer to this agent; nil if none
 	rtt         time.Duration // of that answer
@@ -50,6 +51,9 @@ func (h *Node) AliveFor() time.Duration {
 // BackAt returns when this run last saw the node return, for this agent or for any, or zero. An announced restart of its
 // agent doesn't count.
 func (h *Node) BackAt() time.Time { return h.backAt }
+
+// RejoinedAt returns when the node was last online again with the same agent as before, as after a cut, or zero.
+func (h *Node) RejoinedAt() time.Time { return h.rejoinedAt }
 
 // RebootedAt returns when the node's agent started after the last reboot that this run has noticed, or zero.
 func (h *Node) RebootedAt() time.Time { return h.rebootedAt }
