@@ -44,6 +44,7 @@ func (a *agent) Self() awa.Self {
 	self.Hears = rumors.Hears
 	self.BrokenPaths = rumors.BrokenPaths
 	self.NeverReached = rumors.NeverReached
+	self.LostCarrier = a.watch.LostCarrier()
 	self.Loss, self.Echoes = a.watch.Loss()
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)

@@ -68,3 +68,14 @@ func TestLooseCable_inAPairBlamesNoPartner(t *testing.T) {
 		})
 	}
 }
+
+func TestFailingSwitch_isToldInAPair(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 2}, func(w *sim.World, p *sim.Service) {
+		for i := range 12 {
+			w.SetLink("n1", i%2 == 1)
+			w.SetLink("n2", i%2 == 1)
+			w.Advance(13 * time.Second)
+		}
+		p.TakeSome(time.Minute)
+	})
+}

@@ -137,7 +137,8 @@ type Monitor struct {
 	// runningChecks has the checks under way, by list state, node names and time limit, so that concurrent callers
 	// share one.
 	runningChecks singleflight.Group
-	list          atomic.Pointer[nodeList] // the node list with its indexes, cached until the list changes
+	list          atomic.Pointer[nodeList]  // the node list with its indexes, cached until the list changes
+	carrierLostAt atomic.Pointer[time.Time] // see isOwnCable
 	callLog       callLog
 	checkIns      checkInLog
 	loss          *loss.Meter

@@ -184,6 +184,7 @@ func (p *process) self() awa.Self {
 	self.Hears = rumors.Hears
 	self.BrokenPaths = rumors.BrokenPaths
 	self.NeverReached = rumors.NeverReached
+	self.LostCarrier = p.watcher.LostCarrier()
 	self.Loss, self.Echoes = p.watcher.Loss()
 	if blame := p.state().blame; blame != "" {
 		self.Loss = blame.loss(time.Since(p.started))
