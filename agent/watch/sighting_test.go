@@ -97,9 +97,11 @@ func TestMonitor_Seen(t *testing.T) {
 		}
 		sees(refuses, watch.Seen{})
 		sees(refuses, watch.Seen{For: 5 * time.Second})
-		sees(answers, watch.Seen{Online: true, Answers: true})
-		sees(answers.delayed(ms), watch.Seen{Online: true, Answers: true, RTT: ms, For: 5001 * ms, AliveFor: 5001 * ms})
-		sees(refuses, watch.Seen{RTT: time.Millisecond})
+		back := time.Now()
+		sees(answers, watch.Seen{Online: true, Answers: true, BackAt: back})
+		sees(answers.delayed(ms),
+			watch.Seen{Online: true, Answers: true, RTT: ms, For: 5001 * ms, AliveFor: 5001 * ms, BackAt: back})
+		sees(refuses, watch.Seen{RTT: time.Millisecond, BackAt: back})
 		s.want("seen without a uid", s.remembers(s.list[1]), false)
 	})
 }

@@ -210,10 +210,11 @@ func TestNotifyAll_filters(t *testing.T) {
 	second.share(id + " --except-label env=test --after 2m")
 	wantFilter(id, "(except env=test; after 2 min)")
 	first.share(url + " --repeat 4h --no-resolved")
-	wantFilter(id, "")
+	wantFilter(id, "(every 4 h; no recoveries)")
 	rig.WantText(t, second.saved(), "repeat", "!except")
 	second.want("notify drill a1", "gets no message when a problem ends", "exit 0$")
 	first.share(id + " --severity warning")
+	wantFilter(id, "")
 	rig.WantText(t, second.saved(), "!repeat", "!resolved")
 	c.wantMessages("ops", "[Tt]est", 1) // only a new channel is tested
 
