@@ -96,7 +96,7 @@ func withHint(err error, root *kong.Node, args []string) error {
 	}
 	command, known := descend(root, args)
 	switch path := command.FullPath(); {
-	case command.Name == "check":
+	case command.Name == "check" && command.Parent == root:
 		return hintForCheck(args[known:])
 	case path == "awa-agent check add" && hasForeignFlag(command, args[known:]):
 		return fmt.Errorf("check add doesn't know one of these flags: %s (see %s --help)", quoteCommand, path)

@@ -3,8 +3,10 @@ package doctor
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"are-we-alive/agent/host/command"
@@ -40,9 +42,11 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 
 // scriptFault returns why the agent can't run the on_event script, or nil.
 func (e *exam) scriptFault(ctx context.Context) []Finding {
+	const readable = 4
 	program := e.OnEvent
 	file := awa.ShellWord(program)
-	isProgram := command.IsProgram(program) // any other file may be a key, which must stay private
+	// Any other file may be a key, which must stay private. Only root can look at every file.
+	isProgram := command.IsProgram(program) || errors.Is(syscall.Access(program, readable), fs.ErrPermission)
 	if isProgram && !e.User.mayReach(ctx, program) {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
