@@ -28,7 +28,7 @@ type offer struct {
 // a.key and the directory keys, and db9 is a known host.
 var offers = []offer{
 	{line: "awa-agent ", all: []string{"init", "join", "run", "key", "node", "cluster",
-		"changes", "events", "notify", "path", "backup", "restore", "doctor", "recover"}},
+		"changes", "check", "events", "notify", "path", "backup", "restore", "doctor", "recover"}},
 	{line: "awa-agent re", all: []string{"restore", "recover"}},
 	{line: "awa-agent node ", all: []string{"list", "add", "import", "set", "remove", "maintain"}},
 	{line: "awa-agent key new-", all: []string{"new-check"}},
