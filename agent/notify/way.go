@@ -143,13 +143,13 @@ func (n *notifier) followWays(ctx context.Context) {
 	}
 	var need wayNeed
 	if v, known := n.latest(); v != nil {
-		need = n.noteWays(n.teamIn(v, known))
+		need = n.noteWays(v, n.teamIn(v, known))
 	}
 	n.way.testIfDue(need, func() error { return connect(ctx) })
 }
 
 // noteWays records since when no agent has had a way.
-func (n *notifier) noteWays(t team) wayNeed {
+func (n *notifier) noteWays(v *view, t team) wayNeed {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	isStuck := t.hasStuckSender()
@@ -163,6 +163,7 @@ func (n *notifier) noteWays(t team) wayNeed {
 	case !n.noWaySince.IsZero():
 		n.noWaySince = time.Time{}
 		n.resetBackoff()
+		n.retryAt = now.Add(v.confirmTime()) // the nodes that are missing may return with the way
 	}
 	return need
 }
