@@ -305,8 +305,12 @@ func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) 
 }
 
 // isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
-// have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep.
+// have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep. If the
+// way has just opened, the silent nodes may be about to answer again too.
 func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
+	if n.way.hasOpenedWithin(v.confirmTime()) {
+		return false
+	}
 	wasReached := !n.receiverReachability.reached.IsZero() && n.receiverReachability.reached.Before(v.SweptAt)
 	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -122,7 +123,7 @@ func TestFreshSender(t *testing.T) {
 			conn, _ := net.Pipe()
 			return conn, nil
 		}
-		send := droppingStaleTexts(dial, func(dial delivery.Dial) sender {
+		send := droppingStaleTexts(dial, &way{}, func(dial delivery.Dial) sender {
 			return func(ctx context.Context, _ delivery.Text) error {
 				_, err := dial(ctx, "tcp", "service:443")
 				return err
@@ -137,6 +138,30 @@ func TestFreshSender(t *testing.T) {
 			if _, pauses := errors.AsType[*delivery.BusyError](err); pauses != step.isDropped || pauses != (err != nil) {
 				t.Errorf("text %d, connected after %v: %v, want it dropped: %t", i, takes, err, step.isDropped)
 			}
+		}
+	})
+}
+
+// A connection on a closed way shows that the network has just returned, however quick it is.
+func TestURLReceiver_writesTextAgainWhenWayReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dialErr error = syscall.ENETUNREACH
+		dial := func(context.Context, string, string) (net.Conn, error) {
+			conn, _ := net.Pipe()
+			return conn, dialErr
+		}
+		w := &way{}
+		send := droppingStaleTexts(w.watching(dial), w, func(dial delivery.Dial) sender {
+			return func(ctx context.Context, _ delivery.Text) error {
+				_, err := dial(ctx, "tcp", "service:443")
+				return err
+			}
+		})
+		for i, want := range []error{syscall.ENETUNREACH, errLate, nil, nil} {
+			if err := send(t.Context(), delivery.Text{}); !errors.Is(err, want) {
+				t.Errorf("text %d: %v, want %v", i, err, want)
+			}
+			dialErr = nil
 		}
 	})
 }

@@ -30,6 +30,7 @@ const (
 type way struct {
 	mu         sync.Mutex
 	closedFrom time.Time // zero if the way is open; in the future while a connection is under way
+	openedAt   time.Time // when a closed way last opened
 	cause      string    // the error of the last test
 	testedAt   time.Time // when the last test ended
 	isTesting  bool
@@ -43,6 +44,13 @@ func (w *way) isClosed() bool {
 
 func (w *way) isClosedLocked() bool {
 	return !w.closedFrom.IsZero() && !time.Now().Before(w.closedFrom)
+}
+
+// hasOpenedWithin reports whether the way was closed at most d ago, and has opened since.
+func (w *way) hasOpenedWithin(d time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Since(w.openedAt) < d
 }
 
 // isKnown reports whether the first test has ended, or is late.
@@ -63,10 +71,14 @@ func (w *way) whyClosed() string {
 func (w *way) record(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	wasClosed := w.isClosedLocked()
 	switch {
 	case err == nil:
 		w.closedFrom = time.Time{}
-	case !w.isClosedLocked():
+		if wasClosed {
+			w.openedAt = time.Now()
+		}
+	case !wasClosed:
 		w.closedFrom = time.Now()
 	}
 }
@@ -143,13 +155,13 @@ func (n *notifier) followWays(ctx context.Context) {
 	}
 	var need wayNeed
 	if v, known := n.latest(); v != nil {
-		need = n.noteWays(v, n.teamIn(v, known))
+		need = n.noteWays(n.teamIn(v, known))
 	}
 	n.way.testIfDue(need, func() error { return connect(ctx) })
 }
 
 // noteWays records since when no agent has had a way.
-func (n *notifier) noteWays(v *view, t team) wayNeed {
+func (n *notifier) noteWays(t team) wayNeed {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	isStuck := t.hasStuckSender()
@@ -163,7 +175,6 @@ func (n *notifier) noteWays(v *view, t team) wayNeed {
 	case !n.noWaySince.IsZero():
 		n.noWaySince = time.Time{}
 		n.resetBackoff()
-		n.retryAt = now.Add(v.confirmTime()) // the nodes that are missing may return with the way
 	}
 	return need
 }

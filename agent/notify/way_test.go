@@ -71,3 +71,18 @@ func TestWay_theOnlyOneDies(t *testing.T) {
 		wantTrouble(w, false, "n1", "n2")
 	})
 }
+
+// After an uplink's outage, the way can return a moment before the servers behind that uplink do.
+func TestWay_awaitsNodesThatReturnWithIt(t *testing.T) {
+	behindFirewall(t, sim.Options{Agents: 3}, nil, func(w *sim.World, p *sim.Service) {
+		w.Advance(25 * time.Second)
+		w.Kill("n3")
+		w.Advance(15 * time.Second)
+		w.SetService("phone", sim.Accepts)
+		p.Want(2 * time.Second)
+		wantTrouble(w, false, "n1", "n2") // their tests were waiting for the service
+		p.Want(10 * time.Second)
+		w.Start("n3")
+		p.Want(time.Minute)
+	})
+}
