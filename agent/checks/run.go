@@ -106,8 +106,8 @@ func (c Check) execute(ctx context.Context, as *syscall.Credential) ([]string, e
 	return run.Run(ctx)
 }
 
-// Process returns the arguments and the additional variables of the process that runs the check as user uid. The error
-// is that of Program.
+// Process returns the arguments and the additional variables of the process that runs the check as user uid. It fails
+// if Program does.
 func (c Check) Process(uid int) (args, env []string, err error) {
 	path, needsShell, err := c.find(uid)
 	if err != nil {

@@ -117,8 +117,8 @@ func (s Server) Values() (all []Value, err error) {
 	return all, nil
 }
 
-// Add adds a channel, and returns its targets as the cluster will have them, and those of them that are new. Unless the
-// channel has a filter, a target keeps the entries that the cluster has for it, or else the server's file.
+// Add adds a channel. It returns the channel's targets as the cluster will have them, and the new ones among them. Unless
+// the channel has a filter, a target keeps its entries from the cluster, or else from the server's file.
 func (c *Cluster) Add(channel Channel) (all, added []notify.Target, err error) {
 	own, err := c.server.Values()
 	if err != nil {
@@ -171,7 +171,7 @@ func (c *Cluster) Remove(channel Channel) (had bool) {
 	return had
 }
 
-// Outcome says where a change of a channel stands, by the names of servers.
+// Outcome says how far a change of a channel has spread. Its lists hold the names of servers.
 type Outcome struct {
 	Later   []string // they get it from another agent
 	TooOld  []string

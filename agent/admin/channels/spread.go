@@ -19,7 +19,7 @@ type Spread struct {
 	ID      string
 	Servers []string
 	Failing []string // among Servers
-	// HasWay and NoWay are those of Servers that are known to be able to connect to the service, or not to be.
+	// HasWay lists the Servers that can connect to the service, and NoWay those that can't. Unknown ones are in neither.
 	HasWay, NoWay []string
 	// IsElsewhere is set if a server whose channels are unknown has it too, as one of Servers has heard.
 	IsElsewhere bool

@@ -55,8 +55,8 @@ func Describe(loaded *config.Config) Server {
 	return s
 }
 
-// TargetsOf returns a server's notify URLs: those of its configuration, and the cluster's if this user can read them. digest
-// is that of the cluster's.
+// TargetsOf returns the notify URLs of a server's configuration, and the cluster's if this user can read them. digest
+// covers only the cluster's URLs.
 func TargetsOf(loaded *config.Config) (all []notify.Target, digest string) {
 	c := loaded.Daemon()
 	set, _ := shared.Load(c.DataDir) // the agent logs a damaged file, and replaces it
