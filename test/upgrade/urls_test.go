@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// TestURLs gives notify URLs to each release and to today's program. A release must deliver each to its place, so that
+// TestURLs gives notify URLs to the releases and to today's program. A release must deliver each to its place, so that
 // the table claims nothing false, and today's program must deliver it there too.
 func TestURLs(t *testing.T) {
 	t.Parallel()
@@ -45,22 +45,20 @@ func compareDelivery(t *testing.T, mock *mockServices, url, place string) {
 		lacks := func(word string) bool { return !strings.Contains(message, word) }
 		return !lacks("urltester") && !slices.ContainsFunc(strings.Fields(place), lacks)
 	}
-	var deliveredBy []string
-	for _, commit := range releases.Since(firstWithNotify) {
+	// The releases that other tests build come first, so that the rest is built only for a URL that needs it.
+	withURLs := releases.Since(firstWithNotify)
+	candidates := slices.Concat(releases.Tested(withURLs), withURLs)
+	first := slices.IndexFunc(candidates, func(commit string) bool {
 		agent, _ := released(t, commit)
-		result, got := send(agent)
-		if slices.ContainsFunc(got, isAtPlace) {
-			deliveredBy = append(deliveredBy, commit)
-		} else if result.Code == 0 {
-			t.Logf("%s sends %s elsewhere: %q", commit, url, got)
-		}
-	}
-	if deliveredBy == nil {
+		_, got := send(agent)
+		return slices.ContainsFunc(got, isAtPlace)
+	})
+	if first < 0 {
 		t.Fatalf("no release delivers %s to %s: correct the table", url, place)
 	}
 	if result, got := send(program.Path("awa-agent")); result.Code != 0 || !slices.ContainsFunc(got, isAtPlace) {
 		t.Errorf("notify test with %s exits with %d and sends %q, want 0 and a message to %s, as from %s\n%s%s",
-			url, result.Code, got, place, deliveredBy, result.Out, result.Errors)
+			url, result.Code, got, place, candidates[first], result.Out, result.Errors)
 	}
 }
 
