@@ -125,7 +125,7 @@ func build(target, folder, umask string, env ...string) (dist string, err error)
 	if _, err := command(folder, "chown", "-R", "0:0", "."); err != nil {
 		return "", err
 	}
-	_, err = command(folder, "env", append(env, "sh", "-c", "umask "+umask+"; make "+target)...)
+	_, err = command(folder, "env", append(env, "GOGC=400", "sh", "-c", "umask "+umask+"; make "+target)...)
 	return filepath.Join(folder, "dist"), err
 }
 
