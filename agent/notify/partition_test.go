@@ -556,15 +556,56 @@ func TestPartition_smallerSideEndsNoAlarmAboutItself(t *testing.T) {
 		w.CutSites(false)
 		w.Advance(12 * time.Second)
 		w.CutSites(true)
-		isBack := func(a sim.Arrival) bool {
-			return slices.ContainsFunc(a.Events, func(e notify.Event) bool { return e.Node >= "n4" && e.Verdict == awa.Online })
-		}
-		if got := p.Take(5 * time.Minute); slices.ContainsFunc(got, isBack) {
+		if got := p.Take(5 * time.Minute); tellsOnline(got, "n4") || tellsOnline(got, "n5") {
 			t.Errorf("while the VPN is down, people hear %v", got)
 		}
 		w.CutSites(false)
-		if got := p.Take(90 * time.Second); !slices.ContainsFunc(got, isBack) {
+		if got := p.Take(90 * time.Second); !tellsOnline(got, "n4") {
 			t.Errorf("after its return, people hear only %v", got)
 		}
 	})
+}
+
+// Each half learns of the alarm about itself. If both ended it, no alarm would be left while the VPN is down.
+func TestPartition_halvesEndNoAlarmAboutThemselves(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 4}, func(w *sim.World, p *sim.Service) {
+		w.Label("site", "hq", "n1", "n2")
+		w.Label("site", "ams", "n3", "n4")
+		w.CutSites(true)
+		p.Take(50 * time.Second)
+		w.CutSites(false)
+		w.Advance(12 * time.Second)
+		w.CutSites(true)
+		if got := p.Take(5 * time.Minute); tellsOnline(got, "n1") || tellsOnline(got, "n3") {
+			t.Errorf("while the VPN is down, people hear %v", got)
+		}
+		w.CutSites(false)
+		if got := p.Take(90 * time.Second); !tellsOnline(got, "n1") || !tellsOnline(got, "n3") {
+			t.Errorf("after its return, people hear only %v", got)
+		}
+	})
+}
+
+// An outage that a side has seen by itself ends as usual, although the node that returns has never seen it.
+func TestPartition_survivorsEndTheirOwnAlarm(t *testing.T) {
+	for _, dead := range [][]string{{"n3", "n4"}, {"n3", "n4", "n5"}} {
+		withPhone(t, sim.Options{Agents: 2 + len(dead)}, func(w *sim.World, p *sim.Service) {
+			for _, name := range dead {
+				w.Kill(name)
+			}
+			p.Take(3 * time.Minute)
+			w.Kill("n1")
+			p.Take(3 * time.Minute)
+			w.Start("n1")
+			if got := p.Take(90 * time.Second); !tellsOnline(got, "n1") {
+				t.Errorf("without %v, people hear only %v after the return of n1", dead, got)
+			}
+		})
+	}
+}
+
+// tellsOnline reports whether a message says that a node is online.
+func tellsOnline(messages []sim.Arrival, node string) bool {
+	isOnline := func(e notify.Event) bool { return e.Node == node && e.Verdict == awa.Online }
+	return slices.ContainsFunc(messages, func(a sim.Arrival) bool { return slices.ContainsFunc(a.Events, isOnline) })
 }
