@@ -174,6 +174,7 @@ func (n *notifier) noteWays(t team) wayNeed {
 		n.failedAt = now
 	case !n.noWaySince.IsZero():
 		n.noWaySince = time.Time{}
+		n.failing = channelError{} // the lack of a way explains it
 		n.resetBackoff()
 	}
 	return need

@@ -86,3 +86,16 @@ func TestWay_awaitsNodesThatReturnWithIt(t *testing.T) {
 		p.Want(time.Minute)
 	})
 }
+
+// The failed alarm is no reason to warn once another agent could deliver it, as after an uplink's outage.
+func TestWay_warningEndsWithItsReturn(t *testing.T) {
+	behindFirewall(t, sim.Options{Agents: 3}, []string{"n1", "n2"}, func(w *sim.World, p *sim.Service) {
+		w.Kill("n3")
+		w.Advance(3 * time.Minute)
+		wantTrouble(w, true, "n1", "n2")
+		w.Start("n3")
+		w.Advance(10 * time.Second)
+		wantTrouble(w, false, w.Names()...)
+		p.Want(time.Minute, "*n3 was offline*")
+	})
+}
