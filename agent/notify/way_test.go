@@ -87,7 +87,7 @@ func TestWay_awaitsNodesThatReturnWithIt(t *testing.T) {
 	})
 }
 
-// The failed alarm is no reason to warn once another agent could deliver it, as after an uplink's outage.
+// The warning about a failed alarm ends once another agent could deliver it, as after an uplink's outage.
 func TestWay_warningEndsWithItsReturn(t *testing.T) {
 	behindFirewall(t, sim.Options{Agents: 3}, []string{"n1", "n2"}, func(w *sim.World, p *sim.Service) {
 		w.Kill("n3")
