@@ -22,7 +22,7 @@ type channelHold struct {
 	cfg    *Config         // of the start or the last reload; nil before
 	shared []notify.Target // the cluster's
 	named  []string        // the ids of the URLs that a command is changing
-	held   []string        // the named URLs that get no alarms
+	held   []string        // the subset of named that is withheld from the dispatcher
 	expiry *time.Timer
 }
 

@@ -19,7 +19,7 @@ type Spread struct {
 	ID      string
 	Servers []string
 	Failing []string // among Servers
-	// HasWay lists the Servers that can connect to the service, and NoWay those that can't. Unknown ones are in neither.
+	// HasWay and NoWay list the servers that can and cannot connect to the service. Both omit servers with no result.
 	HasWay, NoWay []string
 	// IsElsewhere is set if a server whose channels are unknown has it too, as one of Servers has heard.
 	IsElsewhere bool
