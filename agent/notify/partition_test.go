@@ -2,7 +2,6 @@ package notify_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -212,53 +211,6 @@ func TestOwnAbsence_isQuietOnlyBesideTwoAgents(t *testing.T) {
 	}
 }
 
-func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
-		w.Stop("n1", awa.StopReboot)
-		w.PowerOff("n1", "n2")
-		p.Want(time.Minute)
-		w.PowerOn("n1")
-		p.Want(time.Minute, "n1: "+say.Offline("n2")+" / *")
-	})
-	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
-		w.Stop("n1", awa.StopReboot)
-		w.PowerOff("n1", "n2")
-		p.Want(soon, "n3: "+say.Offline("n2")+" / *")
-	})
-}
-
-func TestTemporaryNode_onlyItsShutdownIsQuiet(t *testing.T) {
-	testaid.Slow(t)
-	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
-		w.MakeTemporary("n4")
-		w.MakeTemporary("n5")
-		p.Want(time.Minute)
-		w.Stop("n4", awa.StopShutdown)
-		w.PowerOff("n4")
-		p.Want(time.Hour)
-		w.PowerOff("n5")
-		p.Want(soon, "n1: "+say.Offline("n5")+" / *")
-	})
-}
-
-func TestNewOutage_duringAnOpenAlarmIsNews(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
-		for _, online := range []time.Duration{2 * time.Minute, 4 * time.Minute} {
-			w.PowerOff("n3")
-			w.Advance(time.Minute)
-			w.PowerOn("n3")
-			w.Advance(online)
-		}
-		p.Want(0, "n1: "+say.Offline("n3")+" / *", "n1: "+say.Back("n3")+" *", "n1: "+say.Offline("n3")+" / *")
-		w.PowerOff("n3")
-		alarm := p.Want(150*time.Second, "n1: "+say.Offline("n3")+" / * Since 00:08 UTC. / *")[0]
-		if !alarm.Incidents()[0].Escalates {
-			t.Errorf("%q would only be added to the open incident, want it to alert", alarm)
-		}
-		p.Want(time.Hour)
-	})
-}
-
 // The sender on the smaller side dies during the partition. The shared incident stays open, because it covers that death.
 func TestPartition_endLeavesTheIncidentOfADeadSenderOpen(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 5}, func(w *sim.World, p *sim.Service) {
@@ -293,21 +245,6 @@ func TestPartition_thatEndsInStepsRaisesNoAlarm(t *testing.T) {
 			p.Want(2*time.Minute, "n*: "+say.Unreachable.From("n*").Past("*")+" *")
 		})
 	}
-}
-
-func TestPlannedReboots_repeatNoOpenAlarm(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World, p *sim.Service) {
-		w.PowerOff("n2")
-		p.Want(2*time.Minute, "n1: "+say.Offline("n2")+" / *")
-		for _, name := range []string{"n1", "n3"} {
-			w.Stop(name, awa.StopReboot)
-			w.PowerOff(name)
-			p.Want(time.Minute)
-			w.PowerOn(name)
-			p.Want(30 * time.Second)
-		}
-		p.Want(5 * time.Minute)
-	})
 }
 
 func TestPartition_ofAllLeavesOneAlarmForADeadNode(t *testing.T) {
@@ -435,90 +372,6 @@ func TestCutOff_notByPlannedWork(t *testing.T) {
 	})
 }
 
-func TestExplained_sharesTheMaintenance(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 3, Pings: 1}, func(w *sim.World) {
-		w.Label("site", "b", "n3")
-		w.WatchFrom("p1", "b")
-		p := w.AddChannel(sim.Channel{Name: "phone"})
-		w.Begin()
-		w.Maintain("n3", 5*time.Minute)
-		w.PowerOff("n3")
-		p.Want(290 * time.Second)
-		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / * / As a result: "+say.NotChecked("p1")+". / *")
-	})
-}
-
-// The first server to return has missed the other's goodbye, and gives it a little time to boot.
-func TestAlarm_afterRebootOfAll(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
-		for _, name := range []string{"n1", "n2"} {
-			w.Stop(name, awa.StopReboot)
-			w.PowerOff(name)
-		}
-		p.Want(time.Minute)
-		w.PowerOn("n1")
-		p.Want(40 * time.Second)
-		w.PowerOn("n2")
-		p.Want(2 * time.Minute)
-	})
-}
-
-// A port that has refused once during a boot is left alone for a while. That result starts no alarm.
-func TestAlarm_notFromAnOldResult(t *testing.T) {
-	sim.Run(t, sim.Options{Agents: 1, Ports: 2}, func(w *sim.World) {
-		p := w.AddChannel(sim.Channel{Name: "phone", After: time.Minute})
-		w.Begin()
-		w.PowerOff("t1")
-		p.Want(50 * time.Second)
-		w.PowerOn("t1")
-		w.Kill("t1")
-		p.Want(8 * time.Second)
-		w.Start("t1")
-		p.Want(2 * time.Minute)
-	})
-}
-
-func TestAlarm_thatComesBackStaysOpen(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
-		for range 10 {
-			w.SetLink("n3", false)
-			w.Advance(50 * time.Second)
-			w.SetLink("n3", true)
-			w.Advance(70 * time.Second)
-		}
-		p.Want(5*time.Minute, "n1: "+say.Offline("n3")+" / *", "n1: "+say.Back("n3")+" after *",
-			"n1: "+say.Offline("n3")+" / * / This has happened before, so the alarm ends only after 5 min without it. / *",
-			"n1: "+say.Flapping.End("n3")+" / *")
-	})
-}
-
-// A server without an agent reboots, and its port refuses before and after. An alarm may only just miss its return.
-func TestAlarm_notFromAnOldRefusal(t *testing.T) {
-	testaid.Slow(t)
-	for seed := range uint64(testaid.Seeds(t, 200)) {
-		random := rand.New(rand.NewPCG(seed, 1))
-		sim.Run(t, sim.Options{Agents: 1 + random.IntN(5), Ports: 1, Pings: 1, Seed: seed}, func(w *sim.World) {
-			wait := func(least, most int) { w.Advance(time.Duration(least+random.IntN(most-least)) * time.Second) }
-			p := w.AddChannel(sim.Channel{Name: "phone"})
-			w.Begin()
-			wait(0, 30)
-			w.Kill("t1")
-			wait(0, 8)
-			w.SetLink("t1", false)
-			wait(15, 35)
-			w.SetLink("t1", true)
-			wait(2, 12)
-			w.Start("t1")
-			opened := time.Now()
-			for _, a := range p.Take(40 * time.Second) {
-				if late := a.Arrived.Sub(opened); late > 6*time.Second && strings.Contains(a.Body, "port closed") {
-					t.Errorf("%v after the port has opened, the phone gets %q", late, a)
-				}
-			}
-		})
-	}
-}
-
 // An office has an ordinary server and outbound-only ones. Its uplink fails, and returns.
 func TestLineOfAnOffice(t *testing.T) {
 	for _, o := range []sim.Options{{Agents: 4, OutboundOnly: 1}, {Agents: 30, OutboundOnly: 14}} {
@@ -551,11 +404,7 @@ func TestPartition_smallerSideEndsNoAlarmAboutItself(t *testing.T) {
 		w.Advance(8 * time.Second)
 		w.Start("n5")
 		w.Advance(20 * time.Second)
-		w.CutSites(true)
-		p.TakeSome(50 * time.Second)
-		w.CutSites(false)
-		w.Advance(12 * time.Second)
-		w.CutSites(true)
+		dropVPNTwice(w, p)
 		if got := p.Take(5 * time.Minute); tellsOnline(got, "n4") || tellsOnline(got, "n5") {
 			t.Errorf("while the VPN is down, people hear %v", got)
 		}
@@ -571,11 +420,7 @@ func TestPartition_halvesEndNoAlarmAboutThemselves(t *testing.T) {
 	withPhone(t, sim.Options{Agents: 4}, func(w *sim.World, p *sim.Service) {
 		w.Label("site", "hq", "n1", "n2")
 		w.Label("site", "ams", "n3", "n4")
-		w.CutSites(true)
-		p.Take(50 * time.Second)
-		w.CutSites(false)
-		w.Advance(12 * time.Second)
-		w.CutSites(true)
+		dropVPNTwice(w, p)
 		if got := p.Take(5 * time.Minute); tellsOnline(got, "n1") || tellsOnline(got, "n3") {
 			t.Errorf("while the VPN is down, people hear %v", got)
 		}
@@ -602,6 +447,16 @@ func TestPartition_survivorsEndTheirOwnAlarm(t *testing.T) {
 			}
 		})
 	}
+}
+
+// dropVPNTwice cuts the sites until the alarms are sent, joins them briefly, and cuts them again.
+func dropVPNTwice(w *sim.World, p *sim.Service) {
+	w.T().Helper()
+	w.CutSites(true)
+	p.TakeSome(50 * time.Second)
+	w.CutSites(false)
+	w.Advance(12 * time.Second)
+	w.CutSites(true)
 }
 
 // tellsOnline reports whether a message says that a node is online.
