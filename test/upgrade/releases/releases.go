@@ -19,6 +19,7 @@ var builds = []struct{ commit, layout string }{
 	{"14dfbe90", "format 3"},
 	{"7b5b806e", "format 3"},
 	{"54dbc564", "format 3"},
+	{"34ab74e1", "format 3"},
 }
 
 // All returns the released commits, oldest first.
