@@ -104,6 +104,7 @@ func (n NodeStatus) check() error {
 		checkDisks(n.Disks),
 		checkRange("answer_ms", n.AnswerTime, MaxRTT),
 		n.Why.check(),
+		n.Web.check(),
 		checkRange("rtt_ms", n.RTT, MaxRTT),
 		checkTime("since", n.Since),
 		checkNumber("behind", n.Behind),
@@ -158,6 +159,7 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 			checkRange("rtt_ms", o.RTT, MaxRTT),
 			checkRange("age_ms", o.Age, MaxAge),
 			checkNameIn("witness", o.Witness, true),
+			o.Web.check(),
 		)
 		if err == nil && o.Self != nil {
 			err = o.Self.Check()

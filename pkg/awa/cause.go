@@ -31,6 +31,15 @@ const (
 	CauseCantPing                    // the caller had no ICMP socket or no address, so the node is Unjudged
 	CauseNoWatcher                   // no agent with the labels of Node.From answers, so the node is Unjudged
 	CauseNoReport                    // the agent of an outbound-only node has stopped reporting
+	CauseNoReply                     // a website accepts the connection, and doesn't reply in time
+	CauseHTTPStatus                  // it answers with a status that doesn't mean online
+	CauseLacksText                   // its answer lacks Website.Contains
+	CauseRedirects                   // it redirects too often, or to a place that agents don't follow
+	CauseBadReply                    // it breaks the connection, or answers in another protocol
+	CauseHandshake                   // its TLS handshake fails
+	CauseCertExpired                 // its certificate has expired, or is not valid yet
+	CauseCertName                    // its certificate is for another name
+	CauseCertUntrusted               // its certificate is not trusted
 )
 
 // causeNames has the name of each Cause in JSON.
@@ -41,6 +50,9 @@ var causeNames = [...]string{
 	CauseOtherCluster: "other_cluster", CauseOtherAgent: "other_agent", CauseNotAgent: "not_agent",
 	CauseNoNetwork: "no_network", CauseNameServer: "name_server", CauseNameServerDown: "name_server_down",
 	CauseOnlyPing: "only_ping", CauseCantPing: "cant_ping", CauseNoWatcher: "no_watcher", CauseNoReport: "no_report",
+	CauseNoReply: "no_reply", CauseHTTPStatus: "http_status", CauseLacksText: "lacks_text", CauseRedirects: "redirects",
+	CauseBadReply: "bad_reply", CauseHandshake: "handshake", CauseCertExpired: "certificate_expired",
+	CauseCertName: "certificate_name", CauseCertUntrusted: "certificate_untrusted",
 }
 
 // Name returns the cause as it is in JSON, or "" for CauseOther.

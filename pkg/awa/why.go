@@ -31,8 +31,12 @@ func (n NodeStatus) NotChecked() bool {
 	return n.Verdict == Unjudged && (n.Symptom == CauseCantPing || n.Symptom == CauseNoWatcher)
 }
 
-// ShownAddr returns the node's address for people. It is Addr, but only the host if its kind uses no port.
+// ShownAddr returns the node's address for people. It is Addr, but the URL of a website, and only the host if the
+// node's kind uses no port.
 func (n Node) ShownAddr() string {
+	if w := n.Website(); w != nil {
+		return CleanText(w.URL)
+	}
 	if !n.Kind().UsesPort() {
 		return n.Host
 	}

@@ -101,12 +101,14 @@ type NodeStatus struct {
 	From       map[string]string `json:"watch_from,omitempty"`
 	AgeMS      float64           `json:"age_ms,omitempty"`
 	ReportedBy []string          `json:"reported_by,omitempty"`
+	HTTP       *awa.Website      `json:"http,omitempty"`
+	Web        *awa.WebResult    `json:"web,omitempty"`
 }
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
 func (n NodeStatus) node() awa.Node {
 	node := awa.Node(n.NodeFields).WithOutboundOnly(n.OutboundOnly).WithSilences(n.Silenced)
-	return node.WithTCP(n.TCP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
+	return node.WithTCP(n.TCP).WithWebsite(n.HTTP).WithMarks(n.KindMarks).WithFrom(n.From).WithGroups(n.Groups)
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -152,6 +154,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeMS: toMS(n.Age), ReportedBy: n.ReportedBy,
 		Background: n.Background, Why: newWhy(n.Why), OutboundOnly: n.Node.IsOutboundOnly(),
 		AnswerMS: toMS(n.AnswerTime), BrokenPaths: n.BrokenPaths, Disks: n.Disks, Silenced: n.Node.Silences(time.Time{}),
+		HTTP: n.Node.Website(), Web: n.Web,
 	}
 }
 
@@ -183,7 +186,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), ReportedBy: n.ReportedBy, Crash: n.Crash, Loss: n.Loss,
 			Background: n.Background, Why: n.Why.explanation(), AnswerTime: fromMS(n.AnswerMS), BrokenPaths: n.BrokenPaths,
-			Disks: n.Disks,
+			Disks: n.Disks, Web: n.Web,
 		}
 	}
 	return s
@@ -251,6 +254,7 @@ type Opinion struct {
 	Witness string          `json:"witness,omitempty"`
 	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
 	Status  *awa.Self       `json:"status,omitempty"` // of an outbound-only node
+	Web     *awa.WebResult  `json:"web,omitempty"`
 
 	WitnessIsOnly bool `json:"witness_is_only,omitempty"`
 	WitnessIsAway bool `json:"witness_is_away,omitempty"`
@@ -266,7 +270,7 @@ type OpinionGoodbye struct {
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
 	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT),
-		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness, Status: o.Self,
+		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness, Status: o.Self, Web: o.Web,
 		WitnessIsOnly: o.WitnessIsOnly, WitnessIsAway: o.WitnessIsAway}
 	if g := o.Goodbye; g != nil {
 		body.Goodbye = &OpinionGoodbye{Reason: g.Reason, Instance: g.Instance, AgoMS: toMS(o.GoodbyeAgo)}
@@ -280,7 +284,7 @@ func (a ProbeAnswer) Opinions() []awa.Opinion {
 	for i, o := range a.Nodes {
 		all[i] = awa.Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: awa.CleanText(o.Error),
 			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness, Self: o.Status,
-			WitnessIsOnly: o.WitnessIsOnly, WitnessIsAway: o.WitnessIsAway}
+			Web: o.Web, WitnessIsOnly: o.WitnessIsOnly, WitnessIsAway: o.WitnessIsAway}
 		if g := o.Goodbye; g != nil {
 			all[i].Goodbye = &awa.Goodbye{Reason: g.Reason, Instance: g.Instance}
 			all[i].GoodbyeAgo = fromMS(g.AgoMS)

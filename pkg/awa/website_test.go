@@ -1,0 +1,71 @@
+package awa_test
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+)
+
+func TestWebsite_Target(t *testing.T) {
+	for url, want := range map[string]string{
+		"https://shop.example.com/health":                 "shop.example.com:443",
+		"HTTP://shop.example.com":                         "shop.example.com:80",
+		"https://[2001:db8::9]:5001/":                     "[2001:db8::9]:5001",
+		"https://example.com/?author=me&keyword=a&design": "example.com:443",
+		"https://example.com/?monkey=1&passenger=2&key=":  "example.com:443",
+		"https://example.com/@me?to=me@example.com":       "example.com:443",
+		"https://example.com?to=me@example.com":           "example.com:443",
+	} {
+		host, port, err := awa.Website{URL: url}.Target()
+		if got := awa.Addr(host, port); err != nil || got != want {
+			t.Errorf("%s: got %s, %v, want %s", url, got, err, want)
+		}
+	}
+}
+
+func TestWebsite_Target_refusesSecrets(t *testing.T) {
+	for _, rest := range []string{
+		"admin:s3cret@example.com/", "s3cret@example.com", "admin:s3/cret@example.com/", "admin:s3#cret@example.com/",
+		"example.com/?token=s3cret", "example.com/?a=b&api_key=s3cret", "example.com/?apiKey=s3cret",
+		"example.com/?APIKEY=s3cret", "example.com/?X-Amz-Signature=s3cret", "example.com/#access_token=s3cret",
+		"example.com/;pass=s3cret", "example.com/?user[password]=s3cret", "example.com/?authtoken=s3cret",
+	} {
+		if _, _, err := (awa.Website{URL: "https://" + rest}).Target(); !errors.Is(err, awa.ErrSecretInURL) {
+			t.Errorf("%s: got %v, want ErrSecretInURL", rest, err)
+		}
+	}
+}
+
+func TestWebsite_Target_namesTheMistake(t *testing.T) {
+	for want, site := range map[string]awa.Website{
+		"not valid":         {URL: "ftp://example.com/"},
+		"write it like":     {URL: "https:///health"},
+		"%20":               {URL: "https://example.com/a b"},
+		"xn--":              {URL: "https://bücher.example/"},
+		"link-local":        {URL: "http://[::ffff:169.254.7.7]/"},
+		"every address":     {URL: "http://0.0.0.0/"},
+		"not a port":        {URL: "http://example.com:0/"},
+		"at most 500":       {URL: "http://example.com/" + strings.Repeat("a", 500)},
+		"200 to 599":        {URL: "http://example.com/", Status: []int{200, 99}},
+		"control character": {URL: "http://example.com/", Contains: "a\nb"},
+	} {
+		if _, _, err := site.Target(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %v, want an error with %q", site, err, want)
+		}
+	}
+}
+
+func TestNode_Kind_website(t *testing.T) {
+	port := awa.Node{Host: "example.com", Port: 443}.WithTCP([]awa.Port{443})
+	site := port.WithWebsite(&awa.Website{URL: "https://example.com/"})
+	if site.Kind() != awa.KindHTTP || site.ShownAddr() != "https://example.com/" || port.Website() != nil {
+		t.Errorf("got kind %s at %s, want a website at its URL", site.Kind(), site.ShownAddr())
+	}
+	port.Extra[awa.KeyHTTP] = json.RawMessage(`true`)
+	if port.Kind() != awa.KindTCP {
+		t.Errorf("a user's own key http makes the node %s, want tcp", port.Kind())
+	}
+}
