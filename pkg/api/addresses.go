@@ -8,11 +8,16 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
 )
 
 // Addresses returns the addresses of a node without an agent. A name that has left the DNS has none. If the name
 // servers fail or are slow, it returns the addresses of the last successful lookup. The error is an *awa.PingError.
 func (n *Names) Addresses(ctx context.Context, host string) ([]string, error) {
+	if renewal := resolve.RenewalOf(ctx); renewal != nil && n.isKept.Load() {
+		h := n.renew(ctx, host, renewal)
+		defer n.describeLookup(h, renewal)
+	}
 	if err := n.requireAnswer(ctx, host, toPort); err != nil {
 		return nil, err
 	}

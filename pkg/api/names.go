@@ -58,6 +58,8 @@ type hostName struct {
 	done         chan struct{} // closed when the lookup that is queued or under way ends; nil when there is none
 	queuedAt     time.Time     // when Keep queued that lookup
 	began        time.Time     // when the last lookup began
+	lookedUp     time.Time     // when the last lookup began that has ended
+	hasQueried   atomic.Bool   // a lookup has sent a query to a name server
 	gone         bool          // the name had addresses, was denied, and has not been found since
 }
 
@@ -99,6 +101,9 @@ func NewNames(log *slog.Logger) *Names {
 		if ctx.Value(isPacedKey{}) == true {
 			n.countQuery()
 		}
+		if h, ok := ctx.Value(hostNameKey{}).(*hostName); ok {
+			h.hasQueried.Store(true)
+		}
 		return dial(ctx, network, addr)
 	}
 	n.lookup = func(ctx context.Context, host string) ([]string, error) {
@@ -113,6 +118,9 @@ func NewNames(log *slog.Logger) *Names {
 
 // isPacedKey is the key of a lookup's context that says whether its queries count toward the pace.
 type isPacedKey struct{}
+
+// hostNameKey is the key of a lookup's context that has its *hostName.
+type hostNameKey struct{}
 
 // Lookup returns the addresses of host from the name service, without using or changing the cache.
 //
@@ -275,7 +283,8 @@ func (n *Names) run(h *hostName, known bool) {
 
 // resolve asks the name servers.
 func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
-	ctx, cancel := context.WithTimeout(context.WithValue(n.ctx, isPacedKey{}, isPaced), lookupTimeout)
+	ctx := context.WithValue(context.WithValue(n.ctx, isPacedKey{}, isPaced), hostNameKey{}, h)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	host := h.host
 	err = context.DeadlineExceeded
@@ -300,6 +309,7 @@ func (n *Names) resolve(h *hostName, isPaced bool) (addrs []string, err error) {
 func (n *Names) record(h *hostName, addrs []string, err error, known bool) {
 	h.settle()
 	h.err = err
+	h.lookedUp = h.began
 	if err == nil {
 		h.addrs = addrs
 		h.gone = false
