@@ -12,6 +12,7 @@ import (
 	"are-we-alive/agent/list/backoff"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
 )
 
 // saveAddressesEvery is how often resolved addresses are saved, in case the agent restarts while DNS is down.
@@ -82,6 +83,27 @@ func (d *Daemon) hostNames() map[string]bool {
 		}
 	}
 	return isUrgent
+}
+
+// lookUpWebsite is a probe.Lookup.
+func (d *Daemon) lookUpWebsite(ctx context.Context, host string, renewal *resolve.Renewal) ([]string, error) {
+	return d.names.Addresses(resolve.WithRenewal(ctx, renewal), host)
+}
+
+// serverAt is probe.Config.ServerAt. Of several nodes, it prefers one with an agent, which announces its reboots.
+func (d *Daemon) serverAt(addrs []string) (name string) {
+	isWanted := func(addr string) bool { return slices.Contains(addrs, addr) }
+	for _, n := range d.store.Nodes() {
+		hasAddr := isWanted(n.Host) || slices.ContainsFunc(d.names.Remembered(n.Host), isWanted)
+		switch {
+		case !hasAddr, n.Kind() == awa.KindHTTP:
+		case n.UID != "":
+			return n.Name
+		case name == "":
+			name = n.Name
+		}
+	}
+	return name
 }
 
 // refreshChannelsEvery is how often the names of the notification services are looked up without a message.

@@ -5,6 +5,8 @@
 // an open port suddenly refuses a connection, the cause may be a rate limit, so the port counts as closed only if it
 // refuses again 35 s later. A probe ends with a reset before the TCP handshake completes (pkg/api/quiet.go).
 //
+// A website is requested once a minute, and faster while it fails (website.go). Package fetch sends the requests.
+//
 // The agent's own server says nothing about another node: if a host leads there, the node was not probed.
 //
 // A host can get more pings than its budget (budget.go) while its watchers change, from each side of a split cluster, and
@@ -18,6 +20,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -59,6 +62,8 @@ type Result struct {
 	InDoubt bool
 	// AnswersPing is set if the node's server answers ICMP echo, and its ports are silent or were not tried.
 	AnswersPing bool
+	// Web is set for a website. Its Age counts from the start of the request, and its failure wraps a *fetch.Failure.
+	Web *awa.WebResult
 
 	// The rest is for a node that is watched by ping.
 
@@ -80,6 +85,11 @@ type Config struct {
 	Echo    Echo
 	// LeadsHere says why a host leads to the agent's own server by mistake, or returns "". It may be nil.
 	LeadsHere func(host string) string
+	// Lookup and Dial are for websites. A nil Dial means that of net.Dialer.
+	Lookup Lookup
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	// ServerAt names the node that has one of these IP addresses and is not a website, or returns "". It may be nil.
+	ServerAt func(addrs []string) string
 	// TCPInterval is the least time between two attempts on an open port. 0 means 30 s. With less, three agents behind
 	// one address can trip the rate limit of ufw.
 	TCPInterval time.Duration
@@ -103,10 +113,14 @@ func NewTable(life context.Context, cfg Config) Table {
 	cfg.TCPInterval = cmp.Or(cfg.TCPInterval, awa.DefaultTCPInterval)
 	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
 	cfg.Timeout = max(cfg.Timeout, fullAttempt)
+	if cfg.Dial == nil {
+		cfg.Dial = new(net.Dialer).DialContext
+	}
 	cfg = cfg.withoutOwnServer()
 	pings := newPinger(life, cfg)
 	return Table{
 		awa.KindTCP:  newTCP(life, cfg, pings).probe,
 		awa.KindPing: pings.probe,
+		awa.KindHTTP: newWebsites(life, cfg).probe,
 	}
 }
