@@ -80,7 +80,7 @@ func (m *Monitor) deviceResults(l *nodeList) (all []awa.DeviceResult) {
 		if e := n.evidence.Own(); e != nil {
 			all = append(all, awa.DeviceResult{
 				ID: entry.ID, Age: min(e.Age+time.Since(e.Ended), awa.MaxAge).Round(time.Millisecond),
-				RTT:   e.RTT.Round(time.Microsecond),
+				RTT: e.RTT.Round(time.Microsecond), Web: e.Web,
 				Stage: e.Stage, Symptom: e.Symptom.Name(), Error: words.Shorten(e.Error, maxDeviceError),
 			})
 		}
@@ -130,7 +130,7 @@ func (s *sweep) deviceResultIn(checkIn *verdict.Evidence, agent *awa.Node, t *ta
 	}
 	r := results[i]
 	o := awa.Opinion{Verdict: awa.Online, RTT: r.RTT, Age: r.Age + checkIn.Age + s.ended.Sub(checkIn.Ended),
-		Stage: r.Stage, Symptom: awa.CauseNamed(r.Symptom), Error: awa.CleanText(r.Error)}
+		Stage: r.Stage, Symptom: awa.CauseNamed(r.Symptom), Error: awa.CleanText(r.Error), Web: r.Web}
 	if r.Error != "" {
 		o.Verdict = awa.Offline
 	}

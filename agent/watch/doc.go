@@ -19,7 +19,7 @@
 // Package probe reaches them, and limits how often one agent tries a port or sends a ping. This package limits how many
 // agents do: the first three that may probe a node are its watchers (roster.go). The others ask those three. If all three
 // fail, search.go looks for another agent that reaches the node. While the node is offline, the other agents take turns
-// to try it.
+// to try it. An agent that has never reached a website leaves it to the agents that do (websites.go).
 //
 // # Outbound-only agents
 //

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/probe"
+	"are-we-alive/agent/probe/fetch"
 	"are-we-alive/agent/watch/verdict"
 	"are-we-alive/pkg/awa"
 )
@@ -46,7 +47,7 @@ func (p *ping) recordAttempt(a attempt) {
 	p.record(&e, a)
 }
 
-// recordProbe turns the result of a TCP or ICMP probe into evidence.
+// recordProbe turns the result of a probe of a node without an agent into evidence.
 func (p *ping) recordProbe(r probe.Result) {
 	s, t := p.s, p.t
 	if r.Err != nil && s.m.cfg.AwaitsLookup(t.entry.Host) { // the name has no address yet, so nothing was sent
@@ -96,12 +97,16 @@ func evidenceOf(r probe.Result) verdict.Evidence {
 	case r.Err != nil:
 		e = verdict.OfError(r.Err)
 	}
+	if failure, ok := errors.AsType[*fetch.Failure](r.Err); ok {
+		e.Symptom = failure.Cause
+	}
 	if e.Symptom == awa.CauseRefused {
 		e.Symptom = awa.CausePortClosed
 		e.Error = awa.PortClosed
 	}
 	e.Age = r.Age.Round(time.Millisecond)
 	e.AnswersPing = r.AnswersPing
+	e.Web = r.Web
 	return e
 }
 

@@ -53,6 +53,9 @@ type task struct {
 	inquiryState *inquiryState // nil until other agents are asked
 }
 
+// hasPacedProbes reports whether the node's prober decides when to probe, so that a result can take several sweeps.
+func (t *task) hasPacedProbes() bool { return t.kind == awa.KindPing || t.kind == awa.KindHTTP }
+
 // newTasks makes a task for each node in the scope. The caller holds m.mu.
 func (s *sweep) newTasks() {
 	add := func(entry *awa.Node) {
@@ -134,7 +137,7 @@ func (s *sweep) shouldUseShortTimeout(t *task, now time.Time) bool {
 
 // planSkips lets a background sweep skip nodes without an agent that were online recently. It never skips a node that
 // another agent reports as not online, an outbound-only node, a node that only outbound-only agents probe, or a node
-// that this agent watches by ICMP. Voters skip nodes for a shorter time, so that they notify sooner.
+// that this agent watches by ICMP or HTTP. Voters skip nodes for a shorter time, so that they notify sooner.
 func (s *sweep) planSkips(isVoter bool) {
 	m := s.m
 	agentless := len(s.tasks) - s.pingableCount
@@ -149,7 +152,7 @@ func (s *sweep) planSkips(isVoter bool) {
 	for t := range s.eachTask {
 		last, decidedAt := t.node.evidence.Last()
 		isRecent := !t.AcceptsPings && s.began.Sub(decidedAt) < every-m.cfg.Watch
-		isPaced := t.IsOutboundOnly || t.branchAgents != nil || (t.kind == awa.KindPing && s.isProber(t))
+		isPaced := t.IsOutboundOnly || t.branchAgents != nil || (t.hasPacedProbes() && s.isProber(t))
 		t.isSkipped = isRecent && last.Verdict == awa.Online && !missed[t.entry.ID] && !isPaced
 	}
 }

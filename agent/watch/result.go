@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 	"time"
@@ -81,7 +82,8 @@ func (r Result) WithEdits(list []awa.Node, state uint64) (edited Result, uncheck
 // isSameTarget reports whether two entries describe the same node, with the same address and the same way of probing
 // it.
 func isSameTarget(a, b awa.Node) bool {
-	isSamePlace := a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
+	isSamePlace := a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP()) &&
+		bytes.Equal(a.Extra[awa.KeyHTTP], b.Extra[awa.KeyHTTP])
 	isSameKind := a.Kind() == b.Kind() && a.IsOutboundOnly() == b.IsOutboundOnly()
 	return a.ID == b.ID && isSameKind && isSamePlace && maps.Equal(a.From(), b.From())
 }

@@ -30,29 +30,33 @@ type roster struct {
 
 // rosterKey is the same for nodes that have the same roster.
 type rosterKey struct {
-	kind awa.NodeKind
-	from string
+	kind    awa.NodeKind
+	from    string
+	website uint64 // the id of a website, because each has its own agents that don't reach it
 }
 
 func (s *sweep) rosterOf(t *task) *roster {
-	key := rosterKey{t.kind, string(t.entry.Extra[awa.KeyFrom])}
+	key := rosterKey{kind: t.kind, from: string(t.entry.Extra[awa.KeyFrom])}
+	if t.kind == awa.KindHTTP {
+		key.website = t.entry.ID
+	}
 	if s.choices.rosters == nil {
 		s.choices.rosters = map[rosterKey]*roster{}
 	}
 	if s.choices.rosters[key] == nil {
-		s.choices.rosters[key] = s.newRoster(t.kind, t.entry.From())
+		s.choices.rosters[key] = s.newRoster(key, t.entry.From())
 	}
 	return s.choices.rosters[key]
 }
 
-// newRoster returns the roster for a kind of node that is watched from these labels.
+// newRoster returns the roster for the nodes with a key, which are watched from these labels.
 //
 // A watcher that only this agent can't reach still counts as a watcher, because otherwise the node would get an extra
 // one.
 // Compat: an agent without Self.Ping probes ports without a rate limit, so it is only a spare.
-func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
+func (s *sweep) newRoster(key rosterKey, from map[string]string) *roster {
 	var r roster
-	var unpaced []*awa.Node
+	var lastResorts []*awa.Node
 	places := probe.Watchers
 	for agent := range s.eachAgent {
 		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSparesToAsk() {
@@ -64,15 +68,16 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		r.maxWatchers = min(r.maxWatchers+1, probe.Watchers)
 		self, answers := s.lastAnswerOf(agent)
 		switch {
-		case self != nil && !s.canJudge(self, kind):
+		case self != nil && !s.canJudge(self, key.kind):
+		case !answers && self != nil && hasGivenUp(self, key.website):
 		case !answers:
 			if relay := s.relayFor(agent); relay != nil {
 				r.relayed = append(r.relayed, agent.Name)
 				r.relays = append(r.relays, relay)
 				places--
 			}
-		case self != nil && !self.Ping && agent != s.ownEntry:
-			unpaced = append(unpaced, agent)
+		case self != nil && !self.Ping && agent != s.ownEntry, self != nil && hasGivenUp(self, key.website):
+			lastResorts = append(lastResorts, agent)
 		case places > 0:
 			r.watchers = append(r.watchers, agent)
 			places--
@@ -84,7 +89,7 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 		promoted := min(probe.Watchers, len(r.spares))
 		r.watchers, r.spares = r.spares[:promoted], r.spares[promoted:]
 	}
-	r.spares = append(r.spares, unpaced...)
+	r.spares = append(r.spares, lastResorts...)
 	r.relays = r.relays[:min(len(r.relays), agentsAsked)]
 	if len(r.watchers) > 0 {
 		r.relays = nil
@@ -130,7 +135,7 @@ func (s *sweep) isProber(t *task) bool {
 	case t.IsOutboundOnly, t.kind == awa.KindPing && s.self.CantPing:
 		return s.ownEntry.HasLabels(t.entry.From())
 	}
-	return s.isWatcher(t, s.ownEntry.Name)
+	return s.isWatcher(t, s.ownEntry.Name) || s.retriesWebsite(t)
 }
 
 // probeCallFor returns the arguments for package probe to probe the task's node.
@@ -215,7 +220,7 @@ func (s *sweep) chooseFirstWave(t *task) []*awa.Node {
 // chooseThirdWave returns the agents to ask after a node's watchers have failed to reach it: the agents that the
 // watchers name as reaching it, and the spares.
 func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
-	if t.AcceptsPings || t.hasShortTimeout || t.awaitsEchoResult() {
+	if t.AcceptsPings || t.hasShortTimeout || t.awaitsPacedResult() {
 		return nil
 	}
 	var more []*awa.Node
@@ -232,11 +237,11 @@ func (s *sweep) chooseThirdWave(t *task) []*awa.Node {
 	return s.chooseWatchers(t, more...)
 }
 
-// awaitsEchoResult reports whether no agent has a result yet for a node that is watched by ICMP, while some agent is
-// still trying.
-func (t *task) awaitsEchoResult() bool {
+// awaitsPacedResult reports whether no agent has a result yet for a node with paced probes, while some agent is still
+// trying.
+func (t *task) awaitsPacedResult() bool {
 	all := append([]*verdict.Evidence{t.Own}, t.Opinions...)
 	isAtIt := func(e *verdict.Evidence) bool { return e != nil && e.Doubt == verdict.ShortWait }
 	hasResult := slices.ContainsFunc(all, (*verdict.Evidence).IsCertain)
-	return t.kind == awa.KindPing && slices.ContainsFunc(all, isAtIt) && !hasResult
+	return t.hasPacedProbes() && slices.ContainsFunc(all, isAtIt) && !hasResult
 }

@@ -64,7 +64,7 @@ type Rumors struct {
 	Hears  awa.IDSet // the nodes that other agents have reported as not online
 	// BrokenPaths are the paths from this agent that have worked and no longer do.
 	BrokenPaths []awa.BrokenPath
-	// NeverReached are the agents that answer only others, and always have.
+	// NeverReached are the agents and websites that answer only others, and always have.
 	NeverReached []uint64
 }
 

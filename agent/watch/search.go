@@ -98,7 +98,8 @@ func (s *sweep) spareThatHears(t *task) *awa.Node {
 
 // showsServerIsUp reports whether a failure shows that the server is up.
 func showsServerIsUp(e *verdict.Evidence) bool {
-	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing
+	isWebServer := e.Web != nil && (e.Stage == awa.StageTLS || e.Stage == awa.StageReply)
+	return e.Symptom == awa.CausePortClosed || e.Symptom == awa.CauseOnlyPing || isWebServer
 }
 
 // noteOnlyWitness records whether only one agent reaches a node without an agent, while all other watchers fail to. If

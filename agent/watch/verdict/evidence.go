@@ -58,6 +58,7 @@ type Evidence struct {
 	RTT, AnswerTime time.Duration
 	Self            *awa.Self
 	Skew, SkewError time.Duration
+	Web             *awa.WebResult
 }
 
 // IsAnswer reports whether e, which may be nil, is an answer.
@@ -144,7 +145,8 @@ func describeMismatch(node *awa.Node, self *awa.Self, cluster string) (string, a
 
 // OfOpinion returns the evidence of another agent's opinion.
 func OfOpinion(by string, o awa.Opinion) Evidence {
-	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT}
+	e := Evidence{Outcome: Failed, By: by, Age: o.Age, Stage: o.Stage, Symptom: o.Symptom, Error: o.Error, RTT: o.RTT,
+		Web: o.Web}
 	cause := awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, Symptom: o.Symptom}.Cause()
 	switch {
 	case o.Verdict == awa.Online:
@@ -162,7 +164,8 @@ func OfOpinion(by string, o awa.Opinion) Evidence {
 
 // Opinion returns certain evidence about a node in the form that other agents get.
 func (e *Evidence) Opinion(id uint64) awa.Opinion {
-	return awa.Opinion{ID: id, Verdict: e.verdict(), Stage: e.Stage, Error: e.Error, RTT: e.RTT, Symptom: e.Symptom, Age: e.Age}
+	return awa.Opinion{ID: id, Verdict: e.verdict(), Stage: e.Stage, Error: e.Error, RTT: e.RTT, Symptom: e.Symptom,
+		Age: e.Age, Web: e.Web}
 }
 
 // verdict returns what certain evidence would mean if there were no other.

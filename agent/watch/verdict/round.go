@@ -36,7 +36,8 @@ type Round struct {
 	StoppedInstance string
 	// HasLeft is set if the node is temporary, and its agent has said that it leaves.
 	HasLeft bool
-	// NeedNotReach is set if this agent need not reach the node: it is not one of the node's watchers, or the path is lossy.
+	// NeedNotReach is set if this agent need not reach the node: it is not one of the node's watchers, the path is lossy,
+	// or the node is a website that this agent has never reached.
 	NeedNotReach bool
 	// MayNotProbe is set if this agent may not probe the node, because it lacks the node's labels.
 	MayNotProbe bool

@@ -13,7 +13,7 @@ func (d Decision) Status(node *awa.Node, began, now time.Time) awa.NodeStatus {
 	e := d.Basis
 	st := awa.NodeStatus{Node: *node, Verdict: d.Verdict, Stage: e.Stage, Symptom: e.Symptom, Error: e.Error, RTT: e.RTT,
 		Self: e.Self, Skew: e.Skew, SkewError: e.SkewError, Told: e.Reporters, Age: e.Age, AnswersPing: e.AnswersPing,
-		AnswerTime: e.AnswerTime}
+		AnswerTime: e.AnswerTime, Web: e.Web}
 	if e.Status != nil {
 		st = *e.Status
 		st.Node = *node

@@ -1,0 +1,59 @@
+package watch
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/watch/verdict"
+	"are-we-alive/pkg/awa"
+)
+
+// Many servers have no way to the Internet, on purpose. So an agent that has never reached a website, while others do, gives
+// it up without a warning. It says so in awa.Self.NeverReached, and every agent's roster then has another watcher in its
+// place. It stays a spare, and tries again now and then.
+
+// retryWebsiteAfter is how long an agent leaves a website alone that it has given up.
+const retryWebsiteAfter = time.Hour
+
+// isUnreachedWebsite reports whether the task's node is a website that has never answered this process. The caller holds
+// m.mu.
+func (t *task) isUnreachedWebsite() bool {
+	return t.kind == awa.KindHTTP && t.node.evidence.Answer() == nil
+}
+
+// giveUpIfOthersReach gives a website up if a decision shows that only others reach it. Just after an outage, this agent's
+// failure may only be older than their answer. The caller holds m.mu.
+func (s *sweep) giveUpIfOthersReach(t *task, d verdict.Decision) {
+	if !t.isUnreachedWebsite() || d.Rule != verdict.OthersReach || t.Own == nil {
+		return
+	}
+	hasFailed := t.Own.IsFailure() && t.Own.Web != nil && t.Own.Web.Confirmed
+	cantTry := t.Own.Symptom == awa.CauseCantPing
+	if (hasFailed || cantTry) && s.began.Sub(t.node.offlineAt) > returnNoticedWithin {
+		t.node.gaveUpAt = s.began
+	}
+}
+
+// retriesWebsite reports whether it is time to try a website again that this agent has given up. The caller holds m.mu.
+func (s *sweep) retriesWebsite(t *task) bool {
+	return t.isGivenUp() && s.began.Sub(t.node.gaveUpAt) > retryWebsiteAfter
+}
+
+func (t *task) isGivenUp() bool { return t.isUnreachedWebsite() && !t.node.gaveUpAt.IsZero() }
+
+// withGivenUpWebsites adds the ids of the websites that this agent has given up to a value of awa.Self.NeverReached.
+func (s *sweep) withGivenUpWebsites(ids []uint64) []uint64 {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	for t := range s.eachTask {
+		if t.isGivenUp() && len(ids) < awa.MaxSees {
+			ids = append(ids, t.entry.ID)
+		}
+	}
+	return ids
+}
+
+// hasGivenUp reports whether an agent has given up the website with an id, which is 0 for other nodes.
+func hasGivenUp(agent *awa.Self, website uint64) bool {
+	return website != 0 && slices.Contains(agent.NeverReached, website)
+}
