@@ -288,6 +288,10 @@ func (r *registrar) planRegistration(ctx context.Context) (e *awa.ParsedEdit, wh
 		return e, awa.Condition{}, err
 	}
 	old := nodes[byName]
+	if old.Kind() == awa.KindHTTP { // taking it over would end its requests without a word
+		return nil, awa.NewCondition(awa.Unlisted, want.Name, "the name "+old.Name+" belongs to a website",
+			"rename the website with `awa-agent node set "+old.Name+" --name "+old.Name+"-web`"), nil
+	}
 	if !r.takeOver && old.Kind() == awa.KindAgent {
 		results := r.probeListedAddress(ctx, old, statusTimeout)
 		if why := r.claimBlocked(old, results); why.Code != "" {
@@ -320,7 +324,7 @@ func indexByName(ctx context.Context, nodes []awa.Node, want awa.Node) int {
 	defer cancel()
 	return slices.IndexFunc(nodes, func(n awa.Node) bool {
 		isOtherAgent := n.Kind() == awa.KindAgent && n.Port != want.Port
-		if !alias.Match(n.Name, want.Name) || isOtherAgent {
+		if !alias.Match(n.Name, want.Name) || isOtherAgent || n.Kind() == awa.KindHTTP {
 			return false
 		}
 		isSame, _ := alias.System().SameMachine(ctx, n.Host, want.Host)
