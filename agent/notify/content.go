@@ -91,7 +91,7 @@ func (s content) consequences(isOne bool) (lines []string) {
 	seen := map[subject]bool{}
 	for _, alarm := range s.alarms {
 		for _, f := range alarm.Explains {
-			if key := f.Subject(""); !f.IsAboutNodes() && !seen[key] {
+			if key := f.Subject(""); (!f.IsAboutNodes() || f.Web != nil) && !seen[key] {
 				seen[key] = true
 				explained = append(explained, f)
 			}

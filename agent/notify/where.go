@@ -18,9 +18,14 @@ func whereLine(f diagnosis.Finding) string {
 	if !f.IsAboutNodes() || !diagnosis.IsDead(f.Verdict) || len(f.Nodes) > words.Few {
 		return ""
 	}
+	if n := f.Nodes[0]; len(f.Nodes) == 1 && n.Kind() == awa.KindHTTP { // a period would become part of the link
+		return strings.TrimSpace(listWithin("Labels", words.Labels(n.Labels)) + " URL: " + n.ShownAddr())
+	}
 	var hosts []string
 	for _, n := range f.Nodes {
 		switch {
+		case n.Kind() == awa.KindHTTP:
+			hosts = append(hosts, n.Name+" "+n.ShownAddr())
 		case n.Host == "" || awa.NameKey(n.Host) == n.Key():
 		case len(f.Nodes) == 1:
 			hosts = append(hosts, n.Host)

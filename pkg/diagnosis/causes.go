@@ -35,6 +35,19 @@ const (
 	NoReport      Cause = "no_report"
 )
 
+// The causes of an offline website, besides those that it shares with servers.
+const (
+	NoReply       Cause = "no_reply"
+	HTTPStatus    Cause = "http_status"
+	LacksText     Cause = "lacks_text"
+	Redirects     Cause = "redirects"
+	BadReply      Cause = "bad_reply"
+	Handshake     Cause = "handshake"
+	CertExpired   Cause = "certificate_expired"
+	CertName      Cause = "certificate_name"
+	CertUntrusted Cause = "certificate_untrusted"
+)
+
 // The causes of an unreachable node. Unresolved and Moved also apply to offline nodes.
 const (
 	Unreachable     Cause = "unreachable"
@@ -83,6 +96,8 @@ const (
 	LossyPath    Cause = "lossy_path"
 	BrokenPath         = Cause(awa.PathBroken)
 	FullVolume         = Cause(awa.FileSystemFull)
+	CertDue            = Cause(awa.CertificateExpires)
+	LookupFails        = Cause(awa.LookupFails)
 )
 
 // Causes returns all causes that this version knows, including the health codes, in alphabetical order.
@@ -148,6 +163,8 @@ const (
 	startAgent  = "run `journalctl -u awa-agent -e`, then `systemctl start awa-agent`"
 	reloadAgent = "then run `systemctl reload awa-agent`"
 	checkPower  = "check the power and network of {nodes}"
+	readWebLogs = "read the logs of the web server and the application of {nodes}"
+	renewCert   = "renew the certificate of {certHost}, and reload the web server"
 	setNTP      = "run `timedatectl set-ntp true`"
 )
 
@@ -211,6 +228,23 @@ var wordings = map[Cause]wording{
 	StoppedSilent: {title: offline, why: "{detail}, and the server doesn't answer", do: checkPower},
 	NoReport: {title: offline, why: "stopped reporting", caption: sameAsWhy, on: "{nodes}",
 		do: "check the power and network, then run `awa-agent doctor`"},
+
+	NoReply:    {title: offline, why: "{detail}", caption: "no reply", do: "check the load, then " + readWebLogs},
+	HTTPStatus: {title: offline, why: "{detail}", caption: "wrong status", do: readWebLogs},
+	LacksText: {title: offline, why: "lacks the text", caption: sameAsWhy,
+		do: "open {nodes} in a browser. If the page is right, correct --contains with awa-agent node set"},
+	Redirects: {title: offline, why: "{detail}", caption: "bad redirect",
+		do: "check the redirects in the web server, proxy and application of {nodes}"},
+	BadReply: {title: offline, why: "{detail}", caption: "no valid reply",
+		do: "check the scheme and port in the URL, then " + readWebLogs},
+	Handshake: {title: offline, why: "{detail}", caption: "TLS handshake fails",
+		do: "check that the web server has a certificate for {lastHost}. For a device with old ciphers, use --insecure"},
+	CertExpired: {title: offline, why: "{detail}", caption: "certificate expired", do: renewCert},
+	CertName: {title: offline, why: "{detail}", caption: "wrong certificate",
+		do: "check the DNS record of {lastHost}, and which certificate the web server has for it"},
+	CertUntrusted: {title: offline, why: "{detail}", caption: "certificate not trusted",
+		do: "check that {lastHost} [sends|send] the full certificate chain. If the CA is your own, install it on the servers " +
+			"and restart their agents. For a self-signed certificate, use --insecure"},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls from {observer} to {nodes}"},
 	Unresolved: {title: title{"{observer} {still}can't resolve {anyOf}", unreachable.ended,
@@ -278,6 +312,11 @@ var wordings = map[Cause]wording{
 		"The {brokenPaths} [was|were] broken"}, why: "other agents reach both ends"},
 	FullVolume: {title: title{"[A file system|File systems] of {nodes} [is|are] {still}full",
 		"{Nodes} no longer [has|have] a full file system", ""}, why: "{detail}", do: "free disk space on {nodes}"},
+	CertDue: {title: title{"The [certificate|certificates] of {nodes} {still}[expires|expire] soon",
+		"The [certificate|certificates] of {nodes} no longer [expires|expire] soon", ""}, why: "{detail}", do: renewCert},
+	LookupFails: {title: title{"The [name|names] of {nodes} {still}can't be looked up",
+		"The [name|names] of {nodes} can be looked up again", ""}, why: "the last known addresses still answer",
+		do: "check the name servers of {prober}, then the DNS of {nodes}"},
 
 	// The details and advice of any other health code come with its awa.Condition.
 	Cause(awa.OtherCluster): code("{Nodes} {still}[belongs|belong] to another cluster",

@@ -15,8 +15,8 @@
 //
 // For notifications, a [Survey] leaves one finding for each cause, and each cause has a [Policy].
 //
-// Four health codes are never in a status, because released programs would warn of them: Diagnose derives
-// awa.UnexpectedReboot, awa.PacketLoss, awa.PathBroken and awa.FileSystemFull from the fields of each node.
+// Some health codes are never in a status, because released programs would warn of them: Diagnose derives them from the
+// fields of each node. See awa.HealthCode.Derived.
 //
 // # Invariants
 //

@@ -29,6 +29,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		f.Severity = awa.SeverityCritical
 		f.ReportedBy = n.ReportedBy
 	}
+	f.IsConfirmed = f.Cause.Policy().IsConfirmed
 	switch f.Cause {
 	case NoAnswer, NoNetwork, NoNameServer, NoReport:
 		f.Witnesses = max(n.Asked, n.Told)
@@ -75,6 +76,9 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	case CantConnect, PingFails, Unexpected:
 		f.Detail = cmp.Or(n.Failure(), "no reason given")
 	}
+	if n.Node.Kind() == awa.KindHTTP {
+		v.addWebsite(&f, n)
+	}
 	return f, true
 }
 
@@ -116,6 +120,9 @@ func (v *view) isRunning(n *awa.NodeStatus) bool { return n.Calls || v.notReache
 func whyOffline(n *awa.NodeStatus) Cause {
 	if n.Told > 0 {
 		return NoAnswer
+	}
+	if cause, ok := websiteCauses[n.Cause()]; ok {
+		return cause
 	}
 	switch n.Cause() {
 	case awa.CauseNoAnswer:

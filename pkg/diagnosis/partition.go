@@ -49,7 +49,7 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 		}
 	}
 	switch {
-	case len(p.Missing) == 0:
+	case !slices.ContainsFunc(p.Missing, isServer): // websites have Finding.MayBeOwnLine
 		return Partition{}
 	case !st.Answered && !Answered(st) && !areFewPorts(p.Missing, st):
 		p.Side = st.Agent
@@ -63,8 +63,8 @@ func PartitionOf(st awa.ClusterStatus, now time.Time) Partition {
 	return p
 }
 
-// areFewPorts reports whether the missing nodes are watched by port, and more nodes have answered their last probe. Ports
-// are probed rarely, so no answer need be newer than a death.
+// areFewPorts reports whether the missing nodes are watched by port or URL, and more nodes have answered their last probe.
+// Those are probed rarely, so no answer need be newer than a death.
 func areFewPorts(missing []awa.Node, st awa.ClusterStatus) bool {
 	online := 0
 	for n := range outsideNodes(st) {
@@ -72,7 +72,7 @@ func areFewPorts(missing []awa.Node, st awa.ClusterStatus) bool {
 			online++
 		}
 	}
-	return online > len(missing) && !slices.ContainsFunc(missing, func(n awa.Node) bool { return n.Kind() != awa.KindTCP })
+	return online > len(missing) && !slices.ContainsFunc(missing, func(n awa.Node) bool { return n.TCP() == nil })
 }
 
 // Exists reports whether the agent may be cut off.
@@ -86,10 +86,11 @@ func isMissing(n *awa.NodeStatus, now time.Time) bool {
 	return IsSilent(n) && n.Goodbye == nil && !n.Node.InMaintenance(now)
 }
 
-// hasCompany reports whether another node went missing together with a node.
+// hasCompany reports whether another node went missing together with a node, apart from its own websites.
 func hasCompany(st awa.ClusterStatus, n *awa.NodeStatus, now time.Time) bool {
 	return slices.ContainsFunc(st.Nodes, func(other awa.NodeStatus) bool {
-		return other.Node.ID != n.Node.ID && isMissing(&other, now) && other.Since.Sub(n.Since).Abs() <= SameCut
+		isPartOfIt := other.Node.ID == n.Node.ID || (other.Web != nil && other.Web.Server == n.Node.Name)
+		return !isPartOfIt && isMissing(&other, now) && other.Since.Sub(n.Since).Abs() <= SameCut
 	})
 }
 

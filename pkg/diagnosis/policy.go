@@ -12,7 +12,7 @@ import (
 type Policy struct {
 	// Hold is how long the problem must last.
 	Hold time.Duration
-	// IsConfirmed is set for an outage that is found only after it has lasted.
+	// IsConfirmed is the usual value of Finding.IsConfirmed.
 	IsConfirmed bool
 	// IsUnanswered is set if nothing comes from the server. That is worse than other causes of the same severity.
 	IsUnanswered bool

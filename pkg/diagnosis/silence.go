@@ -18,10 +18,13 @@ var silenceable = []awa.HealthCode{
 	awa.DiskFull, awa.DiskReadOnly, awa.FileSystemFailed, awa.FileSystemFull, awa.NotNotified, awa.NotReloaded, awa.PacketLoss,
 }
 
+// silenceableOfWebsite are those of a website.
+var silenceableOfWebsite = []awa.HealthCode{awa.CertificateExpires, awa.LookupFails}
+
 // CanSilence reports whether a silence can have a code.
 func CanSilence(code awa.HealthCode) bool {
 	_, isCheck := code.CheckName()
-	return isCheck || slices.Contains(silenceable, code)
+	return isCheck || slices.Contains(silenceable, code) || slices.Contains(silenceableOfWebsite, code)
 }
 
 // SilenceableCodes returns the problems that an online node can have, and that can be silenced.
@@ -34,6 +37,8 @@ func SilenceableCodes(n *awa.NodeStatus) (all []awa.HealthCode) {
 		all = append(all, silenceable...)
 	case awa.KindPing:
 		all = append(all, awa.PacketLoss)
+	case awa.KindHTTP:
+		all = append(all, silenceableOfWebsite...)
 	}
 	return all
 }

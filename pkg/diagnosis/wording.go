@@ -76,6 +76,9 @@ func (f Finding) Evidence() (all []string) {
 	if f.Verdict == "" && !f.IsNotChecked() {
 		return nil
 	}
+	if len(f.Nodes) == 1 && f.Web != nil && f.Web.RedirectsTo != "" && f.Cause != Flapping {
+		all = append(all, "after a redirect to "+f.Web.RedirectsTo)
+	}
 	switch {
 	case f.Worked != "":
 		all = append(all, "though the maintenance of "+f.Worked+" may have cut the line")
@@ -182,6 +185,9 @@ func (f Finding) wording() wording {
 		w.do = "ask again in {queueTime}"
 	case !known:
 		return unknownCause
+	case f.Cause == NotAsked && f.areWebsites():
+		w.why = "the first request has not ended"
+		w.do = "ask again in 20 s"
 	case f.Cause == Unreachable && f.AnswersPing:
 		w.why = answersOnlyPing + ", though " + w.why
 	}
@@ -269,6 +275,10 @@ func (f Finding) field(name string) string {
 		return f.lossPlace()
 	case "host":
 		return f.host()
+	case "lastHost":
+		return f.websiteHost(func(w *awa.WebResult) string { return w.RedirectsTo })
+	case "certHost":
+		return f.websiteHost(func(w *awa.WebResult) string { return w.CertHost })
 	case "port":
 		return cmp.Or(f.port(), "the port")
 	case "ownPort":

@@ -1,0 +1,130 @@
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// websiteCauses has the causes that only a website has.
+var websiteCauses = map[awa.Cause]Cause{
+	awa.CauseNoReply: NoReply, awa.CauseHTTPStatus: HTTPStatus, awa.CauseLacksText: LacksText, awa.CauseRedirects: Redirects,
+	awa.CauseBadReply: BadReply, awa.CauseHandshake: Handshake, awa.CauseCertExpired: CertExpired,
+	awa.CauseCertName: CertName, awa.CauseCertUntrusted: CertUntrusted,
+}
+
+// webServerStart is how long after its server's return a website may still be starting.
+const webServerStart = time.Minute
+
+func isServer(n awa.Node) bool { return n.Kind() != awa.KindHTTP }
+
+// areWebsites reports whether all subjects are websites.
+func (f Finding) areWebsites() bool {
+	return len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, isServer)
+}
+
+// addWebsite completes the finding about a website that is not online, or is flapping.
+func (v *view) addWebsite(f *Finding, n *awa.NodeStatus) {
+	f.Web = n.Web
+	f.Note = ""
+	f.IsConfirmed = n.Verdict == awa.Offline && n.Web != nil && n.Web.Confirmed
+	f.MayBeOwnLine = f.Cause.Policy().IsUnanswered && v.allWebsitesDark()
+	if _, ok := websiteCauses[n.Cause()]; ok && n.Verdict == awa.Offline {
+		f.Detail = n.Error
+	}
+}
+
+// areAllWebsitesDark reports whether websites at two or more addresses get no connection, and no website answers.
+func areAllWebsitesDark(nodes []awa.NodeStatus) bool {
+	addresses := map[string]bool{}
+	for i := range nodes {
+		switch n := &nodes[i]; {
+		case n.Web == nil:
+		case responds(n):
+			return false
+		case n.Stage == awa.StageConnect:
+			addresses[n.Web.Address] = true
+		}
+	}
+	return len(addresses) > 1
+}
+
+// ofWorkingWebsite returns the warnings about an online website: its certificate is due, or its name can't be looked up.
+func (v *view) ofWorkingWebsite(n *awa.NodeStatus) (all []Finding) {
+	if n.Web == nil || n.Verdict != awa.Online {
+		return nil
+	}
+	add := func(cause Cause, detail string) {
+		f := v.newWarning(n.Node, cause)
+		f.Code = awa.HealthCode(cause)
+		f.Detail = detail
+		f.Web = n.Web
+		f.ReportedBy = n.ReportedBy
+		all = append(all, f.withText())
+	}
+	if n.Web.CertDue != 0 && v.sweptAt.Unix() >= n.Web.CertDue {
+		add(CertDue, "valid until "+time.Unix(n.Web.CertEnd, 0).UTC().Format("2006-01-02 15:04 MST"))
+	}
+	if n.Web.LookupFails {
+		add(LookupFails, "")
+	}
+	return all
+}
+
+// websiteAdvice returns the advice for websites, or "" if that of their cause fits them.
+func (f Finding) websiteAdvice() string {
+	const statusForbidden = 403
+	switch {
+	case f.MayBeOwnLine:
+		return "check the line from {prober} to the Internet first, then the [server|servers] of {nodes}"
+	case f.Cause == NoAnswer:
+		return "check the [server|servers] of {nodes} and the firewall, then whether {prober} reaches other websites"
+	case f.Cause == PortClosed:
+		return "start the web server or proxy of {nodes}"
+	case f.Cause == NameUnknown:
+		return "check the DNS record of {lastHost}, and whether the domain has expired"
+	case f.Cause == NoNameServer:
+		return "check the name servers of the domain of {lastHost}, because {prober} can look up other names"
+	case f.Cause == HTTPStatus && f.Web != nil && f.Web.Status == statusForbidden:
+		return "check whether bot protection or a firewall of {nodes} blocks the agents. If so, allow their addresses"
+	case f.Cause == Flapping && f.FlapCause != Unreachable:
+		return readWebLogs
+	case f.LeadsToObserver:
+		return "correct {host} in DNS or in /etc/hosts on {observer}, or put an IP address into the URL"
+	}
+	return ""
+}
+
+// websiteHost returns the host of a single website, unless other has one of a redirect. Of several, it returns the names.
+func (f Finding) websiteHost(other func(*awa.WebResult) string) string {
+	if len(f.Nodes) != 1 || f.Web == nil {
+		return f.field("nodes")
+	}
+	return cmp.Or(other(f.Web), f.Nodes[0].Host)
+}
+
+// explainByServers suppresses the alarm about a website while its server reboots as announced, or is as silent as the
+// website. After the server's return, the website gets the usual time to confirm its outage.
+func (s *Survey) explainByServers() {
+	away := map[string]*Finding{}
+	for i := range s.Alarms {
+		if f := &s.Alarms[i]; f.Cause == Rebooting || (f.Cause.Policy().IsUnanswered && !f.Maintained) {
+			away[f.Name()] = f
+		}
+	}
+	for i := range s.Alarms {
+		f := &s.Alarms[i]
+		if !f.IsAboutNodes() || f.Web == nil || s.nodes[f.Web.Server] == nil {
+			continue
+		}
+		outage, server := away[f.Web.Server], s.nodes[f.Web.Server]
+		if outage != nil && (outage.Cause == Rebooting || f.Cause.Policy().IsUnanswered) {
+			outage.explain(f)
+		}
+		if server.Verdict == awa.Online && s.Now.Sub(server.Since) < webServerStart {
+			f.IsConfirmed = false
+		}
+	}
+}
