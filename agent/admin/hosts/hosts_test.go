@@ -157,3 +157,17 @@ func TestWrite_outboundOnlyHasNoAddressAndIsNoSpare(t *testing.T) {
 		t.Errorf("the output has the address of db1:\n%s", text)
 	}
 }
+
+func TestWrite_website(t *testing.T) {
+	set := testSet()
+	shop := awa.Node{ID: 5, Name: "shop", Host: "shop.example.test", Port: 443}.WithTCP([]awa.Port{443})
+	set.Nodes = append(set.Nodes, shop.WithWebsite(&awa.Website{URL: "https://shop.example.test/"}))
+	o := testOptions()
+	o.Selects = func(n awa.Node) bool { return n.Name == "shop" }
+	if text := mustWrite(t, icinga(), set, o); strings.Contains(text, "\taddress") {
+		t.Errorf("the host has an address, which Icinga's default rules ping:\n%s", text)
+	}
+	if text := mustWrite(t, nagios(), set, o); !strings.Contains(text, " check_awa_node!shop!") {
+		t.Errorf("the host doesn't have the website's state:\n%s", text)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Check attempts before Icinga notifies. Checks are 1 min apart, and 30 s after a failure.
@@ -45,6 +47,7 @@ func (f *file) icingaHost(h host) {
 	f.printf("\tcheck_command = \"awa-node\"\n")
 	switch {
 	case len(h.node.From()) > 0, h.node.IsOutboundOnly(): // Icinga's default rules would ping it in vain
+	case h.node.Kind() == awa.KindHTTP: // a ping says nothing about a website, and many drop it
 	case strings.Contains(h.node.Host, ":"):
 		f.printf("\taddress6 = %s\n", icingaString(h.node.Host))
 	default:

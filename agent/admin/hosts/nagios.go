@@ -37,7 +37,7 @@ func (f *file) nagiosHost(h host) {
 		f.directive("use", f.HostTemplate+",are-we-alive-node")
 	}
 	f.directive("host_name", h.name)
-	address := h.node.Host
+	address := h.node.Host // also of a website: the default is the host's name, which may lead to another server
 	if address == nagiosNull {
 		address = f.replace(address, address+".")
 	}
