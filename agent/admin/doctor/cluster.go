@@ -75,6 +75,9 @@ func (e *exam) isOwnNode(n awa.Node) bool {
 	if uid := e.local().self.UID; uid != "" {
 		return n.UID == uid
 	}
+	if n.Kind() == awa.KindHTTP {
+		return false
+	}
 	return awa.NameKey(n.Name) == awa.NameKey(e.Name) || n.Addr() == awa.Addr(e.Host, e.Port)
 }
 

@@ -25,6 +25,7 @@ func findListedTwice(ctx context.Context, resolver alias.Resolver, nodes []awa.N
 	defer cancel()
 	nodes = slices.SortedFunc(slices.Values(nodes), byRightToStay)
 	nodes = slices.DeleteFunc(nodes, awa.Node.IsOutboundOnly) // nobody looks up their names
+	nodes = slices.DeleteFunc(nodes, func(n awa.Node) bool { return n.Kind() == awa.KindHTTP })
 	servers := make([]alias.Server, len(nodes))
 	for i, n := range nodes {
 		servers[i] = alias.Server{Name: n.Name, Host: n.Host}

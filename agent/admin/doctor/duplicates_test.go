@@ -40,6 +40,7 @@ func TestFindListedTwice(t *testing.T) {
 		"two services of a list": {nodes: []awa.Node{full, short("hosts", 80)}},
 		"neither is imported":    {nodes: []awa.Node{agent, importedNode(2, "web1.a.test", "192.0.2.1", "", 80)}},
 		"another machine":        {nodes: []awa.Node{agent, importedNode(2, "web1.b.test", "192.0.2.2", "hosts", 22)}},
+		"a website":              {nodes: []awa.Node{full, short("", 443).WithWebsite(&awa.Website{URL: "https://192.0.2.1/"})}},
 		"another name":           {nodes: []awa.Node{agent, importedNode(2, "www", "192.0.2.1", "hosts", 22)}},
 		"a lookup that times out": {
 			nodes: []awa.Node{agent, importedNode(2, "web1.b.test", "web1.b.test", "hosts", 22)}, text: "can't tell",
