@@ -72,6 +72,8 @@ type Plan struct {
 	steps        []Step     // removals first
 	notes        []string   // about the source
 
+	skippedForWebsites []string
+
 	withheld  keptLabels // for lack of Options.LabelAgents
 	overruled keptLabels // by a configuration or another source
 }
@@ -83,9 +85,12 @@ func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *
 	if err != nil {
 		return nil, fmt.Errorf("--port: %w", err)
 	}
+	all := nodes
+	nodes = withoutWebsites(all)
 	list = asListed(list, nodes)
+	skipped := skipWebsiteNames(list, all)
 	known := recognize(ctx, resolver, list, nodes)
-	p := &Plan{flags: flags, list: list, known: known, defaultPorts: ports}
+	p := &Plan{flags: flags, list: list, known: known, defaultPorts: ports, skippedForWebsites: skipped}
 	if err := p.findSource(nodes); err != nil {
 		return nil, err
 	}
@@ -111,7 +116,7 @@ func NewPlan(ctx context.Context, resolver alias.Resolver, flags Options, list *
 			return nil, fmt.Errorf("%s: %w; nothing was changed", step.Node.Name, err)
 		}
 	}
-	total := len(nodes) + p.Count(Add) - p.Count(Remove)
+	total := len(all) + p.Count(Add) - p.Count(Remove)
 	if total > awa.MaxNodes {
 		return nil, fmt.Errorf("the list would have %d nodes, and at most %d are allowed: nothing was changed", total,
 			awa.MaxNodes)
