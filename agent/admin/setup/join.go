@@ -104,6 +104,9 @@ func (s *Server) consult(ctx context.Context, keys []trust.Key, at contact, own 
 
 // prepareNewServer prepares the settings of a server that has no node list.
 func (c *chooser) prepareNewServer(ctx context.Context) error {
+	if err := c.checkWebsiteNames(); err != nil {
+		return err
+	}
 	if err := c.checkName(ctx, c.client, c.contact); err != nil {
 		return err
 	}
@@ -129,6 +132,11 @@ func (c *chooser) prepareMember(ctx context.Context, own membership) error {
 	}
 	if i := slices.IndexFunc(c.nodes, func(n awa.Node) bool { return n.UID == own.uid }); i >= 0 {
 		c.old = c.nodes[i]
+	}
+	if c.old.ID == 0 || c.isRenamed { // otherwise the server keeps the name of its node
+		if err := c.checkWebsiteNames(); err != nil {
+			return err
+		}
 	}
 	if err := c.renameNode(ctx); err != nil {
 		return err

@@ -39,6 +39,25 @@ func (s *Server) checkName(ctx context.Context, client *api.Client, at contact) 
 	return nil
 }
 
+// refuseWebsiteName returns an error if n is a website that has this name. A server never replaces a website.
+func refuseWebsiteName(n awa.Node, name string) error {
+	if !nodeedit.IsWebsite(n) || n.Key() != awa.NameKey(name) {
+		return nil
+	}
+	return fmt.Errorf("a website is already named %s, so this server can't join: add --my-name with another name, or "+
+		"rename the website on a server of the cluster: awa-agent node set %[1]s --name %[1]s-website", n.Name)
+}
+
+// checkWebsiteNames returns an error if a website on the list has this server's name.
+func (c *chooser) checkWebsiteNames() error {
+	for _, n := range c.nodes {
+		if err := refuseWebsiteName(n, c.nodeName()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // takeOver has the agent at addr give the local agent the node with its name, if another agent has that node.
 func (s *Server) takeOver(ctx context.Context, client *api.Client, addr string, self awa.Self,
 	nodes []awa.NodeStatus) error {

@@ -176,6 +176,11 @@ func (s *Server) SeenFrom(ctx context.Context, addr string) error {
 		}
 	}
 	if i < 0 {
+		for _, n := range seen.Nodes {
+			if err := refuseWebsiteName(n.Node, self.Name); err != nil {
+				return err
+			}
+		}
 		return errors.New("it isn't on the node list")
 	}
 	if listed := seen.Nodes[i].Node.Host; s.isMoving && listed != s.host {
