@@ -187,7 +187,9 @@ func (d doneChange) nodeText() string {
 		if len(d.After.Labels) > 0 {
 			text += " " + labelText(d.After.Labels)
 		}
-		if kind := d.After.Kind(); !kind.UsesPort() {
+		if kind := d.After.Kind(); kind == awa.KindHTTP {
+			text += " " + websiteNote(*d.After)
+		} else if !kind.UsesPort() {
 			text += " (" + string(kind) + ")"
 		}
 		return text + fromNote(*d.After)
@@ -195,7 +197,8 @@ func (d doneChange) nodeText() string {
 	before, after := *d.Before, *d.After
 	before.Maintenance = localTime(before.Maintenance)
 	after.Maintenance = localTime(after.Maintenance)
-	parts := silenceChanges(before, after, d.At)
+	parts, before, after := websiteChanges(before, after)
+	parts = append(parts, silenceChanges(before, after, d.At)...)
 	before, after = before.WithSilences(nil), after.WithSilences(nil)
 	if len(parts) == 0 || len(awa.Differences(before, after)) > 0 {
 		parts = slices.Insert(parts, 0, awa.DifferencesText(before, after))
@@ -275,8 +278,8 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 		return lines
 	case d.Before == nil:
 		n := *d.After
-		words := []string{"node", "add", n.Name, n.Host}
-		if n.Kind().UsesPort() {
+		words := []string{"node", "add", n.Name, hostOrURL(n)}
+		if takesPort(n) {
 			words = append(words, nodeedit.PortsOf(n))
 		}
 		add(append(words, sharedFlags(awa.Node{}, n)...)...)
@@ -306,8 +309,8 @@ func setFlags(before, after awa.Node) (flags []string) {
 		}
 	}
 	add("--name", before.Name, after.Name)
-	add("--host", before.Host, after.Host)
-	if after.Kind().UsesPort() {
+	add("--host", hostOrURL(before), hostOrURL(after))
+	if takesPort(after) {
 		add("--port", nodeedit.PortsOf(before), nodeedit.PortsOf(after))
 	}
 	if !after.EphemeralConfigured() {
@@ -316,9 +319,14 @@ func setFlags(before, after awa.Node) (flags []string) {
 	return append(flags, sharedFlags(before, after)...)
 }
 
+// takesPort reports whether the commands take the port of n as an argument of its own.
+func takesPort(n awa.Node) bool { return n.Kind().UsesPort() && !nodeedit.IsWebsite(n) }
+
 // sharedFlags returns the flags of both node add and node set that turn before into after. It omits configured labels.
 func sharedFlags(before, after awa.Node) (flags []string) {
-	if after.Kind() != before.Kind() && after.Kind() != awa.KindAgent {
+	if nodeedit.IsWebsite(after) {
+		flags = optionFlags(websiteOf(before), websiteOf(after))
+	} else if after.Kind() != before.Kind() && after.Kind() != awa.KindAgent {
 		flags = append(flags, "--"+string(after.Kind()))
 	}
 	for _, label := range labelChanges(before.From(), after.From()) {

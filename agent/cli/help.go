@@ -40,14 +40,18 @@ func vars() kong.Vars {
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
 			nodeedit.DefaultTCPPort + ").",
-		"help_tcp":         "The node has no agent: it is online while one of its ports is open.",
-		"help_import_port": "Ports for servers that have none in the file, such as 22,443 (" + nodeedit.DefaultTCPPort + ").",
-		"help_set_tcp":     "Watch the node by its port, without an agent.",
-		"help_from":        "With --tcp or --ping: only agents with this label watch the node; repeat to require several.",
-		"help_set_from":    "Label that agents need to watch this node without an agent; K= removes it; can be repeated.",
-		"help_import_ping": "Watch the servers by ping, and ignore the ports in the file.",
-		"help_import_from": "Label that agents need to watch the servers; K= removes it; can be repeated.",
-		"help_event_node":  "Show only this node's events; can be repeated.",
+		"help_node_host":    "DNS name or IP address of the node, or the URL of a website. Default: its name.",
+		"help_status":       "With a URL: the status codes that mean online, such as 200,401 (200 to 299).",
+		"help_set_status":   "Status codes with which a website is online, such as 200,401; empty for 200 to 299.",
+		"help_set_insecure": "Accept any certificate of a website, and old ciphers. --no-insecure undoes that.",
+		"help_tcp":          "The node has no agent: it is online while one of its ports is open.",
+		"help_import_port":  "Ports for servers that have none in the file, such as 22,443 (" + nodeedit.DefaultTCPPort + ").",
+		"help_set_tcp":      "Watch the node by its port, without an agent.",
+		"help_from":         "With --tcp, --ping or a URL: only agents with this label watch the node; can be repeated.",
+		"help_set_from":     "Label that agents need to watch this node without an agent; K= removes it; can be repeated.",
+		"help_import_ping":  "Watch the servers by ping, and ignore the ports in the file.",
+		"help_import_from":  "Label that agents need to watch the servers; K= removes it; can be repeated.",
+		"help_event_node":   "Show only this node's events; can be repeated.",
 		"help_maintain": "Put nodes under maintenance for a time: they are still checked, but raise no " +
 			"alarm. --only silences one problem.",
 		"help_maintain_only": "Silence only this local check or health code, as it is now, until its repair. An outage " +

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"regexp"
@@ -26,8 +27,9 @@ type listKeeper struct {
 	self    awa.Self // the answer of every agent on the list
 	list    *awa.List
 	changes []awa.Change
-	online  []string // nodes besides a1 that Status reports as online
-	reads   int      // calls of Nodes
+	online  []string       // nodes besides a1 that Status reports as online
+	site    awa.NodeStatus // what Status reports for each website; online if it is zero
+	reads   int            // calls of Nodes
 }
 
 // newListKeeper returns an agent whose list has the agent a1, with the label site=b.
@@ -88,6 +90,12 @@ func (k *listKeeper) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	for _, n := range set.Nodes {
 		if slices.Contains(k.online, n.Name) {
 			nodes = append(nodes, awa.NodeStatus{Node: n, Verdict: awa.Online})
+		}
+		if n.Kind() == awa.KindHTTP {
+			site := k.site
+			site.Node = n
+			site.Verdict = cmp.Or(site.Verdict, awa.Online)
+			nodes = append(nodes, site)
 		}
 	}
 	return awa.ClusterStatus{Agent: "a1", Nodes: nodes}, err

@@ -22,7 +22,7 @@ type nodeSetCmd struct {
 	target
 	Nodes []string          `arg:"" name:"name" complete:"node" help:"Current names of the nodes."`
 	Name  string            `placeholder:"NAME" help:"New name."`
-	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
+	Host  string            `placeholder:"HOST" help:"New DNS name or IP address, or the URL of a website."`
 	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
 	TCP   tcpFlag           `help:"${help_set_tcp}"`
 	Ping  bool              `help:"Watch the node by ping, without an agent."`
@@ -30,7 +30,16 @@ type nodeSetCmd struct {
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; can be repeated."`
 
 	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
+
+	Contains *string  `placeholder:"TEXT" help:"Text that a website's answer must have; an empty text removes it."`
+	Status   []string `placeholder:"CODES" sep:"none" help:"${help_set_status}"`
+	Insecure *bool    `negatable:"" help:"${help_set_insecure}"`
 }
+
+func (c *nodeSetCmd) options() websiteFlags { return websiteFlags{c.Contains, c.Status, c.Insecure} }
+
+// hasURL reports whether --host is the URL of a website.
+func (c *nodeSetCmd) hasURL() bool { return webURL.MatchString(c.Host) }
 
 // Run changes the nodes.
 func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
@@ -48,6 +57,11 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 			return err
 		}
 	}
+	if c.hasURL() { // which is for one node only
+		if err := c.checkRoomForWebsite(ctx, nodes[0].Name); err != nil {
+			return err
+		}
+	}
 	var edited []awa.Node
 	err = c.editSelected(ctx, chosen, nodes, awa.Update, c.fields, func(m editResult) error {
 		edited = append(edited, m.node)
@@ -61,10 +75,13 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 
 // check returns an error if the flags change nothing, don't go together, or an agent is too old for them.
 func (c *nodeSetCmd) check(ctx context.Context) error {
-	changesWatching := c.TCP.set || c.Ping || len(c.From) > 0
+	changesWatching := c.TCP.set || c.Ping || len(c.From) > 0 || c.options().isSet()
 	if cmp.Or(c.Name, c.Host, c.Port, c.Ephemeral) == "" && len(c.Label) == 0 && !changesWatching {
-		return usageError{errors.New("nothing to change: give --name, --host, --port, --tcp, --ping, --from, --label " +
-			"or --ephemeral")}
+		return usageError{errors.New("nothing to change: give --name, --host, --port, --tcp, --ping, --from, --label, " +
+			"--ephemeral, --contains, --status or --insecure")}
+	}
+	if c.options().isSet() && (c.TCP.set || c.Ping) {
+		return usageError{errors.New(websiteFlagNames + " are for websites: leave them out, or --tcp and --ping")}
 	}
 	if len(c.Nodes) > 1 && cmp.Or(c.Name, c.Host) != "" {
 		return usageError{errors.New("--name and --host are for one node: give only one name")}
@@ -72,7 +89,7 @@ func (c *nodeSetCmd) check(ctx context.Context) error {
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}
 	}
-	how := watching{tcp: c.TCP.set, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	how := watching{tcp: c.TCP.set, ping: c.Ping, url: c.hasURL(), hasPort: c.Port != "", from: c.From}
 	if err := how.check(ctx, c.askFlags); err != nil || c.Ephemeral == "" {
 		return err
 	}
@@ -96,7 +113,7 @@ func (c *nodeSetCmd) advise(ctx context.Context, std streams, edited []awa.Node)
 		warnOfMySQLPort(std, edited...)
 	}
 	warnOfFrom(ctx, c.From, c.askFlags, std, edited...)
-	if c.TCP.set || c.Ping {
+	if c.TCP.set || c.Ping || c.hasURL() {
 		warnOfMissingFrom(ctx, c.askFlags, std, edited...)
 	}
 	if c.Ping {
@@ -177,6 +194,14 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 		return fmt.Errorf(hasAgent, n.Name, "--ping")
 	case n.UID != "" && len(c.From) > 0:
 		return fmt.Errorf("%s has an agent, so all agents watch it: leave out --from", n.Name)
+	case n.UID != "" && c.hasURL():
+		return fmt.Errorf("%s has an agent: add the website under another name, with awa-agent node add NAME URL", n.Name)
+	case c.hasURL():
+		return c.options().setFields(fields, n, c.Host)
+	case kind == awa.KindHTTP && !c.TCP.set && !c.Ping:
+		return c.keptWebsiteFields(n, fields)
+	case c.options().isSet():
+		return fmt.Errorf("%s is not a website, so it can't have %s: give its URL with --host", n.Name, websiteFlagNames)
 	case c.Ping:
 		nodeedit.SetPing(fields, n)
 	case c.TCP.set && !kind.UsesPort():
@@ -189,4 +214,15 @@ func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
 		return errFromNeedsKind
 	}
 	return nil
+}
+
+// keptWebsiteFields is watchingFields for a website that keeps its URL.
+func (c *nodeSetCmd) keptWebsiteFields(n awa.Node, fields map[string]any) error {
+	if c.Host != "" || c.Port != "" {
+		return fmt.Errorf("%s is a website: give its whole URL with --host, or add --tcp or --ping to drop the URL", n.Name)
+	}
+	if !c.options().isSet() {
+		return nil
+	}
+	return c.options().setFields(fields, n, "")
 }

@@ -9,11 +9,11 @@ import (
 )
 
 // Errors quote arguments, and end up in logs and bug reports. So a URL loses its secrets before the parser sees it,
-// unless it stands where a URL belongs.
+// unless it stands where a URL belongs. For the URL of a website, see takeWebsiteURL.
 
 var (
 	// textFlags take any text, and keyedFlags take any text after a key.
-	textFlags  = []string{"--notify-url", "--heartbeat-url", "--checks", "--reason"}
+	textFlags  = []string{"--notify-url", "--heartbeat-url", "--checks", "--reason", "--contains"}
 	keyedFlags = []string{"--label", "--except-label", "--from"}
 	// notifySwitches take no value, so a URL can follow them.
 	notifySwitches = []string{"--all", "--resolved", "--no-resolved"}

@@ -147,3 +147,24 @@ func TestJoin_reinstalledServerStaysOutboundOnly(t *testing.T) {
 	b.mustRun("", &joinCmd{Host: first.addr, Token: []string{token}, TakeOver: true, identityFlags: flags})
 	first.wantNode("till", "2 till ", "site=shop", "(outbound-only)")
 }
+
+func TestJoin_underTheNameOfAWebsite(t *testing.T) {
+	t.Parallel()
+	first, token := startCluster(t, "web1")
+	onFirst := func(line string) {
+		var out strings.Builder
+		args := append(strings.Fields(line), "-o", "json", "--agent", first.addr, "--key-file", first.dir+"/cluster.key")
+		if code := run(t.Context(), args, strings.NewReader(""), &out, &out); code != exitOK {
+			t.Fatalf("%s: %s", line, &out)
+		}
+	}
+	onFirst("node add shop http://" + first.addr + "/ --from site=none")
+	b := newBareServer(t, "shop")
+	join := &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1"}
+	join.MyName = "shop"
+	const rename = "node set shop --name shop-website"
+	b.wantRefusal(join, rename)
+	onFirst(rename)
+	b.mustRun("", join)
+	first.wantNode("shop-website", "(website)")
+}

@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --port --source --name --ephemeral --only --for --reason --since --until --interval --timeout --attempts --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --except-label --severity --after --repeat --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
+            case --key-file --replaces --file --config --agent --host --my-host --join --label --exclude --existing --domain --prefix --host-template --service-template --from --contains --status --port --source --name --ephemeral --only --for --reason --since --until --interval --timeout --attempts --web --my-name --my-port --listen --cluster-name --watch --ping-timeout --tcp-interval --on-event --on-event-repeat --notify-url --heartbeat-url --checks --except-label --severity --after --repeat --days -o --output --node --data-dir --ignore-mounts --out --web-nodes --log-format --log-level --role
                 set skip 1
             case '-*'
             case '*'
@@ -49,7 +49,7 @@ complete -c awa-agent -n "__awa_agent_at '' 0" -a recover -d 'Make a stopped age
 complete -c awa-agent -n "__awa_agent_at ''" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at ''" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a list -d 'Show the node list'
-complete -c awa-agent -n "__awa_agent_at 'node' 0" -a add -d 'Add a node'
+complete -c awa-agent -n "__awa_agent_at 'node' 0" -a add -d 'Add a node or a website'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a import -d 'Add the servers in a file as nodes without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a set -d 'Change nodes'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a remove -d 'Remove nodes from the list'
@@ -77,8 +77,11 @@ complete -c awa-agent -n "__awa_agent_at 'node add'" -l agent -x -a '(__fish_pri
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l tcp -d 'The node has no agent'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l ping -d 'The node has no agent'
-complete -c awa-agent -n "__awa_agent_at 'node add'" -l from -x -d 'With --tcp or --ping'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l from -x -d 'With --tcp, --ping or a URL'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l label -x -d 'Label of the node'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l contains -x -d 'With a URL'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l status -x -d 'With a URL'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l insecure -d 'With a URL'
 complete -c awa-agent -n "__awa_agent_at 'node import' 0" -F
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l version -s V -d 'Show the version'
@@ -101,13 +104,16 @@ complete -c awa-agent -n "__awa_agent_at 'node set'" -l key-file -r -F -d 'Key f
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l name -x -d 'New name'
-complete -c awa-agent -n "__awa_agent_at 'node set'" -l host -x -a '(__fish_print_hostnames)' -d 'New DNS name or IP address'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l host -x -a '(__fish_print_hostnames)' -d 'New DNS name or IP address, or the URL of a website'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l port -x -d 'New port'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l tcp -d 'Watch the node by its port, without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l ping -d 'Watch the node by ping, without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l from -x -d 'Label that agents need to watch this node without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l label -x -d 'Label to set'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l ephemeral -x -d 'Remove the node after it has been offline for this long, such as 72h, or "never"'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l contains -x -d 'Text that a website\'s answer must have'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l status -x -d 'Status codes with which a website is online, such as 200,401'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l insecure -d 'Accept any certificate of a website, and old ciphers'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -l version -s V -d 'Show the version'

@@ -55,7 +55,7 @@ _awa-agent_node() {
     local -A opt_args
     local -a commands=(
         'list:Show the node list'
-        'add:Add a node'
+        'add:Add a node or a website'
         'import:Add the servers in a file as nodes without an agent'
         'set:Change nodes'
         'remove:Remove nodes from the list'
@@ -107,8 +107,11 @@ _awa-agent_node_add() {
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '--tcp[The node has no agent]' \
         '--ping[The node has no agent]' \
-        '--from=[With --tcp or --ping]:K=V: ' \
+        '--from=[With --tcp, --ping or a URL]:K=V: ' \
         '*--label=[Label of the node]:K=V: ' \
+        '--contains=[With a URL]:TEXT: ' \
+        '*--status=[With a URL]:CODES: ' \
+        '--insecure[With a URL]' \
         '1::NAME:( )' \
         '2::HOST:_hosts' \
         '3::PORT:( )'
@@ -141,13 +144,16 @@ _awa-agent_node_set() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '--name=[New name]:NAME: ' \
-        '--host=[New DNS name or IP address]:HOST:_hosts' \
+        '--host=[New DNS name or IP address, or the URL of a website]:HOST:_hosts' \
         '--port=[New port]:PORT: ' \
         '--tcp[Watch the node by its port, without an agent]' \
         '--ping[Watch the node by ping, without an agent]' \
         '--from=[Label that agents need to watch this node without an agent]:K=V: ' \
         '*--label=[Label to set]:K=V: ' \
         '--ephemeral=[Remove the node after it has been offline for this long, such as 72h, or "never"]:TIME: ' \
+        '--contains=[Text that a website'\''s answer must have]:TEXT: ' \
+        '*--status=[Status codes with which a website is online, such as 200,401]:CODES: ' \
+        '--insecure[Accept any certificate of a website, and old ciphers]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 

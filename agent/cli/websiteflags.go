@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"are-we-alive/agent/admin/nodeedit"
+	"are-we-alive/pkg/awa"
+)
+
+// websiteFlags are the options of a website. A flag that is not given keeps its option.
+type websiteFlags struct {
+	contains *string
+	status   []string
+	insecure *bool
+}
+
+// websiteFlagNames names the flags of websiteFlags in messages.
+const websiteFlagNames = "--contains, --status and --insecure"
+
+func (f websiteFlags) isSet() bool {
+	return f.contains != nil || f.status != nil || f.insecure != nil
+}
+
+// setFields sets the edit fields that make old a website with these options. An empty url keeps the URL of old.
+func (f websiteFlags) setFields(fields map[string]any, old awa.Node, url string) error {
+	site := websiteOf(old)
+	site.URL = cmp.Or(url, site.URL)
+	if f.contains != nil {
+		site.Contains = *f.contains
+	}
+	if f.insecure != nil {
+		site.Insecure = *f.insecure
+	}
+	if f.status != nil {
+		codes, err := parseStatus(f.status)
+		if err != nil {
+			return usageError{err}
+		}
+		site.Status = codes
+	}
+	if err := nodeedit.SetWebsite(fields, old, site); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// parseStatus returns the codes in the values of --status, sorted and each once.
+func parseStatus(values []string) (codes []int, err error) {
+	isSeparator := func(r rune) bool { return r == ',' || r == ' ' }
+	for _, text := range strings.FieldsFunc(strings.Join(values, ","), isSeparator) {
+		code, err := strconv.Atoi(text)
+		if err != nil {
+			return nil, fmt.Errorf("--status %q is not a status code: give numbers with commas, such as 200,401", awa.Clip(text))
+		}
+		codes = append(codes, code)
+	}
+	slices.Sort(codes)
+	return slices.Compact(codes), nil
+}
+
+// errURLWithPort is the refusal of flags that would watch a website in another way.
+var errURLWithPort = usageError{errors.New("a website is watched at its URL, which includes the port: " +
+	"leave out --tcp, --ping and the port")}
+
+// websiteOf returns the URL and options of n. They are zero if n is not a website.
+func websiteOf(n awa.Node) awa.Website { return *cmp.Or(n.Website(), &awa.Website{}) }
+
+func statusText(codes []int) string {
+	texts := make([]string, len(codes))
+	for i, code := range codes {
+		texts[i] = strconv.Itoa(code)
+	}
+	return strings.Join(texts, ",")
+}
+
+// optionFlags returns the arguments that turn the options of before into those of after, not quoted.
+func optionFlags(before, after awa.Website) (flags []string) {
+	switch {
+	case before.Contains == after.Contains:
+	case strings.HasPrefix(after.Contains, "-"): // on its own, it would be taken for a flag
+		flags = append(flags, "--contains="+after.Contains)
+	default:
+		flags = append(flags, "--contains", after.Contains)
+	}
+	if !slices.Equal(before.Status, after.Status) {
+		flags = append(flags, "--status", statusText(after.Status))
+	}
+	switch {
+	case after.Insecure && !before.Insecure:
+		flags = append(flags, "--insecure")
+	case before.Insecure && !after.Insecure:
+		flags = append(flags, "--no-insecure")
+	}
+	return flags
+}
+
+// websiteNote returns the remark on a website, with its options as they are typed.
+func websiteNote(n awa.Node) string {
+	parts := []string{"website"}
+	for _, flag := range optionFlags(awa.Website{}, websiteOf(n)) {
+		parts = append(parts, awa.ShellWord(flag))
+	}
+	return "(" + strings.Join(parts, " ") + ")"
+}
