@@ -162,9 +162,9 @@ func TestJoin_underTheNameOfAWebsite(t *testing.T) {
 	b := newBareServer(t, "shop")
 	join := &joinCmd{Host: first.addr, Token: []string{token}, MyHost: "127.0.0.1"}
 	join.MyName = "shop"
-	const rename = "node set shop --name shop-website"
+	const rename = "node set shop --name shop-web"
 	b.wantRefusal(join, rename)
 	onFirst(rename)
 	b.mustRun("", join)
-	first.wantNode("shop-website", "(website)")
+	first.wantNode("shop-web", "(website)")
 }

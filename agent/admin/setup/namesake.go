@@ -45,7 +45,7 @@ func refuseWebsiteName(n awa.Node, name string) error {
 		return nil
 	}
 	return fmt.Errorf("a website is already named %s, so this server can't join: add --my-name with another name, or "+
-		"rename the website on a server of the cluster: awa-agent node set %[1]s --name %[1]s-website", n.Name)
+		"rename the website on a server of the cluster: awa-agent node set %[1]s --name %[1]s-web", n.Name)
 }
 
 // checkWebsiteNames returns an error if a website on the list has this server's name.
