@@ -62,7 +62,7 @@ func printVerdict(w io.Writer, n awa.NodeStatus, findings []diagnosis.Finding) {
 			printf(w, "%s\n", advice)
 		}
 	}
-	if n.Web == nil || n.Web.RedirectsTo == "" {
+	if n.Verdict != awa.Online || n.Web == nil || n.Web.RedirectsTo == "" { // the cause of a failure names the host
 		return
 	}
 	printf(w, "%s redirects to %s.\n", name, n.Web.RedirectsTo)
