@@ -304,13 +304,16 @@ func TestIsSure(t *testing.T) {
 	}{
 		"a closed port was confirmed by its probe": {2, func(_ *view, c *change) {
 			c.finding.Cause = diagnosis.PortClosed
+			c.finding.IsConfirmed = true
 		}, true},
 		"its refusal would be too old in the next sweep": {1, func(_ *view, c *change) {
 			c.finding.Cause = diagnosis.PortClosed
+			c.finding.IsConfirmed = true
 			c.finding.Age = 3 * time.Second
 		}, true},
 		"a port that is closed after a silence may be booting": {2, func(_ *view, c *change) {
 			c.finding.Cause = diagnosis.PortClosed
+			c.finding.IsConfirmed = true
 			c.stateStreak.began = c.problemStreak.began.Add(time.Second)
 		}, false},
 		"a flapping check may be OK again soon": {2, func(_ *view, c *change) {

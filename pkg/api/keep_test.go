@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -335,4 +336,23 @@ func TestNames_Dial_usesAllRememberedAddresses(t *testing.T) {
 	conn, err := names.Dial(t.Context(), "tcp", fmt.Sprint("push.test:", ln.Addr().(*net.TCPAddr).Port))
 	testaid.NoError(t, err)
 	conn.Close()
+}
+
+func TestKeep_renewalLooksUpAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := keepNames(t, 200, resolvesTo("10.0.0.1"))
+		k.wantAfter(0, "[10.0.0.1]", "web1")
+		k.locked(func() {
+			k.answer = func(context.Context) ([]string, error) {
+				<-time.After(time.Second)
+				return []string{"10.0.0.2"}, nil
+			}
+		})
+		k.wantAfter(time.Minute, "[10.0.0.1]", "web1")
+		renewal := resolve.Renewal{Before: time.Now(), Wait: 2 * time.Second}
+		addrs, _ := k.Addresses(resolve.WithRenewal(t.Context(), &renewal), "web1")
+		if fmt.Sprint(addrs) != "[10.0.0.2]" || !renewal.LookedUp.Equal(renewal.Before) || renewal.HasFailed {
+			t.Errorf("got %v and %+v, want the address of a new lookup", addrs, renewal)
+		}
+	})
 }

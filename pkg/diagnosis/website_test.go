@@ -1,0 +1,78 @@
+package diagnosis
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// website turns a status into that of a website.
+func website(n awa.NodeStatus, web awa.WebResult) awa.NodeStatus {
+	n.Node.UID = ""
+	n.Node = n.Node.WithTCP([]awa.Port{443}).WithWebsite(&awa.Website{URL: "https://" + n.Node.Host + "/"})
+	n.Web = &web
+	return n
+}
+
+func answers(name string, status int, server string) awa.NodeStatus {
+	n := failed(name, awa.Offline, awa.StageReply, awa.CauseHTTPStatus)
+	return website(n, awa.WebResult{Status: status, Server: server, Confirmed: true})
+}
+
+func TestSurvey_serverExplainsOnlyItsSilentWebsite(t *testing.T) {
+	dark := website(silent("shop"), awa.WebResult{Server: "web1", Confirmed: true})
+	rebootedAgo := func(ago time.Duration) awa.NodeStatus {
+		n := silent("web1")
+		n.Goodbye = &awa.Goodbye{Reason: awa.StopReboot, At: now.Add(-ago)}
+		return n
+	}
+	for name, c := range map[string]struct {
+		server, site awa.NodeStatus
+		isExplained  bool
+	}{
+		"both are silent":        {silent("web1"), dark, true},
+		"an announced reboot":    {rebootedAgo(time.Minute), answers("shop", 502, "web1"), true},
+		"an overdue reboot":      {rebootedAgo(time.Hour), answers("shop", 502, "web1"), false},
+		"a stopped agent":        {refusing("web1"), answers("shop", 503, "web1"), false},
+		"a firewall and a 503":   {silent("web1"), answers("shop", 503, "web1"), false},
+		"another server is dead": {silent("web2"), dark, false},
+		"the server is back":     {online("web1"), dark, false},
+	} {
+		st := statusOf(online("db1"), online("db2"), c.server, c.site)
+		alarms := NewSurvey(st, Diagnose(st, now), Watch{Now: now}).Alarms
+		if last := alarms[len(alarms)-1]; last.Name() != "shop" || last.IsExplained != c.isExplained {
+			t.Errorf("%s: %s has IsExplained %v, want shop with %v", name, last.Name(), last.IsExplained, c.isExplained)
+		}
+	}
+}
+
+func TestAdvice_websites(t *testing.T) {
+	darkAt := func(name, addr string) awa.NodeStatus { return website(silent(name), awa.WebResult{Address: addr}) }
+	shop, blog := darkAt("shop", "192.0.2.1"), darkAt("blog", "192.0.2.2")
+	for name, c := range map[string]struct {
+		nodes []awa.NodeStatus
+		want  string
+	}{
+		"two addresses are dark": {[]awa.NodeStatus{shop, blog}, "Check the line from n1"},
+		"one address is dark":    {[]awa.NodeStatus{shop, darkAt("blog", "192.0.2.1")}, "Check the servers of"},
+		"a third one answers":    {[]awa.NodeStatus{shop, blog, website(online("wiki"), awa.WebResult{})}, "Check the servers of"},
+		"403":                    {[]awa.NodeStatus{answers("shop", 403, "")}, "Check whether bot protection"},
+	} {
+		st := statusOf(c.nodes...)
+		f := Group(Diagnose(st, now), st.Nodes)[0]
+		if got := f.Advice().String(); !strings.HasPrefix(got, c.want) || f.CutOff != "" {
+			t.Errorf("%s: got %q and CutOff %q, want %q first and no doubt", name, got, f.CutOff, c.want)
+		}
+	}
+}
+
+func TestDiagnose_certificateWarnsOnceDue(t *testing.T) {
+	for due, want := range map[int64]int{0: 0, now.Unix() + 1: 0, now.Unix(): 1} {
+		st := statusOf(website(online("shop"), awa.WebResult{CertEnd: now.Unix() + 9999, CertDue: due}))
+		if got := Diagnose(st, now); len(got) != want || (want == 1 && got[0].Code != awa.CertificateExpires) {
+			t.Errorf("due at %d: got %+v, want %d findings about the certificate", due, got, want)
+		}
+	}
+}
