@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A website is no server. An import doesn't see it, and only leaves its name alone.
+// A website is not a server. An import doesn't see it, and only leaves its name alone.
 
 // withoutWebsites returns a copy of nodes that has only servers.
 func withoutWebsites(nodes []awa.Node) []awa.Node {
