@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Many servers have no way to the Internet, on purpose. So an agent that has never reached a website, while others do, gives
+// Many servers are kept from the Internet on purpose. So an agent that has never reached a website, while others do, gives
 // it up without a warning. It says so in awa.Self.NeverReached, and every agent's roster then has another watcher in its
 // place. It stays a spare, and tries again now and then.
 
@@ -21,8 +21,8 @@ func (t *task) isUnreachedWebsite() bool {
 	return t.kind == awa.KindHTTP && t.node.evidence.Answer() == nil
 }
 
-// giveUpIfOthersReach gives a website up if a decision shows that only others reach it. Just after an outage, this agent's
-// failure may only be older than their answer. The caller holds m.mu.
+// giveUpIfOthersReach stops watching a website if a decision shows that only others reach it. Just after an outage, this
+// agent's failure may only be older than their answer. The caller holds m.mu.
 func (s *sweep) giveUpIfOthersReach(t *task, d verdict.Decision) {
 	if !t.isUnreachedWebsite() || d.Rule != verdict.OthersReach || t.Own == nil {
 		return
@@ -51,6 +51,12 @@ func (s *sweep) withGivenUpWebsites(ids []uint64) []uint64 {
 		}
 	}
 	return ids
+}
+
+// isOnlyOfPort reports whether an opinion on the task's website says nothing about its URL.
+// Compat: an agent without awa.KindHTTP probes the port. It is asked until its first ping answer shows its version.
+func (t *task) isOnlyOfPort(o *awa.Opinion) bool {
+	return t.kind == awa.KindHTTP && o.Web == nil && o.Verdict != awa.Unjudged
 }
 
 // hasGivenUp reports whether an agent has given up the website with an id, which is 0 for other nodes.
