@@ -50,7 +50,7 @@ func (n Node) WithWebsite(w *Website) Node {
 }
 
 // ErrSecretInURL is the error of Website.Target for a URL with a login or a token.
-var ErrSecretInURL = errors.New("the URL has a login or a token, and the node list is no place for secrets")
+var ErrSecretInURL = errors.New("the URL has a login or a token, and the node list must not have secrets")
 
 // Target checks a website, and returns the host and port of its URL. No error quotes the URL.
 func (w Website) Target() (host string, port Port, err error) {

@@ -76,7 +76,7 @@ func (f Finding) Evidence() (all []string) {
 	if f.Verdict == "" && !f.IsNotChecked() {
 		return nil
 	}
-	if len(f.Nodes) == 1 && f.Web != nil && f.Web.RedirectsTo != "" && f.Cause != Flapping {
+	if len(f.Nodes) == 1 && f.Web != nil && f.Web.RedirectsTo != "" && f.Cause != Flapping && f.Cause != Redirects {
 		all = append(all, "after a redirect to "+f.Web.RedirectsTo)
 	}
 	switch {

@@ -40,7 +40,8 @@ const (
 )
 
 var testNames = map[string][]string{
-	"shop.test": {working}, "login.test": {working}, "pool.test": {noRoute, dark, closed, working}, "dark.test": {noRoute, dark},
+	"shop.test": {working}, "login.test": {working}, "pool.test": {noRoute, dark, closed, working},
+	"dark.test":   {noRoute, dark},
 	"closed.test": {closed, noRoute}, "v6.test": {noRoute}, "ssh.test": {babbling}, "parked.test": {"127.0.0.1"},
 	"127.0.0.1": {"127.0.0.1"},
 }
@@ -71,12 +72,14 @@ func newWeb(t *testing.T) *web {
 }
 
 func (w *web) get(site awa.Website) Outcome {
-	return Get(context.Background(), site, Network{Dial: w.dial, Addresses: func(_ context.Context, host string) ([]string, error) {
-		if testNames[host] == nil {
-			return nil, &awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost}
-		}
-		return testNames[host], nil
-	}})
+	return Get(context.Background(), site, Network{Dial: w.dial, Addresses: lookUp})
+}
+
+func lookUp(_ context.Context, host string) ([]string, error) {
+	if testNames[host] == nil {
+		return nil, &awa.PingError{Stage: awa.StageResolve, Err: awa.ErrNoSuchHost}
+	}
+	return testNames[host], nil
 }
 
 func (w *web) dial(ctx context.Context, _, addr string) (net.Conn, error) {
