@@ -31,11 +31,11 @@ type Agent struct {
 // Dispatcher runs all channels of an agent. Each has its own notifier, so a failing channel does not delay the others.
 // It is safe for concurrent use.
 type Dispatcher struct {
-	agent            Agent
-	sweepSignal      chan struct{}   // wakes Run after a sweep
-	channelSignal    chan struct{}   // wakes Run after a change of the channels
-	nextDeputy       atomic.Uint64   // the node id of the agent that is asked first to deliver a message
-	deputyLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
+	agent           Agent
+	sweepSignal     chan struct{}   // wakes Run after a sweep
+	channelSignal   chan struct{}   // wakes Run after a change of the channels
+	nextRelay       atomic.Uint64   // the node id of the agent that is asked first to deliver a message
+	relayLogLimiter ratelog.Limiter // limits log lines about messages sent by other agents
 
 	known []knownChannel // only Set uses it; nil before the first call
 

@@ -34,7 +34,7 @@ func (m *memory) SaveNotified(key string, b []byte) error {
 	return nil
 }
 
-// office is some dispatchers with real receivers and deputies, and a chat. Each agent sweeps at its own moment.
+// office is some dispatchers with real receivers and relays, and a chat. Each agent sweeps at its own moment.
 // Unlike package sim, it needs no more than a list of the dead.
 type office struct {
 	t      *testing.T

@@ -79,7 +79,7 @@ func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delive
 	}
 	r.SendViaOthers = func(context.Context, delivery.Text) error {
 		*askedOthers++
-		return errNoDeputy
+		return errNoRelay
 	}
 	return r, got, askedOthers
 }

@@ -202,8 +202,8 @@ func (r receiver) hasWay(agent *server) bool {
 	return r.w.now().reachesServices(agent) && !r.isOutOfReach(agent)
 }
 
-// hasDeputy reports whether the server can ask another agent to deliver, as a notify.URLReceiver does behind a firewall.
-func (r receiver) hasDeputy() bool {
+// hasRelay reports whether the server can ask another agent to deliver, as a notify.URLReceiver does behind a firewall.
+func (r receiver) hasRelay() bool {
 	return r.isOutOfReach(r.from) && slices.ContainsFunc(r.w.agents(), func(other *server) bool {
 		return slices.Contains(other.channels, r.Service) && r.hasWay(other) && r.w.now().canAsk(r.from, other)
 	})
@@ -212,7 +212,7 @@ func (r receiver) hasDeputy() bool {
 func (r receiver) Deliver(ctx context.Context, m notify.Message) error {
 	a := Arrival{Message: m, from: r.from, Composed: time.Now()}
 	hasNoText := m.Title == "" && r.isOutOfReach(r.from) // a URL then needs no connection
-	if !hasNoText && !r.hasDeputy() {
+	if !hasNoText && !r.hasRelay() {
 		if err := r.connect(ctx); err != nil {
 			return err
 		}

@@ -19,11 +19,11 @@ import (
 // agent that was slow to fail.
 
 const (
-	// maxDeputies is how many other agents one attempt asks to deliver a message. The next attempt continues with the
+	// maxRelays is how many other agents one attempt asks to deliver a message. The next attempt continues with the
 	// following agents.
-	maxDeputies = 5
-	// deputyTimeout is how long an agent may take to send a message for this one, including the wait for the service.
-	deputyTimeout = delivery.MaxSend + 3*time.Second
+	maxRelays = 5
+	// relayTimeout is how long an agent may take to send a message for this one, including the wait for the service.
+	relayTimeout = delivery.MaxSend + 3*time.Second
 	// slowFailure is the time after which a failed request is assumed to have waited for the service.
 	slowFailure = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
@@ -31,24 +31,24 @@ const (
 	noticeSpan = time.Minute
 )
 
-// errNoDeputy is returned when no other agent could send the message.
-var errNoDeputy = errors.New("no other agent can send it either")
+// errNoRelay is returned when no other agent could send the message.
+var errNoRelay = errors.New("no other agent can send it either")
 
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs successText if one does.
 // It starts with the agent that succeeded last.
 func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) error {
-	online := d.deputiesFor(notice)
-	first := d.nextDeputy.Load()
+	online := d.relaysFor(notice)
+	first := d.nextRelay.Load()
 	slices.SortFunc(online, func(a, b awa.Node) int { return cmp.Compare(a.ID-first, b.ID-first) }) // lower ids wrap around
 	tried := 0
 	for _, n := range online {
-		d.nextDeputy.Store(n.ID)
+		d.nextRelay.Store(n.ID)
 		began := time.Now()
-		asking, cancel := context.WithTimeout(ctx, deputyTimeout)
+		asking, cancel := context.WithTimeout(ctx, relayTimeout)
 		err := d.agent.Ask(asking, n.Addr(), notice)
 		cancel()
 		if err == nil {
-			if _, ok := d.deputyLogLimiter.Allow(successText); ok {
+			if _, ok := d.relayLogLimiter.Allow(successText); ok {
 				d.agent.Log.Info(successText, "agent", n.Name)
 			}
 			return nil
@@ -59,15 +59,15 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 		if errors.Is(err, awa.ErrServiceBusy) {
 			break
 		}
-		d.nextDeputy.Store(n.ID + 1)
+		d.nextRelay.Store(n.ID + 1)
 		if !errors.Is(err, awa.ErrShortage) { // otherwise that agent has left the service alone
 			tried++
 		}
-		if tried == maxDeputies || ctx.Err() != nil || time.Since(began) >= slowFailure {
+		if tried == maxRelays || ctx.Err() != nil || time.Since(began) >= slowFailure {
 			break
 		}
 	}
-	return errNoDeputy
+	return errNoRelay
 }
 
 // noticeOf returns the request to send a text to the URL with the given id.
@@ -81,9 +81,9 @@ func textOf(n awa.Notice) delivery.Text {
 	return delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident, Escalates: n.Escalates}
 }
 
-// deputiesFor returns the online agents that can be asked to deliver a notice. It leaves out agents that are known to
+// relaysFor returns the online agents that can be asked to deliver a notice. It leaves out agents that are known to
 // lack the notice's channel, or a way to its service.
-func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
+func (d *Dispatcher) relaysFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
 		isOtherAgent := st.Node.AcceptsCalls() && st.Node.UID != d.agent.UID
