@@ -13,7 +13,7 @@ func (d *Daemon) newKeeper() *shared.Keeper {
 		return m.Cluster, isListed
 	}
 	settle := func() []string {
-		d.dispatcher.AwaitWays(d.tester.running)
+		d.dispatcher.AwaitFirstTests(d.tester.running)
 		return notify.IDs(d.tester.configured().Notify)
 	}
 	return shared.NewKeeper(shared.Config{

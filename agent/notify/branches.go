@@ -12,8 +12,8 @@ import (
 // Outbound-only agents don't learn what the others of their kind have sent. If all of them have a channel, each would
 // report a dead head office. So they take turns by id, and the spare ones speak only for themselves.
 //
-// While a contact answers, it says which of them run and have a way, so the first is enough. Without a contact, three send
-// at once. Those may have lost their way with the head office, so the others follow one by one, far apart.
+// While a contact answers, it says which of them run and reach the service, so the first is enough. Without a contact, three
+// send at once. Their route may have led through the head office, so the others follow one by one, far apart.
 
 const (
 	// loneSenders is how many outbound-only agents send at once if they have no contact.
@@ -63,7 +63,7 @@ func (b branches) next(v *view) branches {
 func (b branches) spareTurn(own, channel string) int {
 	before := 0
 	for _, n := range b.able {
-		if !hasWayFromBranch(n, channel) {
+		if !reachesFromBranch(n, channel) {
 			continue
 		}
 		if n.Node.UID == own {
@@ -82,8 +82,8 @@ func isRunningBranch(n *awa.NodeStatus) bool {
 	return n.Node.IsOutboundOnly() && n.Verdict == awa.Online && n.Self != nil
 }
 
-// hasWayFromBranch reports whether a node is an outbound-only agent that runs, and has a way to a channel's service.
-func hasWayFromBranch(n *awa.NodeStatus, channel string) bool {
+// reachesFromBranch reports whether a node is an outbound-only agent that runs, and reaches a channel's service.
+func reachesFromBranch(n *awa.NodeStatus, channel string) bool {
 	if !isRunningBranch(n) {
 		return false
 	}

@@ -32,7 +32,7 @@ func TestBranches_deadHeadOffice(t *testing.T) {
 		"three speak for all":  {true, func(*sim.World) {}, nil, "[n3 n4 n5]"},
 		"a channel in files":   {false, func(*sim.World) {}, nil, "[n3 n4 n5 n6 n7 n8]"},
 		"not one that is dead": {true, func(w *sim.World) { w.PowerOff("n4") }, nil, "[n3 n5 n6]"},
-		"not one without a way": {true, func(w *sim.World) {
+		"not one that can't reach it": {true, func(w *sim.World) {
 			w.SetService("phone", sim.IsOutOfReach, "n3")
 			w.Kill("n3")
 			w.Start("n3")
@@ -62,7 +62,7 @@ func TestBranches_spareOnesFollowFarApart(t *testing.T) {
 		w.Begin()
 		p.Want(time.Minute)
 		w.PowerOff("n1")
-		w.SetService("phone", sim.IsOutOfReach, "n2", "n3", "n4") // their way led through the head office
+		w.SetService("phone", sim.IsOutOfReach, "n2", "n3", "n4") // their route led through the head office
 		p.Want(14 * time.Minute)
 		p.Want(3*time.Minute, "n5: n1 is offline*")
 		p.Want(12 * time.Minute)

@@ -46,7 +46,7 @@ type options struct {
 	// agent in turn sends the message itself.
 	isScript bool
 	isShared bool                        // all agents have the channel
-	connect  func(context.Context) error // tests the way to the service; nil if it has none
+	connect  func(context.Context) error // tests whether the service is reachable; nil for a script
 }
 
 // reason says why a message is sent to a channel now, or why none is.

@@ -76,10 +76,10 @@ type Channel struct {
 	// IsScript is set for on_event, which no other agent can run in this agent's place.
 	IsScript bool
 	IsShared bool // as in Target
-	// Connect tests this agent's way to the service. If it is nil, the way counts as open.
+	// Connect tests whether this agent reaches the service. If it is nil, the service counts as reachable.
 	Connect func(context.Context) error
 
-	way *way // set if To uses it too
+	service *reachability // set if To uses it too
 }
 
 // preLedgerKey returns the storage key of the channel's open problems.
@@ -132,11 +132,12 @@ func (d *Dispatcher) Set(s Settings) {
 
 // channelOf returns the channel of a URL, and its receiver.
 func (d *Dispatcher) channelOf(t Target) (Channel, *URLReceiver) {
-	c := Channel{ID: t.URL.ID(), After: t.After, Repeat: t.Repeat, Routes: t.Routes, IsShared: t.IsShared, way: &way{}}
+	c := Channel{ID: t.URL.ID(), After: t.After, Repeat: t.Repeat, Routes: t.Routes, IsShared: t.IsShared,
+		service: &reachability{}}
 	if n := d.notifier(c.ID); n != nil {
-		c.way = n.way
+		c.service = n.service
 	}
-	to := newReceiver(t, d.agent.Dial, c.way)
+	to := newReceiver(t, d.agent.Dial, c.service)
 	to.SendViaOthers = func(ctx context.Context, text delivery.Text) error {
 		return d.askOthers(ctx, noticeOf(c.ID, text), "can't reach the service: another agent sent the notification")
 	}
@@ -151,7 +152,7 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 	for _, c := range channels {
 		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest, cmp.Or(c.way, &way{}))
+			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest, cmp.Or(c.service, &reachability{}))
 		}
 		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript,
 			isShared: c.IsShared, connect: c.Connect})
@@ -291,7 +292,7 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 			return nil
 		}
 		for _, n := range d.allNotifiers() {
-			running.Go(func() { n.followWays(ctx) })
+			running.Go(func() { n.retestIfDue(ctx) })
 		}
 	}
 }

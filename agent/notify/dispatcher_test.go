@@ -206,7 +206,7 @@ func TestDispatcher_wayThatHasJustClosed(t *testing.T) {
 	}
 }
 
-func TestDispatcher_testsAnOpenWayOnceAnHour(t *testing.T) {
+func TestDispatcher_testsReachableServiceOnceAnHour(t *testing.T) {
 	inOffice(t, 2, func(o *office) {
 		o.agents[0].Set(Settings{Targets: o.chat})
 		o.want(90 * time.Minute)
@@ -254,7 +254,7 @@ func TestDispatcher_droppedChannel(t *testing.T) {
 			o.want(time.Minute)
 		})
 	})
-	t.Run("the first agent has no way", func(t *testing.T) {
+	t.Run("the first agent can't reach it", func(t *testing.T) {
 		inOffice(t, 2, func(o *office) {
 			o.locked(func() { o.isWalled = func(agent int) bool { return agent == 0 } })
 			o.want(time.Hour)

@@ -34,9 +34,9 @@ type knownChannel struct {
 // dropped is a channel that this agent has lost.
 type dropped struct {
 	knownChannel
-	send   sender // nil for a script, and after a restart
-	noWay  bool
-	sweeps int // since the loss
+	send          sender // nil for a script, and after a restart
+	isUnreachable bool
+	sweeps        int // since the loss
 }
 
 // noteDropped compares the channels that the agent gets with those that it has had. It ignores the loss of those for which
@@ -56,8 +56,8 @@ func (d *Dispatcher) noteDropped(now []knownChannel, isMeant func(id string) boo
 			continue
 		}
 		i := slices.IndexFunc(d.notifiers, func(n *notifier) bool { return n.id == c.ID })
-		noWay := i >= 0 && d.notifiers[i].way.isClosed()
-		d.dropped = append(d.dropped, dropped{knownChannel: c, send: d.senders[c.ID], noWay: noWay})
+		isUnreachable := i >= 0 && d.notifiers[i].service.isUnreachable()
+		d.dropped = append(d.dropped, dropped{knownChannel: c, send: d.senders[c.ID], isUnreachable: isUnreachable})
 	}
 	d.mu.Unlock()
 	if slices.Equal(before, now) {
@@ -71,7 +71,7 @@ func (d *Dispatcher) noteDropped(now []knownChannel, isMeant func(id string) boo
 // droppedIDs returns awa.Self.DroppedChannels. The caller holds d.mu.
 func (d *Dispatcher) droppedIDs() (ids []string) {
 	for _, c := range d.dropped {
-		if c.send != nil && !c.noWay {
+		if c.send != nil && !c.isUnreachable {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -111,13 +111,14 @@ func (v *view) branchHas(channel string) bool {
 	})
 }
 
-// anotherTellsDrop reports whether an agent with a lower id, or any if this agent has no way, has dropped a channel too.
+// anotherTellsDrop reports whether an agent with a lower id, or any if this agent can't reach the service, has
+// dropped a channel too.
 func (v *view) anotherTellsDrop(c dropped, own string) bool {
 	me := v.Node(v.Agent)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		isKnown := n.Node.UID != own && (hasAnswered(n) || isRunningBranch(n))
-		if isKnown && slices.Contains(n.Self.DroppedChannels, c.ID) && (c.noWay || me == nil || n.Node.ID < me.Node.ID) {
+		if isKnown && slices.Contains(n.Self.DroppedChannels, c.ID) && (c.isUnreachable || me == nil || n.Node.ID < me.Node.ID) {
 			return true
 		}
 	}

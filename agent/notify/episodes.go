@@ -19,8 +19,8 @@ const joinsEpisodeWithin = 30 * time.Minute
 type episodes map[episodeID]*episode
 
 type episodeID struct {
-	code     awa.HealthCode
-	openedAt int64 // in Unix milliseconds
+	code       awa.HealthCode
+	returnedAt int64 // in Unix milliseconds
 }
 
 type episode struct {
@@ -64,19 +64,19 @@ func (all episodes) of(alarm sentEvent) *episode { return all[episodeID{alarm.Co
 
 // episodeOf returns when the episode of a path was opened. isTold is set if people have an alarm about other paths of
 // that episode, and need none about this path.
-func (s situation) episodeOf(c change) (openedAt int64, isTold bool) {
+func (s situation) episodeOf(c change) (returnedAt int64, isTold bool) {
 	if sent := s.ledger.sent[c.subject]; sent.isAlarm() {
 		return sent.Episode, sent.Redundant && s.episodes.of(sent).isTold
 	}
-	openedAt = s.now.UnixMilli()
+	returnedAt = s.now.UnixMilli()
 	for id, e := range s.episodes {
-		isOldest := !isTold || id.openedAt < openedAt
+		isOldest := !isTold || id.returnedAt < returnedAt
 		if id.code == c.Code && e.isTold && isOldest && s.joinsEpisode(c, e) {
-			openedAt = id.openedAt
+			returnedAt = id.returnedAt
 			isTold = true
 		}
 	}
-	return openedAt, isTold
+	return returnedAt, isTold
 }
 
 // joinsEpisode reports whether a path probably has the same cause as an episode. A line that has a name is news, unless

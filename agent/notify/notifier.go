@@ -39,8 +39,8 @@ type notifier struct {
 	id    string
 	agent Agent
 	// latest returns the view after the latest sweep, and each other agent's last ping answer.
-	latest func() (*view, answers)
-	way    *way
+	latest  func() (*view, answers)
+	service *reachability
 
 	queued atomic.Bool // a call of send is waiting for the running call to end
 
@@ -66,8 +66,8 @@ type notifier struct {
 	failedStates map[subject]state // the states that the last attempt failed to send, by subject
 	retryAt      time.Time
 	pause        time.Duration // the backoff to apply after the next failure
-	// noWaySince is since when no agent has had a way to the service, or zero.
-	noWaySince     time.Time
+	// unreachedSince is since when no agent has reached the service, or zero.
+	unreachedSince time.Time
 	hadStuckSender bool // see team.hasStuckSender
 }
 
@@ -90,8 +90,8 @@ type reachCheck struct {
 
 // newNotifier returns the notifier of a channel. Call configure before send. preLedgerKey is the storage key
 // under which a build without ledgers kept the channel's open problems.
-func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers), w *way) *notifier {
-	n := &notifier{id: id, agent: agent, latest: latest, way: w, sendLock: make(chan struct{}, 1)}
+func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers), w *reachability) *notifier {
+	n := &notifier{id: id, agent: agent, latest: latest, service: w, sendLock: make(chan struct{}, 1)}
 	if err := n.loadLedger(releasedKey); err != nil {
 		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
@@ -142,7 +142,7 @@ func (n *notifier) recordTrouble(t *channelError, err error, began time.Time) {
 func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c = awa.Channel{ID: n.id, Sent: n.digest, NoWay: n.way.isClosed()}
+	c = awa.Channel{ID: n.id, Sent: n.digest, NoWay: n.service.isUnreachable()}
 	problem := n.failing
 	if n.unusable.text != "" {
 		problem = n.unusable
@@ -154,8 +154,8 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	if why == "" && isSending && n.agent.Clock().Sub(n.sendingSince) >= stuckAfter {
 		why = "a message has been waiting for its service for " + words.Duration(stuckAfter)
 	}
-	if why == "" && c.NoWay && !n.noWaySince.IsZero() && n.agent.Clock().Sub(n.noWaySince) >= noWayWarnsAfter {
-		why = n.way.whyClosed()
+	if why == "" && c.NoWay && !n.unreachedSince.IsZero() && n.agent.Clock().Sub(n.unreachedSince) >= unreachedWarnsAfter {
+		why = n.service.whyUnreachable()
 	}
 	switch {
 	case n.unusable.text != "":
@@ -306,9 +306,9 @@ func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) 
 
 // isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
 // have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep. If the
-// way has just opened, the silent nodes may be about to answer again too.
+// service has just returned, the silent nodes may be about to answer again too.
 func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
-	if n.way.hasOpenedWithin(v.confirmTime()) {
+	if n.service.hasReturnedWithin(v.confirmTime()) {
 		return false
 	}
 	wasReached := !n.receiverReachability.reached.IsZero() && n.receiverReachability.reached.Before(v.SweptAt)

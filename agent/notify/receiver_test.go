@@ -123,7 +123,7 @@ func TestFreshSender(t *testing.T) {
 			conn, _ := net.Pipe()
 			return conn, nil
 		}
-		send := droppingStaleTexts(dial, &way{}, func(dial delivery.Dial) sender {
+		send := droppingStaleTexts(dial, &reachability{}, func(dial delivery.Dial) sender {
 			return func(ctx context.Context, _ delivery.Text) error {
 				_, err := dial(ctx, "tcp", "service:443")
 				return err
@@ -142,15 +142,15 @@ func TestFreshSender(t *testing.T) {
 	})
 }
 
-// A connection on a closed way shows that the network has just returned, however quick it is.
-func TestURLReceiver_writesTextAgainWhenWayReturns(t *testing.T) {
+// A connection to an unreachable service shows that the network has just returned, however quick it is.
+func TestURLReceiver_writesTextAgainWhenServiceReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var dialErr error = syscall.ENETUNREACH
 		dial := func(context.Context, string, string) (net.Conn, error) {
 			conn, _ := net.Pipe()
 			return conn, dialErr
 		}
-		w := &way{}
+		w := &reachability{}
 		send := droppingStaleTexts(w.watching(dial), w, func(dial delivery.Dial) sender {
 			return func(ctx context.Context, _ delivery.Text) error {
 				_, err := dial(ctx, "tcp", "service:443")

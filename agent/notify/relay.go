@@ -82,7 +82,7 @@ func textOf(n awa.Notice) delivery.Text {
 }
 
 // relaysFor returns the online agents that can be asked to deliver a notice. It leaves out agents that are known to
-// lack the notice's channel, or a way to its service.
+// lack the notice's channel, or not to reach its service.
 func (d *Dispatcher) relaysFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
@@ -126,9 +126,9 @@ func (d *Dispatcher) admitNotice(id string) (send sender, ok bool) {
 }
 
 // PassOn sends a notice for an agent that can't reach the service. own is this agent's name. Errors are
-// awa.ErrServiceBusy, awa.ErrNotReachable, or awa.ErrShortage if this agent has no way either.
+// awa.ErrServiceBusy, awa.ErrNotReachable, or awa.ErrShortage if this agent can't reach it either.
 func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
-	if to := d.notifier(n.To); to != nil && to.way.isClosed() {
+	if to := d.notifier(n.To); to != nil && to.service.isUnreachable() {
 		return awa.Faultf(awa.ErrShortage, "%s can't connect to that service either: ask another agent", own)
 	}
 	send, ok := d.admitNotice(n.To)

@@ -217,9 +217,9 @@ func TestSilence_agentThatCantWriteLeavesNewAlarms(t *testing.T) {
 		full, walled []string
 		sender       string
 	}{
-		"the leader":               {[]string{"n1"}, nil, "n2"},
-		"not to one without a way": {[]string{"n1"}, []string{"n2", "n3"}, "n1"},
-		"all disks":                {[]string{"n1", "n2", "n3"}, nil, "n1"},
+		"the leader":                     {[]string{"n1"}, nil, "n2"},
+		"not to one that can't reach it": {[]string{"n1"}, []string{"n2", "n3"}, "n1"},
+		"all disks":                      {[]string{"n1", "n2", "n3"}, nil, "n1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {

@@ -34,7 +34,7 @@ func (u URL) Reach(ctx context.Context, dial Dial) error {
 	return fmt.Errorf("%s: %s", u, u.causeOf(err))
 }
 
-// Connect returns an error unless this server has a way to the service. It opens a TCP connection to the address that a
+// Connect returns an error unless this server reaches the service. It opens a TCP connection to the address that a
 // message would go to, and closes it without sending anything. It takes at most 15 s, and returns nil if u is invalid.
 // Errors contain no secrets.
 //

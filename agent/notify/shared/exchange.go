@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// exchangeWithin is how long an exchange may take. The other agent tests its way to a new channel meanwhile.
+// exchangeWithin is how long an exchange may take. The other agent tests a new channel's service meanwhile.
 const exchangeWithin = 8 * time.Second
 
 // Client carries an exchange to another agent, as *api.Client does.

@@ -23,7 +23,7 @@ type Config struct {
 	Member func() (cluster string, isListed bool)
 	// Use replaces the agent's shared channels. It is not called concurrently.
 	Use func([]notify.Target)
-	// Settle waits until the agent knows its way to each channel, and returns the ids of the URLs in its configuration.
+	// Settle waits until the agent has tested each channel's service, and returns the ids of the URLs in its configuration.
 	Settle func() (inFile []string)
 	Log    *slog.Logger
 }

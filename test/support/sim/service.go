@@ -182,7 +182,7 @@ func (r receiver) Reach(ctx context.Context) error {
 // connect waits for the server's link, as a connection attempt does.
 func (r receiver) connect(ctx context.Context) error {
 	for range connectWithin / time.Second {
-		if r.hasWay(r.from) {
+		if r.reachesService(r.from) {
 			return nil
 		}
 		if err := pause(ctx, time.Second); err != nil {
@@ -198,14 +198,14 @@ func (r receiver) isOutOfReach(agent *server) bool {
 	return r.behavior[agent] == IsOutOfReach
 }
 
-func (r receiver) hasWay(agent *server) bool {
+func (r receiver) reachesService(agent *server) bool {
 	return r.w.now().reachesServices(agent) && !r.isOutOfReach(agent)
 }
 
 // hasRelay reports whether the server can ask another agent to deliver, as a notify.URLReceiver does behind a firewall.
 func (r receiver) hasRelay() bool {
 	return r.isOutOfReach(r.from) && slices.ContainsFunc(r.w.agents(), func(other *server) bool {
-		return slices.Contains(other.channels, r.Service) && r.hasWay(other) && r.w.now().canAsk(r.from, other)
+		return slices.Contains(other.channels, r.Service) && r.reachesService(other) && r.w.now().canAsk(r.from, other)
 	})
 }
 

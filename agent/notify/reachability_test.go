@@ -28,7 +28,7 @@ func wantTrouble(w *sim.World, want bool, agents ...string) {
 	}
 }
 
-func TestWay_agentWithoutOneGoesLast(t *testing.T) {
+func TestReachability_agentWithoutItGoesLast(t *testing.T) {
 	for name, o := range map[string]sim.Options{"ordinary": {Agents: 4}, "outbound-only": {Agents: 4, OutboundOnly: 1}} {
 		t.Run(name, func(t *testing.T) {
 			behindFirewall(t, o, []string{"n1", "n2", "n3"}, func(w *sim.World, p *sim.Service) {
@@ -43,7 +43,7 @@ func TestWay_agentWithoutOneGoesLast(t *testing.T) {
 	}
 }
 
-func TestWay_noneForAMinuteWarns(t *testing.T) {
+func TestReachability_noneForAMinuteWarns(t *testing.T) {
 	sim.Run(t, sim.Options{Agents: 3}, func(w *sim.World) {
 		p := w.AddChannel(sim.Channel{Name: "phone"})
 		w.SetService("phone", sim.IsOutOfReach)
@@ -60,7 +60,7 @@ func TestWay_noneForAMinuteWarns(t *testing.T) {
 	})
 }
 
-func TestWay_theOnlyOneDies(t *testing.T) {
+func TestReachability_theOnlyOneDies(t *testing.T) {
 	behindFirewall(t, sim.Options{Agents: 3}, []string{"n1", "n2"}, func(w *sim.World, p *sim.Service) {
 		w.PowerOff("n3")
 		p.Want(75 * time.Second)
@@ -72,8 +72,8 @@ func TestWay_theOnlyOneDies(t *testing.T) {
 	})
 }
 
-// After an uplink's outage, the way can return a moment before the servers behind that uplink do.
-func TestWay_awaitsNodesThatReturnWithIt(t *testing.T) {
+// After an uplink's outage, the service can return a moment before the servers behind that uplink do.
+func TestReachability_awaitsNodesThatReturnWithIt(t *testing.T) {
 	behindFirewall(t, sim.Options{Agents: 3}, nil, func(w *sim.World, p *sim.Service) {
 		w.Advance(25 * time.Second)
 		w.Kill("n3")
@@ -88,7 +88,7 @@ func TestWay_awaitsNodesThatReturnWithIt(t *testing.T) {
 }
 
 // The warning about a failed alarm ends once another agent could deliver it, as after an uplink's outage.
-func TestWay_warningEndsWithItsReturn(t *testing.T) {
+func TestReachability_warningEndsWithItsReturn(t *testing.T) {
 	behindFirewall(t, sim.Options{Agents: 3}, []string{"n1", "n2"}, func(w *sim.World, p *sim.Service) {
 		w.Kill("n3")
 		w.Advance(3 * time.Minute)
