@@ -27,9 +27,9 @@ const gap = "  "
 // shrinkSteps lists the steps, applied in order, that fit a table into a narrow terminal. Each step shrinks a column to a
 // width; 0 removes the column. The name and the status stay.
 var shrinkSteps = [...]struct{ column, to int }{
-	{columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnWhy, 31}, {columnLabels, 0}, {columnAddr, 0},
-	{columnRTT, 0}, {columnProbed, 0}, {columnLoss, 0}, {columnWhy, 24}, {columnSince, 0}, {columnWhy, 12},
-	{columnWhy, 0},
+	{columnAddr, 48}, {columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnWhy, 31}, {columnLabels, 0},
+	{columnAddr, 0}, {columnRTT, 0}, {columnProbed, 0}, {columnLoss, 0}, {columnWhy, 24}, {columnSince, 0},
+	{columnWhy, 12}, {columnWhy, 0},
 }
 
 // fit returns column widths that fit into the terminal width; 0 omits a column. If terminal is 0, each column is as

@@ -51,6 +51,7 @@ func results(t *testing.T) map[string]report.Result {
 		"thousand_clocks":     timed(cluster(1000).withRange(2, 1000, ahead), "warning=10% critical=25%"),
 		"hostile":             timed(hostile(), ""),
 		"agentless":           timed(agentless(), ""),
+		"websites":            timed(websites(), ""),
 		"half_alive":          timed(halfAlive(), ""),
 		"empty":               timed(cluster(0), ""),
 		"named_cluster":       named,

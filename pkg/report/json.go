@@ -97,6 +97,8 @@ type objectNode struct {
 
 	// The rest is for nodes without an agent.
 	awa.KindMarks
+	HTTP       *awa.Website      `json:"http,omitempty"`
+	Web        *objectWeb        `json:"web,omitempty"`
 	From       map[string]string `json:"watch_from,omitempty"`
 	AgeS       float64           `json:"age_s,omitempty"`       // of the result
 	ReportedBy []string          `json:"reported_by,omitempty"` // the agents whose result it is, if not the queried one
@@ -236,6 +238,7 @@ func (r Result) objectNodes() []objectNode {
 			KindMarks: n.Node.Kind().Marks(), From: n.Node.From(), AgeS: r.age(n).Seconds(), ReportedBy: n.ReportedBy,
 			Loss: newObjectLoss(n), Background: n.Background, Why: newObjectWhy(n), OutboundOnly: n.Node.IsOutboundOnly(),
 			BrokenPaths: each(r.brokenPaths[keyOf(n.Node)], newObjectBrokenPath), Silenced: n.Node.Silences(r.at),
+			HTTP: n.Node.Website(), Web: newObjectWeb(n),
 		}
 		if c := n.Crash; c != nil {
 			o.Crash = &objectCrash{unixText(c.At), unixText(c.Back), c.Dismissed}

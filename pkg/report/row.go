@@ -24,7 +24,7 @@ type Row struct {
 	Since  string // for how long: "4 min"
 	RTT    string // "0.2 ms"
 	Loss   string // "16%", if it is measured
-	Addr   string // host:port, the host of a node that is only pinged, or "outbound-only"
+	Addr   string // host:port, a URL, the host of a node that is only pinged, or "outbound-only"
 	Labels string // "rack=r7,role=db"
 	Why    string // why it is not online, and other notes
 	// Maintenance says until when the node is under maintenance, and why: "until 19:00: new disk". Notes is the rest of

@@ -184,6 +184,8 @@ func (r *Rules) parseHealth(s Settings, isHostCheck bool) error {
 	if s.IgnorePast {
 		r.Health[awa.PathBroken] = OK
 		r.Health[awa.FileSystemFull] = OK // the logs of all servers behind a load balancer fill up together
+		r.Health[awa.CertificateExpires] = OK
+		r.Health[awa.LookupFails] = OK
 		r.Health[diagnosis.FlappingCode] = OK
 	}
 	known := append(awa.HealthCodes(), diagnosis.FlappingCode)

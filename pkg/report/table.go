@@ -202,6 +202,8 @@ func sinceText(d time.Duration) string {
 func (t *table) cellsOf(row Row) cells {
 	if t.o.Verbose < 2 {
 		row.Loss = ""
+	} else if len(row.nodes) == 1 {
+		row.Why = joinNotes(row.Why, answerText(row.NodeStatus))
 	}
 	return cells{row.Name, row.Status, row.Since, row.RTT, row.Loss, probedCell(row), row.Addr, row.Labels,
 		t.spell(joinNotes(row.Why, row.Watched))}

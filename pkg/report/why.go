@@ -106,6 +106,8 @@ func outcomeText(n awa.Node, e awa.Evidence) string {
 	where := fmt.Sprint("on port ", n.Port)
 	if e.Kind == awa.EvidenceEcho || n.Kind() == awa.KindPing {
 		where = "to ping"
+	} else if n.Kind() == awa.KindHTTP {
+		where = "to its request"
 	} else if ports := n.TCP(); len(ports) > 0 {
 		where = "on port " + Alternatives(each(ports, func(p awa.Port) string { return fmt.Sprint(p) }))
 	}

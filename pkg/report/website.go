@@ -1,0 +1,47 @@
+package report
+
+import (
+	"fmt"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// webOf returns what the request to a website has shown. It is zero for other nodes, and before the first request.
+func webOf(n *awa.NodeStatus) awa.WebResult {
+	if n.Web == nil {
+		return awa.WebResult{}
+	}
+	return *n.Web
+}
+
+func responseTime(web awa.WebResult) time.Duration {
+	return time.Duration(web.ResponseMS * float64(time.Millisecond))
+}
+
+// answerText describes the answer of an online website, "status 200 in 85 ms". It returns "" for other nodes.
+func answerText(n awa.NodeStatus) string {
+	web := webOf(&n)
+	if n.Verdict != awa.Online || web.Status == 0 {
+		return ""
+	}
+	return fmt.Sprintf("status %d in %s", web.Status, shortSpan(responseTime(web)))
+}
+
+// objectWeb is an awa.WebResult, without the fields from which only a diagnosis follows.
+type objectWeb struct {
+	Status        int     `json:"status,omitempty"`
+	ResponseTimeS float64 `json:"response_time_s,omitempty"`
+	RedirectsTo   string  `json:"redirects_to,omitempty"`
+	CertEnd       string  `json:"cert_end,omitempty"`
+	CertHost      string  `json:"cert_host,omitempty"`
+}
+
+func newObjectWeb(n awa.NodeStatus) *objectWeb {
+	web := webOf(&n)
+	o := objectWeb{web.Status, responseTime(web).Seconds(), web.RedirectsTo, unixText(web.CertEnd), web.CertHost}
+	if o == (objectWeb{}) {
+		return nil
+	}
+	return &o
+}
