@@ -134,6 +134,19 @@ func withDeadDB2() *nodeScene {
 }
 
 // withFlapping returns a large cluster in which db2 has had many short outages.
+// withWebsite returns a scene in which db2 is a website.
+func withWebsite(w awa.Website) *nodeScene {
+	s := newNodeScene(4, 90*page.Day)
+	n := s.db2()
+	n.Node.UID = ""
+	n.Node = n.Node.WithTCP([]awa.Port{443}).WithWebsite(&w)
+	n.Self = nil
+	n.Loss = nil
+	n.Web = &awa.WebResult{Status: 200, ResponseMS: 85.2, RedirectsTo: "login",
+		CertEnd: s.now.Add(30 * page.Day).Unix()}
+	return s
+}
+
 func withFlapping(outages int) *nodeScene {
 	s := newNodeScene(1000, 365*page.Day)
 	for i := outages; i > 0; i-- {
@@ -229,6 +242,14 @@ func TestNodePage(t *testing.T) {
 			s.db2().Self = nil
 		}), "node=db2", []string{"✓ db2 is online", "Offline in 90 days never", "web1 has seen none in the last 90 days",
 			"Address 10.0.0.2 Checked by Ping only"}, []string{"doctor", "journalctl", "other node"}},
+		"website": {withWebsite(awa.Website{URL: "https://shop.example.com/?a=1&b=" + markup, Contains: markup,
+			Status: []int{200, 401}}), "node=db2", []string{
+			"Address https://shop.example.com/?a=1&b=" + markup + " Checked by GET request",
+			"Expects Status 200 or 401, with the text “" + markup + "”", "Answer Status 200 in 85 ms from login",
+			"Certificate Expires 16 Jan 2027 09:42",
+		}, []string{"TCP", "443"}},
+		"insecure website": {withWebsite(awa.Website{URL: "https://10.0.0.9/", Insecure: true}), "node=db2",
+			[]string{"Expects Status 200 to 299", "Certificate Not checked"}, []string{"Expires"}},
 		"outbound-only": {newNodeScene(9, 90*page.Day).with(func(s *nodeScene) {
 			s.db2().Node = s.db2().Node.WithOutboundOnly(true)
 			s.db2().Age = 3 * time.Second

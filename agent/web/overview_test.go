@@ -55,6 +55,11 @@ func sights() map[string]sight {
 	agentless.withoutAgent(4, agentless.Nodes[3].Node.WithTCP([]awa.Port{443}).WithFrom(map[string]string{"role": "db"}))
 	agentless.Nodes[3].Age = 10 * time.Second
 	agentless.Nodes[3].ReportedBy = []string{"app002"}
+	websites := newScene(5, 5)
+	longURL := "https://x.test/" + strings.Repeat("x", 400)
+	for id, url := range map[int]string{4: "https://shop.example.com/?a=1&b=2", 5: longURL} {
+		websites.withoutAgent(id, websites.Nodes[id-1].Node.WithTCP([]awa.Port{443}).WithWebsite(&awa.Website{URL: url}))
+	}
 	readOnly := newScene(2, 2).withSilent(2, 1)
 	readOnly.Voters = []string{"app001", "app002"}
 	leaderless := newScene(3, 3)
@@ -70,6 +75,8 @@ func sights() map[string]sight {
 	unrecorded := mixedScene()
 	clear(unrecorded.codes)
 	return map[string]sight{
+		"websites": {scene: websites, has: []string{"app004 website Online", "https://shop.example.com/?a=1&b=2"},
+			lacks: []string{"TCP", strings.Repeat("x", maxRowURL)}},
 		"mixed": {scene: mixedScene(), has: []string{
 			say.Offline("app002") + " and 2 more problems", "10 online 1 offline 1 under maintenance",
 			"app002: " + say.AgentDown.Why() + " Offline for 7 min, since 09:35",

@@ -62,6 +62,9 @@ func (s *snapshot) ago(at time.Time) string {
 	return awa.Ago(s.now.Sub(at))
 }
 
+// maxRowURL limits the URL in a row, in bytes. The website's own page has all of it.
+const maxRowURL = 60
+
 func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.Node {
 	node := row.NodeStatus.Node
 	isOnline := row.NodeStatus.Verdict == awa.Online
@@ -81,6 +84,9 @@ func (s *snapshot) tableNode(row report.Row, history events.NodeHistory) page.No
 	addr := strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String())
 	if node.IsOutboundOnly() { // Probe says so
 		addr = node.Host
+	}
+	if node.Kind() == awa.KindHTTP { // row.Addr lacks the characters that a plugin must not print
+		addr = words.Shorten(node.ShownAddr(), maxRowURL)
 	}
 	return page.Node{
 		ID:       node.ID,
@@ -109,6 +115,8 @@ func probeName(n awa.Node) string {
 	switch n.Kind() {
 	case awa.KindPing:
 		return "ping only"
+	case awa.KindHTTP:
+		return "website"
 	case awa.KindTCP:
 		var ports []string
 		for _, port := range n.TCP() {

@@ -122,6 +122,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.statuses(nodes)
 	s.alive(nodes)
 	s.answers(nodes)
+	s.websites(nodes)
 	s.lossesAndCrashes(nodes)
 }
 

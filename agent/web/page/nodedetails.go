@@ -30,7 +30,7 @@ func (d NodeData) details(row report.Row) []nodeDetail {
 	if n.Node.Kind() == awa.KindAgent {
 		all = append(all, d.agentDetails(row)...)
 	} else {
-		all = append(all, agentlessDetails(row)...)
+		all = append(all, d.agentlessDetails(row)...)
 	}
 	if slices.Contains(d.Result.Status.Voters, n.Node.Name) {
 		role := "Voter"
@@ -53,10 +53,13 @@ func outboundDetails(row report.Row) []nodeDetail {
 	return all
 }
 
-func agentlessDetails(row report.Row) []nodeDetail {
+func (d NodeData) agentlessDetails(row report.Row) []nodeDetail {
 	n := row.NodeStatus.Node
 	probe := nodeDetail{Name: "Checked by", Value: "Ping only"}
-	if ports := n.TCP(); len(ports) > 0 {
+	website := n.Website()
+	if website != nil {
+		probe.Value = "GET request"
+	} else if ports := n.TCP(); len(ports) > 0 {
 		var numbers []string
 		for _, port := range ports {
 			numbers = append(numbers, port.String())
@@ -67,6 +70,9 @@ func agentlessDetails(row report.Row) []nodeDetail {
 		probe.Aside = "probed " + row.Probed
 	}
 	all := []nodeDetail{probe}
+	if website != nil {
+		all = append(all, d.websiteDetails(*website, row.NodeStatus.Web)...)
+	}
 	if from := n.From(); from != nil {
 		all = append(all, nodeDetail{Name: "Watched from", Value: awa.CleanText(diagnosis.LabelsText(from))})
 	}

@@ -1,0 +1,60 @@
+package page
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// websiteDetails returns a website's options, and what its last request has shown. web may be nil.
+func (d NodeData) websiteDetails(w awa.Website, web *awa.WebResult) []nodeDetail {
+	all := []nodeDetail{{Name: "Expects", Value: expectedText(w)}}
+	if web == nil {
+		web = &awa.WebResult{}
+	}
+	if web.Status > 0 {
+		answer := nodeDetail{Name: "Answer", Value: fmt.Sprintf("Status %d in %.0f ms", web.Status, max(1, web.ResponseMS))}
+		if web.RedirectsTo != "" {
+			answer.Aside = "from " + web.RedirectsTo
+		}
+		all = append(all, answer)
+	}
+	switch {
+	case w.Insecure:
+		all = append(all, nodeDetail{Name: "Certificate", Value: "Not checked", Aside: "--insecure"})
+	case web.CertEnd > 0:
+		all = append(all, d.certificateDetail(*web))
+	}
+	return all
+}
+
+// expectedText says which answer means online: "Status 200 or 401, with the text “up”".
+func expectedText(w awa.Website) string {
+	text := "Status 200 to 299"
+	if len(w.Status) > 0 {
+		var numbers []string
+		for _, status := range w.Status {
+			numbers = append(numbers, strconv.Itoa(status))
+		}
+		text = "Status " + awa.Series(numbers, "or")
+	}
+	if w.Contains != "" {
+		text += ", with the text “" + awa.CleanText(w.Contains) + "”"
+	}
+	return text
+}
+
+func (d NodeData) certificateDetail(web awa.WebResult) nodeDetail {
+	end := moment{d.Now, time.Unix(web.CertEnd, 0)}
+	verb := "Expires "
+	if end.at.Before(d.Now) {
+		verb = "Expired "
+	}
+	detail := nodeDetail{Name: "Certificate", Value: verb + end.Format("2 Jan 2006 15:04")}
+	if web.CertHost != "" {
+		detail.Aside = "of " + web.CertHost
+	}
+	return detail
+}
