@@ -298,6 +298,32 @@ groups:
           summary: 'A file system of {{ $labels.node }} is full.'
           description: 'check_awa names it. Free disk space.'
 
+      - alert: AwaCertificateExpires
+        expr: |
+          max without (instance, job) (
+            awa_health{code="CERTIFICATE_EXPIRES"}
+            unless on (awa_cluster, instance, node, code) awa_silenced
+          ) > 0
+          unless on (awa_cluster, node) awa_node_maintenance == 1
+        for: 1m
+        labels:
+          severity: warning
+          code: CERTIFICATE_EXPIRES
+        annotations:
+          summary: 'The certificate of {{ $labels.node }} expires soon.'
+          description: 'check_awa --node {{ $labels.node }} shows when. Renew it.'
+
+      # One alert for all websites, because they share the name servers.
+      - alert: AwaLookupFails
+        expr: count by (awa_cluster) (max by (awa_cluster, node) (awa_health{code="LOOKUP_FAILS"}))
+        for: 1m
+        labels:
+          severity: warning
+          code: LOOKUP_FAILS
+        annotations:
+          summary: "The agents can't look up the names of websites."
+          description: 'They watch {{ $value }} of them at their last known addresses: check the name servers.'
+
       - alert: AwaNotReached
         expr: |
           max without (instance, job) (awa_health{code="NOT_REACHED"}) > 0

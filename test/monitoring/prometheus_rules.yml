@@ -234,6 +234,23 @@ tests:
           - {labels: 'ALERTS{alertname="AwaLastMajority", alertstate="firing", severity="info", code="LAST_MAJORITY", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNoKey", alertstate="firing", severity="info", code="NO_KEY", awa_cluster="c", node="db1"}', value: 1}
 
+  - name: a certificate is one alert for its website, and failing lookups are one for all
+    interval: 1m
+    input_series:
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="shop", code="CERTIFICATE_EXPIRES"}', values: '1x10'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="shop", code="CERTIFICATE_EXPIRES"}', values: '1x10'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="blog", code="CERTIFICATE_EXPIRES"}', values: '1x10'}
+      - {series: 'awa_silenced{instance="web1", awa_cluster="c", node="blog", code="CERTIFICATE_EXPIRES"}', values: '1x10'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="shop", code="LOOKUP_FAILS"}', values: '1x10'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="shop", code="LOOKUP_FAILS"}', values: '1x10'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="blog", code="LOOKUP_FAILS"}', values: '1x10'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing", awa_cluster="c"}
+        eval_time: 5m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaCertificateExpires", alertstate="firing", severity="warning", code="CERTIFICATE_EXPIRES", awa_cluster="c", node="shop"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaLookupFails", alertstate="firing", severity="warning", code="LOOKUP_FAILS", awa_cluster="c"}', value: 1}
+
   - name: saved changes are a warning only while they are recent
     interval: 1m
     input_series:
