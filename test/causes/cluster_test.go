@@ -45,6 +45,7 @@ type cluster struct {
 // fault is what is wrong with an agent. The zero fault is nothing.
 type fault struct {
 	socket   socket          // where connections to the agent end instead
+	https    socket          // the website's port 443
 	onlyFor  *agent          // if set, socket applies only to this caller
 	errno    syscall.Errno   // fails the connections to the agent
 	host     string          // replaces its address on the list
@@ -107,7 +108,11 @@ func (a *agent) start() {
 		Await: func(context.Context, uint64) error { return context.DeadlineExceeded },
 		Busy:  func() bool { return false },
 	})
-	a.socket = a.serve(a.keys)
+	if a.node.Name == shop {
+		a.socket = c.workingWebsite()
+	} else {
+		a.socket = a.serve(a.keys)
+	}
 	c.t.Cleanup(a.client.Close)
 }
 
@@ -246,7 +251,7 @@ func (a *agent) Self() awa.Self {
 	a.mu.Unlock()
 	self := awa.Self{Name: a.node.Name, UID: a.node.UID, Instance: instance, Cluster: clusterID, State: listState,
 		History: awa.History{Epoch: 1, ID: "0123456789abcdef"}, Version: awa.Version, TCP: true, Time: now.Unix(),
-		TimeMS: now.UnixMilli()}
+		TimeMS: now.UnixMilli(), Kinds: []awa.NodeKind{awa.KindHTTP}}
 	if change := a.fault().answer; change != nil {
 		change(&self)
 	}
@@ -284,6 +289,9 @@ func (c *cluster) Nodes() (all []awa.Node) {
 		if n.Name == printer {
 			n.UID = ""
 			n = n.WithTCP([]awa.Port{n.Port})
+		}
+		if n.Name == shop {
+			n = asWebsite(n)
 		}
 		all = append(all, n.WithOutboundOnly(n.Name == behindNAT))
 	}
@@ -353,6 +361,7 @@ func (a *agent) probers() probe.Table {
 	table[awa.KindTCP] = func(ctx context.Context, c probe.Call, done func(probe.Result)) {
 		probe.NewTable(a.c.t.Context(), cfg)[awa.KindTCP](ctx, c, done)
 	}
+	table[awa.KindHTTP] = a.c.requestWebsite
 	return table
 }
 

@@ -51,6 +51,7 @@ func failures() (all []failure) {
 	all = append(all, uncheckedFailures()...)
 	all = append(all, onlineFailures()...)
 	all = append(all, halfAliveFailures()...)
+	all = append(all, websiteFailures()...)
 	all = append(all, computedCodes()...)
 	return append(all, reportedCodes()...)
 }

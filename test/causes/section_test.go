@@ -153,7 +153,7 @@ func (s *section) addAlarm(m notify.Message) {
 func (s *section) addReleased(st awa.ClusterStatus, now time.Time, exception diagnosis.Cause) {
 	st.Nodes, st.Health = slices.Clone(st.Nodes), slices.Clone(st.Health)
 	for i := range st.Nodes {
-		if !st.Nodes[i].Node.IsOutboundOnly() { // a released agent has no such nodes
+		if n := st.Nodes[i].Node; !n.IsOutboundOnly() && n.Kind() != awa.KindHTTP { // a released agent has no such nodes
 			st.Nodes[i].Symptom = awa.CauseOther
 		}
 	}
