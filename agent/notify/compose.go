@@ -178,7 +178,7 @@ func (s situation) recordOf(c change, e Event) sentEvent {
 	r.Sites = f.Sites
 	r.Episode = c.episode
 	if f.IsAboutVolumes() {
-		r.Volumes = f.Detail
+		r.Volumes = withVolumes(s.ledger.sent[c.subject].Volumes, f.Detail)
 	}
 	if r.isAlarm() {
 		r.Stable = s.requiredStableTime(c).Milliseconds()

@@ -183,7 +183,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		c.finding.Redundant = true
 	}
 	isOpen := sent.state() != fine
-	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c) && !c.hasMoreVolumes(sent)
+	isSame := isOpen && sent.hasState(c.state) && !s.isNewOutage(c) && !c.hasNewVolume(sent)
 	if c.hasOccurrence() {
 		isSame = !s.isUnsent(c)
 	}
@@ -216,12 +216,6 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, true
 	}
 	return c, s.team.onDutyFor(c) && s.isNewsWithoutAlarm(c)
-}
-
-// hasMoreVolumes reports whether a finding lists more file systems than its open alarm did. A list that gets shorter is no
-// news, so a volume that comes and goes is told once.
-func (c change) hasMoreVolumes(alarm sentEvent) bool {
-	return c.finding.IsAboutVolumes() && len(c.finding.Detail) > len(alarm.Volumes)
 }
 
 // isToldAsOutage reports whether a change says that an agent is not reached, and a teammate will tell people that as an

@@ -100,15 +100,23 @@ func (f Finding) OtherEnds(n awa.Node) (names []string) {
 	return names
 }
 
-// faultSeparator separates the file systems in a text of awa.Self.Disks. Stored silences depend on it.
-const faultSeparator = ", "
+// FaultSeparator separates the file systems in a text of awa.Self.Disks. Stored silences depend on it.
+const FaultSeparator = ", "
+
+// SplitFaults returns the entries of such a text.
+func SplitFaults(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, FaultSeparator)
+}
 
 // VolumeFaults returns the entries of a node's list of full or failed file systems. They are only compared, never read.
 func VolumeFaults(n *awa.NodeStatus, code awa.HealthCode) []string {
-	if !(Finding{Code: code}).IsAboutVolumes() || n.Disks[code] == "" {
+	if !(Finding{Code: code}).IsAboutVolumes() {
 		return nil
 	}
-	return strings.Split(n.Disks[code], faultSeparator)
+	return SplitFaults(n.Disks[code])
 }
 
 // SilenceOf returns the silence that covers a problem of a node as it is now, or nil.
@@ -172,7 +180,7 @@ func ProblemName(code awa.HealthCode) string {
 func SilenceScope(s awa.Silence) string {
 	switch {
 	case len(s.Faults) > 0:
-		return ProblemName(s.Code) + " (" + awa.CleanText(strings.Join(s.Faults, faultSeparator)) + ")"
+		return ProblemName(s.Code) + " (" + awa.CleanText(strings.Join(s.Faults, FaultSeparator)) + ")"
 	case s.Loss > 0:
 		return ProblemName(s.Code) + " (at " + Percent(s.Loss) + ")"
 	case s.State != "" && s.State != awa.CheckCritical:

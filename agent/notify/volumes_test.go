@@ -1,0 +1,41 @@
+package notify
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+func TestChange_hasNewVolume(t *testing.T) {
+	var alarm sentEvent
+	for _, step := range []struct {
+		detail string
+		isNews bool
+	}{
+		{"/srv/archive is read-only, /srv/backup is read-only", true},
+		{"/srv/backup is read-only", false},
+		{"/db is read-only, /srv/backup is read-only", true},
+		{"/db is read-only, /srv/archive is read-only, /srv/backup is read-only", false},
+	} {
+		c := change{observation: observation{finding: diagnosis.Finding{Code: awa.FileSystemFailed, Detail: step.detail}}}
+		if got := c.hasNewVolume(alarm); got != step.isNews {
+			t.Errorf("%q after %q: got %t, want %t", step.detail, alarm.Volumes, got, step.isNews)
+		}
+		if step.isNews {
+			alarm.Volumes = withVolumes(alarm.Volumes, step.detail)
+		}
+	}
+}
+
+func TestWithVolumes_forgetsTheOldest(t *testing.T) {
+	told := ""
+	for i := range 100 {
+		told = withVolumes(told, fmt.Sprintf("/mnt/%d is full", i))
+	}
+	if got := diagnosis.SplitFaults(told); len(got) != maxToldVolumes || !strings.HasSuffix(told, "/mnt/99 is full") {
+		t.Errorf("got %d entries, want the newest %d: %s", len(got), maxToldVolumes, told)
+	}
+}
