@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -23,6 +22,9 @@ type situation struct {
 	// waiting has the changes that this agent holds back so that other agents can send them first. It comes from the
 	// previous decision.
 	waiting map[subject]standbyWait
+	// turnsRestart is set if the service has become reachable again since this agent's last attempt. Any agent may have
+	// tried meanwhile, so that attempt is no reason to go first.
+	turnsRestart bool
 	// warnedIncidents has the ids of the incidents for which this process last delivered a warning, or may have. The
 	// ledger can lack such a warning if another agent sent a message at the same time.
 	warnedIncidents map[string]bool
@@ -45,8 +47,8 @@ type options struct {
 	// isScript is set for on_event. An agent that fails to run it can't ask other agents to deliver for it, so the next
 	// agent in turn sends the message itself.
 	isScript bool
-	isShared bool                        // all agents have the channel
-	connect  func(context.Context) error // tests whether the service is reachable; nil for a script
+	isShared bool // all agents have the channel
+	test     Test // of the service; nil for a script
 }
 
 // reason says why a message is sent to a channel now, or why none is.

@@ -14,7 +14,7 @@ import (
 	"are-we-alive/pkg/ratelog"
 )
 
-// Agent is what a Dispatcher needs from its agent. All fields except Dial must be set.
+// Agent is what a Dispatcher needs from its agent. All fields except Dial and Record must be set.
 type Agent struct {
 	UID   string
 	Store Memory
@@ -23,6 +23,8 @@ type Agent struct {
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
 	// Fetch returns the ledger that the agent at addr has for the channel with the given id, as JSON.
 	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
+	// Record gets each attempt to send a text. It must not block.
+	Record func(Attempt)
 	// Clock must be the same clock that the sweeps use for their times.
 	Clock func() time.Time
 	Log   *slog.Logger
@@ -76,8 +78,8 @@ type Channel struct {
 	// IsScript is set for on_event, which no other agent can run in this agent's place.
 	IsScript bool
 	IsShared bool // as in Target
-	// Connect tests whether this agent reaches the service. If it is nil, the service counts as reachable.
-	Connect func(context.Context) error
+	// Test tests whether this agent reaches the service. If it is nil, the service counts as reachable.
+	Test Test
 
 	service *reachability // set if To uses it too
 }
@@ -107,9 +109,9 @@ func (d *Dispatcher) Set(s Settings) {
 	var known []knownChannel
 	if s.Script != "" {
 		id := delivery.ScriptID(s.Script)
-		to := Script{Path: s.Script, Log: d.agent.Log}
+		to := Script{Path: s.Script, Log: d.agent.Log, record: d.recorderFor(id, scriptService, scriptService)}
 		channels = append(channels, Channel{ID: id, To: to, Repeat: s.Repeat, IsScript: true})
-		known = append(known, knownChannel{id, "on_event"})
+		known = append(known, knownChannel{id, scriptService})
 	}
 	beat := func(ctx context.Context, _ delivery.Text) error { return s.Heartbeat.Call(ctx, d.agent.Dial) }
 	senders := map[string]sender{s.Heartbeat.ID(): beat}
@@ -133,16 +135,17 @@ func (d *Dispatcher) Set(s Settings) {
 // channelOf returns the channel of a URL, and its receiver.
 func (d *Dispatcher) channelOf(t Target) (Channel, *URLReceiver) {
 	c := Channel{ID: t.URL.ID(), After: t.After, Repeat: t.Repeat, Routes: t.Routes, IsShared: t.IsShared,
-		service: &reachability{}}
+		service: newReachability(d.agent.UID, t.URL.ID())}
 	if n := d.notifier(c.ID); n != nil {
 		c.service = n.service
 	}
 	to := newReceiver(t, d.agent.Dial, c.service)
-	to.SendViaOthers = func(ctx context.Context, text delivery.Text) error {
+	to.SendViaOthers = func(ctx context.Context, text delivery.Text) (string, error) {
 		return d.askOthers(ctx, noticeOf(c.ID, text), "can't reach the service: another agent sent the notification")
 	}
+	to.record = d.recorderFor(c.ID, t.URL.String(), t.URL.Scheme())
 	c.To = to
-	c.Connect = func(ctx context.Context) error { return t.URL.Connect(ctx, d.agent.Dial) }
+	c.Test = testOf(t.URL, d.agent.Dial)
 	return c, to
 }
 
@@ -152,10 +155,10 @@ func (d *Dispatcher) SetChannels(channels []Channel) {
 	for _, c := range channels {
 		n := d.notifier(c.ID)
 		if n == nil {
-			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest, cmp.Or(c.service, &reachability{}))
+			n = newNotifier(c.ID, c.preLedgerKey(), d.agent, d.latest, cmp.Or(c.service, newReachability(d.agent.UID, c.ID)))
 		}
 		n.configure(c.To, options{after: c.After, repeat: c.Repeat, routes: c.Routes, isScript: c.IsScript,
-			isShared: c.IsShared, connect: c.Connect})
+			isShared: c.IsShared, test: c.Test})
 		notifiers = append(notifiers, n)
 	}
 	d.mu.Lock()

@@ -47,6 +47,7 @@ type office struct {
 	dead        map[int]time.Time
 	connections int
 	messages    []string
+	attempts    []Attempt
 	log         strings.Builder
 }
 
@@ -90,8 +91,9 @@ func (o *office) agentAt(addr string) *Dispatcher {
 
 func (o *office) newAgent(i int) *Dispatcher {
 	return NewDispatcher(Agent{UID: o.node(i).UID, Store: o.stores[i], Clock: time.Now,
-		Log:  slog.New(slog.NewTextHandler(o, nil)),
-		Dial: func(ctx context.Context, _, _ string) (net.Conn, error) { return o.dial(ctx, i) },
+		Log:    slog.New(slog.NewTextHandler(o, nil)),
+		Dial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return o.dial(ctx, i) },
+		Record: func(a Attempt) { o.locked(func() { o.attempts = append(o.attempts, a) }) },
 		Ask: func(ctx context.Context, addr string, n awa.Notice) error {
 			return o.agentAt(addr).PassOn(ctx, addr, n)
 		},
@@ -207,12 +209,74 @@ func TestDispatcher_wayThatHasJustClosed(t *testing.T) {
 }
 
 func TestDispatcher_testsReachableServiceOnceAnHour(t *testing.T) {
-	inOffice(t, 2, func(o *office) {
+	const agents = 12
+	inOffice(t, agents, func(o *office) {
 		o.agents[0].Set(Settings{Targets: o.chat})
-		o.want(90 * time.Minute)
+		total, most := 0, 0
+		for range 2 * 60 {
+			o.locked(func() { o.connections = 0 })
+			o.want(time.Minute)
+			o.locked(func() {
+				total += o.connections
+				most = max(most, o.connections)
+			})
+		}
+		if total != 2*agents || most > 3 {
+			t.Errorf("%d tests in 2 h, up to %d in a minute; want %d, spread out", total, most, 2*agents)
+		}
+	})
+}
+
+func TestDispatcher_newChannelGetsAnOpenAlarmOnce(t *testing.T) {
+	for delay := range 5 {
+		inOffice(t, 6, func(o *office) {
+			for _, d := range o.agents {
+				d.Set(Settings{Removed: IDs(o.chat)})
+			}
+			o.locked(func() { o.dead[5] = time.Now() })
+			o.want(time.Minute + time.Duration(delay)*time.Second)
+			for _, d := range o.agents {
+				d.Set(Settings{Targets: o.chat})
+			}
+			o.want(2*time.Minute, "n6 is offline")
+		})
+	}
+}
+
+func TestDispatcher_returningServiceGetsAnAlarmOnce(t *testing.T) {
+	for name, isWalled := range map[string]func(int) bool{
+		"for all":          func(int) bool { return false },
+		"for the last one": func(agent int) bool { return agent != 3 },
+	} {
+		for away := 50 * time.Second; away < 4*time.Minute; away += 7 * time.Second {
+			t.Run(fmt.Sprint(name, " after ", away), func(t *testing.T) {
+				inOffice(t, 5, func(o *office) {
+					o.locked(func() {
+						o.isWalled = func(int) bool { return true }
+						o.dead[4] = time.Now()
+					})
+					o.want(away)
+					o.locked(func() { o.isWalled = isWalled })
+					o.want(75*time.Second, "n5 is offline")
+					o.want(5 * time.Minute)
+				})
+			})
+		}
+	}
+}
+
+func TestDispatcher_recordsEachAttempt(t *testing.T) {
+	inOffice(t, 3, func(o *office) {
 		o.locked(func() {
-			if o.connections != 4 {
-				t.Errorf("two agents made %d connections, want two each", o.connections)
+			o.isWalled = func(agent int) bool { return agent == 0 }
+			o.dead[2] = time.Now()
+		})
+		o.want(time.Minute, "n3 is offline")
+		o.locked(func() {
+			got := fmt.Sprintf("%+v", o.attempts)
+			const want = "Service:generic://chat.test/… Scheme:generic Headline:n3 is offline Nodes:[n3] Relay:n2 Error:}]"
+			if len(o.attempts) != 1 || !strings.HasSuffix(got, want) {
+				t.Errorf("got %s, want one attempt that ends in %s", got, want)
 			}
 		})
 	})

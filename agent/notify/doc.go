@@ -24,7 +24,8 @@
 // agent sends at once. Any other agent sends what it still sees unsent some 5 to 25 s later, so a problem that the agent
 // on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is offline, by the agent on duty.
 //
-// An agent that can't connect to the channel's service goes after all that can (reachability.go).
+// An agent that can't reach the channel's service goes after all that can (reachability.go). When the service returns, all
+// agents wait for a newer sweep, and take their turns from the start (retest.go).
 //
 // An outbound-only agent comes last, and nobody learns what it has sent. If no other agent with the channel runs, each such
 // agent therefore sends for itself, or a few of them for all (branches.go).

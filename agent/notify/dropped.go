@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -132,11 +133,18 @@ func (d *Dispatcher) sendLastWords(ctx context.Context, c dropped) {
 	text := delivery.Text{Title: "This URL gets no more alarms",
 		Body: v.Agent + " has reloaded its configuration without it, and no other server is known to have it.\n" +
 			"If you still need it, give it to the whole cluster with awa-agent notify add URL --all"}
-	err := c.send(ctx, text)
+	scheme, _, _ := strings.Cut(c.Name, ":") // c.Name is the URL without its secrets
+	record := d.recorderFor(c.ID, c.Name, scheme)
+	send := func() error {
+		err := c.send(ctx, text)
+		record(Attempt{Headline: text.Title}, err)
+		return err
+	}
+	err := send()
 	for attempt := 1; err != nil && attempt < attempts; attempt++ {
 		select {
 		case <-time.After(time.Duration(attempt) * minPause):
-			err = c.send(ctx, text)
+			err = send()
 		case <-ctx.Done():
 			return
 		}

@@ -90,7 +90,7 @@ func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	// monitor doesn't know the URL.
 	isRefused := errors.Is(err, delivery.ErrUnknownCheck)
 	if err != nil && !isRefused && ctx.Err() == nil {
-		if d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText) == nil {
+		if _, relayErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText); relayErr == nil {
 			err = nil
 		}
 	}

@@ -291,7 +291,6 @@ func newPair(t *testing.T) *pair {
 func (*pair) Notified(string) ([]byte, error)   { return nil, nil }
 func (*pair) SaveNotified(string, []byte) error { return nil }
 func (*pair) Check() error                      { return nil }
-func (*pair) Reach(context.Context) error       { return nil }
 
 func (p *pair) Deliver(_ context.Context, m notify.Message) error {
 	p.sent = append(p.sent, m.Agent+": "+m.Title)

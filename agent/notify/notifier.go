@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -45,11 +44,14 @@ type notifier struct {
 	queued atomic.Bool // a call of send is waiting for the running call to end
 
 	// sendLock is a lock that send holds. It guards the fields from here to mu.
-	sendLock             chan struct{}
-	waiting              map[subject]standbyWait
-	warnedIncidents      map[string]bool // see situation.warnedIncidents
-	mergedDigests        map[string]bool // the digests of other agents' ledgers that were merged
-	receiverReachability reachCheck
+	sendLock        chan struct{}
+	waiting         map[subject]standbyWait
+	warnedIncidents map[string]bool // see situation.warnedIncidents
+	mergedDigests   map[string]bool // the digests of other agents' ledgers that were merged
+	isPartitioned   bool            // the last view had a partition
+	// sendsFrom is when the channel was added, or tested in a partition. Messages describe only later sweeps.
+	sendsFrom    time.Time
+	turnsRestart bool // see situation.turnsRestart
 	// isLedgerConfirmed is set once another agent with the channel has had the same ledger as this process, so that no
 	// message from before this agent's start is missing.
 	isLedgerConfirmed bool
@@ -68,7 +70,8 @@ type notifier struct {
 	pause        time.Duration // the backoff to apply after the next failure
 	// unreachedSince is since when no agent has reached the service, or zero.
 	unreachedSince time.Time
-	hadStuckSender bool // see team.hasStuckSender
+	hadStuckSender bool // a teammate that can't reach the service had a message in the last sweep
+	isAboutToSend  bool // the service has just returned; other agents must not step in meanwhile
 }
 
 // channelError is a channel's current error, and since when the channel has been failing. It is zero while the channel
@@ -78,20 +81,11 @@ type channelError struct {
 	text  string
 }
 
-// reachCheck is the result of testing the connection to the channel's receiver while this agent may be cut off from the
-// network.
-type reachCheck struct {
-	began time.Time // when the first failed attempt began
-	err   error
-	// reached is zero until the receiver was reached. Messages may then only describe sweeps that began after this
-	// time.
-	reached time.Time
-}
-
 // newNotifier returns the notifier of a channel. Call configure before send. preLedgerKey is the storage key
 // under which a build without ledgers kept the channel's open problems.
-func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers), w *reachability) *notifier {
-	n := &notifier{id: id, agent: agent, latest: latest, service: w, sendLock: make(chan struct{}, 1)}
+func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers), service *reachability) *notifier {
+	n := &notifier{id: id, agent: agent, latest: latest, service: service, sendLock: make(chan struct{}, 1),
+		sendsFrom: agent.Clock()}
 	if err := n.loadLedger(releasedKey); err != nil {
 		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
@@ -155,14 +149,14 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 		why = "a message has been waiting for its service for " + words.Duration(stuckAfter)
 	}
 	if why == "" && c.NoWay && !n.unreachedSince.IsZero() && n.agent.Clock().Sub(n.unreachedSince) >= unreachedWarnsAfter {
-		why = n.service.whyUnreachable()
+		why = n.service.whyUnreachable().Error()
 	}
 	switch {
 	case n.unusable.text != "":
 		c.State = awa.ChannelUnusable
 	case why != "":
 		c.State = awa.ChannelFailing
-	case isSending || problem.text != "":
+	case isSending, problem.text != "", n.isAboutToSend && !c.NoWay:
 		c.State = awa.ChannelSending
 	}
 	return c, why, problem.text == ""
@@ -182,7 +176,8 @@ func (n *notifier) send(ctx context.Context) {
 	if ctx.Err() != nil || !n.isUsable() {
 		return
 	}
-	n.checkReachIfCutOff(ctx)
+	n.retestIfPartitioned(ctx)
+	n.compareReachability() // a return must be known before the first message
 	n.fetchLedgers(ctx)
 	for range maxMessages {
 		if !n.sendNext(ctx) {
@@ -211,41 +206,14 @@ func (n *notifier) isUsable() bool {
 	return err == nil
 }
 
-// checkReachIfCutOff tests the connection to the receiver while this agent may be cut off from the network. Sending a
-// message instead would wait for the network, and the message would arrive just when it is no longer true.
-func (n *notifier) checkReachIfCutOff(ctx context.Context) {
-	v, _ := n.latest()
-	switch {
-	case !v.Partition.Exists():
-		if n.receiverReachability != (reachCheck{}) { // the partition explains the channel's errors, so clear them
-			n.clearFailureIfIdle(upToDate)
-		}
-		n.receiverReachability = reachCheck{}
-	case n.receiverReachability.reached.IsZero():
-		began := n.agent.Clock()
-		err := n.receiver().Reach(ctx)
-		switch {
-		case err == nil && (n.receiverReachability.err != nil || n.agent.Clock().Sub(began) > lateConnection):
-			// The network has just returned. Delay messages, because the silent nodes may be about to answer again too.
-			n.receiverReachability = reachCheck{reached: n.agent.Clock().Add(v.confirmTime())}
-		case err == nil:
-			n.receiverReachability = reachCheck{reached: n.agent.Clock()}
-		default:
-			n.receiverReachability = reachCheck{began: cmp.Or(n.receiverReachability.began, began), err: err}
-			n.mu.Lock()
-			n.failedAt = n.agent.Clock()
-			n.mu.Unlock()
-		}
-	}
-}
-
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	// If the receiver can't be reached, the attempt fails without sending anything, so the age of the view doesn't
-	// matter.
-	unreached := s.view.Partition.Exists() && n.receiverReachability.err != nil
-	if !unreached && !n.isViewCurrent(s.view, s.now) {
+	// While this agent is cut off, a message would wait for the network, and arrive just when it is no longer true. So the
+	// attempt fails without sending anything, and the age of the view doesn't matter.
+	unreached := s.view.Partition.Exists() && n.service.isCutOff() && !s.team.mateReaches()
+	isStale := n.awaitsNewerView(s.view, s.now) || s.now.Sub(s.view.Now) > maxSweepAge
+	if isStale && !unreached {
 		return false
 	}
 	d := decide(s)
@@ -262,18 +230,19 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	n.beginAttempt(s.ledger.asAttempts(changed, !unreached), repeated) // this agent may stop before it knows the result
 	// Clear the sending state last, so that other agents always see either the attempt under way or the updated ledger.
 	defer n.setSending(time.Time{})
-	began := n.receiverReachability.began
-	err := n.receiverReachability.err
-	if !unreached {
-		began = s.now
+	n.turnsRestart = false
+	var err error
+	if unreached {
+		err = n.giveUp(m)
+	} else {
 		err = n.receiver().Deliver(ctx, m)
 	}
 	n.warnedIncidents = m.content.warnedIncidentsAfter(err == nil)
 	if ctx.Err() != nil {
 		return false // the attempt is stored, so it is made again after the restart
 	}
-	n.finishAttempt(d, err, began)
-	mayHaveArrived := err != nil && !unreached && n.hasReachedService(ctx, m, err)
+	n.finishAttempt(d, err, s.now)
+	mayHaveArrived := err != nil && !unreached && n.hasReachedService(m, err)
 	// An outbound-only agent doesn't restamp other agents' alarms, because a new stamp would hide a recovery that their
 	// sender has sent.
 	keepsStamp := func(r sentEvent) bool { return s.team.isOutboundOnly && r.By != s.team.own }
@@ -288,10 +257,19 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	return err == nil
 }
 
-// hasReachedService reports whether a message that failed with err is known to have got as far as the service. It tests
-// the connection only for an alarm that this agent's own network can have caused.
-func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) bool {
-	if errors.Is(err, delivery.ErrUnconfirmed) || m.MayBeCutOff { // checkReachIfCutOff has just tested it
+// giveUp records that a message was not sent because the service is unreachable, and returns that error.
+func (n *notifier) giveUp(m Message) error {
+	err := n.service.whyUnreachable()
+	if to, ok := n.receiver().(*URLReceiver); ok {
+		to.recordUnsent(m, err)
+	}
+	return err
+}
+
+// hasReachedService reports whether a message that failed with err is known to have got as far as the service. That
+// matters only for an alarm that this agent's own network can have caused.
+func (n *notifier) hasReachedService(m Message, err error) bool {
+	if errors.Is(err, delivery.ErrUnconfirmed) || m.MayBeCutOff { // retestIfPartitioned has tested it
 		return true
 	}
 	_, isBusy := errors.AsType[*delivery.BusyError](err)
@@ -299,20 +277,8 @@ func (n *notifier) hasReachedService(ctx context.Context, m Message, err error) 
 	if isBusy || !slices.ContainsFunc(m.Events, isSilence) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	return n.receiver().Reach(ctx) == nil && ctx.Err() == nil
-}
-
-// isViewCurrent reports whether a view is recent enough for a message. If this agent may be cut off, the receiver must
-// have been reachable before the view's sweep began. Otherwise the network may have returned since the sweep. If the
-// service has just returned, the silent nodes may be about to answer again too.
-func (n *notifier) isViewCurrent(v *view, now time.Time) bool {
-	if n.service.hasReturnedWithin(v.confirmTime()) {
-		return false
-	}
-	wasReached := !n.receiverReachability.reached.IsZero() && n.receiverReachability.reached.Before(v.SweptAt)
-	return now.Sub(v.Now) <= maxSweepAge && (!v.Partition.Exists() || wasReached)
+	// A message whose connection has failed or was late has made the service unreachable.
+	return !n.service.isUnreachable()
 }
 
 func (n *notifier) teamIn(v *view, known answers) team {
@@ -333,6 +299,7 @@ func (n *notifier) situation() situation {
 		now:             n.agent.Clock(),
 		waiting:         n.waiting,
 		warnedIncidents: n.warnedIncidents,
+		turnsRestart:    n.turnsRestart,
 		failedStates:    n.failedStates,
 		retryAt:         n.retryAt,
 		channelFailed:   n.failing.text != "" || v.SweptAt.Sub(n.failedAt) < v.scaledToSweepInterval(failureLingers),

@@ -77,9 +77,9 @@ func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delive
 		}
 		return answers[len(*got)-1]
 	}
-	r.SendViaOthers = func(context.Context, delivery.Text) error {
+	r.SendViaOthers = func(context.Context, delivery.Text) (string, error) {
 		*askedOthers++
-		return errNoRelay
+		return "", errNoRelay
 	}
 	return r, got, askedOthers
 }

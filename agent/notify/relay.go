@@ -36,7 +36,7 @@ var errNoRelay = errors.New("no other agent can send it either")
 
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs successText if one does.
 // It starts with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) error {
+func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) (relay string, err error) {
 	online := d.relaysFor(notice)
 	first := d.nextRelay.Load()
 	slices.SortFunc(online, func(a, b awa.Node) int { return cmp.Compare(a.ID-first, b.ID-first) }) // lower ids wrap around
@@ -51,7 +51,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 			if _, ok := d.relayLogLimiter.Allow(successText); ok {
 				d.agent.Log.Info(successText, "agent", n.Name)
 			}
-			return nil
+			return n.Name, nil
 		}
 		d.agent.Log.Debug("another agent can't send the notification", "agent", n.Name, "error", err)
 		// The service has asked for a pause. Stop asking, and start with the same agent next time, because it knows
@@ -67,7 +67,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 			break
 		}
 	}
-	return errNoRelay
+	return "", errNoRelay
 }
 
 // noticeOf returns the request to send a text to the URL with the given id.

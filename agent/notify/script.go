@@ -27,6 +27,8 @@ type Script struct {
 	Timeout time.Duration
 	// User is the user to run the program as. nil means the current user. Only root can choose another user.
 	User *syscall.Credential
+
+	record func(Attempt, error) // may be nil
 }
 
 // Check implements Receiver. It returns an error if the script can't or must not be run as its user.
@@ -37,32 +39,37 @@ func (p Script) Check() error {
 	return command.CheckAs(p.Path, os.Geteuid())
 }
 
-// Reach implements Receiver. It returns nil, because only the script knows where it sends to.
-func (p Script) Reach(context.Context) error { return nil }
-
 // Deliver implements Receiver. It returns when the program and all its children have exited. If the program fails, the
 // error includes its last line of output, unless Print has got that.
 func (p Script) Deliver(ctx context.Context, m Message) error {
+	lastLine, err := p.run(ctx, m)
+	if p.record != nil {
+		p.record(Attempt{Headline: cmp.Or(m.Title, m.Text), Nodes: m.nodeNames()}, err)
+	}
+	if err != nil && lastLine != "" {
+		return fmt.Errorf("%w: %s", err, lastLine)
+	}
+	return err
+}
+
+// run runs the program. Its error has none of the output, which may have secrets.
+func (p Script) run(ctx context.Context, m Message) (lastLine string, err error) {
 	if err := p.Check(); err != nil {
-		return err
+		return "", err
 	}
 	p.Log.Info("running the on_event script", "program", p.Path, "events", len(m.Events), "text", m.Text)
 	run := command.Command{Args: []string{p.Path}, Input: jsonLine(m), Timeout: cmp.Or(p.Timeout, ScriptTimeout), User: p.User}
 	lines, err := run.Run(ctx)
-	last := ""
 	for _, line := range lines {
 		if p.Print != nil {
 			p.Print(line)
 			continue
 		}
 		p.Log.Info("output of the on_event script", "program", p.Path, "line", line)
-		last = strings.TrimSpace(words.Shorten(strings.ToValidUTF8(line, ""), maxLine))
+		lastLine = strings.TrimSpace(words.Shorten(strings.ToValidUTF8(line, ""), maxLine))
 	}
-	if err == nil {
-		return nil
+	if err != nil {
+		return lastLine, fmt.Errorf("%s failed: %w", p.Path, err)
 	}
-	if last != "" {
-		err = fmt.Errorf("%w: %s", err, last)
-	}
-	return fmt.Errorf("%s failed: %w", p.Path, err)
+	return lastLine, nil
 }

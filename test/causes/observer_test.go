@@ -131,8 +131,7 @@ func (o *observer) send() notify.Message {
 // inbox is a notify.Receiver that stands in for the on_event script.
 type inbox chan notify.Message
 
-func (inbox) Check() error                { return nil }
-func (inbox) Reach(context.Context) error { return nil }
+func (inbox) Check() error { return nil }
 
 func (in inbox) Deliver(ctx context.Context, m notify.Message) error {
 	select {

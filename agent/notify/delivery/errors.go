@@ -9,6 +9,9 @@ import (
 // so sending it again at once would only make copies.
 var ErrUnconfirmed = errors.New("no answer in time")
 
+// ErrBrokenOff is in the error of a test that had to leave a mail server without QUIT, as after a failed TLS handshake.
+var ErrBrokenOff = errors.New("the session was broken off")
+
 // ErrUnknownCheck is in the error of a Call that the service accepts, but doesn't count.
 var ErrUnknownCheck = errors.New("it has no check with this id")
 

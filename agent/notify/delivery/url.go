@@ -119,6 +119,9 @@ func (u URL) service() string {
 	return name
 }
 
+// Scheme returns the name of the service as String has it, such as "slack" or "smtp".
+func (u URL) Scheme() string { return u.service() }
+
 // HasIncidents reports whether the service opens an incident for each problem. See Text.Incident.
 func (u URL) HasIncidents() bool { return u.service() == "opsgenie" || u.service() == "pagerduty" }
 

@@ -92,7 +92,7 @@ func (p *process) setChannels() {
 		c := notify.Channel{ID: s.Name, To: to, After: s.After, Repeat: s.Repeat, Routes: s.Routes, IsScript: s.IsScript,
 			IsShared: s.IsShared}
 		if !s.IsScript {
-			c.Connect = to.connect
+			c.Test = to.test
 		}
 		channels = append(channels, c)
 	}

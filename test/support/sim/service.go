@@ -172,12 +172,8 @@ func (r receiver) Check() error {
 	return nil
 }
 
-func (r receiver) Reach(ctx context.Context) error {
-	if r.IsScript {
-		return nil
-	}
-	return r.connect(ctx)
-}
+// test is a notify.Test.
+func (r receiver) test(ctx context.Context, _ func()) error { return r.connect(ctx) }
 
 // connect waits for the server's link, as a connection attempt does.
 func (r receiver) connect(ctx context.Context) error {
