@@ -1,10 +1,10 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
-	"net/netip"
 	"sync"
 	"time"
 
@@ -52,13 +52,30 @@ func newSiteNames(lookup Lookup) *siteNames {
 
 // addresses returns the addresses of a host. If doubtedAt is not zero, it waits briefly for a lookup from after that time.
 func (n *siteNames) addresses(ctx context.Context, host string, doubtedAt time.Time) ([]string, error) {
-	if _, err := netip.ParseAddr(host); err == nil {
-		return []string{host}, nil
-	}
 	renewal := n.renewalOf(host, doubtedAt)
 	addrs, err := n.lookup(ctx, host, &renewal)
 	if n.record(host, renewal) {
 		return nil, errDeadDomain
+	}
+	return addrs, err
+}
+
+// noAddressError is the error of a website that was not tried for lack of an address.
+type noAddressError struct{}
+
+func (noAddressError) Error() string { return "can't look up the name" }
+
+func (noAddressError) Is(target error) bool { return target == awa.ErrCantPing }
+
+var errNoFreshAddress = &awa.PingError{Stage: awa.StageResolve, Err: noAddressError{}}
+
+// freshAddresses is addresses for a spare. It doesn't know for how long the lookups have failed, so its answer from the last
+// addresses would outvote the watchers' verdict on a dead domain.
+func (n *siteNames) freshAddresses(ctx context.Context, host string, doubtedAt time.Time) ([]string, error) {
+	renewal := resolve.Renewal{Before: cmp.Or(doubtedAt, time.Now().Add(-renewAfter)), Wait: renewalWait}
+	addrs, err := n.lookup(ctx, host, &renewal)
+	if renewal.HasFailed || renewal.LookedUp.Before(renewal.Before) {
+		return nil, errNoFreshAddress
 	}
 	return addrs, err
 }

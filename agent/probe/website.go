@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -107,11 +108,11 @@ func (w *websites) probe(ctx context.Context, c Call, done func(Result)) {
 
 // run sends a website's request, and plans the next one.
 func (w *websites) run(s *site) {
-	doubtedAt, isWanted := w.begin(s)
+	lookUp, isWanted := w.begin(s)
 	if !isWanted {
 		return
 	}
-	r := w.request(s.Website, doubtedAt)
+	r := w.request(s.Website, lookUp)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
@@ -125,25 +126,37 @@ func (w *websites) run(s *site) {
 }
 
 // begin reports whether callers still ask for a website, and otherwise forgets it, so that no result outlasts its turn.
-// doubtedAt is when its failures began, if they are not confirmed yet.
-func (w *websites) begin(s *site) (doubtedAt time.Time, isWanted bool) {
+// Until a failure is confirmed, lookUp renews the names that were looked up before it, because the website may have moved.
+func (w *websites) begin(s *site) (lookUp addressesFunc, isWanted bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if time.Since(s.calledAt) > 2*w.cfg.Watch+fetch.Timeout || w.life.Err() != nil {
 		delete(w.sites, s.key)
-		return time.Time{}, false
+		return nil, false
 	}
+	doubtedAt := s.failingSince
 	if s.believed != nil && s.believed.Web.Confirmed {
-		return time.Time{}, true
+		doubtedAt = time.Time{}
 	}
-	return s.failingSince, true
+	addresses := w.names.addresses
+	if s.isSpare {
+		addresses = w.names.freshAddresses
+	}
+	return func(ctx context.Context, host string) ([]string, error) {
+		if _, err := netip.ParseAddr(host); err == nil {
+			return []string{host}, nil
+		}
+		return addresses(ctx, host, doubtedAt)
+	}, true
 }
 
-// request looks a website up, waits for its turn and requests it. Names that were looked up before doubtedAt are looked
-// up again, because the website may have moved.
-func (w *websites) request(site awa.Website, doubtedAt time.Time) *siteResult {
+// addressesFunc is fetch.Network.Addresses.
+type addressesFunc func(ctx context.Context, host string) ([]string, error)
+
+// request looks a website up, waits for its turn and requests it.
+func (w *websites) request(site awa.Website, lookUp addressesFunc) *siteResult {
 	host, _, _ := site.Target() // fetch reports the error
-	addrs, err := w.names.addresses(w.life, host, doubtedAt)
+	addrs, err := lookUp(w.life, host)
 	w.pace.wait(w.life, addrs)
 	lookupFails := w.names.failsWithAll(host)
 	r := &siteResult{began: time.Now()}
@@ -153,7 +166,7 @@ func (w *websites) request(site awa.Website, doubtedAt time.Time) *siteResult {
 			if hop == host {
 				return addrs, err
 			}
-			return w.names.addresses(ctx, hop, doubtedAt)
+			return lookUp(ctx, hop)
 		},
 	})
 	r.Web.LookupFails = lookupFails

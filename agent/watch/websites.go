@@ -21,6 +21,13 @@ func (t *task) isUnreachedWebsite() bool {
 	return t.kind == awa.KindHTTP && t.node.evidence.Answer() == nil
 }
 
+// needNotReachWebsite reports whether this agent's failure at a website that others reach is no fault of its route: it has
+// never reached it, or has only been the first watcher to find its domain dead. The caller holds m.mu.
+func (t *task) needNotReachWebsite() bool {
+	isDeadDomain := t.kind == awa.KindHTTP && t.Own != nil && t.Own.Symptom == awa.CauseNameServer
+	return isDeadDomain || t.isUnreachedWebsite()
+}
+
 // giveUpIfOthersReach stops watching a website if a decision shows that only others reach it. Just after an outage, this
 // agent's failure may only be older than their answer. The caller holds m.mu.
 func (s *sweep) giveUpIfOthersReach(t *task, d verdict.Decision) {
