@@ -7,9 +7,9 @@
 // # Stories
 //
 // A test calls [Run], and tells a story with the methods of [World]. The agents are n1, n2 and so on, the nodes that are
-// watched by a port t1, t2, and those that are watched by ping p1, p2. If the test fails, it prints the story as Go code
-// that can be pasted into a test. The seed fixes the lost packets and the pauses between sweeps, but not the order in
-// which goroutines run.
+// watched by a port t1, t2, those that are watched by ping p1, p2, and the websites w1, w2. If the test fails, it prints
+// the story as Go code that can be pasted into a test. The seed fixes the lost packets and the pauses between sweeps, but
+// not the order in which goroutines run.
 //
 // # The judge
 //

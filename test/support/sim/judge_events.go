@@ -44,6 +44,9 @@ func (j *Judge) whatIsFalse(a Arrival, e notify.Event, before *received) string 
 		return j.falseOfPathEvent(a, e, before)
 	case e.Code == awa.DiskFull:
 		return unless(was(func(m *moment) bool { return m.of(s).diskFull == isRaised }), "its disk differs")
+	case e.Code == awa.LookupFails:
+		fits := func(m *moment) bool { return (m.dnsIsDown || m.of(s).hasDeadDomain) == isRaised }
+		return unless(was(fits), "its name servers have another state")
 	case e.Code == notChecked:
 		return unless(was(func(m *moment) bool { return j.fitsNotChecked(m, a.from, s, isRaised) }), "the opposite is true")
 	case e.Code == "CHECK:raid":
@@ -131,6 +134,10 @@ func (j *Judge) fitsCause(m *moment, from, node *server, cause diagnosis.Cause) 
 		switch cause {
 		case diagnosis.AgentDown, diagnosis.PortClosed, diagnosis.Stopped, diagnosis.RestartFailed:
 			return m.reaches(source, node) && !st.running
+		case diagnosis.HTTPStatus:
+			return m.reaches(source, node) && st.reply == Replies503
+		case diagnosis.NoReply:
+			return m.reaches(source, node) && st.reply == NeverReplies
 		case diagnosis.Hung:
 			return m.reaches(source, node) && (st.hung || m.isLossy(source, node))
 		case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:

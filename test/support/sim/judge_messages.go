@@ -196,9 +196,9 @@ func (j *Judge) checkIncidents(s *Service, a Arrival) {
 var (
 	saysBack     = regexp.MustCompile("^" + say.Back(`(\w+)`))
 	saysCutOff   = regexp.MustCompile("^" + say.CutOff(`(\w+)`, 9).Past("") + ` for (\d+) min`)
-	countsNodes  = regexp.MustCompile(`\d more|nodes|paths|[ntps]\d+-[ntps]\d`)
+	countsNodes  = regexp.MustCompile(`\d more|nodes|websites|paths|[ntpsw]\d+-[ntpsw]\d`)
 	countsEnds   = regexp.MustCompile(`; and \d+ more`)
-	badSentence  = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NTPS]\d|[{}]|recover|\.\.\.|…`)
+	badSentence  = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NTPSW]\d|[{}]|recover|\.\.\.|…`)
 	repeatsCrash = regexp.MustCompile("Still open: .*" + diagnosis.RebootedUnexpectedly + "|no longer a warning|" +
 		say.Pattern(say.Crashed.End, ".+"))
 )

@@ -56,6 +56,7 @@ func (j *Judge) problemOf(agent *server, f *diagnosis.Finding) (p shownProblem, 
 	p = shownProblem{agent: agent, name: f.Name(), code: f.Code}
 	isExplained := f.Code == awa.NoMajority || len(f.Watchers) > 0 || (f.Cause == diagnosis.NoWatcher && f.CutOff != "")
 	isExplained = isExplained || (f.Cause == diagnosis.CantPing && j.lacksNameServerBehindCut(agent, f.Name()))
+	isExplained = isExplained || (f.Web != nil && j.isExplainedByServer(j.named(f.Name())))
 	isHeldBack := f.Maintained || !f.Grace.IsZero() || isExplained
 	if f.Severity == awa.SeverityOK || isHeldBack || f.Code == awa.NotNotified {
 		return p, false
@@ -181,7 +182,7 @@ func (j *Judge) checkDeathsSent(s *Service) {
 		return
 	}
 	for _, dead := range j.servers {
-		if !j.now().isDown(dead) || !j.isFor(s, dead.name, "", true) {
+		if !j.now().isDown(dead) || !j.isFor(s, dead.name, "", true) || j.isExplainedByServer(dead) {
 			continue
 		}
 		t := j.receivedOf(topic{service: s, name: dead.name})
@@ -195,6 +196,13 @@ func (j *Judge) checkDeathsSent(s *Service) {
 			}
 		}
 	}
+}
+
+// isExplainedByServer reports whether a node is a website whose server is off, or has lately been. That server's alarm is
+// judged instead.
+func (j *Judge) isExplainedByServer(s *server) bool {
+	isOff := func(m *moment) bool { return !m.of(s.machine).powered }
+	return !s.machine.isWebsite() && s.isWebsite() && j.lately(sentWithin).ever(isOff)
 }
 
 // hasDiedAgain reports whether a node was back after people last heard of its open alarm, and has been dead for minutes
@@ -213,7 +221,7 @@ func (m *moment) isDown(s *server) bool {
 	if s.kind == awa.KindPing {
 		return !m.of(s).powered
 	}
-	return !m.of(s).works()
+	return !m.of(s).works() || !m.of(s.machine).powered || m.of(s).reply != Replies200
 }
 
 // owesAlarm reports whether an agent has had the time and the means to send the alarm about a dead node.

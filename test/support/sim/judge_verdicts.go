@@ -245,7 +245,8 @@ func (j *Judge) canBeJudged(a answer, n *awa.NodeStatus, node *server) bool {
 		})
 		needsMore := j.options.Pings > livePings || (j.options.Agents > watchers && a.SweptAt.Sub(j.began) < sweepEvery)
 		awaitsFirstPing := node.kind == awa.KindPing && needsMore && time.Since(j.began) < resultLasts
-		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing {
+		awaitsFirstRequest := node.isWebsite() && time.Since(j.began) < resultLasts // it can wait for its turn, or for 10 s
+		if j.mayLackTime(a) || isMaintained || isDisturbed || awaitsFirstPing || awaitsFirstRequest {
 			return false
 		}
 	}

@@ -21,6 +21,8 @@ const (
 	// closedPortWithin.
 	silentPortWithin = 45 * time.Second
 	closedPortWithin = 80 * time.Second
+	// A website is offline within websiteWithin, which leaves a sweep of the 100 s in which that is told.
+	websiteWithin = 100*time.Second - sweepEvery
 	// reportLasts is how long after its last report an outbound-only node is online.
 	reportLasts = 20 * time.Second
 	// rareAttempts is how often an outbound-only agent tries an agent that it has never reached.
@@ -92,6 +94,8 @@ func (w *World) lag(agent, node *server) time.Duration {
 		return reportLasts + time.Second + 4*w.now().siteDelay // the way over a new connection, and that of the question
 	case node.kind == awa.KindTCP:
 		return closedPortWithin
+	case node.isWebsite():
+		return websiteWithin
 	case w.hasLongList(), node.kind == awa.KindPing, w.wasLossy(agent, node):
 		return resultLasts
 	case w.mayBeAccepted(route{agent, node}, time.Now().Add(-viewAge)): // a second opinion stands in

@@ -56,6 +56,11 @@ var kinds = []kind{
 	{"ping limit", plot.pingLimit},
 	{"ping dropped", plot.pingDropped},
 	{"descriptors", plot.noDescriptors},
+	{"website 503", plot.failingWebsite},
+	{"website hang", plot.hungWebsite},
+	{"website domain", plot.deadDomain},
+	{"website names", plot.websitesWithoutNames},
+	{"website server", plot.websiteServerLoss},
 }
 
 // fault is how to cause a fault, and what must come of it. Its times count from when it strikes, or is repaired.
@@ -66,6 +71,8 @@ type fault struct {
 	flaps   bool          // it comes and goes, each time too short for an alarm
 	crashes bool          // the lost servers warn of an unexpected reboot when they return
 
+	websites int // how many it adds to the set-up
+
 	// lost are the nodes that the other agents can't reach. Those of them that run can't reach the others either.
 	lost []string
 	// seemsLost are nodes that can't be told from lost ones until showsWithin has passed.
@@ -75,6 +82,7 @@ type fault struct {
 	showsWithin, clearsWithin time.Duration
 
 	code                    awa.HealthCode // of the alarm, or "" for an outage
+	says                    []string       // what the alarm must contain
 	senders                 int            // how many agents may each send one; 0 for no alarm
 	latecomers              int            // how many may tell only its end, because they couldn't send it
 	alarmAfter, alarmWithin time.Duration

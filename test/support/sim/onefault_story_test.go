@@ -77,6 +77,9 @@ func (s *story) play(t *testing.T) {
 		w.Begin()
 		w.Advance(20 * time.Second) // until each device has been probed
 		s.wantQuiet(40*time.Second + s.moment)
+		if s.websites > 0 { // so that the moments lie around their requests, at 20 s past the minute
+			s.wantQuiet(4 * time.Second)
+		}
 		s.strike()
 		s.course.play(s)
 	})
@@ -225,9 +228,21 @@ func (s *story) finish() {
 func (s *story) wantQuiet(d time.Duration) { s.wantMessages(d, 0, 0, 0, nil) }
 
 func (s *story) wantAlarms() []sim.Arrival {
-	return s.wantMessages(s.alarmWithin, s.alarmAfter, min(1, s.senders), s.senders, func(e notify.Event) bool {
+	alarms := s.wantMessages(s.alarmWithin, s.alarmAfter, min(1, s.senders), s.senders, func(e notify.Event) bool {
 		return e.Code == s.code && e.Severity != awa.SeverityOK
 	})
+	for _, a := range alarms {
+		wantTexts(s.t, a, s.says...)
+	}
+	return alarms
+}
+
+func wantTexts(t *testing.T, a sim.Arrival, texts ...string) {
+	for _, text := range texts {
+		if !strings.Contains(a.String(), text) {
+			t.Fatalf("the message lacks %q: %s", text, a)
+		}
+	}
 }
 
 func (s *story) wantEnds(alarms int) {
@@ -268,6 +283,9 @@ func (s *story) wantMessages(within, after time.Duration, least, most int, fits 
 func (s *story) expect(e expectation, within time.Duration) {
 	if time.Now().After(s.wantFrom) {
 		s.had = nil
+	}
+	if s.websites > 0 && e.lost != nil { // a website can still be in doubt
+		within = max(within, time.Until(s.wantFrom))
 	}
 	s.had = append(s.had, s.want)
 	s.want = e

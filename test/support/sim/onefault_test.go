@@ -53,6 +53,7 @@ func storiesOf(kind kind, setUp setUp, course course, seed uint64) (all []*story
 			s.name = fmt.Sprint(kind.name, "/", setUp.name, "/", course.name, "/", victim, "/", moment)
 			s.options.Seed = seed + uint64(len(all))
 			if s.fault != nil && course.fits(s) {
+				s.options.Websites = s.websites
 				all = append(all, s)
 			}
 		}
@@ -119,7 +120,8 @@ func (p plot) ordinaryAgents() []string {
 }
 
 func (p plot) nodes() []string {
-	return slices.Concat(p.agents(), numbered("t", p.options.Ports), numbered("p", p.options.Pings))
+	o := p.options
+	return slices.Concat(p.agents(), numbered("t", o.Ports), numbered("p", o.Pings), numbered("w", o.Websites))
 }
 
 func (p plot) isPair() bool                    { return p.options.Agents == 2 }

@@ -61,6 +61,7 @@ func (w *World) install(s *server) *process {
 	p.recorder = p.newRecorder(log)
 	probers := probe.Config{
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
+		Lookup: p.lookUpWebsite, Dial: p.dialWebsite, ServerAt: w.serverAt,
 	}
 	p.watcher = watch.New(watch.Config{
 		ContactClient: p, OutboundOnly: s.isOutboundOnly,

@@ -51,6 +51,9 @@ type state struct {
 	diskFull         bool
 	savedAt          int64 // see awa.Self
 
+	reply         Reply // of a website
+	hasDeadDomain bool  // the name servers of a website's own domain are silent
+
 	boots int
 	// notesCrashes is set if its agent reports unexpected reboots, which the first releases don't. ranUntil is when that
 	// agent ended without a clean stop, and ranIn the boot in which it did.
@@ -91,6 +94,7 @@ func (m *moment) listedNodes() (all []awa.Node) {
 
 // reaches reports whether packets can get from one server to another and back.
 func (m *moment) reaches(from, to *server) bool {
+	to = to.machine
 	if from != to && to.isOutboundOnly { // only over a connection that it has opened
 		return !from.isOutboundOnly && m.of(to).powered && m.reaches(to, from)
 	}
@@ -140,7 +144,7 @@ func (m *moment) isLossy(a, b *server) bool { return m.lossOf(a, b)+m.lossOf(b, 
 
 // isUnreliable reports whether a probe can fail although one server reaches the other.
 func (m *moment) isUnreliable(from, to *server) bool {
-	return m.isLossy(from, to) || m.isShut(from, to)
+	return m.isLossy(from, to) || m.isShut(from, to) || m.of(to).hasDeadDomain
 }
 
 // mayTry reports whether an agent is able and allowed to probe a node.
@@ -171,7 +175,7 @@ func (m *moment) mayAnswer(agent, node *server) bool {
 	if node.kind == awa.KindPing {
 		return m.reaches(agent, node) && !m.of(node).dropsPing
 	}
-	return m.reaches(agent, node) && m.of(node).works()
+	return m.reaches(agent, node) && !m.isDown(node)
 }
 
 // answers reports whether an agent runs, and each of its probes of a node gets an answer.

@@ -39,7 +39,8 @@ func (w *World) LackDescriptors(agent string, lacks bool) {
 	w.set(w.named(agent), func(st *state) { st.lacksDescriptors = lacks })
 }
 
-// Probe is a connection attempt or a ping that an agent has begun for a node that is watched by a port.
+// Probe is a connection attempt or a ping that an agent has begun for a node that is watched by a port, or a request
+// that a website has got.
 type Probe struct {
 	From   string
 	IsPing bool
@@ -60,7 +61,7 @@ func (w *World) TakeProbes(name string) []Probe {
 func (w *World) noteProbe(host string, probe Probe) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if s := w.byHost[host]; s.kind == awa.KindTCP {
+	if s := w.byHost[host]; s.kind == awa.KindTCP || s.isWebsite() {
 		s.probes = append(s.probes, probe)
 	}
 }

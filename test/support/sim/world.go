@@ -25,6 +25,8 @@ type Options struct {
 	Agents int // n1, n2, …
 	Ports  int // t1, t2, …, watched by port 22
 	Pings  int // p1, p2, …
+	// Websites are w1, w2, …, each at an address of its own unless World.ServeAt moves it.
+	Websites int
 	// OutboundOnly is how many of the agents, the last ones, can only connect out.
 	OutboundOnly int
 	// StandIns are the agents s1, s2, …, which answer from the truth and run nothing. They make a long list cheap.
@@ -66,6 +68,7 @@ type server struct {
 	index          int // the node's id minus one
 	name           string
 	ip             string
+	machine        *server // the owner of ip: itself, unless it is a website at the address of another node
 	kind           awa.NodeKind
 	isStandIn      bool
 	isOutboundOnly bool
@@ -103,6 +106,7 @@ func Run(t *testing.T, o Options, test func(w *World)) {
 		w.addServers(m, "n", o.Agents, awa.KindAgent)
 		w.addServers(m, "t", o.Ports, awa.KindTCP)
 		w.addServers(m, "p", o.Pings, awa.KindPing)
+		w.addServers(m, "w", o.Websites, awa.KindHTTP)
 		w.addServers(m, "s", o.StandIns, awa.KindAgent)
 		w.publish(m)
 		defer w.end()
@@ -129,6 +133,7 @@ func (w *World) addServers(m *moment, prefix string, count int, kind awa.NodeKin
 		i := len(w.servers)
 		s := &server{index: i, name: fmt.Sprint(prefix, number), ip: fmt.Sprintf("10.0.%d.%d", i/200, i%200+1),
 			kind: kind, isStandIn: prefix == "s", disk: newDisk()}
+		s.machine = s
 		node := awa.Node{ID: uint64(i + 1), Name: s.name, Host: s.ip, Port: awa.DefaultPort, Changed: 1}
 		switch kind {
 		case awa.KindAgent:
@@ -140,6 +145,10 @@ func (w *World) addServers(m *moment, prefix string, count int, kind awa.NodeKin
 			node = node.WithTCP([]awa.Port{22})
 		case awa.KindPing:
 			node = node.WithPing()
+		case awa.KindHTTP:
+			node.Host = s.hostName()
+			node.Port = 80
+			node = node.WithTCP([]awa.Port{80}).WithWebsite(&awa.Website{URL: URL(s.name)})
 		}
 		w.servers = append(w.servers, s)
 		w.byName[s.name] = s

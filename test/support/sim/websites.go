@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"syscall"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/resolve"
+)
+
+// Websites, which answer plain HTTP over pipes.
+
+// Reply is what a website does with a request.
+type Reply string
+
+// The replies of a website.
+const (
+	Replies200   Reply = ""
+	Replies503   Reply = "503"
+	NeverReplies Reply = "none"
+)
+
+func (s *server) isWebsite() bool { return s.kind == awa.KindHTTP }
+
+// URL returns the URL of a website.
+func URL(website string) string { return "http://" + website + ".test/health" }
+
+// ServeAt moves websites to the address of another node, whose power and paths they then share. Call it before Begin.
+func (w *World) ServeAt(node string, websites ...string) {
+	w.tell("ServeAt", node, websites)
+	for _, name := range websites {
+		w.named(name).machine = w.named(node)
+		w.named(name).ip = w.named(node).ip
+	}
+}
+
+// SetReply sets what websites do with the requests that arrive from now on.
+func (w *World) SetReply(r Reply, websites ...string) {
+	w.tell("SetReply", r, websites)
+	for _, name := range websites {
+		w.set(w.named(name), func(st *state) { st.reply = r })
+	}
+}
+
+// SetDomain starts the name servers of a website's own domain, or makes them silent.
+func (w *World) SetDomain(website string, up bool) {
+	w.tell("SetDomain", website, up)
+	w.set(w.named(website), func(st *state) { st.hasDeadDomain = !up })
+}
+
+// lookUpWebsite implements probe.Lookup.
+func (p *process) lookUpWebsite(ctx context.Context, host string, renewal *resolve.Renewal) ([]string, error) {
+	addrs, err := p.names.Addresses(resolve.WithRenewal(ctx, renewal), host)
+	renewal.UsedNameServer = true // api.Names sees only the queries of the system's resolver
+	return addrs, err
+}
+
+// serverAt implements probe.Config.ServerAt.
+func (w *World) serverAt(addrs []string) string {
+	for _, s := range w.servers {
+		if !s.isWebsite() && slices.Contains(addrs, s.ip) {
+			return w.now().of(s).node.Name
+		}
+	}
+	return ""
+}
+
+// dialWebsite implements probe.Config.Dial.
+func (p *process) dialWebsite(ctx context.Context, _, addr string) (net.Conn, error) {
+	ip, _, _ := net.SplitHostPort(addr)
+	p.checkMayProbe(ip)
+	// A refusal comes from the machine's own port. Its web server listens as long as it has power.
+	if err := p.connect(ctx, ip); err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
+		return nil, err
+	}
+	client, server := net.Pipe()
+	go p.serve(server)
+	return client, nil
+}
+
+// serve answers one request of this process, and returns when that has closed the connection.
+func (p *process) serve(conn net.Conn) {
+	defer conn.Close()
+	request, err := http.ReadRequest(bufio.NewReader(conn))
+	if err != nil {
+		return
+	}
+	p.w.noteProbe(request.Host, Probe{From: p.server.name, Answered: time.Now()})
+	switch p.w.now().of(p.w.byHost[request.Host]).reply {
+	case Replies200:
+		fmt.Fprint(conn, "HTTP/1.1 200 OK\r\n\r\n")
+	case Replies503:
+		fmt.Fprint(conn, "HTTP/1.1 503 Service Unavailable\r\n\r\n")
+	}
+	_, _ = io.Copy(io.Discard, conn) // a pipe ends without an error
+}
