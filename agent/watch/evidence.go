@@ -64,6 +64,10 @@ func (p *ping) recordProbe(r probe.Result) {
 	r.IsOverdue = r.IsOverdue && (!s.scope.background || s.wasOfflineWithin(t, r.Age))
 	a := attempt{err: r.Err, end: time.Now(), at: s.m.cfg.Clock(), timedOut: awa.IsTimeout(r.Err)}
 	e := evidenceOf(r)
+	if t.kind == awa.KindHTTP && s.staysGivenUp(t, &e) {
+		p.record(&verdict.Evidence{Outcome: verdict.NotTried}, a)
+		return
+	}
 	if r.Err != nil {
 		p.recordMiss(e, a)
 		return

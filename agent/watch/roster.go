@@ -36,10 +36,7 @@ type rosterKey struct {
 }
 
 func (s *sweep) rosterOf(t *task) *roster {
-	key := rosterKey{kind: t.kind, from: string(t.entry.Extra[awa.KeyFrom])}
-	if t.kind == awa.KindHTTP {
-		key.website = t.entry.ID
-	}
+	key := rosterKey{t.kind, string(t.entry.Extra[awa.KeyFrom]), t.websiteID()}
 	if s.choices.rosters == nil {
 		s.choices.rosters = map[rosterKey]*roster{}
 	}
@@ -56,7 +53,7 @@ func (s *sweep) rosterOf(t *task) *roster {
 // Compat: an agent without Self.Ping probes ports without a rate limit, so it is only a spare.
 func (s *sweep) newRoster(key rosterKey, from map[string]string) *roster {
 	var r roster
-	var lastResorts []*awa.Node
+	var unpaced []*awa.Node
 	places := probe.Watchers
 	for agent := range s.eachAgent {
 		if !s.scope.isWhole() && len(r.spares) >= probe.Watchers+s.maxSparesToAsk() {
@@ -68,16 +65,15 @@ func (s *sweep) newRoster(key rosterKey, from map[string]string) *roster {
 		r.maxWatchers = min(r.maxWatchers+1, probe.Watchers)
 		self, answers := s.lastAnswerOf(agent)
 		switch {
-		case self != nil && !s.canJudge(self, key.kind):
-		case !answers && self != nil && hasGivenUp(self, key.website):
+		case self != nil && (!s.canJudge(self, key.kind) || hasGivenUp(self, key.website)):
 		case !answers:
 			if relay := s.relayFor(agent); relay != nil {
 				r.relayed = append(r.relayed, agent.Name)
 				r.relays = append(r.relays, relay)
 				places--
 			}
-		case self != nil && !self.Ping && agent != s.ownEntry, self != nil && hasGivenUp(self, key.website):
-			lastResorts = append(lastResorts, agent)
+		case self != nil && !self.Ping && agent != s.ownEntry:
+			unpaced = append(unpaced, agent)
 		case places > 0:
 			r.watchers = append(r.watchers, agent)
 			places--
@@ -89,7 +85,7 @@ func (s *sweep) newRoster(key rosterKey, from map[string]string) *roster {
 		promoted := min(probe.Watchers, len(r.spares))
 		r.watchers, r.spares = r.spares[:promoted], r.spares[promoted:]
 	}
-	r.spares = append(r.spares, lastResorts...)
+	r.spares = append(r.spares, unpaced...)
 	r.relays = r.relays[:min(len(r.relays), agentsAsked)]
 	if len(r.watchers) > 0 {
 		r.relays = nil
@@ -166,7 +162,9 @@ func (s *sweep) askableAgent(t *task, name string) *awa.Node {
 	if agent == nil || agent.IsOutboundOnly() || !agent.HasLabels(t.entry.From()) {
 		return nil
 	}
-	if self, answers := s.lastAnswerOf(agent); !answers || (self != nil && !s.canJudge(self, t.kind)) {
+	self, answers := s.lastAnswerOf(agent)
+	isUnable := self != nil && (!s.canJudge(self, t.kind) || hasGivenUp(self, t.websiteID()))
+	if !answers || isUnable {
 		return nil
 	}
 	return agent

@@ -10,7 +10,8 @@ import (
 
 // Many servers are kept from the Internet on purpose. So an agent that has never reached a website, while others do, gives
 // it up without a warning. It says so in awa.Self.NeverReached, and every agent's roster then has another watcher in its
-// place. It stays a spare, and tries again now and then.
+// place. It tries again now and then, but its failures don't count: if all agents that reach the website die, that is
+// not checked.
 
 // retryWebsiteAfter is how long an agent leaves a website alone that it has given up.
 const retryWebsiteAfter = time.Hour
@@ -21,8 +22,8 @@ func (t *task) isUnreachedWebsite() bool {
 	return t.kind == awa.KindHTTP && t.node.evidence.Answer() == nil
 }
 
-// needNotReachWebsite reports whether this agent's failure at a website that others reach is no fault of its route: it has
-// never reached it, or has only been the first watcher to find its domain dead. The caller holds m.mu.
+// needNotReachWebsite reports whether this agent's failure at a website that others reach says nothing about its route: it
+// has never reached it, or has only been the first watcher to find its domain dead. The caller holds m.mu.
 func (t *task) needNotReachWebsite() bool {
 	isDeadDomain := t.kind == awa.KindHTTP && t.Own != nil && t.Own.Symptom == awa.CauseNameServer
 	return isDeadDomain || t.isUnreachedWebsite()
@@ -34,11 +35,27 @@ func (s *sweep) giveUpIfOthersReach(t *task, d verdict.Decision) {
 	if !t.isUnreachedWebsite() || d.Rule != verdict.OthersReach || t.Own == nil {
 		return
 	}
-	hasFailed := t.Own.IsFailure() && t.Own.Web != nil && t.Own.Web.Confirmed
-	cantTry := t.Own.Symptom == awa.CauseCantPing
-	if (hasFailed || cantTry) && s.began.Sub(t.node.offlineAt) > returnNoticedWithin {
+	if isLasting(t.Own) && s.began.Sub(t.node.offlineAt) > returnNoticedWithin {
 		t.node.gaveUpAt = s.began
 	}
+}
+
+// isLasting reports whether an attempt at a website has failed, or could not be made, for a reason that lasts.
+func isLasting(e *verdict.Evidence) bool {
+	return (e.IsFailure() && e.Web != nil && e.Web.Confirmed) || e.Symptom == awa.CauseCantPing
+}
+
+// staysGivenUp reports whether an attempt is at a website that this agent has given up, and got no answer either.
+func (s *sweep) staysGivenUp(t *task, e *verdict.Evidence) bool {
+	s.m.mu.Lock()
+	defer s.m.mu.Unlock()
+	if !t.isGivenUp() || e.IsAnswer() {
+		return false
+	}
+	if isLasting(e) {
+		t.node.gaveUpAt = s.began
+	}
+	return true
 }
 
 // retriesWebsite reports whether it is time to try a website again that this agent has given up. The caller holds m.mu.
@@ -66,7 +83,15 @@ func (t *task) isOnlyOfPort(o *awa.Opinion) bool {
 	return t.kind == awa.KindHTTP && o.Web == nil && o.Verdict != awa.Unjudged
 }
 
-// hasGivenUp reports whether an agent has given up the website with an id, which is 0 for other nodes.
+// websiteID returns the id of the task's node if that is a website, and otherwise 0.
+func (t *task) websiteID() uint64 {
+	if t.kind != awa.KindHTTP {
+		return 0
+	}
+	return t.entry.ID
+}
+
+// hasGivenUp reports whether an agent has given up the website with an id, which can be 0.
 func hasGivenUp(agent *awa.Self, website uint64) bool {
 	return website != 0 && slices.Contains(agent.NeverReached, website)
 }

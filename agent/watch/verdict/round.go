@@ -39,7 +39,8 @@ type Round struct {
 	// NeedNotReach is set if this agent need not reach the node: it is not one of the node's watchers, the path is lossy,
 	// or the node is a website that this agent has never reached.
 	NeedNotReach bool
-	// MayNotProbe is set if this agent may not probe the node, because it lacks the node's labels.
+	// MayNotProbe is set if this agent may not probe the node, because it lacks the node's labels or has given up
+	// a website.
 	MayNotProbe bool
 	// IsPathClosed is set if an administrator has accepted that this agent doesn't reach the node's agent.
 	IsPathClosed bool

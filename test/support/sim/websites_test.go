@@ -5,6 +5,7 @@ package sim_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -103,6 +104,25 @@ func TestAgentsWithoutInternetLeaveWebsiteToOthers(t *testing.T) {
 		w.SetReply(sim.Replies200, "w1")
 		chat.Want(websiteToldWithin, "*w1 is back*")
 		w.Finish()
+	})
+}
+
+func TestWebsiteIsNotCheckedOnceItsOnlyWatchersDie(t *testing.T) {
+	sim.Run(t, sim.Options{Agents: 5, Websites: 1}, func(w *sim.World) {
+		chat := w.AddChannel(sim.Channel{Name: "chat", IsShared: true})
+		block(w, []string{"n1", "n2", "n3"}, []string{"w1"}, true)
+		w.Begin()
+		chat.Want(3 * time.Minute)
+		w.PowerOff("n4")
+		w.PowerOff("n5")
+		chat.Want(time.Minute, "*n4 and n5 are offline*")
+		if text := w.Cached("n1").Text(); !strings.Contains(text, "w1 is not checked") {
+			t.Errorf("n1 says %s, want w1 not checked", text)
+		}
+		chat.Want(70 * time.Minute) // the others try it again meanwhile
+		w.PowerOn("n4")
+		w.PowerOn("n5")
+		chat.Want(2*time.Minute, "*n4 and n5 are back*")
 	})
 }
 
