@@ -60,8 +60,11 @@ type site struct {
 	believed     *siteResult // nil until the first request has ended
 	held         *siteResult // the last failure, if it is not believed yet
 	failingSince time.Time   // when the first of the failed requests began, or zero
-	isSuspect    bool        // it may share another website's fault, and is being requested again
+	hasWorked    bool
+	isSuspect    bool // it may share another website's fault, and is being requested again
 }
+
+var errLeadsHere = &awa.PingError{Stage: awa.StageReply, Err: ownServerError("its name leads to a local address")}
 
 // siteResult is the outcome of a request, and when that began.
 type siteResult struct {
@@ -184,6 +187,10 @@ func (w *websites) record(s *site, r *siteResult) {
 	now := time.Now()
 	s.isSuspect = false
 	s.held = nil
+	s.hasWorked = s.hasWorked || r.Err == nil
+	if r.LeadsHere && !s.hasWorked { // Debian gives a server's own name a loopback address; otherwise its record is wrong
+		r.Err = errLeadsHere
+	}
 	switch {
 	case !r.hasFailed():
 		s.failingSince = time.Time{}

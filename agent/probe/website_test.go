@@ -261,3 +261,16 @@ func TestWebsites_deadNameServerOnlyWarns(t *testing.T) {
 		}
 	})
 }
+
+func TestWebsites_nameThatTurnsToLoopbackFails(t *testing.T) {
+	withWebsites(t, 1, 1, func(in *internet) {
+		in.change(func() { in.cached["site0.test"], in.address["site0.test"] = "127.0.0.1", "127.0.0.1" })
+		if failures, _ := in.watch(2 * time.Minute); len(failures) != 1 || !failures[0].Web.Confirmed {
+			t.Errorf("got %v, want a confirmed failure", failures)
+		}
+		<-time.After(10 * time.Minute) // it forgets that the website has worked
+		if r := in.sweep()[0]; !errors.Is(r.Err, awa.ErrCantPing) {
+			t.Errorf("got %v for a name that has always led to loopback, want it not tried", r.Err)
+		}
+	})
+}

@@ -31,7 +31,7 @@ func (v *view) addWebsite(f *Finding, n *awa.NodeStatus) {
 	f.Note = ""
 	f.IsConfirmed = n.Verdict == awa.Offline && n.Web != nil && n.Web.Confirmed
 	f.MayBeOwnLine = f.Cause.Policy().IsUnanswered && v.allWebsitesDark()
-	if _, ok := websiteCauses[n.Cause()]; ok && n.Verdict == awa.Offline {
+	if _, ok := websiteCauses[n.Cause()]; (ok && n.Verdict == awa.Offline) || f.Cause == NameUnknown {
 		f.Detail = n.Error
 	}
 }

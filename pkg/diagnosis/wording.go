@@ -186,6 +186,8 @@ func (f Finding) wording() wording {
 		w.do = "ask again in {queueTime}"
 	case !known:
 		return unknownCause
+	case f.Cause == NameUnknown && f.Detail != "":
+		w.why = "{detail}"
 	case f.Cause == NotAsked && f.areWebsites():
 		w.why = "the first request has not ended"
 		w.do = "ask again in 20 s"

@@ -22,14 +22,6 @@ type Failure struct {
 // Error returns f.Text.
 func (f *Failure) Error() string { return f.Text }
 
-// notTriedError is the error of a website whose name leads to an address that gets no request, as a server's own name does
-// on Debian.
-type notTriedError struct{ leadsTo forbiddenError }
-
-func (e notTriedError) Error() string { return "resolves the name to " + string(e.leadsTo) }
-
-func (notTriedError) Is(target error) bool { return target == awa.ErrCantPing }
-
 // describe returns the value of Outcome.Err for the error that has ended a request.
 func (r *request) describe(ctx context.Context, err error) error {
 	forbidden, isForbidden := errors.AsType[forbiddenError](err)
@@ -40,8 +32,9 @@ func (r *request) describe(ctx context.Context, err error) error {
 		return &awa.PingError{Stage: r.stage, Err: awa.ErrShortage}
 	case isLookup && errors.Is(err, awa.ErrCantPing):
 		return lookup
-	case isForbidden && r.redirects == 0: // the stage tells this cause from a failed lookup
-		return &awa.PingError{Stage: awa.StageReply, Err: notTriedError{forbidden}}
+	case isForbidden && r.redirects == 0:
+		r.LeadsHere = true
+		own = &Failure{awa.CauseNoSuchHost, "name leads to " + string(forbidden)}
 	case isForbidden:
 		own = &Failure{awa.CauseRedirects, "redirects to " + string(forbidden)}
 		return &awa.PingError{Stage: awa.StageReply, Err: own}

@@ -55,6 +55,8 @@ type Outcome struct {
 	// Err is nil if the website works, and otherwise an *awa.PingError. That wraps a *Failure, unless the website was
 	// not tried.
 	Err error
+	// LeadsHere is set if the failure is that the URL's name has only addresses of this server or its link.
+	LeadsHere bool
 	// RTT is the round trip of the first TCP handshake.
 	RTT time.Duration
 	Web awa.WebResult

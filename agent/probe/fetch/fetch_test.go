@@ -187,8 +187,6 @@ func verdictOf(o Outcome) string {
 	switch {
 	case hasFailed:
 		return failure.Cause.Name() + ": " + failure.Text
-	case errors.Is(o.Err, awa.ErrCantPing):
-		return "not tried"
 	case o.Err != nil:
 		return o.Err.Error()
 	}
@@ -224,7 +222,7 @@ func TestGet(t *testing.T) {
 		{awa.Website{URL: shop + "/to?ftp://shop.test/"}, "redirects: redirects to an invalid URL"},
 		{awa.Website{URL: shop + "/to?http://127.0.0.1/"}, "redirects: redirects to a loopback address"},
 		{awa.Website{URL: shop + "/to?http://parked.test/"}, "redirects: redirects to a loopback address"},
-		{awa.Website{URL: "http://parked.test/"}, "not tried"},
+		{awa.Website{URL: "http://parked.test/"}, "no_such_host: name leads to a loopback address"},
 		{awa.Website{URL: "http://127.0.0.1/"}, ""},
 		{awa.Website{URL: "http://pool.test/"}, ""},
 		{awa.Website{URL: "http://dark.test/"}, "no_answer: no answer"},
