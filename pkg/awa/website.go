@@ -96,7 +96,7 @@ func hasSecret(rawURL string) bool {
 	// A password can contain a slash, which makes it look like a port that is not a number.
 	if before, _, ok := strings.Cut(rest, "@"); ok {
 		_, err := url.Parse("http://" + before)
-		isInAuthority := len(before) < len(authority) && !strings.ContainsAny(before, "?#")
+		isInAuthority := len(before) < len(authority) && (strings.Contains(before, ":") || !strings.ContainsAny(before, "?#"))
 		if isInAuthority || err != nil {
 			return true
 		}

@@ -28,7 +28,8 @@ func TestWebsite_Target(t *testing.T) {
 
 func TestWebsite_Target_refusesSecrets(t *testing.T) {
 	for _, rest := range []string{
-		"admin:s3cret@example.com/", "s3cret@example.com", "admin:s3/cret@example.com/", "admin:s3#cret@example.com/",
+		"admin:s3cret@example.com/", "s3cret@example.com", "u:12#s3cret@example.com/",
+		"admin:s3/cret@example.com/", "admin:s3#cret@example.com/",
 		"example.com/?token=s3cret", "example.com/?a=b&api_key=s3cret", "example.com/?apiKey=s3cret",
 		"example.com/?APIKEY=s3cret", "example.com/?X-Amz-Signature=s3cret", "example.com/#access_token=s3cret",
 		"example.com/;pass=s3cret", "example.com/?user[password]=s3cret", "example.com/?authtoken=s3cret",
