@@ -39,7 +39,7 @@ func (r Result) probedText(n awa.NodeStatus) string {
 		return "outbound-only, reported " + cmp.Or(age, "just now")
 	case age == "", n.Background: // backgroundText has that age
 		return ""
-	case n.Cause() == awa.CausePortClosed:
+	case n.Cause() == awa.CausePortClosed && n.Node.Kind() == awa.KindTCP:
 		return "probed " + age + ", " + diagnosis.ClosedPortRetry
 	}
 	return "probed " + age
