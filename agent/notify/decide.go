@@ -23,7 +23,7 @@ type situation struct {
 	// previous decision.
 	waiting map[subject]standbyWait
 	// turnsRestart is set if the service has become reachable again since this agent's last attempt. Any agent may have
-	// tried meanwhile, so that attempt is no reason to go first.
+	// tried meanwhile, so that attempt doesn't put it first.
 	turnsRestart bool
 	// warnedIncidents has the ids of the incidents for which this process last delivered a warning, or may have. The
 	// ledger can lack such a warning if another agent sent a message at the same time.

@@ -18,10 +18,11 @@ func (c change) hasNewVolume(alarm sentEvent) bool {
 	return c.finding.IsAboutVolumes() && slices.ContainsFunc(diagnosis.SplitFaults(c.finding.Detail), isNew)
 }
 
-// withVolumes returns the value of sentEvent.Volumes once a finding's detail has been sent too. The oldest entries make room.
+// withVolumes returns the value of sentEvent.Volumes once a finding's detail has been sent too. It drops the oldest.
 func withVolumes(told, detail string) string {
 	current := diagnosis.SplitFaults(detail)
-	earlier := slices.DeleteFunc(diagnosis.SplitFaults(told), func(fault string) bool { return slices.Contains(current, fault) })
+	isCurrent := func(fault string) bool { return slices.Contains(current, fault) }
+	earlier := slices.DeleteFunc(diagnosis.SplitFaults(told), isCurrent)
 	room := max(0, maxToldVolumes-len(current))
 	return strings.Join(append(earlier[max(0, len(earlier)-room):], current...), diagnosis.FaultSeparator)
 }
