@@ -10,10 +10,11 @@
 #   jq, curl, msmtp              handlers (nagios4-core pulls in the mail server
 #                                exim4, unless another one is installed)
 #   haproxy                      health checks
+#   nginx                        a website
 #   ansible-core                 a second parser of inventories
 #   chromium, a font, w3m, Java  the web page: two browsers and an HTML checker
 #   tmux, procps                 check_awa --watch, and watch
-#   prometheus-blackbox-exporter the baseline for our metrics
+#   prometheus-blackbox-exporter the baseline for our metrics, and for websites in make bench
 #   rrdtool                      graphs of performance data
 #   debootstrap, openssl         Icinga 2.14 from Debian 13, and certificates for it
 #   the monitoring systems that run check_awa
@@ -52,6 +53,7 @@ packages="${*:-
 	nagios-nrpe-server
 	nagios4-core
 	nftables
+	nginx
 	openssl
 	procps
 	prometheus
