@@ -31,11 +31,10 @@ func existingHost(ctx context.Context, b *bench) (err error) {
 			return err
 		}
 	}
-	fileFlags := pair[[]string]{today: {"--perfdata", "fixed"}} // what each version's files add
 	var samples pair[[]float64]
 	for turn := range b.pairs {
 		for i, f := range fleets {
-			cpu, err := f.hostCost(ctx, turn%shortList, fileFlags[i])
+			cpu, err := f.hostCost(ctx, turn%shortList)
 			if err != nil {
 				return err
 			}
@@ -63,10 +62,10 @@ func besidePing(parent string, v version) (dir string, err error) {
 }
 
 // hostCost returns the processor time of a node's host check and its service, in ms.
-func (f *fleet) hostCost(ctx context.Context, n int, flags []string) (cpu float64, err error) {
+func (f *fleet) hostCost(ctx context.Context, n int) (cpu float64, err error) {
 	node := f.list[n]
 	for _, role := range []string{"host", "service"} {
-		result, err := f.check(ctx, append([]string{"--as", role, "-v", "--for", node.Name, "--address", node.Host}, flags...)...)
+		result, err := f.check(ctx, "--as", role, "-v", "--for", node.Name, "--address", node.Host, "--perfdata", "fixed")
 		if err != nil || result.exit != exitOK || !strings.Contains(result.text, node.Name+" online") {
 			return 0, errors.Join(err, fmt.Errorf("the %s is not OK for %s: %s", role, f.version.name, result.text))
 		}

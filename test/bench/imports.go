@@ -49,7 +49,7 @@ func imports(ctx context.Context, b *bench) error {
 	if !late {
 		b.figure(fmt.Sprint(full, " nodes, processor time"), fmt.Sprintf("%.2f s", c.cpu.Seconds()))
 	}
-	b.note("(processor time covers the agent and the command; %s would need minutes for a full list)", baseline)
+	b.note("(processor time covers the agent and the command)")
 	return nil
 }
 

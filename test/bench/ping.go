@@ -129,7 +129,7 @@ func (b *bench) besideFping(ctx context.Context, agents pair[*agentProcess], d d
 	return nil
 }
 
-// manyPings measures a list that the baseline would need minutes to import.
+// manyPings measures a long list of ping nodes, without the baseline.
 func (b *bench) manyPings(ctx context.Context, v version, d devices) (err error) {
 	a, err := b.startAlone(ctx, v)
 	if err != nil {
