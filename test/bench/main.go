@@ -68,6 +68,7 @@ func parts() []part {
 		{"plugin", "whole processes of check_awa and check_http, with and without TLS", plugin},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "devices with host names, watched by port or by ping, beside fping", pings},
+		{"websites", "an awa-agent process and 200 HTTPS websites, beside blackbox_exporter", websites},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
 	})
 }
