@@ -46,7 +46,8 @@ func TestWebsite(t *testing.T) {
 	c.run(agent, back, "node", "add", "shop", c.url+"/?a=1&b=2", "--contains", `"status":"up"`, "--status", "200,401")
 	c.run(agent, back, "node", "add", "down", c.url+"/down", "--insecure")
 	c.awaitExit(check, back, "shop", 1) // the certificate
-	c.run(agent, back, "node", "maintain", "shop", "--only", string(awa.CertificateExpires), "--for", "7d")
+	// Without --keep-longer, a release that leads ends the silence, because it sees no problem.
+	c.run(agent, back, "node", "maintain", "shop", "--only", string(awa.CertificateExpires), "--for", "7d", "--keep-longer")
 	c.awaitSameLength(c.agents...)
 	silence := c.node(back, "shop").Extra[awa.KeySilenced]
 	c.awaitRightStates(c.agents...)
