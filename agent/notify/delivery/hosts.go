@@ -33,24 +33,30 @@ func (u URL) host(proxyFor func(*http.Request) (*url.URL, error)) string {
 
 // endpoint returns the URL that a message or a call goes to, or nil if u is zero or invalid.
 func (u URL) endpoint() *url.URL {
+	endpoint, _ := u.target()
+	return endpoint
+}
+
+// target is like endpoint, and also reports whether u turns the certificate check off.
+func (u URL) target() (endpoint *url.URL, insecure bool) {
 	if u.IsZero() {
-		return nil
+		return nil, false
 	}
 	if u.service() == "smtp" {
 		settings, err := u.mailSettings(new(ignoredParts))
 		if err != nil {
-			return nil
+			return nil, false
 		}
-		return &url.URL{Scheme: "smtp", Host: settings.server()}
+		return &url.URL{Scheme: "smtp", Host: settings.server()}, settings.skipTLSVerify
 	}
-	address := u.reveal()
+	first := request{url: u.reveal()}
 	if u.CheckHTTP() != nil {
 		requests, err := u.requests(Test("check"), new(ignoredParts))
 		if err != nil || len(requests) == 0 {
-			return nil
+			return nil, false
 		}
-		address = requests[0].url
+		first = requests[0]
 	}
-	endpoint, _ := url.Parse(address) // nil after an error
-	return endpoint
+	endpoint, _ = url.Parse(first.url) // nil after an error
+	return endpoint, first.insecure
 }

@@ -9,8 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/smtp"
-	"net/textproto"
 	"os"
 	"regexp"
 	"strings"
@@ -20,7 +18,7 @@ import (
 const (
 	// mailWithin is how long sendMail takes at most.
 	mailWithin = 60 * time.Second
-	// smtpMaxRead limits what a server can send in one session, in bytes. Package smtp would keep an endless line.
+	// smtpMaxRead limits what a server can send in one session, in bytes. Package textproto would keep an endless line.
 	smtpMaxRead = 1 << 20
 )
 
@@ -48,8 +46,10 @@ const (
 	smtpConfirm   smtpStep = "the mail"
 )
 
-// smtpSession sends one mail over a connection of its own. It drives package smtp step by step, so that each step has
-// its own time limit and its own remedy.
+// smtpSession sends one mail, or tests the server, over a connection of its own. Each step has its own time limit and
+// its own remedy.
+//
+// A session ends with QUIT whenever it can, because tools such as CrowdSec ban an address that keeps hanging up.
 type smtpSession struct {
 	mailSettings
 	url     URL
@@ -58,10 +58,7 @@ type smtpSession struct {
 	address string         // to connect to
 	roots   *x509.CertPool // nil means the system's
 
-	hostname string // of this server
-
-	conn   net.Conn // below any TLS
-	client *smtp.Client
+	smtpClient
 
 	// These explain a failure.
 	step      smtpStep
@@ -80,11 +77,17 @@ func (u URL) sendMail(ctx context.Context, dial Dial, text Text) error {
 		return fmt.Errorf("%s: %w", u, err)
 	}
 	session.dial = dial
-	if session.clientHost == "" {
-		hostname, _ := os.Hostname() // smtpClientName replaces ""
-		session.hostname = fullHostname(ctx, hostname, net.DefaultResolver.LookupCNAME)
-	}
 	return session.send(ctx, text)
+}
+
+// testMail is Connect for an smtp URL.
+func (u URL) testMail(ctx context.Context, dial Dial) error {
+	session, err := u.smtpSession()
+	if err != nil {
+		return fmt.Errorf("%s: %w", u, err)
+	}
+	session.dial = dial
+	return session.test(ctx)
 }
 
 func (u URL) smtpSession() (*smtpSession, error) {
@@ -102,44 +105,85 @@ func (u URL) smtpSession() (*smtpSession, error) {
 }
 
 func (s *smtpSession) send(ctx context.Context, text Text) error {
-	ctx, cancel := context.WithTimeout(ctx, s.limits.total)
-	defer cancel()
-	if err := s.run(ctx, text); err != nil {
-		return fmt.Errorf("%s: %w", s.url, s.explain(err))
-	}
-	return nil
+	return s.failure(s.run(ctx, func() error { return s.submit(text) }))
 }
 
-func (s *smtpSession) run(ctx context.Context, text Text) error {
+// test goes as far as the login. A server that refuses for now has been reached.
+func (s *smtpSession) test(ctx context.Context) error {
+	err := s.run(ctx, func() error { return nil })
+	if refusalCode(err)/100 == 4 {
+		return nil
+	}
+	return s.failure(err)
+}
+
+// failure turns the result of run into an error for the user, or nil.
+func (s *smtpSession) failure(err error) error {
+	if err == nil {
+		return nil
+	}
+	explained := fmt.Errorf("%s: %w", s.url, s.explain(err))
+	if s.step == smtpConnect || canQuitAfter(err) {
+		return explained
+	}
+	return brokenOffError{explained}
+}
+
+// canQuitAfter reports whether the server still waits for a command after a step has returned err.
+func canQuitAfter(err error) bool {
+	_, own := errors.AsType[smtpOwnError](err)
+	return err == nil || own || refusalCode(err) != 0
+}
+
+// run opens a session, calls work when it is ready for the login, and ends the session.
+func (s *smtpSession) run(ctx context.Context, work func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.limits.total)
+	defer cancel()
 	s.step = smtpConnect
 	s.began = time.Now()
-	dialing, cancel := context.WithTimeout(ctx, cmp.Or(s.timeout, s.limits.step))
-	defer cancel()
+	dialing, cancelDial := context.WithTimeout(ctx, cmp.Or(s.timeout, s.limits.step))
+	defer cancelDial()
 	conn, err := s.dial.orDefault()(dialing, "tcp", s.address)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	s.conn = &smtpLimitedConn{Conn: conn}
+	s.use(&smtpLimitedConn{Conn: conn})
+	defer func() { s.conn.Close() }() // TLS sends its close_notify first
 
-	if err := s.greet(); err != nil {
-		return err
+	err = s.open(ctx)
+	if err == nil {
+		err = work()
 	}
-	err = s.submit(text)
-	_, refused := errors.AsType[*textproto.Error](err)
-	if err == nil || refused {
-		conn.SetDeadline(time.Now().Add(s.limits.quit))
-		s.client.Quit() // a courtesy: the server has already decided
+	if canQuitAfter(err) {
+		s.conn.SetDeadline(time.Now().Add(s.limits.quit))
+		s.command(221, "QUIT") // the answer changes nothing
 	}
 	return err
 }
 
-func (s *smtpSession) submit(text Text) error {
-	if err := s.secure(); err != nil {
+// open takes a new connection as far as the login.
+func (s *smtpSession) open(ctx context.Context) error {
+	if err := s.awaitGreeting(); err != nil {
 		return err
 	}
+	name := s.clientHost
+	if name == "" {
+		hostname, _ := os.Hostname() // smtpClientName replaces ""
+		name = smtpClientName(fullHostname(ctx, hostname, net.DefaultResolver.LookupCNAME), s.conn.LocalAddr())
+	}
+	s.begin(smtpHello, s.limits.step)
+	if err := s.hello(name); err != nil {
+		return err
+	}
+	if err := s.secure(name); err != nil {
+		return err
+	}
+	return s.checkExposure()
+}
+
+func (s *smtpSession) submit(text Text) error {
 	if err := s.logIn(); err != nil {
 		return err
 	}
@@ -156,23 +200,16 @@ func (s *smtpSession) begin(step smtpStep, limit time.Duration) {
 	s.conn.SetDeadline(s.began.Add(limit)) // if the connection is closed, the step fails
 }
 
-func (s *smtpSession) greet() (err error) {
-	conn := s.conn
+func (s *smtpSession) awaitGreeting() error {
 	if s.implicitTLS {
 		s.begin(smtpHandshake, s.limits.step)
-		encrypted := tls.Client(conn, s.tlsConfig())
-		if err := encrypted.Handshake(); err != nil {
+		if err := s.encrypt(s.tlsConfig()); err != nil {
 			return err
 		}
-		conn = encrypted
 	}
 	s.begin(smtpGreeting, s.limits.step)
-	s.client, err = smtp.NewClient(conn, s.host)
-	if err != nil {
-		return err
-	}
-	s.begin(smtpHello, s.limits.step)
-	return s.client.Hello(cmp.Or(s.clientHost, smtpClientName(s.hostname, conn.LocalAddr())))
+	_, _, err := s.wire.ReadResponse(220)
+	return err
 }
 
 func (s *smtpSession) tlsConfig() *tls.Config {
@@ -180,26 +217,33 @@ func (s *smtpSession) tlsConfig() *tls.Config {
 }
 
 // secure switches to TLS if the URL and the server allow it. If that fails, it never continues without TLS.
-func (s *smtpSession) secure() error {
+func (s *smtpSession) secure(name string) error {
 	if s.implicitTLS || !s.startTLS {
 		return nil
 	}
-	offered, _ := s.client.Extension("STARTTLS")
+	_, offered := s.extensions["STARTTLS"]
 	switch {
 	case offered:
 		s.begin(smtpStartTLS, s.limits.step)
-		return s.client.StartTLS(s.tlsConfig())
+		if err := s.command(220, "STARTTLS"); err != nil {
+			return err
+		}
+		if err := s.encrypt(s.tlsConfig()); err != nil {
+			return err
+		}
+		return s.hello(name)
 	case s.requireStartTLS:
 		return smtpOwnError("the server doesn't offer STARTTLS: use port 587 or 465, or remove requirestarttls")
 	}
 	return nil
 }
 
-func (s *smtpSession) logIn() error {
+// checkExposure returns an error if the login would expose the password.
+func (s *smtpSession) checkExposure() error {
 	if s.auth == smtpNoAuth {
 		return nil
 	}
-	_, encrypted := s.client.TLSConnectionState()
+	_, encrypted := s.conn.(*tls.Conn)
 	exposed := !encrypted && s.needsEncryption()
 	switch {
 	case exposed && s.startTLS:
@@ -208,43 +252,44 @@ func (s *smtpSession) logIn() error {
 	case exposed:
 		return smtpOwnError("the password needs encryption: remove usestarttls=no")
 	}
+	return nil
+}
+
+func (s *smtpSession) logIn() error {
+	if s.auth == smtpNoAuth {
+		return nil
+	}
 	s.begin(smtpLogIn, s.limits.step)
-	_, offered := s.client.Extension("AUTH")
-	s.offered = strings.Fields(strings.ToUpper(offered))
+	s.offered = strings.Fields(s.extensions["AUTH"])
 	mechanism := s.mechanism(s.offered)
 	if mechanism == smtpCRAMMD5 && fips140.Enforced() { // MD5 would panic
 		return smtpOwnError("GODEBUG=fips140=only forbids CRAM-MD5: use auth=plain with TLS, or fips140=on")
 	}
-	return s.client.Auth(s.authFor(mechanism))
+	return s.authenticate(s.authFor(mechanism))
 }
 
 func (s *smtpSession) addressMail() error {
 	s.begin(smtpSender, s.limits.step)
-	if err := s.client.Mail(s.from); err != nil {
+	if err := s.mailFrom(s.from); err != nil {
 		return err
 	}
 	for _, recipient := range s.to {
 		s.recipient = recipient
 		s.begin(smtpRecipient, s.limits.step)
-		if err := s.client.Rcpt(recipient); err != nil {
+		if err := s.command(25, "RCPT TO:<"+recipient+">"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// transfer sends the mail and waits for the server to accept it. It doesn't use Client.Data, whose error is the same
-// for a mail that was cut short and one that wasn't confirmed.
+// transfer sends the mail and waits for the server to accept it.
 func (s *smtpSession) transfer(message []byte) error {
 	s.begin(smtpData, s.limits.step)
-	wire := s.client.Text
-	if err := wire.PrintfLine("DATA"); err != nil {
+	if err := s.command(354, "DATA"); err != nil {
 		return err
 	}
-	if _, _, err := wire.ReadResponse(354); err != nil {
-		return err
-	}
-	w := wire.DotWriter()
+	w := s.wire.DotWriter()
 	if _, err := w.Write(message); err != nil {
 		return err
 	}
@@ -252,7 +297,7 @@ func (s *smtpSession) transfer(message []byte) error {
 		return err
 	}
 	s.begin(smtpConfirm, s.limits.confirm)
-	_, _, err := wire.ReadResponse(250)
+	_, _, err := s.wire.ReadResponse(250)
 	return err
 }
 
@@ -279,7 +324,11 @@ func smtpClientName(hostname string, local net.Addr) string {
 	if first != "localhost" && smtpDomain.MatchString(hostname) {
 		return hostname
 	}
-	ip := local.(*net.TCPAddr).IP
+	address, isTCP := local.(*net.TCPAddr)
+	if !isTCP { // a Dial can return any connection
+		return "localhost"
+	}
+	ip := address.IP
 	if ip.To4() == nil {
 		return "[IPv6:" + ip.String() + "]"
 	}

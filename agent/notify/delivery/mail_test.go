@@ -1,14 +1,20 @@
 package delivery
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http/httptest"
+	"os"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -27,9 +33,11 @@ type smtpCase struct {
 	authority string // default: smtpTestLogin and example.com if the server has auth, otherwise only example.com
 	keys      string
 	untrusted bool
+	onlyTests bool // the session is that of URL.Connect
 
 	fails       string // a part of the error; "" means that the mail is sent
 	unconfirmed bool
+	brokenOff   bool   // the session can't end with QUIT
 	hears       string // a pattern for the commands
 	neverHears  string
 }
@@ -52,13 +60,18 @@ func (c smtpCase) run(t *testing.T) {
 		short := testaid.Stretch(200 * time.Millisecond)
 		session.limits = mailLimits{step: short, confirm: short, quit: short, total: mailWithin}
 	}
-	err = session.send(t.Context(), Test("web1"))
+	if c.onlyTests {
+		err = session.test(t.Context())
+	} else {
+		err = session.send(t.Context(), Test("web1"))
+	}
 	heard := commands()
+	c.checkEnd(t, err, heard)
 	mailWantError(t, u, err, c.fails)
 	if errors.Is(err, ErrUnconfirmed) != c.unconfirmed {
 		t.Errorf("the error is %v, want unconfirmed: %t", err, c.unconfirmed)
 	}
-	if err == nil && strings.Count(heard, "\n.\n") != 1 {
+	if err == nil && !c.onlyTests && strings.Count(heard, "\n.\n") != 1 {
 		t.Errorf("the mail counts as sent after:\n%s", heard)
 	}
 	if !regexp.MustCompile("(?s)" + c.hears).MatchString(heard) {
@@ -66,6 +79,26 @@ func (c smtpCase) run(t *testing.T) {
 	}
 	if c.neverHears != "" && strings.Contains(heard, c.neverHears) {
 		t.Errorf("the commands include %q:\n%s", c.neverHears, heard)
+	}
+}
+
+// checkEnd checks that the session has ended politely, or that err admits that it hasn't.
+func (c *smtpCase) checkEnd(t *testing.T, err error, heard string) {
+	t.Helper()
+	if errors.Is(err, ErrBrokenOff) != c.brokenOff {
+		t.Errorf("the error is %v, want broken off: %t", err, c.brokenOff)
+	}
+	if c.brokenOff || slices.Contains([]string{smtpSilence, smtpHangUp, smtpShutDown}, c.server.answer) {
+		return
+	}
+	if !strings.HasSuffix(heard, "QUIT\n") || strings.Count(heard, "QUIT") != 1 {
+		t.Errorf("want one QUIT at the end:\n%s", heard)
+	}
+	if challenged := strings.HasPrefix(c.server.answer, "334"); strings.Contains(heard, "\n*\n") != challenged {
+		t.Errorf("want * only in answer to a challenge:\n%s", heard)
+	}
+	if c.server.encrypted && !c.server.closeNotify {
+		t.Error("TLS has ended without close_notify")
 	}
 }
 
@@ -109,6 +142,7 @@ func TestSMTPSession_sends(t *testing.T) {
 		"auth=crammd5":   {server: smtpServer{auth: "CRAM-MD5", noStartTLS: true}, keys: "&auth=crammd5"},
 		"local password": {server: smtpServer{auth: "LOGIN", noStartTLS: true}, authority: smtpTestLogin + "127.0.0.1"},
 
+		"only HELO":       {server: smtpServer{onlyHELO: true, at: "EHLO", answer: "502 what"}, hears: "HELO.*org>\nRCPT"},
 		"hang-up at QUIT": {server: smtpServer{at: "QUIT", answer: smtpHangUp}},
 		"silence at QUIT": {server: smtpServer{at: "QUIT", answer: smtpSilence}},
 		"421 at QUIT":     {server: smtpServer{at: "QUIT", answer: "421 closing"}},
@@ -120,9 +154,11 @@ func TestSMTPSession_sends(t *testing.T) {
 func TestSMTPSession_failsAtEveryStep(t *testing.T) {
 	for _, at := range []string{"greeting", "EHLO", "STARTTLS", "AUTH", "MAIL", "RCPT", "DATA", "."} {
 		for answer, want := range map[string]string{smtpSilence: "no answer", smtpHangUp: "hung up",
-			"421 closing": "for now (421 closing)", "451 later": "for now (451 later)", "554 never": "(554 never): "} {
+			"421 closing": "for now (421 closing)", "451 later": "for now (451 later)", "554 never": "(554 never): ",
+			smtpShutDown: "for now (421 shutting down)"} {
 			c := smtpCase{server: smtpServer{auth: "LOGIN", at: at, answer: answer}, fails: want}
 			unanswered := answer == smtpSilence || answer == smtpHangUp
+			c.brokenOff = unanswered
 			if at == "." && unanswered {
 				c.fails = "may deliver it"
 				c.unconfirmed = true
@@ -133,19 +169,11 @@ func TestSMTPSession_failsAtEveryStep(t *testing.T) {
 }
 
 func TestSMTPSession_namesTheRemedy(t *testing.T) {
-	const implicit = "&encryption=implicittls"
 	const wrong = smtpTestUser + ":wrongly@example.com"
 	login := smtpServer{auth: "LOGIN XOAUTH2"}
 	unencrypted := smtpServer{auth: "PLAIN LOGIN CRAM-MD5 XOAUTH2", noStartTLS: true}
-	mute := smtpServer{implicitTLS: true, at: "handshake", answer: smtpSilence}
 	for name, c := range map[string]smtpCase{
-		"untrusted":          {server: login, untrusted: true, fails: "add its CA", neverHears: "AUTH"},
-		"untrusted implicit": {server: smtpServer{implicitTLS: true}, keys: implicit, untrusted: true, fails: "add its CA"},
-		"another name":       {authority: "mail.test", fails: "example.com, not mail.test. Use a name from"},
-		"port without TLS":   {keys: implicit, fails: "set encryption=explicittls"},
-		"port with TLS":      {server: mute, fails: "set encryption=implicittls"},
-		"no handshake":       {server: mute, keys: implicit, fails: "at the TLS handshake"},
-		"STARTTLS required":  {server: unencrypted, keys: "&requirestarttls=yes", fails: "remove requirestarttls"},
+		"STARTTLS required": {server: unencrypted, keys: "&requirestarttls=yes", fails: "remove requirestarttls"},
 
 		"exposed password": {server: unencrypted, fails: "needs encryption: use port 587", neverHears: "AUTH"},
 		"exposed token":    {server: unencrypted, keys: "&auth=oauth2", fails: "needs encryption", neverHears: "AUTH"},
@@ -156,17 +184,95 @@ func TestSMTPSession_namesTheRemedy(t *testing.T) {
 		"auth=none":        {server: login, keys: "&auth=none", fails: "remove auth=none"},
 		"AUTH not offered": {authority: smtpTestLogin + "example.com", fails: "it offers no AUTH"},
 		"other mechanism":  {server: login, keys: "&auth=plain", fails: "it offers only LOGIN, XOAUTH2"},
+		"endless login":    {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: "334 "}, fails: "asks for more"},
 		"echoed login":     {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: smtpEcho}, fails: "AUTH PLAIN …"},
 
 		"name":      {server: smtpServer{at: "EHLO", answer: "504 need a full name"}, fails: "set clienthost"},
 		"sender":    {server: smtpServer{at: "MAIL", answer: "553 not yours"}, fails: "set from", hears: "QUIT"},
 		"recipient": {server: smtpServer{at: "RCPT", answer: smtpEcho}, fails: "the recipient pa…@example.org (500"},
+	} {
+		t.Run(name, c.run)
+	}
+}
 
-		"HTTP answer": {server: smtpServer{at: "greeting", answer: "HTTP/1.1 200 OK"}, fails: "that it is a mail port"},
+func TestSMTPSession_breaksOff(t *testing.T) {
+	const implicit = "&encryption=implicittls"
+	login := smtpServer{auth: "LOGIN"}
+	mute := smtpServer{implicitTLS: true, at: "handshake", answer: smtpSilence}
+	for name, c := range map[string]smtpCase{
+		"untrusted":          {server: login, untrusted: true, fails: "add its CA", neverHears: "AUTH"},
+		"untrusted implicit": {server: smtpServer{implicitTLS: true}, keys: implicit, untrusted: true, fails: "add its CA"},
+		"another name":       {authority: "mail.test", fails: "example.com, not mail.test. Use a name from"},
+		"port without TLS":   {keys: implicit, fails: "set encryption=explicittls"},
+		"port with TLS":      {server: mute, fails: "set encryption=implicittls"},
+		"no handshake":       {server: mute, keys: implicit, fails: "at the TLS handshake"},
+		"HTTP answer":        {server: smtpServer{at: "greeting", answer: "HTTP/1.1 200 OK"}, fails: "that it is a mail port"},
 		"endless answer": {server: smtpServer{at: "greeting", answer: strings.Repeat("220-more\r\n", smtpMaxRead/9)},
 			fails: "too long"},
 	} {
+		c.brokenOff = true
 		t.Run(name, c.run)
+		c.onlyTests = true
+		t.Run(name+" in a test", c.run)
+	}
+}
+
+func TestSMTPSession_test(t *testing.T) {
+	const hello = `EHLO \S+\n`
+	const plain = "^" + hello + "QUIT\n$"
+	const upgraded = "^" + hello + "STARTTLS\n" + hello + "QUIT\n$"
+	unencrypted := smtpServer{auth: "PLAIN", noStartTLS: true}
+	for name, c := range map[string]smtpCase{
+		"STARTTLS":     {hears: upgraded},
+		"no login":     {server: smtpServer{auth: "PLAIN"}, hears: upgraded},
+		"no check":     {untrusted: true, keys: "&skiptlsverify=yes", hears: upgraded},
+		"no TLS":       {server: smtpServer{noStartTLS: true}, hears: plain},
+		"TLS is off":   {keys: "&usestarttls=no", hears: plain},
+		"implicit TLS": {server: smtpServer{implicitTLS: true}, authority: "example.com:465", hears: plain},
+
+		"busy":            {server: smtpServer{at: "greeting", answer: "421 too many connections"}},
+		"closing at EHLO": {server: smtpServer{at: "EHLO", answer: smtpShutDown}},
+		"no TLS for now":  {server: smtpServer{at: "STARTTLS", answer: "454 later"}},
+		"hang-up at QUIT": {server: smtpServer{at: "QUIT", answer: smtpHangUp}},
+
+		"banned":            {server: smtpServer{at: "greeting", answer: "554 no"}, fails: "(554 no)", hears: "^QUIT\n$"},
+		"name":              {server: smtpServer{at: "EHLO", answer: "504 no"}, fails: "set clienthost"},
+		"STARTTLS required": {server: unencrypted, keys: "&requirestarttls=yes", fails: "remove requirestarttls"},
+		"exposed password":  {server: unencrypted, fails: "needs encryption", hears: plain},
+		"no greeting":       {server: smtpServer{at: "greeting", answer: smtpSilence}, fails: "no answer", brokenOff: true},
+	} {
+		c.onlyTests = true
+		t.Run(name, c.run)
+	}
+}
+
+// Postscreen delays its greeting by 6 s, and bans a client that speaks first.
+func TestURL_Connect_awaitsTheGreeting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dial, heard := talking(func(r *bufio.Reader, w io.Writer) {
+			conn := w.(net.Conn)
+			io.WriteString(w, "220-wait\r\n")
+			conn.SetReadDeadline(time.Now().Add(6 * time.Second))
+			if _, err := r.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("the client doesn't wait for the greeting (%v)", err)
+			}
+			conn.SetReadDeadline(time.Time{})
+			io.WriteString(w, "220 mail.test\r\n")
+			r.ReadString('\n')
+			io.WriteString(w, "250 mail.test\r\n")
+		})
+		testaid.NoError(t, mustParse(t, "smtp://mail.test:25"+mailQuery+"&clienthost=web1.test").Connect(t.Context(), dial))
+		if got := <-heard; got != "mail.test:25QUIT\r\n" {
+			t.Errorf("the address and the last command are %q", got)
+		}
+	})
+}
+
+func TestURL_Connect_noMailSession(t *testing.T) {
+	err := mustParse(t, "smtp://me:geheim@mail.test"+mailQuery).Connect(t.Context(), failing(syscall.ECONNREFUSED))
+	wantFailure(t, err, "connection refused")
+	if errors.Is(err, ErrBrokenOff) {
+		t.Error("a session that never began counts as broken off")
 	}
 }
 

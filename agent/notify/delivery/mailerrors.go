@@ -28,6 +28,20 @@ type smtpOwnError string
 // Error implements error.
 func (e smtpOwnError) Error() string { return string(e) }
 
+// brokenOffError makes an error match ErrBrokenOff, and keeps its text.
+type brokenOffError struct{ error }
+
+// Unwrap returns the error and ErrBrokenOff.
+func (e brokenOffError) Unwrap() []error { return []error{e.error, ErrBrokenOff} }
+
+// refusalCode returns the code with which the server has refused a command, or 0 if err is not a refusal.
+func refusalCode(err error) int {
+	if refusal, ok := errors.AsType[*textproto.Error](err); ok {
+		return refusal.Code
+	}
+	return 0
+}
+
 // explain returns an error for the user: what failed in the current step, and what to do. It doesn't wrap err, whose
 // text can contain secrets.
 func (s *smtpSession) explain(err error) error {

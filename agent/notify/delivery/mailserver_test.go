@@ -27,15 +27,17 @@ const (
 
 // What an smtpServer can do instead of answering.
 const (
-	smtpSilence = "silence"
-	smtpHangUp  = "hang up"
-	smtpEcho    = "echo"
+	smtpSilence  = "silence"
+	smtpHangUp   = "hang up"
+	smtpEcho     = "echo"
+	smtpShutDown = "shut down" // answer 421, and hang up
 )
 
 // smtpServer is a mail server for one session, with a certificate for example.com.
 type smtpServer struct {
 	implicitTLS bool
 	noStartTLS  bool
+	onlyHELO    bool   // it accepts HELO even if it refuses EHLO
 	auth        string // the mechanisms that it offers; if there are any, it requires a login
 	// at is the command that gets answer instead of the usual one. "greeting", "handshake" and "." count as commands.
 	at, answer string
@@ -46,6 +48,7 @@ type smtpServer struct {
 	wire        *textproto.Conn
 	encrypted   bool
 	loggedIn    bool
+	closeNotify bool     // the client has ended TLS properly
 	heard       []string // the commands, with "." for a complete mail
 }
 
@@ -93,6 +96,7 @@ func (s *smtpServer) serve() {
 	for {
 		line, err := s.wire.ReadLine()
 		if err != nil {
+			s.closeNotify = s.encrypted && err == io.EOF
 			return
 		}
 		s.heard = append(s.heard, line)
@@ -105,7 +109,7 @@ func (s *smtpServer) serve() {
 
 // misbehave reports whether it has dealt with the command.
 func (s *smtpServer) misbehave(verb, line string) bool {
-	if verb == "HELO" {
+	if verb == "HELO" && !s.onlyHELO {
 		verb = "EHLO"
 	}
 	if verb != s.at {
@@ -118,6 +122,9 @@ func (s *smtpServer) misbehave(verb, line string) bool {
 	case smtpSilence:
 		io.Copy(io.Discard, s.conn)
 	case smtpHangUp:
+		s.conn.Close()
+	case smtpShutDown:
+		s.wire.PrintfLine("421 shutting down")
 		s.conn.Close()
 	case smtpEcho:
 		s.wire.PrintfLine("500 what is %s", line)
@@ -164,7 +171,7 @@ func (s *smtpServer) encrypt() bool {
 	if s.misbehave("handshake", "") {
 		return false
 	}
-	conn := tls.Server(s.conn, &tls.Config{Certificates: []tls.Certificate{s.certificate}})
+	conn := tls.Server(strictConn{s.conn}, &tls.Config{Certificates: []tls.Certificate{s.certificate}})
 	s.conn = conn
 	s.wire = textproto.NewConn(conn)
 	s.encrypted = conn.Handshake() == nil

@@ -2,56 +2,41 @@ package delivery
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
-	"syscall"
 	"time"
 
 	"are-we-alive/pkg/words"
 )
 
-// Reach returns an error if the network keeps texts from being delivered now. It connects to the service, unless a proxy
-// is set. In doubt it returns nil, and also if the service refuses: the message itself then gets a quick and better error.
-func (u URL) Reach(ctx context.Context, dial Dial) error {
-	service := u.endpoint()
-	if service == nil {
-		return nil
-	}
-	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: service}); proxy != nil || err != nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, sendWithin)
-	defer cancel()
-	err := realNetwork(dial).open(ctx, service)
-	if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
-		return nil
-	}
-	return fmt.Errorf("%s: %s", u, u.causeOf(err))
-}
-
-// Connect returns an error unless this server reaches the service. It opens a TCP connection to the address that a
-// message would go to, and closes it without sending anything. It takes at most 15 s, and returns nil if u is invalid.
-// Errors contain no secrets.
+// Connect returns an error unless this server reaches the service. It does what a message does, up to the login or the
+// request, and then ends the connection properly. TLS is verified unless u turns that off. A mail server's greeting is
+// answered with EHLO, STARTTLS and QUIT, and a temporary refusal (4xx) counts as reached.
 //
 // A proxy must grant a tunnel to the service. For plain HTTP it only has to accept the connection, because it judges each
 // request.
+//
+// Connect makes one connection, with dial. It takes at most 15 s, or MaxSend for mail, and returns nil if u is invalid.
+// The error contains no secrets, and may match ErrBrokenOff.
 func (u URL) Connect(ctx context.Context, dial Dial) error { return realNetwork(dial).connect(ctx, u) }
 
 func (n *network) connect(ctx context.Context, u URL) error {
-	service := u.endpoint()
+	service, insecure := u.target()
 	if service == nil {
 		return nil
+	}
+	if u.service() == "smtp" {
+		return u.testMail(ctx, n.dial)
 	}
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, n.sendWithin)
 	defer cancel()
 	req := &http.Request{URL: service}
-	err := n.open(ctx, service)
+	err := n.open(ctx, req, insecure)
 	switch {
 	case err == nil:
 		return nil
@@ -64,49 +49,19 @@ func (n *network) connect(ctx context.Context, u URL) error {
 	return fmt.Errorf("%s: %s", u, n.explain(u, req, err))
 }
 
-// open connects to an endpoint, through its proxy if it has one, and closes the connection.
-func (n *network) open(ctx context.Context, service *url.URL) error {
-	proxy, err := n.proxy(&http.Request{URL: service})
+// open makes the connection that req would use, with its tunnel and its TLS, and closes it.
+func (n *network) open(ctx context.Context, req *http.Request, insecure bool) error {
+	proxy, err := n.proxy(req)
 	if err != nil {
 		return err
 	}
-	if proxy != nil {
-		return n.openThrough(ctx, proxy, service)
-	}
-	conn, err := n.dial(ctx, "tcp", addressOf(service))
+	transport := n.transport(insecure)
+	transport.Proxy = http.ProxyURL(proxy) // NewClientConn would ask without the port, which NO_PROXY can name
+	conn, err := transport.NewClientConn(ctx, req.URL.Scheme, addressOf(req.URL))
 	if err != nil {
 		return err
 	}
 	conn.Close()
-	return nil
-}
-
-// errGranted makes net/http close a tunnel before it starts TLS.
-var errGranted = errors.New("the proxy has granted the tunnel")
-
-func (n *network) openThrough(ctx context.Context, proxy, service *url.URL) error {
-	transport := &http.Transport{
-		Proxy:           http.ProxyURL(proxy),
-		DialContext:     n.dial,
-		TLSClientConfig: &tls.Config{RootCAs: n.roots},
-		OnProxyConnectResponse: func(ctx context.Context, proxy *url.URL, req *http.Request, res *http.Response) error {
-			if err := checkTunnel(ctx, proxy, req, res); err != nil {
-				return err
-			}
-			return errGranted
-		},
-	}
-	scheme := service.Scheme
-	if strings.HasPrefix(proxy.Scheme, "socks") { // it makes a tunnel for either scheme, and http starts no TLS
-		scheme = "http"
-	}
-	conn, err := transport.NewClientConn(ctx, scheme, addressOf(service))
-	switch {
-	case err == nil:
-		conn.Close()
-	case !errors.Is(err, errGranted):
-		return err
-	}
 	return nil
 }
 
@@ -118,7 +73,7 @@ func addressOf(service *url.URL) string {
 		addr = chosen
 		return nil, errors.ErrUnsupported
 	}}
-	transport.RoundTrip(&http.Request{URL: service, Header: http.Header{}}) // for mail, it fails before it dials
+	transport.RoundTrip(&http.Request{URL: service, Header: http.Header{}})
 	return addr
 }
 

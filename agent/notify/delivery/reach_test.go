@@ -3,10 +3,13 @@ package delivery
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"strings"
@@ -55,16 +58,30 @@ func talking(talk func(*bufio.Reader, io.Writer)) (Dial, <-chan string) {
 	}, heard
 }
 
-func sayNothing(*bufio.Reader, io.Writer) {}
+// strictConn takes the end of a connection for an error. TLS above it gets to io.EOF only through a close_notify.
+type strictConn struct{ net.Conn }
 
-// The probe fails only if the message would wait.
-func TestURL_Reach(t *testing.T) {
-	u := mustParse(t, "generic+http://127.0.0.1:8080/geheim")
-	dial, _ := talking(sayNothing)
-	testaid.NoError(t, u.Reach(t.Context(), dial))
-	testaid.NoError(t, u.Reach(t.Context(), failing(syscall.ECONNREFUSED)))
-	wantFailure(t, u.Reach(t.Context(), failing(syscall.ENETUNREACH)), "network is unreachable")
+// Read implements io.Reader.
+func (c strictConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
 }
+
+// unverified is a URL for a peer that calls answerTLS.
+const unverified = "ntfy://push.test/geheim?disabletlsverification=yes"
+
+// answerTLS is the service at the end of a tunnel. It expects a handshake and no request.
+func answerTLS(t *testing.T, tunnel io.Writer) {
+	config := &tls.Config{Certificates: []tls.Certificate{selfSigned(t, "push.test")}}
+	if got, err := io.ReadAll(tls.Server(strictConn{tunnel.(net.Conn)}, config)); err != nil || len(got) > 0 {
+		t.Errorf("the service gets %q (%v), want only a handshake", got, err)
+	}
+}
+
+func sayNothing(*bufio.Reader, io.Writer) {}
 
 func TestURL_Connect_dialsWhatSendDials(t *testing.T) {
 	all := []string{"smtp://mail.test" + mailQuery, "smtp://mail.test:465" + mailQuery, "smtp://" + mailQuery,
@@ -84,21 +101,77 @@ func TestURL_Connect_dialsWhatSendDials(t *testing.T) {
 		sender := Sender{URL: u, Dial: note, network: networkWith(t, "", note)}
 		wantFailure(t, sender.Send(t.Context(), Test("web1")), "no network")
 
-		dial, heard := talking(sayNothing)
-		testaid.NoError(t, networkWith(t, "", dial).connect(t.Context(), u))
-		if got := <-heard; got != want {
-			t.Errorf("%s: the address and the bytes sent are %q, want only %q", address, got, want)
+		sentTo := want
+		want = ""
+		wantFailure(t, networkWith(t, "", note).connect(t.Context(), u), "no network")
+		if want != sentTo {
+			t.Errorf("%s: the test dials %q, and a message %q", address, want, sentTo)
 		}
 	}
 }
 
 func TestURL_Connect_listener(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	testaid.NoError(t, err)
-	u := mustParse(t, "generic+https://"+listener.Addr().String()+"/geheim")
-	testaid.NoError(t, u.Connect(t.Context(), nil))
-	listener.Close()
-	wantFailure(t, u.Connect(t.Context(), nil), "connection refused")
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a request came") }))
+	defer server.Close()
+	plain := mustParse(t, "generic+"+server.URL+"/geheim")
+	testaid.NoError(t, plain.Connect(t.Context(), nil))
+	encrypted := mustParse(t, "generic+https://"+server.Listener.Addr().String()+"/geheim")
+	wantFailure(t, encrypted.Connect(t.Context(), nil), "the server doesn't use TLS")
+	server.Close()
+	wantFailure(t, plain.Connect(t.Context(), nil), "connection refused")
+}
+
+func TestURL_Connect_verifiesAsSendDoes(t *testing.T) {
+	for name, c := range map[string]struct {
+		url       string
+		untrusted bool
+		fails     string
+	}{
+		"trusted":         {url: "ntfy://push.test/geheim"},
+		"untrusted":       {url: "ntfy://push.test/geheim", untrusted: true, fails: "unknown authority"},
+		"another name":    {url: "ntfy://other.test/geheim", fails: "not other.test"},
+		"ntfy, no check":  {url: "ntfy://other.test/geheim?disabletlsverification=yes", untrusted: true},
+		"Gotify no check": {url: "gotify://other.test/geheim?insecureskipverify=yes", untrusted: true},
+	} {
+		for _, route := range []string{"direct", "proxy"} {
+			t.Run(name+"/"+route, func(t *testing.T) {
+				m := newMock(t, "push.test", answering(http.StatusOK, ""))
+				if route == "proxy" {
+					m.useProxy(t, http.StatusOK)
+				}
+				if c.untrusted {
+					m.network.roots = x509.NewCertPool()
+				}
+				err := m.network.connect(t.Context(), mustParse(t, c.url))
+				if c.fails == "" {
+					testaid.NoError(t, err)
+				} else {
+					wantFailure(t, err, c.fails)
+				}
+				if requests := m.take(); len(requests) > 0 || errors.Is(err, ErrBrokenOff) {
+					t.Errorf("the requests are %q and the error is %v, want none and no ErrBrokenOff", requests, err)
+				}
+			})
+		}
+	}
+}
+
+func TestURL_Connect_endsTLS(t *testing.T) {
+	certificate := selfSigned(t, "push.test")
+	ended := make(chan error, 1)
+	n := networkWith(t, "", func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			_, err := io.ReadAll(tls.Server(strictConn{far}, &tls.Config{Certificates: []tls.Certificate{certificate}}))
+			ended <- err
+		}()
+		return near, nil
+	})
+	n.roots = x509.NewCertPool()
+	n.roots.AddCert(certificate.Leaf)
+	testaid.NoError(t, n.connect(t.Context(), mustParse(t, "ntfy://push.test/geheim")))
+	testaid.NoError(t, <-ended)
 }
 
 func TestURL_Connect_fails(t *testing.T) {
@@ -145,8 +218,11 @@ func TestURL_Connect_proxy(t *testing.T) {
 				t.Errorf("the proxy gets %+v (%v), want a CONNECT to the service with its login", req, err)
 			}
 			io.WriteString(w, "HTTP/1.1 "+statusText(status)+"\r\n\r\n")
+			if status == http.StatusOK {
+				answerTLS(t, w)
+			}
 		})
-		err := networkWith(t, proxy, dial).connect(t.Context(), mustParse(t, "ntfy://push.test/geheim"))
+		err := networkWith(t, proxy, dial).connect(t.Context(), mustParse(t, unverified))
 		if status == http.StatusOK {
 			testaid.NoError(t, err)
 		} else {
@@ -178,8 +254,11 @@ func TestURL_Connect_socks(t *testing.T) {
 			}
 			r.Discard(len(request))
 			io.WriteString(w, "\x05"+reply+"\x00\x01"+strings.Repeat("\x00", 6))
+			if want == "" {
+				answerTLS(t, w)
+			}
 		})
-		err := networkWith(t, "socks5://proxy.test", dial).connect(t.Context(), mustParse(t, "ntfy://push.test/geheim"))
+		err := networkWith(t, "socks5://proxy.test", dial).connect(t.Context(), mustParse(t, unverified))
 		if want == "" {
 			testaid.NoError(t, err)
 		} else {

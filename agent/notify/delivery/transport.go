@@ -82,15 +82,20 @@ func (n *network) exchange(ctx context.Context, u URL, r request) (answer, error
 	return got, fmt.Errorf("%s: %w (%s), so the message may or may not have arrived", u, ErrUnconfirmed, took)
 }
 
-// do sends req, reads the answer and closes the connection.
-func (n *network) do(req *http.Request, r request) (answer, error) {
-	transport := &http.Transport{
+// transport returns a transport for one connection. If insecure is set, it doesn't check certificates.
+func (n *network) transport(insecure bool) *http.Transport {
+	return &http.Transport{
 		Proxy:                  n.proxy,
 		OnProxyConnectResponse: checkTunnel,
 		DialContext:            n.dial,
-		TLSClientConfig:        &tls.Config{RootCAs: n.roots, InsecureSkipVerify: r.insecure},
+		TLSClientConfig:        &tls.Config{RootCAs: n.roots, InsecureSkipVerify: insecure},
 		DisableKeepAlives:      true,
 	}
+}
+
+// do sends req, reads the answer and closes the connection.
+func (n *network) do(req *http.Request, r request) (answer, error) {
+	transport := n.transport(r.insecure)
 	defer transport.CloseIdleConnections() // this also ends a dial, which outlives its request
 	client := http.Client{Transport: transport}
 	if !r.follows {
