@@ -9,6 +9,8 @@
 #   groff, man-db, mandoc        man pages
 #   jq, curl, msmtp              handlers (nagios4-core pulls in the mail server
 #                                exim4, unless another one is installed)
+#   libsasl2-2                   Postfix, which its test only unpacks, because it
+#                                would remove exim4
 #   haproxy                      health checks
 #   nginx                        a website
 #   ansible-core                 a second parser of inventories
@@ -45,6 +47,7 @@ packages="${*:-
 	iproute2
 	jq
 	libmonitoring-plugin-perl
+	libsasl2-2
 	man-db
 	mandoc
 	monitoring-plugins-basic

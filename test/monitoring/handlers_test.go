@@ -311,15 +311,7 @@ plain:
 // that contains all parts.
 func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	t.Helper()
-	tls := httptest.NewTLSServer(nil) // which has a certificate for example.com
-	defer tls.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(tls.TLS.Certificates[0].PrivateKey)
-	testaid.NoError(t, err)
-	rig.Write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	rig.Write(t, "/etc/mail/certificate",
-		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
-	rig.Must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+
-		"echo 127.0.0.1 example.com >>/etc/hosts")
+	trustMailCertificate(t)
 	rig.Must(t, "mkdir", mailFolder)
 	rig.Must(t, "chown", "-R", "Debian-exim", "/etc/mail")
 	rig.Write(t, "/etc/exim4/exim4.conf", conf)
@@ -341,6 +333,20 @@ func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 			return fmt.Errorf("no mail has all of %q (%v):\n%s\n%s", parts, err, all, log)
 		})
 	}
+}
+
+// trustMailCertificate writes a trusted certificate for example.com and its key to /etc/mail, and makes that name local.
+func trustMailCertificate(t *testing.T) {
+	t.Helper()
+	tls := httptest.NewTLSServer(nil) // which has a certificate for example.com
+	defer tls.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(tls.TLS.Certificates[0].PrivateKey)
+	testaid.NoError(t, err)
+	rig.Write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	rig.Write(t, "/etc/mail/certificate",
+		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
+	rig.Must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+
+		"echo 127.0.0.1 example.com >>/etc/hosts")
 }
 
 // TestHandlers_mail delivers mail to a real server, both from the agent's notify setting and from the handler

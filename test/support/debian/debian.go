@@ -37,6 +37,19 @@ func (s Store) Bootstrap(codename string, packages ...string) (tree string, err 
 	})
 }
 
+// Unpack returns a directory with the files of a package for this machine's release, without its dependencies. It is for
+// a package that conflicts with an installed one.
+func (s Store) Unpack(name string) (tree string, err error) {
+	mirror, codename, err := findMirror()
+	if err != nil {
+		return "", err
+	}
+	return s.Install(mirror+" "+codename+"\nunpack "+name, func(tree string) error {
+		_, err := run(filepath.Dir(tree), "sh", "-c", `apt-get download "$0" && dpkg-deb --extract ./*.deb "$1"`, name, tree)
+		return err
+	})
+}
+
 // findMirror returns the codename of this machine's release, and the mirror that apt uses for it.
 func findMirror() (mirror, codename string, err error) {
 	targets, err := run("", "apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages")
