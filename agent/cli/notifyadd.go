@@ -306,7 +306,7 @@ func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string
 	spreads, _ := channels.Spreads(all)
 	for _, s := range spreads {
 		if c.isAdded && slices.Contains(c.IDs(), s.ID) {
-			notes = append(notes, wayNotes(s)...)
+			notes = append(notes, reachNotes(s)...)
 		}
 	}
 	printWrapped(w, notes...)

@@ -48,7 +48,7 @@ func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 			"Servers that lack this channel: db.\n" + forAll},
 		"too old for --all": {[]channels.Agent{with("web1", 0), db, old, till}, unknown +
 			"If you haven't yet, run the same command there.\n\nServers that need this channel too: db, old" + step},
-		"one way": {[]channels.Agent{with("web1", 1), walled}, "All servers have this channel.\n" +
+		"one sender": {[]channels.Agent{with("web1", 1), walled}, "All servers have this channel.\n" +
 			"Only web1 is known to reach the service of " + id + ", so nothing is sent there if\n" +
 			"  it dies. Let a second server through the firewall, or give it the proxy.\n"},
 	} {

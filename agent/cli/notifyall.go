@@ -67,7 +67,7 @@ func printAdded(w io.Writer, o channels.Outcome) error {
 		serversNote("These can't save it, so check their disks: ", o.Unsaved),
 		serversNote("These also have the URL in their files, and send each message once: ", o.InFile))
 	for _, s := range o.Spreads {
-		notes = append(notes, wayNotes(s)...)
+		notes = append(notes, reachNotes(s)...)
 	}
 	return printWrapped(w, notes...)
 }
@@ -135,9 +135,9 @@ func serversNote(start string, names []string) []string {
 	return []string{start + words.Names(names, 4*serversRoom) + "."}
 }
 
-// wayNotes says if too few servers can connect to the service of a channel.
-func wayNotes(s channels.Spread) []string {
-	text, remedy := s.WayWarning(channels.ShortID(s.ID))
+// reachNotes says if too few servers can connect to the service of a channel.
+func reachNotes(s channels.Spread) []string {
+	text, remedy := s.ReachWarning(channels.ShortID(s.ID))
 	if text == "" {
 		return nil
 	}

@@ -35,13 +35,13 @@ type channelList struct {
 type listedChannel struct {
 	ID string `json:"id"`
 	ownChannel
-	Servers []string `json:"servers"`
-	Failing []string `json:"failing,omitempty"`
-	NoWay   []string `json:"no_way,omitempty"` // the servers that can't connect to its service
+	Servers     []string `json:"servers"`
+	Failing     []string `json:"failing,omitempty"`
+	Unreachable []string `json:"no_way,omitempty"` // the servers that can't connect to its service
 
 	isOnlyThere bool     // only one of several servers has it
 	lacking     []string // the servers that are known to lack it
-	wayNotes    []string
+	reachNotes  []string
 }
 
 // ownChannel is what this server's configuration or the cluster says about a channel, without secrets. It is zero for other
@@ -167,7 +167,7 @@ func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelL
 	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
 	for _, s := range spreads {
 		c := listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID], Servers: s.Servers, Failing: s.Failing,
-			NoWay: s.NoWay, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere, wayNotes: wayNotes(s)}
+			Unreachable: s.Unreachable, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere, reachNotes: reachNotes(s)}
 		for _, a := range agents {
 			getsIt := c.IsShared && !a.IsTooOld()
 			if !getsIt && !slices.Contains(unknown, a.Name) && !slices.Contains(s.Servers, a.Name) {
@@ -219,7 +219,7 @@ func (c listedChannel) notes() (notes []string) {
 	default:
 		notes = append(notes, "Add "+c.ID+" on "+lacking+" too.")
 	}
-	return append(notes, c.wayNotes...)
+	return append(notes, c.reachNotes...)
 }
 
 // lookAlikeNotes says how to tell apart the channels of this server whose recipients are secret.
@@ -245,8 +245,8 @@ func (l channelList) cells(c listedChannel) []string {
 	switch {
 	case len(c.Failing) > 0:
 		state = "fails on " + words.Names(c.Failing, serversRoom)
-	case len(c.NoWay) > 0:
-		state = "no way from " + words.Names(c.NoWay, serversRoom/2)
+	case len(c.Unreachable) > 0:
+		state = "unreachable from " + words.Names(c.Unreachable, serversRoom/2)
 	}
 	servers := words.Names(c.Servers, serversRoom)
 	if len(c.Servers) == l.agents && l.agents > words.Few {

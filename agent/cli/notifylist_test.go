@@ -50,9 +50,9 @@ func TestNotifyList_sharedChannel(t *testing.T) {
 		last         channels.Agent
 		want, unsaid string
 	}{
-		"a branch without a way": {till, "no way from db1 and till all servers Only web1 is known to reach", "upgrade"},
-		"a branch with a way":    {working, "no way from db1 all servers", "Only"},
-		"an old agent":           {old, "db1 and web1 For aaaaaaaa, upgrade old.", "all servers"},
+		"a branch behind a firewall": {till, "unreachable from db1 and till all servers Only web1 is known to reach", "upgrade"},
+		"a branch that reaches it":   {working, "unreachable from db1 all servers", "Only"},
+		"an old agent":               {old, "db1 and web1 For aaaaaaaa, upgrade old.", "all servers"},
 	} {
 		var out strings.Builder
 		agents := []channels.Agent{agentWith("web1", chat), agentWith("db1", walled), test.last}

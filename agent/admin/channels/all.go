@@ -191,7 +191,7 @@ func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err 
 		return o, fmt.Errorf("the agent of %s hasn't confirmed the change (%w): run this command again", c.server.Name, err)
 	}
 	answers := c.exchangeWith(ctx, func(Agent) bool { return true })
-	if agents, _, err := All(ctx, c.server.Member, c.server.Addr); err == nil { // they have tested their ways by now
+	if agents, _, err := All(ctx, c.server.Member, c.server.Addr); err == nil { // they have tested the service by now
 		c.agents = agents
 	}
 	isOwn := func(id string) bool { return slices.Contains(channel.IDs(), id) }

@@ -19,8 +19,8 @@ type Spread struct {
 	ID      string
 	Servers []string
 	Failing []string // among Servers
-	// HasWay and NoWay list the servers that can and cannot connect to the service. Both omit servers with no result.
-	HasWay, NoWay []string
+	// Reachable and Unreachable split Servers by whether they can connect to the service.
+	Reachable, Unreachable []string
 	// IsElsewhere is set if a server whose channels are unknown has it too, as one of Servers has heard.
 	IsElsewhere bool
 }
@@ -43,9 +43,9 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 				s.Failing = append(s.Failing, a.Name)
 			}
 			if c.NoWay {
-				s.NoWay = append(s.NoWay, a.Name)
+				s.Unreachable = append(s.Unreachable, a.Name)
 			} else {
-				s.HasWay = append(s.HasWay, a.Name)
+				s.Reachable = append(s.Reachable, a.Name)
 			}
 			byID[c.ID] = s
 			heardOf[c.ID] = max(heardOf[c.ID], 1+c.Others)
@@ -58,17 +58,17 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 	return all, unknown
 }
 
-// WayWarning returns two sentences without full stops if fewer than two servers can connect to the channel's service,
+// ReachWarning returns two sentences without full stops if fewer than two servers can connect to the channel's service,
 // because others can't. Otherwise they are "". name is what people call the channel.
-func (s Spread) WayWarning(name string) (text, remedy string) {
+func (s Spread) ReachWarning(name string) (text, remedy string) {
 	switch {
-	case len(s.NoWay) == 0, len(s.HasWay) > 1:
+	case len(s.Unreachable) == 0, len(s.Reachable) > 1:
 		return "", ""
-	case len(s.HasWay) == 0:
+	case len(s.Reachable) == 0:
 		return "No server is known to reach the service of " + name + ", so no alarm gets there",
 			"Check the service, and the servers' firewall and proxy"
 	}
-	return "Only " + s.HasWay[0] + " is known to reach the service of " + name + ", so nothing is sent there if it dies",
+	return "Only " + s.Reachable[0] + " is known to reach the service of " + name + ", so nothing is sent there if it dies",
 		"Let a second server through the firewall, or give it the proxy"
 }
 

@@ -109,8 +109,8 @@ func (e *exam) knowsShared(self awa.Self) bool {
 	return self.SharedEdits == "" || self.SharedEdits == e.SharedDigest
 }
 
-// ways warns of the URLs whose service fewer than two servers can connect to.
-func ways(ctx context.Context, e *exam) (found []Finding) {
+// reachability warns of the URLs whose service fewer than two servers can connect to.
+func reachability(ctx context.Context, e *exam) (found []Finding) {
 	if len(e.Targets) == 0 || e.Tester == nil || !e.local().runs() {
 		return nil
 	}
@@ -123,7 +123,7 @@ func ways(ctx context.Context, e *exam) (found []Finding) {
 		if i < 0 {
 			continue
 		}
-		if text, remedy := s.WayWarning(e.Targets[i].URL.String()); text != "" {
+		if text, remedy := s.ReachWarning(e.Targets[i].URL.String()); text != "" {
 			found = append(found, Warning(text, remedy)...)
 		}
 	}
