@@ -115,7 +115,7 @@ func (c *channelTester) admit(id string) bool {
 // textFor returns the text that a test sends to a target.
 func (c *channelTester) textFor(test api.ChannelTest, target notify.Target) (delivery.Text, error) {
 	if test.Drill == "" {
-		return delivery.Test(c.daemon.cfg.Name), nil
+		return target.URL.TestText(c.daemon.cfg.Name), nil
 	}
 	status, err := c.daemon.agent.Status(awa.StatusQuery{}) // the last sweep may lack a new node
 	if err != nil {

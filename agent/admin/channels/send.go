@@ -87,7 +87,7 @@ func (s Server) TestEach(ctx context.Context, targets []notify.Target) []Sent {
 	return s.sendEach(ctx, targets, func(notify.Target) api.ChannelTest { return api.ChannelTest{} }, s.testText)
 }
 
-func (s Server) testText(notify.Target) delivery.Text { return delivery.Test(s.Name) }
+func (s Server) testText(t notify.Target) delivery.Text { return t.URL.TestText(s.Name) }
 
 // DrillEach is like TestEach, for the alarm or the recovery message about status.Nodes[i].
 func (s Server) DrillEach(ctx context.Context, targets []notify.Target, status awa.ClusterStatus, i int,
@@ -103,7 +103,7 @@ func (s Server) DrillEach(ctx context.Context, targets []notify.Target, status a
 // testEachFromShell is like TestEach, for a caller that knows of an obstacle.
 func (s Server) testEachFromShell(ctx context.Context, targets []notify.Target, obstacle Obstacle) []Sent {
 	return forEach(targets, func(t notify.Target) Sent {
-		return Sent{ChannelResult: daemon.SendTest(ctx, t.URL, nil, delivery.Test(s.Name)), Obstacle: obstacle}
+		return Sent{ChannelResult: daemon.SendTest(ctx, t.URL, nil, s.testText(t)), Obstacle: obstacle}
 	})
 }
 
