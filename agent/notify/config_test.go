@@ -47,7 +47,7 @@ func TestConfig(t *testing.T) {
 		`[7]`:                                              first + "must be a URL, or an object such as ",
 		`["ntfy://a/b", {"after": "2m"}]`:                  "has a mistake: entry 2 has no url",
 		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has an invalid after: use a time up to 24h`,
-		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has an invalid repeat: use a time up to`,
+		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has an invalid repeat: use a time from 1m to 744h`,
 		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has an invalid resolved: use true or",
 		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
 		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",

@@ -7,7 +7,9 @@ import (
 
 	json "github.com/goccy/go-json"
 
+	"are-we-alive/agent/config"
 	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
 
@@ -29,6 +31,13 @@ func (c Channel) With(f Filter) (Channel, error) {
 	if f.IsZero() {
 		return c, nil
 	}
+	if key := keyWithTwoValues(f.Label); key != "" {
+		return Channel{}, fmt.Errorf("--label has two values for %s, and no node can have both: give those nodes a common "+
+			"label, or leave out the others with --except-label", key)
+	}
+	// Compat: released agents accept no days.
+	f.After = config.DaysInHours(f.After)
+	f.Repeat = config.DaysInHours(f.Repeat)
 	c.entry = encode(struct {
 		URL json.RawMessage `json:"url"`
 		Filter
@@ -42,6 +51,19 @@ func (c Channel) With(f Filter) (Channel, error) {
 		c.Targets[i] = parsed.Targets[indexOf(parsed.Targets, t.URL.ID())]
 	}
 	return c, nil
+}
+
+// keyWithTwoValues returns a key to which some labels give different values, or "".
+func keyWithTwoValues(labels []string) string {
+	values := map[string]string{}
+	for _, label := range labels {
+		key, value, err := awa.ParseLabel(label)
+		if earlier, ok := values[key]; err == nil && ok && earlier != value {
+			return key
+		}
+		values[key] = value
+	}
+	return ""
 }
 
 // encode returns JSON as people would write it.

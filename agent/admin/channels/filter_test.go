@@ -1,0 +1,26 @@
+package channels
+
+import (
+	"strings"
+	"testing"
+
+	"are-we-alive/test/support/testaid"
+)
+
+func TestChannel_With(t *testing.T) {
+	c, err := Parse("ntfy://a.test/ops")
+	testaid.NoError(t, err)
+	daily, err := c.With(Filter{After: "1d", Repeat: "1d"})
+	testaid.NoError(t, err)
+	if !strings.HasSuffix(string(daily.entry), `"after":"24h","repeat":"24h"}`) {
+		t.Errorf("the entry is %s, but released agents accept no days", daily.entry)
+	}
+	for want, f := range map[string]Filter{
+		"from 1m to 744h":     {Repeat: "1s"},
+		"with --except-label": {Label: []string{"env=prod", "env=stage"}},
+	} {
+		if _, err := c.With(f); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %v, want %q", f, err, want)
+		}
+	}
+}
