@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/shared"
@@ -34,7 +35,8 @@ func (s *Server) takeChannels(ctx context.Context, addr string, contact awa.Self
 	}
 	kept := notify.IDs(theirs.Targets())
 	if len(kept) > 0 {
-		s.Printf(s.Out, "\nThis server sends alarms to the cluster's %s too.\n", words.Count(len(kept), "channel"))
+		self, _ := client.Ping(ctx, s.localAddr, false) // it has tested the services; without an answer, nothing is promised
+		s.Printf(s.Out, "\n%s\n", channelsNote(self, kept))
 	}
 	isLacking := func(id string) bool { return !slices.Contains(kept, id) && !slices.Contains(own.InFile, id) }
 	if !slices.ContainsFunc(theirs.InFile, isLacking) {
@@ -42,4 +44,24 @@ func (s *Server) takeChannels(ctx context.Context, addr string, contact awa.Self
 	}
 	return s.Printf(s.Out, "\nThis server lacks a notification channel of %s.\n"+
 		"To see how it can report a death too, run this on %[1]s:\nawa-agent notify list\n", contact.Name)
+}
+
+// channelsNote says what an agent can do with the cluster's channels, which have these ids.
+func channelsNote(self awa.Self, ids []string) string {
+	loaded := slices.DeleteFunc(slices.Clone(self.Channels), func(c awa.Channel) bool { return !slices.Contains(ids, c.ID) })
+	var unreachable []string
+	for _, c := range loaded {
+		if c.NoWay {
+			unreachable = append(unreachable, channels.ShortID(c.ID))
+		}
+	}
+	count := words.Count(len(ids), "channel")
+	switch {
+	case len(unreachable) > 0:
+		return "This server can't reach the service of the cluster's channel " + awa.Series(unreachable, "or") + ".\n" +
+			"Check its firewall, proxy and CA. To see which servers reach it, run:\nawa-agent notify list"
+	case len(loaded) < len(ids):
+		return "This server gets the cluster's " + count + " from the other agents."
+	}
+	return "This server sends alarms to the cluster's " + count + " too."
 }
