@@ -222,6 +222,7 @@ func (r *notifyRemoveCmd) Run(ctx context.Context, std streams) error {
 type channelChange struct {
 	channels.Channel
 	server   channels.Server
+	known    channels.Known // before the change
 	isAdded  bool
 	isShared bool // the cluster keeps the channel too
 	// mustReload is set if the file has changed since the agent read it, and isReloaded if the agent was reloaded for that.
@@ -230,7 +231,7 @@ type channelChange struct {
 
 func newChannelChange(local doctor.Server, c channels.Channel, isAdded bool) channelChange {
 	isKept := func(id string) bool { return isShared(local, id) }
-	return channelChange{Channel: c, server: local.ForChannels(), isAdded: isAdded,
+	return channelChange{Channel: c, server: local.ForChannels(), known: local.KnownChannels(), isAdded: isAdded,
 		isShared: slices.ContainsFunc(c.IDs(), isKept)}
 }
 
@@ -264,6 +265,11 @@ func (c channelChange) finish(ctx context.Context, std streams) error {
 		return printf(std.out, "The other servers can't be asked: %s\n"+
 			"To see which of them need this change too, run awa-agent notify list\n", err.Error())
 	}
+	if c.isAdded {
+		all.Known = c.known
+		all.Targets = slices.Concat(c.Targets, c.known.Targets)
+		all = all.Locate(ctx, own)
+	}
 	return c.printOthers(std.out, all, own)
 }
 
@@ -277,8 +283,9 @@ func (c channelChange) ping(ctx context.Context) (awa.Self, error) {
 }
 
 // printOthers lists the agents that still need the change, and those whose channels are unknown. own is the name of this
-// server's agent among all.
-func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string) error {
+// server's agent.
+func (c channelChange) printOthers(w io.Writer, survey channels.Survey, own string) error {
+	all := survey.Agents
 	holders := channels.Holders(all, c.IDs()...)
 	var behind, unknown []string
 	for _, a := range all {
@@ -303,11 +310,10 @@ func (c channelChange) printOthers(w io.Writer, all []channels.Agent, own string
 	if len(unknown) > 0 && !recommendsAll && !c.isShared {
 		notes = append(notes, "If you haven't yet, run the same command there.")
 	}
-	spreads, _ := channels.Spreads(all)
-	for _, s := range spreads {
-		if c.isAdded && slices.Contains(c.IDs(), s.ID) {
-			notes = append(notes, reachNotes(s)...)
-		}
+	if c.isAdded {
+		notes = append(notes, gapsAfterAdding(survey, c.Channel)...)
+	} else {
+		notes = append(notes, noneLeftNote(all)...)
 	}
 	printWrapped(w, notes...)
 	switch {

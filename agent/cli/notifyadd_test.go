@@ -50,10 +50,11 @@ func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 			"If you haven't yet, run the same command there.\n\nServers that need this channel too: db, old" + step},
 		"one sender": {[]channels.Agent{with("web1", 1), walled}, "All servers have this channel.\n" +
 			"Only web1 is known to reach the service of " + id + ", so nothing is sent there if\n" +
-			"  it dies. Let a second server through the firewall, or give it the proxy.\n"},
+			"  it dies. Let a second server through the firewall, or give it the proxy or the\n  CA.\n"},
 	} {
 		var out strings.Builder
-		testaid.NoError(t, channelChange{Channel: c, isAdded: true}.printOthers(&out, test.all, "web1"))
+		change := channelChange{Channel: c, isAdded: true}
+		testaid.NoError(t, change.printOthers(&out, channels.Survey{Agents: test.all}, "web1"))
 		if out.String() != test.want {
 			t.Errorf("%s: it prints %q, want %q", name, out.String(), test.want)
 		}

@@ -44,6 +44,9 @@ func (a *notifyAddCmd) addToAll(ctx context.Context, std streams, local doctor.S
 	if err != nil {
 		return err
 	}
+	for _, t := range added {
+		printSecondTests(std.out, t, cluster.TestElsewhere(ctx, t))
+	}
 	nodes := localNodes(ctx, local)
 	for _, t := range targets {
 		printWrapped(std.out, "The cluster keeps "+sharedName(t)+" for all servers.")
@@ -51,7 +54,18 @@ func (a *notifyAddCmd) addToAll(ctx context.Context, std streams, local doctor.S
 			printf(std.out, "%s\n", line)
 		}
 	}
-	return printAdded(std.out, outcome)
+	return printAdded(std.out, outcome, gapsAfterAdding(cluster.Survey(ctx, local.KnownChannels()), c))
+}
+
+// printSecondTests prints the results of the tests that other servers have sent to a target.
+func printSecondTests(w io.Writer, t notify.Target, tests []channels.SecondTest) {
+	for _, test := range tests {
+		if test.Error == "" {
+			printf(w, "%s accepted %q\n", t.URL, test.Title)
+		} else {
+			printWrapped(w, "The test from "+test.Server+" failed: "+test.Error)
+		}
+	}
 }
 
 // sharedName returns a target as "ntfy://ntfy.sh as 1a2b3c4d".
@@ -59,17 +73,14 @@ func sharedName(t notify.Target) string {
 	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient()}.String() + " as " + channels.ShortID(t.URL.ID())
 }
 
-// printAdded says which servers can't use a new channel yet.
-func printAdded(w io.Writer, o channels.Outcome) error {
+// printAdded says which servers can't use a new channel yet, and whose death it can't report.
+func printAdded(w io.Writer, o channels.Outcome, gaps []string) error {
 	notes := slices.Concat(
 		serversNote("These get it when they next reach another agent: ", o.Later),
 		serversNote("These are too old, and get it after their upgrade: ", o.TooOld),
 		serversNote("These can't save it, so check their disks: ", o.Unsaved),
 		serversNote("These also have the URL in their files, and send each message once: ", o.InFile))
-	for _, s := range o.Spreads {
-		notes = append(notes, reachNotes(s)...)
-	}
-	return printWrapped(w, notes...)
+	return printWrapped(w, append(notes, gaps...)...)
 }
 
 // removeFromAll takes a channel from all agents. text is its URL or id.
@@ -90,7 +101,7 @@ func removeFromAll(ctx context.Context, std streams, s channels.Server, text str
 	notes := []string{result}
 	if had {
 		notes = slices.Concat(notes, serversNote("These drop it when they next reach another agent: ", o.Later),
-			serversNote("These can't save that, so check their disks: ", o.Unsaved))
+			serversNote("These can't save that, so check their disks: ", o.Unsaved), noneLeftNote(o.Agents))
 	}
 	notes = append(notes, serversNote("This server can't see whether the files of these have it: ", o.Unknown)...)
 	return cmp.Or(printWrapped(std.out, notes...),
@@ -135,11 +146,29 @@ func serversNote(start string, names []string) []string {
 	return []string{start + words.Names(names, 4*serversRoom) + "."}
 }
 
-// reachNotes says if too few servers can connect to the service of a channel.
-func reachNotes(s channels.Spread) []string {
-	text, remedy := s.ReachWarning(channels.ShortID(s.ID))
-	if text == "" {
-		return nil
+// gapsAfterAdding says whose death a new channel can't report. The caller names the servers that lack the channel.
+func gapsAfterAdding(s channels.Survey, c channels.Channel) (notes []string) {
+	for _, gap := range s.Gaps() {
+		if gap.Kind != channels.OnlyHolder && slices.Contains(c.IDs(), gap.ID) {
+			notes = append(notes, gapNote(gap))
+		}
 	}
-	return []string{text + ". " + remedy + "."}
+	return notes
+}
+
+func gapNote(gap channels.Gap) string {
+	text, remedy := gap.Warning(channels.ShortID(gap.ID))
+	return text + ". " + remedy + "."
+}
+
+// noneLeftNote returns a warning if no agent is known to have a channel after a removal, or else nil.
+func noneLeftNote(agents []channels.Agent) []string {
+	const remedy = "To get alarms, run awa-agent notify add URL --all"
+	switch {
+	case slices.ContainsFunc(agents, func(a channels.Agent) bool { return a.Self != nil && a.Notifies }):
+		return nil
+	case slices.ContainsFunc(agents, func(a channels.Agent) bool { return a.Self == nil }):
+		return []string{"No channel is left on the servers that answered. " + remedy}
+	}
+	return []string{"No channel is left, so no alarm is sent. " + remedy}
 }

@@ -29,6 +29,7 @@ type channelList struct {
 	Unknown  []string        `json:"unknown,omitempty"` // the servers whose channels are unknown
 
 	agents int
+	gaps   []channels.Gap
 }
 
 // listedChannel is a channel in a channelList.
@@ -39,9 +40,7 @@ type listedChannel struct {
 	Failing     []string `json:"failing,omitempty"`
 	Unreachable []string `json:"no_way,omitempty"` // the servers that can't connect to its service
 
-	isOnlyThere bool     // only one of several servers has it
-	lacking     []string // the servers that are known to lack it
-	reachNotes  []string
+	lacking []string // the servers that are known to lack it
 }
 
 // ownChannel is what this server's configuration or the cluster says about a channel, without secrets. It is zero for other
@@ -54,6 +53,7 @@ type ownChannel struct {
 
 	place    int  // among the URLs of notify
 	canShare bool // --all would give it to all agents
+	showsID  bool // a test message names its id
 }
 
 // String returns the channel as "telegram://… to 7001 (env=prod, critical)".
@@ -70,13 +70,7 @@ func (c ownChannel) String() string {
 
 // Run lists the channels.
 func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
-	var set shared.Set
-	askBoth := func(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
-		answer, _ := shared.Exchange(ctx, c, addr, shared.Set{}) // an agent without that call has no such channels
-		set = answer.Set
-		return agentsAt(ctx, c, addr)
-	}
-	agents, err := ask(ctx, c.askFlags, awa.RoleMember, askBoth)
+	survey, err := askForChannels(ctx, c.askFlags)
 	if err != nil {
 		return err
 	}
@@ -86,21 +80,42 @@ func (c *notifyListCmd) Run(ctx context.Context, std streams) error {
 	}
 	own := map[string]ownChannel{}
 	if err == nil {
-		own = ownChannelsOf(loaded, agents)
+		own = ownChannelsOf(loaded, survey.Agents)
+	} else {
+		loaded = nil
 	}
-	for _, t := range set.Targets() {
+	for _, t := range survey.Targets {
 		own[t.URL.ID()] = ownChannelOf(t)
 	}
-	list := newChannelList(agents, own)
+	list := newChannelList(withOwnChannels(ctx, survey, loaded), own)
 	if c.Output == "json" {
 		return printJSON(std.out, list)
 	}
 	return list.print(std.out)
 }
 
-// askForChannels returns all agents with their channels.
-func askForChannels(ctx context.Context, agent askFlags) ([]channels.Agent, error) {
-	return ask(ctx, agent, awa.RoleMember, agentsAt)
+// askForChannels returns all agents with their channels, and the targets that the cluster keeps.
+func askForChannels(ctx context.Context, agent askFlags) (channels.Survey, error) {
+	return ask(ctx, agent, awa.RoleMember, func(ctx context.Context, c *api.Client, addr string) (channels.Survey, error) {
+		status, err := c.ClusterStatus(ctx, addr, false)
+		if err != nil {
+			return channels.Survey{}, err
+		}
+		survey := channels.SurveyOf(ctx, c, addr, status)
+		answer, _ := shared.Exchange(ctx, c, addr, shared.Set{}) // an agent without that call has no such channels
+		survey.Targets = answer.Targets()
+		return survey, nil
+	})
+}
+
+// withOwnChannels adds the channels of this server's configuration, which may be nil, and locates all services.
+func withOwnChannels(ctx context.Context, s channels.Survey, loaded *config.Config) channels.Survey {
+	if loaded == nil {
+		return s.Locate(ctx, "")
+	}
+	s.Known = channels.Known{Targets: slices.Concat(s.Targets, loaded.Notify.Targets),
+		ScriptID: delivery.ScriptID(loaded.OnEvent), HeartbeatID: loaded.HeartbeatURL.ID()}
+	return s.Locate(ctx, loaded.Daemon().Name)
 }
 
 func agentsAt(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
@@ -130,7 +145,8 @@ func ownChannelsOf(loaded *config.Config, agents []channels.Agent) map[string]ow
 }
 
 func ownChannelOf(t notify.Target) ownChannel {
-	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), IsShared: t.IsShared}
+	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient(), Filter: filterText(t), IsShared: t.IsShared,
+		showsID: t.URL.ShowsID()}
 }
 
 // filterText returns the options of a target, as "env=prod, critical or env=stage; after 2 min".
@@ -162,12 +178,13 @@ func filterText(t notify.Target) string {
 }
 
 // newChannelList returns the channels of the agents.
-func newChannelList(agents []channels.Agent, own map[string]ownChannel) channelList {
+func newChannelList(survey channels.Survey, own map[string]ownChannel) channelList {
+	agents := survey.Agents
 	spreads, unknown := channels.Spreads(agents)
-	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents)}
+	list := channelList{Channels: []listedChannel{}, Unknown: unknown, agents: len(agents), gaps: survey.Gaps()}
 	for _, s := range spreads {
 		c := listedChannel{ID: channels.ShortID(s.ID), ownChannel: own[s.ID], Servers: s.Servers, Failing: s.Failing,
-			Unreachable: s.Unreachable, isOnlyThere: len(agents) > 1 && len(s.Servers) == 1 && !s.IsElsewhere, reachNotes: reachNotes(s)}
+			Unreachable: s.Unreachable}
 		for _, a := range agents {
 			getsIt := c.IsShared && !a.IsTooOld()
 			if !getsIt && !slices.Contains(unknown, a.Name) && !slices.Contains(s.Servers, a.Name) {
@@ -191,9 +208,7 @@ func (l channelList) print(w io.Writer) (err error) {
 		notes = append(notes, "No channel was found. To get alarms, run awa-agent notify add URL --all")
 	}
 	for _, c := range l.Channels {
-		if c.Service != heartbeatService {
-			notes = append(notes, c.notes()...)
-		}
+		notes = append(notes, c.notes(l.gaps)...)
 	}
 	notes = append(notes, l.lookAlikeNotes()...)
 	if slices.ContainsFunc(l.Channels, func(c listedChannel) bool { return c.Service == "" }) {
@@ -206,12 +221,27 @@ func (l channelList) print(w io.Writer) (err error) {
 }
 
 // notes says what can keep an alarm from the channel.
-func (c listedChannel) notes() (notes []string) {
-	if c.isOnlyThere {
-		notes = append(notes, "Only "+c.Servers[0]+" has "+c.ID+", so nothing is sent there if it dies.")
+func (c listedChannel) notes(gaps []channels.Gap) (notes []string) {
+	senders := words.Names(c.Failing, serversRoom)
+	switch {
+	case len(c.Failing) == 0:
+	case c.Service == heartbeatService:
+		notes = append(notes, "Calls of "+c.ID+" have failed. To see why, run awa-agent notify test on "+senders+".")
+	default: // the others may not have tried
+		notes = append(notes, "Messages to "+c.ID+" have failed (tried by "+senders+"). To see why, run awa-agent notify log")
+	}
+	for _, gap := range gaps {
+		switch {
+		case channels.ShortID(gap.ID) != c.ID:
+		case gap.Kind == channels.OnlyHolder: // the remedy follows
+			text, _ := gap.Warning(c.ID)
+			notes = append(notes, text+".")
+		default:
+			notes = append(notes, gapNote(gap))
+		}
 	}
 	switch lacking := words.Names(c.lacking, serversRoom); {
-	case len(c.lacking) == 0:
+	case len(c.lacking) == 0, c.Service == heartbeatService:
 	case c.IsShared:
 		notes = append(notes, "For "+c.ID+", upgrade "+lacking+".")
 	case c.canShare:
@@ -219,23 +249,29 @@ func (c listedChannel) notes() (notes []string) {
 	default:
 		notes = append(notes, "Add "+c.ID+" on "+lacking+" too.")
 	}
-	return append(notes, c.reachNotes...)
+	return notes
 }
 
-// lookAlikeNotes says how to tell apart the channels of this server whose recipients are secret.
+// lookAlikeNotes says how to tell apart the channels whose recipients are secret.
 func (l channelList) lookAlikeNotes() (notes []string) {
 	byPlace := slices.SortedFunc(slices.Values(l.Channels), func(a, b listedChannel) int { return a.place - b.place })
-	ids := map[string][]string{}
 	for _, c := range byPlace {
-		if !c.IsShared {
-			ids[c.String()] = append(ids[c.String()], c.ID)
+		alike := slices.DeleteFunc(slices.Clone(byPlace), func(o listedChannel) bool { return o.String() != c.String() })
+		if c.Service == "" || len(alike) < 2 || alike[0].ID != c.ID {
+			continue
 		}
-	}
-	for _, c := range byPlace {
-		if alike := ids[c.String()]; c.Service != "" && len(alike) > 1 && alike[0] == c.ID {
-			notes = append(notes, awa.Series(alike, "and")+" look alike without their secrets. "+
-				"This server's configuration has their URLs in this order.")
+		var ids []string
+		for _, o := range alike {
+			ids = append(ids, o.ID)
 		}
+		remedy := "To change or remove one, give its URL instead of its id."
+		switch {
+		case !slices.ContainsFunc(alike, func(o listedChannel) bool { return o.IsShared }):
+			remedy = "This server's configuration has their URLs in this order."
+		case !slices.ContainsFunc(alike, func(o listedChannel) bool { return !o.showsID }):
+			remedy = "To send each a message with its id, run awa-agent notify test"
+		}
+		notes = append(notes, awa.Series(ids, "and")+" look alike without their secrets. "+remedy)
 	}
 	return notes
 }
@@ -244,7 +280,7 @@ func (l channelList) cells(c listedChannel) []string {
 	state := "ok"
 	switch {
 	case len(c.Failing) > 0:
-		state = "fails on " + words.Names(c.Failing, serversRoom)
+		state = "failing"
 	case len(c.Unreachable) > 0:
 		state = "unreachable from " + words.Names(c.Unreachable, serversRoom/2)
 	}
@@ -269,6 +305,13 @@ func warnOfLostChannels(w io.Writer, before []channels.Agent, removed []string) 
 	if len(loss.Unknown) > 0 && len(loss.Channels) == 0 {
 		printWrapped(w, "Warning: no remaining agent sends notifications, and the channels of "+
 			words.Names(loss.Unknown, serversRoom)+" are unknown. "+remedy)
+	}
+}
+
+// warnOfGaps says whose death no channel would report.
+func warnOfGaps(w io.Writer, s channels.Survey) {
+	for _, gap := range s.Gaps() {
+		printWrapped(w, "Warning: "+gapNote(gap))
 	}
 }
 

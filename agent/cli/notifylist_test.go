@@ -14,6 +14,8 @@ func agentWith(name string, all ...awa.Channel) channels.Agent {
 	return channels.Agent{Name: name, Self: &awa.Self{Channels: all}, Notifies: len(all) > 0}
 }
 
+func surveyOf(agents ...channels.Agent) channels.Survey { return channels.Survey{Agents: agents} }
+
 var (
 	chat  = awa.Channel{ID: "aaaaaaaa11"}
 	pager = awa.Channel{ID: "bbbbbbbb22"}
@@ -23,11 +25,14 @@ func TestNotifyList_print(t *testing.T) {
 	failing := chat
 	failing.State = awa.ChannelFailing
 	agents := []channels.Agent{agentWith("web1", chat), agentWith("web2", failing, pager), {Name: "db1"}}
+	own := map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}}
 	var out strings.Builder
-	testaid.NoError(t, newChannelList(agents, map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}}).print(&out))
-	const want = `ID        Service         State          Servers
-aaaaaaaa  ntfy://ntfy.sh  fails on web2  web1 and web2
-bbbbbbbb  ?               ok             web2
+	testaid.NoError(t, newChannelList(surveyOf(agents...), own).print(&out))
+	const want = `ID        Service         State    Servers
+aaaaaaaa  ntfy://ntfy.sh  failing  web1 and web2
+bbbbbbbb  ?               ok       web2
+Messages to aaaaaaaa have failed (tried by web2). To see why, run awa-agent
+  notify log
 Only web2 has bbbbbbbb, so nothing is sent there if it dies.
 Add bbbbbbbb on web1 too.
 To see the service behind a ?, run this command as root on a server that has the
@@ -56,7 +61,7 @@ func TestNotifyList_sharedChannel(t *testing.T) {
 	} {
 		var out strings.Builder
 		agents := []channels.Agent{agentWith("web1", chat), agentWith("db1", walled), test.last}
-		testaid.NoError(t, newChannelList(agents, own).print(&out))
+		testaid.NoError(t, newChannelList(surveyOf(agents...), own).print(&out))
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, test.want) ||
 			strings.Contains(got, test.unsaid) {
 			t.Errorf("%s: got\n%swant %q, and not %q", name, &out, test.want, test.unsaid)
@@ -76,7 +81,7 @@ func TestNotifyList_tellsChannelsApart(t *testing.T) {
 		web1.Self.Channels = append(web1.Self.Channels, awa.Channel{ID: target.URL.ID()})
 		ids = append(ids, channels.ShortID(target.URL.ID()))
 	}
-	list := newChannelList([]channels.Agent{web1}, ownChannelsOf(&loaded, nil))
+	list := newChannelList(surveyOf(web1), ownChannelsOf(&loaded, nil))
 	var out strings.Builder
 	testaid.NoError(t, list.print(&out))
 	testaid.NoError(t, printJSON(&out, list))
@@ -95,9 +100,12 @@ func TestNotifyList_failingHeartbeat(t *testing.T) {
 	web1.Self.Health = []awa.HealthCode{awa.NotNotified}
 	var out strings.Builder
 	services := map[string]ownChannel{chat.ID: {Service: "ntfy://ntfy.sh"}, pager.ID: {Service: heartbeatService}}
-	testaid.NoError(t, newChannelList([]channels.Agent{web1, agentWith("web2", chat)}, services).print(&out))
-	if got := out.String(); !strings.HasSuffix(got, "heartbeat_url   fails on web1  web1\n") {
-		t.Errorf("got\n%swant a failing heartbeat, and no note", got)
+	survey := surveyOf(web1, agentWith("web2", chat))
+	survey.HeartbeatID = pager.ID
+	testaid.NoError(t, newChannelList(survey, services).print(&out))
+	if got := out.String(); !strings.HasSuffix(got, "heartbeat_url   failing  web1\n"+
+		"Calls of bbbbbbbb have failed. To see why, run awa-agent notify test on web1.\n") {
+		t.Errorf("got\n%swant a failing heartbeat, and no other note", got)
 	}
 }
 
@@ -124,6 +132,19 @@ func TestWarnOfLostChannels(t *testing.T) {
 		got := strings.Join(strings.Fields(out.String()), " ")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: it says %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNoneLeftNote(t *testing.T) {
+	for want, other := range map[string]channels.Agent{
+		"":                                  agentWith("web2", chat),
+		"No channel is left, so no alarm":   agentWith("web2"),
+		"left on the servers that answered": {Name: "web2"},
+	} {
+		got := strings.Join(noneLeftNote([]channels.Agent{agentWith("web1"), other}), "")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("it says %q, want %q", got, want)
 		}
 	}
 }

@@ -101,15 +101,24 @@ type Agent struct {
 // Compat: an agent without Self.SharedEdits has only the channels of its file.
 func (a Agent) IsTooOld() bool { return a.Runs && a.Digest == "" }
 
-// All returns all agents, and the name of the one at addr.
-func All(ctx context.Context, ask Asker, addr string) (all []Agent, own string, err error) {
+// All returns all agents and nodes, and the name of the agent at addr.
+func All(ctx context.Context, ask Asker, addr string) (all Survey, own string, err error) {
 	sweeping, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	status, err := ask.ClusterStatus(sweeping, addr, false) // the last sweep may be older than another server's change
 	if err != nil {
-		return nil, "", err
+		return all, "", err
 	}
-	return AgentsOf(ctx, ask, addr, status), status.Agent, nil
+	return SurveyOf(ctx, ask, addr, status), status.Agent, nil
+}
+
+// SurveyOf returns the agents and the nodes in the status of the agent at addr.
+func SurveyOf(ctx context.Context, ask Asker, addr string, status awa.ClusterStatus) Survey {
+	s := Survey{Agents: AgentsOf(ctx, ask, addr, status)}
+	for _, n := range status.Nodes {
+		s.Nodes = append(s.Nodes, n.Node)
+	}
+	return s
 }
 
 // AgentsOf returns the agents in the status of the agent at addr. It pings them, because a status has no channels.

@@ -22,8 +22,9 @@ func (branchAgent) Ping(context.Context, string, bool) (awa.Self, error) {
 }
 
 func TestAll_serverThatJustGotAChannel(t *testing.T) {
-	others, _, err := All(t.Context(), branchAgent{}, "till:25483")
+	all, _, err := All(t.Context(), branchAgent{}, "till:25483")
 	testaid.NoError(t, err)
+	others := all.Agents
 	if len(others) != 1 || others[0].Self != nil {
 		t.Errorf("the others are %+v, want hq with unknown channels", others)
 	}

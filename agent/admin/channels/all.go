@@ -32,9 +32,11 @@ func (c Channel) WhyNotShared() error {
 
 // Cluster is a change of the channels that all agents have. Nothing changes before Publish.
 type Cluster struct {
-	server Server
-	agents []Agent
-	set    shared.Set
+	server     Server
+	own        string // the name of its agent on the list
+	survey     Survey
+	set        shared.Set
+	onlyProven map[string]string // as in Survey
 }
 
 // Gather fetches the cluster's channels from each agent that has other records than the server's, so that a change
@@ -53,7 +55,7 @@ func Gather(ctx context.Context, s Server) (*Cluster, error) {
 		return nil, fmt.Errorf("ask the agent of %s for the cluster's channels: %w", s.Name, err)
 	}
 	c := &Cluster{server: s, set: own.Set}
-	if c.agents, _, err = All(ctx, s.Member, s.Addr); err != nil {
+	if c.survey, c.own, err = All(ctx, s.Member, s.Addr); err != nil {
 		return nil, err
 	}
 	for _, theirs := range c.exchangeWith(ctx, func(a Agent) bool { return a.Digest != own.Digest() }) {
@@ -64,10 +66,10 @@ func Gather(ctx context.Context, s Server) (*Cluster, error) {
 
 // exchangeWith sends the set to the selected agents that can be called, and returns the answers by name.
 func (c *Cluster) exchangeWith(ctx context.Context, isSelected func(Agent) bool) map[string]shared.Answer {
-	answers := make([]*shared.Answer, len(c.agents))
+	answers := make([]*shared.Answer, len(c.survey.Agents))
 	var calls errgroup.Group
 	calls.SetLimit(concurrentPings)
-	for i, a := range c.agents {
+	for i, a := range c.survey.Agents {
 		if a.Addr == "" || a.Digest == "" || !isSelected(a) {
 			continue
 		}
@@ -82,7 +84,7 @@ func (c *Cluster) exchangeWith(ctx context.Context, isSelected func(Agent) bool)
 	byName := map[string]shared.Answer{}
 	for i, answer := range answers {
 		if answer != nil {
-			byName[c.agents[i].Name] = *answer
+			byName[c.survey.Agents[i].Name] = *answer
 		}
 	}
 	return byName
@@ -178,7 +180,8 @@ type Outcome struct {
 	Unsaved []string // they have it only in memory
 	InFile  []string // their own files have the URL
 	Unknown []string // their files may have it
-	Spreads []Spread // of the channel's targets
+
+	Agents []Agent // after the change
 }
 
 // Publish sends the change to the server's agent, and then to all others that can be called, so that it outlives the server
@@ -191,11 +194,11 @@ func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err 
 		return o, fmt.Errorf("the agent of %s hasn't confirmed the change (%w): run this command again", c.server.Name, err)
 	}
 	answers := c.exchangeWith(ctx, func(Agent) bool { return true })
-	if agents, _, err := All(ctx, c.server.Member, c.server.Addr); err == nil { // they have tested the service by now
-		c.agents = agents
+	if survey, _, err := All(ctx, c.server.Member, c.server.Addr); err == nil { // they have tested the service by now
+		c.survey = survey
 	}
 	isOwn := func(id string) bool { return slices.Contains(channel.IDs(), id) }
-	for _, a := range c.agents {
+	for _, a := range c.survey.Agents {
 		answer, hasAnswered := answers[a.Name]
 		switch {
 		case a.IsTooOld():
@@ -215,7 +218,6 @@ func (c *Cluster) Publish(ctx context.Context, channel Channel) (o Outcome, err 
 			o.Unknown = append(o.Unknown, a.Name)
 		}
 	}
-	spreads, _ := Spreads(c.agents)
-	o.Spreads = slices.DeleteFunc(spreads, func(s Spread) bool { return !isOwn(s.ID) })
+	o.Agents = c.survey.Agents
 	return o, nil
 }

@@ -58,20 +58,6 @@ func Spreads(agents []Agent) (all []Spread, unknown []string) {
 	return all, unknown
 }
 
-// ReachWarning returns two sentences without full stops if fewer than two servers can connect to the channel's service,
-// because others can't. Otherwise they are "". name is what people call the channel.
-func (s Spread) ReachWarning(name string) (text, remedy string) {
-	switch {
-	case len(s.Unreachable) == 0, len(s.Reachable) > 1:
-		return "", ""
-	case len(s.Reachable) == 0:
-		return "No server is known to reach the service of " + name + ", so no alarm gets there",
-			"Check the service, and the servers' firewall and proxy"
-	}
-	return "Only " + s.Reachable[0] + " is known to reach the service of " + name + ", so nothing is sent there if it dies",
-		"Let a second server through the firewall, or give it the proxy"
-}
-
 // failingIn returns the ids of an agent's failing channels. The heartbeat URL has no state, and comes last.
 func failingIn(self awa.Self) (ids []string) {
 	for _, c := range self.Channels {

@@ -109,25 +109,37 @@ func (e *exam) knowsShared(self awa.Self) bool {
 	return self.SharedEdits == "" || self.SharedEdits == e.SharedDigest
 }
 
-// reachability warns of the URLs whose service fewer than two servers can connect to.
-func reachability(ctx context.Context, e *exam) (found []Finding) {
+// unreportedDeaths warns of the nodes whose death no channel would report.
+func unreportedDeaths(ctx context.Context, e *exam) (found []Finding) {
 	if len(e.Targets) == 0 || e.Tester == nil || !e.local().runs() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, distantPing)
+	asking, cancel := context.WithTimeout(ctx, distantPing)
 	defer cancel()
-	status, _ := e.Tester.ClusterStatus(ctx, e.Addr, true) // without nodes, nothing is found
-	spreads, _ := channels.Spreads(channels.AgentsOf(ctx, e.Tester, e.Addr, status))
-	for _, s := range spreads {
-		i := slices.Index(notify.IDs(e.Targets), s.ID)
-		if i < 0 {
-			continue
-		}
-		if text, remedy := s.ReachWarning(e.Targets[i].URL.String()); text != "" {
-			found = append(found, Warning(text, remedy)...)
+	status, _ := e.Tester.ClusterStatus(asking, e.Addr, true) // without nodes, nothing is found
+	survey := channels.SurveyOf(asking, e.Tester, e.Addr, status)
+	survey.Known = e.KnownChannels()
+	for _, gap := range survey.Locate(ctx, status.Agent).Gaps() {
+		i := slices.Index(notify.IDs(e.Targets), gap.ID)
+		if i >= 0 && gap.Kind != channels.OnlyHolder { // onlyHere reports that, also without the cluster key
+			found = append(found, Warning(gap.Warning(e.Targets[i].URL.String()))...)
 		}
 	}
 	return found
+}
+
+// KnownChannels returns the channels that the server has.
+func (s Server) KnownChannels() channels.Known {
+	known := channels.Known{Targets: s.Targets}
+	for _, c := range s.Channels {
+		switch c.Key {
+		case OnEventKey:
+			known.ScriptID = c.ID
+		case HeartbeatKey:
+			known.HeartbeatID = c.ID
+		}
+	}
+	return known
 }
 
 // compareFlags checks an agent that names no channels. It has none, or was asked with a check key.

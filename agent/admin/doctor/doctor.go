@@ -162,7 +162,7 @@ func allInspections() []inspection {
 		{"settings", pendingSettings}, {"own address", ownAddress}, {"node list", nodeList}, {"other agents", others},
 		{"address", fromOutside},
 		{"majority", majority}, {"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
-		{scriptInspection, onEvent}, {"channels", usableChannels}, {"channel services", reachability}, {"labels", routes},
+		{scriptInspection, onEvent}, {"channels", usableChannels}, {"channel services", unreportedDeaths}, {"labels", routes},
 		{"checks", localChecks},
 		{"check keys", keyCopies}, {"warnings", derivedCodes}, {"short and full names", listedTwice},
 		{"mounts", unreachableXFS},
