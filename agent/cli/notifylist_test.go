@@ -57,7 +57,7 @@ func TestNotifyList_sharedChannel(t *testing.T) {
 	}{
 		"a branch behind a firewall": {till, "unreachable from db1 and till all servers Only web1 is known to reach", "upgrade"},
 		"a branch that reaches it":   {working, "unreachable from db1 all servers", "Only"},
-		"an old agent":               {old, "db1 and web1 For aaaaaaaa, upgrade old.", "all servers"},
+		"an old agent":               {old, "For aaaaaaaa, upgrade old.", "all servers"},
 	} {
 		var out strings.Builder
 		agents := []channels.Agent{agentWith("web1", chat), agentWith("db1", walled), test.last}

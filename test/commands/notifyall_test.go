@@ -160,7 +160,7 @@ func TestNotifyAll_reachesEveryAgent(t *testing.T) {
 	down.MustTerminate()
 	file := first.file()
 	first.want("notify add "+chatURL("ops")+" --all", "accepted", "next reach another agent: a3\\. exit 0$")
-	c.wantMessages("ops", "", 1)
+	c.wantMessages("ops", "", 2) // a test from each running server
 	rig.WantText(t, first.file(), rig.Exactly(file))
 	rig.WantText(t, second.saved(), chatSecret) // at once, so that it outlives the first server
 
@@ -169,7 +169,7 @@ func TestNotifyAll_reachesEveryAgent(t *testing.T) {
 	for i, s := range c.servers {
 		s.await("notify list", `generic\S+ ok all servers exit 0$`)
 		s.want("notify test", "accepted", "!from this shell", "exit 0$")
-		c.wantMessages("ops", "[Tt]est", 2+i)
+		c.wantMessages("ops", "[Tt]est", 3+i)
 		info, err := os.Stat(filepath.Join(s.Data(), shared.FileName))
 		testaid.NoError(t, err)
 		if info.Mode() != 0o600 {
@@ -216,7 +216,7 @@ func TestNotifyAll_filters(t *testing.T) {
 	first.share(id + " --severity warning")
 	wantFilter(id, "")
 	rig.WantText(t, second.saved(), "!repeat", "!resolved")
-	c.wantMessages("ops", "[Tt]est", 1) // only a new channel is tested
+	c.wantMessages("ops", "[Tt]est", 2) // only a new channel is tested, by two servers
 
 	second.want("notify add "+url+" --severity critical", "repeat the command with --all", "exit 2$")
 	second.want("notify add "+id, "repeat the command with --all", "exit 2$")

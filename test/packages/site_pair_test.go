@@ -160,7 +160,7 @@ func (p *pair) changeURL() {
 	p.pass(oneCheck)
 	old := p.first.chatID()
 	p.first.do("awa-agent notify add '" + newChatURL + "' --all")
-	p.takeTestMessages(1)
+	p.takeTestMessages(2)
 	p.second.do("awa-agent notify remove " + old + " --all")
 	for _, m := range p.agents {
 		m.awaitChannel(newChatURL)

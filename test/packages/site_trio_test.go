@@ -157,7 +157,7 @@ func (r *trio) upgrade() {
 func (r *trio) shareChat() {
 	first := r.agents[0]
 	first.do("awa-agent notify add " + first.chatID() + " --all")
-	r.takeTestMessages(1)
+	r.takeTestMessages(2)
 	for _, m := range r.agents {
 		m.awaitChannel(chatURL)
 	}
