@@ -220,6 +220,7 @@ func TestNotifyAll_filters(t *testing.T) {
 
 	second.want("notify add "+url+" --severity critical", "repeat the command with --all", "exit 2$")
 	second.want("notify add "+id, "repeat the command with --all", "exit 2$")
+	first.want("notify remove --all "+id, "No channel is left, so no alarm is sent", "exit 0$")
 
 	pager := chatURL("pager")
 	first.writeFile(map[string]any{"url": pager, "label": []string{"env=prod"}, "severity": "critical"},
