@@ -8,6 +8,7 @@ import (
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/notify/attempts"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/ratelog"
@@ -172,6 +173,9 @@ func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 
 // Sent implements server.Agent.
 func (a *agent) Sent(channel string) ([]byte, error) {
+	if channel == attempts.Key {
+		return a.attempts.Encode()
+	}
 	ledger, ok := a.dispatcher.EncodedLedger(channel)
 	if !ok {
 		return nil, awa.Faultf(awa.ErrBadInput, "agent %s has no channel with this id: take one from its answer to GET /ping",

@@ -42,6 +42,7 @@ type channelTester struct {
 
 func newChannelTester(d *Daemon) *channelTester {
 	apply := func(s notify.Settings) {
+		d.expectAttempts(s)
 		d.setChannelHosts(s)
 		d.dispatcher.Set(s)
 	}

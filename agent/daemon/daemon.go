@@ -30,6 +30,7 @@ import (
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/attempts"
 	"are-we-alive/agent/notify/shared"
 	"are-we-alive/agent/probe"
 	"are-we-alive/agent/probe/echo"
@@ -93,6 +94,7 @@ type Daemon struct {
 	recorder   *events.Recorder
 	repairs    repair.Tracker
 	dispatcher *notify.Dispatcher
+	attempts   *attempts.Log
 	tester     *channelTester
 	keeper     *shared.Keeper
 	agent      *agent
@@ -264,9 +266,10 @@ func (d *Daemon) wire() {
 		Timeout: cmp.Or(d.cfg.PingTimeout, awa.DefaultPingTimeout),
 	}
 	d.recorder = events.NewRecorder(d.store, d.events)
+	d.attempts = attempts.Open(d.store.Meta().UID, d.store, d.cfg.Clock(), d.log)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
-		Dial: d.names.Dial, Log: d.log,
+		Dial: d.names.Dial, Record: d.attempts.Add, Log: d.log,
 	})
 	d.tester = newChannelTester(d)
 	d.keeper = d.newKeeper()

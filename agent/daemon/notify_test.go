@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/attempts"
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/test/support/awatest"
 	"are-we-alive/test/support/say"
@@ -97,6 +98,41 @@ func TestNotify(t *testing.T) {
 	server.awaitTitles(c, say.Offline("n2")+"; "+say.Back("n2"))
 	c.MustEdit(2, awatest.CreateEdit("db1"))
 	server.awaitTitles(c, say.Offline("n2")+"; "+say.Back("n2")+"; "+say.Offline("db1"))
+}
+
+// TestNotify_attempts finds a refused and a sent alarm in the sender's log, its metrics, and after a restart its record.
+func TestNotify_attempts(t *testing.T) {
+	t.Parallel()
+	server := newNtfy(t)
+	broken := newNtfy(t)
+	broken.refuse = func(int) bool { return true }
+	targets := slices.Concat(server.target(t, ""), broken.target(t, ""))
+	c := awatest.New(t, 1, withWeb(func(cfg *daemon.Config) { cfg.Notify = targets }))
+	c.Wait("the counters start at zero", func() error {
+		return checkMetrics(t, c, 0, `awa_notification_attempts_total{result="sent",scheme="ntfy"} 0`)
+	})
+	c.MustEdit(0, awatest.CreateEdit("db1"))
+	c.Wait("both attempts are logged", func() error {
+		if !c.Logged(0, "notification sent", say.Offline("db1")) || !c.Logged(0, "notification not sent", say.Offline("db1")) {
+			return errors.New("a line is missing")
+		}
+		return nil
+	})
+	c.Wait("the attempt is counted", func() error {
+		if checkMetrics(t, c, 0, `awa_notification_attempts_total{result="sent",scheme="ntfy"} 0`) == nil {
+			return errors.New("the counter is 0")
+		}
+		return nil
+	})
+	c.Stop(0)
+	c.Start(0)
+	record, err := c.Client().Sent(t.Context(), c.Addr(0), attempts.Key)
+	testaid.NoError(t, err)
+	for _, target := range targets {
+		if !strings.Contains(string(record), target.URL.ID()) || strings.Contains(string(record), "geheim") {
+			t.Errorf("the record lacks %v, or has its secret: %s", target.URL, record)
+		}
+	}
 }
 
 // monitor is an outside service that expects a heartbeat.

@@ -29,7 +29,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
-		d.saveAddresses, d.refreshChannels, d.events.Run, d.dispatcher.Run, d.keeper.Run, d.checks.Run, d.disks.Run,
+		d.saveAddresses, d.refreshChannels, d.events.Run, d.runNotifications, d.keeper.Run, d.checks.Run, d.disks.Run,
 		func(working context.Context) error { return d.runListParts(ctx, working) },
 	} {
 		parts.Go(func() error {

@@ -90,7 +90,7 @@ func (d *Daemon) pages() map[string]server.Page {
 		Paths: d.ownPaths, Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
 		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), d.watch.Last().Shortage) },
 		List:  d.store, Events: d.events, Clock: d.cfg.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
-		Here: web.NewDirectory(d.cfg.CommandHere),
+		Here: web.NewDirectory(d.cfg.CommandHere), Attempts: d.attempts.Counts,
 	})
 }
 

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"are-we-alive/agent/events"
+	"are-we-alive/agent/notify/attempts"
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 )
 
-// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Mesh, Paths, Edits and
-// HasEdits must be set.
+// Config is what the pages need from an agent. All fields except Watch, Nodes, Here, Mesh, Paths, Attempts,
+// Edits and HasEdits must be set.
 type Config struct {
 	Name func() string
 	// Ready returns an error until the agent has swept the nodes.
@@ -29,6 +30,8 @@ type Config struct {
 	Mesh func() awa.Mesh
 	// Paths returns the agent's own paths, without asking any other.
 	Paths func() []awa.Path
+	// Attempts returns the counts of the agent's notifications, by scheme.
+	Attempts func() map[string]attempts.Count
 	// Edits counts the edits that the agent has acknowledged. A page from before an edit is not served after it.
 	Edits func() uint64
 	// HasEdits returns an error while List lacks one of those edits.
@@ -163,6 +166,9 @@ func (p *pages) metrics(query []server.Param) (server.Content, error) {
 	}
 	return scrape.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
 		options.Paths = p.agent.Paths()
+		if p.agent.Attempts != nil {
+			options.Attempts = p.agent.Attempts()
+		}
 		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), options)
 		return server.Content{Body: body, Type: metrics.ContentType}, err
 	})

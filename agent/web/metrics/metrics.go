@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/common/expfmt"
 
+	"are-we-alive/agent/notify/attempts"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -60,6 +61,8 @@ type Options struct {
 	OmitsLabels bool
 	// Paths are the agent's own paths, which give the metrics of the lines between sites.
 	Paths []awa.Path
+	// Attempts counts the agent's notifications, by scheme.
+	Attempts map[string]attempts.Count
 }
 
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
@@ -108,6 +111,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 		}
 	}
 	s.agent()
+	s.attempts()
 	findings := diagnosis.Diagnose(s.ClusterStatus, s.now)
 	derived := derivedFindings(findings)
 	s.findings(findings)

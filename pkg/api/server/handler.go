@@ -54,7 +54,7 @@ type Agent interface {
 	Goodbye(from awa.Caller, why awa.StopReason)
 	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
 	Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
-	// Sent returns the ledger of a notification channel as JSON.
+	// Sent returns the ledger of a notification channel, or the agent's log of attempts, as JSON.
 	Sent(channel string) ([]byte, error)
 	// AcceptRaft returns why no Raft stream from an agent is accepted now, or nil.
 	AcceptRaft(from awa.Caller) error
