@@ -89,6 +89,7 @@ _awa_agent() {
                         'notify') path='notify' ;;
                         'notify add') path='notify add' ;;
                         'notify list') path='notify list' ;;
+                        'notify log') path='notify log' ;;
                         'notify remove') path='notify remove' ;;
                         'notify test') path='notify test' ;;
                         'notify drill') path='notify drill' ;;
@@ -134,6 +135,7 @@ _awa_agent() {
             'notify') words='-h --help -V --version' ;;
             'notify add') words='-h --help -V --version --all --config --label --except-label --severity --after --repeat --resolved' ;;
             'notify list') words='-h --help -V --version --key-file --agent -o --output --config' ;;
+            'notify log') words='-h --help -V --version --key-file --agent -o --output --node --since' ;;
             'notify remove') words='-h --help -V --version --all --config' ;;
             'notify test') words='-h --help -V --version --config' ;;
             'notify drill') words='-h --help -V --version --key-file --agent --config' ;;
@@ -160,7 +162,7 @@ _awa_agent() {
             'path':0) words='accept' ;;
             'check':0) words='add list remove' ;;
             'join':0) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
-            'notify':0) words='add list remove test drill' ;;
+            'notify':0) words='add list log remove test drill' ;;
             'key':0) words='new new-check refresh cert' ;;
             'key new':0) compopt -o default; return ;;
             'key new-check':0) compopt -o default; return ;;

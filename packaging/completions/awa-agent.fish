@@ -19,7 +19,7 @@ function __awa_agent_at
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'check' 'check add' 'check list' 'check remove' 'init' 'join' 'run' 'notify' 'notify add' 'notify list' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
+                if contains -- $longer 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'events' 'changes' 'path' 'path accept' 'doctor' 'check' 'check add' 'check list' 'check remove' 'init' 'join' 'run' 'notify' 'notify add' 'notify list' 'notify log' 'notify remove' 'notify test' 'notify drill' 'key' 'key new' 'key new-check' 'key refresh' 'key cert' 'cluster' 'cluster name' 'backup' 'restore' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -239,6 +239,7 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l ignore-mounts -x -a '(__fish_
 complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label for this node'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a add -d 'Test the URL of a chat, pager or mail server, and send alarms there'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a list -d 'Show each channel of the cluster, and the servers that have it'
+complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a log -d 'Show the messages that the agents have sent or failed to send'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a remove -d 'Stop sending alarms to a URL'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a test -d 'Send a test message to each channel\'s URL, and call heartbeat_url'
 complete -c awa-agent -n "__awa_agent_at 'notify' 0" -a drill -d 'Send the messages for a node\'s outage and return, marked DRILL'
@@ -260,6 +261,13 @@ complete -c awa-agent -n "__awa_agent_at 'notify list'" -l key-file -r -F -d 'Ke
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l output -s o -x -a 'table json' -d 'Output format'
 complete -c awa-agent -n "__awa_agent_at 'notify list'" -l config -r -F -d 'Configuration file with notify'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l key-file -r -F -d 'Key file'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l output -s o -x -a 'table json' -d 'Output format'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l node -x -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')' -d 'Show only messages about this node'
+complete -c awa-agent -n "__awa_agent_at 'notify log'" -l since -x -d 'Start of the period'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l version -s V -d 'Show the version'
 complete -c awa-agent -n "__awa_agent_at 'notify remove'" -l all -d 'For all servers, also those that are down or join later'

@@ -377,6 +377,7 @@ _awa-agent_notify() {
     local -a commands=(
         'add:Test the URL of a chat, pager or mail server, and send alarms there'
         'list:Show each channel of the cluster, and the servers that have it'
+        'log:Show the messages that the agents have sent or failed to send'
         'remove:Stop sending alarms to a URL'
         'test:Send a test message to each channel'\''s URL, and call heartbeat_url'
         'drill:Send the messages for a node'\''s outage and return, marked DRILL'
@@ -393,6 +394,7 @@ _awa-agent_notify() {
             case $line[1] in
                 add) _awa-agent_notify_add ;;
                 list) _awa-agent_notify_list ;;
+                log) _awa-agent_notify_log ;;
                 remove) _awa-agent_notify_remove ;;
                 test) _awa-agent_notify_test ;;
                 drill) _awa-agent_notify_drill ;;
@@ -423,6 +425,17 @@ _awa-agent_notify_list() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
         '--config=[Configuration file with notify]:FILE:_files'
+}
+
+_awa-agent_notify_log() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '(-o --output)'{-o+,--output=}'[Output format]:table|json:(table json)' \
+        '*--node=[Show only messages about this node]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
+        '--since=[Start of the period]:TIME: '
 }
 
 _awa-agent_notify_remove() {
