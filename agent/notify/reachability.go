@@ -54,7 +54,7 @@ type reachability struct {
 	unreachableFrom time.Time // zero if it is reachable; in the future while a connection is under way
 	// returnedAt is when the service last became reachable again, for this agent or for the first of all.
 	returnedAt time.Time
-	err        error     // of the last test that failed
+	err        error     // of the last test
 	isSilent   bool      // the network has not answered the last test that ended
 	testedAt   time.Time // when the last test ended
 	isTesting  bool
@@ -179,7 +179,7 @@ func (r *reachability) run(ctx context.Context, test Test) {
 	r.isTesting = false
 	r.isInDoubt = false
 	r.isSilent = err != nil && !hasAnswered
-	r.err = cmp.Or(err, r.err)
+	r.err = err
 }
 
 // runIfDue runs a test if it is time for that. nobodyReaches is set if no agent reaches the service.
