@@ -26,9 +26,9 @@ type List interface {
 	Init(awa.ChangeSet) error
 	// Decide turns edits into changes, all or none.
 	Decide([]awa.Entry) ([]awa.Outcome, error)
-	// Restore replaces the list with a snapshot taken at index and term of Raft's log. Like Rebase, it saves
-	// the changes that it drops.
-	Restore(changes []awa.Change, index, term uint64) error
+	// Restore replaces the list with a snapshot taken at index and term of Raft's log, which is the list up to shared and
+	// then changes. Like Rebase, it saves the changes that it drops.
+	Restore(shared awa.Position, changes []awa.Change, index, term uint64) error
 	// SetPlace stores the last Raft entry applied to the list, and the voters. 0, 0 means that Raft does
 	// not write the list.
 	SetPlace(index, term uint64, voters awa.VoterSet) error

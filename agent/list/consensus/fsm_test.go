@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,8 +84,7 @@ func TestFSM_DiskFails(t *testing.T) {
 func TestSink(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	from, _ := newTestFSM(t, all[:4])
-	var sent bytes.Buffer
-	testaid.NoError(t, writeSnapshot(&sent, from.list, base{}, nil))
+	sent := snapshotText(t, from.list)
 	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
 	for name, test := range map[string]struct {
 		snap, err     string
@@ -111,6 +111,75 @@ func TestSink(t *testing.T) {
 		if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, all[:test.after]) {
 			t.Errorf("%s: the list is now %+v (%v)", name, got, err)
 		}
+	}
+}
+
+func snapshotText(t *testing.T, list List) *bytes.Buffer {
+	t.Helper()
+	content, size, err := openSnapshot(list, base{}, nil)
+	testaid.NoError(t, err)
+	var sent bytes.Buffer
+	if n, err := sent.ReadFrom(content); err != nil || n != size {
+		t.Fatalf("the snapshot has %d bytes (%v), and its size is %d", n, err, size)
+	}
+	return &sent
+}
+
+// A sink keeps only the changes that its list lacks, and those of the last pages, whatever parts they arrive in.
+func TestSink_dropsThePagesThatItHas(t *testing.T) {
+	const state = 5*pageSize + 3
+	all := testlist.Changes(t, state)
+	from, _ := newTestFSM(t, all)
+	sent := snapshotText(t, from.list).Bytes()
+	fetched := slices.Clone(all)
+	for i := range fetched {
+		fetched[i].Asked = ""
+	}
+	forked := append(slices.Clone(fetched[:2*pageSize]), awa.Change{ID: 2*pageSize + 1, Action: awa.Delete, Data: `{"id":1}`})
+	for name, test := range map[string]struct {
+		own      []awa.Change
+		mostHeld int
+	}{
+		"it has all":     {fetched, 2 * pageSize},
+		"it is behind":   {fetched[:3*pageSize], state - 3*pageSize},
+		"it has forked":  {forked, state - 2*pageSize},
+		"it has nothing": {nil, state},
+	} {
+		m, st := newTestFSM(t, nil)
+		testaid.NoError(t, st.Apply(test.own))
+		to, _ := m.Create(1, 1, 1, raft.Configuration{}, 1, nil)
+		for part := range slices.Chunk(sent, 1000) {
+			to.Write(part)
+		}
+		held := len(to.(*sink).changes)
+		testaid.NoError(t, to.Close())
+		last, _ := st.Changes(state-pageSize, 0)
+		if held > test.mostHeld || st.Position() != from.list.Position() || !slices.Equal(last, all[state-pageSize:]) {
+			t.Errorf("%s: it held %d changes and ended at %v, want at most %d and the leader's list", name, held,
+				st.Position(), test.mostHeld)
+		}
+	}
+}
+
+// replacedList has other changes than those of its digest.
+type replacedList struct{ List }
+
+func (l replacedList) Changes(since uint64, limit int) ([]awa.Change, error) {
+	changes, err := l.List.Changes(since, limit)
+	if since == 0 {
+		changes[0].Key = "another"
+	}
+	return changes, err
+}
+
+func TestSnapshotReader_withholdsTheEndOfAReplacedList(t *testing.T) {
+	from, _ := newTestFSM(t, testlist.Changes(t, pageSize+1))
+	content, _, err := openSnapshot(from.list, base{}, nil)
+	testaid.NoError(t, err)
+	content.(*snapshotReader).list = replacedList{from.list}
+	sent, err := io.ReadAll(content)
+	if lines := bytes.Count(sent, []byte("\n")); !errors.Is(err, ErrListChanged) || lines != 1+pageSize {
+		t.Errorf("it sent %d lines and ended with %v, want the head, one page and ErrListChanged", lines, err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -167,13 +166,13 @@ func (c *Consensus) restoreWith(r *run, changes []awa.Change, beyond uint64) err
 	if err != nil {
 		return err
 	}
-	var content bytes.Buffer
-	if err := writeSnapshot(&content, c.list, b, changes); err != nil {
+	content, size, err := openSnapshot(c.list, b, changes)
+	if err != nil {
 		return fmt.Errorf("write a snapshot: %w", err)
 	}
 	if r.CurrentTerm() != term { // another leader may have decided edits
 		return ErrNotLeader
 	}
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: beyond, Size: int64(content.Len())}
-	return r.Restore(meta, &content, c.cfg.Timing.Heartbeat)
+	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: beyond, Size: size}
+	return r.Restore(meta, content, c.cfg.Timing.Heartbeat)
 }

@@ -1,11 +1,9 @@
 package consensus
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -13,7 +11,10 @@ import (
 )
 
 // No snapshot is stored. Raft's snapshot is the base, and its content is the list as it is when a
-// leader sends it.
+// leader sends it. Neither side holds the whole history in memory (snapshotsend.go, snapshotreceive.go).
+
+// pageSize is how many changes are read at a time.
+const pageSize = 1024
 
 // snapshotHead is the first line of a snapshot that agents send each other. One line per change follows.
 type snapshotHead struct {
@@ -54,45 +55,20 @@ func (m *fsm) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil || b.At.Index == 0 {
 		return nil, nil, fmt.Errorf("there is no snapshot (%v)", err)
 	}
-	var content bytes.Buffer
-	if id != "" {
-		err = writeSnapshot(&content, m.list, b, nil)
-	}
 	meta := b.snapshot()
-	meta.Size = int64(content.Len())
-	return meta, io.NopCloser(&content), err
-}
-
-// writeSnapshot writes the list as far as Raft has applied it, and then the changes more, which must continue it.
-func writeSnapshot(to *bytes.Buffer, list List, b base, more []awa.Change) error {
-	m := list.Meta()
-	digest, _, err := list.DigestAt(m.State)
-	if err != nil {
-		return err
+	if id == "" {
+		return meta, io.NopCloser(strings.NewReader("")), nil
 	}
-	head := snapshotHead{Version: 1, Cluster: m.Cluster, History: m.History, State: m.State, Digest: digest,
-		Index: m.Index, Term: m.Term, VotersSince: b.voters().Mark().Since}
-	for _, c := range more {
-		if c.ID != head.State+1 {
-			return fmt.Errorf("change %d does not follow change %d", c.ID, head.State)
-		}
-		head.State = c.ID
-		head.Digest = head.Digest.Next(c)
-	}
-	e := json.NewEncoder(to) // numbers and strings can't fail
-	e.Encode(head)
-	err = EachChange(list, m.State, func(c awa.Change) { e.Encode(c) })
-	for _, c := range more {
-		e.Encode(c)
-	}
-	return err
+	content, size, err := openSnapshot(m.list, b, nil)
+	meta.Size = size
+	return meta, io.NopCloser(content), err
 }
 
 // EachChange calls f with the list's changes up to state, in their order. It ends early if the list is
 // cut meanwhile.
 func EachChange(list List, state uint64, f func(awa.Change)) error {
 	for at := uint64(0); at < state; {
-		changes, err := list.Changes(at, int(min(4096, state-at)))
+		changes, err := list.Changes(at, int(min(pageSize, state-at)))
 		if len(changes) == 0 {
 			return err
 		}
@@ -108,69 +84,4 @@ func EachChange(list List, state uint64, f func(awa.Change)) error {
 func (m *fsm) Create(_ raft.SnapshotVersion, index, term uint64, config raft.Configuration, configIndex uint64,
 	_ raft.Transport) (raft.SnapshotSink, error) {
 	return &sink{fsm: m, next: base{At: place{term, index}, Servers: config.Servers, ServersIndex: configIndex}}, nil
-}
-
-// sink takes a leader's snapshot. It stays empty when this agent only compacts its own log.
-type sink struct {
-	bytes.Buffer
-	fsm  *fsm
-	next base
-}
-
-func (*sink) ID() string    { return "" }
-func (*sink) Cancel() error { return nil }
-
-// Close writes the list and then the base, which must never be ahead of the list. Raft only logs an
-// error and tries again, so the Disk is told too.
-func (s *sink) Close() (err error) {
-	m := s.fsm
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.broken {
-		return errBroken
-	}
-	if s.Len() > 0 {
-		err = s.restore()
-	}
-	if err == nil {
-		err = m.advance(s.next)
-	}
-	m.disk.Failed(err)
-	return err
-}
-
-// restore replaces the list with the received snapshot, unless Raft has already applied later entries.
-func (s *sink) restore() error {
-	list := s.fsm.list
-	at := s.next.At
-	m := list.Meta()
-	d := json.NewDecoder(s)
-	var head snapshotHead
-	if err := d.Decode(&head); err != nil {
-		return fmt.Errorf("read the snapshot: %w", err)
-	}
-	if head.Version != 1 || head.Cluster != m.Cluster || head.History != m.History {
-		return fmt.Errorf("the snapshot (version %d, cluster %s, history %s) is not of this list (cluster %s, history %s)",
-			head.Version, head.Cluster, head.History, m.Cluster, m.History)
-	}
-	s.next.VotersSince = cmp.Or(head.VotersSince, s.next.ServersIndex)
-	if head.Index > at.Index {
-		at = place{head.Term, head.Index}
-	}
-	if at.Index <= m.Index {
-		return nil
-	}
-	var t awa.Translator
-	var changes []awa.Change
-	for id := uint64(1); id <= head.State; id++ {
-		var c awa.Change
-		if err := d.Decode(&c); err != nil {
-			return fmt.Errorf("read change %d of the snapshot: %w", id, err)
-		}
-		if head.Digest == (awa.Digest{}) {
-			c = t.Translate(c)
-		}
-		changes = append(changes, c)
-	}
-	return list.Restore(changes, at.Index, at.Term)
 }

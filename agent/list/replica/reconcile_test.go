@@ -87,7 +87,7 @@ func TestRebase_SnapshotMeanwhile(t *testing.T) {
 		conflicting.Key = "only here"
 		st := testlist.New(t, []awa.Change{conflicting})
 		r := new(network).newReplica(t, st)
-		r.cfg.Peers = snapshotMeanwhile{r.cfg.Peers, func() { testaid.NoError(t, st.Restore(leaders, 9, 1)) }}
+		r.cfg.Peers = snapshotMeanwhile{r.cfg.Peers, func() { testaid.NoError(t, st.Restore(awa.Position{}, leaders, 9, 1)) }}
 		leader := awa.Self{Cluster: testlist.Cluster, History: testlist.History, State: 3}
 		testaid.NoError(t, r.rebase(t.Context(), "a:1", leader, awa.Diverged.Condition("n1")))
 		testaid.NoError(t, r.raft.Stop(time.Second))

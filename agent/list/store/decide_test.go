@@ -347,7 +347,7 @@ func TestStore_Decide_keyUsedAgain(t *testing.T) {
 			for i := range all {
 				all[i].Asked = "" // /sync omits the fingerprint
 			}
-			noError(t, restored.Restore(all, 2, 3))
+			noError(t, restored.Restore(awa.Position{}, all, 2, 3))
 			check(restored, "where it came with a snapshot", true)
 			check(reopen(t, restored), "the same, after a restart", true)
 		})

@@ -41,7 +41,7 @@ func Open(path string) (*Store, error) {
 	m := s.meta
 	aheadOfRaft := m.Index > 0 && m.State < s.list.State() // ce9a265 let voters fetch changes
 	if err == nil && aheadOfRaft {
-		err = s.cut(m.State, m)
+		err = s.rewrite(m.State, nil, m) // nothing is lost, because Raft makes those changes again
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())

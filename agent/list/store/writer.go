@@ -33,7 +33,7 @@ func (s *Store) Init(set awa.ChangeSet) error {
 	m.History = set.History
 	m.Fork = set.Fork
 	m.Epoch = set.History.Epoch
-	return s.rewrite(set.Changes, m)
+	return s.rewrite(0, set.Changes, m)
 }
 
 // SetPlace stores the last applied Raft position and the voters. 0, 0 means that this agent has no log.
@@ -51,35 +51,44 @@ func (s *Store) SetPlace(index, term uint64, voters awa.VoterSet) error {
 }
 
 // Restore atomically replaces the list with a snapshot taken at index and term, and saves the changes that
-// this drops to a file. If the list already continues the snapshot with later changes from other agents,
-// it is kept, so that it never moves backward. After an error the list is unchanged.
-func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
+// this drops to a file. The snapshot is the list up to shared, and then changes. If the list already continues the snapshot
+// with later changes from other agents, it is kept, so that it never moves backward. After an error the list is unchanged.
+func (s *Store) Restore(shared awa.Position, changes []awa.Change, index, term uint64) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
 	if s.meta.Cluster == "" {
 		return s.notJoined()
 	}
+	if shared.State > 0 {
+		digest, _, err := s.DigestAt(shared.State)
+		if err != nil {
+			return err
+		}
+		if digest != shared.Digest {
+			return awa.Faultf(awa.ErrConflict, "the list has changed while the snapshot arrived")
+		}
+	}
 	m := s.meta
 	m.Index, m.Term = index, term
-	m.State = uint64(len(changes))
+	m.State = shared.State + uint64(len(changes))
 	if state := s.list.State(); state > m.State {
-		stored, err := s.changesBetween(0, state)
+		stored, err := s.changesBetween(shared.State, state)
 		damaged := errors.Is(err, awa.ErrDamaged) // the snapshot repairs a damaged list
 		if err != nil && !damaged {
 			return err
 		}
 		if !damaged && continuesSnapshot(stored, changes, index) {
-			last := stored[state-1]
+			last := stored[len(stored)-1]
 			m.Index, m.Term = last.Index, last.Term
 			m.State = state
 			return s.commit(s.list, s.list.Draft(), m)
 		}
 	}
-	return s.replace(changes, m, "the leader sent a node list that lacks these changes")
+	return s.replace(shared.State, changes, m, "the leader sent a node list that lacks these changes")
 }
 
 // continuesSnapshot reports whether list starts with the changes of a snapshot taken at index, and ends after that
-// index. list must be longer than snapshot.
+// index. Both begin at the same change, and list must be longer.
 func continuesSnapshot(list, snapshot []awa.Change, index uint64) bool {
 	last := list[len(list)-1]
 	return last.Index > index && slices.EqualFunc(list[:len(snapshot)], snapshot, awa.Change.Same)
@@ -114,11 +123,7 @@ func (s *Store) Rebase(from, state uint64, to awa.Meta, why string) error {
 	m.Fork = to.Fork
 	m.Voters = to.Voters
 	m.Index, m.Term, m.State = 0, 0, 0 // Raft no longer writes the list
-	kept, err := s.changesBetween(0, state)
-	if err != nil {
-		return err
-	}
-	return s.replace(kept, m, why)
+	return s.replace(state, nil, m, why)
 }
 
 // SetEpoch stores epoch if it is the highest seen so far.
@@ -152,29 +157,43 @@ func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 	return s.commit(s.list, s.list.Draft(), m)
 }
 
-// cut drops the changes after a state without saving them, because Raft makes them again. The caller holds deciding.
-func (s *Store) cut(state uint64, m awa.Meta) error {
-	kept, err := s.changesBetween(0, state)
+// rewrite makes the first kept changes, and then changes, the file's list. If that may lose a change, use replace. The
+// caller holds deciding.
+func (s *Store) rewrite(kept uint64, changes []awa.Change, m awa.Meta) error {
+	list := awa.NewList()
+	for list.State() < kept {
+		page, err := s.changesBetween(list.State(), min(list.State()+replayPage, kept))
+		if err != nil {
+			return err
+		}
+		d, err := draftWith(list, page)
+		if err != nil {
+			return err
+		}
+		d.Commit()
+	}
+	d, err := draftWith(list, changes)
 	if err != nil {
 		return err
-	}
-	return s.rewrite(kept, m)
-}
-
-// rewrite makes changes, from id 1, the file's list. If that may lose a change, use replace. The caller holds deciding.
-func (s *Store) rewrite(changes []awa.Change, m awa.Meta) error {
-	list := awa.NewList()
-	d := list.Draft()
-	for _, c := range changes {
-		if err := d.Apply(c); err != nil {
-			return fmt.Errorf("apply change %d: %w", c.ID, err)
-		}
 	}
 	return s.commit(list, d, m)
 }
 
+// replayPage is how many of the kept changes rewrite has in memory at a time.
+const replayPage = 1024
+
+func draftWith(list *awa.List, changes []awa.Change) (*awa.Draft, error) {
+	d := list.Draft()
+	for _, c := range changes {
+		if err := d.Apply(c); err != nil {
+			return nil, fmt.Errorf("apply change %d: %w", c.ID, err)
+		}
+	}
+	return d, nil
+}
+
 // commit writes a draft and m in one transaction, and then publishes them. list is the list under d:
-// either s.list, or an empty list that replaces it. The caller holds deciding.
+// either s.list, or an earlier version of it, which may be empty. The caller holds deciding.
 func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	replaces := list != s.list
 	digest := s.digest
@@ -184,11 +203,7 @@ func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	}
 	err := s.update(func(tx *bolt.Tx) (err error) {
 		if replaces {
-			digest = awa.FirstDigest(m.Cluster)
-			if err := deleteIDs(bucketOf(tx, bucketChanges), d.State()+1, math.MaxUint64); err != nil {
-				return err
-			}
-			if _, err := resetBucket(tx, bucketNodes); err != nil {
+			if digest, err = rewind(tx, list, m.Cluster, d.State()); err != nil {
 				return err
 			}
 		}
@@ -221,16 +236,43 @@ func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	return nil
 }
 
+// rewind gives the file the nodes of an earlier version of its list, and returns that version's digest. It leaves the changes
+// up to the state next, which the caller overwrites.
+func rewind(tx *bolt.Tx, earlier *awa.List, cluster string, next uint64) (digest awa.Digest, err error) {
+	digest = awa.FirstDigest(cluster)
+	if earlier.State() > 0 {
+		if digest, err = digestAt(tx, earlier.State()); err != nil {
+			return digest, err
+		}
+	}
+	if err := deleteIDs(bucketOf(tx, bucketChanges), next+1, math.MaxUint64); err != nil {
+		return digest, err
+	}
+	nodes, err := resetBucket(tx, bucketNodes)
+	if err != nil {
+		return digest, err
+	}
+	for _, n := range earlier.Nodes() {
+		if err := putNode(nodes, n.ID, &n); err != nil {
+			return digest, err
+		}
+	}
+	return digest, nil
+}
+
 // putNodes writes the nodes that a draft touches.
 func putNodes(b *bolt.Bucket, d *awa.Draft) error {
-	return d.Touched(func(id uint64, n *awa.Node) error {
-		if n == nil {
-			return b.Delete(idKey(id))
-		}
-		value, err := json.Marshal(n)
-		if err != nil {
-			return err
-		}
-		return b.Put(idKey(id), value)
-	})
+	return d.Touched(func(id uint64, n *awa.Node) error { return putNode(b, id, n) })
+}
+
+// putNode writes a node, or deletes it if n is nil.
+func putNode(b *bolt.Bucket, id uint64, n *awa.Node) error {
+	if n == nil {
+		return b.Delete(idKey(id))
+	}
+	value, err := json.Marshal(n)
+	if err != nil {
+		return err
+	}
+	return b.Put(idKey(id), value)
 }

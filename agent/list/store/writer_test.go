@@ -27,7 +27,7 @@ func TestStore_Restore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newInitialized(t)
 			noError(t, s.Apply(sent))
-			equal(t, "transactions", countTransactions(t, s, func() { noError(t, s.Restore(all, 40, 3)) }), 1)
+			equal(t, "transactions", countTransactions(t, s, func() { noError(t, s.Restore(awa.Position{}, all, 40, 3)) }), 1)
 			for range 2 {
 				equal(t, "changes", changesOf(t, s), all)
 				equal(t, "place", [3]uint64{s.Meta().Index, s.Meta().Term, s.Meta().State}, [3]uint64{40, 3, 3})
@@ -36,11 +36,47 @@ func TestStore_Restore(t *testing.T) {
 			}
 			next := awa.Change{ID: 4, Action: awa.Delete, Data: `{"id":1}`}
 			wantError(t, s.Apply([]awa.Change{next}), awa.ErrGap, "a voter gets")
-			wantError(t, s.Restore([]awa.Change{next}, 50, 3), awa.ErrGap)
+			wantError(t, s.Restore(awa.Position{}, []awa.Change{next}, 50, 3), awa.ErrGap)
 			equal(t, "state", s.State(), 3)
 			noError(t, s.SetPlace(0, 0, awa.VoterSet{}))
 			noError(t, s.Apply([]awa.Change{next}))
 		})
+	}
+}
+
+// A snapshot whose start is left out has the result of the whole one, whichever list is longer and wherever they differ.
+func TestStore_Restore_afterSharedChanges(t *testing.T) {
+	const most = 4
+	listWith := func(common int) []awa.Change { // the others have the same first changes
+		s := newInitialized(t)
+		for i := 1; i <= most; i++ {
+			mustDecide(t, s, createNode(i+100*min(1, max(0, i-common))))
+		}
+		return changesOf(t, s)
+	}
+	leaders := listWith(most)
+	for _, common := range []int{2, most} {
+		own := listWith(common)
+		for _, c := range []struct{ has, sent, shared int }{{4, 4, 2}, {2, 4, 2}, {4, 3, 1}, {4, 2, 2}, {3, 4, 1}} {
+			want, got := newInitialized(t), newInitialized(t)
+			noError(t, want.Apply(own[:c.has]))
+			noError(t, got.Apply(own[:c.has]))
+			index := leaders[c.sent-1].Index
+			noError(t, want.Restore(awa.Position{}, leaders[:c.sent], index, 3))
+			shared := awa.Position{State: uint64(c.shared)}
+			wantError(t, got.Restore(shared, leaders[c.shared:c.sent], index, 3), awa.ErrConflict)
+			shared.Digest = awa.DigestOf(got.Meta().Cluster, leaders[:c.shared])
+			noError(t, got.Restore(shared, leaders[c.shared:c.sent], index, 3))
+			saved := func(s *Store) int { return len(backup.SavedFiles(filepath.Dir(s.path))) }
+			for range 2 {
+				equal(t, "place", [2]uint64{got.Meta().Index, got.Meta().State}, [2]uint64{want.Meta().Index, want.Meta().State})
+				equal(t, "changes", changesOf(t, got), changesOf(t, want))
+				equal(t, "position", got.Position(), want.Position())
+				equal(t, "nodes", got.Nodes(), want.Nodes())
+				equal(t, "saved files", saved(got), saved(want))
+				got = reopen(t, got)
+			}
+		}
 	}
 }
 
@@ -51,7 +87,7 @@ func TestStore_Restore_older(t *testing.T) {
 	all := changesOf(t, from)
 	s := newInitialized(t)
 	noError(t, s.Apply(all))
-	noError(t, s.Restore(all[:2], all[1].Index, all[1].Term))
+	noError(t, s.Restore(awa.Position{}, all[:2], all[1].Index, all[1].Term))
 	for range 2 {
 		equal(t, "position", s.Position(), from.Position())
 		equal(t, "place", [3]uint64{s.Meta().Index, s.Meta().Term, s.Meta().State}, [3]uint64{all[2].Index, all[2].Term, 3})
@@ -59,14 +95,14 @@ func TestStore_Restore_older(t *testing.T) {
 	}
 	noError(t, s.SetPlace(0, 0, awa.VoterSet{}))
 	other := []awa.Change{all[0], {ID: 2, Action: awa.Delete, Data: `{"id":1}`, Index: 9, Term: 2}}
-	noError(t, s.Restore(other, 9, 2))
+	noError(t, s.Restore(awa.Position{}, other, 9, 2))
 	equal(t, "state of another list", s.State(), 2)
 }
 
 // Restore and Rebase save exactly the changes that they drop. If saving fails, they drop nothing.
 func TestStore_replace(t *testing.T) {
 	for name, replace := range map[string]func(s *Store, kept []awa.Change) error{
-		"a snapshot": func(s *Store, kept []awa.Change) error { return s.Restore(kept, 50, 3) },
+		"a snapshot": func(s *Store, kept []awa.Change) error { return s.Restore(awa.Position{}, kept, 50, 3) },
 		"a switch": func(s *Store, kept []awa.Change) error {
 			return s.Rebase(s.State(), uint64(len(kept)), s.Meta(), "a test")
 		},
@@ -149,7 +185,7 @@ func TestStore_anyWay(t *testing.T) {
 					noError(t, s.Apply(right[s.State():min(len(right), int(s.State())+r.IntN(5))]))
 				case at == 0 || r.IntN(9) == 0:
 					at = min(len(log)-1, at+r.IntN(20))
-					noError(t, s.Restore(snapshots[at], log[at].Index, log[at].Term))
+					noError(t, s.Restore(awa.Position{}, snapshots[at], log[at].Index, log[at].Term))
 				case r.IntN(6) == 0 && restarts > 0:
 					restarts--
 					s = reopen(t, s)
