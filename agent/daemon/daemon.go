@@ -316,7 +316,8 @@ func (d *Daemon) replicaConfig() replica.Config {
 	return replica.Config{
 		List: d.store, Peers: peers{d.client, d.watch}, Dir: d.cfg.DataDir, Instance: d.instance,
 		Node: d.Node, AdoptHost: d.adoptHost, KeepHost: d.keepHost, RemainingSilences: d.repairs.Remaining,
-		Seen: d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(), DiskFault: d.disks.OwnFault,
+		WatchedOutages: d.events.WatchedOutages,
+		Seen:           d.seen, WhyNoLeader: d.status.WhyNoLeader, Contacts: d.joinAddrs(), DiskFault: d.disks.OwnFault,
 		ClusterName: d.cfg.ClusterName, Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -89,15 +90,20 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 	nodes := r.list.Nodes()
 	voters := r.Voters()
 	limit := max(1, len(nodes)/10)
-	var all []awa.Node
+	offlineFor := map[uint64]time.Duration{}
 	for _, n := range nodes {
-		s, known := r.cfg.Seen(n)
-		exempt := n.Expiry() == 0 || n.InMaintenance(time.Now()) || slices.Contains(voters, n.UID)
-		if exempt {
+		if n.Expiry() == 0 || n.InMaintenance(time.Now()) || slices.Contains(voters, n.UID) {
 			continue
 		}
-		expiredHere := known && !s.Online && s.AliveFor == 0 && s.For >= n.Expiry()
-		if !expiredHere || !r.majorityConfirmsExpiry(ctx, n) {
+		if s, known := r.cfg.Seen(n); known && !s.Online && s.AliveFor == 0 {
+			offlineFor[n.ID] = s.For
+		}
+	}
+	r.addEarlierRuns(offlineFor)
+	var all []awa.Node
+	for _, n := range nodes {
+		lasted, isOffline := offlineFor[n.ID]
+		if !isOffline || lasted < n.Expiry() || !r.majorityConfirmsExpiry(ctx, n) {
 			continue
 		}
 		all = append(all, n)
@@ -106,6 +112,21 @@ func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 		}
 	}
 	return all
+}
+
+// addEarlierRuns extends the outages of some nodes, by id, with what this agent has watched before its last start. The time
+// in which it was off doesn't count, because the node may only have lost its power with the rest of the site.
+func (r *Replica) addEarlierRuns(offlineFor map[uint64]time.Duration) {
+	if len(offlineFor) == 0 || r.cfg.WatchedOutages == nil {
+		return
+	}
+	watched, err := r.cfg.WatchedOutages(slices.Collect(maps.Keys(offlineFor)))
+	if err != nil {
+		r.log.Debug("can't read since when temporary nodes are offline", "error", err)
+	}
+	for id, lasted := range watched {
+		offlineFor[id] = max(offlineFor[id], lasted)
+	}
 }
 
 // majorityConfirmsExpiry reports whether a majority of the agents asked, counting this agent, has seen n offline

@@ -49,6 +49,20 @@ func TestExpired(t *testing.T) {
 	}
 }
 
+func TestExpired_countsEarlierRuns(t *testing.T) {
+	for watched, want := range map[time.Duration]int{time.Hour: 1, time.Hour - 1: 0} {
+		r := (&network{}).newReplica(t, newList(t, 4))
+		r.cfg.Seen = seenAs(map[string]Seen{testlist.UID(2): {For: time.Minute}})
+		r.cfg.WatchedOutages = func([]uint64) (map[uint64]time.Duration, error) {
+			return map[uint64]time.Duration{2: watched}, nil
+		}
+		r.mustUpdate(t, fmt.Sprintf(`{"id":2,"name":"n1","host":"10.0.0.1","port":2,"uid":%q,"ephemeral":"1h"}`, testlist.UID(2)))
+		if got := r.expiredNodes(t.Context()); len(got) != want {
+			t.Errorf("after %v in all runs: got %v, want %d nodes", watched, got, want)
+		}
+	}
+}
+
 // mustUpdate updates a node directly on the replica's list.
 func (r *Replica) mustUpdate(t *testing.T, data string) {
 	t.Helper()

@@ -97,6 +97,9 @@ type Config struct {
 	// Seen returns whether a node was online in the recent sweeps, and for how long. ok is false if it has not been
 	// checked yet.
 	Seen func(awa.Node) (seen Seen, ok bool)
+	// WatchedOutages returns for how long this agent has watched the present outage of some nodes, in all its runs, by
+	// id. It may be nil.
+	WatchedOutages func(ids []uint64) (map[uint64]time.Duration, error)
 	// RemainingSilences returns the silences that a node should have, if some have ended with their problems. It may be nil.
 	RemainingSilences func(awa.Node) (rest []awa.Silence, differ bool)
 	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.

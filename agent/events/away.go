@@ -1,0 +1,44 @@
+package events
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// WatchedOutages returns for how long this agent has watched the present outage of each of some nodes, by id. It adds up all
+// runs of the agent, without the gaps. It omits a node whose events show no such outage.
+func (l *Log) WatchedOutages(ids []uint64) (map[uint64]time.Duration, error) {
+	l.mu.Lock()
+	pending := slices.Clone(l.pending)
+	now := diagnosis.Earlier(l.clock(), l.origin.Add(l.Elapsed())) // a leap of the clock may have no event yet
+	l.mu.Unlock()
+	isWanted := map[uint64]bool{}
+	for _, id := range ids {
+		isWanted[id] = true
+	}
+	since := map[uint64]time.Time{} // the start of each outage, which each gap moves forward
+	err := l.scan(func(id uint64) bool { return isWanted[id] }, pending, func(e *awa.Event) {
+		switch {
+		case e.Kind == awa.EventWatching:
+			for id, start := range since {
+				since[id] = diagnosis.Earlier(start.Add(time.Duration(e.Lasted)), e.At)
+			}
+		case !isWanted[e.NodeID] || e.Verdict == "":
+		case diagnosis.IsDead(e.Verdict) && e.Kind != awa.EventFlapping:
+			since[e.NodeID] = e.At
+		default:
+			delete(since, e.NodeID)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	watched := map[uint64]time.Duration{}
+	for id, start := range since {
+		watched[id] = now.Sub(start)
+	}
+	return watched, nil
+}
