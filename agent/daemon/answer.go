@@ -35,7 +35,15 @@ func (a *agent) Self() awa.Self {
 		Started: host.UnixAt(a.started, now), Booted: host.UnixAt(a.boot.At, now), Boot: a.boot.ID,
 	}
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list
+	hasList := a.hasList.Load()                          // before Describe reads the list
 	a.Describe(&self)
+	if !hasList { // so that nobody joins, or makes a backup, from a part of the list
+		self.Cluster = ""
+		self.History = awa.History{}
+		self.State = 0
+		self.Digest = awa.Digest{}
+		self.Fork = nil
+	}
 	self.Name = a.listedName()
 	self.Build = ownBuild()
 	self.SavedAt = a.SavedAt()

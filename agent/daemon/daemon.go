@@ -101,6 +101,7 @@ type Daemon struct {
 
 	listed      chan struct{}          // closed once this agent has the list and is on it
 	waiting     chan struct{}          // closed after the first failed attempt to join
+	hasList     atomic.Bool            // the list is there, and is not partial; see replica.IsPartial
 	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
 	channelHosts    atomic.Pointer[[]string] // of the notify URLs and the heartbeat
@@ -145,6 +146,7 @@ func Open(cfg Config) (*Daemon, error) {
 	}
 	watched, _ := st.Watched() // zero if it is unknown
 	d.wasAway = !watched.IsZero() && cfg.Clock().Sub(watched) > awa.RestartGrace
+	d.hasList.Store(st.Meta().Cluster != "" && !replica.IsPartial(st))
 	d.host.Store(&cfg.Host)
 	d.resumeLease()
 	err = d.budgetFiles()

@@ -64,7 +64,7 @@ func (d *Daemon) joinSummary() string {
 
 // clusterSummary describes the last background sweep.
 func (d *Daemon) clusterSummary() string {
-	if d.store.Meta().Cluster == "" {
+	if !d.hasList.Load() {
 		return d.joinSummary()
 	}
 	result := d.watch.Last().Current(d.store.Nodes())

@@ -39,6 +39,14 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 	return nil
 }
 
+// completeJoin fetches the rest of a partial list. If that is slow, the agent counts as waiting for other servers, so that
+// systemd doesn't give up on its start.
+func (d *Daemon) completeJoin(ctx context.Context) error {
+	slow := time.AfterFunc(joinTimeout, func() { d.recordJoinFailure("it is still fetching the changes") })
+	defer slow.Stop()
+	return replica.CompleteJoin(ctx, d.replicaConfig())
+}
+
 // joinTimeout is the initial timeout for each agent to join. It is short, so that an agent that is down does not delay
 // the start of a new cluster.
 const joinTimeout = 2 * time.Second

@@ -99,9 +99,10 @@ func (d *Daemon) runListParts(quit, ctx context.Context) error {
 	if err := d.obtainList(untilQuit); err != nil {
 		return err
 	}
-	if untilQuit.Err() != nil {
+	if d.completeJoin(untilQuit) != nil || untilQuit.Err() != nil {
 		return nil
 	}
+	d.hasList.Store(true)
 	d.findRoutes(untilQuit, true) // or the first sweep would miss the contacts
 	d.warnOfLowFileLimit()
 	d.recorder.Begin(d.cfg.Name)

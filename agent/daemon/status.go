@@ -9,6 +9,7 @@ import (
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // onEvents passes the sweeps' events to the event log and the dispatcher.
@@ -111,8 +112,12 @@ func (d *Daemon) nameOf(uid string) string {
 // requireList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask
 // for the list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
 func (d *Daemon) requireList() error {
-	if d.store.Meta().Cluster != "" {
+	if d.hasList.Load() {
 		return nil
+	}
+	if d.store.Meta().Cluster != "" {
+		return awa.Faultf(awa.ErrNotJoined, "agent %s is still fetching the node list, and has %s: ask again in a minute",
+			d.cfg.Name, words.Count(int(d.store.State()), "change"))
 	}
 	if failed := d.joinFailure.Load(); failed != nil {
 		return awa.Faultf(awa.ErrNotJoined, "agent %s has no node list yet, because it can't join: %s", d.cfg.Name, *failed)

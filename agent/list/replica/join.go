@@ -21,9 +21,9 @@ type FailedContact struct {
 
 func (t FailedContact) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 
-// Join fetches the list from one of the contacts, tried in random order, and reports whether it
-// succeeded. After each unsuccessful round it calls failed with the reasons, and retries after a
-// growing pause unless failed returns false. timeout applies to each contact in the first round.
+// Join fetches the first page of the list from one of the contacts, tried in random order, and reports whether it
+// succeeded. CompleteJoin fetches the rest. After each unsuccessful round it calls failed with the reasons, and
+// retries after a growing pause unless failed returns false. timeout applies to each contact in the first round.
 func Join(ctx context.Context, cfg Config, timeout time.Duration,
 	failed func(tried []FailedContact, pause time.Duration) (again bool)) (joined bool, err error) {
 	pauses := newJoinPauses()
@@ -66,14 +66,10 @@ func joinFrom(ctx context.Context, cfg Config, addr string, timeout time.Duratio
 	if err := errors.Join(upgradeErr, resetErr); err != nil {
 		return err
 	}
-	if err := cfg.List.Init(toCurrentFormat(cfg.List, set)); err != nil {
+	if err := initWithFirstPage(cfg.List, set); err != nil {
 		return err
 	}
 	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
-	if cfg.List.State() < set.State {
-		// If this fails, the missing changes are fetched later, when a ping shows an agent with a longer list.
-		pullChanges(ctx, cfg, addr)
-	}
 	return nil
 }
 

@@ -102,6 +102,9 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 		} else if st.Meta().Cluster == "" {
 			_, err = Join(ctx, cfg, syncTimeout, func([]FailedContact, time.Duration) bool { return true })
 		}
+		if err == nil {
+			err = CompleteJoin(ctx, cfg)
+		}
 		if err != nil {
 			return
 		}

@@ -170,13 +170,24 @@ func TestJoin(t *testing.T) {
 		"it is damaged":      {changeSetOf(all[1:]), false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := testlist.Open(t)
-			cfg := (&network{lists: map[string]awa.ChangeSet{"a:1": test.set}}).newReplica(t, st).cfg
-			cfg.Contacts = []string{"a:1", "b:1"}
-			joined, err := Join(t.Context(), cfg, syncTimeout, func([]FailedContact, time.Duration) bool { return false })
-			if joined != test.joined || err != nil || st.State() != test.state {
-				t.Errorf("joined: %t (%v), at change %d", joined, err, st.State())
-			}
+			synctest.Test(t, func(t *testing.T) {
+				st := testlist.Open(t)
+				cfg := (&network{lists: map[string]awa.ChangeSet{"a:1": test.set}}).newReplica(t, st).cfg
+				cfg.Contacts = []string{"a:1", "b:1"}
+				joined, err := Join(t.Context(), cfg, syncTimeout, func([]FailedContact, time.Duration) bool { return false })
+				if IsPartial(st) != test.joined {
+					t.Errorf("after the first page, IsPartial is %t", IsPartial(st))
+				}
+				began := time.Now()
+				testaid.NoError(t, CompleteJoin(t.Context(), cfg))
+				hasWaited := time.Since(began) >= firstFetchPatience
+				if joined != test.joined || err != nil || st.State() != test.state || IsPartial(st) {
+					t.Errorf("joined: %t (%v), at change %d, partial: %t", joined, err, st.State(), IsPartial(st))
+				}
+				if hasWaited != (test.joined && test.state < test.set.State) {
+					t.Errorf("the rest took %v, want it to give up only on a contact that sends no more", time.Since(began))
+				}
+			})
 		})
 	}
 }
