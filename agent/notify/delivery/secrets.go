@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"encoding/base64"
 	"net/url"
 	"regexp"
 	"slices"
@@ -40,7 +41,8 @@ func (u URL) hideExcept(text, host string) string {
 	}
 	var secrets []string
 	if password, ok := parsed.User.Password(); ok {
-		secrets = append(secrets, password, url.QueryEscape(password))
+		basic := base64.StdEncoding.EncodeToString([]byte(parsed.User.Username() + ":" + password)) // a debug page echoes it
+		secrets = append(secrets, password, url.QueryEscape(password), strings.TrimRight(basic, "="))
 	}
 	if slices.Contains(hasHost, u.service()) {
 		host = parsed.Hostname()

@@ -56,3 +56,10 @@ func TestURL_Each(t *testing.T) {
 		}
 	}
 }
+
+func TestURL_hide_echoedLogin(t *testing.T) {
+	u, err := ParseURL("generic+http://u:pwSECRET1@chat.example/hook")
+	if got := u.hide("Authorization: Basic dTpwd1NFQ1JFVDE="); err != nil || got != "Authorization: Basic …=" {
+		t.Errorf("got %q, %v, want the login hidden", got, err)
+	}
+}
