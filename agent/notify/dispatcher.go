@@ -140,8 +140,9 @@ func (d *Dispatcher) channelOf(t Target) (Channel, *URLReceiver) {
 		c.service = n.service
 	}
 	to := newReceiver(t, d.agent.Dial, c.service)
-	to.SendViaOthers = func(ctx context.Context, text delivery.Text) (string, error) {
-		return d.askOthers(ctx, noticeOf(c.ID, text), "can't reach the service: another agent sent the notification")
+	to.SendViaOthers = func(ctx context.Context, text delivery.Text, most int) (string, error) {
+		return d.askOthers(ctx, noticeOf(c.ID, text), most,
+			"can't reach the service: another agent sent the notification")
 	}
 	to.record = d.recorderFor(c.ID, t.URL.String(), t.URL.Scheme())
 	c.To = to

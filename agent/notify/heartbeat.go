@@ -90,7 +90,8 @@ func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	// monitor doesn't know the URL.
 	isRefused := errors.Is(err, delivery.ErrUnknownCheck)
 	if err != nil && !isRefused && ctx.Err() == nil {
-		if _, relayErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText); relayErr == nil {
+		notice := awa.Notice{To: url.ID(), Title: "heartbeat"}
+		if _, relayErr := d.askOthers(ctx, notice, maxRelays, successText); relayErr == nil {
 			err = nil
 		}
 	}

@@ -56,6 +56,7 @@ type reachability struct {
 	returnedAt time.Time
 	err        error     // of the last test
 	isSilent   bool      // the network has not answered the last test that ended
+	brokenOff  int       // how many tests in a row have broken off a session
 	testedAt   time.Time // when the last test ended
 	isTesting  bool
 	isInDoubt  bool // a test is due at once
@@ -180,6 +181,10 @@ func (r *reachability) run(ctx context.Context, test Test) {
 	r.isInDoubt = false
 	r.isSilent = err != nil && !hasAnswered
 	r.err = err
+	r.brokenOff++
+	if !errors.Is(err, delivery.ErrBrokenOff) {
+		r.brokenOff = 0
+	}
 }
 
 // runIfDue runs a test if it is time for that. nobodyReaches is set if no agent reaches the service.
@@ -194,14 +199,16 @@ func (r *reachability) runIfDue(ctx context.Context, test Test, nobodyReaches bo
 }
 
 // pause returns the time from the last test to the next. A mail server bans an address that breaks off many sessions, so
-// such a test is never hurried. The caller holds r.mu.
+// such a test is repeated soon only once, in case it was a hiccup. The caller holds r.mu.
 func (r *reachability) pause(nobodyReaches bool) time.Duration {
 	switch {
 	case r.testedAt.IsZero(), r.isInDoubt:
 		return 0
 	case !r.isUnreachableLocked():
 		return retestEvery - time.Duration(r.testedAt.Add(-r.phase).UnixNano())%retestEvery
-	case errors.Is(r.err, delivery.ErrBrokenOff):
+	case r.brokenOff == 1:
+		return minRetestPause + r.phase/(retestEvery/minRetestPause)
+	case r.brokenOff > 1:
 		return maxRetestPause + r.phase/(retestEvery/maxRetestPause)
 	case nobodyReaches:
 		return minRetestPause

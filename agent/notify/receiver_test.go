@@ -77,7 +77,7 @@ func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delive
 		}
 		return answers[len(*got)-1]
 	}
-	r.SendViaOthers = func(context.Context, delivery.Text) (string, error) {
+	r.SendViaOthers = func(context.Context, delivery.Text, int) (string, error) {
 		*askedOthers++
 		return "", errNoRelay
 	}
@@ -113,6 +113,38 @@ func TestURLReceiver_asksOthersAtSecondSilence(t *testing.T) {
 				attempt+1, err, *askedOthers, attempt)
 		}
 	}
+}
+
+func TestURLReceiver_asksOneRelayAfterABrokenSession(t *testing.T) {
+	for failure, want := range map[error]int{delivery.ErrBrokenOff: 1, errors.New("refused"): maxRelays} {
+		r, _, _ := fakeService(chatTarget, failure)
+		r.SendViaOthers = func(_ context.Context, _ delivery.Text, most int) (string, error) {
+			return fmt.Sprint(most), nil
+		}
+		if got, _ := r.sendOrAsk(t.Context(), delivery.Text{}); got != fmt.Sprint(want) {
+			t.Errorf("after %v, it asks %s agents, want %d", failure, got, want)
+		}
+	}
+}
+
+func TestReachability_brokenSessionIsRetriedSoonOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		service := newReachability("n1", "mail")
+		tests := 0
+		breakOff := func(context.Context, func()) error {
+			tests++
+			return delivery.ErrBrokenOff
+		}
+		for _, lasts := range []time.Duration{unreachedWarnsAfter - 10*time.Second, 4 * time.Minute} {
+			for range lasts / time.Second {
+				service.runIfDue(t.Context(), breakOff, true)
+				<-time.After(time.Second)
+			}
+			if tests != 2 {
+				t.Errorf("after another %v, it has made %d tests, want 2", lasts, tests)
+			}
+		}
+	})
 }
 
 func TestFreshSender(t *testing.T) {

@@ -34,9 +34,18 @@ const (
 // errNoRelay is returned when no other agent could send the message.
 var errNoRelay = errors.New("no other agent can send it either")
 
-// askOthers asks other agents to send a notification or call the heartbeat URL, and logs successText if one does.
-// It starts with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) (relay string, err error) {
+// relaysAfter returns how many other agents to ask after this agent has failed with err. They would probably break off their
+// sessions too, for which a mail server bans their common address.
+func relaysAfter(err error) int {
+	if errors.Is(err, delivery.ErrBrokenOff) {
+		return 1
+	}
+	return maxRelays
+}
+
+// askOthers asks at most so many other agents to send a notification or call the heartbeat URL, and logs successText
+// if one does. It starts with the agent that succeeded last.
+func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, most int, successText string) (relay string, err error) {
 	online := d.relaysFor(notice)
 	first := d.nextRelay.Load()
 	slices.SortFunc(online, func(a, b awa.Node) int { return cmp.Compare(a.ID-first, b.ID-first) }) // lower ids wrap around
@@ -63,7 +72,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successTe
 		if !errors.Is(err, awa.ErrShortage) { // otherwise that agent has left the service alone
 			tried++
 		}
-		if tried == maxRelays || ctx.Err() != nil || time.Since(began) >= slowFailure {
+		if tried == most || ctx.Err() != nil || time.Since(began) >= slowFailure {
 			break
 		}
 	}

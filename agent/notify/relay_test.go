@@ -30,12 +30,12 @@ func TestAskOthers_hangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		began := time.Now()
-		_, err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent")
+		_, err := d.askOthers(ctx, awa.Notice{To: "id"}, maxRelays, "sent")
 		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > delivery.MaxSend+5*time.Second {
 			t.Errorf("the first askOthers ends after %s with %v, want an error just after %s",
 				took, err, delivery.MaxSend)
 		}
-		if _, err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent"); err != nil {
+		if _, err := d.askOthers(ctx, awa.Notice{To: "id"}, maxRelays, "sent"); err != nil {
 			t.Errorf("the second askOthers: %v, want no error", err)
 		}
 	})
