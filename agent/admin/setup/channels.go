@@ -36,7 +36,10 @@ func (s *Server) takeChannels(ctx context.Context, addr string, contact awa.Self
 	kept := notify.IDs(theirs.Targets())
 	if len(kept) > 0 {
 		self, _ := client.Ping(ctx, s.localAddr, false) // it has tested the services; without an answer, nothing is promised
-		s.Printf(s.Out, "\n%s\n", channelsNote(self, kept))
+		s.Printf(s.Out, "\n")
+		for _, line := range channelsNote(self, kept) {
+			s.Printf(s.Out, "%s\n", line)
+		}
 	}
 	isLacking := func(id string) bool { return !slices.Contains(kept, id) && !slices.Contains(own.InFile, id) }
 	if !slices.ContainsFunc(theirs.InFile, isLacking) {
@@ -46,8 +49,8 @@ func (s *Server) takeChannels(ctx context.Context, addr string, contact awa.Self
 		"To see how it can report a death too, run this on %[1]s:\nawa-agent notify list\n", contact.Name)
 }
 
-// channelsNote says what an agent can do with the cluster's channels, which have these ids.
-func channelsNote(self awa.Self, ids []string) string {
+// channelsNote returns lines that say what an agent can do with the cluster's channels, which have these ids.
+func channelsNote(self awa.Self, ids []string) []string {
 	loaded := slices.DeleteFunc(slices.Clone(self.Channels), func(c awa.Channel) bool { return !slices.Contains(ids, c.ID) })
 	var unreachable []string
 	for _, c := range loaded {
@@ -58,10 +61,10 @@ func channelsNote(self awa.Self, ids []string) string {
 	count := words.Count(len(ids), "channel")
 	switch {
 	case len(unreachable) > 0:
-		return "This server can't reach the service of the cluster's channel " + awa.Series(unreachable, "or") + ".\n" +
-			"Check its firewall, proxy and CA. To see which servers reach it, run:\nawa-agent notify list"
+		return []string{"This server can't reach the service of the cluster's channel " + awa.Series(unreachable, "or") + ".",
+			"Check its firewall, proxy and CA. To see which servers reach it, run:", "awa-agent notify list"}
 	case len(loaded) < len(ids):
-		return "This server gets the cluster's " + count + " from the other agents."
+		return []string{"This server gets the cluster's " + count + " from the other agents."}
 	}
-	return "This server sends alarms to the cluster's " + count + " too."
+	return []string{"This server sends alarms to the cluster's " + count + " too."}
 }

@@ -13,7 +13,7 @@ func TestChannelsNote_promisesOnlyWhatTheAgentCanDo(t *testing.T) {
 		"can't reach":        {{ID: "chat", NoWay: true}},
 		"gets the cluster's": nil,
 	} {
-		if got := channelsNote(awa.Self{Channels: loaded}, []string{"chat"}); !strings.Contains(got, want) {
+		if got := channelsNote(awa.Self{Channels: loaded}, []string{"chat"}); !strings.Contains(got[0], want) {
 			t.Errorf("%v: got %q, want %q", loaded, got, want)
 		}
 	}
