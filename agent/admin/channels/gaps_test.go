@@ -49,21 +49,22 @@ func TestSurvey_Gaps(t *testing.T) {
 		Survey
 		want []Gap
 	}{
-		"a service elsewhere":        {fleet(t, pager), nil},
-		"one sender":                 {fleet(t, pager, "web1"), []Gap{{Kind: OnlySender, Node: "web1"}}},
-		"two senders":                {fleet(t, pager, "web1", "db1"), nil},
-		"its sender is removed":      {fleet(t, pager, "web1").Without([]string{"web1"}), []Gap{{Kind: NoSender}}},
-		"the chat covers the sender": {fleet(t, `[`+pager+`,`+chat+`]`, "web1"), nil},
-		"another name of a server":   {fleet(t, chat), onTools},
-		"a name without an address":  {fleet(t, "ntfy://DB1.test/a"), []Gap{{Kind: HostsService, Node: "db1"}}},
-		"an unlisted address":        {fleet(t, "ntfy://192.0.2.77/a"), []Gap{{Kind: HostsService, Node: "web2"}}},
-		"a node without an agent":    {fleet(t, "ntfy://192.0.2.9/a"), []Gap{{Kind: HostsService, Node: "nas"}}},
-		"a service on two servers":   {fleet(t, "ntfy://pool.test/a"), nil},
-		"a critical pager covers it": {fleet(t, withPager(`"severity": "critical"`)), nil},
-		"a pager for other nodes":    {fleet(t, withPager(`"label": "is=db1"`)), onTools},
-		"a pager that leaves it out": {fleet(t, withPager(`"except_label": "is=tools"`)), onTools},
-		"two rooms of one chat":      {fleet(t, `[`+chat+`, "ntfy://chat.test/b"]`), slices.Repeat(onTools, 2)},
-		"a single server":            {fleet(t, chat).Without([]string{"web1", "web2", "db1", "db2"}), nil},
+		"a service elsewhere":          {fleet(t, pager), nil},
+		"one sender":                   {fleet(t, pager, "web1"), []Gap{{Kind: OnlySender, Node: "web1"}}},
+		"two senders":                  {fleet(t, pager, "web1", "db1"), nil},
+		"its sender is removed":        {fleet(t, pager, "web1").Without([]string{"web1"}), []Gap{{Kind: NoSender}}},
+		"the chat covers the sender":   {fleet(t, `[`+pager+`,`+chat+`]`, "web1"), nil},
+		"another name of a server":     {fleet(t, chat), onTools},
+		"a name without an address":    {fleet(t, "ntfy://DB1.test/a"), []Gap{{Kind: HostsService, Node: "db1"}}},
+		"a name that is loopback here": {fleet(t, "ntfy://db1/a"), []Gap{{Kind: HostsService, Node: "db1"}}},
+		"an unlisted address":          {fleet(t, "ntfy://192.0.2.77/a"), []Gap{{Kind: HostsService, Node: "web2"}}},
+		"a node without an agent":      {fleet(t, "ntfy://192.0.2.9/a"), []Gap{{Kind: HostsService, Node: "nas"}}},
+		"a service on two servers":     {fleet(t, "ntfy://pool.test/a"), nil},
+		"a critical pager covers it":   {fleet(t, withPager(`"severity": "critical"`)), nil},
+		"a pager for other nodes":      {fleet(t, withPager(`"label": "is=db1"`)), onTools},
+		"a pager that leaves it out":   {fleet(t, withPager(`"except_label": "is=tools"`)), onTools},
+		"two rooms of one chat":        {fleet(t, `[`+chat+`, "ntfy://chat.test/b"]`), slices.Repeat(onTools, 2)},
+		"a single server":              {fleet(t, chat).Without([]string{"web1", "web2", "db1", "db2"}), nil},
 	} {
 		unlisted := map[string][]netip.Addr{"web2": {netip.MustParseAddr("192.0.2.77")}}
 		got := test.locate(t.Context(), resolveFleet, unlisted).Gaps()

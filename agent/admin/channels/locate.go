@@ -53,7 +53,9 @@ func (s Survey) locate(ctx context.Context, resolve lookup, unlisted map[string]
 		}
 		id, service := t.URL.ID(), t.URL.ServiceHost()
 		for _, n := range s.Nodes {
-			isNamed := service != "" && strings.EqualFold(strings.TrimSuffix(service, "."), strings.TrimSuffix(n.Host, "."))
+			// Debian resolves a server's own name to loopback, so its addresses are unknown there.
+			isOwnName := len(addresses[service]) == 0 && n.UID != "" && isSameHost(service, n.Name)
+			isNamed := isSameHost(service, n.Host) || isOwnName
 			hasAddress := n.Kind() != awa.KindHTTP &&
 				hasAll(slices.Concat(addresses[n.Host], unlisted[n.Name]), addresses[service])
 			if isNamed || hasAddress {
@@ -62,6 +64,10 @@ func (s Survey) locate(ctx context.Context, resolve lookup, unlisted map[string]
 		}
 	}
 	return s
+}
+
+func isSameHost(a, b string) bool {
+	return a != "" && strings.EqualFold(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, "."))
 }
 
 // resolveAll returns the addresses of hosts. It leaves out loopback addresses, which every server has.
