@@ -74,8 +74,18 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 // that would have outlasted the maintenance of another of the nodes. Nodes with the same maintenance share a command.
 func printLongerMaintenances(w io.Writer, ended []awa.Node, now time.Time) {
 	shortest := maxMaintenance
+	without := 0
 	for _, n := range ended {
-		shortest = min(shortest, timeLeft(n, now))
+		if left := timeLeft(n, now); left > 0 {
+			shortest = min(shortest, left)
+		} else {
+			without++
+		}
+	}
+	which := "a longer maintenance"
+	if 2*without >= len(ended) { // the common maintenance has run out, so all that are left were for other work
+		shortest = 0
+		which = "the maintenance"
 	}
 	var order []string
 	names := map[string][]string{} // by the flags
@@ -100,7 +110,7 @@ func printLongerMaintenances(w io.Writer, ended []awa.Node, now time.Time) {
 		for _, name := range names[flags] {
 			command += " " + awa.ShellWord(name)
 		}
-		printf(w, "That ends a longer maintenance of %s. To restore it, run %s %s\n", words.Some(names[flags]), command, flags)
+		printf(w, "That ends %s of %s. To restore it, run %s %s\n", which, words.Some(names[flags]), command, flags)
 	}
 }
 

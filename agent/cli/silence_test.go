@@ -190,3 +190,11 @@ func TestNodeMaintain_offSaysHowToRestoreALongerMaintenance(t *testing.T) {
 	k.run("node maintain sw1 sw2 --off", "!restore")
 	k.run("node maintain --all --off", "maintain ups1 --until-online") // after the window has ended
 }
+
+func TestNodeMaintain_offCallsNoMaintenanceLongerThanNone(t *testing.T) {
+	k := newSickKeeper(t)
+	k.run("node maintain sw1 ups1 --for 2h")
+	k.run("node maintain --all --off", "!longer", "!restore")
+	k.run("node maintain sw1 --for 2h")
+	k.run("node maintain --all --off", "!longer", "That ends the maintenance of sw1. To restore it")
+}
