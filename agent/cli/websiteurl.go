@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -105,10 +106,22 @@ func curlCheckCommand(name, url string, entry checks.Entry) string {
 	if !checks.IsName(name) {
 		name = defaultWebsiteName
 	}
-	curl := []string{"curl", "-fsSL", "-o", "/dev/null"}
+	curl := []string{"curl", "-fsSL", "-m", curlLimit(entry), "-o", "/dev/null"}
 	if strings.ContainsAny(url, "[]{}") {
 		curl = append(curl, "--globoff")
 	}
 	entry.Args = append(curl, url)
 	return conf.Pastable("awa-agent check add " + addArguments(name, entry))
+}
+
+// curlLimit returns the seconds after which curl must give up, for a check with the settings of entry. That is before the
+// check's timeout, which would make a hung website only UNKNOWN.
+func curlLimit(entry checks.Entry) string {
+	timeout := checks.DefaultTimeout
+	settings := checks.Entry{Args: []string{"curl"}, Interval: entry.Interval, Timeout: entry.Timeout}
+	if c, err := settings.Check(defaultWebsiteName); err == nil {
+		timeout = c.Timeout
+	}
+	limit := (timeout * 5 / 6).Truncate(10 * time.Millisecond)
+	return fmt.Sprint(float64(limit.Milliseconds()) / 1000)
 }
