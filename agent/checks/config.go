@@ -41,7 +41,7 @@ type Config struct {
 // worded to follow the word "checks". They never quote a command, which may contain a password.
 func (c *Config) UnmarshalText(text []byte) error {
 	if json.Unmarshal(text, new(map[string]json.RawMessage)) != nil {
-		return errors.New(`must be an object such as {"sshd": "systemctl is-active ssh"}`)
+		return errors.New(`must be an object such as {"web": "systemctl is-active nginx"}`)
 	}
 	var wrong []error
 	for i, m := range conf.Members(text) {

@@ -125,7 +125,7 @@ func vars() kong.Vars {
 		"help_notify": "Where to send notifications, such as ntfy://ntfy.sh/TOPIC. Set it in each agent's " +
 			"configuration file: other users can see a command line.",
 		"help_heartbeat_url": "URL that one agent calls every minute, for an outside watchdog. Set it on all agents.",
-		"help_checks":        `Commands that check this server, by name: {"sshd": "systemctl is-active ssh"}.`,
+		"help_checks":        `Commands that check this server, by name: {"web": "systemctl is-active nginx"}.`,
 		"help_ignore_mounts": "Mount points that are not reported when they are full or have failed, such as /mnt/*.",
 		"help_log_format":    "Log format on stderr: text or json (" + logFormat + ").",
 		"help_log_level":     "Log level: debug, info, warn or error (" + logLevel + ").",
