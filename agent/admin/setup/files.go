@@ -20,7 +20,7 @@ import (
 // write adds the missing key file and settings, prints what it did, and reports whether anything changed. If it fails
 // halfway, the same command does the rest.
 func (s *Server) write(keys []trust.Key) (changed bool, err error) {
-	if err := os.MkdirAll(filepath.Dir(s.ConfigFile), 0o755); err != nil {
+	if err := makePublicDir(filepath.Dir(s.ConfigFile)); err != nil {
 		return false, err
 	}
 	didKey := "Kept"
@@ -68,6 +68,20 @@ func (s *Server) write(keys []trust.Key) (changed bool, err error) {
 	}
 	return changed, s.Printf(s.Out, "%s the cluster key: %s\n%s the configuration: %s\n", didKey, s.KeyFile, didConfig,
 		s.ConfigFile)
+}
+
+// makePublicDir creates a directory and its missing parents so that all users can enter them, whatever the umask is.
+func makePublicDir(dir string) error {
+	if system.Exists(dir) || dir == filepath.Dir(dir) {
+		return nil
+	}
+	if err := makePublicDir(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(dir, 0o755)
 }
 
 // set makes write add a setting, or replace its value.
