@@ -147,10 +147,11 @@ func (a access) onlyFor(s Server) access {
 
 func (a access) set(f *os.File) error { return errors.Join(f.Chown(a.uid, a.gid), f.Chmod(a.mode)) }
 
-// publishAddr writes an unusual address of the agent where the monitoring users can still read it.
+// publishAddr writes the agent's address where the monitoring users can still read it. They need the default one too:
+// if no agent answers at an address that is only a guess, check_awa says UNKNOWN instead of CRITICAL.
 func publishAddr(s Server) error {
 	agents := UnpublishedAgents(awa.CheckConfigFile, s.Addr)
-	if s.ConfigFile != awa.ConfigFile || agents == "" || s.Addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort) {
+	if s.ConfigFile != awa.ConfigFile || agents == "" {
 		return nil
 	}
 	text := []byte("{}\n")

@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"cmp"
+	"encoding/json"
 	"net"
 	"os"
 	"os/user"
+	"slices"
 
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/config"
@@ -34,16 +36,28 @@ func OpenSecrets(path string, c daemon.Config) string {
 	return fix
 }
 
-// hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address.
+// hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address,
+// or because the address has changed since it was published.
 func hiddenAddr(path string, c daemon.Config) []Finding {
 	addr := localAddr(c)
 	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
+	if path == awa.ConfigFile && !isDefault && namesOnlyDefault(awa.CheckConfigFile) {
+		return Warning(awa.CheckConfigFile+" names the default address, but the agent has "+addr,
+			"Correct agents in that file", "vi "+awa.CheckConfigFile)
+	}
 	publish := publishAddr(awa.CheckConfigFile, addr)
 	if path != awa.ConfigFile || allCanRead(path) || isDefault || publish == "" {
 		return nil
 	}
 	return Warning("Other users can't read the agent's address in "+path+", so their check_awa needs -H",
 		"Write the address where they can read it", publish)
+}
+
+// namesOnlyDefault reports whether the check.json at path has the address that check add publishes for a usual agent.
+func namesOnlyDefault(path string) bool {
+	fields, _ := conf.Read(path, "") // empty on error
+	var agents []string
+	return json.Unmarshal(fields["agents"], &agents) == nil && slices.Equal(agents, []string{awa.DefaultAgent})
 }
 
 func allCanRead(path string) bool {
