@@ -89,6 +89,15 @@ func (e Entry) HasUnexpanded() bool {
 	return line.unexpanded && !shellCall.MatchString(strings.Join(line.words, " "))
 }
 
+// argumentSearch matches commands that look for a process by its arguments.
+var argumentSearch = regexp.MustCompile(
+	`\b(p(grep|kill)( [^|;&]*)? (-\w*f|--full)|check_procs( [^|;&]*)? (-a|--arg|--ereg)|ps [^|;&]*\| *[ef]?grep)`)
+
+// SearchesArguments reports whether the check would also find the command that adds it, and a sudo or ssh above that.
+func (e Entry) SearchesArguments() bool {
+	return argumentSearch.MatchString(e.Command + strings.Join(e.Args, " "))
+}
+
 func parseTime(key, text string, usual, most time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(cmp.Or(text, usual.String()))
 	if err != nil || d < minInterval || d > most {

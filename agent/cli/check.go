@@ -18,6 +18,7 @@ import (
 	"are-we-alive/agent/checks"
 	"are-we-alive/agent/config"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // checkCmd is awa-agent check.
@@ -94,11 +95,34 @@ func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) 
 	if entry.HasUnexpanded() {
 		printf(std.err, "$ and backticks reach the program unchanged. To expand them, use: sh -c 'COMMAND'\n")
 	}
-	result := string(added.Result.State)
-	if added.Result.Text != "" {
-		result += ": " + added.Result.Text
+	err = printFirstResult(std.out, a.Name, entry, added.Result)
+	if len(added.NewGroups) > 0 {
+		printNewGroups(std.err, s, added.NewGroups)
 	}
-	return printf(std.out, "The check %s is %s\n", a.Name, result)
+	return err
+}
+
+// printFirstResult prints the result of a check's first run, unless the agent's would differ.
+func printFirstResult(w io.Writer, name string, entry checks.Entry, r awa.CheckResult) error {
+	if entry.SearchesArguments() {
+		return printf(w, "The check %s would find this command itself, so it has no result yet. "+
+			"To see the agent's result, run: %s\n", name, advised("awa-agent check list"))
+	}
+	result := string(r.State)
+	if r.Text != "" {
+		result += ": " + r.Text
+	}
+	return printf(w, "The check %s is %s\n", name, result)
+}
+
+// printNewGroups advises the restart that gives the running agent the new groups of its user.
+func printNewGroups(w io.Writer, s doctor.Server, groups []string) {
+	remedy := "restart the agent"
+	if s.Run != nil && s.ConfigFile == awa.ConfigFile {
+		remedy = "run: systemctl restart awa-agent"
+	}
+	printf(w, "%s joined %s after the agent started, so the agent's result can differ. To apply that, %s\n",
+		s.User.Name, words.List(groups, 0), remedy)
 }
 
 // settings returns a check with the flags' values, and no command.

@@ -69,7 +69,7 @@ func TestCheck_refusalChangesNothing(t *testing.T) {
 		"add,b,sh -c nosuch":          "not found",
 		"add,a,DIR/damaged":           "exec format error",
 		"add,a,--,DIR/not ready":      "run: chmod 755 'DIR/not ready'",
-		"add,a,DIR/binary":            "run: chmod 755 DIR/binary",
+		"add,a,DIR/binary":            "run: chmod u+x DIR/binary",
 		"add,a,DIR/tls.key":           "is not executable: check that it is a program",
 		"add,a,DIR/tls.der":           "is not executable: check that it is a program",
 		"add,a,true | geheim":         "sh -c",

@@ -54,7 +54,11 @@ func TestConfig_writableByOthers(t *testing.T) {
 			writeFile(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+keys+`}`, 0o600)
 			testaid.NoError(t, os.Chmod(name, mode))
 			got := doctorOutput(t)
-			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
+			remedy := "Correct that: chmod go-w /"
+			if name == "." && os.Geteuid() == 0 { // others may need a directory of root
+				remedy = "Use a copy"
+			}
+			if !strings.Contains(got, want) || strings.Contains(got, remedy) != (want != "") {
 				t.Errorf("%s with %s of mode %o: doctor says %s", keys, name, mode, got)
 			}
 		}

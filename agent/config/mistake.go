@@ -58,7 +58,7 @@ func (m Mistake) place() string {
 	switch {
 	case m.Misspelled:
 		return fmt.Sprintf("%s (write %s)", m.Name, m.Key)
-	case m.Unsafe.On != "":
+	case m.Unsafe.Remedy != "":
 		return fmt.Sprintf("%s (%s)", m.Name, m.Unsafe.Brief())
 	case m.EntryKey != "":
 		return fmt.Sprintf("%s (%s, key %s)", m.Name, m.Entry, m.EntryKey)

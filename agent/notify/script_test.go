@@ -170,7 +170,7 @@ func TestCheck(t *testing.T) {
 		"without that of env":        {holding("env", "#!/usr/bin/env python9\n"), "needs python9, which is not installed: "},
 		"with that of env":           {holding("sh", "#!/usr/bin/env sh\n"), ""},
 		"machine code":               {"/bin/true", ""},
-		"below such a directory":     {loose + "/inner/program", "other users can change " + loose + " (mode 0777): chmod go-w"},
+		"below such a directory":     {loose + "/inner/program", "other users can change " + loose + " (mode 0777): "},
 		"in a directory of everyone": {loose + "/program", "other users can change " + loose},
 	}
 	if os.Geteuid() == 0 {

@@ -24,7 +24,10 @@ func (g Guess) Explain(addr, flag string) string {
 	switch dir := closedDir(g.File); {
 	case dir != "":
 		cause = "this user can't enter the directory of " + g.File
-		remedy = "name the agent with " + flag + ", or run sudo chmod 755 " + dir
+		remedy = "name the agent with " + flag
+		if dir == filepath.Dir(awa.ConfigFile) { // any other may be a home
+			remedy += ", or run sudo chmod 755 " + dir
+		}
 	case g.Denied:
 		cause = "this user can't read " + g.File
 		remedy = "name the agent with " + flag + " or in " + awa.CheckConfigFile

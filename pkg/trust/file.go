@@ -43,8 +43,8 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("key file: %w: copy it from another server, or make a cluster key with awa-agent key new", err)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("key file: %w: this runs as %s, so chown the file to that user, or run this as root", err,
-			userName(uint32(os.Geteuid())))
+		return nil, fmt.Errorf("key file: %w: this runs as %s, so give that user a copy of the file, or run this as root",
+			err, userName(uint32(os.Geteuid())))
 	case err != nil:
 		return nil, fmt.Errorf("key file: %w", err)
 	}

@@ -124,9 +124,9 @@ func TestKubernetes(t *testing.T) {
 	// The same directory is not safe if the pod can write to it, or if it is not the kubelet's.
 	secret.update(key, podFSGroup, 0o440)
 	rig.Must(t, "mount", "-o", "remount,bind,rw", "/etc/config")
-	rig.WantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "chmod go-w /etc/config\n", "exit 1$")
+	rig.WantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "Use a copy", "exit 1$")
 	rig.Must(t, "mount", "-o", "remount,bind,ro", "/etc/config")
 	rig.Must(t, "cp", "--remove-destination", configMap.source+"/..data/agent.json", configMap.source)
 	rig.Must(t, "rm", configMap.source+"/..data")
-	rig.WantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "chmod go-w /etc/config\n", "exit 1$")
+	rig.WantText(t, run("awa-agent doctor"), `checks in .* is ignored`, "Use a copy", "exit 1$")
 }

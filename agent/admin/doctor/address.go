@@ -34,6 +34,9 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 		return e.reportsArrive(reach, fail)
 	case e.lostAddress() != nil:
 		return nil // ownAddress reports this
+	case fail != nil && e.lacksSettings(): // any remedy would rest on the default settings
+		return Fault(names(fail)+" can't reach "+seen.Node.Name+" at "+seen.Node.Addr(),
+			"To find out why, doctor must be able to read the configuration", "sudo awa-agent doctor")
 	case fail != nil:
 		return e.notReached(ctx, fail, reach, seen)
 	case reach == nil:

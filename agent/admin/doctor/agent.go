@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"are-we-alive/agent/admin/system"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
@@ -118,7 +119,7 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 }
 
 // lacksSettings reports whether the configuration is unreadable, so that the server's settings are only the defaults.
-func (e *exam) lacksSettings() bool { return e.Broken && e.Settings == nil }
+func (s Server) lacksSettings() bool { return s.Broken && s.Settings == nil }
 
 // mayRunElsewhere reports whether the agent may be running although its address doesn't answer.
 func (e *exam) mayRunElsewhere() bool {
@@ -194,14 +195,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			e.otherSettings()+". Restart it", e.start()...)
 	case errors.Is(listErr, awa.ErrDamaged):
-		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", awa.ShellWord(e.DataDir))}
-		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
-		if len(e.Join) == 0 {
-			commands = append(commands, e.Open())
-			remedy = "Move the data directory away. " + setJoin
-		}
-		return Fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
-			e.start(commands...)...)
+		return e.damagedList()
 	case errors.Is(listErr, fs.ErrNotExist) && e.First && len(e.Join) == 0:
 		return Fault("The agent is not running, and has no node list",
 			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
@@ -217,6 +211,23 @@ func (e *exam) down(ctx context.Context) []Finding {
 		return Fault(text, "Start it. If it ends again, "+conf.HereLogFile+" says why", e.start()...)
 	}
 	return Fault(text, "Start it", e.start()...)
+}
+
+// damagedList is the fault of an agent that can't start with its node list.
+func (e *exam) damagedList() []Finding {
+	text := "The agent is not running: its node list " + filepath.Join(e.DataDir, "awa.db") + " is damaged"
+	next := "The agent then gets the list from an agent in join"
+	if len(e.Join) == 0 {
+		next = setJoin
+	}
+	if store.IsSharedDir(e.DataDir) {
+		return Fault(text, otherDataDir+". "+next, e.start(e.Open())...)
+	}
+	commands := []string{system.MoveAside(e.DataDir, ".damaged")}
+	if len(e.Join) == 0 {
+		commands = append(commands, e.Open())
+	}
+	return Fault(text, "Move the data directory away. "+next, e.start(commands...)...)
 }
 
 // start adds the command that starts the agent.

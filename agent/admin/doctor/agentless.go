@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"are-we-alive/pkg/awa"
@@ -61,8 +62,11 @@ func grantCapability() []string {
 // capability, the setting survives an upgrade of the program.
 func openPingRange(gid int) []string {
 	const lastInContainer = 65535 // the kernel refuses a range that ends at an unmapped group
-	const file = "/etc/sysctl.d/60-ping.conf"
-	setting := fmt.Sprint("net.ipv4.ping_group_range = 0 ", max(gid, lastInContainer))
+	const file = "/etc/sysctl.d/60-are-we-alive.conf"
+	var first, last int // other programs may need the present range
+	present, _ := os.ReadFile("/proc/sys/net/ipv4/ping_group_range")
+	fmt.Sscan(string(present), &first, &last)
+	setting := fmt.Sprint("net.ipv4.ping_group_range = 0 ", max(gid, last, lastInContainer))
 	return []string{"echo '" + setting + "' >" + file, "sysctl -p " + file}
 }
 

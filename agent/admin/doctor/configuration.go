@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/config"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/words"
@@ -31,9 +31,9 @@ func configFindings(s Server, loaded *config.Config) (found []Finding, broken bo
 	for _, k := range loaded.File.Unknown {
 		found = append(found, unknownKeyFault(s, k)...)
 	}
-	if f := loaded.OpenScript; f != nil && f.On != "" {
-		found = append(found, Warning("The configuration has on_event, and "+f.Cause, "Correct that",
-			f.Remedy+" "+awa.ShellWord(f.On))...)
+	if f := loaded.OpenScript; f != nil && f.Remedy != "" {
+		remedy, commands := protect(f)
+		found = append(found, Warning("The configuration has on_event, and "+f.Cause, remedy, commands...)...)
 	}
 	cfg := loaded.Daemon()
 	if fix := OpenSecrets(s.ConfigFile, cfg); fix != "" {
@@ -60,10 +60,19 @@ func mistakeFault(s Server, m config.Mistake) []Finding {
 		return nil // see unknownKeyFault
 	case m.File == "":
 		return Fault(m.Error(), "Correct the variable")
-	case m.Unsafe.On != "":
-		return Fault(text, "Correct that", m.Unsafe.Remedy+" "+awa.ShellWord(m.Unsafe.On))
+	case m.Unsafe.Remedy != "":
+		remedy, commands := protect(&m.Unsafe)
+		return Fault(text, remedy, commands...)
 	}
 	return Fault(text, "Correct it", s.Edit(m.Name))
+}
+
+// protect returns the remedy for a configuration that other users can change.
+func protect(f *command.Fault) (remedy string, commands []string) {
+	if f.On == "" {
+		return words.Capitalize(f.Remedy), nil
+	}
+	return "Correct that", []string{f.Remedy + " " + awa.ShellWord(f.On)}
 }
 
 // validateWithin is the timeout for validating a configuration, which looks up names if my_host is a loopback address.
@@ -124,11 +133,7 @@ func unreadableConfig(path string, err error) []Finding {
 	if !errors.Is(err, fs.ErrPermission) {
 		return Fault("The configuration can't be read: "+errors.Unwrap(err).Error(), "Correct its name")
 	}
-	text := "This user can't read the configuration " + path
-	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o040 != 0 { // restricted for its notify URLs
-		return Fault(text, "Root can", "sudo awa-agent doctor")
-	}
-	return Fault(text, "If it has no passwords, let all users read it", "chmod 644 "+awa.ShellWord(path))
+	return Fault("This user can't read the configuration "+path, "Root can", "sudo awa-agent doctor") // it may have passwords
 }
 
 // unknownKeyFault returns the fault of a key that the agent ignores.

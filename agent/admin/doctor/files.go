@@ -15,7 +15,9 @@ import (
 	"strings"
 	"syscall"
 
+	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/disks"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -41,6 +43,9 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	case err != nil:
 		return Fault("The key file can't be read: "+err.Error(), "Check its disk", "dmesg | tail -n 20")
 	}
+	if e.namesForeignKey() {
+		return e.then("restart", Fault("The key file "+e.KeyFile+" has no cluster key", "Correct its path", e.Edit("key_file")))
+	}
 	mode := info.Mode().Perm()
 	isForGroup := mode&0o077 != 0 && isAcceptedKey(e.KeyFile)
 	if mode&0o077 != 0 && !isForGroup && !e.Insecure {
@@ -59,9 +64,9 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	switch {
 	case errors.Is(err, fs.ErrPermission): // only this user can't read it, which is fine
 	case err != nil:
-		return e.copyKey("The key file can't be used: "+err.Error(), "mv "+file+" "+file+".old")
+		return e.copyKey("The key file can't be used: "+err.Error(), system.MoveAside(e.KeyFile, ".old"))
 	case keys[0].Role() == awa.RoleCheck:
-		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
+		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", system.MoveAside(e.KeyFile, ".old"))
 	}
 	if isForGroup {
 		return Fine("Only root and the agent's group can read the key file " + e.KeyFile)
@@ -70,6 +75,20 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 		return Fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
 	}
 	return Fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
+}
+
+// namesForeignKey reports whether key_file names a file that is probably another program's, such as a TLS key: it has no
+// cluster key, and is in none of the agent's directories.
+func (e *exam) namesForeignKey() bool {
+	own := []string{filepath.Dir(awa.ConfigFile), filepath.Dir(e.ConfigFile), e.DataDir}
+	if e.Here || e.Settings["key_file"] == nil || slices.Contains(own, filepath.Dir(e.KeyFile)) {
+		return false
+	}
+	keys, err := trust.ReadFile(e.KeyFile, true)
+	if err != nil {
+		return !errors.Is(err, fs.ErrPermission)
+	}
+	return keys[0].Role() == awa.RoleCheck
 }
 
 // isAcceptedKey reports whether this process may use a key file without insecure. In a container, it has the groups of
@@ -96,7 +115,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
 	file := awa.ShellWord(e.ConfigFile)
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
-	if hasURLs || e.Settings["checks"] != nil { // they can have passwords
+	if hasURLs || e.Settings["checks"] != nil || e.lacksSettings() { // they can have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
 			"chmod 640 "+file))
 	}
@@ -191,8 +210,12 @@ func (e *exam) inspectDisk() []Finding {
 	fileOwner := statOf(path).Uid
 	dirOwner := statOf(e.DataDir).Uid
 	if exists(path) && dirOwner != 0 && fileOwner != dirOwner {
-		return e.then("restart", Fault(path+" has a different owner from its directory, so the agent can't use it",
-			"Give the agent's user all of its files", "chown -R "+awa.ShellWord(e.User.Name)+": "+awa.ShellWord(e.DataDir)))
+		text := path + " has a different owner from its directory, so the agent can't use it"
+		if store.IsSharedDir(e.DataDir) {
+			return e.then("restart", Fault(text, otherDataDir+", and move awa.db there", e.Edit("data_dir")))
+		}
+		return e.then("restart", Fault(text, "Give the agent's user all of its files",
+			"chown -R "+awa.ShellWord(e.User.Name)+": "+awa.ShellWord(e.DataDir)))
 	}
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }

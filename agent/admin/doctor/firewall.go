@@ -42,8 +42,8 @@ func (e *exam) openPort(ctx context.Context, port awa.Port, v6 bool, by string) 
 func (e *exam) openings(ctx context.Context, port awa.Port, v6 bool) (all []opening, readable bool) {
 	switch {
 	case exists("/run/firewalld"):
-		return []opening{{command: fmt.Sprintf("firewall-cmd --permanent --add-port=%s/tcp && firewall-cmd --reload",
-			port)}}, true
+		add := fmt.Sprintf("firewall-cmd --add-port=%s/tcp", port) // --reload would drop the rules of Podman
+		return []opening{{command: add}, {command: add + " --permanent"}}, true
 	case fileMatches("/etc/ufw/ufw.conf", `(?m)^ENABLED=yes`):
 		return []opening{{command: fmt.Sprintf("ufw allow %s/tcp", port)}}, true
 	case e.Firewall == nil:

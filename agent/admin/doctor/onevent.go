@@ -1,17 +1,18 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
-	"path/filepath"
 	"syscall"
 	"time"
 
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -44,14 +45,11 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 func (e *exam) scriptFault(ctx context.Context) []Finding {
 	const readable = 4
 	program := e.OnEvent
-	file := awa.ShellWord(program)
 	// Any other file may be a key, which must stay private. Only root can look at every file.
 	isProgram := command.IsProgram(program) || errors.Is(syscall.Access(program, readable), fs.ErrPermission)
 	if isProgram && !e.User.mayReach(ctx, program) {
-		to := "/usr/local/bin/" + filepath.Base(program)
 		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
-		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+awa.ShellWord(to),
-			e.Set("on_event", to)))
+		return e.programFault(text, "on_event", command.NeedsCopy("", program, e.User.UID))
 	}
 	if err := command.CheckAs(program, e.User.UID); err != nil {
 		return e.unfit("The agent does not run on_event", "on_event", err)
@@ -63,17 +61,27 @@ func (e *exam) scriptFault(ctx context.Context) []Finding {
 	if !isProgram {
 		return e.then("reload", Fault(text, "Correct its path", e.Edit("on_event")))
 	}
-	return Fault(text, "Let all users run it", "chmod 755 "+file)
+	return e.programFault(text, "on_event", command.NotExecutable("", program, e.User.UID))
 }
 
 // unfit says why the agent refuses the program that key names in the configuration.
 func (e *exam) unfit(text, key string, err error) []Finding {
 	f := &command.Fault{Cause: err.Error()}
 	errors.As(err, &f) // replaces f if err has more details
-	if f.On != "" {
-		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+awa.ShellWord(f.On))
+	return e.programFault(text+": "+f.Cause, key, f)
+}
+
+// programFault returns a fault with the remedy of f, for the program that key names in the configuration.
+func (e *exam) programFault(text, key string, f *command.Fault) []Finding {
+	switch {
+	case f.Copy != "":
+		return e.then("reload", Fault(text, "Copy it and any files that it needs, and change its path to "+f.Copy,
+			f.Remedy+" "+awa.ShellWord(f.On), e.Edit(key)))
+	case f.On != "":
+		return Fault(text, "Correct that", f.Remedy+" "+awa.ShellWord(f.On))
 	}
-	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
+	remedy := cmp.Or(f.Remedy, "install the program, or correct its path")
+	return e.then("reload", Fault(text, words.Capitalize(remedy), e.Edit(key)))
 }
 
 // notify has the agent run the script with a test message. If it can't, doctor runs the script as the agent's user.

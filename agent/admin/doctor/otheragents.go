@@ -173,10 +173,12 @@ func (e *exam) hosts(nodes []awa.Node) (commands []string) {
 		}
 		name := regexp.QuoteMeta(n.Host)
 		hasEntry := regexp.MustCompile(`(?m)^[^#\n]*\s` + name + `(\s|$)`).Match(text)
-		if hasEntry {
-			commands = append(commands, `sed -i -E 's/(\s)`+name+`(\s|$)/\1\2/' /etc/hosts`)
+		entry := place + " " + n.Host
+		if hasEntry { // in one command, because sudo would apply to a deletion, but not to >>
+			commands = append(commands, `sed -i -E -e '$a `+entry+`' -e 's/(\s)`+name+`(\s|$)/\1\2/' /etc/hosts`)
+		} else {
+			commands = append(commands, "echo '"+entry+"' >>/etc/hosts")
 		}
-		commands = append(commands, "echo '"+place+" "+n.Host+"' >>/etc/hosts")
 	}
 	return commands
 }

@@ -90,6 +90,10 @@ func (s Server) Set(key, value string) string {
 	old, isSet := s.Settings[key]
 	var text string
 	switch {
+	case s.lacksSettings(): // the file may have any text
+		return s.Open() + fmt.Sprintf(` # set "%s": "%s"`, key, value)
+	case s.ConfigFile == "":
+		return fmt.Sprintf(`echo '{"%s": "%s"}' >%s && chmod 644 %[3]s`, key, value, file)
 	case len(s.Settings) == 0:
 		return fmt.Sprintf(`echo '{"%s": "%s"}' >%s`, key, value, file)
 	case !isSet:
@@ -107,3 +111,6 @@ func (s Server) Edit(key string) string {
 
 // Open returns the command that opens the configuration.
 func (s Server) Open() string { return "vi " + awa.ShellWord(cmp.Or(s.ConfigFile, awa.ConfigFile)) }
+
+// otherDataDir is the remedy for a data directory that must stay as it is, because it has other files too.
+const otherDataDir = "Set data_dir to a new directory that only the agent uses"

@@ -59,10 +59,9 @@ func (u User) canStart(ctx context.Context, c checks.Check) error {
 	case err != nil:
 		return err
 	case !u.mayReach(ctx, path):
-		return &command.Fault{Cause: u.Name + " can't enter the directory of " + path,
-			Remedy: "install the program in /usr/local/bin"}
+		return command.NeedsCopy(u.Name+" can't enter the directory of "+path, path, u.UID)
 	case !u.may(ctx, "-x", path):
-		return command.NotExecutable(path+" is not executable for "+u.Name, path)
+		return command.NotExecutable(path+" is not executable for "+u.Name, path, u.UID)
 	}
 	return nil
 }

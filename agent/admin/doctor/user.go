@@ -8,7 +8,9 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -40,6 +42,33 @@ func (u User) groups() (ids []uint32) {
 		}
 	}
 	return ids
+}
+
+// NewGroups returns the names of the groups that the agent's user has joined since the agent started. Only root can see them.
+func (s Server) NewGroups() []string {
+	if s.User.credential() == nil {
+		return nil
+	}
+	_, pid := s.PortUser(s.Addr)
+	status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status") // empty if no agent runs
+	return s.User.groupsMissingIn(string(status), s.User.groups())
+}
+
+// groupsMissingIn returns the names of the groups that a process of u lacks, given the text of its /proc/PID/status.
+func (u User) groupsMissingIn(status string, groups []uint32) (names []string) {
+	_, rest, found := strings.Cut(status, "\nGroups:")
+	if !found {
+		return nil
+	}
+	line, _, _ := strings.Cut(rest, "\n")
+	present := append(strings.Fields(line), strconv.Itoa(u.GID))
+	for _, gid := range groups {
+		group, err := user.LookupGroupId(strconv.Itoa(int(gid)))
+		if err == nil && !slices.Contains(present, group.Gid) {
+			names = append(names, group.Name)
+		}
+	}
+	return names
 }
 
 // mayReach reports whether u can enter the directory of a file. A directory that is closed to the current user counts

@@ -42,6 +42,8 @@ type Added struct {
 	Result   awa.CheckResult // of a first run
 	Replaced bool            // the file had a check with this name
 	Effect   Effect
+	// NewGroups are the groups that the first run had, and the running agent lacks until it restarts.
+	NewGroups []string
 }
 
 // Add runs a check once, saves it and reloads the agent. It hides the file from other users, because an argument can be a
@@ -67,6 +69,9 @@ func Add(ctx context.Context, s doctor.Server, name string, entry checks.Entry) 
 		return added, fmt.Errorf("nothing was changed, because %w", err)
 	}
 	added.Effect, err = apply(ctx, s, edit, true, func(running []string) bool { return slices.Contains(running, name) })
+	if err == nil && added.Effect != AtStart {
+		added.NewGroups = s.NewGroups()
+	}
 	return added, err
 }
 
@@ -91,10 +96,15 @@ func try(ctx context.Context, s doctor.Server, c checks.Check) (awa.CheckResult,
 
 // pastable returns err with its remedy quoted for a shell, if that is a command.
 func pastable(err error) error {
-	if f, ok := errors.AsType[*command.Fault](err); ok && f.On != "" {
-		return fmt.Errorf("%s. To correct that, run: %s %s", f.Cause, f.Remedy, awa.ShellWord(f.On))
+	f, ok := errors.AsType[*command.Fault](err)
+	switch {
+	case !ok || f.On == "":
+		return err
+	case f.Copy != "":
+		return fmt.Errorf("%s. Add the check with a copy, %s. To make it, run: %s %s", f.Cause, awa.ShellWord(f.Copy),
+			f.Remedy, awa.ShellWord(f.On))
 	}
-	return err
+	return fmt.Errorf("%s. To correct that, run: %s %s", f.Cause, f.Remedy, awa.ShellWord(f.On))
 }
 
 // Remove deletes a check and reloads the agent. It also ends a check that only the agent still has. s must be connected.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"are-we-alive/agent/admin/system"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/host"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -173,7 +173,9 @@ func (s *Server) replaceContacts(p Peer) {
 
 // howToLeave returns instructions for taking this server out of its cluster.
 func (s *Server) howToLeave() string {
-	key := awa.ShellWord(s.KeyFile)
-	data := awa.ShellWord(strings.TrimRight(s.DataDir, "/"))
-	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
+	commands := "systemctl stop awa-agent; " + system.MoveAside(s.KeyFile, ".old")
+	if store.IsSharedDir(s.DataDir) {
+		return "To move it, first set data_dir to a new directory, and run: " + commands
+	}
+	return "To move it, first run: " + commands + "; " + system.MoveAside(s.DataDir, ".old")
 }

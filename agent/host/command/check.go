@@ -20,15 +20,22 @@ type Fault struct {
 	Cause string
 	// Remedy is a command, and On is its last argument. If On is "", Remedy is advice in prose.
 	Remedy, On string
+	// Copy is set if the command copies the program. It is the path to use from then on.
+	Copy string
 }
 
 // Error implements error.
-func (f *Fault) Error() string { return strings.TrimSpace(f.Cause + ": " + f.Remedy + " " + f.On) }
+func (f *Fault) Error() string {
+	if f.Copy != "" {
+		return f.Cause + ": " + useCopy
+	}
+	return strings.TrimSpace(f.Cause + ": " + f.Remedy + " " + f.On)
+}
 
 // Brief is like Error, for a plugin's output. It omits a command that needs quotes, which that output would lose.
 func (f *Fault) Brief() string {
 	switch {
-	case f.On == "":
+	case f.On == "", f.Copy != "":
 		return f.Error()
 	case strings.Contains(f.Remedy+awa.ShellWord(f.On), "'"):
 		return f.Cause
@@ -40,7 +47,8 @@ func (f *Fault) Brief() string {
 // other than root and uid could change it.
 func CheckAs(program string, uid int) error {
 	if shown := PublicName(program); shown != program {
-		return &Fault{"there is no program " + shown, "name the program with its directory, without arguments", ""}
+		return &Fault{Cause: "there is no program " + shown,
+			Remedy: "name the program with its directory, without arguments"}
 	}
 	if err := checkFile(program, uid); err != nil {
 		return err
@@ -81,31 +89,27 @@ func CheckAsShell(program string, uid int) (needsShell bool, err error) {
 // checkFile returns an error unless program is an executable file that only root and uid can change.
 func checkFile(program string, uid int) error {
 	if !filepath.IsAbs(program) {
-		return &Fault{program + " is not an absolute path", "name the program with its directory, without arguments", ""}
+		return &Fault{Cause: program + " is not an absolute path",
+			Remedy: "name the program with its directory, without arguments"}
 	}
 	info, err := os.Stat(program)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return &Fault{"there is no " + program, "correct its name, or install the program", ""}
+		return &Fault{Cause: "there is no " + program, Remedy: "correct its name, or install the program"}
 	case errors.Is(err, fs.ErrPermission):
-		return &Fault{"the agent's user can't enter the directory of " + program, "install the program in /usr/local/bin", ""}
+		return NeedsCopy("the agent's user can't enter the directory of "+program, program, uid)
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &Fault{program + " is not a program but a directory or a device", "correct its name", ""}
+		return &Fault{Cause: program + " is not a program but a directory or a device", Remedy: "correct its name"}
 	case !isExecutable(program, info, uid):
-		return NotExecutable(program+" is not executable", program)
+		return NotExecutable(program+" is not executable", program, uid)
 	}
-	return CheckOwners(program, uid)
-}
-
-// NotExecutable returns the fault for a file that a user may not run. It advises chmod only for a program, because any
-// other file may be a key.
-func NotExecutable(cause, file string) *Fault {
-	if IsProgram(file) {
-		return &Fault{cause, "chmod 755", file}
+	err = CheckOwners(program, uid)
+	if f, ok := errors.AsType[*Fault](err); ok && f.On == "" {
+		return NeedsCopy(f.Cause, program, uid)
 	}
-	return &Fault{cause, "check that it is a program, or a script that starts with #!", ""}
+	return err
 }
 
 // IsProgram reports whether this user can read file, and it starts like a script or machine code.
@@ -147,9 +151,9 @@ func CheckOwners(file string, uid int) error {
 		othersCanWrite := info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0
 		switch {
 		case stat.Uid != 0 && int(stat.Uid) != uid:
-			return &Fault{fmt.Sprintf("%s belongs to another user (uid %d), who could change it", path, stat.Uid), "chown root", path}
+			return ofOtherUser(path, stat.Uid)
 		case !isLink && othersCanWrite && !isKubernetesVolume(path):
-			return &Fault{fmt.Sprintf("other users can change %s (mode %04o)", path, info.Mode().Perm()), "chmod go-w", path}
+			return writableByOthers(path, info)
 		case !isLink:
 			dir = path
 			continue
@@ -190,18 +194,20 @@ func checkScript(program string) error {
 	case !found && !isPlainText(line):
 		return nil // machine code
 	case !found:
-		return &Fault{program + " does not start with #!, so it can't run: add its interpreter, such as #!/bin/sh",
-			"sed -i '1i #!/bin/sh'", program}
+		return &Fault{Cause: program + " does not start with #!, so it can't run: add its interpreter, such as #!/bin/sh",
+			Remedy: "sed -i '1i #!/bin/sh'", On: program}
 	case strings.HasSuffix(line, "\r\n"):
-		return &Fault{program + " has Windows line endings, so the system can't find its interpreter", `sed -i 's/\r$//'`, program}
+		return &Fault{Cause: program + " has Windows line endings, so the system can't find its interpreter",
+			Remedy: `sed -i 's/\r$//'`, On: program}
 	case len(words) == 0:
-		return &Fault{program + " names no interpreter after #!", "sed -i '1s|.*|#!/bin/sh|'", program}
+		return &Fault{Cause: program + " names no interpreter after #!", Remedy: "sed -i '1s|.*|#!/bin/sh|'", On: program}
 	}
 	missing := missingInterpreter(words)
 	if missing == "" {
 		return nil
 	}
-	return &Fault{program + " needs " + missing + ", which is not installed", Installer(), filepath.Base(missing)}
+	return &Fault{Cause: program + " needs " + missing + ", which is not installed",
+		Remedy: Installer(), On: filepath.Base(missing)}
 }
 
 // missingInterpreter returns the program that the words after #! name, if it is not installed. Otherwise it returns "".
