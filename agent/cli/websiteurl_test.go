@@ -8,6 +8,7 @@ import (
 func TestWebsite_asLocalCheck(t *testing.T) {
 	dir, _ := stoppedServer(t, "")
 	const curl = " -- curl -fsSL -m 25 -o /dev/null "
+	const quickCurl = " -- curl -fsSL -m 8.33 -o /dev/null "
 	for line, want := range map[string]string{
 		"node set shop --host https://me:geheim@a.example":           "shop" + curl + "URL",
 		"node add shop https://me:geheim@a.example/":                 "shop" + curl + "URL",
@@ -16,7 +17,7 @@ func TestWebsite_asLocalCheck(t *testing.T) {
 		"check add shop https://[::1]:8443/":                         "shop" + curl + "--globoff 'https://[::1]:8443/'",
 		"check add shop https://a.example/b":                         "shop" + curl + "https://a.example/b",
 		"check add shop --interval 5m -- http://a.example":           "shop --interval 5m" + curl + "http://a.example",
-		"check add shop --interval 10s http://a":                     "shop --interval 10s -- curl -fsSL -m 8.33 -o /dev/null http://a",
+		"check add shop --interval 10s http://a":                     "shop --interval 10s" + quickCurl + "http://a",
 		"check add shop https://me:geheim@a.example":                 "shop" + curl + "URL",
 		"check add shop https://a.example/\x1b":                      "shop" + curl + "URL",
 	} {

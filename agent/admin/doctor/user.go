@@ -44,7 +44,7 @@ func (u User) groups() (ids []uint32) {
 	return ids
 }
 
-// NewGroups returns the names of the groups that the agent's user has joined since the agent started. Only root can see them.
+// NewGroups returns the groups that the agent's user has joined since the agent started. Only root can see them.
 func (s Server) NewGroups() []string {
 	if s.User.credential() == nil {
 		return nil
