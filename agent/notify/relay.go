@@ -45,7 +45,9 @@ func relaysAfter(err error) int {
 
 // askOthers asks at most so many other agents to send a notification or call the heartbeat URL, and logs successText
 // if one does. It starts with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, most int, successText string) (relay string, err error) {
+func (d *Dispatcher) askOthers(
+	ctx context.Context, notice awa.Notice, most int, successText string,
+) (relay string, err error) {
 	online := d.relaysFor(notice)
 	first := d.nextRelay.Load()
 	slices.SortFunc(online, func(a, b awa.Node) int { return cmp.Compare(a.ID-first, b.ID-first) }) // lower ids wrap around

@@ -188,7 +188,7 @@ func (w *websites) record(s *site, r *siteResult) {
 	s.isSuspect = false
 	s.held = nil
 	s.hasWorked = s.hasWorked || r.Err == nil
-	if r.LeadsHere && !s.hasWorked { // Debian gives a server's own name a loopback address; otherwise its record is wrong
+	if r.LeadsHere && !s.hasWorked { // on Debian, a server's own name leads to loopback; otherwise its record is wrong
 		r.Err = errLeadsHere
 	}
 	switch {

@@ -13,8 +13,8 @@ import (
 
 // sink takes a leader's snapshot. It stays empty when this agent only compacts its own log.
 //
-// A new voter has fetched nearly all changes before, so the sink drops each page that the list has already. It keeps the last
-// one, because fetched changes lack Change.Asked, and the edits that callers may still repeat are the latest.
+// A new voter has fetched nearly all changes before, so the sink drops each page that the list has already. It keeps
+// the last one, because fetched changes lack Change.Asked, and the edits that callers may still repeat are the latest.
 type sink struct {
 	fsm  *fsm
 	next base

@@ -57,7 +57,7 @@ func CompleteJoin(ctx context.Context, cfg Config) error {
 		return ctx.Err()
 	}
 	if !isComplete {
-		cfg.Log.Warn("no agent sends the rest of the node list: watching the nodes known so far", "state", cfg.List.State())
+		cfg.Log.Warn("no agent sends the rest of the node list: watching the known nodes", "state", cfg.List.State())
 	}
 	if err := cfg.List.SetStable(partialKey, []byte(completeMark)); err != nil { // the agent must run on a full disk too
 		cfg.Log.Debug("can't store that the first fetch has ended", "error", err)

@@ -193,7 +193,7 @@ func draftWith(list *awa.List, changes []awa.Change) (*awa.Draft, error) {
 }
 
 // commit writes a draft and m in one transaction, and then publishes them. list is the list under d:
-// either s.list, or an earlier version of it, which may be empty. The caller holds deciding.
+// either s.list, or a past state of it, which may be empty. The caller holds deciding.
 func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	replaces := list != s.list
 	digest := s.digest
@@ -236,7 +236,7 @@ func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	return nil
 }
 
-// rewind gives the file the nodes of an earlier version of its list, and returns that version's digest. It leaves the changes
+// rewind sets the file's nodes to those of a past state of its list, and returns that state's digest. It leaves the changes
 // up to the state next, which the caller overwrites.
 func rewind(tx *bolt.Tx, earlier *awa.List, cluster string, next uint64) (digest awa.Digest, err error) {
 	digest = awa.FirstDigest(cluster)
