@@ -55,6 +55,11 @@ func merge(same []*Finding) Finding {
 	for _, f := range same[1:] {
 		group.add(*f)
 	}
+	for _, f := range same {
+		if f.Code == awa.NotNotified && !f.repeatsHeadline() { // only the observer's own has the channel and its error
+			group.Detail = f.Detail
+		}
+	}
 	return group
 }
 

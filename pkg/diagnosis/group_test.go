@@ -42,6 +42,21 @@ func TestGroup_keepsItsName(t *testing.T) {
 	}
 }
 
+// Only the observer knows why it can't send, and one revoked webhook stops all agents alike.
+func TestGroup_keepsWhyNotificationsFail(t *testing.T) {
+	const known = "n1 can't send notifications: chat.example answers 404"
+	st := racks(func(int) bool { return false })
+	st.Health = []awa.Condition{
+		awa.NotNotified.Condition("n0"),
+		awa.NewCondition(awa.NotNotified, "n1", known, awa.NotNotified.Condition("n1").Do),
+		awa.NotNotified.Condition("n2"),
+	}
+	groups := diagnosis.Group(diagnosis.Diagnose(st, time.Now()), st.Nodes)
+	if len(groups) != 1 || len(groups[0].Nodes) != 3 || groups[0].Why() != known {
+		t.Errorf("the groups are %+v, want one of three nodes that says %q", groups, known)
+	}
+}
+
 func TestFinding_Advice_forFlappingFollowsItsCause(t *testing.T) {
 	for cause, want := range map[diagnosis.Cause]string{
 		"": "power and cable", diagnosis.AgentDown: "journalctl", diagnosis.Unreachable: "routes and firewalls",

@@ -53,7 +53,9 @@ func (f Finding) PastHeadline(lasted time.Duration) string {
 
 // outlastsProblem reports whether the finding ends minutes after its problem, or warns ahead of one, so that its duration
 // would mislead.
-func (f Finding) outlastsProblem() bool { return f.IsFlapping() || f.Code == awa.PacketLoss || f.Cause == CertDue }
+func (f Finding) outlastsProblem() bool {
+	return f.IsFlapping() || f.Code == awa.PacketLoss || f.Cause == CertDue
+}
 
 // IsFlapping reports whether the subjects are fine now, and the problem is that they keep failing.
 func (f Finding) IsFlapping() bool { return f.Cause == Flapping || f.Cause == CheckFlapping }
