@@ -64,8 +64,11 @@ func (r *Reader) addKeepingRemoved(e *awa.Event) {
 	if isRemoved && !end.isRemoval {
 		r.removed[e.NodeID] = ending{e.Node, r.moment(e.At), e.Kind == awa.EventRemoved}
 	}
-	if !isRemoved || e.Kind != awa.EventRemoved { // add would clear the track
+	switch {
+	case !isRemoved || e.Kind != awa.EventRemoved: // add would clear the track
 		r.add(e)
+	case !end.isRemoval:
+		r.tracks[e.NodeID].finishRemoved(e)
 	}
 }
 

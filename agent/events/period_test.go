@@ -49,6 +49,9 @@ func TestPeriod_Uptimes(t *testing.T) {
 	watching := func(gap int) awa.Event { return awa.Event{Kind: awa.EventWatching, Lasted: minutes(gap)} }
 	until := func(n int) awa.Event { return awa.Event{Kind: awa.EventMaintenance, Until: minute(n)} }
 	removed := awa.Event{Kind: awa.EventRemoved}
+	removedAfter := func(v awa.Verdict, lasted int) awa.Event {
+		return awa.Event{Kind: awa.EventRemoved, Before: v, Lasted: minutes(lasted)}
+	}
 	listed := []awa.NodeStatus{{Node: awa.Node{ID: 1, Name: "new"}}}
 	for name, c := range map[string]struct {
 		events  []awa.Event
@@ -71,6 +74,17 @@ func TestPeriod_Uptimes(t *testing.T) {
 		"removed after the period":  {[]awa.Event{at(0, online), at(50, removed)}, nil, "old (removed) 20 0 0 0"},
 		"removed before the period": {[]awa.Event{at(0, online), at(10, removed)}, nil, ""},
 		"removed without an event":  {[]awa.Event{at(0, online), at(30, offline)}, nil, "old (removed) 10 0 0 10"},
+		"removed when all its events were dropped": {
+			[]awa.Event{at(30, removedAfter(awa.Online, 9999))}, nil, "old (removed) 10 0 0 10"},
+		"removed after an outage that is older than all events": {
+			[]awa.Event{at(30, removedAfter(awa.Offline, 9999))}, nil, "old (removed) 0 10 0 10"},
+		"removed with a verdict that began in the period": {
+			[]awa.Event{at(30, removedAfter(awa.Online, 4))}, nil, "old (removed) 4 0 0 16"},
+		"removed with a verdict that the events have": {
+			[]awa.Event{at(0, online), at(28, offline), at(30, removedAfter(awa.Offline, 5))}, nil, "old (removed) 8 2 0 10"},
+		"removed after a gap, with no older event": {
+			[]awa.Event{at(1, awa.Event{Kind: awa.EventSilenced}), at(26, watching(3)), at(30, removedAfter(awa.Online, 9999))},
+			nil, "old (removed) 7 0 0 13"},
 		"removed under maintenance": {
 			[]awa.Event{at(0, online), at(22, until(99)), at(23, offline), at(26, watching(1)), at(30, removed)}, nil,
 			"old (removed) 2 0 8 10"},

@@ -20,6 +20,7 @@ type Recorder struct {
 	mu            sync.Mutex
 	position      awa.Position                 // of the list at the last comparison
 	names         map[uint64]string            // of the nodes at that position, by id
+	verdicts      map[uint64]lastVerdict       // likewise; a node without a steady verdict has none
 	maintained    map[uint64]awa.Node          // the nodes that have a maintenance, even an expired one
 	began         time.Time                    // when Begin was called
 	inMaintenance map[uint64]activeMaintenance // by node id
@@ -60,6 +61,7 @@ func NewRecorder(list List, log *Log) *Recorder {
 		log:           log,
 		list:          list,
 		names:         map[uint64]string{},
+		verdicts:      map[uint64]lastVerdict{},
 		maintained:    map[uint64]awa.Node{},
 		inMaintenance: map[uint64]activeMaintenance{},
 		silenced:      map[uint64]silencedNode{},
@@ -89,7 +91,7 @@ func (r *Recorder) Begin(name string) {
 }
 
 // LoadActive loads the health codes that were active when this agent stopped, so that they are not raised again. Swept
-// does nothing before that. It also adds an event for each maintenance that has none, and lets old events expire.
+// adds no event before that. It also adds an event for each maintenance that has none, and lets old events expire.
 func (r *Recorder) LoadActive() {
 	active := map[conditionKey]*condition{}
 	maintenances := map[uint64]awa.Event{} // the last event of each that has not ended
@@ -211,12 +213,13 @@ func (r *Recorder) compare(id uint64, n *awa.Node, now time.Time) (all []awa.Eve
 	name, wasListed := r.names[id]
 	delete(r.maintained, id)
 	if n == nil {
+		if wasListed {
+			all = r.removalEvents(awa.Node{ID: id, Name: name}, now)
+		}
 		delete(r.names, id)
+		delete(r.verdicts, id)
 		delete(r.inMaintenance, id)
 		delete(r.silenced, id)
-		if wasListed {
-			all = append(all, nodeEvent(awa.EventRemoved, awa.Node{ID: id, Name: name}, now, ""))
-		}
 		return all
 	}
 	r.names[id] = n.Name
@@ -263,6 +266,7 @@ func (r *Recorder) Swept(st awa.ClusterStatus, findings []diagnosis.Finding, int
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.noteVerdicts(st.Nodes)
 	if r.conditions == nil {
 		return
 	}

@@ -301,3 +301,16 @@ func (t *track) finish(n *awa.NodeStatus) {
 		t.announce(t.moment(n.Goodbye.At), n.Goodbye.Reason)
 	}
 }
+
+// finishRemoved adds the verdict that a node had at its removal, if the event that began it is missing.
+func (t *track) finishRemoved(removal *awa.Event) {
+	last := t.states.last()
+	if removal.Before == "" || last.value.kind != Unwatched {
+		return
+	}
+	since := max(t.moment(removal.At.Add(-time.Duration(removal.Lasted))), last.at)
+	t.states.set(since, t.stateOf(&awa.Event{At: t.time(since), Verdict: removal.Before}))
+	if t.stop == nil && removal.StopReason != "" {
+		t.announce(since, removal.StopReason)
+	}
+}

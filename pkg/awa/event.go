@@ -68,7 +68,7 @@ type Event struct {
 	NodeID uint64 `json:"node_id,omitempty"`
 	Node   string `json:"node,omitempty"`
 	// Verdict and Before are the verdicts after and before the event. Both are "" if the event is not about the
-	// verdict. Before is also "" in a node's first event.
+	// verdict. Before is also "" in a node's first event. An EventRemoved has only Before, if that is known.
 	Verdict Verdict `json:"verdict,omitempty"`
 	Before  Verdict `json:"before,omitempty"`
 	// Lasted is the duration of whatever the event ended: the previous verdict, a maintenance, a health code, or
@@ -85,8 +85,8 @@ type Event struct {
 	Detail string `json:"detail,omitempty"`
 	// State is the state of a local check that is raised. Released versions don't set it, so read it through CheckState.
 	State CheckState `json:"check_state,omitempty"`
-	// StopReason is the reason that the node's agent gave for its stop. It is set on the stop, and on the outage, restart
-	// or reboot that follows, and makes them planned.
+	// StopReason is the reason that the node's agent gave for its stop. It is set on the stop, and on the outage, restart,
+	// reboot or removal that follows, and makes the downtime planned.
 	StopReason StopReason `json:"stop_reason,omitempty"`
 	// Crashed is set on an EventRebooted that followed a crash or a power loss.
 	Crashed bool `json:"crashed,omitempty"`
