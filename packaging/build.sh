@@ -6,7 +6,7 @@
 #                       appends ~git, its time and its hash, which sorts
 #                       before the release
 #   PACKAGE_MAINTAINER  the packages' maintainer: NAME <ADDRESS>
-#   PACKAGE_ARCHS       amd64 arm64
+#   PACKAGE_ARCHS       default: amd64 arm64. arm gives only a .deb, for armhf
 #   TARBALL_TARGETS     the systems that also get a .tar.gz of the programs,
 #                       such as linux/amd64; default: none
 set -eu
@@ -96,10 +96,11 @@ documents() {
 	EOF
 }
 
-# programs OS ARCH DIRECTORY compiles both programs.
+# programs OS ARCH DIRECTORY compiles both programs. GOARM only affects arm:
+# 32-bit Raspberry Pi OS also runs on the ARMv6 of a Pi 1 or Zero.
 programs() {
 	for program in agent:awa-agent check:check_awa; do
-		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 $go build \
+		CGO_ENABLED=0 GOOS=$1 GOARCH=$2 GOARM=6 $go build \
 			-ldflags "-s -w -buildid= -X are-we-alive/pkg/awa.packagedCommit=$commit" \
 			-o "$3/${program#*:}" ./"${program%:*}"
 	done
@@ -125,11 +126,16 @@ export PACKAGE_VERSION PACKAGE_MAINTAINER
 rm -rf $build dist/are-we-alive[-_]*
 mkdir -p $build
 documents
-for PACKAGE_ARCH in ${PACKAGE_ARCHS:-amd64 arm64}; do
-	export PACKAGE_ARCH
-	programs linux "$PACKAGE_ARCH" $build/bin
-	for kind in deb rpm; do
-		packaging/go-tool.sh $nfpm package --config nfpm.yaml --packager $kind --target dist/
+for arch in ${PACKAGE_ARCHS:-amd64 arm64}; do
+	programs linux "$arch" $build/bin
+	export PACKAGE_ARCH="$arch"
+	kinds="deb rpm"
+	if [ "$arch" = arm ]; then
+		PACKAGE_ARCH=arm6 # nfpm's name for armhf
+		kinds=deb         # the .rpm has the directories of a 64-bit system
+	fi
+	for kind in $kinds; do
+		packaging/go-tool.sh $nfpm package --config nfpm.yaml --packager "$kind" --target dist/
 	done
 done
 for target in ${TARBALL_TARGETS:-}; do

@@ -24,15 +24,15 @@ import (
 
 // debs and rpms are the packages' file name suffixes, amd64 first.
 var (
-	debs  = architectures("_amd64.deb", "_arm64.deb")
+	debs  = architectures("_amd64.deb", "_arm64.deb", "_armhf.deb")
 	rpms  = architectures(".x86_64.rpm", ".aarch64.rpm")
 	kinds = slices.Concat(debs, rpms)
 )
 
-// architectures omits arm64 except for a release: it compiles everything again.
-func architectures(amd64, arm64 string) []string {
+// architectures omits the others except for a release: each compiles everything again.
+func architectures(amd64 string, others ...string) []string {
 	if testaid.Release() {
-		return []string{amd64, arm64}
+		return append([]string{amd64}, others...)
 	}
 	return []string{amd64}
 }
@@ -144,8 +144,8 @@ func unpack(t *testing.T, path string) string {
 
 func TestBuild_architectures(t *testing.T) {
 	machines := map[string]elf.Machine{"amd64": elf.EM_X86_64, "x86_64": elf.EM_X86_64, "arm64": elf.EM_AARCH64,
-		"aarch64": elf.EM_AARCH64}
-	name := regexp.MustCompile(`[._](amd64|arm64|x86_64|aarch64)\.`)
+		"aarch64": elf.EM_AARCH64, "armhf": elf.EM_ARM}
+	name := regexp.MustCompile(`[._](amd64|arm64|armhf|x86_64|aarch64)\.`)
 	for _, kind := range kinds {
 		arch := name.FindStringSubmatch(kind)[1]
 		t.Run(kind, func(t *testing.T) {
@@ -168,12 +168,13 @@ func TestBuild_architectures(t *testing.T) {
 // necessary.
 func emulatorFor(t *testing.T, machine elf.Machine) []string {
 	t.Helper()
-	if machine != elf.EM_AARCH64 {
+	name, ok := map[elf.Machine]string{elf.EM_AARCH64: "qemu-aarch64-static", elf.EM_ARM: "qemu-arm-static"}[machine]
+	if !ok {
 		return nil
 	}
-	qemu, err := exec.LookPath("qemu-aarch64-static")
+	qemu, err := exec.LookPath(name)
 	if err != nil {
-		testaid.Skip(t, "a program for arm64 does not run here without qemu-user-static")
+		testaid.Skip(t, "a program for ARM does not run here without qemu-user-static")
 	}
 	return []string{qemu}
 }

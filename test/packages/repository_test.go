@@ -39,7 +39,7 @@ func TestRelease_repositories(t *testing.T) {
 	apt := filepath.Join(dir, "srv/apt")
 	must(t, "gpg", "--batch", "--verify", filepath.Join(apt, "dists/stable/InRelease"))
 	list := must(t, "reprepro", "-b", apt, "list", "stable")
-	wantText(t, "reprepro list", list, "|amd64: are-we-alive ", "|arm64: are-we-alive ")
+	wantText(t, "reprepro list", list, "|amd64: are-we-alive ", "|arm64: are-we-alive ", "|armhf: are-we-alive ")
 	dnf := filepath.Join(dir, "srv/dnf")
 	index := filepath.Join(dnf, "repodata/repomd.xml")
 	must(t, "gpg", "--batch", "--verify", index+".asc", index)
