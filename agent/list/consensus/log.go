@@ -98,8 +98,8 @@ func decodeLog(index uint64, b []byte, to *raft.Log) error {
 	if len(b) < logHead {
 		return fmt.Errorf("entry %d of the voters' log has only %d bytes", index, len(b))
 	}
-	n := int(binary.BigEndian.Uint32(b[17:]))
-	if len(b) < logHead+n {
+	n := int64(binary.BigEndian.Uint32(b[17:])) // an int of 32 bits would overflow
+	if int64(len(b)) < logHead+n {
 		return fmt.Errorf("entry %d of the voters' log is cut short", index)
 	}
 	*to = raft.Log{
