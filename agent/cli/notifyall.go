@@ -49,7 +49,7 @@ func (a *notifyAddCmd) addToAll(ctx context.Context, std streams, local doctor.S
 	}
 	nodes := localNodes(ctx, local)
 	for _, t := range targets {
-		printWrapped(std.out, "The cluster keeps "+sharedName(t)+" for all servers.")
+		printWrapped(std.out, "The cluster keeps "+serviceAndID(t)+" for all servers.")
 		for _, line := range coverage(t, nodes) {
 			printf(std.out, "%s\n", line)
 		}
@@ -68,8 +68,8 @@ func printSecondTests(w io.Writer, t notify.Target, tests []channels.SecondTest)
 	}
 }
 
-// sharedName returns a target as "ntfy://ntfy.sh as 1a2b3c4d".
-func sharedName(t notify.Target) string {
+// serviceAndID formats a target as "ntfy://ntfy.sh as 1a2b3c4d".
+func serviceAndID(t notify.Target) string {
 	return ownChannel{Service: t.URL.String(), Recipient: t.URL.Recipient()}.String() + " as " + channels.ShortID(t.URL.ID())
 }
 

@@ -213,8 +213,9 @@ func (c *nodeMaintainCmd) silenceResult(n awa.Node, named []awa.Silence, now tim
 	return n.Name + ": " + strings.Join(slices.Compact(parts), ", ")
 }
 
-// printLongerSilences says if the command has cut a silence short, or has kept one that its problem has outgrown or that a
-// repair would have ended. before is the node's status before the edit.
+// printLongerSilences prints a note for each named problem that already had a longer silence. The note says that the command
+// has shortened that silence or, with --keep-longer, that the problem has become worse and still rings, or stays silenced
+// until it is over. before is the node's status before the edit.
 func (c *nodeMaintainCmd) printLongerSilences(w io.Writer, before *awa.NodeStatus, named []awa.Silence, now time.Time) {
 	for _, s := range named {
 		old, _ := silenceWith(before.Node.Silences(now), s.Code)

@@ -55,7 +55,7 @@ func (h *channelHold) configured() Config {
 func (h *channelHold) targets() []notify.Target {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return shared.Beside(h.cfg.Notify, h.shared)
+	return shared.MergeTargets(h.cfg.Notify, h.shared)
 }
 
 // Hold implements server.ChannelTester.
@@ -82,6 +82,6 @@ func (h *channelHold) settings() notify.Settings {
 	own := slices.DeleteFunc(slices.Clone(h.cfg.Notify), func(t notify.Target) bool {
 		return slices.Contains(h.held, t.URL.ID())
 	})
-	return notify.Settings{Script: h.cfg.OnEvent, Repeat: h.cfg.OnEventRepeat, Targets: shared.Beside(own, h.shared),
+	return notify.Settings{Script: h.cfg.OnEvent, Repeat: h.cfg.OnEventRepeat, Targets: shared.MergeTargets(own, h.shared),
 		Heartbeat: h.cfg.Heartbeat, Removed: h.named}
 }

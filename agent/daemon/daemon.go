@@ -274,7 +274,7 @@ func (d *Daemon) wire() {
 		Dial: d.names.Dial, Record: d.attempts.Add, Log: d.log,
 	})
 	d.tester = newChannelTester(d)
-	d.keeper = d.newKeeper()
+	d.keeper = d.newChannelKeeper()
 	d.Reconfigure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {

@@ -5,8 +5,8 @@ import (
 	"are-we-alive/agent/notify/shared"
 )
 
-// newKeeper returns the keeper of the cluster's channels.
-func (d *Daemon) newKeeper() *shared.Keeper {
+// newChannelKeeper returns the shared.Keeper, which stores the cluster's channels and exchanges them with other agents.
+func (d *Daemon) newChannelKeeper() *shared.Keeper {
 	member := func() (cluster string, isListed bool) {
 		m := d.store.Meta()
 		_, isListed = d.store.Agent(m.UID)

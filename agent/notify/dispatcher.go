@@ -99,7 +99,7 @@ type Settings struct {
 	Repeat    time.Duration // between the script's reminders of open problems, or 0 for none
 	Targets   []Target
 	Heartbeat delivery.URL // may be zero
-	// Removed has the ids of the URLs whose loss is meant, because a command removes them.
+	// Removed has the ids of the URLs that notify remove is taking out of the file. Set doesn't warn that they are gone.
 	Removed []string
 }
 

@@ -8,8 +8,8 @@ import (
 // Entry is an entry of the notify setting, by key.
 type Entry map[string]json.RawMessage
 
-// EntriesOf returns the valid entries for the URL with an id in a value of notify, which is JSON. If an entry has several
-// URLs, the others are left out.
+// EntriesOf searches value, the JSON of the notify setting, and returns each valid entry that has the URL with the given
+// id. If an entry has several URLs, the returned copy has only that one.
 func EntriesOf(value []byte, id string) (found []Entry) {
 	var entries []json.RawMessage
 	if json.Unmarshal(value, &entries) != nil {

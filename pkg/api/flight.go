@@ -131,7 +131,7 @@ func (f *flight) untilReview() time.Duration {
 	if f.hasEnded() {
 		return 0
 	}
-	left := f.stepLeft()
+	left := f.progressLeftLocked()
 	switch f.client.deliveryOf(f.conn) {
 	case socket.Received:
 		left = max(left, socket.ProbeEvery)
@@ -199,7 +199,8 @@ var _ awa.Overtime = overtime{}
 func (overtime) Error() string { return errNoAnswer.Error() }
 func (overtime) Unwrap() error { return errNoAnswer }
 
-// Await returns the late result of the ping, or a timeout if ctx or the overtime ends first.
+// Await keeps waiting for a ping that has timed out, and returns its result. It returns a timeout if ctx ends first, or
+// the grace period that o.left reports.
 func (o overtime) Await(ctx context.Context) (awa.Self, error) {
 	f := o.flight
 	for !f.hasEnded() {

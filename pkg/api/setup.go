@@ -78,11 +78,11 @@ func (f *flight) advance(began time.Time, next awa.Stage) {
 func (f *flight) progressLeft() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.stepLeft()
+	return f.progressLeftLocked()
 }
 
-// stepLeft is progressLeft for a caller that holds mu.
-func (f *flight) stepLeft() time.Duration {
+// progressLeftLocked is progressLeft for a caller that holds mu.
+func (f *flight) progressLeftLocked() time.Duration {
 	if !f.isSetUp {
 		return 0
 	}

@@ -79,7 +79,8 @@ func FitSilence(s awa.Silence, n *awa.NodeStatus, findings []Finding) awa.Silenc
 	return s
 }
 
-// ProblemsOf returns the findings with a code that concern a node. Only its paths can have several.
+// ProblemsOf returns the findings that have the given health code and concern n. There is at most one, except that each
+// of the node's faulty network paths has its own finding.
 func ProblemsOf(findings []Finding, n awa.Node, code awa.HealthCode) (all []Finding) {
 	isNode := func(other awa.Node) bool { return other.Key() == n.Key() }
 	for i := range findings {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Attempt is what api.Client and its caller tell each other about a ping that may have to wait for a late one.
+// Attempt passes facts about one ping between api.Client and its caller, through the context. They matter if an earlier
+// ping to the same agent is still unanswered, because the client may then hold the new ping back.
 type Attempt struct {
 	// IsSecond is set by the caller if the ping is sent beside an unanswered one, whose connection may be dead. It is then
 	// not sent while the kernel shows that the agent is only slow.

@@ -90,10 +90,11 @@ type Agent struct {
 	// Notifies is set if it is known to have a channel.
 	Notifies bool
 
-	// The remaining fields are from its last answer to any agent. They are zero if it is offline.
+	// Runs and Digest are from the cluster's status, so they are known even if this command can't call the agent.
+	// They are zero if it is offline.
 	Runs   bool
 	Digest string // as in awa.Self.SharedEdits
-	// Addr is where it has answered this process, or "".
+	// Addr is the address at which this command has reached the agent, or "".
 	Addr string
 }
 

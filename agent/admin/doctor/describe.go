@@ -60,7 +60,7 @@ func Describe(loaded *config.Config) Server {
 func TargetsOf(loaded *config.Config) (all []notify.Target, digest string) {
 	c := loaded.Daemon()
 	set, _ := shared.Load(c.DataDir) // the agent logs a damaged file, and replaces it
-	return shared.Beside(c.Notify, set.Targets()), set.Digest()
+	return shared.MergeTargets(c.Notify, set.Targets()), set.Digest()
 }
 
 // agentUser returns the user that runs the agent: the service user, or the owner of the data directory.

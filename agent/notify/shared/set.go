@@ -119,9 +119,9 @@ func (s Set) Targets() (all []notify.Target) {
 	return all
 }
 
-// Beside returns the targets of a server's file, and then the shared ones. A URL that is in both has the shared filters, so
-// that it doesn't matter which agent sends.
-func Beside(own, shared []notify.Target) []notify.Target {
+// MergeTargets returns the targets of a server's file, and then the shared ones. A URL that is in both has the shared
+// filters, so that it doesn't matter which agent sends.
+func MergeTargets(own, shared []notify.Target) []notify.Target {
 	isShared := func(t notify.Target) bool { return slices.Contains(notify.IDs(shared), t.URL.ID()) }
 	return append(slices.DeleteFunc(slices.Clone(own), isShared), shared...)
 }

@@ -155,9 +155,9 @@ func TestSet_showsNoSecret(t *testing.T) {
 	}
 }
 
-func TestBeside_sharedFilterCounts(t *testing.T) {
+func TestMergeTargets_sharedFilterCounts(t *testing.T) {
 	own := targetsOf(t, `["ntfy://b.test/geheim", `+chat+`]`)
-	all := Beside(own, Set{}.Edited(idOf(t, pager), pager).Targets())
+	all := MergeTargets(own, Set{}.Edited(idOf(t, pager), pager).Targets())
 	if len(all) != 2 || all[0].IsShared || !all[1].IsShared || !all[1].Routes[0].CriticalOnly {
 		t.Errorf("the targets are %+v, want the file's chat and the cluster's pager", all)
 	}
