@@ -118,14 +118,6 @@ func withOwnChannels(ctx context.Context, s channels.Survey, loaded *config.Conf
 	return s.Locate(ctx, loaded.Daemon().Name)
 }
 
-func agentsAt(ctx context.Context, c *api.Client, addr string) ([]channels.Agent, error) {
-	status, err := c.ClusterStatus(ctx, addr, false)
-	if err != nil {
-		return nil, err
-	}
-	return channels.AgentsOf(ctx, c, addr, status), nil
-}
-
 // heartbeatService names the heartbeat URL, which is meant to fall silent with its servers.
 const heartbeatService = "heartbeat_url"
 
