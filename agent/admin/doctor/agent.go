@@ -220,10 +220,10 @@ func (e *exam) damagedList() []Finding {
 	if len(e.Join) == 0 {
 		next = setJoin
 	}
-	if store.IsSharedDir(e.DataDir) {
+	if store.IsSharedDir(e.DataDir, e.User.UID) {
 		return Fault(text, otherDataDir+". "+next, e.start(e.Open())...)
 	}
-	commands := []string{system.MoveAside(e.DataDir, ".damaged")}
+	commands := []string{system.MoveDataAside(e.DataDir, ".damaged")}
 	if len(e.Join) == 0 {
 		commands = append(commands, e.Open())
 	}

@@ -58,6 +58,10 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if !isForGroup && !e.agentCanReadKey(ctx, mode) {
 		text := fmt.Sprintf("%s, the agent's user, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
+		if system.OwnerOf(e.KeyFile) != 0 && !e.isInOwnDir(e.KeyFile) { // a person's, or in a closed home
+			install := "install -b -o " + awa.ShellWord(name) + " -m 600 " + file + " " + awa.ClusterKeyFile
+			return e.then("restart", Fault(text, "Give the agent a copy", install, e.Set("key_file", awa.ClusterKeyFile)))
+		}
 		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+awa.ShellWord(name)+" "+file+" && chmod 600 "+file))
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
@@ -80,8 +84,7 @@ func (e *exam) inspectKey(ctx context.Context) []Finding {
 // namesForeignKey reports whether key_file names a file that is probably another program's, such as a TLS key: it has no
 // cluster key, and is in none of the agent's directories.
 func (e *exam) namesForeignKey() bool {
-	own := []string{filepath.Dir(awa.ConfigFile), filepath.Dir(e.ConfigFile), e.DataDir}
-	if e.Here || e.Settings["key_file"] == nil || slices.Contains(own, filepath.Dir(e.KeyFile)) {
+	if e.Here || e.Settings["key_file"] == nil || e.isInOwnDir(e.KeyFile) {
 		return false
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
@@ -89,6 +92,12 @@ func (e *exam) namesForeignKey() bool {
 		return !errors.Is(err, fs.ErrPermission)
 	}
 	return keys[0].Role() == awa.RoleCheck
+}
+
+// isInOwnDir reports whether a file is beside the agent's configuration or data.
+func (e *exam) isInOwnDir(file string) bool {
+	own := []string{filepath.Dir(awa.ConfigFile), filepath.Dir(e.ConfigFile), e.DataDir}
+	return slices.Contains(own, filepath.Dir(file))
 }
 
 // isAcceptedKey reports whether this process may use a key file without insecure. In a container, it has the groups of
@@ -114,7 +123,9 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	}
 	text := e.User.Name + ", the agent's user, can't read the configuration " + e.ConfigFile
 	file := awa.ShellWord(e.ConfigFile)
-	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
+	content, _ := os.ReadFile(e.ConfigFile) // a comment or a misspelled key can have a URL too
+	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil ||
+		strings.Contains(string(content), "://")
 	if hasURLs || e.Settings["checks"] != nil || e.lacksSettings() { // they can have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
 			"chmod 640 "+file))
@@ -211,7 +222,7 @@ func (e *exam) inspectDisk() []Finding {
 	dirOwner := statOf(e.DataDir).Uid
 	if exists(path) && dirOwner != 0 && fileOwner != dirOwner {
 		text := path + " has a different owner from its directory, so the agent can't use it"
-		if store.IsSharedDir(e.DataDir) {
+		if store.IsSharedDir(e.DataDir, e.User.UID) {
 			return e.then("restart", Fault(text, otherDataDir+", and move awa.db there", e.Edit("data_dir")))
 		}
 		return e.then("restart", Fault(text, "Give the agent's user all of its files",

@@ -44,12 +44,14 @@ func TestGroupsMissingIn(t *testing.T) {
 	}
 }
 
-func TestNamesOnlyDefault(t *testing.T) {
+func TestPublishedAddr(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "check.json")
-	for text, want := range map[string]bool{`["127.0.0.1"]`: true, `["127.0.0.1", "web2"]`: false, `["127.0.0.1:7"]`: false} {
+	for text, want := range map[string]string{
+		`["127.0.0.1"]`: "127.0.0.1:25483", `["127.0.0.1:7"]`: "127.0.0.1:7", `["127.0.0.1", "web2"]`: "", `["web2"]`: "",
+	} {
 		testaid.NoError(t, os.WriteFile(path, []byte(`{"agents": `+text+`}`), 0o644))
-		if got := namesOnlyDefault(path); got != want {
-			t.Errorf("%s: got %v", text, got)
+		if got := publishedAddr(path); got != want {
+			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
 }

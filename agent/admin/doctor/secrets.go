@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"os/user"
-	"slices"
 
 	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/config"
@@ -41,8 +40,8 @@ func OpenSecrets(path string, c daemon.Config) string {
 func hiddenAddr(path string, c daemon.Config) []Finding {
 	addr := localAddr(c)
 	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
-	if path == awa.ConfigFile && !isDefault && namesOnlyDefault(awa.CheckConfigFile) {
-		return Warning(awa.CheckConfigFile+" names the default address, but the agent has "+addr,
+	if published := publishedAddr(awa.CheckConfigFile); path == awa.ConfigFile && published != "" && published != addr {
+		return Warning(awa.CheckConfigFile+" names "+published+", but the agent has "+addr,
 			"Correct agents in that file", "vi "+awa.CheckConfigFile)
 	}
 	publish := publishAddr(awa.CheckConfigFile, addr)
@@ -53,11 +52,19 @@ func hiddenAddr(path string, c daemon.Config) []Finding {
 		"Write the address where they can read it", publish)
 }
 
-// namesOnlyDefault reports whether the check.json at path has the address that check add publishes for a usual agent.
-func namesOnlyDefault(path string) bool {
+// publishedAddr returns the host:port in the check.json at path if it is the only one and on loopback, as check add writes
+// it for a usual agent. Otherwise it returns "".
+func publishedAddr(path string) string {
 	fields, _ := conf.Read(path, "") // empty on error
 	var agents []string
-	return json.Unmarshal(fields["agents"], &agents) == nil && slices.Equal(agents, []string{awa.DefaultAgent})
+	if json.Unmarshal(fields["agents"], &agents) != nil || len(agents) != 1 {
+		return ""
+	}
+	host, port, err := awa.ParseAddr(agents[0], awa.DefaultPort)
+	if err != nil || host != awa.DefaultAgent {
+		return ""
+	}
+	return awa.Addr(host, port)
 }
 
 func allCanRead(path string) bool {

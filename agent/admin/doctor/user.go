@@ -81,6 +81,9 @@ func (u User) mayReach(ctx context.Context, path string) bool {
 	return u.may(ctx, "-x", filepath.Dir(path))
 }
 
+// CanRead reports whether u can read a file, or that is unknown.
+func (u User) CanRead(ctx context.Context, path string) bool { return u.may(ctx, "-r", path) }
+
 // may reports whether u can read ("-r") or run ("-x") a file. It runs test(1) as u, so that parent directories and ACLs
 // count too. If it can't do that, it returns true.
 func (u User) may(ctx context.Context, flag, path string) bool {

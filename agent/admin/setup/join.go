@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -174,8 +175,8 @@ func (s *Server) replaceContacts(p Peer) {
 // howToLeave returns instructions for taking this server out of its cluster.
 func (s *Server) howToLeave() string {
 	commands := "systemctl stop awa-agent; " + system.MoveAside(s.KeyFile, ".old")
-	if store.IsSharedDir(s.DataDir) {
+	if store.IsSharedDir(s.DataDir, system.OwnerOf(filepath.Join(s.DataDir, "awa.db"))) {
 		return "To move it, first set data_dir to a new directory, and run: " + commands
 	}
-	return "To move it, first run: " + commands + "; " + system.MoveAside(s.DataDir, ".old")
+	return "To move it, first run: " + commands + "; " + system.MoveDataAside(s.DataDir, ".old")
 }

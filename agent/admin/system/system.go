@@ -8,7 +8,6 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
-	"strings"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -59,14 +58,4 @@ func NewClient(keys []trust.Key, role awa.Role) (*api.Client, error) {
 		return nil, err
 	}
 	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
-}
-
-// MoveAside returns the command that renames a file or directory by adding suffix, and a number if that name is taken.
-func MoveAside(path, suffix string) string {
-	path = strings.TrimRight(path, "/")
-	to := path + suffix
-	for n := 2; Exists(to); n++ {
-		to = path + suffix + strconv.Itoa(n)
-	}
-	return "mv " + awa.ShellWord(path) + " " + awa.ShellWord(to)
 }

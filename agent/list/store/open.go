@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"time"
 
@@ -159,21 +158,4 @@ func openError(path string, err error) error {
 // isSystem reports whether err comes from the operating system rather than from bbolt's checks.
 func isSystem(err error) bool {
 	return errors.As(err, new(*fs.PathError)) || errors.As(err, new(syscall.Errno))
-}
-
-// accessRemedy says how this user gets a database that it can write. A directory without one may be another service's.
-func accessRemedy(path string) string {
-	dir := filepath.Dir(path)
-	if _, err := os.Stat(path); dir == awa.DataDir || (err == nil && !IsSharedDir(dir)) {
-		return fmt.Sprintf("run chown -R %d %s", os.Geteuid(), awa.ShellWord(dir))
-	}
-	return fmt.Sprintf("give the agent a directory of its own as data_dir, made with install -d -o %d -m 700 DIR", os.Geteuid())
-}
-
-// IsSharedDir reports whether a data directory may also have the files of others, so that no advice must move it or change
-// its owner. A directory in it suggests that, because an agent creates only files.
-func IsSharedDir(dir string) bool {
-	entries, err := os.ReadDir(dir)
-	mayHaveOthers := errors.Is(err, fs.ErrPermission) || slices.ContainsFunc(entries, fs.DirEntry.IsDir)
-	return mayHaveOthers && filepath.Clean(dir) != awa.DataDir
 }
