@@ -46,3 +46,17 @@ func TestCheckAs_leavesOthersTheirFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAs_leavesATeamItsAccess(t *testing.T) {
+	if os.Geteuid() != 0 {
+		testaid.Skip(t, "only root can give a file to another group")
+	}
+	for _, mode := range []fs.FileMode{0o775, 0o664} {
+		program := filepath.Join(t.TempDir(), "script")
+		testaid.NoError(t, testaid.WriteProgram(program, []byte("#!/bin/sh\n"), 0o755))
+		testaid.NoError(t, errors.Join(os.Chown(program, 0, 61000), os.Chmod(program, mode)))
+		if f, ok := errors.AsType[*Fault](CheckAs(program, 61001)); !ok || f.Copy == "" {
+			t.Errorf("mode %o: got %v, want the advice to copy it", mode, f)
+		}
+	}
+}
