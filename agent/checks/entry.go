@@ -91,11 +91,16 @@ func (e Entry) HasUnexpanded() bool {
 
 // argumentSearch matches commands that look for a process by its arguments.
 var argumentSearch = regexp.MustCompile(
-	`\b(p(grep|kill)( [^|;&]*)? (-\w*f|--full)|check_procs( [^|;&]*)? (-a|--arg|--ereg)|ps [^|;&]*\| *[ef]?grep)`)
+	`\b(p(grep|kill)( [^|;&]*)? (-\w*f|--fu)|check_procs( [^|;&]*)? (-a|--arg|--ereg)|ps [^|;&]*\| *[ef]?grep)`)
 
 // SearchesArguments reports whether the check would also find the command that adds it, and a sudo or ssh above that.
 func (e Entry) SearchesArguments() bool {
-	return argumentSearch.MatchString(e.Command + strings.Join(e.Args, " "))
+	line, _ := split(e.Command) // Check reports the error
+	text := strings.Join(append(line.words, e.Args...), " ")
+	if !shellCall.MatchString(text) {
+		text = strings.ReplaceAll(text, "|", "") // part of a pattern
+	}
+	return argumentSearch.MatchString(text)
 }
 
 func parseTime(key, text string, usual, most time.Duration) (time.Duration, error) {

@@ -8,6 +8,7 @@ func TestEntry_SearchesArguments(t *testing.T) {
 		"/usr/bin/pgrep -u app -af worker":  true,
 		"check_procs -c 1: -a worker":       true,
 		"sh -c 'ps ax | grep -q worker'":    true,
+		"pgrep 'worker|queue' '-f'":         true,
 		"pgrep -x worker":                   false,
 		"check_procs -c 1: -C worker":       false,
 		"sh -c 'pgrep cron && test -f /ok'": false,

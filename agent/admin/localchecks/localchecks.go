@@ -84,6 +84,9 @@ func try(ctx context.Context, s doctor.Server, c checks.Check) (awa.CheckResult,
 	if err := command.CheckOwners(path, s.User.UID); err != nil {
 		return awa.CheckResult{}, fmt.Errorf("the agent would ignore the checks in its configuration: %w", pastable(err))
 	}
+	if !s.User.CanRead(ctx, path) {
+		return awa.CheckResult{}, fmt.Errorf("the agent's user can't read %s. For the remedy, run: awa-agent doctor", path)
+	}
 	result, err := s.TryCheck(ctx, c)
 	switch {
 	case ctx.Err() != nil:
