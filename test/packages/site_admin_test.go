@@ -68,7 +68,7 @@ func (s *site) setUpCluster() {
 func (s *site) setUpChat() {
 	add := codeOf(s.t, "docs/notifications.md", "Set up a channel")[0]
 	s.agents[0].do(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
-	s.takeTestMessages(1)
+	s.takeTestMessages(2)
 }
 
 // chatID returns the id that notify list shows for the chat.
