@@ -1,7 +1,7 @@
 # Scrape job for agents that run with --web (key "web" in cluster_info.json).
 #
 # Prometheus 2.43 and newer: copy both files from this directory next to prometheus.yml
-#   $ cp are-we-alive.yml are-we-alive.rules.yml /etc/prometheus/
+#   $ install -m 644 are-we-alive.yml are-we-alive.rules.yml /etc/prometheus/
 # and list them in it:
 #
 #   scrape_config_files: [are-we-alive.yml]
