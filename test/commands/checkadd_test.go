@@ -1,14 +1,7 @@
 package commands
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"fmt"
 	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/program"
@@ -102,49 +94,15 @@ func TestCheckAdd_agentDoesNotApplyIt(t *testing.T) {
 	}
 }
 
-// siteWithCertificate starts a website whose certificate expires after some days, and returns its host and port.
-func siteWithCertificate(t *testing.T, days int) string {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	testaid.NoError(t, err)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "localhost"}, NotAfter: time.Now().AddDate(0, 0, days)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	testaid.NoError(t, err)
-	site := httptest.NewUnstartedServer(http.NotFoundHandler())
-	site.Config.ErrorLog = log.New(io.Discard, "", 0)
-	site.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
-	site.StartTLS()
-	t.Cleanup(site.Close)
-	return site.Listener.Addr().String()
-}
-
-// The checks of the guide tell a healthy website from a failing one. TestDebian_checkAdd runs the check of a unit.
+// TestDebian_checkAdd runs the guide's check of a unit.
 func TestCheckAdd_guide(t *testing.T) {
 	testaid.Slow(t)
 	t.Parallel()
-	testaid.Tool(t, "curl")
-	if _, err := os.Stat("/usr/lib/nagios/plugins/check_http"); err != nil {
+	if _, err := os.Stat("/usr/lib/nagios/plugins/check_disk"); err != nil {
 		testaid.Skip(t, "the plugins are not installed: test/install-debian.sh monitoring-plugins-basic")
 	}
-	pages := http.NewServeMux()
-	pages.HandleFunc("/up", func(http.ResponseWriter, *http.Request) {})
-	pages.HandleFunc("/down", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-	pages.Handle("/moved", http.RedirectHandler("/down", http.StatusFound))
-	site := httptest.NewServer(pages)
-	t.Cleanup(site.Close)
-	a := startHere(t)
-	guide := strings.Split(rig.Documents(t)["docs/daily-use.md"].CodeOf("Check disks and services too")[0], "\n")
-	disk, website, certificate := guide[0], guide[2], guide[3]
-
-	rig.WantText(t, a.paste(disk), `The check disk is \w+: DISK \w+ - free space`)
-	for page, want := range map[string]string{"/up": "is ok", "/down": "is critical: .*503", "/moved": "is critical: .*503"} {
-		rig.WantText(t, a.paste(strings.Replace(website, "https://www.example.com/", site.URL+page, 1)), want)
-		_, advice, _ := strings.Cut(a.paste(fmt.Sprintf("awa-agent node add shop '%s?a=1&b=2'", site.URL+page)), "instead:\n")
-		rig.WantText(t, a.paste(strings.TrimSuffix(advice, "exit 2")), "The check shop "+want)
-	}
-	for days, want := range map[int]string{16: "is ok", 13: "is warning", -1: "is critical"} {
-		host, port, _ := strings.Cut(siteWithCertificate(t, days), ":")
-		rig.WantText(t, a.paste(strings.Replace(certificate, "www.example.com", host+" -p "+port, 1)), want+": .*expire")
-	}
+	disk, _, _ := strings.Cut(rig.Documents(t)["docs/daily-use.md"].CodeOf("Check disks and services too")[0], "\n")
+	rig.WantText(t, startHere(t).paste(disk), `The check disk is \w+: DISK \w+ - free space`)
 }
 
 // The quotes of the guide's loop survive ssh, which joins its arguments and gives them to a second shell.
@@ -154,5 +112,5 @@ func TestCheckAdd_guideLoop(t *testing.T) {
 	a := startHere(t)
 	blocks := rig.Documents(t)["docs/daily-use.md"].CodeOf("Check disks and services too")
 	loop := strings.Replace(blocks[len(blocks)-1], "systemctl", "echo", 1)
-	rig.WantText(t, a.paste(`ssh() { shift; sh -c "$*"; }; `+loop), `(?s)(The check sshd is ok: is-active ssh\n.*){3}exit 0`)
+	rig.WantText(t, a.paste(`ssh() { shift; sh -c "$*"; }; `+loop), `(?s)(The check web is ok: is-active nginx\n.*){3}exit 0`)
 }

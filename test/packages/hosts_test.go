@@ -14,10 +14,10 @@ import (
 func (m *machine) checkHostsTimer(format, unit string) {
 	m.t.Helper()
 	m.sh(`awa-agent key new-check --for nagios &&
-		rm -f /etc/nagios4/conf.d/example.cfg /etc/icinga2/conf.d/are-we-alive-example.conf`)
+		rm -f /etc/nagios4/conf.d/are-we-alive-example.cfg /etc/icinga2/conf.d/are-we-alive-example.conf`)
 	commands := strings.Join(codeOf(m.t, "docs/icinga-and-nagios.md", "Hosts from the node list"), "\n")
 	setUp, enable, _ := strings.Cut(strings.ReplaceAll(commands, "icinga2", format), "systemctl enable")
-	m.sh("set -e\n" + setUp)
+	m.follow(setUp)
 	m.must("awa-agent", "node", "add", "new-"+format, "127.0.0.1", "--ping")
 	m.sh("systemctl enable" + enable)
 	done := fmt.Sprintf(`set -ex

@@ -24,7 +24,7 @@ func TestRelease_repositories(t *testing.T) {
 	t.Cleanup(func() { must(t, "gpgconf", "--kill", "gpg-agent") })
 	must(t, "sh", "-c", `gpg --armor --export >"$0"`, filepath.Join(dir, "site.asc"))
 	must(t, "sh", "-c", `printf '%%_gpg_name %s\n%%__gpg /usr/bin/gpg\n' "$1" >"$0/.rpmmacros"
-		mkdir -p "$0/srv/dnf"; ln -s "$2" "$0/dist"`, dir, who, theStage.first)
+		mkdir -p "$0/srv/awa-dnf"; ln -s "$2" "$0/dist"`, dir, who, theStage.first)
 	blocks := codeOf(t, "docs/dev/releases.md", "A repository of your own")
 	if len(blocks) != 3 {
 		t.Fatalf("there are %d blocks, and the third one is a file", len(blocks))
@@ -36,11 +36,11 @@ func TestRelease_repositories(t *testing.T) {
 	}
 
 	// As apt and dnf would.
-	apt := filepath.Join(dir, "srv/apt")
+	apt := filepath.Join(dir, "srv/awa-apt")
 	must(t, "gpg", "--batch", "--verify", filepath.Join(apt, "dists/stable/InRelease"))
 	list := must(t, "reprepro", "-b", apt, "list", "stable")
 	wantText(t, "reprepro list", list, "|amd64: are-we-alive ", "|arm64: are-we-alive ", "|armhf: are-we-alive ")
-	dnf := filepath.Join(dir, "srv/dnf")
+	dnf := filepath.Join(dir, "srv/awa-dnf")
 	index := filepath.Join(dnf, "repodata/repomd.xml")
 	must(t, "gpg", "--batch", "--verify", index+".asc", index)
 	must(t, "rpmkeys", "--dbpath", filepath.Join(dir, "rpmdb"), "--import", filepath.Join(dir, "site.asc"))
