@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
@@ -23,7 +22,7 @@ import (
 type dockerHost struct {
 	t          *testing.T
 	name       string // its host name, and the name of its network namespace
-	dir        string // has its /srv
+	dir        string // has its /srv, and the programs for docker build
 	dockerfile string
 
 	image     image
@@ -44,7 +43,7 @@ func (h *dockerHost) do(line string) string {
 	h.t.Helper()
 	words := strings.Fields(strings.ReplaceAll(line, " /srv/", " "+h.dir+"/srv/"))
 	if words[0] != "docker" {
-		return rig.Must(h.t, words[0], words[1:]...)
+		return rig.Must(h.t, "sh", "-c", `umask 077; cd "$0" && `+strings.Join(words, " "), h.dir)
 	}
 	switch words[1] {
 	case "build":
@@ -73,7 +72,8 @@ func (h *dockerHost) build() {
 			rig.WantText(h.t, rest, rig.Exactly("scratch"))
 		case "COPY":
 			for _, name := range args[:len(args)-1] {
-				rig.Must(h.t, "install", "-D", "-t", h.image.root+args[len(args)-1], program.Path(name))
+				rig.Must(h.t, "install", "-d", h.image.root+args[len(args)-1])
+				rig.Must(h.t, "cp", "-p", h.dir+"/"+name, h.image.root+args[len(args)-1])
 			}
 		case "ENV":
 			h.image.env = append(h.image.env, args...)

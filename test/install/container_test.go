@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
 )
@@ -75,7 +76,10 @@ func newDockerHosts(t *testing.T, dockerfile string) (web1, web2 *dockerHost) {
 		rig.Must(t, "ip", "-n", name, "addr", "add", addr+"/24", "dev", name)
 		rig.Must(t, "ip", "-n", name, "link", "set", name, "up")
 		rig.Must(t, "ip", "-n", name, "link", "set", "lo", "up")
-		return &dockerHost{t: t, name: name, dir: t.TempDir(), dockerfile: dockerfile}
+		dir := t.TempDir()
+		// As make build leaves them with a strict umask.
+		rig.Must(t, "install", "-m", "700", program.Path("awa-agent"), program.Path("check_awa"), dir)
+		return &dockerHost{t: t, name: name, dir: dir, dockerfile: dockerfile}
 	}
 	return newHost("web1", "10.0.0.1"), newHost("web2", "10.0.0.2")
 }

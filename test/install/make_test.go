@@ -30,6 +30,19 @@ func TestMake_withoutGo(t *testing.T) {
 	}
 }
 
+func TestMake_installWithStrictUmask(t *testing.T) {
+	t.Parallel()
+	source, staged := unpackArchive(t, t.TempDir()), t.TempDir()
+	rig.Write(t, source+"/bin/awa-agent", "built")
+	rig.Write(t, source+"/bin/check_awa", "built")
+	rig.Must(t, "chmod", "-R", "go=", source)
+	rig.Must(t, "sh", "-c", `umask 077; MAKEFLAGS= make -C "$0" install GO=no-such-go DESTDIR="$1"`, source, staged)
+	hidden := rig.Must(t, "find", staged+"/usr", "!", "-perm", "-o=r", "-o", "-perm", "-u=x", "!", "-perm", "-o=x")
+	if hidden != "" {
+		t.Errorf("other users can't use:\n%s", hidden)
+	}
+}
+
 func TestMake_oldGo(t *testing.T) {
 	t.Parallel()
 	source, newer := unpackArchive(t, t.TempDir()), t.TempDir()

@@ -188,12 +188,12 @@ func (s *existingSite) followGuide(section string) {
 	runGuide(s.t, commands)
 }
 
-// runGuide runs commands of the guide, except for systemctl.
+// runGuide runs commands of the guide, except for systemctl, with a hardened server's umask.
 func runGuide(t *testing.T, commands string) {
 	t.Helper()
 	commands = strings.ReplaceAll(commands, "/usr/share/are-we-alive", "../../packaging")
 	bin := filepath.Dir(program.Path("awa-agent"))
-	rig.Must(t, "sh", "-ec", "PATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
+	rig.Must(t, "sh", "-ec", "umask 077\nPATH="+bin+":$PATH\nsystemctl() { :; }\n"+commands)
 }
 
 // route adds or deletes a rule that makes a host unreachable.

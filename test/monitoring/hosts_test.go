@@ -124,7 +124,7 @@ func TestIcinga_hosts(t *testing.T) {
 	i := runIcinga(t, "web2")
 	h := newHostsScript(t, s, "icinga2", icingaConf+"/conf.d/awa-hosts.conf", `kill -HUP $(cat /run/icinga2/icinga2.pid)`)
 	byHand := rig.Documents(t)["docs/reference/generated-hosts.md"].CodeOf("Hosts without systemd")[0]
-	rig.Must(t, "sh", "-ec", "PATH=/usr/local/bin:$PATH\n"+byHand)
+	rig.Must(t, "sh", "-ec", "umask 077\nPATH=/usr/local/bin:$PATH\n"+byHand)
 	rig.WantText(t, rig.FileText(t, h.file), `object Host "web1"`)
 	db1 := h.join("generic-host")
 	rig.WantText(t, h.run(), "replaced: 9", "installed", "exit 0$")

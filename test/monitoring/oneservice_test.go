@@ -53,9 +53,10 @@ func TestNagios_oneService(t *testing.T) {
 		return
 	}
 	rig.OwnFolder(t, nagiosState, "/var/log/nagios4")
-	s := followOneService(t, "The service in Nagios", func(service string) {
-		writeNagiosObjects(t, "define host {\nuse linux-server\nhost_name localhost\n}\n"+service)
-	})
+	s := followOneService(t, "The service in Nagios", func(service string) { writeNagiosObjects(t, service) })
+	// runNagios leaves out Debian's file for this host, which has services too.
+	writeNagiosObjects(t, "define host {\nuse linux-server\nhost_name localhost\n}\n"+
+		rig.FileText(t, nagiosConf+"/conf.d/own.cfg"))
 	runNagios(t)
 	awaitNagios(t, "localhost", "awa", "0", "AWA OK - 3 nodes online")
 	s["web1"].Kill()

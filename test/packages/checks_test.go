@@ -83,7 +83,7 @@ func TestDebian_checkAdd(t *testing.T) {
 		printf '\177ELF\0' >/usr/local/bin/damaged`)
 	for program, why := range map[string]string{
 		"/root/own": "_awa-agent can't enter the directory of /root/own",
-		"private":   "chmod 755 /usr/local/bin/private",
+		"private":   "install -D -m 750 -g _awa-agent -t /usr/local/lib/are-we-alive /usr/local/bin/private",
 		"damaged":   "exec format error",
 	} {
 		r := m.run("awa-agent", "check", "add", "mine", program)
@@ -96,7 +96,8 @@ func TestDebian_checkAdd(t *testing.T) {
 
 	guide := strings.Split(codeOf(t, "docs/daily-use.md", "Check disks and services too")[0], "\n")
 	wantText(t, "disk", m.follow(guide[0]), "Reloaded the agent of sick1", "free space: / ")
-	wantText(t, "sshd", m.follow(guide[1]), "The check sshd is ok: active")
+	ownUnit := strings.NewReplacer("add web", "add sshd", "nginx", "ssh").Replace(guide[1])
+	wantText(t, "sshd", m.follow(ownUnit), "The check sshd is ok: active")
 	for _, test := range []struct{ args, want string }{
 		{`-- sh -c 'echo $USER 5%n "$1"' sh '$HOME'`, "is ok: _awa-agent 5%n $HOME"},
 		{`'echo /et*'`, "is ok: /etc"},
@@ -106,7 +107,7 @@ func TestDebian_checkAdd(t *testing.T) {
 		wantText(t, test.args, m.sh("awa-agent check add mine "+test.args), "The check mine "+test.want)
 	}
 	m.sh("awa-agent check remove mine; awa-agent check remove disk; systemctl stop ssh")
-	wantText(t, "sshd", m.follow(guide[1]+" --attempts 1"), "Replaced", "The check sshd is critical: inactive")
+	wantText(t, "sshd", m.follow(ownUnit+" --attempts 1"), "Replaced", "The check sshd is critical: inactive")
 	testaid.Await(t, time.Minute, func() error {
 		return rig.Mismatch(m.sh("awa-agent check list"), `sshd +critical +sick1`, "systemctl is-active ssh")
 	})

@@ -143,7 +143,7 @@ func checkMisconfigured(t *testing.T, m *machine) {
 		`{"first": true, "my_host": "192.0.2.1"}`: "make the cluster's key with awa-agent key new, use 127.0.0.1 " +
 			"for a trial",
 		`{"first": true, "key_file": "/etc/are-we-alive/other.key"}`: "key file: open /etc/are-we-alive/other.key: " +
-			"permission denied: this runs as _awa-agent, so chown the file to that user",
+			"permission denied: this runs as _awa-agent, so give that user a copy of the file",
 		`{"my_host": "127.0.0.1"}`: "\"first\" or \"join\" in cluster_info.json",
 	} {
 		m.write("/etc/are-we-alive/cluster_info.json", text)

@@ -40,7 +40,8 @@ restart() { systemctl restart awa-agent 2>/dev/null || true; }
 usual() { echo '{"join": ["web1"]}' >$C; }
 found() { usual; restart; awa-agent node set web2 --host web2 --port 25483; }
 setting() { sed -i "s|^{|{$1, |" $C; }
-script() { printf "$1" >$N; chmod 755 $N; setting "\"on_event\": \"$N\""; }
+useCopy() { usual; setting '"on_event": "/usr/local/lib/are-we-alive/notify"'; }
+script() { rm -rf /usr/local/lib/are-we-alive; printf "$1" >$N; chmod 755 $N; setting "\"on_event\": \"$N\""; }
 stranger() { systemctl stop awa-agent; systemd-run -q --unit=stranger perl -MIO::Socket::INET -e '
 	$$s = IO::Socket::INET->new(Listen => 9, LocalPort => 25483, ReuseAddr => 1);
 	while ($$c = $$s->accept) { print $$c "HTTP/1.0 404 No\r\n\r\n"; close $$c }'
@@ -136,11 +137,12 @@ var breakages = []breakage{
 	{name: "no on_event to try", args: " --notify", breaks: "true", person: "script '#!/bin/sh\n'"},
 	{name: "a script that fails", args: " --notify", breaks: `script '#!/bin/sh\necho no mail server; exit 1\n'`,
 		person: `usual; script '#!/bin/sh\n'`},
-	{name: "a script that the service can't see", breaks: `script '#!/bin/sh\n'; cp $N /root; sed -i "s|$N|/root/notify|" $C`},
+	{name: "a script that the service can't see", breaks: `script '#!/bin/sh\n'; cp $N /root; sed -i "s|$N|/root/notify|" $C`,
+		person: "useCopy"},
 	{name: "no script", breaks: "script x; rm $N", person: "usual"},
 	{name: "a script that isn't executable", breaks: `script '#!/bin/sh\n'; chmod 644 $N`},
 	{name: "a script that everybody may change", breaks: `script '#!/bin/sh\n'; chmod 777 $N`},
-	{name: "a script for root alone", breaks: `script '#!/bin/sh\n'; chmod 700 $N`},
+	{name: "a script for root alone", breaks: `script '#!/bin/sh\n'; chmod 700 $N`, person: "useCopy"},
 	{name: "a script without #!", breaks: `script 'echo hello\n'`},
 	{name: "a script from Windows", breaks: `script '#!/bin/sh\r\n'`},
 	{name: "a script with #! alone", breaks: `script '#!\n'`},

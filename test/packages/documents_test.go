@@ -32,8 +32,12 @@ func (m *machine) follow(block string, names ...string) string {
 	return m.sh(asReader + strings.NewReplacer(names...).Replace(block))
 }
 
-// asReader makes a shell stop at the first failure, and lets apt install a package file without asking.
-const asReader = "set -e\napt() { apt-get -o APT::Sandbox::User=root install -y \"$2\" >&2; }\n"
+// asReader makes a shell stop at the first failure, and lets apt install a package file without asking. The umask is a
+// hardened server's, which hides each file whose mode isn't given.
+const asReader = "set -e\numask 077\napt() { apt-get -o APT::Sandbox::User=root install -y \"$2\" >&2; }\n"
+
+// usualUmask goes before commands that create a secret, because a strict umask would hide a wrong mode.
+const usualUmask = "umask 022\n"
 
 // setUpBlocks returns the README's commands for the first server and for the others.
 func setUpBlocks(t *testing.T) (first, other string) {

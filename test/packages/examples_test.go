@@ -34,6 +34,10 @@ type example struct {
 	want    string // expected in its output
 }
 
+// findHiddenCopies lists the installed examples that a monitoring system's user can't read.
+const findHiddenCopies = `find /etc/nagios* /etc/icinga2 /etc/prometheus /etc/telegraf ` +
+	`\( -name 'are-we-alive*' -o -name 'check_awa*' \) ! -perm -o=r`
+
 // TestDebian_examples follows docs/icinga-and-nagios.md and the examples' headers on a server that
 // monitors itself, with Debian's monitoring systems.
 func TestDebian_examples(t *testing.T) {
@@ -76,7 +80,11 @@ func TestDebian_examples(t *testing.T) {
 			}
 			m.sh("rm -rf /root/example /etc/are-we-alive/check*.key; cp -r /usr/share/doc/are-we-alive/examples/" +
 				filepath.Dir(e.file) + " /root/example")
-			m.sh("set -e; cd /root/example; " + e.change + "\n" + strings.Join(commands, "\n"))
+			m.sh("set -e; cd /root/example; " + e.change)
+			m.follow("cd /root/example\n" + strings.Join(commands, "\n"))
+			if hidden := m.sh(findHiddenCopies); hidden != "" {
+				t.Fatalf("only root can read\n%s", hidden)
+			}
 			check := []string{"sh", "-c", e.command}
 			if e.user != "" {
 				check = append([]string{"runuser", "-u", e.user, "--"}, check...)

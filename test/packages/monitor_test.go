@@ -43,7 +43,7 @@ func newMonitor(t *testing.T) *monitor {
 		systemctl restart icinga2`)
 	m.startCluster()
 	blocks := codeOf(t, "docs/install.md", "A monitoring host")
-	m.follow(asAdmin + blocks[0])
+	m.follow(usualUmask + asAdmin + blocks[0])
 	m.follow(blocks[1])
 	return m
 }

@@ -46,7 +46,8 @@ while ($c = $s->accept) {
 			after)
 	}
 
-	m.follow(shell + step)
+	m.follow(usualUmask + shell + step)
+	wantText(t, "the proxy's file", m.sh("stat -c %a /etc/are-we-alive/environment"), "600\n")
 	wantText(t, "the second notify add", m.sh(add), "accepted", "Reloaded")
 	m.must("awa-agent", "node", "add", "dead", "127.0.0.99", "1")
 	testaid.Await(t, bootMost, func() error {

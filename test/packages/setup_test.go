@@ -64,7 +64,7 @@ func TestDebian_setUp(t *testing.T) {
 	token := web1.token()
 	s.add(web2, other, result{out: web2.follow(other, "TOKEN", token)})
 	other = strings.Replace(other, "awa-agent join web1 TOKEN", "echo TOKEN | awa-agent join web1 -", 1)
-	s.add(web3, other, result{out: web3.follow(other, "TOKEN", token)})
+	s.add(web3, other, result{out: web3.follow(usualUmask+other, "TOKEN", token)})
 	t.Logf("three servers were set up in %.1f s", time.Since(s.began).Seconds())
 
 	state := func() (text string) {
@@ -74,7 +74,10 @@ func TestDebian_setUp(t *testing.T) {
 		return text
 	}
 	before := state()
-	wantText(t, "the configuration", before, "cluster.key _awa-agent:_awa-agent 600 ", "cluster_info.json root:root 644 ")
+	for _, m := range all {
+		wantText(t, "the files of "+m.name, m.sh("stat -c '%n %U:%G %a' /etc/are-we-alive/*"),
+			"cluster.key _awa-agent:_awa-agent 600\n", "cluster_info.json root:root 644\n")
+	}
 	s.run(web1, "awa-agent init")
 	for _, line := range []string{"join web1 " + token, "join", "join web1", "join web1 -", "join http://web1 " + token,
 		"join " + token, "join web1 " + token[:50], "init now", "init --show-join"} {
