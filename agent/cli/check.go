@@ -106,7 +106,8 @@ func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) 
 func printFirstResult(w io.Writer, name string, entry checks.Entry, r awa.CheckResult) error {
 	if entry.SearchesArguments() {
 		return printf(w, "The check %s would find this command itself, so it has no result yet. "+
-			"If it finds its own shell too, write the pattern as [n]ame. To see the agent's result, run: %s\n", name, advised("awa-agent check list"))
+			"If it finds its own shell too, write the pattern as [n]ame. "+
+			"To see the agent's result, run: %s\n", name, advised("awa-agent check list"))
 	}
 	result := string(r.State)
 	if r.Text != "" {
