@@ -34,3 +34,19 @@ func TestLog_WatchedOutages(t *testing.T) {
 		want(2 * time.Hour)
 	})
 }
+
+func TestLog_WatchedOutages_deathWhileFlapping(t *testing.T) {
+	withComputer(t, "it counts from the first restart", func(c *computer) {
+		c.log.Add(awa.Event{At: c.now(), Kind: awa.EventFlapping, NodeID: 2, Node: offline.Node, Verdict: awa.Online})
+		for range 3 {
+			c.stop()
+			c.start(0, awa.EventRebooted)
+			c.run(time.Hour)
+		}
+		watched, err := c.log.WatchedOutages([]uint64{2})
+		testaid.NoError(c.t, err)
+		if got := watched[2].Round(time.Hour); got != 3*time.Hour {
+			c.t.Errorf("got %v, want 3 h", got)
+		}
+	})
+}
