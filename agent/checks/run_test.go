@@ -56,7 +56,7 @@ func TestCheck_run(t *testing.T) {
 		"is missing": {line: "check_x", want: "unknown: there is no program check_x: install it, or name it " +
 			"with its directory"},
 		"is not executable": {line: "/etc/passwd", want: "unknown: /etc/passwd is not executable: check that it is a " +
-			"program, or a script that starts with #!"},
+			"program or starts with #!, and that the agent can read it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := parseLine(t, test.line)
