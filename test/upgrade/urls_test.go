@@ -107,7 +107,7 @@ func deliveredURLs() []urlsToPlace {
 		to("<open.larksuite.com/open-apis/bot/v2/hook/token>", "lark://",
 			"open.larksuite.com/token?secret=s", "bot@open.larksuite.com/token"),
 		to("<{tls}/_matrix/ /rooms/!ops:chat.test/send/", "matrix://:token@{tls}", "?rooms=ops", "/_matrix?rooms=ops"),
-		to(`<{tls}/hooks/token> wrong."}`, "mattermost://{tls}/token", "", "/#alerts"), // no channel follows the text
+		to(`<{tls}/hooks/token> ."}`, "mattermost://{tls}/token", "", "/#alerts"), // no channel follows the text
 		to(`<{tls}/hooks/token> "channel":"ops"`, "mattermost://", "bot:x@{tls}/token/ops", "{tls}/token/ops/more"),
 		to(`<{tls}/hooks/token> "channel":"me@a.test"`, "mattermost://{tls}/token/me@a.test", ""),
 		to("<notifiarr.com/api/v1/notification/passthrough/key>", "notifiarr", "://key?channel=1",
