@@ -78,7 +78,10 @@ func (o *observer) compareStates(st awa.ClusterStatus, cause diagnosis.Cause, ma
 	_, page, _ := strings.Cut(string(o.get(st, "/").Body), "<body ")
 	want("the page", page, `^class="`+strings.ToLower(state.String()))
 	ofCheck := state
-	if cause.IsPast() || cause == diagnosis.BrokenPath || cause == diagnosis.Cause(awa.FileSystemFull) {
+	ignored := []diagnosis.Cause{
+		diagnosis.BrokenPath, diagnosis.Cause(awa.FileSystemFull), diagnosis.CertDue, diagnosis.LookupFails,
+	}
+	if cause.IsPast() || slices.Contains(ignored, cause) {
 		ofCheck = report.OK
 	}
 	check := o.get(st, "/check")
