@@ -9,7 +9,7 @@ import (
 )
 
 // Errors quote arguments, and end up in logs and bug reports. So a URL loses its secrets before the parser sees it,
-// unless it stands where a URL belongs. For the URL of a website, see takeWebsiteURL.
+// unless a URL is expected there. For the URL of a website, see takeWebsiteURL.
 
 var (
 	// textFlags take any text, and keyedFlags take any text after a key.

@@ -78,7 +78,7 @@ func statusText(codes []int) string {
 	return strings.Join(texts, ",")
 }
 
-// optionFlags returns the arguments that turn the options of before into those of after, not quoted.
+// optionFlags returns the unquoted arguments that change the options from before to after.
 func optionFlags(before, after awa.Website) (flags []string) {
 	switch {
 	case before.Contains == after.Contains:

@@ -64,7 +64,7 @@ func hasSecret(url string) bool {
 	return errors.Is(err, awa.ErrSecretInURL)
 }
 
-// placeholderURL stands for a URL that can't be printed, and placeholderNote explains it.
+// placeholderURL replaces a URL that can't be printed, and placeholderNote explains it.
 const (
 	placeholderURL  = "URL"
 	placeholderNote = ", with your URL in quotes"

@@ -43,7 +43,7 @@ func (f askFlags) printFirstVerdict(ctx context.Context, w io.Writer, site awa.N
 	}
 }
 
-// printVerdict prints a website's answer, and those of the findings that are about it.
+// printVerdict prints a website's answer, and the findings about it.
 func printVerdict(w io.Writer, n awa.NodeStatus, findings []diagnosis.Finding) {
 	name := n.Node.Name
 	switch {

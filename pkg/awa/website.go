@@ -87,7 +87,9 @@ var defaultPorts = map[string]string{"http": "80", "https": "443"}
 var secretWords = []string{"auth", "authorization", "credential", "credentials", "jwt", "key", "pass", "pw", "pwd", "sig"}
 
 // secretEndings need no separator before them, because no harmless word ends in one.
-var secretEndings = []string{"accesskey", "apikey", "authkey", "passwd", "password", "secret", "secretkey", "signature", "token"}
+var secretEndings = []string{
+	"accesskey", "apikey", "authkey", "passwd", "password", "secret", "secretkey", "signature", "token",
+}
 
 // hasSecret reports whether a URL, which need not be valid, has a login or a parameter that is named like a secret.
 func hasSecret(rawURL string) bool {

@@ -10,7 +10,7 @@ import (
 // Survey is what one server knows of the cluster's channels.
 type Survey struct {
 	Agents []Agent
-	Nodes  []awa.Node // with those that have no agent
+	Nodes  []awa.Node // including nodes without an agent
 	Known
 
 	// hosts has the names of the nodes on which each channel's service runs, by id. Locate fills it in.

@@ -12,7 +12,7 @@ import (
 const MaxWebsites = 250
 
 // SetWebsite sets the edit fields that make old a website, which belongs to no import. old is zero for a new node.
-// The errors are those of awa.Website.Target.
+// Its errors come from awa.Website.Target.
 func SetWebsite(fields map[string]any, old awa.Node, site awa.Website) error {
 	host, port, err := site.Target()
 	if err != nil {

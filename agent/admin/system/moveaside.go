@@ -32,7 +32,7 @@ func MoveDataAside(dir, suffix string) string {
 	return fmt.Sprintf("%s && install -d -o %d -m 700 %s", MoveAside(dir, suffix), owner, awa.ShellWord(dir))
 }
 
-// OwnerOf returns the user id of a file's owner, or that of root if it is unknown.
+// OwnerOf returns the user id of a file's owner, or 0 (root) if it is unknown.
 func OwnerOf(path string) int {
 	info, err := os.Stat(path)
 	if err != nil {
