@@ -17,12 +17,30 @@ const minAwait = 300 * time.Millisecond
 func (s *sweep) lag() (lag diagnosis.Lag) {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	for p := range s.eachPeer {
+	compareWith := func(p peer) {
 		if state := p.self.State; state > s.self.State+lag.Changes {
 			lag = diagnosis.Lag{Changes: state - s.self.State, Agent: p.entry.Name, State: state}
 		}
 	}
+	for p := range s.eachPeer {
+		compareWith(p)
+	}
+	for p := range s.eachLatePeer {
+		compareWith(p)
+	}
 	return lag
+}
+
+// eachLatePeer yields the agents that have missed this sweep's ping, but have answered an overlapping sweep. Such an answer
+// makes an agent online in this sweep too.
+func (s *sweep) eachLatePeer(yield func(peer) bool) {
+	for t := range s.eachTask {
+		answer := t.node.evidence.Answer()
+		isLate := !t.Own.IsAnswer() && answer != nil && answer.Ended.After(s.began)
+		if isLate && s.isPeer(answer.Self) && !yield(peer{t.entry, answer.Self}) {
+			return
+		}
+	}
 }
 
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,

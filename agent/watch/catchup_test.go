@@ -4,9 +4,11 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 )
@@ -63,4 +65,23 @@ func TestMonitor_oldList(t *testing.T) {
 			s.want("events, with none of the old address", len(s.events), len(got))
 		})
 	}
+}
+
+// A cut can heal while a check waits for its pings. The answers to an overlapping sweep then make the agents online, and
+// show their newer list too.
+func TestMonitor_oldListInAnswersToAnotherSweep(t *testing.T) {
+	withCluster(t, 3, func(s *scene) {
+		s.self = selfOf(s.list[0])
+		s.self.State = 10
+		s.setAllReplies(s.list[1:], blackHole)
+		var check watch.Result
+		var checking sync.WaitGroup
+		checking.Go(func() { check = s.watcher().SweepShared(10, 0) })
+		advance(900 * ms)
+		s.setAllReplies(s.list[1:], answers)
+		s.sweep()
+		checking.Wait()
+		s.want("online", countOnline(check.Nodes), 3)
+		s.want("lag", check.Lag, diagnosis.Lag{Changes: 2, Agent: "n2", State: 12})
+	})
 }
