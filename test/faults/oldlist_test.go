@@ -35,12 +35,10 @@ func TestOldList(t *testing.T) {
 			for i := range rounds {
 				dead = append(dead, test.round(c, i))
 			}
+			pollers.awaitOK(t) // otherwise they could be unable to see a false one
 			answers := pollers.end()
 			for _, wrong := range falseOK(answers, dead) {
 				t.Error(wrong)
-			}
-			if calm := func(w witnessed) bool { return w.State == 0 }; !slices.ContainsFunc(answers, calm) {
-				t.Error("nobody ever said OK")
 			}
 			fmt.Printf("%s: %d rounds, %d answers.\n", name, rounds, len(answers))
 		})

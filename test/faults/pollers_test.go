@@ -4,10 +4,14 @@ package faults
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"testing"
 	"time"
+
+	"are-we-alive/test/support/testaid"
 )
 
 // pollers run check_awa against every agent repeatedly, and record the answers.
@@ -54,6 +58,19 @@ func (c *cluster) poll(pace time.Duration) *pollers {
 		})
 	}
 	return o
+}
+
+// awaitOK waits until a poller has recorded an OK. An agent that has just become OK has not been polled yet.
+func (o *pollers) awaitOK(t *testing.T) {
+	t.Helper()
+	testaid.Await(t, voterMost, func() error {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if !slices.ContainsFunc(o.answers, func(w witnessed) bool { return w.State == 0 }) {
+			return errors.New("nobody ever said OK")
+		}
+		return nil
+	})
 }
 
 // end stops the pollers, and returns the answers.
