@@ -144,6 +144,49 @@ func TestAnnouncedRebootHoldsWebsite(t *testing.T) {
 	})
 }
 
+// wantIgnoringPlanned checks the state of check_awa --ignore-planned at n1, for all nodes and for w1.
+func wantIgnoringPlanned(w *sim.World, want report.State) {
+	w.T().Helper()
+	rules, _, err := new(report.Settings).Parse()
+	testaid.NoError(w.T(), err)
+	rules.IgnorePlanned = true
+	for _, names := range [][]string{nil, {"w1"}} {
+		st := *w.Check("n1", sim.Usual, names...).Status
+		if r := report.Evaluate(st, report.Selection{Names: names}, rules, time.Now()); r.State != want {
+			w.T().Fatalf("the check of %v says %s, want %s: %s", names, r.State, want, r.Text())
+		}
+	}
+}
+
+func TestAnnouncedRebootIsPlannedForWebsiteUntilOverdue(t *testing.T) {
+	playWebsites(t, 1, func(w *sim.World, _ *sim.Service, _ []string) {
+		w.ServeAt("n2", "w1")
+		w.Begin()
+		w.Advance(time.Minute)
+		w.Stop("n2", awa.StopReboot)
+		w.PowerOff("n2")
+		for range 30 {
+			w.Advance(5 * time.Second)
+			wantIgnoringPlanned(w, report.OK)
+		}
+		w.Advance(awa.RebootGrace)
+		wantIgnoringPlanned(w, report.Critical)
+	})
+}
+
+func TestAnnouncedRebootHidesNoEarlierOutageOfWebsite(t *testing.T) {
+	playWebsites(t, 1, func(w *sim.World, _ *sim.Service, _ []string) {
+		w.ServeAt("n2", "w1")
+		w.Begin()
+		w.SetReply(sim.Replies503, "w1")
+		w.Advance(2 * time.Minute)
+		w.Stop("n2", awa.StopReboot)
+		w.PowerOff("n2")
+		w.Advance(2 * time.Minute)
+		wantIgnoringPlanned(w, report.Critical)
+	})
+}
+
 func TestWatcherWithoutRouteToWebsiteOnlyWarns(t *testing.T) {
 	playWebsites(t, 1, func(w *sim.World, chat *sim.Service, agents []string) {
 		w.Begin()
