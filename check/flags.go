@@ -101,6 +101,7 @@ const (
 // config is the validated command line.
 type config struct {
 	agents          []string    // host:port, at least one
+	agentsFile      string      // the check.json that names agents, or ""
 	guess           *conf.Guess // set if agents is only a guess
 	here            bool        // agents is the agent of the working directory
 	unconfigured    bool        // agents is the default address, because no flag or file names or sets up an agent
@@ -429,6 +430,7 @@ func (f flags) parseAgents(c *config, bad *usageError) error {
 		}
 	}
 	if f.Port == nil {
+		c.agentsFile = client.AgentsFile
 		c.guess = client.Guess
 		c.here = client.Here
 		c.unconfigured = client.Unconfigured

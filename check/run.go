@@ -70,6 +70,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	p.format = cfg.format
 	p.options = cfg.options
 	p.color = cfg.color
+	p.agentsFile = cfg.agentsFile
 	p.deadline = start.Add(cfg.timeout)
 
 	if cfg.role != "" {
@@ -168,6 +169,7 @@ type printer struct {
 	deadline       time.Time // by which everything must be written
 	noTimers       bool      // see enoughFiles
 	color          string    // the value of --color
+	agentsFile     string    // see config
 	waiting        bool      // stderr shows a progress line
 }
 
@@ -223,6 +225,7 @@ func (p printer) print(r report.Result) int {
 	}
 	err := p.format.Write(&b, r, p.options)
 	if err == nil {
+		b.WriteString(p.staleAddressAdvice(r))
 		err = p.write(b.Bytes())
 	}
 	switch {

@@ -23,6 +23,8 @@ type Client struct {
 	Local   bool     // Agents is the local agent, at the address from its configuration
 	Here    bool     // Agents is the agent of the working directory; see IsHere
 	KeyFile *string  // nil if none is named; "" means no key
+	// AgentsFile is the check.json that names Agents, or "".
+	AgentsFile string
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
 	// Unconfigured is set if Agents is the default address because this server has no agent configuration.
@@ -87,6 +89,7 @@ func hereAgent(keyFile *string) (Client, error) {
 // setAgents replaces the local agent with agents that the user has named.
 func (c *Client) setAgents(agents []string) {
 	c.Agents = agents
+	c.AgentsFile = ""
 	c.Local = false
 	c.Unconfigured = false
 	c.Guess = nil
@@ -114,6 +117,7 @@ func (c *Client) read(path string) error {
 		switch key {
 		case "agents":
 			c.setAgents([]string{""})
+			c.AgentsFile = path
 			isText := json.Unmarshal(value, &c.Agents[0]) == nil && c.Agents[0] != "" // comma-separated, like join
 			isList := !isText && json.Unmarshal(value, &c.Agents) == nil && len(c.Agents) > 0
 			if !isText && !isList {

@@ -99,6 +99,9 @@ func TestFindClient(t *testing.T) {
 				test.want.AgentKeyFile = "/etc/are-we-alive/cluster.key"
 			}
 			test.want.Local = !strings.Contains(test.check, `"agents"`)
+			if !test.want.Local {
+				test.want.AgentsFile = path
+			}
 			test.want.Unconfigured = test.want.Local && test.agent == ""
 			got, err := FindClient(nil, nil)
 			switch {
