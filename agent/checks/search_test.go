@@ -18,3 +18,31 @@ func TestEntry_SearchesArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestCheck_FindsOwnShell(t *testing.T) {
+	const noRemedy = "finds it, and brackets don't help"
+	for script, want := range map[string]string{
+		`pgrep -f worker >/dev/null || exit 2`:  `pgrep -f "[w]orker"`,
+		`test $(pgrep -cf /opt/app) -gt 0`:      `pgrep -cf "[/]opt/app"`,
+		`pgrep -u app --full 'java .*app'`:      `pgrep -u app --full "[j]ava .*app"`,
+		`pgrep -f "[a]pp" && pgrep -f "worker"`: `pgrep -f "[w]orker"`,
+		`pgrep -f worker || echo worker died`:   noRemedy,
+		`pgrep -f '[w]orker' || echo worker`:    noRemedy,
+		`pgrep -f 'worker|queue'`:               noRemedy,
+		`pgrep -f '[w]orker'`:                   "",
+		`pgrep -f ^worker`:                      "",
+		`pgrep -f "^worker"`:                    "",
+		`pgrep -f "$NAME"`:                      "",
+		`pgrep -f '"'`:                          "",
+		`pgrep -x -f worker`:                    "",
+		`pgrep cron && test -f /ok`:             "",
+	} {
+		got, finds := Check{Args: []string{"sh", "-c", script}}.FindsOwnShell()
+		if finds && got == "" {
+			got = noRemedy
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", script, got, want)
+		}
+	}
+}

@@ -95,11 +95,29 @@ func (a *checkAddCmd) Run(ctx context.Context, std streams, line *kong.Context) 
 	if entry.HasUnexpanded() {
 		printf(std.err, "$ and backticks reach the program unchanged. To expand them, use: sh -c 'COMMAND'\n")
 	}
+	warnOfOwnShell(std.err, a.Name, entry)
 	err = printFirstResult(std.out, a.Name, entry, added.Result)
 	if len(added.NewGroups) > 0 {
 		printNewGroups(std.err, s, added.NewGroups)
 	}
 	return err
+}
+
+// warnOfOwnShell warns if a check's pgrep matches the check's shell. It quotes only that call, because the rest of the
+// command can have a password.
+func warnOfOwnShell(w io.Writer, name string, entry checks.Entry) {
+	check, _ := entry.Check(name) // it is valid
+	instead, finds := check.FindsOwnShell()
+	if !finds {
+		return
+	}
+	printWrapped(w, "Warning: the pattern of pgrep matches the check's own shell, so "+name+
+		" can be ok while the process is dead.")
+	if instead == "" {
+		printWrapped(w, "Change the pattern so that it matches no part of the command, and add the check again.")
+		return
+	}
+	printf(w, "Add the check again with: %s\n", printable(instead))
 }
 
 // printFirstResult prints the result of a check's first run, unless the agent's would differ.

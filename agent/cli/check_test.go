@@ -145,3 +145,21 @@ func TestCheckAdd_noteOnSubstitution(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAdd_warnsOfFindingItsOwnShell(t *testing.T) {
+	testaid.Tool(t, "pgrep")
+	dir, _ := stoppedServer(t, "")
+	const command = `with: pgrep -f "[w]orker"` + "\n"
+	for line, want := range map[string]string{ // commas separate the arguments
+		"--,sh,-c,pgrep -f worker":                command,
+		"sh -c 'pgrep -f worker'":                 command,
+		"--,sh,-c,pgrep -f worker || echo worker": "Change the pattern",
+		`--,sh,-c,pgrep -f "[w]orker"`:            "",
+		"--,pgrep,-f,worker":                      "",
+	} {
+		code, _, errs := runCommand(t, dir, strings.Split("check,add,a,"+line, ",")...)
+		if code != exitOK || strings.Contains(errs, "Warning") != (want != "") || !strings.Contains(errs, want) {
+			t.Errorf("%s: exit code %d with %q, want %q", line, code, errs, want)
+		}
+	}
+}
