@@ -86,8 +86,10 @@ func apply(s Server, edit Edit, hides bool) (change, error) {
 	}
 	access := c.access
 	if hides && access.mode&0o004 != 0 {
-		if err := publishAddr(s); err != nil {
-			return c, err
+		if s.ConfigFile == awa.ConfigFile {
+			if err := publishAddr(awa.CheckConfigFile, s.Addr); err != nil {
+				return c, err
+			}
 		}
 		access = access.onlyFor(s)
 	} else if !c.changes() {
@@ -149,19 +151,26 @@ func (a access) set(f *os.File) error { return errors.Join(f.Chown(a.uid, a.gid)
 
 // publishAddr writes the agent's address where the monitoring users can still read it. They need the default one too:
 // if no agent answers at an address that is only a guess, check_awa says UNKNOWN instead of CRITICAL.
-func publishAddr(s Server) error {
-	agents := UnpublishedAgents(awa.CheckConfigFile, s.Addr)
-	if s.ConfigFile != awa.ConfigFile || agents == "" {
+func publishAddr(path, addr string) error {
+	agents := UnpublishedAgents(path, addr)
+	if agents == "" {
 		return nil
 	}
+	if _, err := os.Readlink(path); err == nil {
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			return fmt.Errorf("follow the link %s: %w", path, err)
+		}
+		path = target
+	}
 	text := []byte("{}\n")
-	public, err := accessOf(awa.CheckConfigFile)
+	public, err := accessOf(path)
 	if err != nil {
 		public = access{os.Geteuid(), os.Getegid(), 0o644}
-	} else if text, err = os.ReadFile(awa.CheckConfigFile); err != nil {
+	} else if text, err = os.ReadFile(path); err != nil {
 		return err
 	}
-	return conf.ReplaceDurably(awa.CheckConfigFile, jsonedit.Insert(text, "agents", agents), public.set)
+	return conf.ReplaceDurably(path, jsonedit.Insert(text, "agents", agents), public.set)
 }
 
 // UnpublishedAgents returns the value of the key agents that the check.json at path needs for the agent at addr. It returns

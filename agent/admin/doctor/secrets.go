@@ -89,7 +89,7 @@ func publishAddr(path, addr string) string {
 	agents := `"agents": ` + value
 	file := awa.ShellWord(path)
 	if fields, _ := conf.Read(path, ""); len(fields) > 0 {
-		return "sed -i " + awa.ShellWord("0,/{/s||{"+agents+", |") + " " + file
+		return "sed -i --follow-symlinks " + awa.ShellWord("0,/{/s||{"+agents+", |") + " " + file
 	}
 	return "echo " + awa.ShellWord("{"+agents+"}") + " >" + file + " && chmod 644 " + file
 }

@@ -32,3 +32,14 @@ func TestPublishAddr(t *testing.T) {
 		})
 	}
 }
+
+func TestPublishAddr_keepsALink(t *testing.T) {
+	dir := t.TempDir()
+	link := filepath.Join(dir, "check.json")
+	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "managed.json"), []byte(`{"key_file": "/k"}`), 0o600))
+	testaid.NoError(t, os.Symlink("managed.json", link))
+	testaid.NoError(t, exec.Command("sh", "-c", publishAddr(link, "127.0.0.1:7")).Run())
+	if _, err := os.Readlink(link); err != nil || publishedAddr(link) != "127.0.0.1:7" {
+		t.Errorf("the file names %q, and as a link: %v", publishedAddr(link), err)
+	}
+}
