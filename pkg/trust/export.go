@@ -48,8 +48,12 @@ func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
 	for _, a := range snap.all {
 		cas = append(cas, block("CERTIFICATE", a.member.cert.Raw)...)
 	}
+	_, absent := os.Lstat(dir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
+	}
+	if absent != nil {
+		os.Chmod(dir, 0o755) // overrides the umask; some file systems have no modes
 	}
 	return writeNew(dir,
 		newFile{KeyFile, block("PRIVATE KEY", key), 0o600},

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -22,7 +23,7 @@ func TestExport(t *testing.T) {
 	before := map[string][]byte{}
 	for name, mode := range map[string]os.FileMode{KeyFile: 0o600, CertFile: 0o644, CAFile: 0o644} {
 		info, err := os.Stat(filepath.Join(dir, name))
-		if err != nil || info.Mode().Perm()&^0o022 != mode {
+		if err != nil || info.Mode().Perm() != mode {
 			t.Errorf("Stat(%s) = %v, %v; want mode %v", name, info.Mode(), err, mode)
 		}
 		before[name] = must[[]byte](t)(os.ReadFile(filepath.Join(dir, name)))
@@ -113,4 +114,21 @@ func TestExport_tools(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestExport_ignoresUmask(t *testing.T) {
+	for _, umask := range []int{0o022, 0o077} {
+		existing := t.TempDir()
+		testaid.NoError(t, os.Chmod(existing, 0o700))
+		dir := filepath.Join(existing, "new")
+		before := syscall.Umask(umask)
+		err := errors.Join(Export(dir, []Key{NewKey()}, awa.RoleCheck), Export(existing, []Key{NewKey()}, awa.RoleCheck))
+		syscall.Umask(before)
+		testaid.NoError(t, err)
+		for name, want := range map[string]os.FileMode{KeyFile: 0o600, CertFile: 0o644, CAFile: 0o644, ".": 0o755, "..": 0o700} {
+			if got := must[os.FileInfo](t)(os.Stat(filepath.Join(dir, name))).Mode().Perm(); got != want {
+				t.Errorf("with umask %03o, %s has the mode %o, want %o", umask, name, got, want)
+			}
+		}
+	}
 }

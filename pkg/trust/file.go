@@ -247,6 +247,7 @@ func writeIn(folder *os.Root, files ...newFile) error {
 		created := files[:i]
 		if err == nil {
 			created = files[:i+1]
+			f.Chmod(file.mode) // overrides the umask; some file systems have no modes
 			_, err = f.Write(file.text)
 			err = cmp.Or(err, f.Sync(), f.Close())
 		}
