@@ -117,7 +117,7 @@ _awa_agent() {
             'node list') words='-h --help -V --version --key-file --agent -o --output --label --exclude --existing --domain --prefix --host-template --service-template --replaces' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label --contains --status --insecure' ;;
             'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source --label-agents --skip-invalid --skip-no-address --show-all -y --yes' ;;
-            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral --contains --status --insecure' ;;
+            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral --contains --status --insecure --no-insecure' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label -y --yes' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --all --only --for --reason --off --until-online --keep-longer' ;;
             'events') words='-h --help -V --version --key-file --agent -o --output --node --label --since --until -f --follow --availability --own-record' ;;
@@ -133,7 +133,7 @@ _awa_agent() {
             'join') words='-h --help -V --version --my-host --web --ephemeral --outbound-only --take-over --my-name --label' ;;
             'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --outbound-only --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --ignore-mounts --label' ;;
             'notify') words='-h --help -V --version' ;;
-            'notify add') words='-h --help -V --version --all --config --label --except-label --severity --after --repeat --resolved' ;;
+            'notify add') words='-h --help -V --version --all --config --label --except-label --severity --after --repeat --resolved --no-resolved' ;;
             'notify list') words='-h --help -V --version --key-file --agent -o --output --config' ;;
             'notify log') words='-h --help -V --version --key-file --agent -o --output --node --since' ;;
             'notify remove') words='-h --help -V --version --all --config' ;;

@@ -154,6 +154,7 @@ _awa-agent_node_set() {
         '--contains=[Text that a website'\''s answer must have]:TEXT: ' \
         '*--status=[Status codes with which a website is online, such as 200,401]:CODES: ' \
         '--insecure[Accept any certificate of a website, and old ciphers]' \
+        '--no-insecure[The opposite of --insecure]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
@@ -414,6 +415,7 @@ _awa-agent_notify_add() {
         '--after=[Ignore problems shorter than this, such as 2m]:TIME: ' \
         '--repeat=[Send lasting problems again after this time, such as 4h]:TIME: ' \
         '--resolved[Send recovery messages, which is the default]' \
+        '--no-resolved[The opposite of --resolved]' \
         '*:URL:( )'
 }
 

@@ -172,6 +172,9 @@ func (p Program) step(c command) step {
 	st := step{Path: c.path, Name: c.name(), Help: brief(c.help)}
 	for _, f := range c.flags {
 		st.Options = append(st.Options, p.option(f))
+		if f.Tag.Negatable != "" {
+			st.Options = append(st.Options, option{Long: "no-" + f.Name, Help: "The opposite of --" + f.Name})
+		}
 	}
 	for _, a := range c.args {
 		st.Args = append(st.Args, p.value(a, argName(a)))

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
@@ -71,6 +72,21 @@ func TestCompletion_ambiguous(t *testing.T) {
 	for _, shell := range shells {
 		if _, err := (Program{App: k.Model}).Completion(shell); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", shell, err, want)
+		}
+	}
+}
+
+func TestCompletion_offersNegatedFlags(t *testing.T) {
+	var cli struct {
+		Insecure *bool `negatable:""`
+		Off      bool
+	}
+	k, err := kong.New(&cli, kong.Name("x"))
+	testaid.NoError(t, err)
+	for _, shell := range shells {
+		text, err := (Program{App: k.Model}).Completion(shell)
+		if err != nil || !strings.Contains(text, "no-insecure") || strings.Contains(text, "no-off") {
+			t.Errorf("%s: want no-insecure, and no other negated flag: %v", shell, err)
 		}
 	}
 }
