@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
+	"time"
 
 	json "github.com/goccy/go-json"
 
@@ -36,8 +38,8 @@ func (c Channel) With(f Filter) (Channel, error) {
 			"label, or leave out the others with --except-label", key)
 	}
 	// Compat: released agents accept no days.
-	f.After = config.DaysInHours(f.After)
-	f.Repeat = config.DaysInHours(f.Repeat)
+	f.After = withoutDays(f.After)
+	f.Repeat = withoutDays(f.Repeat)
 	c.entry = encode(struct {
 		URL json.RawMessage `json:"url"`
 		Filter
@@ -51,6 +53,19 @@ func (c Channel) With(f Filter) (Channel, error) {
 		c.Targets[i] = parsed.Targets[indexOf(parsed.Targets, t.URL.ID())]
 	}
 	return c, nil
+}
+
+// withoutDays returns a time such as 1d or 1d12h in hours, 24h or 36h, and any other text as it is.
+func withoutDays(s string) string {
+	days, rest, hasDays := strings.Cut(s, "d")
+	d, err := time.ParseDuration(config.DaysInHours(days+"d") + rest)
+	if !hasDays || err != nil {
+		return s
+	}
+	if d%time.Hour == 0 {
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return d.String()
 }
 
 // keyWithTwoValues returns a key to which some labels give different values, or "".

@@ -24,3 +24,17 @@ func TestChannel_With(t *testing.T) {
 		}
 	}
 }
+
+func TestChannel_With_daysAndHours(t *testing.T) {
+	c, err := Parse("ntfy://a.test/ops")
+	testaid.NoError(t, err)
+	for typed, stored := range map[string]string{ // "" for a refusal
+		"1d12h": "36h", "1d30m": "24h30m0s", "2d1h5s": "49h0m5s", "36h": "36h",
+		"1d12": "", "1d-1h": "", "1d+1h": "", "d12h": "", "1d1d": "", "31d1h": "",
+	} {
+		got, err := c.With(Filter{Repeat: typed})
+		if (err == nil) != (stored != "") || (err == nil && !strings.Contains(string(got.entry), `"repeat":"`+stored+`"`)) {
+			t.Errorf("%s: the entry is %s (%v), want %q", typed, got.entry, err, stored)
+		}
+	}
+}
