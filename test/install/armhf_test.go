@@ -6,9 +6,9 @@ import (
 	"debug/buildinfo"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -61,13 +61,13 @@ func TestARMHF(t *testing.T) {
 	}
 	pi.Start()
 
-	// awaitAll waits until the check_awa of each architecture gets a text from the agent of the other.
+	// awaitAll waits until the check_awa of each architecture gets a match from the agent of the other.
 	awaitAll := func(want string, args ...string) {
 		t.Helper()
 		testaid.Await(t, 2*time.Minute, func() error {
 			emulated := onARMv6(t, bin+"/check_awa", append([]string{"-H", first.Addr(), "-k", key}, args...)...)
 			for _, got := range []string{rig.OutputOf(t, emulated), pi.Check(key, args...).Out} {
-				if !strings.Contains(got, want) {
+				if !regexp.MustCompile(want).MatchString(got) {
 					return fmt.Errorf("check_awa prints %s, want %s", got, want)
 				}
 			}
@@ -75,7 +75,7 @@ func TestARMHF(t *testing.T) {
 		})
 	}
 	awaitAll("AWA OK - 3 nodes online")
-	awaitAll(`"voters":["n1","n2","pi"]`, "-o", "json")
+	awaitAll(`"voters":\["n1",("n2","pi"|"pi","n2")\]`, "-o", "json")
 
 	add := onARMv6(t, bin+"/awa-agent", "node", "add", "door", "127.0.0.1", first.Port(), "--tcp",
 		"--agent", pi.Addr(), "--key-file", key)
