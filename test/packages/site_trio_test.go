@@ -103,7 +103,8 @@ func (r *trio) setUp() {
 	r.configureChat()
 	r.agents[0].addDatabase()
 	r.agents[0].do("awa-agent node add printer " + r.addresses["printer"] + " --ping")
-	r.icinga.do(codeOf(r.t, "docs/install.md", "A monitoring host")[1])
+	// doctor's advice has created check.json, and the guide says to edit an existing one.
+	r.icinga.do(`sed -i 's/"127.0.0.1"/"web1", "web2", "web3"/' /etc/are-we-alive/check.json`)
 	hosts := codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0]
 	r.icinga.do(strings.ReplaceAll(hosts, "key new-check", "key check")) // the released package has only the old name
 }
