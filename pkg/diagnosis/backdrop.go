@@ -109,9 +109,6 @@ func (b *Backdrop) agentsFor(nodes []awa.NodeStatus) []string {
 	names := []string{b.whole.Agent}
 	for i := range nodes {
 		names = append(names, nodes[i].SeenBy...)
-		if web := nodes[i].Web; web != nil && web.Server != "" {
-			names = append(names, web.Server)
-		}
 		if nodes[i].Cause() == awa.CauseNoWatcher {
 			for _, agent := range b.whole.watchersOf(&nodes[i]) {
 				names = append(names, agent.Node.Name)

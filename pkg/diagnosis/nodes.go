@@ -16,7 +16,6 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	if n.Verdict == awa.Online && n.Flapping == 0 {
 		return Finding{}, false
 	}
-	n = v.withRebootOfServer(n)
 	f = v.newWarning(n.Node, v.causeOf(n))
 	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
 	f.Since = n.Since

@@ -25,26 +25,6 @@ func (f Finding) areWebsites() bool {
 	return len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, isServer)
 }
 
-// withRebootOfServer adds the server's goodbye to a copy of the status of a website that has gone offline during that
-// server's announced reboot. It returns any other status as it is.
-func (v *view) withRebootOfServer(n *awa.NodeStatus) *awa.NodeStatus {
-	if n.Web == nil || n.Verdict != awa.Offline {
-		return n
-	}
-	for _, server := range v.agents() {
-		g := server.Goodbye
-		if server.Node.Name != n.Web.Server || g == nil {
-			continue
-		}
-		if g.Reason == awa.StopReboot && !g.Overdue(v.sweptAt) && n.Since.After(g.At) {
-			site := *n
-			site.Goodbye = g
-			return &site
-		}
-	}
-	return n
-}
-
 // addWebsite completes the finding about a website that is not online, or is flapping.
 func (v *view) addWebsite(f *Finding, n *awa.NodeStatus) {
 	f.Web = n.Web

@@ -64,7 +64,7 @@ func (e *encoder) writeStatus(st *awa.ClusterStatus) {
 // reason says why a node is not online, and what other agents report about it.
 func (r Result) reason(n awa.NodeStatus) string {
 	why := n.Failure()
-	if n.Goodbye != nil && n.Verdict == awa.Offline {
+	if n.Goodbye != nil && n.Verdict == awa.Offline && n.Web == nil {
 		why = n.Goodbye.Text(r.clock(n.Goodbye.At))
 	}
 	why = n.ReasonOf(cmp.Or(r.Status.Agent, "the agent asked"), why)

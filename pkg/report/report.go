@@ -116,8 +116,7 @@ type Rules struct {
 	// Stopped still applies. With another selection, the result names the nodes that are away under maintenance.
 	AwaitNamed bool
 	// IgnorePlanned makes an announced restart or reboot OK until it is overdue, along with its effects: nodes that
-	// only that agent watches, the websites of a rebooting server, a lost majority, and pending local checks. Stopped and
-	// LeftIsOffline take precedence.
+	// only that agent watches, a lost majority, and pending local checks. Stopped and LeftIsOffline take precedence.
 	IgnorePlanned bool
 	// IgnoreCheckWarnings makes a local check OK if it only warns.
 	IgnoreCheckWarnings bool

@@ -35,6 +35,9 @@ type Node struct {
 
 	// spentGoodbye is the last one from which only other agents saw it return, or nil. Some agents may still pass it on.
 	spentGoodbye *awa.Goodbye
+	// reboot is the last goodbye that announced a reboot, or nil. rebootSeenAt is when it last applied.
+	reboot       *awa.Goodbye
+	rebootSeenAt time.Time
 }
 
 // HeldSince returns when the verdict began in this run, or zero if this run has none.
@@ -57,6 +60,15 @@ func (h *Node) RejoinedAt() time.Time { return h.rejoinedAt }
 
 // RebootedAt returns when the node's agent started after the last reboot that this run has noticed, or zero.
 func (h *Node) RebootedAt() time.Time { return h.rebootedAt }
+
+// AnnouncedReboot returns the goodbye of a reboot that is under way or has ended within a time before now, or nil.
+func (h *Node) AnnouncedReboot(now time.Time, within time.Duration) *awa.Goodbye {
+	isRecent := h.reboot == h.Goodbye || now.Sub(h.rebootSeenAt) < within
+	if h.reboot == nil || !isRecent || h.reboot.Overdue(now) {
+		return nil
+	}
+	return h.reboot
+}
 
 // FirstMiss returns when the first sweep of this run began in which the node was not online, or zero while it is.
 func (h *Node) FirstMiss() time.Time { return h.firstMiss }

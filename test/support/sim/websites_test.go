@@ -144,16 +144,16 @@ func TestAnnouncedRebootHoldsWebsite(t *testing.T) {
 	})
 }
 
-// wantIgnoringPlanned checks the state of check_awa --ignore-planned at n1, for all nodes and for w1.
-func wantIgnoringPlanned(w *sim.World, want report.State) {
+// wantIgnoringPlanned checks the state of check_awa --ignore-planned at an agent, for all nodes and for w1.
+func wantIgnoringPlanned(w *sim.World, agent string, want report.State) {
 	w.T().Helper()
 	rules, _, err := new(report.Settings).Parse()
 	testaid.NoError(w.T(), err)
 	rules.IgnorePlanned = true
 	for _, names := range [][]string{nil, {"w1"}} {
-		st := *w.Check("n1", sim.Usual, names...).Status
+		st := *w.Check(agent, sim.Usual, names...).Status
 		if r := report.Evaluate(st, report.Selection{Names: names}, rules, time.Now()); r.State != want {
-			w.T().Fatalf("the check of %v says %s, want %s: %s", names, r.State, want, r.Text())
+			w.T().Fatalf("the check of %v at %s says %s, want %s: %s", names, agent, r.State, want, r.Text())
 		}
 	}
 }
@@ -167,10 +167,31 @@ func TestAnnouncedRebootIsPlannedForWebsiteUntilOverdue(t *testing.T) {
 		w.PowerOff("n2")
 		for range 30 {
 			w.Advance(5 * time.Second)
-			wantIgnoringPlanned(w, report.OK)
+			wantIgnoringPlanned(w, "n1", report.OK)
 		}
 		w.Advance(awa.RebootGrace)
-		wantIgnoringPlanned(w, report.Critical)
+		wantIgnoringPlanned(w, "n1", report.Critical)
+	})
+}
+
+func TestWebsiteHasTimeToStartAfterAnnouncedReboot(t *testing.T) {
+	playWebsites(t, 1, func(w *sim.World, chat *sim.Service, _ []string) {
+		w.ServeAt("n2", "w1")
+		w.Begin()
+		w.Advance(time.Minute)
+		w.SetReply(sim.Replies503, "w1")
+		w.Stop("n2", awa.StopReboot)
+		w.PowerOff("n2")
+		chat.Want(3 * time.Minute)
+		w.PowerOn("n2")
+		for range 5 {
+			chat.Want(5 * time.Second)
+			wantIgnoringPlanned(w, "n1", report.OK)
+			wantIgnoringPlanned(w, "n2", report.OK)
+		}
+		chat.Want(time.Minute, "*w1 is offline*503*")
+		wantIgnoringPlanned(w, "n1", report.Critical)
+		wantIgnoringPlanned(w, "n2", report.Critical)
 	})
 }
 
@@ -183,7 +204,7 @@ func TestAnnouncedRebootHidesNoEarlierOutageOfWebsite(t *testing.T) {
 		w.Stop("n2", awa.StopReboot)
 		w.PowerOff("n2")
 		w.Advance(2 * time.Minute)
-		wantIgnoringPlanned(w, report.Critical)
+		wantIgnoringPlanned(w, "n1", report.Critical)
 	})
 }
 

@@ -1,0 +1,44 @@
+package watch
+
+import (
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// A website that goes offline while the server at its address reboots as announced has that server's goodbye, so that no
+// output wakes people for planned work. Each sweep decides that again.
+
+// websiteStart is how long after its server's return a website may take to start and be requested again.
+const websiteStart = 30 * time.Second
+
+// rebootBehind returns the goodbye that explains a website's new status, or nil. An outage that began before the reboot has
+// none. The caller holds m.mu.
+func (s *sweep) rebootBehind(t *task, st *awa.NodeStatus) *awa.Goodbye {
+	if st.Verdict != awa.Offline || st.Web == nil {
+		return nil
+	}
+	reboot := s.rebootOf(s.list.nodeNamed(st.Web.Server))
+	if reboot == nil || (t.node.Verdict == awa.Offline && t.node.Since.Before(reboot.At)) {
+		return nil
+	}
+	return reboot
+}
+
+// rebootOf returns the goodbye of a server that is rebooting, or whose web server may still be starting. Otherwise, or if
+// server is nil, it returns nil. The caller holds m.mu.
+func (s *sweep) rebootOf(server *awa.Node) *awa.Goodbye {
+	if server == nil || s.m.nodeOf(server) == nil {
+		return nil
+	}
+	n := s.m.nodeOf(server)
+	now := s.m.cfg.Clock()
+	if server.UID != s.self.UID {
+		return n.AnnouncedReboot(now, websiteStart)
+	}
+	// An agent doesn't keep its own goodbye, so any boot without a crash counts.
+	if s.self.Crash != nil || now.Sub(n.RebootedAt()) >= websiteStart {
+		return nil
+	}
+	return &awa.Goodbye{At: n.RebootedAt(), Reason: awa.StopReboot}
+}
