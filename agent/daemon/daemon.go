@@ -62,9 +62,11 @@ type Daemon struct {
 	instance string // new at each start
 	started  time.Time
 	wasAway  bool // the previous process ended longer ago than a restart takes
-	boot     host.Boot
-	macAddr  string
-	webPort  awa.Port
+	// watchedUntil is when that process last watched, or zero if that is unknown.
+	watchedUntil time.Time
+	boot         host.Boot
+	macAddr      string
+	webPort      awa.Port
 
 	// The network.
 	host         atomic.Pointer[string]      // cfg.Host, until locate.go replaces it
@@ -144,8 +146,8 @@ func Open(cfg Config) (*Daemon, error) {
 		store: st, checks: checks.New(cfg.DataDir, cfg.Log), events: newEventLog(st, cfg),
 		listed: make(chan struct{}), waiting: make(chan struct{}), channelsChanged: make(chan struct{}, 1),
 	}
-	watched, _ := st.Watched() // zero if it is unknown
-	d.wasAway = !watched.IsZero() && cfg.Clock().Sub(watched) > awa.RestartGrace
+	d.watchedUntil, _ = st.Watched()
+	d.wasAway = !d.watchedUntil.IsZero() && cfg.Clock().Sub(d.watchedUntil) > awa.RestartGrace
 	d.hasList.Store(st.Meta().Cluster != "" && !replica.IsPartial(st))
 	d.host.Store(&cfg.Host)
 	d.resumeLease()
@@ -252,7 +254,7 @@ func (d *Daemon) wire() {
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.RecordAnswer(n.Addr(), self) },
 		Agentless: d.probers(), AwaitsLookup: d.names.IsPending, Knock: d.knock,
 		OpinionClient: d.pings, VoterUIDs: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
-		OutboundOnly: d.cfg.OutboundOnly, ContactClient: d.client,
+		OutboundOnly: d.cfg.OutboundOnly, ContactClient: d.client, WatchedUntil: d.watchedUntil,
 		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.onEvents, Swept: d.onSweep, HasLostCarrier: host.HasLostCarrier,

@@ -86,6 +86,8 @@ type Config struct {
 	// Memory stores each node's last verdict, and since when the node has had it, across restarts. Only Run writes to
 	// it.
 	Memory Memory
+	// WatchedUntil is when the agent's previous process last watched, or zero if that is unknown.
+	WatchedUntil time.Time
 	// Clock returns the wall-clock time, for the times in statuses and for comparing other agents' clocks. The order of
 	// events doesn't depend on it.
 	Clock func() time.Time

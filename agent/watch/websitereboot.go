@@ -36,9 +36,10 @@ func (s *sweep) rebootOf(server *awa.Node) *awa.Goodbye {
 	if server.UID != s.self.UID {
 		return n.AnnouncedReboot(now, websiteStart)
 	}
-	// An agent doesn't keep its own goodbye, so any boot without a crash counts.
-	if s.self.Crash != nil || now.Sub(n.RebootedAt()) >= websiteStart {
+	// An agent doesn't keep its own goodbye, so any timely boot without a crash counts.
+	own := &awa.Goodbye{At: s.m.cfg.WatchedUntil, Reason: awa.StopReboot}
+	if s.self.Crash != nil || now.Sub(n.RebootedAt()) >= websiteStart || own.Overdue(now) {
 		return nil
 	}
-	return &awa.Goodbye{At: n.RebootedAt(), Reason: awa.StopReboot}
+	return own
 }

@@ -49,6 +49,10 @@ func (w *World) Stop(name string, why awa.StopReason) {
 	if w.options.Records {
 		p.isStopping.Store(true)
 		p.recorder.Stopped(why)
+	} else { // as the event log would
+		s.disk.mu.Lock()
+		s.disk.watched = time.Now()
+		s.disk.mu.Unlock()
 	}
 	if w.options.OutboundOnly > 0 {
 		ended, end := context.WithCancel(p.life)

@@ -58,13 +58,14 @@ func (w *World) install(s *server) *process {
 		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, Clock: time.Now, Log: log,
 	})
 	p.setChannels()
+	watchedUntil, _ := eventStore{p}.Watched()
 	p.recorder = p.newRecorder(log)
 	probers := probe.Config{
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,
 		Lookup: p.lookUpWebsite, Dial: p.dialWebsite, ServerAt: w.serverAt,
 	}
 	p.watcher = watch.New(watch.Config{
-		ContactClient: p, OutboundOnly: s.isOutboundOnly,
+		ContactClient: p, OutboundOnly: s.isOutboundOnly, WatchedUntil: watchedUntil,
 		Pinger: p, Sampler: p, OpinionClient: p, Knock: p.startKnock, Agentless: probe.NewTable(p.life, probers),
 		Nodes: list{w}.Nodes, Self: p.self, VoterUIDs: p.voterUIDs, Memory: s.disk, Clock: time.Now, Log: log,
 		Watch: w.options.Watch, AwaitsLookup: p.names.IsPending, HasLostCarrier: func() bool { return !p.state().linked },

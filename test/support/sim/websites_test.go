@@ -189,6 +189,11 @@ func TestWebsiteHasTimeToStartAfterAnnouncedReboot(t *testing.T) {
 			wantIgnoringPlanned(w, "n1", report.OK)
 			wantIgnoringPlanned(w, "n2", report.OK)
 		}
+		for _, agent := range []string{"n1", "n2"} {
+			if g := w.Check(agent, sim.Usual, "w1").Status.Nodes[0].Goodbye; g == nil || time.Since(g.At) < 3*time.Minute {
+				w.T().Fatalf("at %s, w1 has the goodbye %v, want the one from before the reboot", agent, g)
+			}
+		}
 		chat.Want(time.Minute, "*w1 is offline*503*")
 		wantIgnoringPlanned(w, "n1", report.Critical)
 		wantIgnoringPlanned(w, "n2", report.Critical)
