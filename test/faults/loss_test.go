@@ -265,6 +265,9 @@ func (s *lossScene) awaitOffline(most time.Duration) {
 }
 
 // wantCalm checks that no node was away or flapping, once the agents had two minutes to see the signs of loss.
+//
+// The first signs are late answers, whose pace TCP sets. A short interval doesn't bring them sooner, and its many sweeps
+// can make a node flap before then. So with a short interval, only a node that is offline fails the test.
 func (s *lossScene) wantCalm(checks []witnessed, began time.Time) {
 	t := s.t
 	t.Helper()
@@ -275,6 +278,8 @@ func (s *lossScene) wantCalm(checks []witnessed, began time.Time) {
 		case !w.showsAbsence():
 		case w.began.Before(calmFrom):
 			early++
+			t.Logf("after %v, %s said %s", w.began.Sub(began).Round(time.Second), w.asked, w.Text)
+		case !*realInterval && !w.showsDeath():
 			t.Logf("after %v, %s said %s", w.began.Sub(began).Round(time.Second), w.asked, w.Text)
 		default:
 			t.Errorf("after %v, %s said %s", w.began.Sub(began).Round(time.Second), w.asked, w.Text)
@@ -297,6 +302,11 @@ func (a answer) showsAbsence() bool {
 		}
 	}
 	return slices.ContainsFunc(a.Nodes, func(n nodeAnswer) bool { return n.Verdict != string(awa.Online) || n.Flapping > 0 })
+}
+
+// showsDeath reports whether the answer has a node that no agent reaches.
+func (a answer) showsDeath() bool {
+	return slices.ContainsFunc(a.Nodes, func(n nodeAnswer) bool { return diagnosis.IsDead(awa.Verdict(n.Verdict)) })
 }
 
 // blamed returns what the answer blames for packet loss: "n2" for a link, and "n1-n2" for a path in either direction.
