@@ -27,8 +27,19 @@ func SetAside(dir string, set awa.ChangeSet, after awa.Position, why string, now
 	head := headOf(set)
 	head.Why = why
 	head.After = &after
-	path = filepath.Join(dir, savedPrefix+now.UTC().Format(savedTime)+savedSuffix)
+	path = freePath(dir, now)
 	return path, create(path, head, func() ([]awa.Change, error) { return set.Changes, nil })
+}
+
+// freePath returns the path for the first millisecond from now on that has no file. A fast disk saves several files
+// within one.
+func freePath(dir string, now time.Time) string {
+	for at := now; ; at = at.Add(time.Millisecond) {
+		path := filepath.Join(dir, savedPrefix+at.UTC().Format(savedTime)+savedSuffix)
+		if _, err := os.Lstat(path); err != nil {
+			return path
+		}
+	}
 }
 
 // Saved is the content of a file written by SetAside.

@@ -161,6 +161,20 @@ func TestSetAside(t *testing.T) {
 	equal(t, "why", saved.Why, "its history ended")
 }
 
+func TestSetAside_inOneMillisecond(t *testing.T) {
+	dir, now := t.TempDir(), time.Now()
+	var written, listed []string
+	for range 3 {
+		path, err := SetAside(dir, listOf(4), awa.Position{}, "its history ended", now)
+		noError(t, err)
+		written = append(written, path)
+	}
+	for _, file := range SavedFiles(dir) {
+		listed = append(listed, file.Path)
+	}
+	equal(t, "the files, oldest first", listed, written)
+}
+
 // The digest in a backup is optional. If present, it must match the changes.
 func TestRead_digest(t *testing.T) {
 	path, text := filepath.Join(t.TempDir(), "f"), backupOf("")
