@@ -77,7 +77,6 @@ var ErrOtherFile = errors.New("the agent uses a different configuration file")
 
 // Pending compares the file with the record in a data directory. The error is fs.ErrNotExist if there is no record.
 // The environment of this process plays no part.
-// Compat: an agent that doesn't write settings.json has no record.
 func (f *File) Pending(dataDir string) (Pending, error) {
 	a, err := readApplied(filepath.Join(dataDir, appliedName))
 	if err != nil {

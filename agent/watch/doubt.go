@@ -98,7 +98,6 @@ func (t *task) markFailureInconclusive() {
 
 // markIfOpinionRushed marks another agent's report of silence as inconclusive if within, the time that the agent had for
 // its ping, was too short for the node's distance.
-// Compat: an agent without markIfWaitTooShort doesn't take the distance into account itself.
 func (s *sweep) markIfOpinionRushed(t *task, e *verdict.Evidence, within time.Duration) {
 	if e.Outcome != verdict.Silent || t.IsOutboundOnly || e.Age > 0 || within >= s.fullTimeout(t) {
 		return

@@ -16,7 +16,7 @@ type VoterSet struct {
 	Term  uint64   `json:"term"` // the term of the leader that reported it
 	UIDs  []string `json:"uids"`
 	// Since is the position at which exactly these agents became the voters.
-	// Compat: an agent without Since sends 0, and Index takes its place.
+	// It is 0 in a set that was stored without it, and Index then takes its place.
 	Since uint64 `json:"since,omitempty"`
 }
 

@@ -106,8 +106,7 @@ func (k *Keyring) ClientError(err error) error {
 		return failure(ErrNoTLS, err, "it speaks no TLS 1.3 with X25519 and Ed25519: if it is an agent, give it the "+
 			"cluster key; otherwise correct the address")
 	// The cause must be a different key, because our certificate is well-formed and the server is verified as an agent.
-	// Compat: an agent that leaves the verification to crypto/tls sends unknown_ca in place of bad_certificate.
-	case isAlert(err, byPeer, alertBadCertificate, alertUnknownCA):
+	case isAlert(err, byPeer, alertBadCertificate):
 		return failure(ErrOtherKey, err, awa.KeyNotAccepted+"%s): add this key to its key file, or use the same key "+
 			"file on both sides", ids[0])
 	case isAlert(err, byPeer, alertCertificateRequired):

@@ -26,7 +26,7 @@ type base struct {
 	Servers      []raft.Server `json:"servers"`
 	ServersIndex uint64        `json:"servers_index"`
 	// VotersSince is the entry at which the voters among Servers last changed.
-	// Compat: a build without VoterSet.Since stores 0.
+	// It is 0 in a file from before VoterSet.Since.
 	VotersSince uint64 `json:"voters_since,omitempty"`
 	// Dropped is the end of the log that this agent last dropped.
 	Dropped place `json:"dropped"`

@@ -17,8 +17,7 @@ import (
 
 // Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in dataDir/raft, which it then removes, and keys of
 // their own in the stable store. It does nothing if there is no such directory. Call it before all other functions; it is
-// safe to repeat after a crash.
-// Compat: those builds store no base in awa.db.
+// safe to repeat after a crash. Their awa.db has no base.
 func Upgrade(list List, dataDir string) error {
 	m := list.Meta()
 	dir := filepath.Join(dataDir, "raft")

@@ -50,7 +50,7 @@ const (
 
 // pushLoop pushes changes while this agent leads, until ctx ends. An agent gets only the newest change, and asks for
 // earlier ones.
-// Compat: the original program has no uid and never asks, so it gets each change that it lacks, in order, starting with
+// The original program has no uid and never asks, so it gets each change that it lacks, in order, starting with
 // the state in its last answer.
 func (r *Replica) pushLoop(ctx context.Context) error {
 	var pushes errgroup.Group

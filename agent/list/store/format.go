@@ -63,7 +63,7 @@ const (
 
 // appliedByOwnRaft records how far this agent's own Raft has applied the list: all of it, or nothing on an agent without a
 // log.
-// Compat: a build without keyProven updates only keyIndex, so the value is valid only while Of equals keyIndex.
+// It is valid only while Of equals keyIndex, because a build from before keyProven may have written the file last.
 type appliedByOwnRaft struct {
 	Of    uint64 `json:"of"`
 	Index uint64 `json:"index"`
@@ -215,8 +215,7 @@ func metaJSON(v any) string {
 	return string(b)
 }
 
-// unproven is the state that getMeta returns if the file does not record it.
-// Compat: a build without keyProven leaves such a file.
+// unproven is the state that getMeta returns if the file does not record it, as one from before keyProven.
 const unproven = math.MaxUint64
 
 // getMeta reads what putMeta wrote.
