@@ -32,7 +32,7 @@ func nodes(n int) []awa.Node {
 
 // selfOf returns the ping answer of a node's agent.
 func selfOf(n awa.Node) awa.Self {
-	return awa.Self{Name: n.Name, UID: n.UID, Cluster: cluster, State: 12}
+	return awa.Self{Name: n.Name, UID: n.UID, Cluster: cluster, State: 12, Kinds: awa.LaterKinds()}
 }
 
 // reply is how a fake node treats a ping attempt: it answers or fails after a delay, or it hangs.

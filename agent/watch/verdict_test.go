@@ -10,7 +10,9 @@ import (
 // Only the node's own agent makes the node online.
 func TestMonitor_Sweep_who_answers(t *testing.T) {
 	const uid, other = "11111111111111111111111111111111", "22222222222222222222222222222222"
-	self := func(name, uid, cluster string) awa.Self { return awa.Self{Name: name, UID: uid, Cluster: cluster} }
+	self := func(name, uid, cluster string) awa.Self {
+		return awa.Self{Name: name, UID: uid, Cluster: cluster, Kinds: awa.LaterKinds()}
+	}
 	for name, c := range map[string]struct {
 		uid  string // of the node n1
 		ours string // cluster
@@ -35,6 +37,8 @@ func TestMonitor_Sweep_who_answers(t *testing.T) {
 		"another cluster":                 {uid, "c1", self("n7", other, "c2"), "an agent of another cluster answers there (n7)"},
 		"another cluster, all else alike": {uid, "c1", self("n1", uid, "c2"), "an agent of another cluster " +
 			"answers there (n1)"},
+		"itself, from before websites": {uid, "c1", awa.Self{Name: "n1", UID: uid, Cluster: "c1", TCP: true, Ping: true},
+			"its agent is too old for this cluster"},
 		"the original program": {"", "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal}, ""},
 		"the original program, not ours": {uid, "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal},
 			"the original program answers there"},

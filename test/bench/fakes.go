@@ -244,6 +244,7 @@ func fakeSelf(i int, started time.Time) awa.Self {
 		TimeMS:   now.UnixMilli(),
 		Name:     nameOf(i),
 		UID:      uid,
+		Kinds:    awa.LaterKinds(),
 		Instance: uid[:16],
 		Started:  started.Add(-time.Hour).Unix(),
 		Booted:   started.Add(-2 * time.Hour).Unix(),

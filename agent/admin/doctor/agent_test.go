@@ -8,7 +8,7 @@ import (
 
 func TestIsWell_onlyForTheRightAgent(t *testing.T) {
 	e := exam{local: func() local { return local{self: awa.Self{Cluster: "ours"}} }}
-	web2 := awa.Self{Name: "web2", UID: "2", Cluster: "ours"}
+	web2 := awa.Self{Name: "web2", UID: "2", Cluster: "ours", Kinds: awa.LaterKinds()}
 	stranger := awa.Self{Name: "web2", UID: "2", Cluster: "theirs"}
 	address := awa.Node{Name: "192.0.2.2"}
 	for name, test := range map[string]struct {

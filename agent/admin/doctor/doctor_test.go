@@ -71,7 +71,7 @@ func (w *world) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
 		return awa.Self{}, err
 	}
 	self := awa.Self{Name: n.Name, UID: n.UID, Cluster: "c", Version: awa.Version, Build: w.builds[n.Name],
-		TimeMS: time.Now().Add(w.ahead[n.Name]).UnixMilli()}
+		Kinds: awa.LaterKinds(), TimeMS: time.Now().Add(w.ahead[n.Name]).UnixMilli()}
 	if uid := w.uids[n.Name]; uid != "" {
 		self.UID, self.Name = uid, "other"
 	}
