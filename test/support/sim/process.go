@@ -180,12 +180,7 @@ func (p *process) self() awa.Self {
 	self := p.w.now().selfOf(p.server)
 	self.Instance = p.instance
 	self.Started = p.started.Add(p.state().skew).Unix()
-	rumors := p.watcher.Rumors()
-	self.Sees = rumors.Sees
-	self.Ailing = rumors.Ailing
-	self.Hears = rumors.Hears
-	self.BrokenPaths = rumors.BrokenPaths
-	self.NeverReached = rumors.NeverReached
+	p.watcher.Rumors().Describe(&self)
 	self.LostCarrier = p.watcher.LostCarrier()
 	self.Loss, self.Echoes = p.watcher.Loss()
 	if blame := p.state().blame; blame != "" {
