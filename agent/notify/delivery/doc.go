@@ -16,5 +16,6 @@
 // # What leaves the server
 //
 // Names and causes may be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its
-// service, and are removed from errors.
+// service, and are removed from errors. An error's text has none of a service's own words, because the status page shows
+// it. Detailed adds them.
 package delivery

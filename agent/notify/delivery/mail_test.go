@@ -36,6 +36,8 @@ type smtpCase struct {
 	onlyTests bool // the session is that of URL.Connect
 
 	fails       string // a part of the error; "" means that the mail is sent
+	quotes      string // the server's words, which only Detailed may have
+	temporary   bool   // the server has answered with an error that is no refusal
 	unconfirmed bool
 	brokenOff   bool   // the session can't end with QUIT
 	hears       string // a pattern for the commands
@@ -68,6 +70,12 @@ func (c smtpCase) run(t *testing.T) {
 	heard := commands()
 	c.checkEnd(t, err, heard)
 	mailWantError(t, u, err, c.fails)
+	if want := c.fails != "" && !c.temporary && !c.brokenOff; IsRefusal(err) != want {
+		t.Errorf("the error is %v, want a refusal: %t", err, want)
+	}
+	if c.quotes != "" {
+		wantQuote(t, err, c.quotes)
+	}
 	if errors.Is(err, ErrUnconfirmed) != c.unconfirmed {
 		t.Errorf("the error is %v, want unconfirmed: %t", err, c.unconfirmed)
 	}
@@ -112,14 +120,15 @@ func mailWantError(t *testing.T, u URL, err error, want string) {
 	if err == nil {
 		t.Fatalf("the mail counts as sent, want %q", want)
 	}
-	t.Log(err)
-	if !strings.HasPrefix(err.Error(), u.String()) || !strings.Contains(err.Error(), want) {
-		t.Errorf("the error is %q, want %q", err, want)
+	got := Detailed(err)
+	t.Log(got)
+	if !strings.HasPrefix(got, u.String()) || !strings.Contains(got, want) {
+		t.Errorf("the error is %q, want %q", got, want)
 	}
 	const encodedLogin = "AHJvYm90AGh1c2hodXNo"
 	for _, secret := range []string{smtpTestUser, smtpTestPassword, encodedLogin, "pager"} {
-		if strings.Contains(err.Error(), secret) {
-			t.Errorf("the error %q contains %q", err, secret)
+		if strings.Contains(got+err.Error(), secret) {
+			t.Errorf("the error %q contains %q", got, secret)
 		}
 	}
 }
@@ -159,6 +168,12 @@ func TestSMTPSession_failsAtEveryStep(t *testing.T) {
 			c := smtpCase{server: smtpServer{auth: "LOGIN", at: at, answer: answer}, fails: want}
 			unanswered := answer == smtpSilence || answer == smtpHangUp
 			c.brokenOff = unanswered
+			c.temporary = strings.HasPrefix(want, "for now")
+			if at == "STARTTLS" && c.temporary {
+				c.fails = strings.TrimPrefix(want, "for now")
+				c.temporary = false
+			}
+			c.quotes = map[string]string{"451 later": "later", "554 never": "never"}[answer]
 			if at == "." && unanswered {
 				c.fails = "may deliver it"
 				c.unconfirmed = true
@@ -183,7 +198,7 @@ func TestSMTPSession_namesTheRemedy(t *testing.T) {
 		"AUTH required":    {server: login, authority: "example.com", fails: "add USER:PASSWORD@"},
 		"auth=none":        {server: login, keys: "&auth=none", fails: "remove auth=none"},
 		"AUTH not offered": {authority: smtpTestLogin + "example.com", fails: "it offers no AUTH"},
-		"other mechanism":  {server: login, keys: "&auth=plain", fails: "it offers only LOGIN, XOAUTH2"},
+		"other mechanism":  {server: login, keys: "&auth=plain", fails: "doesn't offer PLAIN", quotes: "LOGIN, XOAUTH2"},
 		"endless login":    {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: "334 "}, fails: "asks for more"},
 		"echoed login":     {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: smtpEcho}, fails: "AUTH PLAIN …"},
 
@@ -202,11 +217,12 @@ func TestSMTPSession_breaksOff(t *testing.T) {
 	for name, c := range map[string]smtpCase{
 		"untrusted":          {server: login, untrusted: true, fails: "add its CA", neverHears: "AUTH"},
 		"untrusted implicit": {server: smtpServer{implicitTLS: true}, keys: implicit, untrusted: true, fails: "add its CA"},
-		"another name":       {authority: "mail.test", fails: "example.com, not mail.test. Use a name from"},
+		"another name":       {authority: "mail.test", fails: "not mail.test. Use a name from", quotes: "example.com"},
 		"port without TLS":   {keys: implicit, fails: "set encryption=explicittls"},
 		"port with TLS":      {server: mute, fails: "set encryption=implicittls"},
 		"no handshake":       {server: mute, keys: implicit, fails: "at the TLS handshake"},
-		"HTTP answer":        {server: smtpServer{at: "greeting", answer: "HTTP/1.1 200 OK"}, fails: "that it is a mail port"},
+		"HTTP answer": {server: smtpServer{at: "greeting", answer: "HTTP/1.1 200 OK"}, fails: "that it is a mail port",
+			quotes: "HTTP/1.1"},
 		"endless answer": {server: smtpServer{at: "greeting", answer: strings.Repeat("220-more\r\n", smtpMaxRead/9)},
 			fails: "too long"},
 	} {
@@ -232,11 +248,11 @@ func TestSMTPSession_test(t *testing.T) {
 
 		"busy":            {server: smtpServer{at: "greeting", answer: "421 too many connections"}},
 		"closing at EHLO": {server: smtpServer{at: "EHLO", answer: smtpShutDown}},
-		"no TLS for now":  {server: smtpServer{at: "STARTTLS", answer: "454 later"}},
 		"hang-up at QUIT": {server: smtpServer{at: "QUIT", answer: smtpHangUp}},
 
 		"banned":            {server: smtpServer{at: "greeting", answer: "554 no"}, fails: "(554 no)", hears: "^QUIT\n$"},
 		"name":              {server: smtpServer{at: "EHLO", answer: "504 no"}, fails: "set clienthost"},
+		"STARTTLS refused":  {server: smtpServer{at: "STARTTLS", answer: "454 later"}, fails: "refused STARTTLS (454"},
 		"STARTTLS required": {server: unencrypted, keys: "&requirestarttls=yes", fails: "remove requirestarttls"},
 		"exposed password":  {server: unencrypted, fails: "needs encryption", hears: plain},
 		"no greeting":       {server: smtpServer{at: "greeting", answer: smtpSilence}, fails: "no answer", brokenOff: true},

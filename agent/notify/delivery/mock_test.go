@@ -160,10 +160,14 @@ func mustParse(t *testing.T, address string) URL {
 	return u
 }
 
-// wantFailure checks that err has the text want, and no secret. All secrets in these tests contain "geheim".
+// wantFailure checks that the details of err have the text want, and no secret. All secrets in these tests contain "geheim".
 func wantFailure(t *testing.T, err error, want string) {
 	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ToLower(err.Error()), "geheim") {
-		t.Errorf("the error is %v, want %q and no secret", err, want)
+	if err == nil {
+		t.Errorf("there is no error, want %q", want)
+		return
+	}
+	if got := Detailed(err); !strings.Contains(got, want) || strings.Contains(strings.ToLower(got+err.Error()), "geheim") {
+		t.Errorf("the error is %s, want %q and no secret", got, want)
 	}
 }

@@ -20,6 +20,8 @@ type request struct {
 	// confirms reports whether an answer with a 2xx status is the service's own success. If it is nil, the status is
 	// enough, unless a detour ends at a web page.
 	confirms func(answer) bool
+	// refuses, if not nil, reports whether an answer that isn't confirmed is a refusal despite its status.
+	refuses func(answer) bool
 	// then, if not nil, returns the requests to send after this one has succeeded.
 	then func(answer) []request
 	// login is set if the request needs the token of a login.

@@ -36,7 +36,7 @@ type Sender struct {
 }
 
 // Send sends a text and waits until the service accepts it, for at most MaxSend. It never sends a text twice. The error
-// contains no secrets, and may wrap ErrUnconfirmed or a *BusyError.
+// contains no secrets, and may wrap ErrUnconfirmed or a *BusyError. See also IsRefusal and Detailed.
 func (s *Sender) Send(ctx context.Context, text Text) error {
 	text = text.Plain()
 	if s.URL.service() == "smtp" {
