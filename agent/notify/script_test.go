@@ -31,13 +31,12 @@ func TestScript(t *testing.T) {
 	t.Setenv("SECRET", "of the agent")
 	for name, c := range map[string]struct{ text, err, log string }{
 		"well":               {text: `cat >` + folder + `/in; pwd; env | sort`, log: "line=/\n"},
-		"fails":              {text: "echo I am >&2; exit 1", err: "failed: exit status 1: I am", log: `line="I am"`},
+		"fails":              {text: "echo I am >&2; exit 1", err: "failed: exit status 1", log: `line="I am"`},
 		"does not read":      {text: "exec <&-; exit 0"},
 		"floods":             {text: "yes", err: "it wrote more than 64 KiB", log: "line=y"},
 		"hangs":              {text: "sleep 1000", err: "did not finish within 500 ms"},
 		"ignores signals":    {text: "trap '' TERM INT HUP; while :; do sleep 1; done", err: "did not finish within 500 ms"},
-		"escapes a terminal": {text: `printf 'a\033[31mb\n\n'; exit 2`, log: `line=a?[31mb`, err: "exit status 2: a?[31mb"},
-		"says too much":      {text: `printf %01000d 7; exit 2`, err: "exit status 2: " + strings.Repeat("0", 200)},
+		"escapes a terminal": {text: `printf 'a\033[31mb\n\n'; exit 2`, log: `line=a?[31mb`, err: "exit status 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -49,6 +48,9 @@ func TestScript(t *testing.T) {
 			err := p.Deliver(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Errorf("Deliver: %v, want the error %q", err, c.err)
+			}
+			if err != nil && strings.Contains(err.Error(), "I am") {
+				t.Errorf("the status page would show the script's output: %v", err)
 			}
 			if !strings.Contains(log.String(), c.log) {
 				t.Errorf("Deliver logged %q, want %q in it", log, c.log)
