@@ -3,6 +3,8 @@ package notify
 import (
 	"slices"
 	"time"
+
+	"are-we-alive/agent/notify/delivery"
 )
 
 // Attempt is one try to send a text to a channel, for the record of what was sent. It has no secret, and none of a script's
@@ -17,7 +19,7 @@ type Attempt struct {
 	Nodes    []string
 	// Relay names the agent that has delivered the text in this agent's place, or is "".
 	Relay string
-	// Error is "" if the text was sent.
+	// Error is "" if the text was sent. It can have the service's own words.
 	Error string
 }
 
@@ -51,7 +53,7 @@ func (d *Dispatcher) recorderFor(channel, service, scheme string) func(Attempt, 
 		a.Service = service
 		a.Scheme = scheme
 		if err != nil {
-			a.Error = err.Error()
+			a.Error = delivery.Detailed(err)
 		}
 		if d.agent.Record != nil {
 			d.agent.Record(a)

@@ -44,6 +44,7 @@ type office struct {
 
 	mu          sync.Mutex
 	isWalled    func(agent int) bool
+	status      int // of the chat's answers; 0 accepts the message
 	dead        map[int]time.Time
 	connections int
 	messages    []string
@@ -119,11 +120,21 @@ func (o *office) dial(ctx context.Context, agent int) (net.Conn, error) {
 		defer server.Close()
 		if r, err := http.ReadRequest(bufio.NewReader(server)); err == nil {
 			body, _ := io.ReadAll(r.Body)
-			o.locked(func() { o.messages = append(o.messages, string(body)) })
-			io.WriteString(server, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+			fmt.Fprintf(server, "HTTP/1.1 %d X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", o.receive(string(body)))
 		}
 	}()
 	return client, nil
+}
+
+// receive returns the status of the chat's answer to a message.
+func (o *office) receive(message string) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.status != 0 {
+		return o.status
+	}
+	o.messages = append(o.messages, message)
+	return http.StatusOK
 }
 
 func (o *office) locked(f func()) {
