@@ -18,7 +18,8 @@ func TestPlannedReboot_hidesNoOtherDeath(t *testing.T) {
 		w.PowerOff("n1", "n2")
 		p.Want(time.Minute)
 		w.PowerOn("n1")
-		p.Want(time.Minute, "n1: "+say.Offline("n2")+" / *")
+		p.Want(5 * time.Minute)
+		p.Want(soon, "n1: "+say.Offline("n2")+" / *")
 	})
 	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
 		w.Stop("n1", awa.StopReboot)
@@ -84,21 +85,6 @@ func TestExplained_sharesTheMaintenance(t *testing.T) {
 		w.PowerOff("n3")
 		p.Want(290 * time.Second)
 		p.Want(time.Minute, "n1: "+say.Offline("n3")+" / * / As a result: "+say.NotChecked("p1")+". / *")
-	})
-}
-
-// The first server to return has missed the other's goodbye, and gives it a little time to boot.
-func TestAlarm_afterRebootOfAll(t *testing.T) {
-	withPhone(t, sim.Options{Agents: 2, Pings: 1}, func(w *sim.World, p *sim.Service) {
-		for _, name := range []string{"n1", "n2"} {
-			w.Stop(name, awa.StopReboot)
-			w.PowerOff(name)
-		}
-		p.Want(time.Minute)
-		w.PowerOn("n1")
-		p.Want(40 * time.Second)
-		w.PowerOn("n2")
-		p.Want(2 * time.Minute)
 	})
 }
 

@@ -2,6 +2,7 @@ package notify_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -430,7 +431,7 @@ func TestEnd_underTheOldName(t *testing.T) {
 		"removed": {func(w *sim.World) { w.SetListed("t1", false) },
 			[]string{"n1: old: t1 was removed from the node list / *"}},
 		"cluster renamed": {func(w *sim.World) { w.NameCluster("new") },
-			[]string{"n1: old: t1 was renamed / *", "n1: new: " + say.Offline("t1") + " / *"}},
+			[]string{"n1: old: Open alarms continue under the cluster's new name / *", "n1: new: " + say.Offline("t1") + " / *"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sim.Run(t, sim.Options{Agents: 3, Ports: 1, TCPInterval: everySweep}, func(w *sim.World) {
@@ -541,4 +542,32 @@ func TestRebootLoop(t *testing.T) {
 			p.Want(10*time.Minute, "n1: n2 *")
 		})
 	}
+}
+
+func TestFilter_countsOnlyItsNodes(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 2, Pings: 4}, func(w *sim.World, p *sim.Service) {
+		w.Label("customer", "acme", "p1", "p2")
+		w.Maintain("p4", time.Hour)
+		w.PowerOff("p1", "p3")
+		alarm := p.Want(2*time.Minute, "* / 3 of 5 online, 1 under maintenance.")[0]
+		customer := targets(t, `[{"url": "ntfy://ntfy.example/acme", "label": "customer=acme"}]`)[0]
+		if body := alarm.TextsFor(customer)[0].Body; !strings.HasSuffix(body, "\n1 of 2 online.") {
+			t.Errorf("the customer reads %q, want a count of its two nodes", body)
+		}
+	})
+}
+
+// The time that a message names is the one that the recovery waits.
+func TestAlarm_namesTheLongestStableTime(t *testing.T) {
+	withPhone(t, sim.Options{Agents: 3}, func(w *sim.World, p *sim.Service) {
+		w.SetLink("n3", false)
+		p.Want(time.Minute, "*")
+		w.SetLink("n3", true)
+		p.Want(13*time.Minute, "*")
+		w.SetLink("n3", false)
+		p.Want(time.Minute, "* the alarm ends only after 8 min without it. *")
+		w.SetLink("n3", true)
+		p.Want(8 * time.Minute)
+		p.Want(time.Minute, "*")
+	})
 }

@@ -106,7 +106,7 @@ func (n *night) calmDown() { n.wait(150, 150) }
 // patch reboots all servers: a few at a time, or all at once. If all are away, a server that boots much longer than the
 // first one is an alarm, because no agent may have its goodbye.
 func (n *night) patch() {
-	const bootsDiffer = 40
+	const bootsDiffer = 240
 	few := 1 + len(n.agents)/7
 	for batch := range slices.Chunk(n.shuffled(n.agents), oneOf(n.fate, few, few+1, len(n.agents))) {
 		for _, name := range batch {

@@ -54,6 +54,9 @@ func (st *state) bootID() string { return fmt.Sprint("boot", st.boots) }
 func (st *state) noteStart() {
 	if st.notesCrashes && !st.ranUntil.IsZero() && st.ranIn != st.boots {
 		st.lastCrash = &awa.Crash{At: st.ranUntil.Unix(), Back: time.Now().Unix(), Boot: st.bootID()}
+		st.rebootedAt = time.Time{}
+	} else if st.ranIn != st.boots {
+		st.rebootedAt = time.Now()
 	}
 	st.ranIn = st.boots
 }

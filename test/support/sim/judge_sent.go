@@ -121,6 +121,7 @@ func (j *Judge) checkProblemsSent(s *Service) {
 		case p.code == "" && j.mayStayQuiet(p.agent, sentWithin+s.After):
 		case p.back == 0 && isOpen:
 			j.checkReminded(s, p, since, t)
+		case p.code == "" && j.awaitsBoot(p.agent, j.named(p.name)):
 		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
 		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // the other agent's view was sent last
 		default:
@@ -129,6 +130,15 @@ func (j *Judge) checkProblemsSent(s *Service) {
 				p.code, time.Since(since), p.critical, s.Name)
 		}
 	}
+}
+
+// awaitsBoot reports whether an agent has lately rebooted, and has not been able to reach another agent for a sweep since.
+func (j *Judge) awaitsBoot(agent, other *server) bool {
+	rebootedAt := j.now().of(agent).rebootedAt
+	if !other.hasAgent() || time.Since(rebootedAt) > bootGrace+sentWithin {
+		return false
+	}
+	return j.during(rebootedAt, time.Now()).longest(func(m *moment) bool { return m.canAsk(agent, other) }) < 2*sweepEvery
 }
 
 // awaitsEnd reports whether a node has or has just had an alarm, with whose end its crash is told.
@@ -190,7 +200,7 @@ func (j *Judge) checkDeathsSent(s *Service) {
 			continue
 		}
 		for _, agent := range j.agents() {
-			if slices.Contains(agent.channels, s) && j.owesAlarm(s, agent, dead, t) {
+			if slices.Contains(agent.channels, s) && j.owesAlarm(s, agent, dead, t) && !j.awaitsBoot(agent, dead) {
 				j.harm(topic{service: s, name: dead.name}, "%s has long been dead, and %s has not told %s",
 					dead.name, agent.name, s.Name)
 			}

@@ -54,11 +54,11 @@ func (w *World) install(s *server) *process {
 	p.life, p.endLife = context.WithCancel(context.Background())
 	p.names.UseLookup(p.lookUp)
 	s.disk.restoreNames(p.names)
+	watchedUntil, _ := eventStore{p}.Watched()
 	p.dispatcher = notify.NewDispatcher(notify.Agent{
-		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, Clock: time.Now, Log: log,
+		UID: p.state().node.UID, Store: s.disk, Fetch: p.fetchLedger, WatchedUntil: watchedUntil, Clock: time.Now, Log: log,
 	})
 	p.setChannels()
-	watchedUntil, _ := eventStore{p}.Watched()
 	p.recorder = p.newRecorder(log)
 	probers := probe.Config{
 		Connect: p.startConnect, Echo: p.startEcho, TCPInterval: w.options.TCPInterval, Watch: w.options.Watch,

@@ -60,6 +60,7 @@ type state struct {
 	notesCrashes bool
 	ranUntil     time.Time
 	ranIn        int
+	rebootedAt   time.Time // when that agent started after a reboot that it takes for announced, or zero
 	lastCrash    *awa.Crash
 	blame        Blame // "" if its agent measures the loss itself
 }
