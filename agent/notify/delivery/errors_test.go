@@ -69,6 +69,28 @@ func TestDetailed_aloneHasTheServicesWords(t *testing.T) {
 	})
 }
 
+func TestDetailed_masksAnEchoInAnyCase(t *testing.T) {
+	for name, e := range examples() {
+		for _, recase := range []func(string) string{strings.ToLower, strings.ToUpper} {
+			m := e.serve(t, func(w http.ResponseWriter, r *http.Request) {
+				answering(403, recase(fmt.Sprint("echo ", r.URL, " ", r.Header.Get("Authorization"))))(w, r)
+			})
+			err := m.sender(t, e.url).Send(t.Context(), alarm())
+			wantFailure(t, err, recase("echo"))
+			encoded := strings.TrimPrefix(basicAuth("me", "geheim"), "Basic ")
+			if strings.Contains(Detailed(err), recase(encoded)) {
+				t.Errorf("%s: the error %q has the login", name, Detailed(err))
+			}
+		}
+	}
+}
+
+func TestMask_invalidUTF8(t *testing.T) {
+	if got := mask("a ge\xff\xfeHEIM b", "ge\xff\xfeheim"); got != "a … b" {
+		t.Errorf("the text is %q, want no secret", got)
+	}
+}
+
 func TestIsRefusal(t *testing.T) {
 	for _, c := range []struct {
 		service string

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http/httptest"
+	"net/textproto"
 	"os"
 	"regexp"
 	"slices"
@@ -24,7 +25,7 @@ import (
 
 const (
 	smtpTestLogin = smtpTestUser + ":" + smtpTestPassword + "@"
-	smtpTestQuery = "/?from=awa@example.org&to=pager+key@example.org"
+	smtpTestQuery = "/?from=awa@example.org&to=pager+k3y9x7qa@example.org"
 )
 
 // smtpCase is a session with an smtpServer.
@@ -60,7 +61,7 @@ func (c smtpCase) run(t *testing.T) {
 	}
 	if c.server.answer == smtpSilence {
 		short := testaid.Stretch(200 * time.Millisecond)
-		session.limits = mailLimits{step: short, confirm: short, quit: short, total: mailWithin}
+		session.limits = mailLimits{step: short, quit: short, total: MaxSend}
 	}
 	if c.onlyTests {
 		err = session.test(t.Context())
@@ -126,8 +127,8 @@ func mailWantError(t *testing.T, u URL, err error, want string) {
 		t.Errorf("the error is %q, want %q", got, want)
 	}
 	const encodedLogin = "AHJvYm90AGh1c2hodXNo"
-	for _, secret := range []string{smtpTestUser, smtpTestPassword, encodedLogin, "pager"} {
-		if strings.Contains(got+err.Error(), secret) {
+	for _, secret := range []string{smtpTestUser, smtpTestPassword, encodedLogin, "k3y9x7qa"} {
+		if strings.Contains(strings.ToLower(got+err.Error()), strings.ToLower(secret)) {
 			t.Errorf("the error %q contains %q", got, secret)
 		}
 	}
@@ -135,13 +136,16 @@ func mailWantError(t *testing.T, u URL, err error, want string) {
 
 func TestSMTPSession_sends(t *testing.T) {
 	for name, c := range map[string]smtpCase{
-		"STARTTLS":     {hears: `STARTTLS.*FROM:<awa@example.org>.*TO:<pager\+key@example.org>\nDATA\n.\nQUIT`},
+		"STARTTLS":     {hears: `STARTTLS.*FROM:<awa@example.org>.*TO:<pager\+k3y9x7qa@example.org>\nDATA\n.\nQUIT`},
 		"no TLS":       {server: smtpServer{noStartTLS: true}, neverHears: "EHLO localhost"},
 		"TLS is off":   {keys: "&usestarttls=no", neverHears: "STARTTLS"},
 		"implicit TLS": {server: smtpServer{implicitTLS: true, auth: "PLAIN"}, authority: smtpTestLogin + "example.com:465"},
 		"no check":     {untrusted: true, keys: "&skiptlsverify=yes"},
 		"clienthost":   {keys: "&clienthost=web1.test", hears: "^EHLO web1.test\nSTARTTLS\nEHLO web1.test\n"},
 		"recipients":   {keys: "&to=b@example.org", hears: "TO:<pager.*TO:<b@"},
+
+		"ASCII addresses":   {keys: "&fromname=M%C3%BCller", neverHears: "SMTPUTF8"},
+		"address with UTF8": {keys: "&to=m%C3%BCller@example.org", hears: "SMTPUTF8\nRCPT"},
 
 		"PLAIN is first": {server: smtpServer{auth: "CRAM-MD5 LOGIN PLAIN"}, hears: "AUTH PLAIN"},
 		"only LOGIN":     {server: smtpServer{auth: "LOGIN XOAUTH2"}, hears: "AUTH LOGIN"},
@@ -199,12 +203,15 @@ func TestSMTPSession_namesTheRemedy(t *testing.T) {
 		"auth=none":        {server: login, keys: "&auth=none", fails: "remove auth=none"},
 		"AUTH not offered": {authority: smtpTestLogin + "example.com", fails: "it offers no AUTH"},
 		"other mechanism":  {server: login, keys: "&auth=plain", fails: "doesn't offer PLAIN", quotes: "LOGIN, XOAUTH2"},
-		"endless login":    {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: "334 "}, fails: "asks for more"},
-		"echoed login":     {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: smtpEcho}, fails: "AUTH PLAIN …"},
+		"shouted login": {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: "535 HUSHHUSH AHJVYM90AGH1C2HODXNO no"},
+			fails: "(535 … … no)"},
+		"endless login": {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: "334 "}, fails: "asks for more"},
+		"echoed login":  {server: smtpServer{auth: "PLAIN", at: "AUTH", answer: smtpEcho}, fails: "AUTH PLAIN …"},
 
-		"name":      {server: smtpServer{at: "EHLO", answer: "504 need a full name"}, fails: "set clienthost"},
-		"sender":    {server: smtpServer{at: "MAIL", answer: "553 not yours"}, fails: "set from", hears: "QUIT"},
-		"recipient": {server: smtpServer{at: "RCPT", answer: smtpEcho}, fails: "the recipient pa…@example.org (500"},
+		"name":   {server: smtpServer{at: "EHLO", answer: "504 need a full name"}, fails: "set clienthost"},
+		"sender": {server: smtpServer{at: "MAIL", answer: "553 not yours"}, fails: "set from", hears: "QUIT"},
+		"recipient": {server: smtpServer{at: "RCPT", answer: smtpEcho}, fails: "the recipient pager+…@example.org (500",
+			quotes: "example.org"},
 	} {
 		t.Run(name, c.run)
 	}
@@ -282,6 +289,59 @@ func TestURL_Connect_awaitsTheGreeting(t *testing.T) {
 			t.Errorf("the address and the last command are %q", got)
 		}
 	})
+}
+
+// Exim looks its caller up before it greets, which takes up to 20 s while a name server hangs.
+func TestURL_sendMail_timeLimits(t *testing.T) {
+	u := mailURL(t, "smtp://mail.test"+mailQuery+"&clienthost=web1.test")
+	slow := func(greeting, hello time.Duration) Dial {
+		dial, _ := talking(func(r *bufio.Reader, w io.Writer) {
+			answer := func(after time.Duration, text string) {
+				time.Sleep(after)
+				io.WriteString(w, text+"\r\n")
+				r.ReadString('\n')
+			}
+			answer(greeting, "220 mail.test")
+			answer(hello, "250 mail.test")
+			answer(0, "250 sender")
+			answer(0, "250 recipient")
+			io.WriteString(w, "354 continue\r\n")
+			textproto.NewReader(r).ReadDotBytes()
+			answer(0, "250 queued")
+			io.WriteString(w, "221 bye\r\n")
+		})
+		return dial
+	}
+	unanswered := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	for name, c := range map[string]struct {
+		greeting, hello time.Duration // 0 and 0 mean that the connection is never made
+		fails           string
+		takes           time.Duration
+	}{
+		"slow greeting": {greeting: 44 * time.Second, takes: 44 * time.Second},
+		"slow EHLO":     {hello: 44 * time.Second, takes: 44 * time.Second},
+		"no greeting":   {greeting: 46 * time.Second, fails: "no answer within 45 s", takes: 45 * time.Second},
+		"all is slow":   {greeting: 40 * time.Second, hello: 40 * time.Second, fails: "EHLO", takes: time.Minute},
+		"no connection": {fails: "Check the host", takes: 15 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				dial := Dial(unanswered)
+				if c.greeting+c.hello > 0 {
+					dial = slow(c.greeting, c.hello)
+				}
+				began := time.Now()
+				mailWantError(t, u, u.sendMail(t.Context(), dial, Test("web1")), c.fails)
+				if took := time.Since(began); took != c.takes {
+					t.Errorf("the session took %s, want %s", took, c.takes)
+				}
+				time.Sleep(time.Minute) // of the fake clock, so that the server ends
+			})
+		})
+	}
 }
 
 func TestURL_Connect_noMailSession(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"net/smtp"
 	"net/textproto"
 	"strings"
+	"unicode"
 )
 
 // smtpClient speaks the commands of SMTP (RFC 5321). A refusal is a *textproto.Error.
@@ -95,12 +96,15 @@ func (c *smtpClient) authenticate(auth smtp.Auth) error {
 	}
 }
 
-func (c *smtpClient) mailFrom(sender string) error {
+// mailFrom starts a mail. It asks for SMTPUTF8 only if an address needs that, because a relay bounces such a mail if the
+// next server lacks the extension.
+func (c *smtpClient) mailFrom(sender string, recipients []string) error {
 	line := "MAIL FROM:<" + sender + ">"
 	if _, offered := c.extensions["8BITMIME"]; offered {
 		line += " BODY=8BITMIME"
 	}
-	if _, offered := c.extensions["SMTPUTF8"]; offered {
+	needsUTF8 := strings.ContainsFunc(sender+strings.Join(recipients, ""), func(r rune) bool { return r > unicode.MaxASCII })
+	if _, offered := c.extensions["SMTPUTF8"]; offered && needsUTF8 {
 		line += " SMTPUTF8"
 	}
 	return c.command(250, line)

@@ -143,6 +143,7 @@ func (s *smtpServer) obey(verb, rest string) {
 		} else if s.auth != "" {
 			s.wire.PrintfLine("250-AUTH %s", s.auth)
 		}
+		s.wire.PrintfLine("250-SMTPUTF8")
 		s.wire.PrintfLine("250 8BITMIME")
 	case verb == "STARTTLS":
 		s.wire.PrintfLine("220 continue")

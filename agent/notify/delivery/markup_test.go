@@ -36,12 +36,36 @@ func TestSender_Send_escapesOnlyMarkup(t *testing.T) {
 	}
 }
 
+func TestSender_Send_keepsLinksWhole(t *testing.T) {
+	const address = "https://a.test/_health/@shop/~me/a__b*?c[]=d_"
+	decode := strings.NewReplacer("%5F", "_", "%40", "@", "%7E", "~", "%2A", "*", "%5B", "[", "%5D", "]")
+	all := examples()
+	gotify := all["gotify"]
+	gotify.url += "?extras=" + url.QueryEscape(`{"client::display":{"contentType":"text/markdown"}}`)
+	all["gotify with Markdown"] = gotify
+	for name, e := range all {
+		m := e.serve(t, answering(e.status, e.success))
+		text := Text{Title: address + " is down", Body: "Open " + address + " now", Incident: "abc"}
+		testaid.NoError(t, m.sender(t, e.url).Send(t.Context(), text))
+		got, err := url.QueryUnescape(strings.Join(m.take(), "\n"))
+		testaid.NoError(t, err)
+		if got = decode.Replace(got); !strings.Contains(got, text.Title) || !strings.Contains(got, text.Body) {
+			t.Errorf("Send to %s requests\n%s\nwant %s in the title and the body", name, got, address)
+		}
+	}
+}
+
 func TestEscapeMarkdown(t *testing.T) {
 	for text, want := range map[string]string{
 		"@@all _@all &#64;all": `@@ all \_@ all & #64;all`,
 		"< a <b|c>":            `‹ a ‹b\|c>`,
 		`> a__b \`:             `\> a\_\_b \\`,
-		"(!here) @ all ∗":      "(!here) @ all ∗", // from a released agent
+
+		"http://a.test/max_lag?a_b=c@d":      "http://a.test/max_lag?a_b=c@d",
+		"http://[::1]/_a [b]":                `http://[::1]/%5Fa \[b\]`,
+		"http://@all/ http://a.test/ @all":   "http://@ all/ http://a.test/ @ all",
+		"[http://a.test/](http://evil.test)": `\[http://a.test/%5D(http://evil.test)`,
+		"[http://[::1]](http://evil.test)":   `\[http://[::1]\] (http://evil.test)`,
 	} {
 		if got := escapeMarkdown(text); got != want {
 			t.Errorf("escapeMarkdown(%q) = %q, want %q", text, got, want)

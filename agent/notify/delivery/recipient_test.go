@@ -24,6 +24,7 @@ func TestURL_Recipient(t *testing.T) {
 	const token = "geheim78901234567890123456"
 	for address, want := range map[string]string{
 		"smtp://me:geheim@mail.test/?from=a@x&ToAddresses=b+1@x":    "b+1@x",
+		"smtp://mail.test/?from=a@x&to=ops%2B" + token + "@x":       "ops+…@x",
 		"telegram://1:geheim@telegram?Channels=-100:7":              "-100:7",
 		"discord://geheim@1234?thread_id=5":                         "5",
 		"zulip://bot%40a.test:geheim@a.test?stream=ops&topic=db":    "ops, db",
