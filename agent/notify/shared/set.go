@@ -8,6 +8,7 @@
 //   - Each channel has one record. Of two, the same one wins everywhere, whatever the clocks say.
 //   - A removal is a record too, and stays, so that an agent that was away can't bring the channel back.
 //   - URLs and ids go only to holders of the cluster key, and into a file of mode 600.
+//   - An agent that is not on the node list gets no records from the others.
 package shared
 
 import (

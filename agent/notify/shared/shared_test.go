@@ -33,15 +33,15 @@ func idOf(t *testing.T, entries string) string { return targetsOf(t, entries)[0]
 // agent is a Keeper whose client calls the other agents of a test directly.
 type agent struct {
 	*Keeper
-	dir      string
-	cluster  string
-	isListed bool
-	uses     []notify.Target
-	other    *agent // answers all its calls
+	dir     string
+	cluster string
+	removed *agent // its list lacks this one, and has all others
+	uses    []notify.Target
+	other   *agent // answers all its calls
 }
 
 func newAgent(t *testing.T) *agent {
-	a := &agent{dir: t.TempDir(), cluster: "c", isListed: true}
+	a := &agent{dir: t.TempDir(), cluster: "c"}
 	a.restart()
 	return a
 }
@@ -49,9 +49,10 @@ func newAgent(t *testing.T) *agent {
 func (a *agent) restart() {
 	a.uses = nil
 	a.Keeper = NewKeeper(Config{DataDir: a.dir, Client: a, Log: slog.New(slog.DiscardHandler),
-		Member: func() (string, bool) { return a.cluster, a.isListed },
-		Use:    func(targets []notify.Target) { a.uses = targets },
-		Settle: func() []string { return nil }})
+		Member:   func() (cluster, uid string) { return a.cluster, a.dir },
+		IsListed: func(uid string) bool { return a.removed == nil || uid != a.removed.dir },
+		Use:      func(targets []notify.Target) { a.uses = targets },
+		Settle:   func() []string { return nil }})
 }
 
 func (a *agent) ExchangeChannels(_ context.Context, _ string, set []byte) ([]byte, error) {
@@ -173,16 +174,32 @@ func TestKeeper_staysInItsCluster(t *testing.T) {
 	b.ping(t, a)
 	b.wantChannels(t, "in another cluster", 0)
 
-	a.isListed = false
+	a.removed = a
 	a.ping(t, a)
 	a.wantChannels(t, "while it is not listed", 0)
-	a.isListed = true
+	a.removed = nil
 	a.ping(t, a)
 	a.wantChannels(t, "when it is listed again", 1)
 	a.cluster = "other"
 	b.ping(t, a)
 	a.wantChannels(t, "after its move", 0)
 	b.wantChannels(t, "beside an agent that has moved", 0)
+}
+
+func TestKeeper_removedServerGetsNoSecret(t *testing.T) {
+	for _, knower := range []string{"the removed server", "the other server"} {
+		a, old := newAgent(t), newAgent(t)
+		informed := map[string]*agent{"the removed server": old, "the other server": a}[knower]
+		informed.removed = old
+		a.edit(t, idOf(t, chat), chat)
+		old.ping(t, a)
+		if old.set.Records != nil {
+			t.Errorf("if only %s knows of the removal, the removed server gets %v", knower, old.set.Records)
+		}
+		informed.removed = nil
+		old.ping(t, a)
+		old.wantChannels(t, "when it is listed again", 1)
+	}
 }
 
 func TestKeeper_diskFaults(t *testing.T) {
