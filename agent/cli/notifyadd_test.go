@@ -31,7 +31,7 @@ func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 		return agentWith(name, awa.Channel{ID: c.IDs()[0], Others: others})
 	}
 	db := agentWith("db")
-	old := channels.Agent{Name: "old", Self: &awa.Self{}, Runs: true}
+	keyless := channels.Agent{Name: "open", Self: &awa.Self{}, Runs: true}
 	till := channels.Agent{Name: "till", Notifies: true}
 	walled := agentWith("walled", awa.Channel{ID: c.IDs()[0], NoWay: true})
 	id := channels.ShortID(c.IDs()[0])
@@ -46,8 +46,8 @@ func TestNotifyAdd_namesServersThatLackTheChannel(t *testing.T) {
 		"heard of": {[]channels.Agent{with("web1", 1), till}, "All servers have this channel.\n"},
 		"three are not enough": {[]channels.Agent{with("web1", 2), with("web2", 2), with("web3", 2), db},
 			"Servers that lack this channel: db.\n" + forAll},
-		"too old for --all": {[]channels.Agent{with("web1", 0), db, old, till}, unknown +
-			"If you haven't yet, run the same command there.\n\nServers that need this channel too: db, old" + step},
+		"no key for --all": {[]channels.Agent{with("web1", 0), db, keyless, till}, unknown +
+			"If you haven't yet, run the same command there.\n\nServers that need this channel too: db, open" + step},
 		"one sender": {[]channels.Agent{with("web1", 1), walled}, "All servers have this channel.\n" +
 			"Only web1 is known to reach the service of " + id + ", so nothing is sent there if\n" +
 			"  it dies. Let a second server through the firewall, or give it the proxy or the\n  CA.\n"},

@@ -42,7 +42,7 @@ func TestMail_login(t *testing.T) {
 	}
 	recipients := []string{"To: ops+awa@example.org\n", "To: night@example.org\n"}
 
-	rig.WantText(t, notifyTest(url), `refused the recipient go…@example.org\s+\(550`)
+	rig.WantText(t, notifyTest(url), `refused the recipient gone@example.org\s+\(550`)
 	for _, to := range recipients {
 		delivered(to, "Subject: Test of notifications from web1\n", "\n\nThis URL works from web1.")
 	}
