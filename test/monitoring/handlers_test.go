@@ -549,6 +549,9 @@ func TestHandlers_webhook_forms(t *testing.T) {
 		shows(m, "1 offline: db1; 1 removed: db2 (2 of 3 nodes are online)\n\u2022 db1: offline, "+plain+
 			"\n\u2022 db2: removed")
 	}
+	titled["body"] = "Open https://example.org/@shop now."
+	mustHandle(t, "webhook", titled)
+	rig.WantText(t, text, "https://example.org/%40shop now")
 	many := deaths(100, strings.Repeat("long ", 5000))
 	rig.Must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")
 	mustHandle(t, "../notify", newMessage(many, many...))
