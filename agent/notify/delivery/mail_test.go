@@ -38,7 +38,7 @@ type smtpCase struct {
 
 	fails       string // a part of the error; "" means that the mail is sent
 	quotes      string // the server's words, which only Detailed may have
-	temporary   bool   // the server has answered with an error that is no refusal
+	temporary   bool   // the server has answered with an error that is not a refusal
 	unconfirmed bool
 	brokenOff   bool   // the session can't end with QUIT
 	hears       string // a pattern for the commands
