@@ -40,9 +40,9 @@ func TestCheck_severalAgents(t *testing.T) {
 	unlisted := cluster(3)
 	unlisted.Health = []awa.Condition{{Code: awa.Unlisted, Agent: "n1", Text: "this agent was removed"}}
 	stranger := cluster(3)
-	stranger.Health = []awa.Condition{{Code: awa.Unlisted, Text: "n9 is not on the list"}}
+	stranger.Health = []awa.Condition{awa.NewCondition(awa.Unlisted, "", "n9 is not on the list", "")}
 	old := cluster(2)
-	old.Health = []awa.Condition{{Code: awa.OldList, Agent: "n1", Text: "the node list of n1 is 2 changes old"}}
+	old.Health = []awa.Condition{awa.NewCondition(awa.OldList, "n1", "the node list of n1 is 2 changes old", "")}
 	n3 := "CRITICAL - " + say.AgentDown.Plugin("n3")
 	readOnly := "CRITICAL - " + say.AgentDown.Plugin("n2 and n3") + ". " +
 		say.ReadOnly() + " (1 of 3 online) |"

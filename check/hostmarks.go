@@ -16,7 +16,7 @@ const (
 	outboundMark = "[outbound-only]"
 )
 
-// Compat: a copy of the files for existing hosts without these marks expects them in the performance data.
+// outboundValue is outboundMark in the performance data, for --last-perfdata.
 const outboundValue = "outbound=1"
 
 // marks returns the text that precedes the sentence.

@@ -80,11 +80,12 @@ func idRange(step, first, last uint64) (ids []uint64) {
 	return ids
 }
 
-// withHealth adds a health code. text replaces the default text.
+// withHealth adds a health code. text replaces the default text, and has the advice after a colon.
 func (st status) withHealth(agent string, code awa.HealthCode, text ...string) status {
 	c := code.Condition(agent)
-	if len(text) > 0 { // as a released agent sends it
-		c = awa.Condition{Code: code, Agent: agent, Text: text[0]}
+	if len(text) > 0 {
+		detail, do, _ := strings.Cut(text[0], ": ")
+		c = awa.Condition{Code: code, Agent: agent, Text: text[0], Detail: detail, Do: do}
 	}
 	st.Health = append(slices.Clip(st.Health), c)
 	return st
