@@ -42,6 +42,14 @@ func TestGroup_keepsItsName(t *testing.T) {
 	}
 }
 
+func TestSilence_ofManyNodesIsACommand(t *testing.T) {
+	st := racks(func(i int) bool { return i%2 == 1 && i < 40 })
+	advice := diagnosis.Group(diagnosis.Diagnose(st, time.Now()), st.Nodes)[0].Silence(false)
+	if want := "`awa-agent node maintain --offline --until-online`"; !strings.HasSuffix(advice.Do, want) {
+		t.Errorf("the advice is %q, want it to end with %s", advice.Do, want)
+	}
+}
+
 // Only the observer knows why it can't send, and one revoked webhook stops all agents alike.
 func TestGroup_keepsWhyNotificationsFail(t *testing.T) {
 	const known = "n1 can't send notifications: chat.example answers 404"
