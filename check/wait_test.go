@@ -118,3 +118,46 @@ func TestRepeat_wrong(t *testing.T) {
 		}
 	}
 }
+
+func TestWait_selectedWebsiteNeedsANewRequest(t *testing.T) {
+	const requestAt = 30 * time.Second
+	for name, test := range map[string]struct {
+		args    string
+		isWrong bool // the new request fails, which is not confirmed yet
+		code    int
+		took    time.Duration
+		line    string
+	}{
+		"by name":      {"--wait 1m --node n3", false, 0, requestAt, "n3 online"},
+		"by label":     {"--wait 1m --label role=shop", false, 0, requestAt, "1 node online"},
+		"not selected": {"--wait 1m --exclude n2", false, 0, 0, "2 nodes online"},
+		"too short":    {"--wait 20 --node n3", false, 1, 20 * time.Second, "n3 has not been probed since the wait began"},
+		"it fails":     {"--wait 40 --node n3", true, 1, 40 * time.Second, "The last request to n3 has failed"},
+		"ready":        {"--wait 40 --ready --node n3", true, 1, 40 * time.Second, "The last request to n3 has failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				start := time.Now()
+				agent := func(context.Context) (awa.ClusterStatus, error) {
+					st := cluster(3)
+					n := &st.Nodes[2]
+					n.Node = n.Node.WithTCP([]awa.Port{443}).WithWebsite(&awa.Website{URL: "https://shop.test/"})
+					n.Node.Labels = map[string]string{"role": "shop"}
+					n.Web = &awa.WebResult{Status: 200}
+					n.Age = time.Since(start) + time.Second
+					if sinceRequest := time.Since(start) - requestAt; sinceRequest >= 0 && test.isWrong {
+						n.Web.FailingMS = sinceRequest.Milliseconds() + 1
+					} else if sinceRequest >= 0 {
+						n.Age = sinceRequest
+					}
+					return st, nil
+				}
+				f := &fake{agents: agents{"127.0.0.1:25483": agent}}
+				code, out, _ := checkWith(t, t.Context(), f, strings.Fields(test.args)...)
+				if took := time.Since(start); code != test.code || took != test.took || !strings.Contains(out, test.line) {
+					t.Errorf("exit code %d after %v: %s", code, took, out)
+				}
+			})
+		})
+	}
+}
