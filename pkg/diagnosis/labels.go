@@ -86,7 +86,7 @@ func (c *labelCounter) split(same []*Finding) (parts [][]*Finding) {
 // subjects don't divide it.
 func (c Cause) involvesOthers() bool {
 	return slices.Contains([]Cause{Unresolved, NoNameServer, OutboundBlocked, OwnKeyWrong, OwnKeyMissing, NotAsked,
-		CantPing, ClockDiffers, LossyPath}, c)
+		CantPing, ClockDiffers, LossyPath, OwnLine}, c)
 }
 
 // largestWithin returns the label with the most nodes that only the subjects of some findings have.

@@ -290,7 +290,7 @@ func (c *cluster) Nodes() (all []awa.Node) {
 			n.UID = ""
 			n = n.WithTCP([]awa.Port{n.Port})
 		}
-		if n.Name == shop {
+		if n.Name == shop || n.Name == blog {
 			n = asWebsite(n)
 		}
 		all = append(all, n.WithOutboundOnly(n.Name == behindNAT))

@@ -27,6 +27,9 @@ const (
 	shopText = "Add to cart"
 )
 
+// blog is the name of a second website. It has another host, and shares the faults of the first.
+const blog = "blog"
+
 // websiteFailures returns the failures of a website, including those whose cause it shares with servers.
 func websiteFailures() []failure {
 	const day = 24 * time.Hour
@@ -58,9 +61,17 @@ func websiteFailures() []failure {
 		{cause: diagnosis.LookupFails, story: "a website works, and the name servers don't", begin: func(o *observer) {
 			o.seeWebsite(awa.WebResult{Status: http.StatusOK, LookupFails: true})
 		}},
+		{cause: diagnosis.RequestsFail, story: "one of a website's two backends answers 502", begin: func(o *observer) {
+			bad := awa.BadAnswers{Percent: 50, Error: "answers 502", Peer: "192.0.2.1", Mixed: true}
+			o.seeWebsite(awa.WebResult{Status: http.StatusOK, Bad: &bad})
+		}},
+		{cause: diagnosis.OwnLine, story: "no website gets a connection", begin: onHTTP((*cluster).blackHole),
+			nodes: []string{"web1", "db1", "web2", shop, blog}},
 	}
 	for i := range all {
-		all[i].nodes = []string{"web1", "db1", "web2", shop}
+		if all[i].nodes == nil {
+			all[i].nodes = []string{"web1", "db1", "web2", shop}
+		}
 		all[i].doctor = ownWords
 	}
 	return all
@@ -86,12 +97,12 @@ func (c *cluster) shop() *agent {
 	return c.agents[slices.IndexFunc(c.agents, func(a *agent) bool { return a.node.Name == shop })]
 }
 
-// asWebsite returns the node of the website.
+// asWebsite returns the node of a website.
 func asWebsite(n awa.Node) awa.Node {
 	n.UID = ""
-	n.Host = shopHost
+	n.Host = n.Name + ".example.test"
 	n.Port = 80
-	return n.WithTCP([]awa.Port{n.Port}).WithWebsite(&awa.Website{URL: "http://" + shopHost + "/", Contains: shopText})
+	return n.WithTCP([]awa.Port{n.Port}).WithWebsite(&awa.Website{URL: "http://" + n.Host + "/", Contains: shopText})
 }
 
 func (c *cluster) website(handle http.HandlerFunc) socket {

@@ -10,7 +10,8 @@ import (
 
 func TestStatusBody_carriesWhyAndWhole(t *testing.T) {
 	node := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "db1", Host: "127.0.0.1", Port: 1}, Verdict: awa.Offline}
-	whole := &awa.Whole{CutOff: "a=b", CantResolve: true, OtherAgents: 2, KeyLead: -1, Agents: []awa.NodeStatus{node}}
+	whole := &awa.Whole{CutOff: "a=b", CantResolve: true, OtherAgents: 2, KeyLead: -1, WebsitesDark: true,
+		Agents: []awa.NodeStatus{node}}
 	node.Why = &awa.Explanation{Rule: "was_away", Evidence: []awa.Evidence{
 		{Kind: awa.EvidenceLastAnswer, By: "web1", Outcome: "answered", Age: 1000 * time.Hour},
 	}}
