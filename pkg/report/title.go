@@ -52,6 +52,8 @@ func (f finding) predicate() string {
 		return diagnosis.RebootedUnexpectedly
 	case diagnosis.LosesPackets:
 		return diagnosis.LosingPackets
+	case diagnosis.RequestsFail:
+		return "some requests fail"
 	}
 	return ""
 }
