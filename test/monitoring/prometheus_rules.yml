@@ -251,6 +251,42 @@ tests:
           - {labels: 'ALERTS{alertname="AwaCertificateExpires", alertstate="firing", severity="warning", code="CERTIFICATE_EXPIRES", awa_cluster="c", node="shop"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaLookupFails", alertstate="firing", severity="warning", code="LOOKUP_FAILS", awa_cluster="c"}', value: 1}
 
+  - name: failing requests are one alert for each website, with the share, the address and the error
+    interval: 1m
+    input_series:
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="shop", code="REQUESTS_FAIL"}', values: '1x10'}
+      - {series: 'awa_health{instance="web2", awa_cluster="c", node="shop", code="REQUESTS_FAIL"}', values: '1x10'}
+      - {series: 'awa_node_http_failing_ratio{instance="web1", awa_cluster="c", node="shop", error="answers 502", address="192.0.2.1"}', values: '0.5x10'}
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="blog", code="REQUESTS_FAIL"}', values: '1x10'}
+      - {series: 'awa_silenced{instance="web1", awa_cluster="c", node="blog", code="REQUESTS_FAIL"}', values: '1x10'}
+    alert_rule_test:
+      - alertname: AwaRequestsFail
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, code: REQUESTS_FAIL, awa_cluster: c, node: shop}
+            exp_annotations:
+              summary: Some requests to shop fail.
+              description: 'About 50% fail at 192.0.2.1: answers 502. Check each backend and address.'
+
+  - name: an offline website has the doubt about the agents' line
+    interval: 1m
+    input_series:
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="shop", verdict="offline"}', values: '1x10'}
+      - {series: 'awa_node_maybe_own_line{instance="web1", awa_cluster="c", node="shop"}', values: '1x10'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="db1", verdict="offline"}', values: '1x10'}
+    alert_rule_test:
+      - alertname: AwaNodeOffline
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, verdict: offline, awa_cluster: c, node: shop}
+            exp_annotations:
+              summary: Node shop is offline, or our own line is down.
+              description: No agent reaches it, confirmed by 1 of them. check_awa -v shows why.
+          - exp_labels: {severity: critical, verdict: offline, awa_cluster: c, node: db1}
+            exp_annotations:
+              summary: Node db1 is offline.
+              description: No agent reaches it, confirmed by 1 of them. check_awa -v shows why.
+
   - name: saved changes are a warning only while they are recent
     interval: 1m
     input_series:

@@ -127,6 +127,7 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.alive(nodes)
 	s.answers(nodes)
 	s.websites(nodes)
+	s.ownLine(findings)
 	s.lossesAndCrashes(nodes)
 }
 

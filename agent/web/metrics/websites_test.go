@@ -1,6 +1,7 @@
 package metrics_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -37,6 +38,28 @@ func TestText_websites(t *testing.T) {
 	} {
 		if strings.Contains(string(text), series) != want {
 			t.Errorf("the metrics have %s: %v, want %v", series, !want, want)
+		}
+	}
+}
+
+func TestText_failingRequestsAndOwnLine(t *testing.T) {
+	bad := &awa.BadAnswers{Percent: 50, Error: "answers 502", Peer: "192.0.2.1", Mixed: true}
+	halfAlive := awa.NodeStatus{Node: website(4, "shop"), Verdict: awa.Online, Web: &awa.WebResult{Status: 200, Bad: bad}}
+	dark := func(id uint64, name string) awa.NodeStatus {
+		return awa.NodeStatus{Node: website(id, name), Verdict: awa.Offline, Stage: awa.StageConnect,
+			Symptom: awa.CauseNoAnswer, Web: &awa.WebResult{Bad: bad}}
+	}
+	for want, websites := range map[string][]awa.NodeStatus{
+		`awa_node_http_failing_ratio{address="192.0.2.1",error="answers 502",node="shop"} 0.5`: {halfAlive, dark(5, "blog")},
+		`awa_node_maybe_own_line{node="blog"} 1 awa_node_maybe_own_line{node="shop"} 1`:        {dark(4, "shop"), dark(5, "blog")},
+	} {
+		st := cluster(3)
+		st.Nodes = append(st.Nodes, websites...)
+		text, err := metrics.Text(st, now, metrics.Options{Scope: metrics.NoNodes})
+		testaid.NoError(t, err)
+		series := regexp.MustCompile(`(?m)^awa_node_(http_failing_ratio|maybe_own_line).*`).FindAllString(string(text), -1)
+		if got := strings.Join(series, " "); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
