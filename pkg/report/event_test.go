@@ -58,7 +58,7 @@ func TestEventText(t *testing.T) {
 			t.Errorf("%s: %q, want %q", e.Kind, got, want)
 		}
 	}
-	if got := report.EventText(awa.Event{Kind: awa.EventOffline, Node: "a|b", Why: "x\ny|z"}); got != "a/b is offline: x y/z" {
+	if got := report.EventText(awa.Event{Kind: awa.EventOffline, Node: "a|b", Why: "x\ny|z"}); got != "a|b is offline: x y|z" {
 		t.Errorf("EventText = %q, want %q", got, "a/b is offline: x y/z")
 	}
 }

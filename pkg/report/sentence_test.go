@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestPlain(t *testing.T) {
+func TestForPlugin(t *testing.T) {
 	tests := map[string]struct{ in, want string }{
 		"words stay":             {"connect: connection refused", "connect: connection refused"},
 		"letters of any script":  {"Zürich 東京", "Zürich 東京"},
@@ -25,7 +25,7 @@ func TestPlain(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := plain(test.in); got != test.want {
+			if got := forPlugin(plain(test.in)); got != test.want {
 				t.Errorf("%q became %q, want %q", test.in, got, test.want)
 			}
 		})
@@ -60,9 +60,9 @@ func FuzzPlain(f *testing.F) {
 		f.Add(s, 20)
 	}
 	f.Fuzz(func(t *testing.T, s string, n int) {
-		got := plain(s)
+		got := forPlugin(plain(s))
 		checkPlain(t, got)
-		if again := plain(got); again != got {
+		if again := forPlugin(got); again != got {
 			t.Errorf("%q became %q, and that %q", s, got, again)
 		}
 		n = 3 + n&0xff

@@ -21,7 +21,9 @@ const (
 	maxSinglePaths = 10
 )
 
-func siteTitle(s sites.Site) string { return Cut(cmp.Or(plain(s.Title()), "?"), maxSiteColumns) }
+func (t *table) siteTitle(s sites.Site) string {
+	return Cut(cmp.Or(t.spell(plain(s.Title())), "?"), maxSiteColumns)
+}
 
 // addRowsBySite adds the matrix of agents, with each site's name above its columns and above its rows.
 func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
@@ -32,7 +34,8 @@ func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
 	next := 1 // the row and the column of the site's first agent
 	for _, site := range layout.All {
 		if site.Offline > 0 {
-			body = append(body, siteTitle(site)+": "+t.paint(PathDown.color(), fmt.Sprintf("down, %d offline", site.Offline)))
+			state := t.paint(PathDown.color(), fmt.Sprintf("down, %d offline", site.Offline))
+			body = append(body, t.siteTitle(site)+": "+state)
 			continue
 		}
 		end := next + len(site.Agents)
@@ -40,9 +43,9 @@ func (t *table) addRowsBySite(rows textRows, layout sites.Layout) {
 		for _, width := range widths[next:end] {
 			room += width + len(gap)
 		}
-		head := Cut(siteTitle(site), room-len(gap))
+		head := Cut(t.siteTitle(site), room-len(gap))
 		heads += head + strings.Repeat(" ", room-words.Width(head))
-		body = append(body, siteTitle(site)+":")
+		body = append(body, t.siteTitle(site)+":")
 		body = append(body, lines[next:end]...)
 		next = end
 	}
@@ -63,13 +66,13 @@ func (t *table) siteMatrix(m Matrix, layout sites.Layout) bool {
 	var names []string
 	var cells textRows
 	for i, site := range layout.All {
-		names = append(names, fmt.Sprintf("%s (%d)", siteTitle(site), site.Size()))
+		names = append(names, fmt.Sprintf("%s (%d)", t.siteTitle(site), site.Size()))
 		cells = append(cells, each(grid[i], lineCell))
 		if len(site.Agents) == 1 {
 			cells[i][i].text = "-"
 		}
 	}
-	rows := t.fitMatrix(names, each(layout.All, siteTitle), cells)
+	rows := t.fitMatrix(names, each(layout.All, t.siteTitle), cells)
 	if rows == nil {
 		return false
 	}

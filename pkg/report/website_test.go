@@ -61,7 +61,7 @@ func TestFormats_website(t *testing.T) {
 
 func TestTable_longURL(t *testing.T) {
 	r := judge(t, websites(), "node=api node=shop")
-	for width, want := range map[int]string{80: "https://shop.example.com/health", 0: "long/?..."} {
+	for width, want := range map[int]string{80: "https://shop.example.com/health", 0: "long/?a=1&b=2"} {
 		text := render(t, "table", r, report.Options{Verbose: 1, Width: width})
 		if !strings.Contains(text, want) {
 			t.Errorf("the table at %d columns lacks %q:\n%s", width, want, text)

@@ -219,7 +219,7 @@ func TestAdvice_ownFault(t *testing.T) {
 					a.host.writeHosts(db1)
 				}
 			},
-			headline: say.Plain(say.Unresolved.From("db1").Headline("web1-web3")),
+			headline: say.Unresolved.From("db1").Headline("web1-web3"),
 			advice:   "fix DNS, or add their names to /etc/hosts",
 			refuses:  say.Unresolved.From("db1").Headline("web1, web2 and web3"),
 			restore:  "can't resolve web1, web2 and web3",
@@ -229,7 +229,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			after: func(db1 *agent) {
 				db1.host.iptables("-A", "OUTPUT", "!", "-o", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 			},
-			headline: say.Plain(say.Unreachable.From("db1").Headline("web1-web3")),
+			headline: say.Unreachable.From("db1").Headline("web1-web3"),
 			advice:   "check the routes and outbound firewall rules of db1, then",
 			refuses: "web1, web2 and web3 still ran when db1 was stopped, but it couldn't reach them: check the firewall " +
 				"and the routes of db1, and start its agent. If they have died since, let it run for a minute, " +
@@ -350,7 +350,7 @@ func TestAdvice_moved(t *testing.T) {
 			moved.host.readdress(now, c.hosts()...)
 			moved.host.addr = now
 			for _, a := range c.agents {
-				cause := say.Of(diagnosis.Moved).CallsFrom(now, before).Plugin(moved.name)
+				cause := say.Of(diagnosis.Moved).CallsFrom(now, before).Line(moved.name)
 				advice := "on " + moved.name + ", run awa-agent doctor. It says whether to wait for a new lease"
 				if a == moved {
 					cause = fmt.Sprintf("%s is listed at %s, but its address has changed to %s", moved.name, before, now)

@@ -284,7 +284,7 @@ func viewRows() []row {
 		breaks: func(c *cluster) {
 			rack(c, func(name, addr string) []string { return []string{"node", "add", name, addr, "--label", "rack=r7"} })
 		},
-		expect: expectAtEach(expect{alarm: 2, count: 9, nodes: dead, says: say.NoAnswer.Plugin("All 4 nodes of rack=r7")},
+		expect: expectAtEach(expect{alarm: 2, count: 9, nodes: dead, says: say.NoAnswer.Line("All 4 nodes of rack=r7")},
 			1, 2, 3, 4, 5),
 		within: inAll,
 		mend: func(c *cluster) {

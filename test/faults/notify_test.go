@@ -33,7 +33,7 @@ func TestNotify(t *testing.T) {
 	r.cutOff()
 	others[1].kill()
 	// Each agent says so when none has a way.
-	cannotSend := regexp.MustCompile(say.Plain(say.Pattern(say.Of(awa.NotNotified).Headline, leader.name+`[^.]*`)))
+	cannotSend := regexp.MustCompile(say.Pattern(say.Of(awa.NotNotified).Headline, leader.name+`[^.]*`))
 	testaid.Await(t, 2*time.Minute, func() error {
 		if got := c.ask(leader); !cannotSend.MatchString(got.Text) {
 			return fmt.Errorf("%s", got.Text)

@@ -42,7 +42,7 @@ func deathRows() []row {
 		return nil
 	}}
 	killed := expectAt(1, 2, refused)
-	killed.says = say.AgentDown.Plugin("n3")
+	killed.says = say.AgentDown.Line("n3")
 	return []row{{
 		name:   "process killed (-9)",
 		breaks: func(c *cluster) { c.n(3).kill() },
