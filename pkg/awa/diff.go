@@ -2,6 +2,7 @@ package awa
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,9 +41,37 @@ func Differences(before, after Node) []Difference {
 func DifferencesText(before, after Node) string {
 	var parts []string
 	for _, d := range Differences(withoutUnusedPort(before), withoutUnusedPort(after)) {
+		if before.Extra[d.Field] != nil || after.Extra[d.Field] != nil {
+			d.From, d.To = jsonText(d.From), jsonText(d.To)
+		}
 		parts = append(parts, fmt.Sprintf("%s %s → %s", d.Field, cmp.Or(d.From, "none"), cmp.Or(d.To, "none")))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "nothing was changed")
+}
+
+// jsonText returns a JSON value as people type it, without quotes, escapes and brackets: "22,443", "site=b".
+func jsonText(raw string) string {
+	var (
+		text   string
+		list   []json.RawMessage
+		object map[string]json.RawMessage
+		parts  []string
+	)
+	switch {
+	case json.Unmarshal([]byte(raw), &text) == nil:
+		return CleanText(text)
+	case json.Unmarshal([]byte(raw), &list) == nil:
+		for _, item := range list {
+			parts = append(parts, jsonText(string(item)))
+		}
+	case json.Unmarshal([]byte(raw), &object) == nil:
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			parts = append(parts, CleanText(key)+"="+jsonText(string(object[key])))
+		}
+	default:
+		return raw
+	}
+	return strings.Join(parts, ",")
 }
 
 // withoutUnusedPort returns n without its port if its kind uses none.

@@ -21,7 +21,7 @@ func TestDifferencesText(t *testing.T) {
 		"maintenance none → 2026-12-01T12:00:00Z, reason none → kernel": func(n *Node) {
 			n.Maintenance, n.Reason = "2026-12-01T12:00:00Z", "kernel"
 		},
-		`x "a" → none, y none → 2`: func(n *Node) { n.Extra = map[string]json.RawMessage{"y": json.RawMessage("2")} },
+		"x a → none, y none → 2": func(n *Node) { n.Extra = map[string]json.RawMessage{"y": json.RawMessage("2")} },
 	} {
 		after := before
 		change(&after)

@@ -65,7 +65,7 @@ func TestNode_From_invalid(t *testing.T) {
 
 func TestDifferencesText_pingHasNoPort(t *testing.T) {
 	tcp, ping := Node{Port: 22}.WithTCP([]Port{22}), Node{Port: DefaultPort}.WithPing()
-	const want = `port 22 → none, icmp none → true, tcp ["22"] → none`
+	const want = `port 22 → none, icmp none → true, tcp 22 → none`
 	if got := DifferencesText(tcp, ping); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
