@@ -6,7 +6,9 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -25,6 +27,7 @@ type Content struct {
 	Body      []byte
 	Type      string            // the media type; "" for plain text
 	Header    map[string]string // further headers
+	Refresh   time.Duration     // after which a browser loads the page again; 0 for never
 	Unhealthy bool              // a health check has failed, so the status is 503
 	NotFound  bool              // the query names something that doesn't exist, so the status is 404
 }
@@ -75,6 +78,9 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 	for name, value := range c.Header {
 		ctx.Response.Header.Set(name, value)
 	}
+	if c.Refresh > 0 {
+		ctx.Response.Header.Set("Refresh", refreshHeader(c.Refresh, ctx.RequestURI()))
+	}
 	if c.Unhealthy {
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	}
@@ -90,4 +96,15 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 		s.send(ctx, bytes.NewReader(c.Body), len(c.Body), result{&c.Body[0], len(c.Body)})
 	}
 	return nil
+}
+
+// refreshHeader names the page's own address. Otherwise a browser whose address has a fragment only jumps to the anchor,
+// and never reloads. It repeats the query byte for byte, because a browser scrolls to the top for any other spelling.
+// An address without a query has no relative form.
+func refreshHeader(after time.Duration, requestURI []byte) string {
+	header := strconv.Itoa(int(after.Seconds()))
+	if _, query, hasQuery := strings.Cut(string(requestURI), "?"); hasQuery {
+		header += "; url=?" + query
+	}
+	return header
 }

@@ -152,3 +152,14 @@ func TestWeb_notFoundKeepsItsPage(t *testing.T) {
 		t.Errorf("%s with %d bytes", r.Status, r.ContentLength)
 	}
 }
+
+// A browser reloads in place only if the header spells its address as it does.
+func TestWeb_refreshRepeatsTheQuery(t *testing.T) {
+	page := func([]Param) (Content, error) { return Content{Refresh: 30 * time.Second}, nil }
+	addr := testaid.Serve(t, NewWebServer(map[string]Page{"/": page}, slog.New(slog.DiscardHandler), 0))
+	for target, want := range map[string]string{"/": "30", "/?": "30; url=?", "/?q=role=db&x=%7e": "30; url=?q=role=db&x=%7e"} {
+		if got := roundTrip(t, addr, "GET "+target+" HTTP/1.1\r\nHost: localhost\r\n\r\n").Header.Get("Refresh"); got != want {
+			t.Errorf("%s has Refresh: %s, want %s", target, got, want)
+		}
+	}
+}
