@@ -18,8 +18,7 @@ func (p *pages) pathsPage(s *snapshot, q page.Query) ([]byte, error) {
 		if len(names) == 0 {
 			return page.RenderPaths(data)
 		}
-		rules, _, _ := report.Settings{}.Parse() // the defaults are valid
-		result = report.Evaluate(s.status, report.Selection{Names: names}, rules, s.now)
+		result = s.judge(names)
 	}
 	result = p.withMesh(result)
 	data.Matrix = result.Matrix()

@@ -17,11 +17,11 @@ import (
 func TestIndex_headers(t *testing.T) {
 	index := New(Config{Name: func() string { return "n1" }, Ready: func() error { return awa.ErrStarting },
 		Clock: time.Now})["/"]
-	for value, refresh := range map[string]string{"on": "30", "off": ""} {
+	for value, refresh := range map[string]time.Duration{"on": 30 * time.Second, "off": 0} {
 		c, err := index([]server.Param{{Name: "refresh", Value: value}})
 		testaid.NoError(t, err)
 		if h := c.Header; !strings.HasPrefix(h["Content-Security-Policy"], "default-src 'none'") ||
-			h["X-Content-Type-Options"] != "nosniff" || h["Referrer-Policy"] != "no-referrer" || h["Refresh"] != refresh {
+			h["X-Content-Type-Options"] != "nosniff" || h["Referrer-Policy"] != "no-referrer" || c.Refresh != refresh {
 			t.Errorf("refresh=%s: %v", value, h)
 		}
 	}

@@ -87,10 +87,11 @@ func (t *table) history(r Result, g Glance) {
 		return
 	}
 	age := min(r.sweptAt().Sub(h.Begins), awa.HistorySpans[len(awa.HistorySpans)-1])
-	shares := each(Availabilities(h.Uptimes, age), func(a Availability) string {
+	shares := each(Availabilities(h.Uptimes, age, h.Name == r.Status.Agent), func(a Availability) string {
 		return strings.ReplaceAll(a.Period+" "+a.Percent, " ", words.NoBreak)
 	})
-	whose := strings.ReplaceAll("as seen by "+r.queriedAgent(), " ", words.NoBreak)
+	whose := SeenBy(r.queriedAgent(), Unwatched(h.Uptimes[len(h.Uptimes)-1], age))
+	whose = strings.Replace(whose, " ", words.NoBreak, 3) // up to the agent's name
 	t.addSentence("", "Availability: "+cmp.Or(strings.Join(shares, " · "), "shown after the first hour")+", "+whose)
 	if len(h.Outages) == 0 {
 		t.addSentence("", "No outage since "+diagnosis.Clock(r.sweptAt().Add(-age), r.at))

@@ -105,5 +105,5 @@ func TestTable_glanceFits(t *testing.T) {
 func TestAvailabilities_unwatchedIsNoPercentage(t *testing.T) {
 	all := uptimes(7*day, time.Second)
 	all[0] = awa.Uptime{Maintenance: awa.Seconds(day)}
-	assertMatch(t, fmt.Sprint(report.Availabilities(all, 7*day)), "[{24 hours not measured} {7 days 99.99%}]")
+	assertMatch(t, fmt.Sprint(report.Availabilities(all, 7*day, false)), "[{24 hours not measured} {7 days 99.99%}]")
 }

@@ -92,7 +92,7 @@ func newMap(nodes []Node, q Query) *grid {
 	return g
 }
 
-// groupingLabel returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its
+// groupingLabel returns the best label for grouping nodes into lines, or "". Most nodes must have the label, and its
 // number of values should be close to the square root of the node count.
 func groupingLabel(nodes []Node) string {
 	nodesWith := map[string]int{} // by label
@@ -111,7 +111,7 @@ func groupingLabel(nodes []Node) string {
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		lines := len(values[key])
 		distance := math.Abs(math.Log(float64(lines*lines) / float64(len(nodes))))
-		if lines < 2 || lines > len(nodes)/2 || nodesWith[key] < len(nodes)*9/10 {
+		if lines < 2 || lines > len(nodes)/2 || nodesWith[key] < len(nodes)*4/5 {
 			continue
 		}
 		if best == "" || distance < bestDistance {

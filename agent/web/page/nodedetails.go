@@ -23,7 +23,7 @@ type nodeDetail struct {
 // details returns what is known about a node besides its status.
 func (d NodeData) details(row report.Row) []nodeDetail {
 	n := row.NodeStatus
-	all := []nodeDetail{{Name: "Address", Value: n.Node.ShownAddr()}}
+	all := []nodeDetail{{Name: "Address", Value: n.Node.ShownAddr(), URL: LinkTo(n.Node)}}
 	if n.Node.IsOutboundOnly() {
 		all = outboundDetails(row)
 	}

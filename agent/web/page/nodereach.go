@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/words"
@@ -68,9 +69,15 @@ func (d NodeData) reachTable(node report.Row) reachTable {
 	t.Summary = reachSummary(paths)
 	paths = slices.DeleteFunc(paths, func(path report.AgentReach) bool { return rowOf(path.Agent) >= 0 })
 	hasLossyLink := node.NodeStatus.Loss != nil && node.NodeStatus.Loss.Link != nil
+	// While its own probe of a node without an agent succeeds, an agent asks no other.
+	isOwnResult := node.NodeStatus.Node.Kind().IsCounted() && node.NodeStatus.Verdict == awa.Online &&
+		len(node.NodeStatus.ReportedBy) == 0
 	for _, answer := range reachAnswers {
 		if hasLossyLink && answer.reach == report.ReachYes { // without a figure, the path is not known to be good
 			answer.row.Class = Noted
+		}
+		if isOwnResult && answer.reach == report.ReachUnknown {
+			answer.row.Answer = "Not asked"
 		}
 		var names []string
 		ownRows := 0

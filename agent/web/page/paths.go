@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/sites"
 )
@@ -150,14 +149,3 @@ func shadeOf(rtt time.Duration) int {
 
 // Text returns the round trip, or otherwise the state.
 func (c pathCell) Text() string { return cmp.Or(c.RTT, c.Word) }
-
-// Matching returns the names of the nodes that match a filter.
-func Matching(nodes []awa.NodeStatus, filter string) (names []string) {
-	for i := range nodes {
-		n := &nodes[i].Node
-		if (Node{Name: n.Name, Labels: n.Labels, Groups: n.Groups()}).matches(filter) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
-}
