@@ -29,7 +29,8 @@ func TestUpdate(t *testing.T) {
 		"only the record of its import was changed":       {nas, imported},
 		"nothing was changed":                             {nas, nas},
 
-		"contains none → 'it's <up>', status none → 200,401, connect none → 10.0.0.2:8443, timeout 10s → 2s": {shop, options},
+		"contains none → 'it's <up>', status none → 200,401, connect none → 10.0.0.2:8443, timeout 10s → 2s": {
+			shop, options},
 	} {
 		if got := Update(change[0], change[1], now, func(at time.Time) string { return at.Format("15:04") }); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
