@@ -76,7 +76,7 @@ accepted() { # STATUS
 	exit 75 # the agent retries
 }
 
-# Compat: an agent's messages can lack title, body, headline, detail and advice. These functions for jq allow for that.
+# Functions for jq. A message without news for people has no title and no body, and not every event has a headline.
 #   plain          joins a text into one line. The text can be untrusted, such as the issuer of a certificate.
 #   notification   returns the lines of a message's body.
 #   diagnosis      returns the problem of an event with its cause. It is null if the event has neither.
