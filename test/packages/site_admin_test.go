@@ -67,7 +67,7 @@ func (s *site) setUpCluster() {
 // setUpChat follows the guide to notifications.
 func (s *site) setUpChat() {
 	add := codeOf(s.t, "docs/notifications.md", "Set up a channel")[0]
-	s.agents[0].do(strings.Replace(add, "ntfy://ntfy.sh/TOPIC", chatURL, 1))
+	s.agents[0].do("echo '" + chatURL + "' | " + add)
 	s.takeTestMessages(2)
 }
 
