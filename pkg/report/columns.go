@@ -3,7 +3,7 @@ package report
 import "are-we-alive/pkg/words"
 
 // cells is one table row, with a text for each column.
-type cells [9]string
+type cells [10]string
 
 // The columns.
 const (
@@ -11,6 +11,7 @@ const (
 	columnStatus
 	columnSince
 	columnRTT
+	columnResponse
 	columnLoss
 	columnProbed
 	columnAddr
@@ -19,7 +20,7 @@ const (
 )
 
 // heads are the names of the columns.
-var heads = cells{"Name", "Status", "Since", "RTT", "Loss", "Probed", "Host:Port", "Labels", "Why"}
+var heads = cells{"Name", "Status", "Since", "RTT", "Response", "Loss", "Probed", "Host:Port", "Labels", "Why"}
 
 // gap separates two columns.
 const gap = "  "
@@ -28,8 +29,8 @@ const gap = "  "
 // width; 0 removes the column. The name and the status stay.
 var shrinkSteps = [...]struct{ column, to int }{
 	{columnAddr, 48}, {columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnWhy, 31}, {columnLabels, 0},
-	{columnAddr, 0}, {columnRTT, 0}, {columnProbed, 0}, {columnLoss, 0}, {columnWhy, 24}, {columnSince, 0},
-	{columnWhy, 12}, {columnWhy, 0},
+	{columnAddr, 0}, {columnRTT, 0}, {columnProbed, 0}, {columnResponse, 0}, {columnLoss, 0}, {columnWhy, 24},
+	{columnSince, 0}, {columnWhy, 12}, {columnWhy, 0},
 }
 
 // fit returns column widths that fit into the terminal width; 0 omits a column. If terminal is 0, each column is as
@@ -40,7 +41,7 @@ func fit(rows []cells, terminal int) widths {
 		for _, row := range rows {
 			natural[column] = max(natural[column], words.Width(row[column]))
 		}
-		isOptional := column == columnProbed || column == columnLoss // many lists have no such value
+		isOptional := column == columnResponse || column == columnProbed || column == columnLoss // many lists have no such value
 		showsEmpty := terminal == 0 && !isOptional
 		if showsEmpty || natural[column] > 0 {
 			natural[column] = max(natural[column], len(heads[column]))
@@ -87,3 +88,12 @@ func (w widths) lineWidth() int {
 
 // Cut truncates s to a width in terminal columns, and marks the cut with "…".
 func Cut(s string, columns int) string { return words.Cut(s, columns) }
+
+// responseCell returns how long a website took to answer, "2.1 s". It returns "" without an answer, and for other rows.
+func responseCell(row Row) string {
+	web := webOf(&row.NodeStatus)
+	if web.Status == 0 || len(row.nodes) > 1 {
+		return ""
+	}
+	return shortSpan(responseTime(web))
+}
