@@ -231,7 +231,8 @@ func (m *moment) isDown(s *server) bool {
 	if s.kind == awa.KindPing {
 		return !m.of(s).powered
 	}
-	return !m.of(s).works() || !m.of(s.machine).powered || m.of(s).reply != Replies200
+	reply := m.of(s).reply
+	return !m.of(s).works() || !m.of(s.machine).powered || (reply != Replies200 && reply != RepliesMixed)
 }
 
 // owesAlarm reports whether an agent has had the time and the means to send the alarm about a dead node.

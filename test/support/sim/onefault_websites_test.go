@@ -43,6 +43,28 @@ func (p plot) badReply(r sim.Reply, cause string) *fault {
 func (p plot) failingWebsite() *fault { return p.badReply(sim.Replies503, "503") }
 func (p plot) hungWebsite() *fault    { return p.badReply(sim.NeverReplies, "No reply") }
 
+// badBackend is a warning that outlasts its fault. Its stories are long, so only the small set-ups have them.
+func (p plot) badBackend() *fault {
+	const toldWithin, lastsFor = 3 * time.Minute, 10 * time.Minute
+	f := problem(awa.RequestsFail, report.Warning, func(w *sim.World, isBroken bool) {
+		w.SetReply(choose(isBroken, sim.RepliesMixed, sim.Replies200), "w1")
+	})
+	f.websites = 2
+	f.says = []string{"Some requests to w1 fail", "503", "% of requests"}
+	f.showsWithin = toldWithin
+	f.alarmWithin = toldWithin
+	return only(p.isOrdinary(p.victim) && p.options.Agents <= 4, f.delayEnd(lastsFor+requestEvery))
+}
+
+// lostLine cuts the agents off from all websites, which work. Only agents at two sites can rule their own line out.
+func (p plot) lostLine() *fault {
+	websites := []string{"w1", "w2"}
+	f := p.websiteOutage("", func(w *sim.World, isBroken bool) { block(w, p.agents(), websites, isBroken) })
+	f.lost = websites
+	f.says = []string{choose(p.sites == nil, "w1 and w2 are offline, or our own line is down", "No answer")}
+	return only(p.isOrdinary(p.victim), f)
+}
+
 // lookupFailure makes a fault one of name servers, whose time counts from the first lookup that fails. Its stories are
 // long, so only the small set-ups have them.
 func (p plot) lookupFailure(f *fault) *fault {

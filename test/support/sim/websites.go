@@ -26,6 +26,8 @@ const (
 	Replies200   Reply = ""
 	Replies503   Reply = "503"
 	NeverReplies Reply = "none"
+	// RepliesMixed is a balancer that sends every second request to a backend which replies 503.
+	RepliesMixed Reply = "mixed"
 )
 
 func (s *server) isWebsite() bool { return s.kind == awa.KindHTTP }
@@ -94,7 +96,12 @@ func (p *process) serve(conn net.Conn) {
 		return
 	}
 	p.w.noteProbe(request.Host, Probe{From: p.server.name, Answered: time.Now()})
-	switch p.w.now().of(p.w.byHost[request.Host]).reply {
+	website := p.w.byHost[request.Host]
+	reply := p.w.now().of(website).reply
+	if reply == RepliesMixed {
+		reply = []Reply{Replies200, Replies503}[website.balanced.Add(1)%2]
+	}
+	switch reply {
 	case Replies200:
 		fmt.Fprint(conn, "HTTP/1.1 200 OK\r\n\r\n")
 	case Replies503:

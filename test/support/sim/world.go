@@ -78,8 +78,9 @@ type server struct {
 	pingsSent      bucket
 	pingsReceived  recent
 	probes         []Probe
-	events         []awa.Event // of its agent
-	reports        reports     // of a stand-in
+	balanced       atomic.Uint64 // requests that have got RepliesMixed
+	events         []awa.Event   // of its agent
+	reports        reports       // of a stand-in
 }
 
 func (s *server) hasAgent() bool   { return s.kind == awa.KindAgent }
