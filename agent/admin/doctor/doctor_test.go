@@ -335,7 +335,7 @@ func TestLook(t *testing.T) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
 		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
 		"a condition": {3, func(w *world, _ *Server) {
-			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
+			w.health = []awa.Condition{awa.NewCondition(awa.Duplicate, "web1", "another agent claims it", "stop that one"),
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
 		}, []string{say.Of(awa.Duplicate).Headline("web1") + " (DUPLICATE): another agent claims it ✗ Stop " +
 			"that one: \n"}, "not here"},
