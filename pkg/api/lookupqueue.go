@@ -66,6 +66,15 @@ func (q *lookupQueue) add(h *hostName, l lane) { q.waiting[l] = append(q.waiting
 
 func (q *lookupQueue) addFirst(h *hostName, l lane) { q.waiting[l] = slices.Insert(q.waiting[l], 0, h) }
 
+// remove takes a name out of a lane, and reports whether it was there.
+func (q *lookupQueue) remove(h *hostName, l lane) bool {
+	i := slices.Index(q.waiting[l], h)
+	if i >= 0 {
+		q.waiting[l] = slices.Delete(q.waiting[l], i, i+1)
+	}
+	return i >= 0
+}
+
 func (q *lookupQueue) isEmpty() bool {
 	return len(q.waiting[agentLane])+len(q.waiting[firstLane])+len(q.waiting[repeatLane]) == 0
 }
