@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -51,10 +52,22 @@ func TestWebsite_Target_namesTheMistake(t *testing.T) {
 		"not a port":        {URL: "http://example.com:0/"},
 		"at most 500":       {URL: "http://example.com/" + strings.Repeat("a", 500)},
 		"200 to 599":        {URL: "http://example.com/", Status: []int{200, 99}},
+		"from 0.1s to 10s":  {URL: "http://example.com/", Timeout: awa.Seconds(time.Minute)},
+		"one server's":      {URL: "http://example.com/", Connect: "http://10.0.0.5/"},
+		"is loopback":       {URL: "http://example.com/", Connect: "localhost:81"},
+		"fe80::7 is a link": {URL: "http://example.com/", Connect: "[fe80::7]:81"},
 		"control character": {URL: "http://example.com/", Contains: "a\nb"},
 	} {
 		if _, _, err := site.Target(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want an error with %q", site, err, want)
+		}
+	}
+}
+
+func TestWebsite_ConnectHost(t *testing.T) {
+	for connect, want := range map[string]string{"": "example.com", "web1": "web1", "[2001:db8::9]:81": "2001:db8::9"} {
+		if got := (awa.Website{URL: "http://example.com/", Connect: connect}).ConnectHost(); got != want {
+			t.Errorf("%q: got %q, want %q", connect, got, want)
 		}
 	}
 }
