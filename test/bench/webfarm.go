@@ -9,7 +9,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -25,12 +24,13 @@ type webFarm struct {
 	urls       []string
 	rootFile   string // the certificate that clients must trust
 	fromAgents atomic.Int64
+	page       http.HandlerFunc
 	server     http.Server
 }
 
-// startWebFarm starts up to 250 websites, and writes the root certificate into dir.
-func startWebFarm(dir string, sites int) (*webFarm, error) {
-	f := &webFarm{rootFile: filepath.Join(dir, "root.pem")}
+// startWebFarm starts up to 250 websites with one page, and writes the root certificate into dir.
+func startWebFarm(dir string, sites int, page http.HandlerFunc) (*webFarm, error) {
+	f := &webFarm{rootFile: filepath.Join(dir, "root.pem"), page: page}
 	f.server.Handler = f
 	root, err := issue("root", nil, nil)
 	if err != nil {
@@ -68,13 +68,16 @@ func (f *webFarm) serve(ip net.IP, issuer *tls.Certificate) error {
 	return nil
 }
 
-// ServeHTTP answers with a short page, and counts the requests of agents.
+// ServeHTTP answers with the page, and counts the requests of agents.
 func (f *webFarm) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if strings.Contains(r.UserAgent(), "awa-agent") {
 		f.fromAgents.Add(1)
 	}
-	io.WriteString(w, `{"status":"up"}`)
+	f.page(w, r)
 }
+
+// trusting returns the start of a command whose program trusts the farm.
+func (f *webFarm) trusting() []string { return []string{"env", "SSL_CERT_FILE=" + f.rootFile} }
 
 func (f *webFarm) stop() { f.server.Close() }
 

@@ -16,28 +16,41 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// websites measures an agent that watches 200 HTTPS websites, beside an idle agent and a blackbox_exporter that probes
-// them as often. A probe's processor time is all that the agent takes more than the idle one, so it includes the sweeps.
-func websites(ctx context.Context, b *bench) (err error) {
-	const sites, minutes = 200, 2
+// websites measures what an agent's requests cost.
+func websites(ctx context.Context, b *bench) error {
+	for _, page := range []string{`{"status":"up"}`, strings.Repeat("x", 400_000)} {
+		const sites = 200
+		b.figure("websites, bytes of their page", fmt.Sprintf("%d, %d", sites, len(page)))
+		serve := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, page) }
+		err := withWebsites(ctx, b, sites, serve, func(farm *webFarm, idle, watcher *agentProcess) error {
+			return besideBlackbox(ctx, b, farm, idle, watcher)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return endlessCookies(ctx, b)
+}
+
+// withWebsites runs measure while one agent watches HTTPS websites with a page, and another is idle.
+func withWebsites(ctx context.Context, b *bench, sites int, page http.HandlerFunc,
+	measure func(farm *webFarm, idle, watcher *agentProcess) error) (err error) {
 	v, err := b.current()
 	if err != nil {
 		return err
 	}
-	farm, err := startWebFarm(b.dir, sites)
+	dir, err := os.MkdirTemp(b.dir, "websites")
+	if err != nil {
+		return err
+	}
+	farm, err := startWebFarm(dir, sites, page)
 	if err != nil {
 		return err
 	}
 	defer farm.stop()
-	trustFarm := []string{"env", "SSL_CERT_FILE=" + farm.rootFile}
-	exporter, err := startBlackbox(ctx, b.dir, trustFarm)
-	if err != nil {
-		return err
-	}
-	defer exporter.stop()
 	var agents []*agentProcess
 	for _, name := range []string{"idle", "watcher"} {
-		a, failed := v.startIn(ctx, trustFarm, b.dir, name, b.sharedKeys, "--first")
+		a, failed := v.startIn(ctx, farm.trusting(), dir, name, b.sharedKeys, "--first")
 		if failed != nil {
 			return failed
 		}
@@ -47,8 +60,22 @@ func websites(ctx context.Context, b *bench) (err error) {
 		}
 		agents = append(agents, a)
 	}
-	idle, watcher := agents[0], agents[1]
-	if err := addWebsites(ctx, watcher, farm.urls); err != nil {
+	if err := addWebsites(ctx, agents[1], farm.urls); err != nil {
+		return err
+	}
+	return measure(farm, agents[0], agents[1])
+}
+
+// besideBlackbox compares the watcher with a blackbox_exporter that probes the websites as often. A probe's processor
+// time is all that the watcher takes more than the idle agent, so it includes the sweeps.
+func besideBlackbox(ctx context.Context, b *bench, farm *webFarm, idle, watcher *agentProcess) error {
+	const minutes = 2
+	exporter, err := startBlackbox(ctx, b.dir, farm.trusting())
+	if err != nil {
+		return err
+	}
+	defer exporter.stop()
+	if err := watcher.awaitOK(ctx); err != nil {
 		return err
 	}
 	if err := exporter.scrape(ctx, farm.urls, 1); err != nil { // both programs warm up
@@ -66,7 +93,7 @@ func websites(ctx context.Context, b *bench) (err error) {
 	if err := cmp.Or(err, idleErr, watcherErr, exporterErr, watcher.awaitOK(ctx)); err != nil {
 		return err
 	}
-	ours, theirs := ms(cpu[1]-cpu[0])/float64(probes), ms(cpu[2])/(sites*minutes)
+	ours, theirs := ms(cpu[1]-cpu[0])/float64(probes), ms(cpu[2])/float64(len(farm.urls)*minutes)
 	b.figure("the agent's requests a minute", fmt.Sprint(probes/minutes))
 	b.figure("processor time for a probe: agent, blackbox_exporter", fmt.Sprintf("%.2f ms, %.2f ms", ours, theirs))
 	b.atMost("  agent / blackbox_exporter", ours/theirs, 0.8, "%.2f")
@@ -75,7 +102,7 @@ func websites(ctx context.Context, b *bench) (err error) {
 	return nil
 }
 
-// addWebsites adds the URLs to an agent's list, and waits until all are online.
+// addWebsites adds the URLs to an agent's list, and waits for their first verdicts.
 func addWebsites(ctx context.Context, a *agentProcess, urls []string) error {
 	var adding errgroup.Group
 	adding.SetLimit(inParallel) // each command waits for a verdict
@@ -85,10 +112,7 @@ func addWebsites(ctx context.Context, a *agentProcess, urls []string) error {
 			return err
 		})
 	}
-	if err := adding.Wait(); err != nil {
-		return err
-	}
-	return a.awaitOK(ctx)
+	return adding.Wait()
 }
 
 // cpuOfAllDuring returns the processor time of each process while work runs.
