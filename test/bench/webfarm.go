@@ -9,6 +9,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"os"
@@ -32,6 +34,7 @@ type webFarm struct {
 func startWebFarm(dir string, sites int, page http.HandlerFunc) (*webFarm, error) {
 	f := &webFarm{rootFile: filepath.Join(dir, "root.pem"), page: page}
 	f.server.Handler = f
+	f.server.ErrorLog = log.New(io.Discard, "", 0) // an agent that stops breaks its handshakes off
 	root, err := issue("root", nil, nil)
 	if err != nil {
 		return nil, err

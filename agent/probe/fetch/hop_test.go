@@ -80,12 +80,13 @@ func TestGet_sendsWhatABrowserSends(t *testing.T) {
 }
 
 func TestGet_limitsCookies(t *testing.T) {
-	for size, want := range map[int]int{10: maxCookies, 1000: maxCookieBytes / 1000} {
+	for size, want := range map[int]int{30: maxCookies, 800: maxCookieBytes / 800} {
+		value := strings.Repeat("v", size-len("set-cookie: c000=\r\n"))
 		var headers []string
 		for hop := range 3 {
 			header := "Location: /"
 			for i := range 100 {
-				header += fmt.Sprintf("\r\nSet-Cookie: c%d%02d=%s", hop, i, strings.Repeat("v", size-len("c000=")))
+				header += fmt.Sprintf("\r\nset-cookie: c%d%02d=%s", hop, i, value)
 			}
 			headers = append(headers, header)
 		}
@@ -93,6 +94,15 @@ func TestGet_limitsCookies(t *testing.T) {
 		if got := len(hops[3].Cookies()); got != want {
 			t.Errorf("of 300 cookies of %d bytes, %d come back, want %d", size, got, want)
 		}
+	}
+}
+
+func TestGet_ignoresOnlyTheCookieThatIsTooLong(t *testing.T) {
+	long := strings.Repeat("v", 3*maxCookieLine)
+	_, hops := getRedirected(t, awa.Website{URL: "http://shop.test/"},
+		"Set-Cookie: a=1\r\nSet-Cookie: b="+long+"\r\n folded\r\nSet-Cookie: c=3\r\nLocation: /"+long)
+	if got := hops[1].Header.Get("Cookie"); got != "a=1; c=3" || hops[1].RequestURI != "/"+long {
+		t.Errorf("got %.40q for a path of %d bytes, want a and c for the whole path", got, len(hops[1].RequestURI))
 	}
 }
 

@@ -65,8 +65,9 @@ func TestGet_earliestExpiryOfTheChainCounts(t *testing.T) {
 			trust(t, root)
 			cert := issue(t, "shop.test", 80*day, issue(t, "issuer", c.issuerLeft, root))
 			cert.Certificate = append(cert.Certificate, issue(t, "unused", -day, root).Certificate[0])
+			wantEnd := time.Now().Add(c.wantLeft).Unix()
 			o := newSecureWeb(t, cert).get(awa.Website{URL: "https://shop.test/"})
-			if verdictOf(o) != c.want || o.Web.CertEnd != time.Now().Add(c.wantLeft).Unix() {
+			if verdictOf(o) != c.want || o.Web.CertEnd != wantEnd {
 				t.Errorf("%+v: got %q and %+v", c, verdictOf(o), o.Web)
 			}
 		})
