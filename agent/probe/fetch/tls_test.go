@@ -70,6 +70,9 @@ func TestGet_earliestExpiryOfTheChainCounts(t *testing.T) {
 			if verdictOf(o) != c.want || o.Web.CertEnd != wantEnd {
 				t.Errorf("%+v: got %q and %+v", c, verdictOf(o), o.Web)
 			}
+			if o.Web.CertOfIssuer != (c.wantLeft == c.issuerLeft) {
+				t.Errorf("%+v: CertOfIssuer is %v", c, o.Web.CertOfIssuer)
+			}
 		})
 	}
 }
@@ -137,6 +140,9 @@ func TestGet_clientCertificate(t *testing.T) {
 			o := w.get(awa.Website{URL: "https://shop.test" + c.path, Insecure: true})
 			if verdictOf(o) != c.want {
 				t.Errorf("%+v: got %q", c, verdictOf(o))
+			}
+			if o.Web.WantsCert != (c.auth == tls.RequireAnyClientCert || c.path == "/status/400") {
+				t.Errorf("%+v: WantsCert is %v", c, o.Web.WantsCert)
 			}
 		})
 	}
