@@ -68,8 +68,8 @@ func (l *List) hostsEntries(text string) (entries []hostsEntry) {
 		isOnlyName := len(fields) > 0 && !likeAddress.MatchString(line) && !strings.Contains(line, ":")
 		switch {
 		case isOnlyName && l.leavesOut(Server{Name: line, Line: at}):
-		case len(fields) < 2 || !isIP(fields[0]):
-			l.skip(Skipped{Line: at, Why: fmt.Sprintf("%q is not an IP address followed by names", awa.Clip(line))})
+		case len(fields) < 2 || !isIP(fields[0]) || hasSecretURL(line):
+			l.problem(at, "%q is not an IP address followed by names", awa.Clip(line))
 		case isSystemName(fields[1]):
 		case isLocalOrBlocked(fields[0]):
 			local = append(local, awa.Clip(fields[1]))

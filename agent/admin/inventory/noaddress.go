@@ -25,7 +25,7 @@ func (s Server) lacksAddress() bool {
 	host, _, _ := awa.ParseAddr(s.Name, 0)
 	isNamedByAddress := isIP(host) || fourNumbers.MatchString(s.Name) || slices.ContainsFunc(strings.Fields(s.Name), isAddress)
 	hasAddress := !noAddressWord.MatchString(s.Host) || slices.ContainsFunc(s.Hosts, isIP)
-	return s.Name != "" && !isNamedByAddress && !hasAddress
+	return s.Name != "" && !strings.Contains(s.Name, "://") && !isNamedByAddress && !hasAddress
 }
 
 // leavesOut records whether the row of s has an address, and reports whether it is left out for lack of one.
