@@ -221,7 +221,7 @@ func (f *sourceFinder) fileFor(source importSource) *importFile {
 	isOnSameServer := f.file.Server == source.file.Server
 	isFirstLink := isOnSameServer && f.file.isLinked() && !source.file.isLinked()
 	isReplacement := !f.file.is(*source.file) && f.file.way() == source.file.way()
-	isIncomplete := source.file.Typed == "" && isReplacement // Compat: ed740e50 recorded no importFile.Typed.
+	isIncomplete := source.file.Typed == "" && isReplacement // see upgrade.go
 	if isIncomplete || isFirstLink {
 		return &f.file
 	}

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Compat: bbdfedb recorded no importRecord.File, only the base name of a file, and ed740e50 no importFile.Typed,
-// only the target of a symlink. This file finds their sources, until an import has completed the record.
+// Stored import records have two older formats. That of bbdfedb has no importRecord.File, only the base name of a file.
+// That of ed740e50 has no importFile.Typed, only the target of a symlink. This file finds the sources of such records,
+// until an import has completed them.
 
 // inherits reports whether the list continues k, a source with an incomplete record, with all of its nodes.
 func (f *sourceFinder) inherits(k *knownSource) bool {
