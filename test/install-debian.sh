@@ -14,6 +14,7 @@
 #   haproxy                      health checks
 #   nginx                        a website
 #   ansible-core                 a second parser of inventories
+#   sqlite3, yq                  the filters for the files of other monitors
 #   chromium, a font, w3m, Java  the web page: two browsers and an HTML checker
 #   tmux, procps                 check_awa --watch, and watch
 #   prometheus-blackbox-exporter the baseline for our metrics, and for websites in make bench
@@ -65,8 +66,10 @@ packages="${*:-
 	rrdtool
 	ruby
 	ruby-sqlite3
+	sqlite3
 	tmux
 	w3m
+	yq
 	zsh
 }"
 

@@ -1,6 +1,7 @@
 //go:build system
 
-// Package inventory compares the import of inventories with what Ansible reads from them.
+// Package inventory compares the import of inventories with what Ansible reads from them, and runs the filters that
+// convert the files of other monitors.
 package inventory
 
 import (
