@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/admin/nodeedit"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 )
@@ -50,6 +51,44 @@ func imports(ctx context.Context, b *bench) error {
 		b.figure(fmt.Sprint(full, " nodes, processor time"), fmt.Sprintf("%.2f s", c.cpu.Seconds()))
 	}
 	b.note("(processor time covers the agent and the command)")
+	return nil
+}
+
+// websiteImport measures node import of as many websites as a cluster can have, at an agent that is not the leader.
+func websiteImport(ctx context.Context, b *bench) (err error) {
+	v, err := b.current()
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(b.dir, "import")
+	if err != nil {
+		return err
+	}
+	farm, err := startWebFarm(dir, nodeedit.MaxWebsites)
+	if err != nil {
+		return err
+	}
+	defer farm.stop()
+	var c idleCluster
+	defer func() { err = errors.Join(err, c.stop()) }()
+	join := "--first"
+	for i := range 3 {
+		a, err := v.start(ctx, dir, nameOf(i), b.sharedKeys, join)
+		if err != nil {
+			return err
+		}
+		c.agents = append(c.agents, a)
+		join = "--join=" + c.agents[0].addr
+	}
+	if err := awaitVoters(ctx, c.agents); err != nil {
+		return err
+	}
+	list := "url,insecure\n" + strings.Join(farm.urls, ",yes\n") + ",yes\n"
+	cost, err := c.agents[1].command(ctx, strings.NewReader(list), "node", "import", "-", "--yes")
+	if err != nil {
+		return err
+	}
+	b.atMost(fmt.Sprint(len(farm.urls), " websites"), cost.took.Seconds(), 2, "%.2f s")
 	return nil
 }
 

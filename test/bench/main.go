@@ -69,6 +69,7 @@ func parts() []part {
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "devices with host names, watched by port or by ping, beside fping", pings},
 		{"websites", "an awa-agent process and 200 HTTPS websites, beside blackbox_exporter", websites},
+		{"import-websites", "node import of 250 websites, with TLS and three voters", websiteImport},
 		{"votes", "private memory with a long past: two awa-agent processes with TLS join and get a vote", votes},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
 	})
