@@ -49,7 +49,7 @@ func (w *fakeNetwork) ping(addr string) (awa.Self, error) {
 		return awa.Self{}, &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%s", awa.Refused)}
 	}
 	return awa.Self{Name: b.node.Name, UID: b.node.UID, Cluster: "c", Time: time.Now().Unix(), Started: b.started.Unix(),
-		Instance: fmt.Sprint(b.starts), Boot: fmt.Sprint(b.boots)}, nil
+		Instance: fmt.Sprint(b.starts), Boot: fmt.Sprint(b.boots), Kinds: awa.LaterKinds()}, nil
 }
 
 // step accounts for the time since the last step, then randomly kills, revives or restarts each node.

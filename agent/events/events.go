@@ -124,12 +124,10 @@ func (l *Log) Begin(node awa.Node) {
 	case err != nil:
 		l.log.Warn("can't read when the agent was last running", "error", err)
 	case until.IsZero():
-		e.Why = "for the first time" // Compat: a program without Event.Detail appends Why to a sentence.
-		e.Detail = "first start"
+		e.Why = "first start"
 	default:
 		e.Lasted = awa.Seconds(max(0, now.Sub(until)))
-		e.Why = "again: what happened meanwhile was not seen"
-		e.Detail = "no events were recorded in the gap"
+		e.Why = "no events were recorded in the gap"
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

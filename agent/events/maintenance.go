@@ -41,7 +41,7 @@ func (t *track) endMaintenance(from, at moment) {
 
 // expireInGap ends the present maintenance if its time was over before a moment, while this agent was not running. No
 // event has such an end.
-// Compat: a build without events for extensions left an end that is too early, so it lasts until the agent stopped.
+// The oldest stored events lack extensions, so their end can be too early: the maintenance lasts until the agent stopped.
 func (t *track) expireInGap(before moment) (expired bool) {
 	last := t.maintained.last()
 	until := t.moment(last.value.until)
