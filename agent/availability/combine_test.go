@@ -29,6 +29,8 @@ func recordOf(agent uint64, texts ...string) awa.Record {
 		' ': {}, '.': {State: awa.RecordedUp}, 'p': {State: awa.RecordedPlanned}, 'x': {State: awa.RecordedUnplanned},
 		'm': {State: awa.RecordedMaintenance}, '?': {State: awa.RecordedUnmeasured}, 'c': {State: awa.RecordedCutOff},
 		'f': {State: awa.RecordedFlapping, Down: 0.5}, 'F': {State: awa.RecordedFlapping, Down: 0.75},
+		'5': {State: awa.RecordedUnplanned, Why: "503"}, 'n': {State: awa.RecordedUnplanned, Why: "no answer"},
+		'l': {State: awa.RecordedUnplanned, Why: "no answer", OwnLine: true}, 'r': {State: awa.RecordedPlanned, Why: "reboot"},
 	}
 	record := awa.Record{AgentID: agent}
 	for i, text := range texts {

@@ -11,6 +11,7 @@
 //  3. Without an observer, the node's own record counts.
 //
 // An outage is planned if any observer knew of the announcement. For a flapping node, the oldest agent's total counts.
+// An outage has the cause that the oldest observer gives, and may be the agents' own line if any observer says so.
 // Time that counts as up is also cut off if all who reached the node missed at least half of the running agents.
 //
 // The records come from the seven oldest agents that answer, and from up to twelve more for the time that those have

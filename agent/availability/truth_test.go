@@ -286,7 +286,7 @@ func playFaults(t *testing.T, w *sim.World, o sim.Options) {
 		is := faults[kinds[i]](f)
 		w.Advance(2 * time.Minute)
 		story := fmt.Sprintf("%s of %s for %v", kinds[i], f.victim, f.d)
-		q := awa.AvailabilityQuery{Since: []time.Time{began}, Until: time.Now()}
+		q := awa.AvailabilityQuery{Since: []time.Time{began}, Until: time.Now(), Outages: true}
 		report := w.Report(agents[0], q)
 		for _, n := range report.Nodes {
 			margin := detection + is.byFlapping

@@ -28,12 +28,17 @@ func awaitOneReport(c *awatest.Cluster, since time.Time, asked []int, stopped ..
 		}
 	}
 	c.Wait("one report", func() error {
-		q := awa.AvailabilityQuery{Since: []time.Time{since}, Until: time.Now()}
+		q := awa.AvailabilityQuery{Since: []time.Time{since}, Until: time.Now(), Outages: true}
 		var first awa.Availability
 		for _, i := range asked {
 			got, err := c.Client().CombinedAvailability(context.Background(), c.Addr(i), q)
 			if i == asked[0] {
 				first = got
+			}
+			if slices.ContainsFunc(got.Nodes, func(n awa.NodeAvailability) bool {
+				return (n.Uptimes[0].Down() > 0) != (len(n.Outages) > 0)
+			}) {
+				return fmt.Errorf("the outages of %s don't match its downtimes: %+v", c.Name(i), got)
 			}
 			isWhole := slices.Equal(slices.Sorted(slices.Values(got.Records)), records) && slices.Equal(got.Unanswered, unanswered)
 			if err != nil || !isWhole || !reflect.DeepEqual(got, first) || got.Nodes[0].Uptimes[0].Online == 0 {

@@ -208,6 +208,12 @@ func describe(o *awa.Outage, pieces []piece) {
 	}
 	e := pieces[0].state.episode
 	o.Flapping = pieces[0].kind == Flapping
+	o.Ongoing = o.Ongoing && e.back == ""
+	e.explain(o)
+}
+
+// explain adds to an outage how the episode began and ended.
+func (e *episode) explain(o *awa.Outage) {
 	o.Verdict = e.verdict
 	o.Cause = e.name
 	o.Detail = e.detail
@@ -215,7 +221,6 @@ func describe(o *awa.Outage, pieces []piece) {
 	o.Return = e.back
 	o.Crashed = e.crashed
 	o.Killed = e.killed
-	o.Ongoing = o.Ongoing && e.back == ""
 }
 
 // addUnseenCrashes adds an outage without a length for each unexpected reboot whose downtime this agent didn't see.

@@ -47,6 +47,8 @@ type episode struct {
 	crashed bool
 	killed  *awa.Kill
 	away    time.Duration // of a flapping node, as last reported
+	// ownLineUntil is when the agents' own line ceases to be a possible cause. It is nil if it never was one.
+	ownLineUntil *moment
 }
 
 // cause is why an episode began; see awa.Outage.
@@ -254,9 +256,8 @@ func (t *track) stateOf(e *awa.Event) state {
 	return state{kind: Down, episode: &episode{cause: t.causeOf(e), began: t.moment(e.At)}}
 }
 
-// releasedCauses has the causes that a failed ping alone shows.
-// Compat: an event without Event.Cause shows only these.
-var releasedCauses = map[awa.Cause]diagnosis.Cause{
+// pingCauses has the causes that a failed ping alone shows, for stored events without Event.Cause.
+var pingCauses = map[awa.Cause]diagnosis.Cause{
 	awa.CauseNoAnswer: diagnosis.NoAnswer, awa.CauseRefused: diagnosis.AgentDown, awa.CauseTimeout: diagnosis.Hung,
 	awa.CauseNoSuchHost: diagnosis.NameUnknown, awa.CauseNoNetwork: diagnosis.NoNetwork,
 	awa.CauseNameServer: diagnosis.NoNameServer, awa.CauseNameServerDown: diagnosis.NoNameServer,
@@ -269,7 +270,7 @@ func (r *trackSet) causeOf(e *awa.Event) *cause {
 		return known
 	}
 	c := key
-	if name, ok := releasedCauses[e.PingCause()]; ok {
+	if name, ok := pingCauses[e.PingCause()]; ok {
 		c.name = string(name)
 		c.detail = diagnosis.Finding{Cause: name, Nodes: make([]awa.Node, 1)}.EventDetail()
 	}

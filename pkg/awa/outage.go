@@ -51,7 +51,10 @@ type Outage struct {
 }
 
 // Text returns the cause for people, starting in lower case: "reboot", "server up, agent not running".
-func (o Outage) Text() string {
+func (o Outage) Text() string { return cmp.Or(o.KnownCause(), "cause not recorded") }
+
+// KnownCause is like Text, but returns "" if no event has a cause.
+func (o Outage) KnownCause() string {
 	switch {
 	case o.Kind == OutageMaintenance:
 		return o.maintenanceText()
@@ -78,7 +81,7 @@ func (o Outage) Text() string {
 	case o.Return == EventRestarted:
 		return "agent restart"
 	}
-	return "cause not recorded"
+	return ""
 }
 
 func (o Outage) maintenanceText() string {
