@@ -102,23 +102,25 @@ func TestFigures_printNotes(t *testing.T) {
 func TestEventsCmd_print(t *testing.T) {
 	at := time.Date(2026, 11, 25, 12, 3, 4, 0, time.Local)
 	for want, e := range map[string]awa.Event{
-		"2026-11-25 12:03:04  web2             offline            4 min 12 s   no answer\n": {Kind: awa.EventOffline,
-			Node: "web2", Lasted: awa.Seconds(252 * time.Second), Why: "no answer"},
-		"2026-11-25 12:03:04  web2             restarted          3.5 s        its agent was restarted\n": {
+		"2026-11-25 12:03:04  web2             offline            4 min 12 s online        no answer\n": {Kind: awa.EventOffline,
+			Node: "web2", Before: awa.Online, Lasted: awa.Seconds(252 * time.Second), Why: "no answer"},
+		"2026-11-25 12:03:04  web2             restarted          3.5 s down               its agent was restarted\n": {
 			Kind: awa.EventRestarted, Node: "web2", Lasted: awa.Seconds(time.Hour),
 			Away: awa.Seconds(3500 * time.Millisecond), Why: "its agent was restarted"},
 		"2026-11-25 12:03:04  web2             restarted\n": {Kind: awa.EventRestarted, Node: "web2", Before: awa.Online,
 			Lasted: awa.Seconds(time.Hour)},
-		"2026-11-25 12:03:04  web2             rebooted           1 h\n": {Kind: awa.EventRebooted, Node: "web2",
+		"2026-11-25 12:03:04  web2             rebooted           1 h offline\n": {Kind: awa.EventRebooted, Node: "web2",
 			Before: awa.Offline, Lasted: awa.Seconds(time.Hour)},
-		"2026-11-25 12:03:04  web2             maintenance ended  2 h          (by ops@web1)\n": {Kind: awa.EventMaintenanceEnded,
-			Node: "web2", Lasted: awa.Seconds(2 * time.Hour), By: "ops@web1"},
-		"2026-11-25 12:03:04                   raised                          NO_LEADER: there is none\n": {Kind: awa.EventRaised,
-			Code: awa.NoLeader, Why: "there is none"},
+		"2026-11-25 12:03:04  web2             maintenance ended  2 h maintenance          (by ops@web1)\n": {
+			Kind: awa.EventMaintenanceEnded, Node: "web2", Lasted: awa.Seconds(2 * time.Hour), By: "ops@web1"},
+		"2026-11-25 12:03:04                   raised                                      NO_LEADER: there is none\n": {
+			Kind: awa.EventRaised, Code: awa.NoLeader, Why: "there is none"},
+		"2026-11-25 12:03:04  web2             watching           1 h gap\n": {Kind: awa.EventWatching, Node: "web2",
+			Lasted: awa.Seconds(time.Hour)},
 		"2026-11-25 12:03:04  web2             added\n":  {Kind: awa.EventJoined, Node: "web2", Added: true},
 		"2026-11-25 12:03:04  web2             online\n": {Kind: awa.EventOnline, Node: "web2"},
-		"2026-11-25 12:03:04  web2             offline                         a\\u001b[31m\n": {Kind: awa.EventOffline,
-			Node: "web2", Why: "a\x1b[31m"},
+		"2026-11-25 12:03:04  web2             offline                                     a\\u001b[31m\n": {
+			Kind: awa.EventOffline, Node: "web2", Why: "a\x1b[31m"},
 	} {
 		e.At = at
 		var out strings.Builder
@@ -273,12 +275,20 @@ func figuresOf(t *testing.T, all []awa.Event, now time.Time, id uint64, p events
 	recorded, err := reader.Nodes(p)
 	testaid.NoError(t, err)
 	node := awa.NodeAvailability{Uptimes: make([]awa.Uptime, 1)}
-	for _, n := range availability.OfOne(recorded, listed, awa.AvailabilityQuery{Since: []time.Time{p.Since}, Until: p.Until}) {
+	q := awa.AvailabilityQuery{Since: []time.Time{p.Since}, Until: p.Until, Outages: true}
+	for _, n := range availability.OfOne(recorded, listed, q) {
 		if n.ID == id {
 			node = n
 		}
 	}
 	u := newReportRow(node, nil, p)
+	lengths := map[bool]awa.Seconds{}
+	for _, outage := range node.Outages {
+		lengths[outage.Planned] += outage.Length
+	}
+	if lengths[true] != u.Planned || lengths[false] != u.Unplanned {
+		t.Errorf("the outages %+v don't add up to %+v", node.Outages, u)
+	}
 	const each = awa.Seconds(time.Second)
 	return map[string]awa.Seconds{"online": u.Online, "planned": u.Planned, "unplanned": u.Unplanned,
 		"maintenance": u.Maintenance, "unrecorded": u.Unrecorded,
