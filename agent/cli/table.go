@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -23,11 +25,12 @@ func table[Row any](w io.Writer, head string, rows []Row, cells func(Row) []stri
 	if terminal := terminalWidth(w); terminal > 0 {
 		return newLayout(terminal, all).print(w, all)
 	}
-	t := tabwriter.NewWriter(w, 0, 0, len(gap), ' ', 0)
+	buffered := bufio.NewWriter(w) // tabwriter writes each cell by itself
+	t := tabwriter.NewWriter(buffered, 0, 0, len(gap), ' ', 0)
 	for _, row := range all {
 		fmt.Fprintln(t, strings.Join(row, "\t"))
 	}
-	return t.Flush()
+	return cmp.Or(t.Flush(), buffered.Flush())
 }
 
 // printableCells makes each cell printable, and returns cells.
