@@ -65,6 +65,7 @@ func parts() []part {
 		{"page", "the pages of an awa-agent process: 1,000 nodes, a year of flapping", page},
 		{"mesh", "check_awa --mesh with 200 agents, beside a plain check", mesh},
 		{"availability", "the availability report of 200 agents for 90 days", availability},
+		{"outages", "events --outages beside --availability, for 90 days", outages},
 		{"plugin", "whole processes of check_awa and check_http, with and without TLS", plugin},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
 		{"ping", "devices with host names, watched by port or by ping, beside fping", pings},
