@@ -13,7 +13,7 @@ import (
 )
 
 // baseline is the released commit that today's programs are compared with.
-const baseline = "34ab74e1"
+const baseline = releases.Last
 
 // version is a directory with awa-agent and check_awa.
 type version struct{ name, dir string }

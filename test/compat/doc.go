@@ -1,3 +1,2 @@
-// Package compat tests what third-party programs rely on. It has a small client for each public
-// package, and compares the exported names with the released ones.
+// Package compat builds the Go example in CONTRIBUTING.md as another module, and runs it.
 package compat

@@ -15,10 +15,8 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
-
-// releasedCommit is the release that the trio is set up with.
-const releasedCommit = "a4934b3e"
 
 // trio is three servers that were set up by hand, and are then managed with Ansible. web1 has a database, and web3 runs
 // Icinga with generated hosts. A printer is switched off all the time.
@@ -89,11 +87,11 @@ func newTrio(t *testing.T) *trio {
 	return r
 }
 
-// releasedPackage builds the package of releasedCommit from the repository's history.
+// releasedPackage builds the package of the last release from the repository's history.
 func releasedPackage(t *testing.T) string {
 	dir := t.TempDir()
 	must(t, "git", "clone", "--quiet", "--no-checkout", "../..", dir)
-	must(t, "git", "-C", dir, "checkout", "--quiet", releasedCommit)
+	must(t, "git", "-C", dir, "checkout", "--quiet", releases.Last)
 	must(t, "make", "-C", dir, "package", "PACKAGE_ARCHS=amd64")
 	return file(t, filepath.Join(dir, "dist"), debs[0])
 }
@@ -103,13 +101,12 @@ func (r *trio) setUp() {
 	r.configureChat()
 	r.agents[0].addDatabase()
 	r.agents[0].do("awa-agent node add printer " + r.addresses["printer"] + " --ping")
-	// doctor's advice has created check.json, and the guide says to edit an existing one.
+	// The release's advice has created check.json, and the guide says to edit an existing one.
 	r.icinga.do(`sed -i 's/"127.0.0.1"/"web1", "web2", "web3"/' /etc/are-we-alive/check.json`)
-	hosts := codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0]
-	r.icinga.do(strings.ReplaceAll(hosts, "key new-check", "key check")) // the released package has only the old name
+	r.icinga.do(codeOf(r.t, "docs/icinga-and-nagios.md", "Hosts from the node list")[0])
 }
 
-// configureChat sets up the chat by hand, because the released package lacks notify add.
+// configureChat writes the chat into the configuration of each server.
 func (r *trio) configureChat() {
 	for _, m := range r.agents {
 		m.configure("notify", []string{chatURL})
@@ -139,7 +136,6 @@ func (r *trio) adopt() {
 	before := f.state()
 	f.wantNoChange("-e", "package="+r.released)
 	f.wantNoChange("-e", "package="+r.released)
-	f.wantRefusal("too old to change the key", "--tags", "rotate")
 	if after := f.state(); after != before {
 		r.t.Errorf("the servers had\n%sand now have\n%s", before, after)
 	}

@@ -57,7 +57,7 @@ func TestChecks(t *testing.T) {
 		a.Args = append(a.Args, "--checks", string(config))
 		a.Start()
 		c.awaitCheckCommands(commit)
-		c.upgrade(a)
+		c.upgradeAll()
 		c.awaitCheckCommands("today's agent")
 	})
 }

@@ -21,15 +21,15 @@ import (
 func TestImport_addressColumns(t *testing.T) {
 	t.Parallel()
 	forCommits(t, releases.Since("bbdfedb"), func(t *testing.T, commit string) {
-		a := startAlone(t, today, "")
-		node := func(version string, args ...string) program.Result {
-			agent, _ := programs(t, version)
+		a := startAlone(t, commit, "")
+		agent, _ := programs(t, commit)
+		node := func(args ...string) program.Result {
 			return run(t, agent, slices.Concat([]string{"node"}, args, []string{"--agent", a.Addr(), "--key-file="})...)
 		}
-		awaitList(t, func() program.Result { return node(today, "list", "-o", "json") })
+		list := func() program.Result { return node("list", "-o", "json") }
 		hosts := func() map[string]string {
 			var nodes []struct{ Name, Host string }
-			testaid.NoError(t, json.Unmarshal([]byte(node(today, "list", "-o", "json").Out), &nodes))
+			testaid.NoError(t, json.Unmarshal([]byte(list().Out), &nodes))
 			byName := map[string]string{}
 			for _, n := range nodes {
 				byName[n.Name] = n.Host
@@ -37,15 +37,26 @@ func TestImport_addressColumns(t *testing.T) {
 			return byName
 		}
 		_, port := unusedAddr(t)
-		kept := 0
-		for seed := range min(testaid.Seeds(t, 20), 250) {
-			table, rows := randomTable(seed)
-			file := filepath.Join(t.TempDir(), fmt.Sprint(seed, ".csv"))
+		dir, seeds := t.TempDir(), min(testaid.Seeds(t, 20), 250)
+		importTable := func(seed int) program.Result {
+			table, _ := randomTable(seed)
+			file := filepath.Join(dir, fmt.Sprint(seed, ".csv"))
 			write(t, file, table)
-			job := []string{"import", "--yes", "--prune", "--port", port, file}
-			node(commit, job...) // the older releases refuse some tables
-			before := hosts()
-			r := node(today, job...)
+			return node("import", "--yes", "--prune", "--port", port, file)
+		}
+		awaitList(t, list)
+		for seed := range seeds {
+			importTable(seed) // the older builds refuse some tables
+		}
+		before := hosts()
+
+		agent, _ = programs(t, today)
+		upgradeAlone(t, a)
+		awaitList(t, list)
+		kept := 0
+		for seed := range seeds {
+			table, rows := randomTable(seed)
+			r := importTable(seed)
 			after := hosts()
 			for _, addresses := range rows {
 				watchers := 0

@@ -21,27 +21,21 @@ import (
 // released agent's whole list.
 func (c *cluster) checkUpgradedData(want list) {
 	c.t.Helper()
-	today := program.Path("awa-agent")
-	for _, a := range c.agents {
-		c.upgrade(a)
-	}
-	c.awaitOK(program.Path("check_awa"), len(c.agents))
+	c.upgradeAll()
+	c.awaitOK(c.check, len(c.agents))
 	c.awaitSameLength(c.agents...)
 	for _, a := range c.agents {
-		wantSameList(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
-		wantSameList(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
+		wantSameList(c.t, "today's awa-agent at "+a.Name, c.read(c.agent, a), want)
 	}
 	// Today's program must also reopen the data that it wrote.
 	last := c.agents[len(c.agents)-1]
-	c.run(today, last, "node", "set", "a1", "--label", "after=upgrade")
+	c.run(c.agent, last, "node", "set", "a1", "--label", "after=upgrade")
 	c.awaitSameLength(c.agents...)
-	want = c.read(today, last)
+	want = c.read(c.agent, last)
+	c.upgradeAll()
+	c.awaitOK(c.check, len(c.agents))
 	for _, a := range c.agents {
-		c.upgrade(a)
-	}
-	c.awaitOK(program.Path("check_awa"), len(c.agents))
-	for _, a := range c.agents {
-		wantSameList(c.t, "the second start of "+a.Name, c.read(today, a), want)
+		wantSameList(c.t, "the second start of "+a.Name, c.read(c.agent, a), want)
 	}
 }
 
@@ -62,6 +56,18 @@ func TestData_one_agent(t *testing.T) {
 		c := newCluster(t, commit, "", 1)
 		c.start(1)
 		c.fill(c.agents[0])
+		c.checkUpgradedData(c.read(c.agent, c.agents[0]))
+	})
+}
+
+// TestData_stopAll upgrades a healthy cluster as docs/reference/upgrades.md says for any build: stop all, install, start all.
+func TestData_stopAll(t *testing.T) {
+	t.Parallel()
+	everyCommit(t, func(t *testing.T, commit string) {
+		c := newCluster(t, commit, program.NewKey(t), 3)
+		c.start(3)
+		c.fill(c.agents[1])
+		c.awaitSameLength(c.agents...)
 		c.checkUpgradedData(c.read(c.agent, c.agents[0]))
 	})
 }
@@ -96,8 +102,8 @@ func TestData_backup(t *testing.T) {
 		c.fill(a)
 		want := c.read(c.agent, a)
 		c.restore(today, c.backup())
-		c.upgrade(a)
-		c.awaitOK(program.Path("check_awa"), 1)
+		c.upgradeAll()
+		c.awaitOK(c.check, 1)
 		got := c.read(today, a)
 		// The agent has registered itself again, because it has another data directory.
 		got.Digest, got.Changes = "", got.Changes[:len(want.Changes)]

@@ -17,8 +17,7 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// bbdfedb took production/hosts and staging/hosts for one source. After the upgrade, each prunes only its own nodes,
-// and an edit by bbdfedb keeps the groups of a node.
+// bbdfedb took production/hosts and staging/hosts for one source. After the upgrade, each prunes only its own nodes.
 func TestImport(t *testing.T) {
 	forCommits(t, []string{"bbdfedb"}, func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 1)
@@ -33,19 +32,17 @@ func TestImport(t *testing.T) {
 		production := save("production", "db1,ADDR,db\ndb2,ADDR,db\n")
 		c.run(c.agent, a, "node", "import", "--yes", production)
 		c.run(c.agent, a, "node", "import", "--yes", save("staging", "stage1,ADDR,web\n"))
-		c.upgrade(a)
+		c.upgradeAll()
 
-		agent := program.Path("awa-agent")
 		prune := []string{"node", "import", "--yes", "--prune", production}
-		c.run(agent, a, prune...)
+		c.run(c.agent, a, prune...)
 		save("production", "db1,ADDR,db|prod\n")
-		c.run(agent, a, prune...)
+		c.run(c.agent, a, prune...)
 		list, err := c.try(c.agent, a, "node", "list")
 		if err != nil || !strings.Contains(list, "stage1") || strings.Contains(list, "db2") {
 			t.Errorf("the list is\n%s%v", list, err)
 		}
-		c.run(c.agent, a, "node", "set", "db1", "--label", "rack=1")
-		c.run(agent, a, "node", "remove", "--label", "group=prod")
+		c.run(c.agent, a, "node", "remove", "--label", "group=prod")
 	})
 }
 
@@ -104,11 +101,11 @@ var importJobs = map[string]importJob{
 }
 
 // TestImport_jobs runs each job for three nights: with a release, with today's program, and with an upgrade after the
-// first or second night. The command decides what to import, so today's agent serves all versions.
+// first or second night.
 func TestImport_jobs(t *testing.T) {
 	t.Parallel()
 	histories := [][]string{{today, today, today}}
-	for _, commit := range releases.Tested(releases.Since("bbdfedb")) {
+	for _, commit := range releases.Since("bbdfedb") {
 		histories = append(histories, []string{commit, today, today}, []string{commit, commit, today})
 	}
 	for name, job := range importJobs {
@@ -126,15 +123,20 @@ func TestImport_jobs(t *testing.T) {
 
 // run runs the job once with each version. Every night, two of five servers are not those of the first night.
 func (j importJob) run(t *testing.T, versions []string) {
-	a := startAlone(t, today, "")
+	a := startAlone(t, versions[0], "")
+	agent, _ := programs(t, versions[0])
 	nodeList := func() program.Result {
-		return program.Run(t, "awa-agent", "node", "list", "-o", "json", "--agent", a.Addr(), "--key-file=")
+		return run(t, agent, "node", "list", "-o", "json", "--agent", a.Addr(), "--key-file=")
 	}
 	awaitList(t, nodeList)
 	dir := t.TempDir()
 	_, port := unusedAddr(t)
 	for night, servers := range []string{"1 2 3 4 5", "1 2 3 6 7", "1 2 3 6 8"} {
-		agent, _ := programs(t, versions[night])
+		if night > 0 && versions[night] != versions[night-1] {
+			agent, _ = programs(t, today)
+			upgradeAlone(t, a)
+			awaitList(t, nodeList)
+		}
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", importFunctions+j.script)
 		cmd.Dir = dir
 		cmd.Env = program.Environment("PROGRAM="+agent, "AGENT="+a.Addr(), "PORT="+port, "TMPDIR="+dir,

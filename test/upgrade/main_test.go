@@ -1,7 +1,8 @@
 //go:build system
 
-// Package upgrade fills data directories with the released programs and opens them with today's. It
-// also runs rolling upgrades under concurrent edits and checks.
+// Package upgrade fills data directories with earlier builds, stops all their agents, and opens the data with today's
+// programs. Only the last release also runs beside them: in a rolling upgrade under concurrent edits and checks, and as
+// a client.
 //
 // It needs Go, tar and the repository's history, and uses only loopback. TestScript_survivor also needs root and ip(8),
 // for a network namespace. Run it with `make upgrade-test`.

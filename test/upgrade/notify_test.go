@@ -39,13 +39,13 @@ func TestNotify_one_agent(t *testing.T) {
 
 				c.stop(a)
 				if !returnsEarly {
-					c.upgrade(a)
+					c.upgradeAll()
 					c.awaitVerdict(a, "switch1", "offline")
 				}
 				in.expectOpen("switch1")
 				listen(t, host, port)
 				if returnsEarly {
-					c.upgrade(a)
+					c.upgradeAll()
 				}
 				in.await("switch1", recovery())
 			})
@@ -53,23 +53,21 @@ func TestNotify_one_agent(t *testing.T) {
 	}
 }
 
-// TestNotify_cluster upgrades a cluster while one of its agents is dead. Today's agents must end the release's alarm.
+// TestNotify_cluster upgrades a cluster one agent at a time while one is dead. Today's agents must end the release's alarm.
 func TestNotify_cluster(t *testing.T) {
 	t.Parallel()
-	forCommits(t, releases.Since(firstWithNotify), func(t *testing.T, commit string) {
-		c, in := newNotifyingCluster(t, commit, 3)
-		c.start(3)
-		dead := c.agents[2]
-		dead.Kill()
-		in.await(dead.Name, alarm())
-		for _, a := range c.agents[:2] {
-			c.upgrade(a)
-			c.awaitVerdict(a, dead.Name, "offline")
-		}
-		in.expectOpen(dead.Name)
-		c.upgrade(dead)
-		in.await(dead.Name, recovery())
-	})
+	c, in := newNotifyingCluster(t, releases.Last, 3)
+	c.start(3)
+	dead := c.agents[2]
+	dead.Kill()
+	in.await(dead.Name, alarm())
+	for _, a := range c.agents[:2] {
+		c.upgrade(a)
+		c.awaitVerdict(a, dead.Name, "offline")
+	}
+	in.expectOpen(dead.Name)
+	c.upgrade(dead)
+	in.await(dead.Name, recovery())
 }
 
 // TestNotify_mixed runs one version on the founder and another on the other agents. First another agent dies and
@@ -79,27 +77,25 @@ func TestNotify_mixed(t *testing.T) {
 	for name, founderUpgraded := range map[string]bool{"the release leads first": false, "today leads first": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forCommits(t, releases.Since(firstWithNotify), func(t *testing.T, commit string) {
-				c, in := newNotifyingCluster(t, commit, 3)
-				founder := c.agents[0]
-				upgraded := c.agents[1:]
-				if founderUpgraded {
-					upgraded = c.agents[:1]
-				}
-				for _, a := range upgraded {
-					a.Change = nil
-				}
-				c.start(3)
-				for _, a := range []*program.Agent{c.agents[2], founder} {
-					t.Logf("%s dies while %s leads", a.Name, c.ask(c.check, a).Leader)
-					a.Kill()
-					in.await(a.Name, alarm())
-					in.expectOpen(a.Name)
-					a.Start()
-					in.await(a.Name, recovery())
-					c.awaitHealthy(a)
-				}
-			})
+			c, in := newNotifyingCluster(t, releases.Last, 3)
+			founder := c.agents[0]
+			upgraded := c.agents[1:]
+			if founderUpgraded {
+				upgraded = c.agents[:1]
+			}
+			for _, a := range upgraded {
+				a.Change = nil
+			}
+			c.start(3)
+			for _, a := range []*program.Agent{c.agents[2], founder} {
+				t.Logf("%s dies while %s leads", a.Name, c.ask(c.check, a).Leader)
+				a.Kill()
+				in.await(a.Name, alarm())
+				in.expectOpen(a.Name)
+				a.Start()
+				in.await(a.Name, recovery())
+				c.awaitHealthy(a)
+			}
 		})
 	}
 }

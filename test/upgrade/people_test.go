@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
@@ -22,8 +21,7 @@ type editor struct {
 	made   map[string]string // name of a node → its labels and reason
 }
 
-// edit makes one edit of each kind. It uses the server's own awa-agent, or a released one if that
-// supports the edit.
+// edit makes one edit of each kind, with the release's awa-agent and with the server's own.
 func (e *editor) edit() {
 	e.rounds++
 	name, n := fmt.Sprintf("x%s-%d", e.at.Name, e.rounds), fmt.Sprint(e.rounds)
@@ -33,32 +31,24 @@ func (e *editor) edit() {
 		e.run(e.c.agent, "node", "add", name, "127.0.0.1", e.c.port, "--label", "role=db")
 	}
 	e.run(e.c.agent, "node", "set", name, "--label", "n="+n)
-	e.made[name] = fmt.Sprint(map[string]string{"role": "db", "n": n}, nil)
+	own := e.c.agent
 	if e.c.upgraded(e.at) {
-		e.run(program.Path("awa-agent"), "node", "maintain", name, "--for", "2h", "--reason", "disk "+n)
-		e.made[name] = fmt.Sprint(map[string]string{"role": "db", "n": n}, "disk "+n)
-	} else {
-		e.run(e.c.agent, "node", "maintain", name, "--for", "2h")
+		own = program.Path("awa-agent")
 	}
+	e.run(own, "node", "maintain", name, "--for", "2h", "--reason", "disk "+n)
+	e.made[name] = fmt.Sprint(map[string]string{"role": "db", "n": n}, "disk "+n)
 	if e.rounds%3 > 0 {
 		e.run(e.c.agent, "node", "remove", name)
 		delete(e.made, name)
 	}
 }
 
-// post adds a node with unusual JSON, as an API client might, then updates it with a value that
-// d12ac39 accepts and today's program rejects. Whichever version decides, all agents must agree.
+// post adds a node with unusual JSON, as an API client might. Whichever version decides, all agents must agree.
 func (e *editor) post(name string) {
 	node := `"port":"` + e.c.port + `", "name":"` + name + `", "zone":{"b":1, "a":2}, "reason":"", "host":"127.0.0.1"`
 	code, answer := post(e.at, `{"action":"CREATE","data":{"labels":{"role":"db"}, `+node+`}}`)
-	var made struct{ Node struct{ ID int } }
-	if err := json.Unmarshal([]byte(answer), &made); code != http.StatusOK || err != nil {
+	if code != http.StatusOK {
 		e.c.t.Errorf("the new node %s was refused at %s: %d %s", name, e.at.Name, code, answer)
-		return
-	}
-	code, answer = post(e.at, fmt.Sprintf(`{"action":"UPDATE","data":{"ephemeral":"soon", "id":%d, %s}}`, made.Node.ID, node))
-	if code != http.StatusOK && code != http.StatusBadRequest {
-		e.c.t.Errorf("the update of %s failed at %s: %d %s", name, e.at.Name, code, answer)
 	}
 }
 

@@ -14,14 +14,14 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// everyCommit runs a test for each of the released commits.
+// everyCommit runs a test for each of the commits whose data must open.
 func everyCommit(t *testing.T, test func(t *testing.T, commit string)) {
 	forCommits(t, releases.All(), test)
 }
 
-// forCommits runs a test for each of the given commits that releases.Tested keeps, in parallel.
+// forCommits runs a test for each of the given commits, in parallel.
 func forCommits(t *testing.T, commits []string, test func(t *testing.T, commit string)) {
-	for _, commit := range releases.Tested(commits) {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, commit)
@@ -29,7 +29,7 @@ func forCommits(t *testing.T, commits []string, test func(t *testing.T, commit s
 	}
 }
 
-// released returns the programs of a released commit.
+// released returns the programs of an earlier commit.
 func released(t testing.TB, commit string) (agent, check string) {
 	t.Helper()
 	dir, err := releases.Build(commit)
@@ -38,7 +38,7 @@ func released(t testing.TB, commit string) (agent, check string) {
 }
 
 func TestReleased(t *testing.T) {
-	for _, commit := range releases.Tested(releases.All()) {
+	for _, commit := range releases.All() {
 		agent, check := released(t, commit)
 		for _, program := range []string{agent, check} {
 			if _, err := exec.LookPath(program); err != nil {
@@ -47,7 +47,7 @@ func TestReleased(t *testing.T) {
 		}
 	}
 	_, err := releases.Build("0123456")
-	if err == nil || !strings.Contains(err.Error(), "lacks the released commit 0123456") {
+	if err == nil || !strings.Contains(err.Error(), "lacks the commit 0123456") {
 		t.Errorf("a commit that isn't there: %v", err)
 	}
 }

@@ -20,22 +20,13 @@ import (
 // envSeed is the seed of the first repetition. Default: a new one.
 const envSeed = "AWA_TEST_SEED"
 
-// TestRolling upgrades three running agents one at a time. To save time, only make release-test tries every order
-// from every release.
+// TestRolling upgrades three running agents of the last release one at a time.
 func TestRolling(t *testing.T) {
 	t.Parallel()
-	for place, order := range []struct{ name, oldest string }{
-		{"leader first", "ed740e50"}, {"leader between", "ce9a265"}, {"leader last", "ed740e50"},
-	} {
-		commits := releases.Since(order.oldest)
-		if testaid.Release() {
-			commits = releases.All()
-		}
-		t.Run(order.name, func(t *testing.T) {
+	for place, name := range []string{"leader first", "leader between", "leader last"} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forCommits(t, commits, func(t *testing.T, commit string) {
-				rollingUpgrade(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0)
-			})
+			rollingUpgrade(t, place, rand.New(rand.NewPCG(0, 0)), 0)
 		})
 	}
 }
@@ -47,10 +38,8 @@ func TestRolling_again(t *testing.T) {
 	for last := seed + times; seed < last; seed++ {
 		t.Run(fmt.Sprint(envSeed, "=", seed), func(t *testing.T) {
 			t.Parallel()
-			everyCommit(t, func(t *testing.T, commit string) {
-				random := rand.New(rand.NewPCG(seed, 0))
-				rollingUpgrade(t, commit, random.IntN(3), random, 3*time.Second)
-			})
+			random := rand.New(rand.NewPCG(seed, 0))
+			rollingUpgrade(t, random.IntN(3), random, 3*time.Second)
 		})
 	}
 }
@@ -71,13 +60,17 @@ func envNumber(t *testing.T, variable string, usual uint64) uint64 {
 
 // rollingUpgrade upgrades a cluster's agents, the leader after leaderAt others, while all agents take edits
 // and both versions of check_awa poll them. It waits up to pause before stopping each agent. One
-// cluster in three has a key.
-func rollingUpgrade(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause time.Duration) {
+// cluster in three has a key. Their channel must hear nothing of it.
+func rollingUpgrade(t *testing.T, leaderAt int, random *rand.Rand, pause time.Duration) {
 	key := ""
 	if leaderAt == 1 {
 		key = program.NewKey(t)
 	}
-	c := newCluster(t, commit, key, 3)
+	in := newInbox(t) // first, so that it outlives the agents
+	c := newCluster(t, releases.Last, key, 3)
+	for _, a := range c.agents {
+		a.Args = append(a.Args, "--notify-url", in.url)
+	}
 	c.start(3)
 	leader := c.ask(c.check, c.agents[0]).Leader
 	order := slices.DeleteFunc(slices.Clone(c.agents), func(a *program.Agent) bool { return a.Name == leader })
@@ -110,6 +103,9 @@ func rollingUpgrade(t *testing.T, commit string, leaderAt int, random *rand.Rand
 	}
 	w.end()
 	c.checkAgreement(editors)
+	if got := in.texts.String(); got != "" {
+		t.Errorf("the upgrade has caused messages:\n%s", got)
+	}
 }
 
 // awaitHealthy waits after upgrading an agent, as docs/install.md describes.

@@ -16,10 +16,8 @@ import (
 	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/rig"
 	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
-
-// scriptRelease is the release whose on_event stream today's agents must match.
-const scriptRelease = "ed740e50"
 
 // outage is a case in which one agent survives.
 type outage struct {
@@ -32,7 +30,7 @@ type outage struct {
 // TestScript_survivor checks that on_event gets the same events from the release and from today's agents: the outage of
 // each dead node and its end, and nothing about the survivor.
 func TestScript_survivor(t *testing.T) {
-	released(t, scriptRelease) // before the test loses its network
+	released(t, releases.Last) // before the test loses its network
 	if !rig.OwnHost(t) {
 		return
 	}
@@ -48,12 +46,12 @@ func TestScript_survivor(t *testing.T) {
 		"all devices die":        {agents: 1, voters: 1, devices: 3, dying: "d1 d2 d3"},
 	} {
 		for _, death := range []string{"power loss", "kill -9"} {
-			for _, build := range []string{scriptRelease, "today"} {
+			for _, build := range []string{releases.Last, "today"} {
 				subnets++
 				subnet := fmt.Sprintf("10.1.%d", subnets)
 				t.Run(name+"/"+death+"/"+build, func(t *testing.T) {
 					t.Parallel()
-					s := newSite(t, subnet, o, build == scriptRelease)
+					s := newSite(t, subnet, o, build == releases.Last)
 					s.play(t, strings.Fields(o.dying), death == "power loss")
 				})
 			}
@@ -88,7 +86,7 @@ func newSite(t *testing.T, subnet string, o outage, isReleased bool) *site {
 		return host
 	}
 
-	s.cluster = newCluster(t, scriptRelease, program.NewKey(t), o.agents)
+	s.cluster = newCluster(t, releases.Last, program.NewKey(t), o.agents)
 	for _, a := range s.agents {
 		host := newHost()
 		a.SetAddr(host + ":25483")

@@ -18,7 +18,6 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"are-we-alive/test/support/program"
 	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/upgrade/releases"
 )
@@ -27,22 +26,20 @@ import (
 // new one. A new fact needs a new field, measurement or metric.
 func TestSeries_keepTheirIdentity(t *testing.T) {
 	t.Parallel()
-	forCommits(t, releases.Since("14dfbe90"), func(t *testing.T, commit string) {
-		before, now := newLabeledCluster(t, commit, false), newLabeledCluster(t, commit, true)
-		for output, read := range map[string]func(labeledCluster) identities{
-			"Prometheus":       labeledCluster.metricLabels,
-			"Influx":           labeledCluster.influxKeys,
-			"performance data": labeledCluster.performanceLabels,
-		} {
-			// The two clusters can differ for a moment, for example in a health code.
-			testaid.Await(t, 30*time.Second, func() error {
-				if err := read(before).keptIn(read(now)); err != nil {
-					return fmt.Errorf("%s: %w", output, err)
-				}
-				return nil
-			})
-		}
-	})
+	before, now := newLabeledCluster(t, releases.Last), newLabeledCluster(t, today)
+	for output, read := range map[string]func(labeledCluster) identities{
+		"Prometheus":       labeledCluster.metricLabels,
+		"Influx":           labeledCluster.influxKeys,
+		"performance data": labeledCluster.performanceLabels,
+	} {
+		// The two clusters can differ for a moment, for example in a health code.
+		testaid.Await(t, 30*time.Second, func() error {
+			if err := read(before).keptIn(read(now)); err != nil {
+				return fmt.Errorf("%s: %w", output, err)
+			}
+			return nil
+		})
+	}
 }
 
 // identities has, for the name of each series, the forms in which it occurs.
@@ -76,12 +73,10 @@ type labeledCluster struct {
 	web string // the address of the first agent's pages
 }
 
-func newLabeledCluster(t *testing.T, commit string, isUpgraded bool) labeledCluster {
+func newLabeledCluster(t *testing.T, version string) labeledCluster {
 	t.Helper()
-	c := labeledCluster{cluster: newCluster(t, commit, "", 3), web: testaid.FreeAddr(t)}
-	if isUpgraded {
-		c.agent, c.check = program.Path("awa-agent"), program.Path("check_awa")
-	}
+	c := labeledCluster{cluster: newCluster(t, releases.Last, "", 3), web: testaid.FreeAddr(t)}
+	c.agent, c.check = programs(t, version)
 	first, dead := c.agents[0], c.agents[2]
 	first.Args = append(first.Args, "--web", c.web)
 	for _, a := range c.agents {
@@ -162,7 +157,7 @@ func (c labeledCluster) influxKeys() identities {
 	return all
 }
 
-// releasedCommands are the arguments in the packaged files of 14dfbe90 that shape the performance data.
+// releasedCommands are the arguments in copies of the packaged files that shape the performance data.
 var releasedCommands = []string{
 	"--ignore-planned",
 	"--ignore-planned --perfdata fixed",

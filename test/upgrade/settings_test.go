@@ -23,7 +23,7 @@ type settingsCase struct {
 	releases []string
 	// toURL and toScript are set if the alarm about a dead node arrives there.
 	toURL, toScript bool
-	// warning is in the output of check_awa, for a4934b3e and later agents. "" means OK.
+	// warning is in the output of check_awa, from the last release on. "" means OK.
 	warning string
 }
 
@@ -48,29 +48,29 @@ func TestSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			forCommits(t, slices.Concat(test.releases, []string{"today"}), test.run)
+			forCommits(t, slices.Concat(test.releases, []string{today}), test.run)
 		})
 	}
 }
 
-// run starts an agent of a commit, or of "today", with the configuration.
+// run starts an agent of a commit, or today's, with the configuration.
 func (s settingsCase) run(t *testing.T, commit string) {
-	c := newCluster(t, strings.Replace(commit, "today", s.releases[0], 1), "", 1)
+	c := newCluster(t, strings.Replace(commit, today, s.releases[0], 1), "", 1)
 	a := c.agents[0]
 	in := newInbox(t)
 	file := filepath.Join(a.Dir, "cluster_info.json")
 	write(t, file, "{"+strings.NewReplacer("URL", in.url, "SCRIPT", in.script).Replace(s.keys)+"}")
 	testaid.NoError(t, os.Chmod(file, cmp.Or(s.mode, 0o600)))
 	want := "AWA OK"
-	if commit == "today" {
-		a.Change = nil
+	if commit == today {
+		c.agent, c.check = programs(t, today)
 	}
-	if !slices.Contains(releases.Before("a4934b3e"), commit) {
+	if !slices.Contains(releases.Before(releases.Last), commit) {
 		want = cmp.Or(s.warning, want)
 	}
 	a.Start()
 	testaid.Await(t, time.Minute, func() error {
-		if r := a.Check("", "-v"); !strings.Contains(r.Out, want) {
+		if r := run(t, c.check, "-H", a.Addr(), "-k", "", "-v"); !strings.Contains(r.Out, want) {
 			return fmt.Errorf("check_awa -v prints %q, want %q", r.Out, want)
 		}
 		return nil

@@ -45,9 +45,7 @@ func compareDelivery(t *testing.T, mock *mockServices, url, place string) {
 		lacks := func(word string) bool { return !strings.Contains(message, word) }
 		return !lacks("urltester") && !slices.ContainsFunc(strings.Fields(place), lacks)
 	}
-	// The releases that other tests build come first, so that the rest is built only for a URL that needs it.
-	withURLs := releases.Since(firstWithNotify)
-	candidates := slices.Concat(releases.Tested(withURLs), withURLs)
+	candidates := releases.Since(firstWithNotify)
 	first := slices.IndexFunc(candidates, func(commit string) bool {
 		agent, _ := released(t, commit)
 		_, got := send(agent)

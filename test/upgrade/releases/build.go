@@ -13,7 +13,7 @@ import (
 // building keeps parallel tests from building the same programs.
 var building sync.Mutex
 
-// Build returns a directory with the awa-agent and check_awa of a released commit. It builds them from the history of
+// Build returns a directory with the awa-agent and check_awa of an earlier commit. It builds them from the history of
 // the repository that contains the working directory, and keeps them in the user's cache for later runs.
 func Build(commit string) (dir string, err error) {
 	building.Lock()
@@ -60,7 +60,7 @@ func build(commit, work string) error {
 		return fmt.Errorf("find the git repository: %w", err)
 	}
 	if err := execute(strings.TrimSpace(string(root)), "git", "archive", "--output", archive, commit); err != nil {
-		return fmt.Errorf("the history lacks the released commit %s, "+
+		return fmt.Errorf("the history lacks the commit %s, "+
 			"fetch all of it with `git fetch --unshallow`: %w", commit, err)
 	}
 	if err := execute(source, "tar", "-xf", archive); err != nil {
