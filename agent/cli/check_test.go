@@ -146,20 +146,24 @@ func TestCheckAdd_noteOnSubstitution(t *testing.T) {
 	}
 }
 
-func TestCheckAdd_warnsOfFindingItsOwnShell(t *testing.T) {
+func TestCheckAdd_refusesToFindItsOwnShell(t *testing.T) {
 	testaid.Tool(t, "pgrep")
-	dir, _ := stoppedServer(t, "")
-	const command = `with: pgrep -f "[w]orker"` + "\n"
-	for line, want := range map[string]string{ // commas separate the arguments
+	const command = `use pgrep -f "[w]orker"`
+	for line, remedy := range map[string]string{ // commas separate the arguments
 		"--,sh,-c,pgrep -f worker":                command,
 		"sh -c 'pgrep -f worker'":                 command,
-		"--,sh,-c,pgrep -f worker || echo worker": "Change the pattern",
+		"--,sh,-c,pgrep -f worker || echo worker": "use a pattern",
 		`--,sh,-c,pgrep -f "[w]orker"`:            "",
+		"--,sh,-c,pgrep -u 4242 -f worker":        "",
 		"--,pgrep,-f,worker":                      "",
 	} {
+		dir, _ := stoppedServer(t, "")
 		code, _, errs := runCommand(t, dir, strings.Split("check,add,a,"+line, ",")...)
-		if code != exitOK || strings.Contains(errs, "Warning") != (want != "") || !strings.Contains(errs, want) {
-			t.Errorf("%s: exit code %d with %q, want %q", line, code, errs, want)
+		saved, err := os.ReadFile(filepath.Join(dir, awa.ConfigName))
+		testaid.NoError(t, err)
+		isFine := remedy == ""
+		if (code == exitOK) != isFine || strings.Contains(string(saved), "pgrep") != isFine || !strings.Contains(errs, remedy) {
+			t.Errorf("%s: exit code %d with %q, want %q. The file has %s", line, code, errs, remedy, saved)
 		}
 	}
 }
