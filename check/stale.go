@@ -8,8 +8,8 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// staleAddressAdvice names the check.json whose only agent is on loopback and refuses connections. check add and notify add
-// write that address, and nothing updates it. The result is "" in other cases, and if the output has no room for advice.
+// staleAddressAdvice names the check.json whose only agent is on loopback and refuses connections. That file doesn't
+// follow the agent's configuration. The result is "" in other cases, and if the output has no room for advice.
 func (p printer) staleAddressAdvice(r report.Result) string {
 	isDetailed := p.format.Name == report.DefaultFormat().Name && (p.options.Verbose > 0 || p.options.Problems)
 	showsAdvice := isDetailed || p.format.Name == tableFormat().Name

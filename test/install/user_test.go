@@ -77,7 +77,7 @@ func TestUser_protectedConfiguration(t *testing.T) {
 	rig.WantText(t, by("daemon", "check_awa -H "+a.Addr()), "exit 0")
 	rig.WantText(t, by("daemon", "check_awa -H 127.0.0.1"), "exit 2")
 	rig.WantText(t, by("daemon", "check_awa -p 25483"), "exit 2")
-	rig.WantText(t, by("root", "awa-agent doctor"), `their\s+check_awa\s+needs\s+-H`, "echo .*"+a.Addr())
+	rig.WantText(t, by("root", "awa-agent doctor"), `their\s+check_awa\s+needs\s+-H`, "awa-agent key refresh")
 
 	rig.Must(t, "chmod", "750", "/etc/are-we-alive")
 	rig.WantText(t, by("daemon", "check_awa"), "chmod 755 /etc/are-we-alive", "exit 3")
@@ -93,9 +93,18 @@ func TestUser_protectedConfiguration(t *testing.T) {
 	rig.WantText(t, rig.OutputOf(t, closed), "exit 0")
 	testaid.NoError(t, os.Chdir(home))
 
-	advice := regexp.MustCompile(`echo .* chmod 640 .*`).FindString(by("root", "awa-agent doctor"))
-	rig.Must(t, "sh", "-c", advice)
+	advice := regexp.MustCompile(`(chgrp .*)?chmod 640 .*`).FindString(by("root", "awa-agent doctor"))
+	rig.Must(t, "sh", "-c", "PATH=/etc/bin:$PATH; umask 077; "+advice)
 	rig.WantText(t, by("root", "awa-agent doctor"), "!All users can read", "!needs")
+	rig.WantText(t, by("daemon", "check_awa"), "exit 0")
+
+	// The published address follows the configuration, and gives way to a check.json.
+	moved := testaid.FreeAddr(t)
+	configure(moved, 0o640)
+	rig.WantText(t, by("root", "awa-agent key refresh"), "exit 0")
+	rig.WantText(t, by("daemon", "check_awa"), "^AWA CRITICAL", moved, "exit 2")
+	rig.Write(t, awa.CheckConfigFile, `{"agents": ["`+a.Addr()+`"]}`)
+	testaid.NoError(t, os.Chmod(awa.CheckConfigFile, 0o644))
 	rig.WantText(t, by("daemon", "check_awa"), "exit 0")
 	a.Kill()
 	rig.WantText(t, by("daemon", "check_awa"), "^AWA CRITICAL", "exit 2")

@@ -43,15 +43,3 @@ func TestGroupsMissingIn(t *testing.T) {
 		}
 	}
 }
-
-func TestPublishedAddr(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "check.json")
-	for text, want := range map[string]string{
-		`["127.0.0.1"]`: "127.0.0.1:25483", `["127.0.0.1:7"]`: "127.0.0.1:7", `["127.0.0.1", "web2"]`: "", `["web2"]`: "",
-	} {
-		testaid.NoError(t, os.WriteFile(path, []byte(`{"agents": `+text+`}`), 0o644))
-		if got := publishedAddr(path); got != want {
-			t.Errorf("%s: got %q, want %q", text, got, want)
-		}
-	}
-}

@@ -7,12 +7,14 @@ import (
 	"os"
 	"os/user"
 
-	"are-we-alive/agent/admin/channels"
 	"are-we-alive/agent/config"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
 )
+
+// publishAddr is the command that writes the agent's address where all users can read it.
+const publishAddr = "awa-agent key refresh"
 
 // OpenSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
 // heartbeat URLs. Otherwise it returns "".
@@ -29,35 +31,36 @@ func OpenSecrets(path string, c daemon.Config) string {
 	if _, err := user.LookupGroup(config.ServiceUser); err == nil {
 		fix = "chgrp " + config.ServiceUser + " " + file + " && " + fix
 	}
-	if publish := publishAddr(awa.CheckConfigFile, localAddr(c)); publish != "" && path == awa.ConfigFile {
-		fix = publish + " && " + fix
+	if path == awa.ConfigFile {
+		fix += " && " + publishAddr
 	}
 	return fix
 }
 
 // hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address,
-// or because the address has changed since it was published.
+// or because check.json has another one.
 func hiddenAddr(path string, c daemon.Config) []Finding {
-	addr := localAddr(c)
-	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
-	if published := publishedAddr(awa.CheckConfigFile); path == awa.ConfigFile && published != "" && published != addr {
-		return Warning(awa.CheckConfigFile+" names "+published+", but the agent has "+addr,
-			"Correct agents in that file", "vi "+awa.CheckConfigFile)
+	if path != awa.ConfigFile {
+		return nil
 	}
-	publish := publishAddr(awa.CheckConfigFile, addr)
-	if path != awa.ConfigFile || allCanRead(path) || isDefault || publish == "" {
+	addr := localAddr(c)
+	client, _ := conf.Read(awa.CheckConfigFile, "") // empty on error
+	if named := loopbackAgent(client["agents"]); named != "" && named != addr {
+		return Warning(awa.CheckConfigFile+" names "+named+", but the agent has "+addr,
+			"Correct or delete agents in that file", "vi "+awa.CheckConfigFile)
+	}
+	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
+	if allCanRead(path) || isDefault || client["agents"] != nil || conf.PublishedAddr(path) != "" {
 		return nil
 	}
 	return Warning("Other users can't read the agent's address in "+path+", so their check_awa needs -H",
-		"Write the address where they can read it", publish)
+		"Write the address where they can read it", publishAddr)
 }
 
-// publishedAddr returns the host:port in the check.json at path if it is the only one and on loopback, as check add writes
-// it for a usual agent. Otherwise it returns "".
-func publishedAddr(path string) string {
-	fields, _ := conf.Read(path, "") // empty on error
+// loopbackAgent returns the host:port in the agents of a check.json if it is the only one and on loopback, and otherwise "".
+func loopbackAgent(value json.RawMessage) string {
 	var agents []string
-	if json.Unmarshal(fields["agents"], &agents) != nil || len(agents) != 1 {
+	if json.Unmarshal(value, &agents) != nil || len(agents) != 1 {
 		return ""
 	}
 	host, port, err := awa.ParseAddr(agents[0], awa.DefaultPort)
@@ -78,18 +81,4 @@ func localAddr(c daemon.Config) string {
 		c.Listen = c.Host // where an agent without a key listens
 	}
 	return conf.ListenAddr(c.Listen, cmp.Or(c.Port, awa.DefaultPort).String())
-}
-
-// publishAddr returns a command that adds channels.UnpublishedAgents to the check.json at path, or "".
-func publishAddr(path, addr string) string {
-	value := channels.UnpublishedAgents(path, addr)
-	if value == "" {
-		return ""
-	}
-	agents := `"agents": ` + value
-	file := awa.ShellWord(path)
-	if fields, _ := conf.Read(path, ""); len(fields) > 0 {
-		return "sed -i --follow-symlinks " + awa.ShellWord("0,/{/s||{"+agents+", |") + " " + file
-	}
-	return "echo " + awa.ShellWord("{"+agents+"}") + " >" + file + " && chmod 644 " + file
 }
