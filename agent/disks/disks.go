@@ -70,6 +70,8 @@ type Monitor struct {
 	mu      sync.Mutex
 	active  Faults // replaced, and never modified
 	ignored []string
+	// unwatched is replaced like active.
+	unwatched []string
 }
 
 // New returns a Monitor that has not looked yet. store is in dataDir.
@@ -95,6 +97,14 @@ func (m *Monitor) Faults() Faults {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.active
+}
+
+// Unwatched returns the mount points of up to eight file systems whose failure the Monitor would miss. The slice must not
+// be modified.
+func (m *Monitor) Unwatched() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unwatched
 }
 
 // OwnFault returns awa.DiskReadOnly or awa.DiskFull if that fault is active, and otherwise "".
@@ -138,15 +148,16 @@ func (m *Monitor) look(ctx context.Context, needed int) {
 	m.logChanges(before, after)
 }
 
-// see returns the faults that the disks have right now.
+// see returns the faults that the disks have right now, and notes the disks that it can't watch.
 func (m *Monitor) see(ctx context.Context) Faults {
 	if m.cfg.Fake != nil {
 		return m.cfg.Fake()
 	}
+	e := m.collector.collect(ctx)
 	m.mu.Lock()
-	ignored := m.ignored
-	m.mu.Unlock()
-	return judge(m.collector.collect(ctx), ignored)
+	defer m.mu.Unlock()
+	m.unwatched = unwatched(e, m.ignored)
+	return judge(e, m.ignored)
 }
 
 // confirm returns the faults that are active after a look that has seen some.

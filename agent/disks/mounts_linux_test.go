@@ -28,6 +28,7 @@ func TestAddRecords(t *testing.T) {
 		mounts      []string // the last one is judged
 		first, last record
 		options     string
+		kernel      string
 		hasNoLink   bool
 		want        string
 	}{
@@ -48,6 +49,15 @@ func TestAddRecords(t *testing.T) {
 		"a snapshot with its origin's error": {mounts: []string{sys, "8:1 /srv ext4 ro ro,norecovery"},
 			last: record{now, eio}},
 
+		"an I/O error on Linux 6.14": {mounts: []string{sys, ext4}, last: record{now, eio}, kernel: "6.14.0-37-generic",
+			want: needsFsck},
+		"an I/O error on Linux 5.15":     {mounts: []string{sys, ext4}, last: record{now, eio}, kernel: "5.15.0", want: needsFsck},
+		"a survived error on Linux 6.15": {mounts: []string{sys, ext4}, last: record{now, eio}, kernel: "6.15-rc7"},
+		"mounted again on Linux 7": {mounts: []string{sys, ext4}, last: record{now, corrupted}, kernel: "7.0.1",
+			options: "errors=remount-ro\n"},
+		"given up by Linux 6.15": {mounts: []string{sys, ext4 + ",emergency_ro"}, last: record{now, erofs}, kernel: "6.15.0",
+			want: "became read-only after an error"},
+
 		"an ext4 without its disk": {mounts: []string{sys, ext4}, hasNoLink: true, want: lost},
 		"an XFS without its disk":  {mounts: []string{sys, "8:1 /srv xfs rw rw"}, hasNoLink: true, want: lost},
 		"btrfs never has a link":   {mounts: []string{sys, "0:41 /srv btrfs rw rw"}},
@@ -58,7 +68,10 @@ func TestAddRecords(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			root := fstest.MapFS{"proc/fs/ext4/sda1/options": {Data: []byte(test.options)}}
+			root := fstest.MapFS{
+				"proc/fs/ext4/sda1/options": {Data: []byte(test.options)},
+				"proc/sys/kernel/osrelease": {Data: []byte(test.kernel)},
+			}
 			if !test.hasNoLink {
 				root["sys/dev/block/8:1"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("../../block/sda/sda1")}
 			}
