@@ -106,7 +106,6 @@ func TestInfluxDB_uptime(t *testing.T) {
 	for name, test := range map[string]struct {
 		moments                                 string // four, with commas between
 		percent, changes, mostDown, notRecorded string // rows, with commas between
-		panelPercent                            string // if the dashboard's differs from percent
 		timeline                                string // each node's worst state, if any was down
 		panelNotRecorded                        string // seconds, if not 0
 	}{
@@ -120,12 +119,14 @@ func TestInfluxDB_uptime(t *testing.T) {
 			timeline: "n1 1,n2 0"},
 		"one of two Telegrafs has a bad link": {moments: "ooo ooo,oou ooo,oou ooo,ooo ooo", percent: "n1 100,n2 100,n3 100"},
 		"two Telegrafs see a death": {moments: "ooo ooo,oox oox,ooo -,ooo -", percent: "n1 100,n2 100,n3 75",
-			changes: "n3 -1,n3 1", mostDown: " 1", panelPercent: "n1 100,n2 100,n3 66.6.*", timeline: "n1 1,n2 1,n3 0"},
+			changes: "n3 -1,n3 1", mostDown: " 1", timeline: "n1 1,n2 1,n3 0"},
 		"one of two Telegrafs is cut off": {moments: "ooo ooo,oxx xoo,oxx xoo,ooo ooo", percent: "n1 50,n2 100,n3 100",
-			changes: "n1 -1,n1 1", mostDown: " 1", panelPercent: "n1 66.6.*,n2 100,n3 100", timeline: "n1 0,n2 1,n3 1"},
+			changes: "n1 -1,n1 1", mostDown: " 1", timeline: "n1 0,n2 1,n3 1"},
 		"a Telegraf can't vouch for its own server": {moments: "oooo oooo,oxxo xoox,oooo oooo,oooo oooo",
 			percent: "n1 75,n2 75,n3 100,n4 100", changes: "n1 -1,n1 1,n2 -1,n2 1", mostDown: " 2",
-			panelPercent: "n1 87.5,n2 87.5,n3 87.5,n4 87.5", timeline: "n1 0,n2 0,n3 0,n4 0"},
+			timeline: "n1 0,n2 0,n3 1,n4 1"},
+		"the server of one Telegraf dies": {moments: "ooo ooo,ooo ooo,- xoo,- xoo", percent: "n1 50,n2 100,n3 100",
+			changes: "n1 -1", mostDown: " 1", timeline: "n1 0,n2 1,n3 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db.post(t, "/query?db=telegraf&q=DELETE+FROM+/awa_/", "")
@@ -138,7 +139,7 @@ func TestInfluxDB_uptime(t *testing.T) {
 			if hasOneTelegraf := !strings.Contains(test.moments, " "); hasOneTelegraf {
 				want(queries[queryPercentOfOne], test.percent)
 			}
-			want(panels["Availability"], cmp.Or(test.panelPercent, test.percent))
+			want(panels["Availability"], test.percent)
 			want(panels["Who was down when"], cmp.Or(test.timeline, "n1 1,n2 1,n3 1"))
 			want(queries[queryChanges], test.changes)
 			want(queries[queryMostDown], test.mostDown)
